@@ -1,4 +1,18 @@
 // This file assembles the WebAssembly SIMD kernels with which an all-reduce adds float32 values and rounds to bfloat16.
+import {
+  assemble,
+  AT,
+  type Code,
+  f32x4Add,
+  i32Const,
+  leb,
+  localGet,
+  localSet,
+  localTee,
+  loop,
+  simd,
+  v128Load,
+} from '@circlet/common/wasm';
 
 /** The floats in 64 KiB. `REDUCER_MODULE` has one such page for floats, and one for the terms added to them. */
 export const PAGE_LENGTH = 16_384;
@@ -39,28 +53,9 @@ export interface SumExports {
 }
 
 export const SUM_BLOCK_BYTES = 64;
-export const WASM_PAGE_BYTES = 65_536;
-
-/** The part of the WebAssembly namespace that is used. Node 20's type declarations lack it, and so does `node --jitless`. */
-interface WebAssemblyNamespace {
-  validate(bytes: Uint8Array): boolean;
-  Module: new (bytes: Uint8Array) => object;
-  Instance: new (module: object) => { exports: unknown };
-}
-
-export const wasm: WebAssemblyNamespace | undefined = (globalThis as { WebAssembly?: WebAssemblyNamespace })
-  .WebAssembly;
-
-type Code = readonly number[];
 
 // Instructions have their names from the WebAssembly text format. Alignments are only hints.
-const localGet = (local: number): Code => [0x20, local];
-const localSet = (local: number): Code => [0x21, local];
-const localTee = (local: number): Code => [0x22, local];
-const i32Const = (value: number): Code => [0x41, ...signedLeb(value)];
 const i32ShrU: Code = [0x76];
-const simd = (opcode: number, ...immediates: Code): Code => [0xfd, ...leb(opcode), ...immediates];
-const v128Load = (offset: number): Code => simd(0x00, 4, ...leb(offset));
 const v128Load16x4U = (offset: number): Code => simd(0x04, 3, ...leb(offset));
 const v128Store = (offset: number): Code => simd(0x0b, 4, ...leb(offset));
 const i32x4Splat = simd(0x11);
@@ -72,11 +67,8 @@ const i16x8NarrowI32x4U = simd(0x86);
 const i32x4Shl = simd(0xab);
 const i32x4ShrU = simd(0xad);
 const i32x4Add = simd(0xae);
-const f32x4Add = simd(0xe4);
 
-// All functions have the same locals. The first two are the arguments, and `AT` is also the loop's current byte offset.
-const [END, AT, WORDS, IS_NAN, ONE, HALF, QUIET, HIGH_MASK, LOW_SUM, HIGH_SUM] = [0, 1, 2, 3, 4, 5, 6, 7, 8, 9];
-const LOCALS: Code = [1, 8, 0x7b]; // 8 of type v128
+const [WORDS, IS_NAN, ONE, HALF, QUIET, HIGH_MASK, LOW_SUM, HIGH_SUM] = [4, 5, 6, 7, 8, 9, 10, 11];
 
 /** Pushes the offset of the packed terms that belong to the floats at `AT`. */
 const packedAt: Code = [...localGet(AT), ...i32Const(1), ...i32ShrU];
@@ -157,49 +149,4 @@ export function sumModule(terms: readonly number[], numPages: number): Uint8Arra
     sumFloats: storeLoop(target, SUM_BLOCK_BYTES, floatSum),
     sumPairs: [...setConstants, ...storeLoop(target, SUM_BLOCK_BYTES, pairSum)],
   });
-}
-
-/**
- * Returns a WebAssembly module that exports these functions and its memory, `mem`. Each function is one short loop, so assembling
- * them here saves a toolchain.
- */
-function assemble(numPages: number, functions: Readonly<Record<string, Code>>): Uint8Array {
-  const bodies = Object.values(functions).map((code) => sized([...LOCALS, ...code, 0x0b]));
-  const types = bodies.map(() => [0]);
-  return Uint8Array.from([
-    ...[0x00, 0x61, 0x73, 0x6d, 0x01, 0x00, 0x00, 0x00], // magic, version
-    ...section(1, [[0x60, 2, 0x7f, 0x7f, 0]]), // type 0: (i32, i32) → (). An omitted argument is 0.
-    ...section(3, types),
-    ...section(5, [[0, ...leb(numPages)]]),
-    ...section(7, [...Object.keys(functions).map((name, index) => exported(name, 0, index)), exported('mem', 2, 0)]),
-    ...section(10, bodies),
-  ]);
-}
-
-/** Returns `do { code; AT += stepBytes } while (AT < END)`. */
-function loop(stepBytes: number, code: Code): Code {
-  const next = [...localGet(AT), ...i32Const(stepBytes), 0x6a, ...localTee(AT), ...localGet(END), 0x49]; // i32.add, i32.lt_u
-  return [0x03, 0x40, ...code, ...next, 0x0d, 0, 0x0b]; // br_if 0, end
-}
-
-function exported(name: string, kind: number, index: number): Code {
-  return [...sized([...Buffer.from(name)]), kind, index];
-}
-
-function section(id: number, entries: readonly Code[]): Code {
-  return [id, ...sized([...leb(entries.length), ...entries.flat()])];
-}
-
-function sized(code: Code): Code {
-  return [...leb(code.length), ...code];
-}
-
-/** Encodes a non-negative integer in LEB128. */
-function leb(value: number): Code {
-  return value < 0x80 ? [value] : [(value & 0x7f) | 0x80, ...leb(value >>> 7)];
-}
-
-/** Encodes a non-negative integer in signed LEB128, where bit 6 of the last byte is the sign. */
-function signedLeb(value: number): Code {
-  return value < 0x40 ? [value] : [(value & 0x7f) | 0x80, ...signedLeb(value >>> 7)];
 }

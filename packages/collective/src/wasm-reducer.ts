@@ -1,5 +1,6 @@
+import { wasm } from '@circlet/common/wasm';
 import { type Reducer, scalarReducer } from './reducer.ts';
-import { FLOATS, PAGE_LENGTH, REDUCER_MODULE, type ReducerExports, TERMS, wasm } from './wasm-module.ts';
+import { FLOATS, PAGE_LENGTH, REDUCER_MODULE, type ReducerExports, TERMS } from './wasm-module.ts';
 
 /**
  * Returns an all-reduce's add and bfloat16 kernels in WebAssembly, or null without SIMD. Arrays are copied, a page at a

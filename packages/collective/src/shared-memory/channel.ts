@@ -1,8 +1,9 @@
 import { availableParallelism } from 'node:os';
 import koffi from 'koffi';
+import { wasm, WASM_PAGE_BYTES } from '@circlet/common/wasm';
 import { scale } from '../reducer.ts';
 import { type Segment, wrap } from '../segments.ts';
-import { SUM_BLOCK_BYTES, type SumExports, sumModule, wasm, WASM_PAGE_BYTES } from '../wasm-module.ts';
+import { SUM_BLOCK_BYTES, type SumExports, sumModule } from '../wasm-module.ts';
 import { type LibC, loadLibC } from './libc.ts';
 import { MAX_THREADS, openRegion, REGION_BYTES } from './region.ts';
 

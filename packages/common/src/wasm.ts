@@ -1,0 +1,75 @@
+// This file assembles small WebAssembly SIMD kernels.
+
+export const WASM_PAGE_BYTES = 65_536;
+
+/** The part of the WebAssembly namespace that is used. Node 20's type declarations lack it, and so does `node --jitless`. */
+interface WebAssemblyNamespace {
+  validate(bytes: Uint8Array): boolean;
+  Module: new (bytes: Uint8Array) => object;
+  Instance: new (module: object) => { exports: unknown };
+}
+
+export const wasm: WebAssemblyNamespace | undefined = (globalThis as { WebAssembly?: WebAssemblyNamespace })
+  .WebAssembly;
+
+export type Code = readonly number[];
+
+// Instructions have their names from the WebAssembly text format. Alignments are only hints.
+export const localGet = (local: number): Code => [0x20, local];
+export const localSet = (local: number): Code => [0x21, local];
+export const localTee = (local: number): Code => [0x22, local];
+export const i32Const = (value: number): Code => [0x41, ...signedLeb(value)];
+export const simd = (opcode: number, ...immediates: Code): Code => [0xfd, ...leb(opcode), ...immediates];
+export const v128Load = (offset: number): Code => simd(0x00, 4, ...leb(offset));
+export const f32x4Add: Code = simd(0xe4);
+
+// Every function has four i32 arguments, and the locals 4 to 11 of type v128. The first two arguments bound its `loop`.
+const END = 0;
+/** The local that holds the loop's current byte offset. */
+export const AT = 1;
+const LOCALS: Code = [1, 8, 0x7b];
+
+/**
+ * Returns a WebAssembly module that exports these functions and its memory, `mem`. Each function is one short loop, so assembling
+ * them here saves a toolchain.
+ */
+export function assemble(numPages: number, functions: Readonly<Record<string, Code>>): Uint8Array {
+  const bodies = Object.values(functions).map((code) => sized([...LOCALS, ...code, 0x0b]));
+  const types = bodies.map(() => [0]);
+  return Uint8Array.from([
+    ...[0x00, 0x61, 0x73, 0x6d, 0x01, 0x00, 0x00, 0x00], // magic, version
+    ...section(1, [[0x60, 4, 0x7f, 0x7f, 0x7f, 0x7f, 0]]), // type 0: (i32, i32, i32, i32) → (). An omitted argument is 0.
+    ...section(3, types),
+    ...section(5, [[0, ...leb(numPages)]]),
+    ...section(7, [...Object.keys(functions).map((name, index) => exported(name, 0, index)), exported('mem', 2, 0)]),
+    ...section(10, bodies),
+  ]);
+}
+
+/** Returns `do { code; AT += stepBytes } while (AT < END)`. */
+export function loop(stepBytes: number, code: Code): Code {
+  const next = [...localGet(AT), ...i32Const(stepBytes), 0x6a, ...localTee(AT), ...localGet(END), 0x49]; // i32.add, i32.lt_u
+  return [0x03, 0x40, ...code, ...next, 0x0d, 0, 0x0b]; // br_if 0, end
+}
+
+function exported(name: string, kind: number, index: number): Code {
+  return [...sized([...Buffer.from(name)]), kind, index];
+}
+
+function section(id: number, entries: readonly Code[]): Code {
+  return [id, ...sized([...leb(entries.length), ...entries.flat()])];
+}
+
+function sized(code: Code): Code {
+  return [...leb(code.length), ...code];
+}
+
+/** Encodes a non-negative integer in LEB128. */
+export function leb(value: number): Code {
+  return value < 0x80 ? [value] : [(value & 0x7f) | 0x80, ...leb(value >>> 7)];
+}
+
+/** Encodes a non-negative integer in signed LEB128, where bit 6 of the last byte is the sign. */
+function signedLeb(value: number): Code {
+  return value < 0x40 ? [value] : [(value & 0x7f) | 0x80, ...signedLeb(value >>> 7)];
+}
