@@ -8,6 +8,23 @@ export { compare, type CompareOptions, type CompareResult } from './compare.ts';
 export { embed, type EmbedOptions, type EmbedResult } from './embed.ts';
 export { evaluate, type EvaluateOptions, type EvaluateResult } from './evaluate.ts';
 export { type ImageInput, loadModel, type LoadModelOptions, type Model } from './load-model.ts';
+export { openIndex } from './open-index.ts';
+export type {
+  AddOptions,
+  Calibration,
+  Identification,
+  IdentifyOptions,
+  ImageIndex,
+  ImageSource,
+  IndexItem,
+  IndexModel,
+  ListOptions,
+  Match,
+  NewItem,
+  OpenIndexOptions,
+  Query,
+  SearchOptions,
+} from '@circlet/index';
 export type { ImageProgress } from './call.ts';
 export {
   type RecipeInput,

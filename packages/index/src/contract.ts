@@ -12,12 +12,14 @@ export interface IndexModel {
   readonly sha256: string;
   readonly dimension: number;
   /** The path or URL from which the commands load the model again. */
-  readonly source?: string;
+  readonly source?: string | undefined;
   /** The model's threshold for pairs. It helps while the index is too small to calibrate on. */
   readonly threshold?: Threshold | null;
-  /** The names of the classes that the model was trained on. Error rates that are measured on them are optimistic. */
-  readonly trainedClasses?: readonly string[];
   embed(images: readonly (Uint8Array | string)[]): Promise<Float32Array[]>;
+  /** Returns those labels of enrolled items that the model was trained on. Error rates on them are optimistic. */
+  trainedLabels?(
+    items: readonly { readonly label: string; readonly digest: string | null }[],
+  ): Promise<readonly string[]>;
 }
 
 /** What is stored with an item. */
@@ -109,6 +111,8 @@ export interface Identification extends Calibration {
 export interface ImageIndex extends AsyncDisposable {
   /** The folder, or the URL without its password. */
   readonly location: string;
+  /** The model whose embeddings the index holds. */
+  readonly model: Pick<IndexModel, 'sha256' | 'dimension' | 'source'>;
   /** Enrols an image or a vector, and returns its id. */
   add(item: Query, options: AddOptions): Promise<number>;
   /** Enrols all of the items or none, and returns their ids. */

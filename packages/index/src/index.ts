@@ -6,3 +6,5 @@
 
 export type * from './contract.ts';
 export { IndexError } from './errors.ts';
+export { markEmbedding } from './inputs.ts';
+export { isIndex, openIndex, type OpenIndexOptions } from './open-index.ts';

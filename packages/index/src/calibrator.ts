@@ -1,0 +1,97 @@
+// Keeps the scores behind an index's threshold up to date. They are measured again after a fixed fraction of the items
+// has changed, so their cost for each added item stays that of a few searches.
+import { calibrationAt, chooseThreshold } from './choose-threshold.ts';
+import type { Calibration, IdentifyOptions, IndexModel } from './contract.ts';
+import { IndexError } from './errors.ts';
+import { checkedRate, checkedThreshold } from './inputs.ts';
+import { measureScores, type Scores } from './measure-scores.ts';
+import type { Store, StoreState } from './store.ts';
+
+const DEFAULT_TARGET = 0.01;
+/** Scores are stale when this fraction of the items has changed, and useless at the second. */
+const [STALE, USELESS] = [0.1, 1];
+/** An index of more items than this goes on answering while its stale scores are measured again. */
+const LARGE_INDEX = 2000;
+/** There are enough probes for about 20 false identifications at the index's target, within these bounds. */
+const [MIN_PROBES, MAX_PROBES] = [2000, 100_000];
+
+export interface Calibrator {
+  current(options: IdentifyOptions): Promise<Calibration>;
+  /** Measures the scores now, and stores a given target. */
+  recalibrate(target: number | undefined): Promise<Calibration>;
+  /** Abandons a measurement in the background. */
+  stop(): Promise<void>;
+}
+
+export function calibrator(store: Store, model: IndexModel): Calibrator {
+  const stopping = new AbortController();
+  let scores: Scores | null = null;
+  let knownTarget: number | null = null;
+  let refreshing: Promise<Scores> | null = null;
+
+  async function measure({ target }: StoreState, newTarget: number | null): Promise<Scores> {
+    const wanted = Math.ceil(20 / (newTarget ?? target ?? DEFAULT_TARGET));
+    const numProbes = Math.min(MAX_PROBES, Math.max(MIN_PROBES, wanted));
+    const measured = (scores = await measureScores(store, model, numProbes, stopping.signal));
+    await store.writeScores(model, JSON.stringify(measured), newTarget).catch((error: unknown) => {
+      // The stored scores only save other processes the work, so an index on a full or read-only disk still answers.
+      if (newTarget !== null || !(error instanceof IndexError)) throw error;
+    });
+    return measured;
+  }
+
+  async function usableScores(state: StoreState): Promise<Scores> {
+    const drift = (): number =>
+      scores === null ? Infinity : (state.changes - scores.changes) / Math.max(1, scores.count);
+    // Another process may have measured the scores already, or more of them for a new target.
+    if (refreshing === null && (drift() > STALE || state.target !== knownTarget)) {
+      scores = (JSON.parse((await store.readScores()) ?? 'null') as Scores | null) ?? scores;
+      knownTarget = state.target;
+    }
+    while (drift() > STALE) {
+      refreshing ??= measure(state, null).finally(() => (refreshing = null));
+      if (drift() < USELESS && state.count > LARGE_INDEX) {
+        // A failure shows in the searches too, and the next call tries again.
+        refreshing.catch(() => undefined);
+        break;
+      }
+      await refreshing;
+    }
+    return scores as Scores;
+  }
+
+  let last: { readonly scores: Scores; readonly key: string; readonly calibration: Calibration } | null = null;
+  /** The last answer is remembered, since sorting the scores takes longer than searching a small index. */
+  function calibrationOf(measured: Scores, { count, target }: StoreState, options: IdentifyOptions): Calibration {
+    const { threshold, falseIdentificationRate = target ?? DEFAULT_TARGET } = options;
+    const key = [count, threshold, falseIdentificationRate].join();
+    if (last?.scores !== measured || last.key !== key) {
+      const goal = { count, target: falseIdentificationRate, pairs: model.threshold ?? null };
+      const calibration =
+        threshold === undefined ? chooseThreshold(measured, goal) : calibrationAt(measured, count, threshold);
+      last = { scores: measured, key, calibration };
+    }
+    return { ...last.calibration, warnings: [...last.calibration.warnings] };
+  }
+
+  return {
+    async current({ threshold, falseIdentificationRate: rate }) {
+      if (threshold !== undefined && rate !== undefined) {
+        throw new IndexError('INPUT', 'Both a threshold and a false identification rate were given. Give one of them.');
+      }
+      if (threshold !== undefined) checkedThreshold(threshold);
+      if (rate !== undefined) checkedRate(rate);
+      const state = await store.state();
+      return calibrationOf(await usableScores(state), state, { threshold, falseIdentificationRate: rate });
+    },
+    async recalibrate(rate) {
+      const state = await store.state();
+      const measured = await measure(state, rate === undefined ? null : checkedRate(rate));
+      return calibrationOf(measured, state, { falseIdentificationRate: rate });
+    },
+    async stop() {
+      stopping.abort();
+      await refreshing?.catch(() => undefined);
+    },
+  };
+}

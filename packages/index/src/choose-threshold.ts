@@ -1,0 +1,151 @@
+// Chooses the threshold of open-set identification from the scores of an index's own items.
+//
+// A stranger is one more label, so its score is distributed like the probes' impostor scores. Photos of one label are
+// alike, so labels count as the independent samples, and each weighs 1 (Lee, Barber and Willett, "Distribution-free
+// inference with hierarchical data", 2023).
+import { formatCount } from '@circlet/common';
+import { formatRate, type Threshold } from '@circlet/common/threshold';
+import type { Calibration } from './contract.ts';
+import type { Scores } from './measure-scores.ts';
+
+/** With fewer labels, the impostor scores say too little about strangers to state a rate. */
+const MIN_LABELS = 5;
+/** The threshold when neither the index nor the model offers anything to go by. */
+const LAST_RESORT = 0.8;
+/** A threshold lies this far above the scores that it rejects, which covers the rounding of float32 sums. */
+const MARGIN = 1e-5;
+const HIGH_MISS_RATE = 0.3;
+
+export interface ThresholdGoal {
+  /** The index's number of items now, which may have grown since the scores were measured. */
+  readonly count: number;
+  /** The fraction of strangers that may get a label. */
+  readonly target: number;
+  /** The model's threshold for pairs. */
+  readonly pairs: Threshold | null;
+}
+
+/** Returns the lowest threshold at which the expected rate of false identifications is at most the target. */
+export function chooseThreshold(scores: Scores, { count, target, pairs }: ThresholdGoal): Calibration {
+  const { values, numLabels, rateWith } = impostorsOf(scores, count);
+  if (numLabels < MIN_LABELS) {
+    const { threshold, origin } = fallback(scores, values[0]?.score, target, pairs);
+    return report(scores, { threshold, basis: 'fallback', falseIdentificationRate: null }, [
+      `The threshold is ${origin}, because an index of fewer than ${MIN_LABELS} labels cannot be calibrated. Enrol more labels, or give a threshold.`,
+    ]);
+  }
+  if (rateWith(0) <= target) {
+    let accepted = 0;
+    // Accepting all scores gives a rate above 1, so one of them is rejected.
+    const rejected = values.find(({ weight }) => rateWith((accepted += weight)) > target) as Weighted;
+    return { ...calibrationAt(scores, count, Math.min(1, rejected.score + MARGIN)), basis: 'index' };
+  }
+  // Beyond the highest score, the chance of a stranger falls as a power of its distance, which the tail's scores fit.
+  const threshold = 1 - distanceOf(values[0]) * (target / rateWith(0)) ** tailExponent(values);
+  return report(
+    scores,
+    { threshold: Math.min(1, threshold + MARGIN), basis: 'extrapolated', falseIdentificationRate: target },
+    [
+      `The threshold is extrapolated, because ${formatCount(numLabels)} labels can only show false identification rates down to ${formatRate(rateWith(0))}.`,
+    ],
+  );
+}
+
+/** Returns the error rates of a threshold. */
+export function calibrationAt(scores: Scores, count: number, threshold: number): Calibration {
+  const { values, numLabels, rateWith } = impostorsOf(scores, count);
+  const accepted = totalWeight(values.filter(({ score }) => score >= threshold));
+  const falseIdentificationRate = numLabels < MIN_LABELS ? null : Math.min(1, rateWith(accepted));
+  return report(scores, { threshold, basis: 'given', falseIdentificationRate }, []);
+}
+
+interface Weighted {
+  readonly score: number;
+  readonly weight: number;
+}
+
+/** Returns the scores of one kind in descending order, with weights that sum to 1 for each label. */
+function weighted({ probes }: Scores, kind: 'impostor' | 'genuine'): Weighted[] {
+  const known = probes.filter((probe) => probe[kind] !== null);
+  const sizes = new Map<number, number>();
+  for (const { group } of known) sizes.set(group, (sizes.get(group) ?? 0) + 1);
+  return known
+    .map((probe) => ({ score: probe[kind] as number, weight: 1 / (sizes.get(probe.group) as number) }))
+    .sort((a, b) => b.score - a.score);
+}
+
+function totalWeight(values: readonly Weighted[]): number {
+  return values.reduce((sum, { weight }) => sum + weight, 0);
+}
+
+/** `rateWith` gives the rate of false identifications at a threshold that accepts a given weight of the scores. */
+function impostorsOf(
+  scores: Scores,
+  count: number,
+): { values: Weighted[]; numLabels: number; rateWith: (accepted: number) => number } {
+  const values = weighted(scores, 'impostor');
+  const numLabels = Math.round(totalWeight(values));
+  // The stranger's own label may pass too, and it would raise the score of the probe that it comes close to.
+  const unseen = 1 + numLabels / values.length;
+  // Each item added since the measurement is one more chance of a false match.
+  const growth = Math.max(1, count / scores.count);
+  return { values, numLabels, rateWith: (accepted) => (growth * (accepted + unseen)) / (numLabels + 1) };
+}
+
+function distanceOf(value: Weighted | undefined): number {
+  return Math.max(MARGIN, 1 - (value?.score ?? 0));
+}
+
+/** Hill's estimator, on the highest fifth of the scores or at least ten. */
+function tailExponent(values: readonly Weighted[]): number {
+  const size = Math.max(Math.min(values.length - 1, 10), Math.floor(values.length / 5));
+  const edge = distanceOf(values[size]);
+  return values.slice(0, size).reduce((sum, value) => sum + Math.log(edge / distanceOf(value)), 0) / size;
+}
+
+/** Chooses a threshold for an index of very few labels, from what little is known. */
+function fallback(
+  scores: Scores,
+  impostor: number | undefined,
+  target: number,
+  pairs: Threshold | null,
+): { threshold: number; origin: string } {
+  const points = pairs === null ? [] : [pairs, ...pairs.stricter].sort((a, b) => a.value - b.value);
+  const point = points.find(({ falseAcceptRate }) => falseAcceptRate <= target) ?? points.at(-1);
+  if (point !== undefined && point.value > (impostor ?? -1)) {
+    return {
+      threshold: point.value,
+      origin: `the model's for pairs, with ${formatRate(point.falseAcceptRate)} false accepts`,
+    };
+  }
+  if (impostor === undefined) return { threshold: LAST_RESORT, origin: 'a guess' };
+  const genuine = weighted(scores, 'genuine').filter(({ score }) => score > impostor);
+  const typical = genuine[Math.floor(genuine.length / 2)]?.score;
+  return {
+    threshold: (impostor + (typical ?? 1)) / 2,
+    origin: `halfway from the similarity of the closest two labels to ${typical === undefined ? '1' : 'that within a label'}`,
+  };
+}
+
+/** Adds the miss rate and the warnings. */
+function report(scores: Scores, point: Omit<Calibration, 'missRate' | 'warnings'>, warnings: string[]): Calibration {
+  const genuine = weighted(scores, 'genuine');
+  const missed = genuine.filter(({ score }) => score < point.threshold);
+  const missRate = genuine.length === 0 ? null : totalWeight(missed) / totalWeight(genuine);
+  if (missRate !== null && missRate >= HIGH_MISS_RATE) {
+    warnings.push(
+      `${formatRate(missRate)} of photos of enrolled labels are missed. Enrol more photos of each, allow more false identifications, or train the model on such images.`,
+    );
+  }
+  if (scores.conflict !== null) {
+    warnings.push(
+      `Copies of one image have different labels, as items ${scores.conflict.join(' and ')} do. Remove the wrong ones.`,
+    );
+  }
+  if (scores.numTrained > 0) {
+    warnings.push(
+      `The model was trained on ${formatCount(scores.numTrained)} of the labels, so the rates are optimistic. Check them with photos that it has not seen.`,
+    );
+  }
+  return { ...point, missRate, warnings };
+}

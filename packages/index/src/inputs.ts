@@ -1,0 +1,117 @@
+// Checks what callers pass to an index, and turns it into what a store takes.
+import { readFile, stat } from 'node:fs/promises';
+import { fileURLToPath } from 'node:url';
+import { formatBytes, formatCount, isRecord, messageOf, readable } from '@circlet/common';
+import { MAX_IMAGE_BYTES } from '@circlet/data';
+import type { ImageSource, Query } from './contract.ts';
+import { IndexError } from './errors.ts';
+import type { StoredModel } from './store.ts';
+
+const MAX_LABEL_CHARACTERS = 500;
+const MAX_METADATA_BYTES = 2 ** 16;
+
+const modelOfEmbedding = new WeakMap<object, string>();
+
+/** Remembers which model made a vector, so that the index of another model can refuse it. It returns the vector. */
+export function markEmbedding(vector: Float32Array, modelSha256: string): Float32Array {
+  modelOfEmbedding.set(vector, modelSha256);
+  return vector;
+}
+
+export function isVector(query: Query): query is Float32Array | readonly number[] {
+  return query instanceof Float32Array || query instanceof Float64Array || Array.isArray(query);
+}
+
+/** Returns a copy of length 1. @throws IndexError unless the model could have made the vector */
+export function unitVector(vector: Float32Array | readonly number[], { sha256, dimension }: StoredModel): Float32Array {
+  if (!isVector(vector)) throw invalid('a vector of numbers', vector);
+  const maker = modelOfEmbedding.get(vector) ?? sha256;
+  if (maker !== sha256 || vector.length !== dimension) {
+    const given = maker === sha256 ? `of ${vector.length} numbers` : `of model ${maker.slice(0, 12)}`;
+    throw new IndexError(
+      maker === sha256 ? 'INPUT' : 'MODEL',
+      `Expected an embedding of ${dimension} numbers by model ${sha256.slice(0, 12)}, got one ${given}. Embed the image with the index's model.`,
+    );
+  }
+  let squares = 0;
+  for (let at = 0; at < dimension; at++) {
+    const value = vector[at];
+    squares += typeof value === 'number' ? value * value : NaN;
+  }
+  if (!(squares > 0 && squares < Infinity)) {
+    throw new IndexError('INPUT', 'Expected an embedding of finite numbers that are not all 0.');
+  }
+  const [unit, length] = [new Float32Array(dimension), Math.sqrt(squares)];
+  for (let at = 0; at < dimension; at++) unit[at] = (vector[at] as number) / length;
+  return unit;
+}
+
+export function pathOf(image: ImageSource): string | null {
+  if (image instanceof URL && image.protocol === 'file:') return fileURLToPath(image);
+  return typeof image === 'string' ? image : null;
+}
+
+/** @throws IndexError if it is no image file, or cannot be read */
+export async function imageBytes(image: ImageSource): Promise<Buffer> {
+  if (image instanceof Uint8Array) return Buffer.from(image.buffer, image.byteOffset, image.byteLength);
+  if (image instanceof ArrayBuffer) return Buffer.from(image);
+  if (image instanceof Blob) return Buffer.from(await image.arrayBuffer());
+  const path = pathOf(image);
+  if (path === null) throw invalid('an image as a path or bytes, or a vector', image);
+  try {
+    if ((await stat(path)).size > MAX_IMAGE_BYTES) throw new Error(`it is larger than ${formatBytes(MAX_IMAGE_BYTES)}`);
+    return await readFile(path);
+  } catch (cause) {
+    throw new IndexError('INPUT', `Cannot read the image ${readable(path, 500)}: ${messageOf(cause)}`, { cause });
+  }
+}
+
+/** Returns the label in NFC, since macOS and keyboards spell the same accented letter differently. @throws IndexError */
+export function checkedLabel(label: unknown): string {
+  const isText = typeof label === 'string' && label.trim() !== '' && !/[\p{Cc}\p{Cs}]/u.test(label);
+  if (isText && label.length <= MAX_LABEL_CHARACTERS) return label.normalize('NFC');
+  throw invalid(`a label of 1 to ${MAX_LABEL_CHARACTERS} printable characters`, label);
+}
+
+/** Returns the metadata as it will be read back. @throws IndexError */
+export function checkedMetadata(metadata: unknown = {}): Record<string, unknown> {
+  const expected = `metadata that is a JSON object of at most ${formatCount(MAX_METADATA_BYTES)} bytes`;
+  let json: string;
+  try {
+    json = JSON.stringify(metadata);
+  } catch {
+    throw invalid(expected, metadata);
+  }
+  const isPlain = isRecord(metadata) && !(metadata instanceof Map || metadata instanceof Set);
+  const copy: unknown = isPlain && Buffer.byteLength(json) <= MAX_METADATA_BYTES ? JSON.parse(json) : null;
+  if (isRecord(copy)) return copy;
+  throw invalid(expected, metadata);
+}
+
+/** @throws IndexError */
+export function checkedInteger(name: string, value: unknown, min: number): number {
+  if (typeof value === 'number' && Number.isSafeInteger(value) && value >= min) return value;
+  throw invalid(`${name} to be an integer of at least ${min}`, value);
+}
+
+/** @throws IndexError */
+export function checkedThreshold(value: unknown): number {
+  if (typeof value === 'number' && Math.abs(value) <= 1) return value;
+  throw invalid('a threshold from -1 to 1', value);
+}
+
+/** @throws IndexError */
+export function checkedRate(value: unknown): number {
+  if (typeof value === 'number' && value > 0 && value < 1) return value;
+  throw invalid('a false identification rate between 0 and 1, such as 0.01', value);
+}
+
+function invalid(expected: string, value: unknown): IndexError {
+  const text =
+    typeof value === 'string'
+      ? `'${value}'`
+      : typeof value === 'object' && value !== null
+        ? Object.prototype.toString.call(value)
+        : String(value);
+  return new IndexError('INPUT', `Expected ${expected}, got ${readable(text, 60)}.`);
+}

@@ -1,0 +1,101 @@
+// The connection to an index's SQLite file: its settings, transactions and errors.
+import { mkdirSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { messageOf } from '@circlet/common';
+import type Database from 'libsql';
+import { IndexError } from './errors.ts';
+import { LOCK_TIMEOUT_MS } from './store.ts';
+
+export type Row = Readonly<Record<string, unknown>>;
+
+export interface SqliteFile {
+  /** Runs one statement inside `read` or `write`, and returns its rows. Blobs arrive as ArrayBuffers. */
+  query(sql: string, ...parameters: (string | number | Uint8Array | null)[]): Row[];
+  read<Result>(work: () => Result): Promise<Result>;
+  /** Runs `work` as one transaction, which is on the disk when the promise resolves. */
+  write<Result>(work: () => Result): Promise<Result>;
+  /** Rewrites the file without its unused space, or throws at once. */
+  vacuum(): void;
+  close(): void;
+}
+
+/**
+ * A rollback journal is deleted at each commit, whereas a write-ahead log would keep removed items. With the default
+ * pages of 4 KiB, a vector of 512 dimensions would take a page of its own.
+ */
+const SETTINGS = `PRAGMA page_size = 32768; PRAGMA journal_mode = DELETE; PRAGMA synchronous = EXTRA;
+  PRAGMA fullfsync = ON; PRAGMA secure_delete = ON; PRAGMA temp_store = FILE`;
+
+/** SQLite's wait for a lock blocks the event loop, so it is short and is repeated. */
+const BLOCKING_WAIT_MS = 20;
+const [SQLITE_BUSY, SQLITE_CORRUPT, SQLITE_NOTADB] = [5, 11, 26];
+
+export async function openSqliteFile(path: string): Promise<SqliteFile> {
+  let database: Database.Database;
+  try {
+    // The files may hold people's faces, so only their owner can enter a new folder.
+    mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+    database = new (await import('libsql')).default(path);
+    database.exec(`PRAGMA busy_timeout = ${BLOCKING_WAIT_MS}`);
+  } catch (cause) {
+    throw storageError(path, cause);
+  }
+  const statements = new Map<string, Database.Statement>();
+
+  async function whenUnlocked<Result>(attempt: () => Result): Promise<Result> {
+    const deadlineMs = performance.now() + LOCK_TIMEOUT_MS;
+    for (;;) {
+      try {
+        return attempt();
+      } catch (cause) {
+        if (cause instanceof IndexError) throw cause;
+        if (primaryCode(cause) !== SQLITE_BUSY) throw storageError(path, cause);
+        if (performance.now() > deadlineMs) {
+          throw new IndexError('BUSY', `Another process keeps ${path} locked. Try again when it has finished.`);
+        }
+      }
+      await sleep(BLOCKING_WAIT_MS);
+    }
+  }
+  function transaction<Result>(begin: string, work: () => Result): Result {
+    try {
+      database.exec(begin);
+      const result = work();
+      database.exec('COMMIT');
+      return result;
+    } finally {
+      if (database.inTransaction) database.exec('ROLLBACK');
+    }
+  }
+
+  await whenUnlocked(() => database.exec(SETTINGS));
+  return {
+    query(sql, ...parameters) {
+      const statement = statements.get(sql) ?? database.prepare(sql);
+      statements.set(sql, statement);
+      if (sql.startsWith('SELECT')) return statement.all(parameters) as Row[];
+      statement.run(parameters);
+      return [];
+    },
+    // Both take their lock first, so that no later statement has to wait.
+    read: (work) => whenUnlocked(() => transaction('BEGIN; PRAGMA schema_version', work)),
+    write: (work) => whenUnlocked(() => transaction('BEGIN EXCLUSIVE', work)),
+    vacuum: () => void database.exec('VACUUM'),
+    close() {
+      statements.clear();
+      database.close();
+    },
+  };
+}
+
+function primaryCode(error: unknown): number {
+  return ((error as { rawCode?: number }).rawCode ?? 0) & 0xff;
+}
+
+function storageError(path: string, cause: unknown): IndexError {
+  const [fault, remedy] = [SQLITE_CORRUPT, SQLITE_NOTADB].includes(primaryCode(cause))
+    ? (['FORMAT', 'Restore it from a backup, or choose another folder'] as const)
+    : (['STORAGE', 'Nothing was changed. Check the free space and the permissions'] as const);
+  return new IndexError(fault, `Cannot use ${path}: ${messageOf(cause)}. ${remedy}.`, { cause });
+}

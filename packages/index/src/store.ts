@@ -1,0 +1,130 @@
+import type { IndexItem, IndexModel, ListOptions } from './contract.ts';
+import { IndexError } from './errors.ts';
+
+/** The version of the tables. A change to them needs a migration. */
+export const FORMAT_VERSION = 1;
+
+/** A call waits this long for another process's lock. */
+export const LOCK_TIMEOUT_MS = 60_000;
+
+export type StoredModel = Pick<IndexModel, 'sha256' | 'dimension' | 'source'>;
+
+export interface StoreState {
+  readonly model: StoredModel;
+  readonly count: number;
+  /** The number of items ever added, removed or embedded again. */
+  readonly changes: number;
+  /** The target rate of false identifications, if one was chosen. */
+  readonly target: number | null;
+}
+
+export interface StoredItem extends IndexItem {
+  /** The `imageDigest` of the image file, if there was one. */
+  readonly digest: string | null;
+}
+
+export interface StoredMatch extends StoredItem {
+  readonly similarity: number;
+}
+
+export interface SampledItem extends StoredItem {
+  readonly vector: Float32Array;
+  /** The number of items that have its label. */
+  readonly labelSize: number;
+}
+
+export interface NewRow extends Omit<StoredItem, 'id'> {
+  /** Its length is 1, as is that of every vector that a store sees. */
+  readonly vector: Float32Array;
+  readonly image: Uint8Array | null;
+  /** The thumbnail by which copies of the image are recognised. */
+  readonly fingerprint: Uint8Array | null;
+}
+
+export interface StoreQuery {
+  readonly vector: Float32Array;
+  /** Items of this label are left out. */
+  readonly exceptLabel?: string;
+}
+
+/** Where an index keeps its items. Each method is one transaction, and those that take a model refuse any but the store's. */
+export interface Store {
+  readonly location: string;
+  state(): Promise<StoreState>;
+  add(model: StoredModel, rows: readonly NewRow[]): Promise<number[]>;
+  remove(which: readonly number[] | { readonly label: string }): Promise<number>;
+  list(options: ListOptions): Promise<StoredItem[]>;
+  /** Returns the `k` nearest items of each query, nearest first. */
+  nearest(model: StoredModel, queries: readonly StoreQuery[], k: number): Promise<StoredMatch[][]>;
+  /** Returns the kept copy of an item's image. */
+  image(id: number): Promise<Buffer | null>;
+  fingerprints(ids: readonly number[]): Promise<Map<number, Uint8Array>>;
+  /** Returns the items of {@link sampleSql} with their vectors. */
+  sample(size: number): Promise<SampledItem[]>;
+  /** Switches to another model. It changes nothing, and returns false, if an item has no new vector. */
+  replaceVectors(model: StoredModel, vectors: ReadonlyMap<number, Float32Array>): Promise<boolean>;
+  /** Returns what {@link writeScores} stored for the current model. */
+  readScores(): Promise<string | null>;
+  writeScores(model: StoredModel, json: string, target: number | null): Promise<void>;
+  close(): Promise<void>;
+}
+
+/**
+ * Returns a query for the ids and label sizes of a sample that takes one item of every label, then a second of each, and so on. A
+ * multiplicative hash of the ids stands in for a shuffle, so that every process draws the same sample.
+ */
+export function sampleSql(table: string, size: number): string {
+  const shuffled = (id: string): string => `(${id} % 2147483648) * 2654435761 % 4294967296`;
+  return `SELECT id, label_size FROM (
+      SELECT id, row_number() OVER (PARTITION BY label ORDER BY ${shuffled('id')}) AS turn,
+        min(id) OVER (PARTITION BY label) AS first_id, count(*) OVER (PARTITION BY label) AS label_size
+      FROM ${table} WHERE label IS NOT NULL
+    ) AS ranked ORDER BY turn, ${shuffled('first_id')} LIMIT ${size}`;
+}
+
+/** Parses the single row of a store's `state` table. @throws IndexError if a newer release wrote it */
+export function parseState(location: string, row: Readonly<Record<string, unknown>>): StoreState {
+  if (row['version'] !== FORMAT_VERSION) {
+    throw new IndexError(
+      'FORMAT',
+      `${location} has format ${String(row['version'])}, and this release reads format ${FORMAT_VERSION}. Upgrade Circlet.`,
+    );
+  }
+  return {
+    model: JSON.parse(row['model'] as string) as StoredModel,
+    count: Number(row['count']),
+    changes: Number(row['changes']),
+    target: row['target'] as number | null,
+  };
+}
+
+export function modelJson({ sha256, dimension, source }: StoredModel): string {
+  return JSON.stringify({ sha256, dimension, source });
+}
+
+/** The columns that {@link parseItem} reads. */
+export const ITEM_COLUMNS = 'id, label, metadata, path, digest';
+
+export function parseItem({ id, label, metadata, path, digest }: Readonly<Record<string, unknown>>): StoredItem {
+  return {
+    id: Number(id),
+    label: label as string,
+    metadata: JSON.parse(metadata as string) as IndexItem['metadata'],
+    path: path as string | null,
+    digest: digest as string | null,
+  };
+}
+
+/** Cosines between two models' embeddings mean nothing. @throws IndexError unless the models are the same */
+export function assertSameModel(location: string, stored: StoredModel, given: StoredModel): void {
+  if (stored.sha256 === given.sha256) return;
+  const name = ({ sha256, source }: StoredModel): string => sha256.slice(0, 12) + (source ? ` (${source})` : '');
+  throw new IndexError(
+    'MODEL',
+    `${location} holds embeddings of model ${name(stored)}, not of model ${name(given)}. Use the first, or switch to the second with: circlet index reembed --index=${location} --model=${given.source ?? 'MODEL'}`,
+  );
+}
+
+export function noIndexError(location: string): IndexError {
+  return new IndexError('FORMAT', `There is no index at ${location}. Start one with: circlet index add`);
+}

@@ -1,0 +1,166 @@
+// Both stores must pass these tests.
+import { rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { temporaryFolder } from '../../../../vitest.folders.ts';
+import { failure } from '../../../../vitest.matchers.ts';
+import { isIndex, openIndex } from '../../src/index.ts';
+import { photo, pixelModel, randomVector, range, vectorModel, view, views } from './inputs.ts';
+
+const model = pixelModel(8);
+
+/** @param newLocation - Returns the location of an index that does not exist yet. */
+export function storeSuite(newLocation: () => string): void {
+  it('adds, lists and removes items, which last, and never reuses an id', async () => {
+    const location = newLocation();
+    const metadata = { price: 4.5, tags: ['ü', '杯\0'], nested: { none: null } };
+    const first = await openIndex(location, { model });
+    const mug = await first.add(await photo(1), { label: 'caf\u0065\u0301 "mug"', metadata });
+    const cups = await first.addAll([2, 3, 4].map((key) => ({ vector: randomVector(64, key), label: '007' })));
+    await first.close();
+    await expect(first.count()).rejects.toThrow(failure('CIRCLET_INDEX_INPUT'));
+
+    await using index = await openIndex(location);
+    expect(isIndex(location)).toBe(true);
+    expect(await index.list({ label: 'caf\u00e9 "mug"' })).toEqual([
+      { id: mug, label: 'caf\u00e9 "mug"', metadata, path: null },
+    ]);
+    expect((await index.list({ after: mug, limit: 2 })).map(({ id }) => id)).toEqual(cups.slice(0, 2));
+    expect([await index.image(mug), await index.image(cups[0] as number)]).toEqual([await photo(1), null]);
+    expect([await index.remove(mug), await index.remove(mug), await index.image(mug)]).toEqual([1, 0, null]);
+    expect([await index.remove({ label: '7' }), await index.remove({ label: '007' }), await index.count()]).toEqual([
+      0, 3, 0,
+    ]);
+    expect(await index.identify(randomVector(64, 2))).toMatchObject({ label: null, similarity: null, neighbours: [] });
+    expect(await index.add(randomVector(64, 5), { label: 'new' })).toBeGreaterThan(Math.max(...cups));
+  });
+
+  it.each([3, 130, 2048])(
+    'finds the nearest of vectors of %d dimensions, as another writer changes them',
+    async (dimension) => {
+      const options = { model: vectorModel(dimension) };
+      const location = newLocation();
+      const [one, other] = await Promise.all([openIndex(location, options), openIndex(location, options)]);
+      await using reader = one;
+      await using writer = other;
+      const vectors = new Map<number, Float32Array>();
+      for (const round of [0, 1]) {
+        const added = range(0, 70).map((key) => randomVector(dimension, round, key));
+        const ids = await writer.addAll(
+          added.map((vector) => ({ vector: vector.map((value) => 3 * value), label: 'a' })),
+        );
+        ids.forEach((id, at) => vectors.set(id, added[at] as Float32Array));
+        const removed = [...vectors.keys()].filter((id) => id % 3 === round);
+        await writer.remove(removed);
+        removed.forEach((id) => vectors.delete(id));
+
+        const query = randomVector(dimension, 99);
+        const expected = [...vectors]
+          .map(([id, vector]) => ({
+            id,
+            similarity: vector.reduce((sum, value, at) => sum + value * (query[at] as number), 0),
+          }))
+          .sort((a, b) => b.similarity - a.similarity);
+        const close = expected.map(({ id, similarity }) => ({
+          id,
+          similarity: expect.closeTo(similarity, 5) as number,
+        }));
+        expect(await reader.search(query, { k: 5 })).toMatchObject(close.slice(0, 5));
+        expect(await reader.search([...query], { k: 5000 })).toMatchObject(close);
+        expect(await reader.search(query, { threshold: (expected[2]?.similarity as number) - 1e-6 })).toHaveLength(3);
+      }
+    },
+  );
+
+  it('refuses bad input, and adds nothing of a batch that has some', async () => {
+    await using index = await openIndex(newLocation(), { model });
+    const vector = randomVector(64, 1);
+    const faults = [
+      ...['', ' ', 'a\0b', '\ud800', 7, undefined].map((label) => ({ label })),
+      ...[[1], 'text', { big: 1n }, new Map([[1, 2]]), { long: 'x'.repeat(70_000) }].map((metadata) => ({ metadata })),
+      ...[new Float32Array(64), vector.map(() => NaN), [1, 2], undefined].map((bad) => ({ vector: bad })),
+      { image: 'no-such-file.jpg' },
+    ];
+    for (const fault of faults) {
+      const items = [
+        { vector, label: 'good' },
+        { vector, label: 'good', ...(fault as object) },
+      ];
+      await expect(index.addAll(items)).rejects.toThrow(failure('CIRCLET_INDEX_INPUT'));
+    }
+    for (const options of [
+      { k: 0 },
+      { threshold: 2 },
+      { falseIdentificationRate: 5 },
+      { threshold: 0, falseIdentificationRate: 0.1 },
+    ]) {
+      await expect(index.identify(vector, options)).rejects.toThrow(failure('CIRCLET_INDEX_INPUT'));
+    }
+    await expect(index.remove({} as never)).rejects.toThrow(failure('CIRCLET_INDEX_INPUT'));
+    expect(await index.count()).toBe(0);
+    await expect(openIndex(newLocation(), { model, create: false })).rejects.toThrow(failure('CIRCLET_INDEX_FORMAT'));
+  });
+
+  it('refuses another model and its vectors, until it is embedded again from unchanged images', async () => {
+    await using folder = await temporaryFolder();
+    const [location, path, next] = [newLocation(), join(folder.path, 'a.png'), pixelModel(6)];
+    writeFileSync(path, await photo(1));
+    await using old = await openIndex(location, { model });
+    const byPath = await old.add(path, { label: 'one' });
+    await old.add(new Blob([new Uint8Array(await photo(2))]), { label: 'two', metadata: { kept: true } });
+    const withoutImage = await old.add(await photo(3), { label: 'three', keepImage: false });
+    await expect(openIndex(location, { model: next })).rejects.toThrow(failure('CIRCLET_INDEX_MODEL', 'reembed'));
+    await using twin = await openIndex(newLocation(), { model: vectorModel(64) });
+    const [foreign] = (await model.embed([path])) as [Float32Array];
+    await expect(twin.add(foreign, { label: 'one' })).rejects.toThrow(failure('CIRCLET_INDEX_MODEL'));
+
+    writeFileSync(path, await photo(9));
+    const lost = failure('CIRCLET_INDEX_IMAGES', byPath, path, withoutImage, 'three');
+    await expect(openIndex(location, { model: next, reembed: true })).rejects.toThrow(lost);
+    expect(await old.search(await photo(1), { k: 1 })).toMatchObject([{ id: byPath, path, similarity: 1 }]);
+
+    writeFileSync(path, await photo(1));
+    await old.remove(withoutImage);
+    let late: Promise<number> | undefined;
+    const interrupted = {
+      ...next,
+      embed: async (images: readonly (Uint8Array | string)[]) => {
+        await (late ??= photo(4).then((image) => old.add(image, { label: 'late' })));
+        return next.embed(images);
+      },
+    };
+    await using index = await openIndex(location, { model: interrupted, reembed: true });
+    rmSync(path);
+    for (const [thing, label] of [
+      [1, 'one'],
+      [2, 'two'],
+      [4, 'late'],
+    ] as const) {
+      expect(await index.search(await photo(thing), { k: 1 })).toMatchObject([{ label, similarity: 1 }]);
+    }
+    await expect(old.search(await photo(1))).rejects.toThrow(failure('CIRCLET_INDEX_MODEL'));
+    await expect(old.add(await photo(1), { label: 'one' })).rejects.toThrow(failure('CIRCLET_INDEX_MODEL'));
+  });
+
+  it('says unknown for strangers at the stated rate, and shares its target', async () => {
+    const [location, options] = [newLocation(), { model: vectorModel(16) }];
+    await using index = await openIndex(location, options);
+    await index.addAll(views(16, range(0, 150), 2));
+    const stated = await index.calibrate({ falseIdentificationRate: 0.2 });
+    expect(stated).toMatchObject({ basis: 'index', falseIdentificationRate: expect.closeTo(0.2, 1) as number });
+    await using other = await openIndex(location, options);
+    const answers = await Promise.all(range(1000, 1200).map((thing) => other.identify(view(16, thing, 0))));
+    expect(answers[0]?.threshold).toBe(stated.threshold);
+    expect(Math.abs(answers.filter(({ label }) => label !== null).length / 200 - 0.2)).toBeLessThan(0.1);
+  });
+
+  it('finds the nearest other label beyond the many photos of one', async () => {
+    await using index = await openIndex(newLocation(), { model: vectorModel(16) });
+    await index.addAll(
+      range(0, 5).flatMap((thing) =>
+        range(0, 20).map((shot) => ({ vector: view(16, thing, shot, 0.1), label: String(thing) })),
+      ),
+    );
+    expect(await index.calibrate({ falseIdentificationRate: 0.3 })).toMatchObject({ basis: 'index', missRate: 0 });
+  });
+}
