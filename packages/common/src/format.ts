@@ -16,6 +16,19 @@ export function formatCount(value: number): string {
   return value.toLocaleString('en');
 }
 
+/** Formats a score with the digits that the half-width of its confidence interval justifies: `0.31 ± 0.05`. */
+export function formatScore(value: number, margin?: number): string {
+  if (margin === undefined || !(margin > 0)) return value.toFixed(3);
+  // A margin keeps two digits if it begins with 1 or 2, and one otherwise.
+  const decimals = Math.min(4, Math.max(2, Math.ceil(-Math.log10(margin / 2.95))));
+  return `${value.toFixed(decimals)} ± ${Math.max(margin, 1e-4).toFixed(decimals)}`;
+}
+
+/** Formats a speed such as images per second. Below 10 it keeps two significant digits, so it never reads 0. */
+export function formatSpeed(perSecond: number): string {
+  return perSecond < 10 ? String(Number(perSecond.toPrecision(2))) : perSecond.toFixed(0);
+}
+
 /** Formats a duration in its two largest units: `75` becomes `1 min 15 s`. */
 export function duration(seconds: number): string {
   const rounded = Math.round(seconds);

@@ -44,8 +44,28 @@ export function thresholdFromMetadata(metadata: Readonly<Record<string, unknown>
 /** @throws SyntaxError unless the text is a threshold as JSON */
 export function parseThreshold(json: string): Threshold {
   const value: unknown = JSON.parse(json);
-  if (isThreshold(value)) return value;
+  if (isThreshold(value)) return withUnfitWarning(value);
   throw new SyntaxError('it lacks a value, error rates or numbers of pairs');
+}
+
+/** From this error rate on, a model cannot decide whether two images show the same thing. */
+const UNFIT_ERROR_RATE = 0.25;
+const UNFIT = 'This model is not fit for use';
+
+/** Returns a warning, with what to try, if either error rate is too high for decisions. Otherwise it returns null. */
+export function unfitWarning(rates: Omit<OperatingPoint, 'value'>): string | null {
+  if (Math.max(rates.falseAcceptRate, rates.falseRejectRate) < UNFIT_ERROR_RATE) return null;
+  return (
+    `${UNFIT} in deciding whether two images match (${formatErrorRates(rates)}); at best it ranks candidates for a person to check. ` +
+    'Look for wrong labels with `circlet inspect --model`, crop the images to the object, add classes and images, or train longer or from a larger pretrained model.'
+  );
+}
+
+/** Puts {@link unfitWarning} first among a threshold's warnings, if it applies and is missing. */
+export function withUnfitWarning(threshold: Threshold): Threshold {
+  const warning = unfitWarning(threshold);
+  if (warning === null || threshold.warnings.some((text) => text.startsWith(UNFIT))) return threshold;
+  return { ...threshold, warnings: [warning, ...threshold.warnings] };
 }
 
 export function isThreshold(value: unknown): value is Threshold {

@@ -56,7 +56,7 @@ export {
   type ReIdentificationOptions,
   type ReIdentificationScores,
 } from './re-identification.ts';
-export { evaluateRetrieval, type RetrievalOptions, type RetrievalScores } from './retrieval.ts';
+export { evaluateRetrieval, type RetrievalOptions, type RetrievalScores, scoreDifference } from './retrieval.ts';
 export {
   type FoundNeighbours,
   type RetrievalExtremes,
@@ -68,6 +68,7 @@ export { type ScoreBins, scoreBins } from './score-bins.ts';
 export { type GalleryNeighbours, searchGallery, type SearchOptions } from './search-gallery.ts';
 export { type BlockOptions, plainSimilarityBlock, type SimilarityBlock } from './similarity.ts';
 export { type FarRule, type TarAtFar, tarAtFar } from './tar-at-far.ts';
+export { type ClassSums } from './uncertainty.ts';
 export { evaluateVerification, type VerificationOptions, type VerificationScores } from './verification.ts';
 export { templateEmbeddings, type TemplateEmbeddings, type TemplateOptions } from './templates.ts';
 export {

@@ -5,6 +5,7 @@ import { checkedReRanking, forEachReRankedQuery, type ReRanking } from './k-reci
 import { positiveRanks } from './positive-ranks.ts';
 import { type BlockOptions, forEachQuery } from './similarity.ts';
 import { rankChances } from './single-shot.ts';
+import { estimateOverClasses, MARGINS, queryTally } from './uncertainty.ts';
 
 /** Embeddings of people, with the camera that took each image. */
 export interface CameraEmbeddings extends LabelledEmbeddings {
@@ -38,6 +39,8 @@ export interface ReIdentificationScores {
   readonly mapTrapezoid: number;
   /** The mean inverse negative penalty: a query's number of matches divided by the rank of its last match. */
   readonly minp: number;
+  /** The half-width of each metric's 95% confidence interval over people. CMC@K is named `cmcK`. */
+  readonly margins: Readonly<Record<string, number>>;
   readonly numValidQueries: number;
   /** The number of queries that are excluded because they have no match from another camera. */
   readonly numSkippedQueries: number;
@@ -64,11 +67,11 @@ export async function evaluateReIdentification(options: ReIdentificationOptions)
   const byLabel = positionsByLabel(options.gallery.labels);
   const junk = byLabel.get(junkLabel) ?? [];
   const scratch = new Uint8Array(gallery.count);
-  const hits = new Map(ks.map((k) => [k, 0]));
+  const tally = queryTally<string>();
   const highestK = Math.max(1, ...ks);
   const others = (label: number): number[][] =>
     [...byLabel].filter(([other]) => other !== label && other !== junkLabel).map(([, images]) => images);
-  let [numValid, sumPlain, sumTrapezoid, sumInp] = [0, 0, 0, 0];
+  let numValid = 0;
   const visit = (query: number, row: Float32Array): void => {
     const label = options.queries.labels[query] ?? NaN;
     const camera = options.queries.cameras[query];
@@ -81,11 +84,13 @@ export async function evaluateReIdentification(options: ReIdentificationOptions)
     const chances = singleShot ? rankChances(row, positives, others(label), highestK) : null;
     const hitWithin = (k: number): number =>
       chances?.subarray(0, k).reduce((sum, chance) => sum + chance) ?? Number((ranks[0] as number) <= k);
-    for (const k of ks) hits.set(k, (hits.get(k) ?? 0) + hitWithin(k));
     const { plain, trapezoid } = averagePrecision(ranks);
-    sumPlain += plain;
-    sumTrapezoid += trapezoid;
-    sumInp += ranks.length / (ranks.at(-1) as number);
+    tally.add(label, {
+      ...Object.fromEntries(ks.map((k) => [`cmc${k}`, hitWithin(k)])),
+      map: plain,
+      mapTrapezoid: trapezoid,
+      minp: ranks.length / (ranks.at(-1) as number),
+    });
   };
   if (reRanking === undefined) await forEachQuery(queries, gallery, options, visit);
   else await forEachReRankedQuery(queries, gallery, { ...options, reRanking }, visit);
@@ -94,12 +99,15 @@ export async function evaluateReIdentification(options: ReIdentificationOptions)
       `re-identification needs a query whose person another camera saw in the gallery, none of ${queries.count} has one`,
     );
   }
+  const estimate = (metric: string) => estimateOverClasses(tally.byClass(metric));
+  const metrics = [...ks.map((k) => `cmc${k}`), 'map', 'mapTrapezoid', 'minp'];
   return {
     protocol: 're-identification',
-    cmc: Object.fromEntries(ks.map((k) => [k, (hits.get(k) ?? 0) / numValid])),
-    map: sumPlain / numValid,
-    mapTrapezoid: sumTrapezoid / numValid,
-    minp: sumInp / numValid,
+    cmc: Object.fromEntries(ks.map((k) => [k, estimate(`cmc${k}`).mean])),
+    map: estimate('map').mean,
+    mapTrapezoid: estimate('mapTrapezoid').mean,
+    minp: estimate('minp').mean,
+    margins: Object.fromEntries(metrics.map((metric) => [metric, estimate(metric).margin])),
     numValidQueries: numValid,
     numSkippedQueries: queries.count - numValid,
     numZeroEmbeddings: queries.numZero + gallery.numZero,
@@ -111,6 +119,7 @@ export async function evaluateReIdentification(options: ReIdentificationOptions)
       ties: 'by gallery index, lowest first',
       cmc: singleShot ? 'one gallery image of each person, mean over all draws' : 'all gallery images',
       map: 'plain: mean over hits of hits so far / rank; mapTrapezoid: precision averaged with the one just before the hit, 1 before rank 1',
+      margins: MARGINS,
     },
   };
 }

@@ -9,6 +9,7 @@ import {
 import { EvaluationInputError } from './errors.ts';
 import { positiveRanks } from './positive-ranks.ts';
 import { type BlockOptions, forEachQuery } from './similarity.ts';
+import { type ClassSums, estimateOverClasses, MARGINS, queryTally } from './uncertainty.ts';
 
 /** Labelled embeddings, optionally with the camera of each image. */
 interface EmbeddingsWithCameras extends LabelledEmbeddings {
@@ -26,6 +27,8 @@ export interface RetrievalOptions extends EmbeddingsWithCameras, BlockOptions {
   readonly ks?: readonly number[];
 }
 
+type Metric = 'recallAt1' | 'recallAt2' | 'recallAt4' | 'recallAt8' | 'map' | 'mapAtR' | 'rPrecision';
+
 export interface RetrievalScores {
   readonly protocol: 'retrieval';
   /** The fraction of queries whose nearest neighbor has their class. */
@@ -41,6 +44,10 @@ export interface RetrievalScores {
   readonly mapAtR: number;
   /** The mean fraction of the R nearest neighbors that have the query's class. */
   readonly rPrecision: number;
+  /** The half-width of each metric's 95% confidence interval over classes. Recall@K is named `recallAtK`. */
+  readonly margins: Readonly<Record<Metric | `recallAt${number}`, number>>;
+  /** The sums of each class, with which {@link scoreDifference} compares two models. */
+  readonly perClass: Readonly<Record<Metric, ClassSums>>;
   /** The number of queries that the metrics average over. */
   readonly numQueries: number;
   readonly numGallery: number;
@@ -54,8 +61,8 @@ export interface RetrievalScores {
 /**
  * Computes Recall@K, mAP, MAP@R and R-precision of nearest-neighbor retrieval by cosine similarity.
  *
- * R is the number of other gallery entries of the query's class. A query is excluded from its own results by index, so exact
- * duplicates are handled correctly.
+ * R is the number of other gallery entries of the query's class. A query is excluded from its own results by index, so a
+ * copy of it counts as a match.
  *
  * @throws EvaluationInputError if no query has a match in the gallery
  * @example
@@ -77,9 +84,9 @@ export async function evaluateRetrieval(options: RetrievalOptions): Promise<Retr
     assertOnePerEmbedding(galleryCameras ?? [], gallery.count, 'cameras of the gallery');
   }
 
-  const hits = new Map(ks.map((k) => [k, 0]));
+  const tally = queryTally<string>();
   const scratch = new Uint8Array(gallery.count);
-  let [numQueries, sumMap, sumMapAtR, sumRPrecision] = [0, 0, 0, 0];
+  let numQueries = 0;
   await forEachQuery(queries, gallery, options, (query, row) => {
     const mates = byLabel.get(options.labels[query] ?? NaN) ?? [];
     const isLeftOut = (index: number): boolean =>
@@ -88,13 +95,15 @@ export async function evaluateRetrieval(options: RetrievalOptions): Promise<Retr
     if (positives.length === 0) return;
     const ranks = positiveRanks(row, positives, mates.filter(isLeftOut), scratch);
     numQueries += 1;
-    for (const k of ks) if ((ranks[0] as number) <= k) hits.set(k, (hits.get(k) ?? 0) + 1);
     const r = positives.length;
     const inside = ranks.filter((rank) => rank <= r);
-    sumRPrecision += inside.length / r;
-    sumMap += averagePrecision(ranks).plain;
-    // The i-th match has rank ranks[i − 1], at which the precision is i / rank.
-    inside.forEach((rank, index) => (sumMapAtR += (index + 1) / rank / r));
+    tally.add(options.labels[query] as number, {
+      ...Object.fromEntries(ks.map((k) => [`recallAt${k}`, Number((ranks[0] as number) <= k)])),
+      map: averagePrecision(ranks).plain,
+      // The i-th match has rank ranks[i − 1], at which the precision is i / rank.
+      mapAtR: inside.reduce((total, rank, index) => total + (index + 1) / rank, 0) / r,
+      rPrecision: inside.length / r,
+    });
   });
   if (numQueries === 0) {
     throw new EvaluationInputError(
@@ -102,18 +111,26 @@ export async function evaluateRetrieval(options: RetrievalOptions): Promise<Retr
     );
   }
 
-  const recallAt = Object.fromEntries(ks.map((k) => [k, (hits.get(k) ?? 0) / numQueries])) as Record<number, number>;
-  const recall = (k: number): number => recallAt[k] as number;
+  const metrics = [...ks.map((k) => `recallAt${k}`), 'map', 'mapAtR', 'rPrecision'];
+  const byMetric = <T>(valueOf: (sums: ClassSums) => T) =>
+    Object.fromEntries(metrics.map((metric) => [metric, valueOf(tally.byClass(metric))])) as Record<
+      Metric | `recallAt${number}`,
+      T
+    >;
+  const means = byMetric((sums) => estimateOverClasses(sums).mean);
+  const recall = (k: number): number => means[`recallAt${k}`] as number;
   return {
     protocol: 'retrieval',
     recallAt1: recall(1),
     recallAt2: recall(2),
     recallAt4: recall(4),
     recallAt8: recall(8),
-    recallAt,
-    map: sumMap / numQueries,
-    mapAtR: sumMapAtR / numQueries,
-    rPrecision: sumRPrecision / numQueries,
+    recallAt: Object.fromEntries(ks.map((k) => [k, recall(k)])),
+    map: means.map,
+    mapAtR: means.mapAtR,
+    rPrecision: means.rPrecision,
+    margins: byMetric((sums) => estimateOverClasses(sums).margin),
+    perClass: byMetric((sums) => sums),
     numQueries,
     numGallery: gallery.count,
     numLoneQueries: queries.count - numQueries,
@@ -129,8 +146,32 @@ export async function evaluateRetrieval(options: RetrievalOptions): Promise<Retr
       map: 'plain: mean over hits of hits so far / rank, over the whole gallery',
       mapAtR:
         'R = gallery entries of the class without the query; precision at the hits among the R nearest, divided by R',
+      margins: MARGINS,
     },
   };
+}
+
+/**
+ * Returns by how much one model beats another on the same images. The comparison is paired by class, so its `margin`
+ * (95% confidence) is usually much smaller than that of either score.
+ *
+ * @throws EvaluationInputError if the scores are of different queries
+ * @example
+ * const scores = await evaluateRetrieval({ embeddings, dimension, labels });
+ * scoreDifference(scores, scores, 'mapAtR').difference; // => 0
+ */
+export function scoreDifference(
+  first: Pick<RetrievalScores, 'perClass'>,
+  second: Pick<RetrievalScores, 'perClass'>,
+  metric: Metric,
+): { readonly difference: number; readonly margin: number; readonly standardError: number } {
+  const [{ counts, sums }, other] = [first.perClass[metric], second.perClass[metric]];
+  if (counts.join() !== other.counts.join()) {
+    throw new EvaluationInputError('the two scores are of different queries; evaluate both models on the same images');
+  }
+  const differences = sums.map((total, at) => total - (other.sums[at] as number));
+  const { mean, ...uncertainty } = estimateOverClasses({ counts, sums: differences });
+  return { difference: mean, ...uncertainty };
 }
 
 function galleryOf({ gallery }: RetrievalOptions, queries: UnitEmbeddings): UnitEmbeddings {

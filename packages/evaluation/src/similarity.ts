@@ -18,6 +18,8 @@ export interface BlockOptions {
   readonly similarityBlock?: SimilarityBlock;
   /** The number of similarities in memory at a time, but at least one row. Default: 2^24, or 64 MiB. */
   readonly blockValues?: number;
+  /** Receives the fraction of the queries that are done, after each block. */
+  readonly onShare?: ((share: number) => void) | undefined;
 }
 
 const DEFAULT_BLOCK_VALUES = 2 ** 24;
@@ -66,6 +68,7 @@ export async function forEachQuery(
     for (let row = 0; row < numRows; row += 1) {
       visit(first + row, similarities.subarray(row * gallery.count, (row + 1) * gallery.count));
     }
+    options.onShare?.((first + numRows) / queries.count);
   }
 }
 

@@ -4,6 +4,8 @@ import { rocAuc, type RocCurve } from './roc.ts';
 import { countScore, emptyHistogram, HISTOGRAM_TIES, rocOfHistograms } from './score-histogram.ts';
 import { type BlockOptions, forEachQuery } from './similarity.ts';
 import { type FarRule, type TarAtFar, tarAtFar } from './tar-at-far.ts';
+import { MARGINS } from './uncertainty.ts';
+import { verificationMargins } from './verification-margins.ts';
 
 export interface VerificationOptions extends LabelledEmbeddings, BlockOptions {
   /** The false accept rates to report. Default: each power of ten from 1e-1 to 1e-6. */
@@ -18,6 +20,11 @@ export interface VerificationScores {
   readonly equalErrorRate: number;
   /** The true accept rate (TAR) at each requested false accept rate (FAR). */
   readonly tarAtFar: readonly TarAtFar[];
+  /**
+   * The half-widths of the 95% confidence intervals over classes, named `rocAuc`, `equalErrorRate` and, for example,
+   * `tarAtFar0.01`. A metric has none if the classes or pairs are too few.
+   */
+  readonly margins: Readonly<Record<string, number>>;
   /** Genuine pairs are of one class, and impostor pairs are of two. */
   readonly numGenuine: number;
   readonly numImpostor: number;
@@ -55,6 +62,7 @@ export async function evaluateVerification(options: VerificationOptions): Promis
     rocAuc: rocAuc(curve),
     equalErrorRate: equalErrorRate(curve).rate,
     tarAtFar: fars.map((far) => tarAtFar(curve, far, rule)),
+    margins: verificationMargins(unit, labels, fars, rule),
     numGenuine: curve.numGenuine,
     numImpostor: curve.numImpostor,
     numZeroEmbeddings: unit.numZero,
@@ -64,6 +72,7 @@ export async function evaluateVerification(options: VerificationOptions): Promis
       accept: 'score at least the threshold',
       tarAtFar: `rule ${rule}`,
       ties: HISTOGRAM_TIES,
+      margins: MARGINS,
     },
     curve,
   };

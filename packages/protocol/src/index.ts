@@ -23,6 +23,7 @@ export { decodeFrame, encodeFrame, FRAME, FRAME_VERSION, type FrameHeader } from
 export { MAX_CONTROL_BYTES } from './limits.ts';
 export {
   hasTrainedClasses,
+  COPIES,
   SCORE_NAMES,
   SELECTION,
   SIMILARITY_QUANTILES,

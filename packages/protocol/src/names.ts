@@ -27,5 +27,8 @@ export function hasTrainedClasses(conventions: readonly string[]): boolean {
 /** A note with this name warns that the final evaluation's images also helped to choose the best weights. */
 export const SELECTION = 'selection';
 
+/** A note with this name says which copies of images were left out of the scores. */
+export const COPIES = 'copies';
+
 /** Workers report the similarities of pairs at these quantiles. */
 export const SIMILARITY_QUANTILES: readonly number[] = [0.05, 0.25, 0.5, 0.75, 0.95];

@@ -1,4 +1,4 @@
-import { duration as wholeDuration } from '@circlet/common/format';
+import { duration as wholeDuration, formatScore } from '@circlet/common/format';
 
 /** Formats a number for the report, such as `1,234` or `0.617`. */
 export function figure(value: number | null | undefined, digits = 3): string {
@@ -10,9 +10,9 @@ export function figure(value: number | null | undefined, digits = 3): string {
   return String(Number(value.toPrecision(digits)));
 }
 
-/** Formats a metric with three decimals. */
-export function score(value: number | null | undefined): string {
-  return value === null || value === undefined || !Number.isFinite(value) ? '–' : value.toFixed(3);
+/** Formats a metric with three decimals, or with its margin and the digits that this justifies. */
+export function score(value: number | null | undefined, margin?: number): string {
+  return value === null || value === undefined || !Number.isFinite(value) ? '–' : formatScore(value, margin);
 }
 
 export function percent(fraction: number | null): string {

@@ -1,6 +1,6 @@
-import { commandLine, duration, type Style } from '@circlet/common';
+import { commandLine, duration, formatScore, formatSpeed, type Style } from '@circlet/common';
 import { type Threshold, thresholdLines } from '@circlet/common/threshold';
-import { type ControlBodies, hasTrainedClasses, REFUSED_FILE, SELECTION } from '@circlet/protocol';
+import { type ControlBodies, COPIES, hasTrainedClasses, REFUSED_FILE, SELECTION } from '@circlet/protocol';
 import { describeDevices, type WorkerDevice } from '../run-folder/worker-devices.ts';
 
 /** The content of report.json. Metrics are fractions from 0 to 1. */
@@ -28,6 +28,8 @@ export interface Report {
   readonly pretrained?: Readonly<Record<string, number>> | null;
   /** The metrics of a baseline without learning, which uses each image's pixels as its embedding. */
   readonly rawPixels: Readonly<Record<string, number>> | null;
+  /** The half-widths of the 95% confidence intervals over classes of `scores`, `pretrained` and `rawPixels`. */
+  readonly margins?: Readonly<Record<'scores' | 'pretrained' | 'rawPixels', Report['scores']>> | undefined;
   /** The similarity from which two images count as the same, with its error rates. Null without held-out pairs. */
   readonly threshold: Threshold | null;
   /** Notes of the form `name: value` on how the scores were computed. */
@@ -107,6 +109,11 @@ export function buildReport(inputs: ReportInputs): Report {
     scores: scoresOf(unseen),
     ...(inputs.pretrained == null ? {} : { pretrained: scoresOf(inputs.pretrained) }),
     rawPixels: scoresOf(rawPixels),
+    margins: {
+      scores: scoresOf(unseen, 'margin'),
+      pretrained: scoresOf(inputs.pretrained ?? null, 'margin'),
+      rawPixels: scoresOf(rawPixels, 'margin'),
+    },
     threshold: inputs.threshold ?? null,
     conventions: unseen?.conventions ?? [],
     replicaDifferences: inputs.replicaDifferences,
@@ -129,12 +136,12 @@ export function buildReport(inputs: ReportInputs): Report {
 
 /** Formats the summary that ends a run's log. @param page - The path of the HTML report, or null if there is none. */
 export function formatReport(report: Report, directory: string, style: Style, page: string | null = null): string {
-  const { scores, pretrained = null, rawPixels, devices = [] } = report;
+  const { scores, pretrained = null, rawPixels, margins, devices = [] } = report;
   const lines = [
     '',
     `${style.bold(report.complete ? 'Trained' : 'Stopped after')} ${report.steps} steps (${Number(report.epochs.toFixed(1))} epochs) ` +
       `in ${duration(report.trainSeconds)} with ${report.workers} worker${report.workers === 1 ? '' : 's'}, ` +
-      `${report.precision}, ${report.imagesPerSecond.toFixed(0)} images/s`,
+      `${report.precision}, ${formatSpeed(report.imagesPerSecond)} images/s`,
   ];
   if (devices.length > 0) lines.push(`Computed on ${describeDevices(devices)}`);
   if (scores !== null) {
@@ -144,11 +151,13 @@ export function formatReport(report: Report, directory: string, style: Style, pa
     lines.push('', style.bold(title), '');
     const headings = COLUMNS.map(([, heading]) => heading);
     lines.push(style.dim(row('', headings)));
-    lines.push(style.accent(row('  this model', metricCells(scores))));
-    if (pretrained !== null) lines.push(row('  pretrained', metricCells(pretrained)));
-    if (rawPixels !== null) lines.push(row('  raw pixels', metricCells(rawPixels)));
-    const selection = report.conventions.find((line) => line.startsWith(`${SELECTION}: `));
-    if (selection !== undefined) lines.push('', `${selection.slice(SELECTION.length + 2)}.`);
+    lines.push(style.accent(row('  this model', metricCells(scores, margins?.scores))));
+    if (pretrained !== null) lines.push(row('  pretrained', metricCells(pretrained, margins?.pretrained)));
+    if (rawPixels !== null) lines.push(row('  raw pixels', metricCells(rawPixels, margins?.rawPixels)));
+    for (const name of ['margins', COPIES, SELECTION]) {
+      const note = report.conventions.find((line) => line.startsWith(`${name}: `));
+      if (note !== undefined) lines.push('', `${note.slice(name.length + 2)}.`);
+    }
     if (report.modelStep === 0) lines.push('Training did not improve on the pretrained model, so that one was kept.');
   }
   if (report.threshold !== null) lines.push('', ...thresholdLines(report.threshold));
@@ -217,23 +226,24 @@ function warningLines({ checkpoints, refusedBatches }: Report, style: Style): st
 
 const COLUMNS = [
   ['recallAt1', 'Recall@1'],
-  ['recallAt2', 'Recall@2'],
-  ['recallAt4', 'Recall@4'],
   ['recallAt8', 'Recall@8'],
   ['map', 'mAP'],
   ['mapAtR', 'mAP@R'],
 ] as const;
 
-function metricCells(scores: Readonly<Record<string, number>>): string[] {
-  return COLUMNS.map(([key]) => scores[key]?.toFixed(3) ?? '–');
+function metricCells(scores: Readonly<Record<string, number>>, margins?: Report['scores']): string[] {
+  return COLUMNS.map(([key]) => (scores[key] === undefined ? '–' : formatScore(scores[key], margins?.[key])));
 }
 
 function row(label: string, cells: readonly string[]): string {
-  return `${label.padEnd(14)}${cells.map((cell) => cell.padStart(10)).join('')}`;
+  return `${label.padEnd(14)}${cells.map((cell) => cell.padStart(16)).join('')}`;
 }
 
-function scoresOf(evaluation: ControlBodies['evaluation'] | null): Readonly<Record<string, number>> | null {
-  return evaluation === null ? null : Object.fromEntries(evaluation.scores.map(({ name, value }) => [name, value]));
+function scoresOf(
+  evaluation: ControlBodies['evaluation'] | null,
+  field: 'value' | 'margin' = 'value',
+): Report['scores'] {
+  return evaluation === null ? null : Object.fromEntries(evaluation.scores.map((score) => [score.name, score[field]]));
 }
 
 /** A straggler's entry in report.json. */

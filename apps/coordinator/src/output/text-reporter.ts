@@ -1,10 +1,18 @@
-import { duration, progressBar, progressDisplay, type ProgressStream, type Style } from '@circlet/common';
+import {
+  duration,
+  formatScore,
+  formatSpeed,
+  progressBar,
+  progressDisplay,
+  type ProgressStream,
+  type Style,
+} from '@circlet/common';
 import type { WorkerFacts } from '@circlet/dashboard';
 import { type ControlBodies, hasTrainedClasses } from '@circlet/protocol';
 import { describeEvent } from './event-text.ts';
 import { formatReport } from './report.ts';
 import { type Progress, type Rate, rateMeter, type Reporter, type RunShape } from './reporter.ts';
-import { phaseSummary, workerLines } from './worker-lines.ts';
+import { isInLongPhase, phaseSummary, workerLines } from './worker-lines.ts';
 
 export interface TextReporterOptions {
   readonly stream: ProgressStream & { readonly rows?: number };
@@ -17,8 +25,8 @@ export interface TextReporterOptions {
 }
 
 const LIVE_INTERVAL_MS = 100;
-/** Without a terminal, the workers' phase is printed at this interval until the first step, which may take minutes. */
-const STARTING_INTERVAL_MS = 15_000;
+/** Without a terminal, the workers' phase is printed at this interval while no step ends, as during an evaluation. */
+const PHASE_INTERVAL_MS = 15_000;
 const BAR_CELLS = 20;
 const DEFAULT_ROWS = 24;
 /** These milestones are not printed, because other lines already report them. */
@@ -39,17 +47,18 @@ export function textReporter(options: TextReporterOptions): Reporter {
   const rateOf = rateMeter();
   let latest: { readonly progress: Progress; readonly run: RunShape; readonly rate: Rate } | null = null;
   let workers: readonly WorkerFacts[] = [];
-  let startingMs: number | null = null;
+  let silentSinceMs: number | null = null;
   let isOver = false;
 
   const info = (text: string): void => {
     if (!quiet) display.print(text);
   };
-  const logSlowStart = (): void => {
-    startingMs ??= nowMs();
-    if (nowMs() - startingMs < STARTING_INTERVAL_MS) return;
-    startingMs = nowMs();
-    info(`Training has not started yet: ${phaseSummary(workers)}`);
+  const logSlowPhase = (): void => {
+    silentSinceMs ??= nowMs();
+    if (isOver || nowMs() - silentSinceMs < PHASE_INTERVAL_MS) return;
+    silentSinceMs = nowMs();
+    const when = latest === null ? 'Training has not started yet' : `After step ${latest.progress.step + 1}`;
+    info(`${when}: ${phaseSummary(workers)}`);
   };
   const draw = (): void => {
     // Nothing is drawn below the final report.
@@ -58,7 +67,7 @@ export function textReporter(options: TextReporterOptions): Reporter {
     const below = workerLines(workers, { rows: stream.rows || DEFAULT_ROWS, width }).map((text) => style.dim(text));
     const phases = below.length > 0 ? '' : phaseSummary(workers);
     const first =
-      latest === null
+      latest === null || workers.some(isInLongPhase)
         ? phaseSummary(workers).slice(0, width)
         : liveProgress(latest.progress, latest.run, latest.rate, phases, width);
     display.show(first, ...below);
@@ -73,6 +82,7 @@ export function textReporter(options: TextReporterOptions): Reporter {
     progress(progress, run) {
       const rate = rateOf(progress, run, nowMs());
       latest = { progress, run, rate };
+      silentSinceMs = null;
       const isLast = progress.step + 1 >= run.totalSteps;
       if (isLive) {
         if (display.isDue(LIVE_INTERVAL_MS) || isLast) draw();
@@ -84,8 +94,8 @@ export function textReporter(options: TextReporterOptions): Reporter {
       workers = current;
       if (isLive) {
         if (display.isDue(LIVE_INTERVAL_MS)) draw();
-      } else if (latest === null && workers.length > 0) {
-        logSlowStart();
+      } else if (workers.length > 0) {
+        logSlowPhase();
       }
     },
     evaluation: (evaluation) => info(evaluationLine(evaluation)),
@@ -118,7 +128,10 @@ function evaluationLine(evaluation: ControlBodies['evaluation']): string {
   const { what, scores, numImages, numClasses, step, conventions } = evaluation;
   const heldOut = hasTrainedClasses(conventions) ? 'classes, which are not held out' : 'held-out classes';
   const classes = what === 'validation' ? 'validation classes' : heldOut;
-  const format = (metric: string): string => (scores.find(({ name }) => name === metric)?.value ?? NaN).toFixed(3);
+  const format = (metric: string): string => {
+    const score = scores.find(({ name }) => name === metric);
+    return formatScore(score?.value ?? NaN, score?.margin);
+  };
   const model = step === 0 ? 'The pretrained model' : `After step ${step}, the model`;
   const subject = what === 'raw-pixels' ? 'The raw-pixel baseline' : model;
   return `${subject} reaches Recall@1 ${format('recallAt1')} on ${numImages} images of ${numClasses} ${classes} (mAP@R ${format('mapAtR')}).`;
@@ -150,7 +163,7 @@ function progressParts(progress: Progress, run: RunShape, rate: Rate): string[] 
     `epoch ${progress.epoch.toFixed(1)}/${Number(epochs.toFixed(1))}`,
     `step ${progress.step + 1}/${run.totalSteps}`,
     `loss ${progress.loss.toFixed(3)}`,
-    `${rate.imagesPerSecond.toFixed(rate.imagesPerSecond < 10 ? 1 : 0)} images/s`,
+    `${formatSpeed(rate.imagesPerSecond)} images/s`,
     `${duration(rate.remainingSeconds)} left`,
   ];
 }

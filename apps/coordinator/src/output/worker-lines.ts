@@ -33,16 +33,21 @@ export function workerLines(
   return lines.map((line) => line.slice(0, Math.max(0, width)));
 }
 
-/** Counts the workers by activity, the most common first. For a single worker it adds how much of the activity is done. */
+/** Counts the workers by activity, the most common first, with the progress of the slowest one that reports any. */
 export function phaseSummary(workers: readonly WorkerFacts[]): string {
-  const [only, ...more] = workers;
-  if (only !== undefined && more.length === 0) return `1 worker ${phaseOf(only)}${phaseProgress(only)}`;
+  const [slowest] = workers.filter(isInLongPhase).sort((a, b) => a.shareDone - b.shareDone);
   const counts = new Map<string, number>();
   for (const worker of workers) counts.set(phaseOf(worker), (counts.get(phaseOf(worker)) ?? 0) + 1);
   return [...counts]
     .sort((a, b) => b[1] - a[1])
     .map(([what, count]) => `${countOf(count)} ${what}`)
-    .join(', ');
+    .join(', ')
+    .concat(slowest === undefined ? '' : phaseProgress(slowest));
+}
+
+/** Only phases that may take minutes, such as an evaluation, report how much of them is done. */
+export function isInLongPhase(worker: WorkerFacts): boolean {
+  return worker.shareDone > 0 && !isLost(worker);
 }
 
 function cellsOf(worker: WorkerFacts): string[] {

@@ -60,6 +60,7 @@ export function readRun(run: string): RunFacts {
     curves: curvesOf(history),
     // `pretrained` and `rawPixels` are baselines: the scores before training, and those of pixels as embeddings.
     scores: report?.scores ?? null,
+    margins: report?.margins,
     pretrained: report?.pretrained ?? null,
     rawPixels: report?.rawPixels ?? null,
     threshold: thresholdOfModel(file('model.safetensors')) ?? report?.threshold ?? null,

@@ -26,6 +26,7 @@ export type StoredReport = Pick<
   | 'scores'
   | 'pretrained'
   | 'rawPixels'
+  | 'margins'
   | 'threshold'
   | 'conventions'
   | 'parameters'
@@ -57,6 +58,7 @@ const report: z.ZodType<StoredReport> = z.object({
   ...{ threadsPerWorker: number.nullable().default(null), modelStep: number.nullable().default(null) },
   ...{ precision: z.string(), engine: z.string(), parameters: number },
   ...{ scores, pretrained: scores, rawPixels: scores, conventions: texts.default([]) },
+  margins: z.object({ scores, pretrained: scores, rawPixels: scores }).optional(),
   threshold: z.custom<Threshold>(isThreshold).nullable().default(null),
   versions: z.object({ circlet: z.string(), node: z.string() }),
   data: z.object({ classes: number, images: number, notes: texts, skipped: texts }),

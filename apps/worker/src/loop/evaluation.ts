@@ -107,7 +107,7 @@ export function scoresMessage(
   return {
     step,
     what,
-    scores: SCORE_NAMES.map((name) => ({ name, value: scores[name] })),
+    scores: SCORE_NAMES.map((name) => ({ name, value: scores[name], margin: scores.margins[name] })),
     conventions: Object.entries(conventions).map(([name, text]) => `${name}: ${text}`),
     numImages: scores.numQueries,
     numClasses,

@@ -1,4 +1,4 @@
-import { formatPairCounts, type Threshold } from '@circlet/common/threshold';
+import { formatPairCounts, type Threshold, withUnfitWarning } from '@circlet/common/threshold';
 import type { LabelledEmbeddings } from '../embeddings.ts';
 import { chooseThreshold, type ScoredPair } from './choose-threshold.ts';
 import { forEachSampledPair } from './sample-pairs.ts';
@@ -92,7 +92,8 @@ function describe(chosen: ReturnType<typeof chooseThreshold>, leftOut: string): 
   const measured = chosen.crossValidated
     ? `Each pair was judged by a threshold that was chosen without ${leftOut}.`
     : 'The error rates were measured on the pairs that chose it.';
-  return { ...chosen, method: `The threshold balances false accepts and false rejects. ${measured}`, warnings };
+  const method = `The threshold balances false accepts and false rejects. ${measured}`;
+  return withUnfitWarning({ ...chosen, method, warnings });
 }
 
 /** A row of zeros has similarity 0 to everything. The rows are not copied, so memory does not grow with the embeddings. */

@@ -122,7 +122,7 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
     },
   });
   // `numBrokenElsewhere` counts the corrupt images that other processes skipped in a distributed evaluation.
-  const { curve, numBrokenElsewhere = 0, ...scores } = scored;
+  const { curve, perClass: _perClass, numBrokenElsewhere = 0, ...scores } = scored;
   const embedding = flip ? 'of the image plus that of its mirror image' : 'of the image alone';
   const named = { ...scores, conventions: { ...scores.conventions, embedding } };
   if (options.curve !== undefined) writeCurve(options.curve, curve as RocCurve | undefined);

@@ -1,8 +1,9 @@
-import { formatCount } from '@circlet/common';
+import { formatCount, formatScore } from '@circlet/common';
 import type { TarAtFar } from '@circlet/evaluation';
 import type { AnyScores } from './scoring.ts';
 
 type Row = readonly [title: string, value: string, remark?: string];
+type Margins = Readonly<Record<string, number>>;
 
 /** A convention is a sentence that says how a metric was computed. These are the titles of those with cryptic keys. */
 const CONVENTION_TITLES: Readonly<Record<string, string>> = {
@@ -33,12 +34,16 @@ export function scoreLines(scores: AnyScores): string[] {
 }
 
 function tableOf(scores: AnyScores): { metrics: Row[]; counts: Record<string, number> } {
+  const margins: Margins = 'margins' in scores ? scores.margins : {};
+  const withMargin = (title: string, value: number, key: string): Row => [title, scoreText(value, margins[key])];
   switch (scores.protocol) {
     case 'retrieval':
       return {
         metrics: [
-          ...byK('Recall@', scores.recallAt),
-          ...fractions({ mAP: scores.map, 'mAP@R': scores.mapAtR, 'R-precision': scores.rPrecision }),
+          ...Object.entries(scores.recallAt).map(([k, rate]) => withMargin(`Recall@${k}`, rate, `recallAt${k}`)),
+          withMargin('mAP', scores.map, 'map'),
+          withMargin('mAP@R', scores.mapAtR, 'mapAtR'),
+          withMargin('R-precision', scores.rPrecision, 'rPrecision'),
         ],
         counts: {
           Queries: scores.numQueries,
@@ -49,14 +54,16 @@ function tableOf(scores: AnyScores): { metrics: Row[]; counts: Record<string, nu
     case 're-identification':
       return {
         metrics: [
-          ...byK('CMC@', scores.cmc),
-          ...fractions({ mAP: scores.map, 'mAP (trapezoid)': scores.mapTrapezoid, mINP: scores.minp }),
+          ...Object.entries(scores.cmc).map(([k, rate]) => withMargin(`CMC@${k}`, rate, `cmc${k}`)),
+          withMargin('mAP', scores.map, 'map'),
+          withMargin('mAP (trapezoid)', scores.mapTrapezoid, 'mapTrapezoid'),
+          withMargin('mINP', scores.minp, 'minp'),
         ],
         counts: { Queries: scores.numValidQueries, 'Queries without a match': scores.numSkippedQueries },
       };
     case 'verification':
       return {
-        metrics: rocRows(scores),
+        metrics: rocRows(scores, margins),
         counts: { 'Same pairs': scores.numGenuine, 'Different pairs': scores.numImpostor },
       };
     case 'templates':
@@ -96,7 +103,7 @@ function tableOf(scores: AnyScores): { metrics: Row[]; counts: Record<string, nu
           ...Object.entries(scores.rates)
             .reverse()
             .flatMap(([size, rates]) => byK('Rank-', rates, ` among ${formatCount(Number(size))} distractors`)),
-          ...scores.tarAtFar.map(tarRow),
+          ...scores.tarAtFar.map((point) => tarRow(point)),
         ],
         counts: { Probes: scores.numProbes, Distractors: scores.numDistractors, Searches: scores.numSearches },
       };
@@ -105,25 +112,30 @@ function tableOf(scores: AnyScores): { metrics: Row[]; counts: Record<string, nu
   }
 }
 
-function rocRows(scores: { rocAuc: number; equalErrorRate: number; tarAtFar: readonly TarAtFar[] }): Row[] {
+function rocRows(
+  scores: { rocAuc: number; equalErrorRate: number; tarAtFar: readonly TarAtFar[] },
+  margins: Margins = {},
+): Row[] {
   return [
-    ...fractions({ 'ROC AUC': scores.rocAuc, 'Equal error rate': scores.equalErrorRate }),
-    ...scores.tarAtFar.map(tarRow),
+    ['ROC AUC', scoreText(scores.rocAuc, margins['rocAuc'])],
+    ['Equal error rate', scoreText(scores.equalErrorRate, margins['equalErrorRate'])],
+    ...scores.tarAtFar.map((point) => tarRow(point, margins[`tarAtFar${point.far}`])),
   ];
 }
 
-function tarRow({ far, tar, threshold, resolvable }: TarAtFar): Row {
+function tarRow({ far, tar, threshold, resolvable }: TarAtFar, margin?: number): Row {
   const at = threshold === null ? '' : `at a threshold of ${fixed(threshold)}`;
   const title = `TAR@FAR=${far < 0.001 ? far.toExponential() : far}`;
-  return [title, fixed(tar), resolvable ? at : 'too few different pairs to measure this FAR'];
+  return [title, scoreText(tar, margin), resolvable ? at : 'too few different pairs to measure this FAR'];
 }
 
 function byK(prefix: string, rates: Readonly<Record<number, number>>, suffix = ''): Row[] {
   return Object.entries(rates).map(([k, rate]) => [`${prefix}${k}${suffix}`, fixed(rate)]);
 }
 
-function fractions(values: Readonly<Record<string, number>>): Row[] {
-  return Object.entries(values).map(([title, value]) => [title, fixed(value)]);
+/** A score without a margin has the four decimals of published results. */
+function scoreText(value: number, margin: number | undefined): string {
+  return margin === undefined ? fixed(value) : formatScore(value, margin);
 }
 
 /** A count of 0, such as that of queries without a match, is not worth a row. */

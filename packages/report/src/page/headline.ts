@@ -1,3 +1,4 @@
+import { unfitWarning } from '@circlet/common/threshold';
 import { speedOf } from '../cost.ts';
 import { markup, type Markup } from '../markup.ts';
 import { counted, duration, figure, percent, score } from '../numbers.ts';
@@ -33,7 +34,11 @@ export function figures(run: RunFacts): Markup {
     ...(rawPixels === null ? [] : [`raw pixels ${score(rawPixels['recallAt1'])}`]),
   ];
   const entries: readonly (readonly [string, string, string])[] = [
-    ['Recall@1', score(scores?.['recallAt1']), baselines.join(', ') || 'validation'],
+    [
+      'Recall@1',
+      score(scores?.['recallAt1'], run.margins?.scores?.['recallAt1']),
+      baselines.join(', ') || 'validation',
+    ],
     ...(threshold === null ? [] : [['Threshold', String(threshold.value), 'cosine similarity for a match'] as const]),
     ['Loss', figure(lastLoss), 'in the last steps'],
     ['Steps', figure(steps, 9), epochs === null ? '' : counted(Number(epochs.toFixed(1)), 'epoch')],
@@ -44,5 +49,7 @@ export function figures(run: RunFacts): Markup {
   const items = entries.map(
     ([name, value, note]) => markup`<div><dt>${name}</dt><dd>${value}</dd><dd class="note">${note}</dd></div>`,
   );
-  return markup`<dl class="figures">${items.slice(0, NUM_FIGURES)}</dl>`;
+  const unfit = threshold === null ? null : unfitWarning(threshold);
+  const warning = unfit === null ? null : markup`<p class="card"><strong>${unfit}</strong></p>`;
+  return markup`<dl class="figures">${items.slice(0, NUM_FIGURES)}</dl>${warning}`;
 }

@@ -15,12 +15,24 @@ const NAMES: Readonly<Record<string, string>> = {
   rPrecision: 'R-precision',
 };
 
+interface Column {
+  readonly name: string;
+  readonly scores: Scores | null;
+  readonly margins?: Scores | null | undefined;
+}
+
 /** Shows the metrics on held-out images beside the pretrained model and raw pixels, and how they are computed. */
 export function scoresSection(runs: readonly RunFacts[]): Markup {
-  const columns: readonly { readonly name: string; readonly scores: Scores | null }[] = [
-    ...runs.map(({ name, scores }) => ({ name: runs.length === 1 ? 'this model' : name, scores })),
-    ...runs.flatMap(({ name, pretrained: scores = null }) =>
-      scores === null ? [] : { name: runs.length === 1 ? 'pretrained' : `${name}, pretrained`, scores },
+  const columns: readonly Column[] = [
+    ...runs.map(({ name, scores, margins }) => ({
+      name: runs.length === 1 ? 'this model' : name,
+      scores,
+      margins: margins?.scores,
+    })),
+    ...runs.flatMap(({ name, pretrained: scores = null, margins }) =>
+      scores === null
+        ? []
+        : { name: runs.length === 1 ? 'pretrained' : `${name}, pretrained`, scores, margins: margins?.pretrained },
     ),
     ...rawPixelsOf(runs),
   ];
@@ -30,7 +42,7 @@ export function scoresSection(runs: readonly RunFacts[]): Markup {
   }
   const rows = keys.map((key) => ({
     name: NAMES[key] ?? key,
-    cells: columns.map(({ scores }) => score(scores?.[key])),
+    cells: columns.map(({ scores, margins }) => score(scores?.[key], margins?.[key])),
   }));
   const conventions = runs.flatMap((run) => run.conventions);
   const explanation =

@@ -122,7 +122,7 @@ const BODIES: ControlBodies = {
   evaluation: {
     step: 7,
     what: 'unseen',
-    scores: [{ name: 'recallAt1', value: 0.6 }],
+    scores: [{ name: 'recallAt1', value: 0.6, margin: 0.05 }],
     conventions: ['cosine'],
     numImages: 10,
     numClasses: 2,
