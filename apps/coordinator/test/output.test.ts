@@ -29,7 +29,7 @@ function progressAt(step: number): Progress {
 }
 
 function evaluationOf(what: string, recallAt1: number): ControlBodies['evaluation'] {
-  const scores = [{ name: 'recallAt1', value: recallAt1 }];
+  const scores = [{ name: 'recallAt1', value: recallAt1, margin: 0 }];
   return { step: 100, what, scores, conventions: [], numImages: 40, numClasses: 10 };
 }
 

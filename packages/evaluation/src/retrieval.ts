@@ -28,6 +28,7 @@ export interface RetrievalOptions extends EmbeddingsWithCameras, BlockOptions {
 }
 
 type Metric = 'recallAt1' | 'recallAt2' | 'recallAt4' | 'recallAt8' | 'map' | 'mapAtR' | 'rPrecision';
+type ByMetric<T> = Readonly<Record<Metric, T> & Record<string, T>>;
 
 export interface RetrievalScores {
   readonly protocol: 'retrieval';
@@ -45,9 +46,9 @@ export interface RetrievalScores {
   /** The mean fraction of the R nearest neighbors that have the query's class. */
   readonly rPrecision: number;
   /** The half-width of each metric's 95% confidence interval over classes. Recall@K is named `recallAtK`. */
-  readonly margins: Readonly<Record<Metric | `recallAt${number}`, number>>;
+  readonly margins: ByMetric<number>;
   /** The sums of each class, with which {@link scoreDifference} compares two models. */
-  readonly perClass: Readonly<Record<Metric, ClassSums>>;
+  readonly perClass: ByMetric<ClassSums>;
   /** The number of queries that the metrics average over. */
   readonly numQueries: number;
   readonly numGallery: number;
@@ -113,10 +114,7 @@ export async function evaluateRetrieval(options: RetrievalOptions): Promise<Retr
 
   const metrics = [...ks.map((k) => `recallAt${k}`), 'map', 'mapAtR', 'rPrecision'];
   const byMetric = <T>(valueOf: (sums: ClassSums) => T) =>
-    Object.fromEntries(metrics.map((metric) => [metric, valueOf(tally.byClass(metric))])) as Record<
-      Metric | `recallAt${number}`,
-      T
-    >;
+    Object.fromEntries(metrics.map((metric) => [metric, valueOf(tally.byClass(metric))])) as ByMetric<T>;
   const means = byMetric((sums) => estimateOverClasses(sums).mean);
   const recall = (k: number): number => means[`recallAt${k}`] as number;
   return {

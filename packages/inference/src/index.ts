@@ -8,7 +8,7 @@ export { openEmbeddings } from './embed/unfinished.ts';
 export { calibrateOnImages } from './evaluate/calibrate.ts';
 export { readCounts, writeCounts } from './evaluate/distractor-counts-file.ts';
 export { pixelKeeper } from './evaluate/raw-pixels.ts';
-export { scoreUnseen } from './evaluate/score-held-out.ts';
+export { scoreUnseen, withoutCopies } from './evaluate/score-held-out.ts';
 export { engineSimilarity } from './evaluate/similarity.ts';
 export { findModel } from './open-model.ts';
 export { openIndex } from './search/embedding-index.ts';

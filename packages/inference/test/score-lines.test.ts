@@ -21,9 +21,9 @@ function tableOf(scores: AnyScores): Record<string, string> {
 it('names the metrics of retrieval, and omits counts of 0', async () => {
   const table = tableOf(await evaluateRetrieval({ ...images, ks: [3] }));
   expect(table).toMatchObject({
-    'Recall@1': '1.0000',
-    'Recall@3': '1.0000',
-    mAP: '1.0000',
+    'Recall@1': '1.00 ± 0.75',
+    'Recall@3': '1.00 ± 0.75',
+    mAP: '1.00 ± 0.75',
     'Queries without a match': '1',
   });
   expect(table).not.toHaveProperty('Zero embeddings');
@@ -31,7 +31,7 @@ it('names the metrics of retrieval, and omits counts of 0', async () => {
 
 it('marks a FAR that too few pairs cannot measure', async () => {
   const scores = await evaluateVerification(images);
-  expect(tableOf(scores)).toMatchObject({ 'ROC AUC': '1.0000', 'Same pairs': '2', 'Different pairs': '8' });
+  expect(tableOf(scores)).toMatchObject({ 'ROC AUC': '1.00 ± 1.00', 'Same pairs': '2', 'Different pairs': '8' });
   expect(scoreLines(scores).filter((line) => line.includes('too few'))).toHaveLength(scores.tarAtFar.length);
 });
 

@@ -81,7 +81,7 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
   evaluation: fc.record({
     step: u32,
     what: text,
-    scores: fc.array(fc.record({ name: text, value: double }), { maxLength: 3 }),
+    scores: fc.array(fc.record({ name: text, value: double, margin: double }), { maxLength: 3 }),
     conventions: texts,
     numImages: u32,
     numClasses: u32,

@@ -80,7 +80,7 @@ export async function trainedRun(options: TrainedRunOptions = {}): Promise<Train
     nowMs += stepMs;
     history.message({ kind: 'progress', body: progressAt(step, steps) });
   }
-  const scores = [{ name: 'recallAt1', value: 0.61 }];
+  const scores = [{ name: 'recallAt1', value: 0.61, margin: 0 }];
   history.message({
     kind: 'evaluation',
     body: { step: steps, what: 'unseen', scores, conventions: [], numImages: 400, numClasses: 60 },

@@ -10,8 +10,9 @@ import {
   embedItems,
   pixelKeeper,
   scoreUnseen,
+  withoutCopies,
 } from '@circlet/inference';
-import { type ControlBodies, SCORE_NAMES, TRAINED_CLASSES } from '@circlet/protocol';
+import { type ControlBodies, COPIES, SCORE_NAMES, TRAINED_CLASSES } from '@circlet/protocol';
 import type { Trainer } from '@circlet/training';
 import type { HeldOut, TrainingData } from '@circlet/training/loader';
 
@@ -65,11 +66,21 @@ export async function evaluateUnseen(
   const embeddings =
     group.size === 1 ? local.embeddings_ND : await group.allGather(local.embeddings_ND, lengths, options);
   if (group.rank !== 0) return null;
-  const all = { embeddings_ND: embeddings, items_N };
-  const scores = await scoreUnseen(unseen, all, dimension).catch(skipEvaluation(onSkipped));
+  const distinct = await heldOut.distinct({ signal, onShare }).catch(skipEvaluation(onSkipped));
+  if (distinct === null) return null;
+  const { note } = distinct;
+  const all = withoutCopies({ embeddings_ND: embeddings, items_N }, distinct);
+  const scores = await scoreUnseen(unseen, all, dimension, { onShare }).catch(
+    skipEvaluation((error) => onSkipped(note === null ? error : new Error(`${error.message}. ${note}`))),
+  );
   if (scores === null) return null;
   await onEmbedded(all);
-  return { ...scores, calibrate: (hasTrainedClasses) => calibrateOnImages(unseen, all, dimension, hasTrainedClasses) };
+  const conventions = { ...scores.conventions, ...(note !== null && { [COPIES]: note }) };
+  return {
+    ...scores,
+    conventions,
+    calibrate: (hasTrainedClasses) => calibrateOnImages(unseen, all, dimension, hasTrainedClasses),
+  };
 }
 
 /** Returns a `catch` handler that turns a fault of the held-out images or embeddings into null, and rethrows everything else. */
@@ -88,7 +99,8 @@ export async function evaluateRawPixels(data: TrainingData, unseen: ImageDataset
   const pixels = pixelKeeper((wanted) => data.evaluation(wanted), unseen.items.length, numValues);
   if (pixels === null) return null;
   await pixels.load(Int32Array.from(unseen.items.keys()));
-  const scores = await scoreUnseen(unseen, pixels.embedded(), numValues);
+  const distinct = await (data.test as HeldOut).distinct();
+  const scores = await scoreUnseen(unseen, withoutCopies(pixels.embedded(), distinct), numValues);
   const embedding = 'pixels minus the mean image of the evaluated set';
   return { ...scores, conventions: { ...scores.conventions, embedding } };
 }

@@ -104,6 +104,8 @@ export interface ImageDataset extends Dataset {
   readonly layout?: string;
   /** `Item.sourceIndex` indexes these names of cameras or emoji vendors. The list may be empty. */
   readonly sources: readonly string[];
+  /** Whether the data is in a published benchmark's format. Its protocol then scores copies like any other image. */
+  readonly isBenchmark?: boolean | undefined;
   /** These are the data set's verification pairs, if it has any. */
   readonly pairs?: DatasetPairs;
   /** An evaluation protocol needs these files besides the images. */

@@ -38,6 +38,7 @@ export function subset(
     fingerprint: digestOf(`circlet-subset-1\n${dataset.fingerprint}\n`, originalIndex),
     ignored: dataset.ignored,
     sources: dataset.sources,
+    isBenchmark: dataset.isBenchmark,
     locate: (itemIndex) => dataset.locate(originalIndex[itemIndex] as number),
   });
 }

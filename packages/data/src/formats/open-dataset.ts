@@ -101,7 +101,12 @@ export async function openDataset(source: string, options: OpenDatasetOptions = 
   }
   const dataset = (await definition.open({ source, options })) as ImageDataset;
   // A prepared set (the shard files that `circlet prepare` writes) records how its images are decoded.
-  return found === 'prepared' ? dataset : withDecoding(dataset, decodingOf(found as DatasetKind, readerVersion));
+  if (found === 'prepared') return dataset;
+  const isBenchmark = BENCHMARK_KINDS.includes(found as DatasetKind);
+  return withDecoding(
+    isBenchmark ? { ...dataset, isBenchmark } : dataset,
+    decodingOf(found as DatasetKind, readerVersion),
+  );
 }
 
 /** These are published benchmarks, whose scores are comparable only if images are decoded as their own code does. */

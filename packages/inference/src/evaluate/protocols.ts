@@ -37,8 +37,10 @@ export interface ProtocolOptions {
 
 /** Given a data set, each protocol returns the images to embed (`items`) and the function that scores them. */
 const protocols: Readonly<Record<string, (options: ProtocolOptions) => Protocol>> = {
-  retrieval: ({ ks }) =>
-    onAllImages(async (input) => ({ ...(await scoreUnseen(input.dataset, input, input.dimension, ks)) })),
+  retrieval: ({ ks = [] }) =>
+    onAllImages(async (input) => ({
+      ...(await scoreUnseen(input.dataset, input, input.dimension, { ks, onShare: input.onShare })),
+    })),
   verification: () => (dataset) =>
     dataset.pairs === undefined
       ? onAllImages(async (input) => ({ ...(await evaluateVerification(compared(input, input))) }))(dataset)
@@ -131,6 +133,7 @@ async function reIdentification(
     queries: withCameras(parts?.queries ?? input),
     gallery: withCameras(parts?.gallery ?? input),
     similarityBlock: engineSimilarity(),
+    onShare: input.onShare,
     singleShot,
     ...(ks !== undefined && { ks }),
     ...(reRanking !== undefined && { reRanking }),
@@ -139,8 +142,8 @@ async function reIdentification(
 }
 
 /** Returns labelled embeddings for a metric, with the function that computes their cosines on TensorFlow. */
-function compared({ dimension, dataset }: ProtocolInput, embedded: Embedded) {
-  return { ...labelled(dataset, embedded, dimension), similarityBlock: engineSimilarity() };
+function compared({ dimension, dataset, onShare }: ProtocolInput, embedded: Embedded) {
+  return { ...labelled(dataset, embedded, dimension), similarityBlock: engineSimilarity(), onShare };
 }
 
 /** @throws WorkerUsageError if an image has no camera */

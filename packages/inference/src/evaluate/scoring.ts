@@ -26,6 +26,8 @@ export interface ProtocolInput extends Embedded {
   readonly dataset: ImageDataset;
   /** Embeds further images of the data set. */
   readonly embed: (items: Int32Array) => Promise<Embedded>;
+  /** Receives the fraction of the comparisons that are done. */
+  readonly onShare?: (share: number) => void;
   /** Identifies the model. Embeddings are comparable only if this is equal. */
   readonly model: string;
 }

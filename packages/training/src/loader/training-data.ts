@@ -11,6 +11,7 @@ import {
   resumeSampler,
   type SamplerState,
 } from '@circlet/data';
+import { type DecodingOptions, type DistinctImages, distinctImages } from '@circlet/data/copies';
 import { type Recipe, totalSteps } from '@circlet/recipe';
 import type { Trainer, TrainingBatch } from '../trainer.ts';
 import { featureCaches, type FillOptions } from './feature-caches.ts';
@@ -23,6 +24,8 @@ export interface HeldOut {
   readonly dataset: ImageDataset;
   /** Returns what `Trainer.embed` takes: the pixels, or the cached features of a linear probe. */
   load(items: Int32Array): Promise<TrainingBatch>;
+  /** Finds the copies that must not be scored. The first call decodes these images and the training images once. */
+  distinct(options?: DecodingOptions): Promise<DistinctImages>;
 }
 
 interface CacheOptions extends FillOptions {
@@ -104,10 +107,18 @@ export async function openTrainingData(
     return cached;
   };
   const caches = featureCaches(recipe.model.embeddingDimension);
+  const distinctByDataset = new Map<ImageDataset, DistinctImages>();
   const heldOut = (images: ImageDataset | null): HeldOut | null =>
     images && {
       dataset: images,
       load: (items) => caches.get(images)?.load(items) ?? evaluationLoader(images).load({ items, augment: null }),
+      async distinct(options) {
+        const distinct =
+          distinctByDataset.get(images) ??
+          (await distinctImages(images, { ...options, processes: decoders, trained: [split.train] }));
+        distinctByDataset.set(images, distinct);
+        return distinct;
+      },
     };
   const lastStep = totalSteps(recipe, sampler.stepsPerEpoch);
   const rankLoader = rankBatches({

@@ -1,0 +1,88 @@
+import { formatCount } from '@circlet/common';
+import type { Item } from '../contract.ts';
+import type { ImageDataset } from '../core/image-dataset.ts';
+import { findCopies } from './find-copies.ts';
+import { type DecodingOptions, gatherImages, type Images } from './fingerprints.ts';
+
+/** The numbers of copies among the images of an evaluation. */
+export interface CopyCounts {
+  /** These are copies of an evaluated image of the same class. */
+  readonly withinClass: number;
+  readonly acrossClasses: number;
+  readonly ofTrainingImages: number;
+  /** This is the sum of the three, unless nothing could be scored without the copies of training images. */
+  readonly leftOut: number;
+}
+
+export interface DistinctImages {
+  /** The images that are not to be scored, by their indices in the data set. */
+  readonly leftOut: ReadonlySet<number>;
+  /** This is null for a published benchmark, which is scored as its protocol says. */
+  readonly copies: CopyCounts | null;
+  /** This says what was left out, as a sentence without its period. It is null if there are no copies. */
+  readonly note: string | null;
+}
+
+export interface DistinctOptions extends DecodingOptions {
+  /** The indices of the images to evaluate. Default: all. */
+  readonly items?: Int32Array | undefined;
+  /** The images that the model was trained on, or their fingerprints. */
+  readonly trained?: readonly (Images | Uint8Array)[] | undefined;
+}
+
+/**
+ * Decides which images an evaluation leaves out, so that copies inflate neither scores nor thresholds. Of each picture it
+ * keeps the first image, or the query if there is one. It keeps none of a picture that the model was trained on.
+ */
+export async function distinctImages(dataset: ImageDataset, options: DistinctOptions = {}): Promise<DistinctImages> {
+  if (isBenchmark(dataset)) return { leftOut: new Set(), copies: null, note: null };
+  const items = options.items ?? Int32Array.from(dataset.items.keys());
+  const images =
+    items.length === dataset.items.length
+      ? dataset
+      : gatherImages(items.length, (at) => [dataset, items[at] as number]);
+  const originals = await findCopies(images, { ...options, earlier: options.trained });
+  const itemAt = (at: number): Item => images.items.at(at) as Item;
+  const keptByOriginal = new Map<number, number>();
+  originals.forEach((original, at) => {
+    const kept = keptByOriginal.get(original);
+    if (kept === undefined || (itemAt(at).part === 'query' && itemAt(kept).part !== 'query')) {
+      keptByOriginal.set(original, at);
+    }
+  });
+  const untrainedClasses = [...keptByOriginal].flatMap(([original, at]) => (original < 0 ? [] : itemAt(at).classIndex));
+  const numClasses = new Set(untrainedClasses).size;
+  const canLeaveOutTrained = numClasses > 1 && untrainedClasses.length > numClasses;
+
+  const leftOut = new Set<number>();
+  const counts = { withinClass: 0, acrossClasses: 0, ofTrainingImages: 0 };
+  originals.forEach((original, at) => {
+    const kept = keptByOriginal.get(original) as number;
+    if (original < 0) counts.ofTrainingImages++;
+    else if (kept !== at) counts[itemAt(kept).classIndex === itemAt(at).classIndex ? 'withinClass' : 'acrossClasses']++;
+    if (kept !== at || (original < 0 && canLeaveOutTrained)) leftOut.add(items[at] as number);
+  });
+  const copies = { ...counts, leftOut: leftOut.size };
+  return { leftOut, copies, note: noteOf(copies, items.length, canLeaveOutTrained) };
+}
+
+/** A prepared set does not record its source's format, but it decodes a benchmark's images as the reference code does. */
+function isBenchmark(dataset: ImageDataset): boolean {
+  return dataset.isBenchmark === true || (dataset.items.length > 0 && dataset.locate(0).decoding === 'reference');
+}
+
+function noteOf(copies: CopyCounts, numImages: number, canLeaveOutTrained: boolean): string | null {
+  const { withinClass, acrossClasses, ofTrainingImages, leftOut } = copies;
+  const ofAll = (count: number): string => `${formatCount(count)} of the ${formatCount(numImages)} evaluated images`;
+  if (ofTrainingImages > 0 && !canLeaveOutTrained) {
+    return `${ofAll(ofTrainingImages)} are copies of training images, and too few others are left to score, so these scores are inflated. Evaluate on new images`;
+  }
+  if (leftOut === 0) return null;
+  const kinds = [
+    [withinClass, 'within a class'],
+    [acrossClasses, 'across classes'],
+    [ofTrainingImages, 'of training images'],
+  ] as const;
+  const parts = kinds.filter(([count]) => count > 0).map(([count, kind]) => `${formatCount(count)} ${kind}`);
+  return `Copies were left out of the scores and the threshold: ${ofAll(leftOut)} (${parts.join(', ')}). \`circlet inspect\` lists copies`;
+}

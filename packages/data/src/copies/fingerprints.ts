@@ -1,0 +1,100 @@
+// A fingerprint is a tiny thumbnail that resizing and re-encoding barely change. Shapes: N = images, F = its bytes.
+import { crc32 } from 'node:zlib';
+import type { Item } from '../contract.ts';
+import { type ImageDataset, imageDataset } from '../core/image-dataset.ts';
+import { itemTable } from '../core/item-table.ts';
+import { imageLoader } from '../loader/image-loader.ts';
+
+/** Every image is first stretched to a square of this side. */
+export const SIDE = 64;
+/** A fingerprint has 16×16 grey values, then 4×4 RGB values, then the CRC-32 of the square. */
+export const GREY_BYTES = 256;
+export const CHECKSUM_OFFSET = 304;
+export const FINGERPRINT_BYTES = 308;
+
+/** This many images are decoded at a time. */
+const BLOCK = 128;
+
+export interface DecodingOptions {
+  /** The number of decoder processes. Default: 1. */
+  readonly processes?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
+  /** Receives the fraction of the work that is done. */
+  readonly onShare?: ((share: number) => void) | undefined;
+}
+
+export type Images = Pick<ImageDataset, 'items' | 'locate'>;
+
+const remembered = new WeakMap<Images, Uint8Array>();
+
+/** Decodes each image once and returns [N, F], which it remembers for this data set object. An unreadable image's row is 0. */
+export async function imageFingerprints(images: Images, options: DecodingOptions = {}): Promise<Uint8Array> {
+  const known = remembered.get(images);
+  if (known !== undefined) return known;
+  const fingerprints_NF = new Uint8Array(images.items.length * FINGERPRINT_BYTES);
+  await forEachSquare(images, options, (index, square) => {
+    if (square !== null) fingerprints_NF.set(fingerprintOf(square), index * FINGERPRINT_BYTES);
+  });
+  remembered.set(images, fingerprints_NF);
+  return fingerprints_NF;
+}
+
+/** Returns a view of images from any data sets. `imageAt` gives each one's data set and its index there. */
+export function gatherImages(count: number, imageAt: (index: number) => readonly [Images, number]): Images {
+  const lookUp = <T>(index: number, read: (images: Images, item: number) => T): T => read(...imageAt(index));
+  return {
+    items: itemTable(count, (index) => lookUp(index, ({ items }, item) => items.at(item) as Item)),
+    locate: (index) => lookUp(index, (images, item) => images.locate(item)),
+  };
+}
+
+/** Visits the images in order, as RGB squares. An unreadable one is null. */
+export async function forEachSquare(
+  images: Images,
+  { processes = 1, signal, onShare }: DecodingOptions,
+  visit: (index: number, square: Uint8Array | null) => void,
+): Promise<void> {
+  const { length } = images.items;
+  if (length === 0) return;
+  // The loader draws a substitute for an unreadable image from its class, and here all images are of one class.
+  const items = itemTable(length, (index) => ({ id: (images.items.at(index) as Item).id, classIndex: 0 }));
+  const dataset = imageDataset({ name: '', classes: [''], notes: [], fingerprint: '', items, locate: images.locate });
+  const shape = { height: SIDE, width: SIDE, channels: 3 } as const;
+  await using loader = imageLoader(dataset, { shape, seed: 0, processes, prefetch: 2, maxBroken: length });
+  const requestAt = (begin: number) => ({
+    items: Int32Array.from({ length: Math.min(BLOCK, length - begin) }, (_, at) => begin + at),
+    augment: null,
+  });
+  loader.prefetch(requestAt(0));
+  for (let begin = 0; begin < length; begin += BLOCK) {
+    signal?.throwIfAborted();
+    if (begin + BLOCK < length) loader.prefetch(requestAt(begin + BLOCK));
+    const batch = await loader.load(requestAt(begin));
+    const numBytes = 3 * SIDE ** 2;
+    batch.items.forEach((item, at) => {
+      visit(begin + at, item === begin + at ? batch.images.subarray(at * numBytes, (at + 1) * numBytes) : null);
+    });
+    onShare?.((begin + batch.items.length) / length);
+  }
+}
+
+function fingerprintOf(square: Uint8Array): Uint8Array {
+  const means = new Float32Array(CHECKSUM_OFFSET);
+  const add = (at: number, value: number): void => void (means[at] = (means[at] as number) + value);
+  for (let y = 0, at = 0; y < SIDE; y++) {
+    for (let x = 0; x < SIDE; x++) {
+      const red = square[at++] as number;
+      const green = square[at++] as number;
+      const blue = square[at++] as number;
+      add(16 * (y >> 2) + (x >> 2), (0.299 * red + 0.587 * green + 0.114 * blue) / 16);
+      const cell = GREY_BYTES + 3 * (4 * (y >> 4) + (x >> 4));
+      add(cell, red / 256);
+      add(cell + 1, green / 256);
+      add(cell + 2, blue / 256);
+    }
+  }
+  const fingerprint = Buffer.alloc(FINGERPRINT_BYTES);
+  fingerprint.set(new Uint8ClampedArray(means));
+  fingerprint.writeUInt32LE(crc32(square), CHECKSUM_OFFSET);
+  return fingerprint;
+}
