@@ -28,7 +28,7 @@ it('counts unknown phases, metrics and outcomes as "other"', async () => {
   for (const made of ['made up', 'made up too']) {
     const seconds = ['apply', made].map((phase) => ({ phase, seconds: 1 }));
     metrics.progress({ ...emptyProgress, seconds });
-    const scores = ['mapAtR', made].map((name) => ({ name, value: 0.5 }));
+    const scores = ['mapAtR', made].map((name) => ({ name, value: 0.5, margin: 0 }));
     metrics.evaluation({ step: 1, what: 'unseen', scores, conventions: [], numImages: 1, numClasses: 1 });
     for (const outcome of ['set aside', made]) {
       const slices = { ranks: [], slices: [], numSlices: 1, tensors: [], evidence: '' };

@@ -30,7 +30,7 @@ export async function fullRun(options: Parameters<typeof serveLiveRun>[0] = {}):
   for (let step = 0; step < 200; step++) run.trains(step);
   run.says('w0', 'density', density(150));
   run.says('w0', 'retrievals', await retrievals(186));
-  const scores = [{ name: 'recallAt1', value: 0.497 }];
+  const scores = [{ name: 'recallAt1', value: 0.497, margin: 0 }];
   run.says('w0', 'evaluation', {
     ...{ step: 186, what: 'unseen', conventions: [], numImages: 4_000, numClasses: 609 },
     scores,

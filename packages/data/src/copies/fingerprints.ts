@@ -60,7 +60,8 @@ export async function forEachSquare(
   const items = itemTable(length, (index) => ({ id: (images.items.at(index) as Item).id, classIndex: 0 }));
   const dataset = imageDataset({ name: '', classes: [''], notes: [], fingerprint: '', items, locate: images.locate });
   const shape = { height: SIDE, width: SIDE, channels: 3 } as const;
-  await using loader = imageLoader(dataset, { shape, seed: 0, processes, prefetch: 2, maxBroken: length });
+  const resize = { averagesAreas: true };
+  await using loader = imageLoader(dataset, { shape, resize, seed: 0, processes, prefetch: 2, maxBroken: length });
   const requestAt = (begin: number) => ({
     items: Int32Array.from({ length: Math.min(BLOCK, length - begin) }, (_, at) => begin + at),
     augment: null,

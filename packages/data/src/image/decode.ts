@@ -14,6 +14,7 @@ import { MAX_IMAGE_PIXELS } from '../limits.ts';
 import { alignFace } from '../transforms/align/align-face.ts';
 import { cropRegion } from '../transforms/crop-region.ts';
 import type { ChooseCrop } from '../transforms/random-resized-crop.ts';
+import { averageAreas } from './average-areas.ts';
 import { maybeDecodeBmp } from './bmp.ts';
 import { maybeDecodeNetpbm } from './netpbm.ts';
 import { loadSharp } from './sharp.ts';
@@ -31,6 +32,8 @@ export interface ResizeOptions {
   readonly kernel?: ResizeKernel;
   /** Resizes to the target size divided by this fraction, then crops the centre, like timm's `crop_pct`. Default: no such crop. */
   readonly cropFraction?: number | undefined;
+  /** Stretches small images by averaging areas, so that the result barely depends on their size. Fingerprints need that. */
+  readonly averagesAreas?: boolean;
 }
 
 interface DecodeOptions extends ResizeOptions {
@@ -59,11 +62,16 @@ export async function decodeImage(
     return fitPixels(alignFace(await decodePixels(bytes, decoding), landmarks), shape, options);
   const special = await maybeDecodeSpecialFormat(bytes, decoding);
   if (special !== null) return fitPixels(special, shape, options);
-  if (isPilKernel(options.kernel)) return fitPixels(await decodePixels(bytes, decoding), shape, options);
+  if (isPilKernel(options.kernel) || (options.averagesAreas === true && bytes.length <= MAX_AVERAGED_FILE_BYTES))
+    return fitPixels(await decodePixels(bytes, decoding), shape, options);
   const small = await maybeDecodeUprightJpeg(bytes, decoding, sizeBeforeCrop(shape, options.cropFraction));
   if (small !== null) return fitPixels(small, shape, options);
   return await withShortErrors(() => resizeWithSharp(openFlattened(bytes, decoding), shape, options));
 }
+
+/** Larger files and images are left to libvips, which is faster and does not enlarge them. */
+const MAX_AVERAGED_FILE_BYTES = 2 ** 15;
+const MAX_AVERAGED_PIXELS = 2 ** 18;
 
 /** From this file size on, a JPEG is worth decoding at a reduced scale for a crop. */
 const MIN_SCALED_DECODE_BYTES = 2 ** 18;
@@ -217,6 +225,7 @@ const MAX_JS_RESIZE_VALUES = 40_000;
 /** Resizes decoded pixels to `shape`. */
 export async function fitPixels(pixels: Pixels, shape: ImageShape, options: ResizeOptions): Promise<Uint8Array> {
   const { height, width, channels, values } = pixels;
+  if (options.averagesAreas === true && height * width <= MAX_AVERAGED_PIXELS) return averageAreas(pixels, shape);
   const { kernel = 'linear', fit = 'fill', cropFraction } = options;
   const size = sizeBeforeCrop(shape, cropFraction);
   const isResized = height === size.height && width === size.width;
