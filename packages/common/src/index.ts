@@ -19,7 +19,7 @@ export {
   UsageError,
   WorkerUsageError,
 } from './errors.ts';
-export { duration, escapeHtml, formatBytes, formatCount, formatScore, formatSpeed } from './format.ts';
+export { duration, escapeHtml, formatBytes, formatCount } from './format.ts';
 export { type Flag, flagSyntax, integerParser, optionKey, section, typedOptions } from './flags.ts';
 export { expandHome, expandHomeInArgument } from './home-path.ts';
 export { isAlive, POOL_THREADS, programPath, STOP_SIGNALS, WORKER_PIPES } from './programs.ts';

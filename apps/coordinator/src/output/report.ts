@@ -1,4 +1,5 @@
-import { commandLine, duration, formatScore, formatSpeed, type Style } from '@circlet/common';
+import { commandLine, duration, type Style } from '@circlet/common';
+import { formatScore, formatSpeed } from '@circlet/common/format';
 import { type Threshold, thresholdLines } from '@circlet/common/threshold';
 import { type ControlBodies, COPIES, hasTrainedClasses, REFUSED_FILE, SELECTION } from '@circlet/protocol';
 import { describeDevices, type WorkerDevice } from '../run-folder/worker-devices.ts';

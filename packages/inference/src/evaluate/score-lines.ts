@@ -1,4 +1,4 @@
-import { formatCount, formatScore } from '@circlet/common';
+import { formatCount, formatScore } from '@circlet/common/format';
 import type { TarAtFar } from '@circlet/evaluation';
 import type { AnyScores } from './scoring.ts';
 
