@@ -55,3 +55,4 @@ export type { FileAnswer, FileRequest } from './transfer/messages.ts';
 export { type LocalCheckpoint, type RunFolder, runFolderClient } from './transfer/run-folder-client.ts';
 export { type CheckpointMirror, type RunFolderServer, runFolderServer } from './transfer/run-folder-server.ts';
 export { missingThresholdHint, readModelThreshold, writeModelThreshold } from './model-threshold.ts';
+export { fileDigest } from './file-digest.ts';

@@ -8,7 +8,7 @@ export const command: Command<TaskOptions<'embed'>> = {
   group: 'Use a model',
   summary: 'Write the embeddings of images to a file',
   description:
-    'Writes the embeddings of images to a file, for other programs or for the command search. After an interruption, the same command resumes.',
+    'Writes the embeddings of images to a file, for other programs or for the command search. After an interruption, the same command resumes. After the images have changed, it updates the file and embeds only what is new.',
   flags: EMBED_FLAGS,
   examples: ['embed --model=runs/latest --images=photos --output=photos.npy'],
   async run(options, _args, caller) {

@@ -28,6 +28,8 @@ export function imageDigest(image: Uint8Array | StoredImage, region: ImageRegion
   return hash.digest().toString('hex', 0, 16);
 }
 
+type Images = Pick<ImageDataset, 'items' | 'locate'>;
+
 export interface DigestOptions {
   /** The indices of the images to read. The default is all. */
   readonly items?: ArrayLike<number> | undefined;
@@ -42,24 +44,41 @@ export interface DigestOptions {
  *
  * @throws DataStorageError
  */
-export async function imageDigests(
-  dataset: Pick<ImageDataset, 'items' | 'locate'>,
+export async function imageDigests(dataset: Images, options: DigestOptions = {}): Promise<(string | null)[]> {
+  const digests: (string | null)[] = [];
+  await contentDigest(dataset, options, (digest) => digests.push(digest));
+  return digests;
+}
+
+/**
+ * Hashes the {@link imageDigests} in their order, in constant memory. Names and labels are in a data set's `fingerprint`.
+ *
+ * @param onDigest Receives each image's digest, in order.
+ * @throws DataStorageError
+ */
+export async function contentDigest(
+  dataset: Images,
   { items, signal, onProgress }: DigestOptions = {},
-): Promise<(string | null)[]> {
-  const digests = new Array<string | null>(items?.length ?? dataset.items.length).fill(null);
+  onDigest?: (digest: string | null) => void,
+): Promise<string> {
+  const numImages = items?.length ?? dataset.items.length;
+  const hash = createHash('sha256');
   using reader = imageReader({});
-  const digestAt = async (position: number): Promise<void> => {
+  const digestAt = async (position: number): Promise<string | null> => {
     const location = dataset.locate(items?.[position] ?? position);
     try {
-      digests[position] = imageDigest(await reader.stored(location), location);
+      return imageDigest(await reader.stored(location), location);
     } catch (error) {
       if (error instanceof DataStorageError) throw error;
+      return null;
     }
   };
   let turnMs = performance.now();
-  for (let begin = 0; begin < digests.length; begin += CONCURRENT_READS) {
-    const length = Math.min(CONCURRENT_READS, digests.length - begin);
-    await Promise.all(Array.from({ length }, (_, offset) => digestAt(begin + offset)));
+  for (let begin = 0; begin < numImages; begin += CONCURRENT_READS) {
+    const length = Math.min(CONCURRENT_READS, numImages - begin);
+    const digests = await Promise.all(Array.from({ length }, (_, offset) => digestAt(begin + offset)));
+    hash.update(`${digests.join('\n')}\n`);
+    for (const digest of digests) onDigest?.(digest);
     if (performance.now() - turnMs < 100) continue;
     // Reads from the page cache are synchronous, and would starve signals and heartbeats.
     await new Promise(setImmediate);
@@ -67,5 +86,5 @@ export async function imageDigests(
     onProgress?.(begin + length);
     turnMs = performance.now();
   }
-  return digests;
+  return hash.digest().toString('hex', 0, 16);
 }

@@ -22,6 +22,10 @@ export interface EmbeddingSettings {
     /** `kind` is the data set's format, and `fingerprint` is a hash of its file names, sizes and classes. */
     readonly kind: string;
     readonly fingerprint: string;
+    /** The `contentDigest` of the images. Older files have none, and their rows have no digests. */
+    readonly content?: string;
+    /** The rules by which files became pixels, which depend on the kind of data set. */
+    readonly decoding?: string | undefined;
     /** The version of the rules by which the images were listed and decoded. The default is 1. */
     readonly readerVersion?: ReaderVersion;
     /** The flags that the images were labeled with, to open them in the same way again. */
@@ -38,6 +42,8 @@ export interface EmbeddingsAbout extends EmbeddingSettings {
   readonly broken: number;
   /** The size of the embeddings file. */
   readonly bytes: number;
+  /** The SHA-256 of the embeddings file and of its list of images, by which an update tells that nobody edited them. */
+  readonly checksums?: readonly string[];
 }
 
 export const ABOUT_FORMAT = 'circlet-embeddings-1';
@@ -94,13 +100,33 @@ export function metadataOf({ model, data, unitLength, mirrored }: EmbeddingSetti
   };
 }
 
-/** Describes how the settings differ, such as `another model`. Returns null if they give the same rows. */
-export function differenceOf(one: EmbeddingSettings, other: EmbeddingSettings): string | null {
-  if (one.model.sha256 !== other.model.sha256) return 'another model';
-  if (one.data.fingerprint !== other.data.fingerprint) return 'other data';
-  const keys = ['layout', 'dimension', 'unitLength', 'mirrored', 'precision'] as const;
-  const options = keys.filter((key) => one[key] !== other[key]);
+/**
+ * Describes why stored embeddings are not an earlier state of the wanted ones, such as `another model`, or returns null.
+ * @param formerHash The hash that older files hold for the wanted model.
+ */
+export function differenceOf(stored: EmbeddingSettings, wanted: EmbeddingSettings, formerHash?: string): string | null {
+  if (![wanted.model.sha256, formerHash].includes(stored.model.sha256)) return 'another model';
+  if (wanted.data.content === undefined && stored.data.fingerprint !== wanted.data.fingerprint) return 'other data';
+  const keys = ['layout', 'dimension', 'unitLength', 'mirrored'] as const;
+  const options = keys.filter((key) => stored[key] !== wanted[key]);
   return options.length === 0 ? null : `other options (${options.join(', ')})`;
+}
+
+/** Says why no stored row may be reused even for an image that has not changed, or returns null. */
+export function whyNoRowFits(stored: EmbeddingSettings, wanted: EmbeddingSettings): string | null {
+  if (stored.precision !== wanted.precision) {
+    return `it was computed in ${stored.precision}, not ${wanted.precision} (--precision=${stored.precision} keeps that)`;
+  }
+  if (stored.data.content === undefined && wanted.data.content !== undefined) {
+    return 'an earlier version wrote it, without recording the contents of its images';
+  }
+  return stored.data.decoding === wanted.data.decoding ? null : 'its images were decoded by other rules';
+}
+
+/** Whether stored embeddings of the wanted model and options have just the wanted rows. */
+export function isCurrent(stored: EmbeddingSettings, wanted: EmbeddingSettings): boolean {
+  const keys = ['fingerprint', 'content'] as const;
+  return whyNoRowFits(stored, wanted) === null && keys.every((key) => stored.data[key] === wanted.data[key]);
 }
 
 export function isSettings(value: unknown): value is EmbeddingSettings {

@@ -19,7 +19,7 @@ const FORWARD_BATCH = 32;
 /** A block has at most 64 MiB of pixels, unless one forward pass needs more. */
 const MAX_BLOCK_BYTES = 2 ** 26;
 
-/** The embeddings of consecutive images of a data set. */
+/** The embeddings of some images of a data set, in its order. */
 export interface EmbeddedBlock {
   /** The index of the first image after this block. */
   readonly next: number;
@@ -44,16 +44,16 @@ export interface EmbedImagesOptions {
   readonly dimension: number;
   /** The number of images in a block. */
   readonly blockImages: number;
-  /** The index of the first image to embed, which is a multiple of `blockImages`. */
-  readonly first: number;
+  /** The indices of the images to embed, in ascending order. The default is all. */
+  readonly items?: Int32Array | undefined;
   readonly unitLength: boolean;
 }
 
 export interface EmbedDatasetOptions {
   readonly recipe: Recipe;
   readonly trainer: Pick<Trainer, 'embed'>;
-  /** The index of the first image to embed: 0, which is the default, or a block's `next`. */
-  readonly first?: number;
+  /** The indices of the images to embed, in ascending order. The default is all. */
+  readonly items?: Int32Array;
   readonly unitLength: boolean;
   /** Whether the embedding of an image's mirror image is added. */
   readonly mirrored: boolean;
@@ -64,7 +64,7 @@ export interface EmbedDatasetOptions {
 /** Decodes and embeds a data set, preprocessed as in the model's training recipe. @throws as `embeddedBlocks` */
 export async function* embedDataset(
   dataset: ImageDataset,
-  { recipe, trainer, first = 0, unitLength, mirrored, maxBroken }: EmbedDatasetOptions,
+  { recipe, trainer, items, unitLength, mirrored, maxBroken }: EmbedDatasetOptions,
 ): AsyncGenerator<EmbeddedBlock> {
   const shape = shapeOf(recipe);
   const processes = decodersThatFit({ cores: usableCores(), memoryBytes: usableMemoryBytes() });
@@ -82,7 +82,7 @@ export async function* embedDataset(
     trainer: mirrored ? withMirrorImages(trainer, shape) : trainer,
     dimension: recipe.model.embeddingDimension,
     blockImages: blockImagesOf(shape),
-    first,
+    items,
     unitLength,
   });
 }
@@ -98,14 +98,12 @@ export function blockImagesOf({ height, width, channels }: ImageShape): number {
  * @throws EmbeddingNotFiniteError for NaN or ±Infinity, and the errors of the data and the trainer
  */
 export async function* embeddedBlocks(options: EmbedImagesOptions): AsyncGenerator<EmbeddedBlock> {
-  const { dataset, loader, trainer, dimension, blockImages, first, unitLength } = options;
-  const numImages = dataset.items.length;
-  const request = (begin: number) => ({
-    items: Int32Array.from({ length: Math.min(blockImages, numImages - begin) }, (_, index) => begin + index),
-    augment: null,
-  });
-  let prefetched = first;
-  for (let begin = first; begin < numImages; begin += blockImages) {
+  const { dataset, loader, trainer, dimension, blockImages, unitLength } = options;
+  const { items = Int32Array.from(dataset.items.keys()) } = options;
+  const numImages = items.length;
+  const request = (begin: number) => ({ items: items.slice(begin, begin + blockImages), augment: null });
+  let prefetched = 0;
+  for (let begin = 0; begin < numImages; begin += blockImages) {
     for (; prefetched < Math.min(numImages, begin + (1 + PREFETCH_BLOCKS) * blockImages); prefetched += blockImages) {
       loader.prefetch(request(prefetched));
     }
@@ -116,14 +114,14 @@ export async function* embeddedBlocks(options: EmbedImagesOptions): AsyncGenerat
     const isIntact = (index: number): boolean => batch.items[index] === wanted.items[index];
     const kept = [...wanted.items.keys()].filter(isIntact);
     const rows_BD = rowsAt(all, dimension, kept);
-    const unit = unitEmbeddings(rows_BD, dimension, 'embedding of image', begin);
+    const unit = unitEmbeddings(rows_BD, dimension, 'embedding of image', wanted.items[0]);
     const corruptImage = (item: number): CorruptImage => {
       const { id } = embeddedItem(dataset, item);
       return { item, id, reason: loader.skipped.find((skipped) => skipped.id === id)?.reason ?? 'broken' };
     };
     yield {
-      next: begin + wanted.items.length,
-      items: kept.map((index) => embeddedItem(dataset, begin + index)),
+      next: (wanted.items.at(-1) as number) + 1,
+      items: kept.map((index) => embeddedItem(dataset, wanted.items[index] as number)),
       rows_BD: unitLength ? unit.values : rows_BD,
       numZero: unit.numZero,
       broken: [...wanted.items].filter((_, index) => !isIntact(index)).map(corruptImage),
@@ -131,7 +129,7 @@ export async function* embeddedBlocks(options: EmbedImagesOptions): AsyncGenerat
   }
 }
 
-function embeddedItem({ items, classes }: ImageDataset, index: number): EmbeddedItem {
+export function embeddedItem({ items, classes }: ImageDataset, index: number): EmbeddedItem {
   const { id, classIndex } = items.at(index) as Item;
   return { item: index, id, class: classes[classIndex] ?? '' };
 }

@@ -5,14 +5,23 @@ import type { LabelFlags } from '@circlet/data';
 import { locateTensorflow } from '@circlet/tensorflow';
 import { pluginOptionsOf } from '@circlet/training/loader';
 import { optionalInteger } from '../integer-flag.ts';
-import { findModel, loadModel, modelHash, type PrecisionFlag, readEmbeddingTensors } from '../open-model.ts';
+import {
+  findModel,
+  hashWithoutPlugin,
+  loadModel,
+  modelHash,
+  type PrecisionFlag,
+  readEmbeddingTensors,
+} from '../open-model.ts';
 import { embeddingFiles, type EmbeddingSettings, fieldsOf } from './about.ts';
+import { type Changes, changesText, earlierRows } from './earlier-rows.ts';
 import { embedDataset } from './embed-images.ts';
 import { jsonLines } from './json-lines.ts';
 import { layoutOf } from './layout.ts';
 import { dataKind, type LinkFlags, openImages, absoluteSource } from './open-images.ts';
 import { type EmbedProgress, rateText, withProgress } from './progress-line.ts';
-import { openEmbeddings, readerVersionOfOutput } from './unfinished.ts';
+import { guarded, openEmbeddings, readerVersionOfOutput } from './unfinished.ts';
+import { readDigests, updatedBlocks } from './updated-blocks.ts';
 
 export type { EmbedProgress };
 
@@ -47,6 +56,8 @@ export interface EmbedResult {
   readonly embedded: number;
   readonly seconds: number;
   readonly imagesPerSecond: number | null;
+  /** What has changed in the images since the file was last written, or null if no file was updated. */
+  readonly changes: Changes | null;
 }
 
 export interface EmbedDependencies {
@@ -60,6 +71,7 @@ const MAX_LISTED = 10;
 
 /**
  * Embeds all images of a data set, in order, into one file. After an interruption at any point, the same call resumes.
+ * After the images have changed, it updates the file, and computes only the rows that the file lacks.
  * @throws WorkerUsageError, EmbeddingsWriteError, and the errors of the data and the model
  */
 export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependencies): Promise<EmbedResult> {
@@ -76,12 +88,14 @@ export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependen
   const readerVersion = await readerVersionOfOutput(flags.output);
   await using dataset = await openImages(flags.images, kind, flags, readerVersion, pluginOptionsOf(recipe.data, kind));
   const { name, fingerprint } = dataset;
-  dataset.caveats.forEach((caveat) => print(caveat));
+  [...model.caveats, ...dataset.caveats].forEach((caveat) => print(caveat));
   const { namePattern, cameraPattern, columns } = flags;
   const imageRoot = flags.imageRoot && resolve(flags.imageRoot);
   const labels = { layout: flags.layout, namePattern, cameraPattern, columns, imageRoot };
   const numImages = dataset.items.length;
   const tensors = await readEmbeddingTensors(model.path);
+  const images = await readDigests(dataset, stream);
+  const contents = { fingerprint, content: images.content, decoding: dataset.locate(0).decoding };
   const settings: EmbeddingSettings = {
     layout,
     dimension: recipe.model.embeddingDimension,
@@ -89,18 +103,27 @@ export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependen
     mirrored: flags.flip === true,
     precision: recipe.precision,
     model: { sha256: modelHash(recipe, tensors), path: resolve(model.path) },
-    data: { name, path: absoluteSource(flags.images), kind, fingerprint, readerVersion, labels, images: numImages },
+    data: { name, path: absoluteSource(flags.images), kind, ...contents, readerVersion, labels, images: numImages },
   };
-  await using output = await openEmbeddings(flags.output, settings);
+  const formerHash = recipe.plugins === undefined ? undefined : hashWithoutPlugin(recipe, tensors);
+  const files = embeddingFiles(flags.output);
+  using earlier = await guarded(flags.output, () => earlierRows(files, settings, images, formerHash));
+  await using output = await openEmbeddings(flags.output, settings, { formerHash });
+  const { changes, whyNotReused } = earlier;
+  if (changes !== null) print(`updating ${flags.output}: ${changesText(changes)}`);
+  if (whyNotReused !== null) print(`every row of ${flags.output} is computed again, because ${whyNotReused}`);
   // An earlier call has processed this many images. `output.finished` is null unless it completed the file.
   const before = output.next;
+  const items = Int32Array.from(dataset.items.keys()).filter((item) => item >= before && !earlier.has(item));
   let [seconds, numZero] = [0, 0];
   if (output.finished === null) {
     if (before > 0) print(`resuming after ${formatCount(before)} images`);
-    await using trainer = await loadModel(model, tensors, { directory, threads });
+    await using trainer = items.length === 0 ? null : await loadModel(model, tensors, { directory, threads });
     const maxBroken = Math.max(0, (brokenLimit ?? recipe.data.maxBroken) - output.broken);
     const { mirrored, unitLength } = settings;
-    const blocks = embedDataset(dataset, { recipe, trainer, first: before, mirrored, unitLength, maxBroken });
+    const computed =
+      trainer === null ? [] : embedDataset(dataset, { recipe, trainer, items, mirrored, unitLength, maxBroken });
+    const blocks = updatedBlocks({ images, earlier, computed, first: before, dimension: settings.dimension });
     const startMs = performance.now();
     const initial = { numImages, numBefore: before, numBroken: output.broken };
     for await (const block of withProgress(blocks, stream, initial, onProgress)) {
@@ -110,16 +133,17 @@ export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependen
     seconds = (performance.now() - startMs) / 1000;
   }
   const about = await output.finish();
-  const done = about.data.images - before;
+  const done = items.length;
   const rate = done === 0 ? null : done / Math.max(1e-3, seconds);
-  const isNew = output.finished === null;
-  const speed = rate === null ? (isNew ? '' : ', all from an earlier run') : `, ${rateText(rate)} images/s`;
+  const isPartial = done < numImages - before;
+  const computed = isPartial ? `, ${formatCount(done)} computed and the others reused` : '';
+  const speed = rate === null ? ', all from an earlier run' : `${computed}, ${rateText(rate)} images/s`;
   print(`${formatCount(about.rows)} embeddings of ${about.dimension} dimensions in ${flags.output}${speed}`);
-  (await corruptImageLines(about.broken, embeddingFiles(flags.output).broken)).forEach((line) => print(line));
+  (await corruptImageLines(about.broken, files.broken)).forEach((line) => print(line));
   if (numZero > 0) print(`${formatCount(numZero)} embeddings are zero: they have no direction`);
   const { rows, dimension, broken } = about;
   const { sha256 } = about.model;
-  const measured = { embedded: done, seconds, imagesPerSecond: rate };
+  const measured = { embedded: done, seconds, imagesPerSecond: rate, changes };
   const result = { output: resolve(flags.output), rows, dimension, broken, model: sha256, fingerprint, ...measured };
   if (flags.json === true) print(JSON.stringify(result));
   return result;

@@ -1,56 +1,136 @@
 import { existsSync, statSync } from 'node:fs';
-import { rename, rm } from 'node:fs/promises';
+import { mkdtemp, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { syncFolder, WorkerUsageError } from '@circlet/common';
-import { differenceOf, type EmbeddingFiles, type EmbeddingsAbout, type EmbeddingSettings, readAbout } from './about.ts';
+import { fileDigest } from '@circlet/checkpoint';
+import { isCount, syncFolder, WorkerUsageError } from '@circlet/common';
+import { EmbeddingsDamagedError } from '../errors.ts';
+import {
+  differenceOf,
+  type EmbeddingFiles,
+  type EmbeddingsAbout,
+  type EmbeddingSettings,
+  fieldsOf,
+  isCurrent,
+  readAbout,
+} from './about.ts';
+import { jsonLines } from './json-lines.ts';
+import { otherOwner, PROGRESS, readProgress } from './saved-progress.ts';
 
 /**
  * `circlet embed` writes these files in the folder `files.unfinished`, and moves them out when all are complete: the
- * embeddings, each row's image (`items`), the corrupt images (`broken`), and last of all the metadata (`about`).
+ * embeddings, each row's image (`items`), the unreadable images (`broken`), and last of all the metadata (`about`).
  */
 export const PARTS = { embeddings: 'embeddings', items: 'items', broken: 'broken', about: 'about.json' } as const;
 
+/** A partial output whose images have changed moves to a subfolder with this prefix, where its rows can be reused. */
+export const SET_ASIDE = 'earlier-';
+
 /**
- * Returns the metadata of an output that an earlier call finished with the same settings, or null if there is no
- * output. If that call was killed while it moved its files, the move is completed.
- * @throws WorkerUsageError if another file is in the way
+ * Clears the way for writing an output, and returns the metadata of its finished file, or null if there is none. It
+ * completes the last moves of a call that was killed, and sets aside a partial output that cannot be resumed.
+ *
+ * @throws WorkerUsageError if another process, a foreign file, or the embeddings of another model are in the way
  */
-export async function finishedBefore(
+export async function settleOutput(
   files: EmbeddingFiles,
   settings: EmbeddingSettings,
+  formerHash?: string,
 ): Promise<EmbeddingsAbout | null> {
+  const pid = otherOwner(readProgress(files)?.owner);
+  if (pid !== null) {
+    throw new WorkerUsageError(
+      `--output: process ${pid} is writing ${files.embeddings}; wait for it, or name another file`,
+    );
+  }
   const moving = join(files.unfinished, PARTS.about);
-  if (existsSync(moving)) {
-    const about = readAbout(moving);
-    assertSameSettings(about, settings, files);
-    await publish(files, about);
-    return about;
-  }
-  if (!existsSync(files.embeddings)) return null;
-  if (!existsSync(files.about)) {
-    throw new WorkerUsageError(
-      `--output: ${files.embeddings} already exists and was not written by this command; choose another path, or remove that file`,
-    );
-  }
-  const about = readAbout(files.about);
-  assertSameSettings(about, settings, files);
-  const { size } = statSync(files.embeddings);
-  if (size !== about.bytes) {
-    throw new WorkerUsageError(
-      `--output: ${files.embeddings} has ${size} bytes, but ${files.about} says ${about.bytes}; remove both files and run the command again`,
-    );
-  }
-  await rm(files.unfinished, { recursive: true, force: true }); // A call that was killed at its very end leaves it.
+  if (existsSync(moving)) await publish(files, readAbout(moving));
+  const about = await ownOutput(files);
+  const difference = about && differenceOf(about, settings, formerHash);
+  if (difference !== null) throw alreadyHolds(files, difference);
+  await setAsideOutdated(files, settings, formerHash);
   return about;
+}
+
+export function alreadyHolds({ embeddings }: EmbeddingFiles, what: string): WorkerUsageError {
+  return new WorkerUsageError(
+    `--output: ${embeddings} already holds the embeddings of ${what}; choose another path, or remove that file`,
+  );
+}
+
+/** Reads the metadata of a finished output. @throws WorkerUsageError if one of its paths holds something else */
+async function ownOutput(files: EmbeddingFiles): Promise<EmbeddingsAbout | null> {
+  const foreign = (path: string): WorkerUsageError =>
+    new WorkerUsageError(
+      `--output: ${path} already exists and was not written by this command; choose another path, or remove that file`,
+    );
+  const isOwn = async (read: () => unknown): Promise<boolean> => {
+    try {
+      return (await read()) !== false;
+    } catch (error) {
+      if (error instanceof EmbeddingsDamagedError) return false;
+      throw error;
+    }
+  };
+  for (const list of [files.items, files.broken]) {
+    if (list !== null && existsSync(list) && !(await isOwn(() => listsImages(list)))) throw foreign(list);
+  }
+  if (!existsSync(files.embeddings)) {
+    if (existsSync(files.about) && !(await isOwn(() => readAbout(files.about)))) throw foreign(files.about);
+    return null;
+  }
+  if (!existsSync(files.about)) throw foreign(files.embeddings);
+  const about = readAbout(files.about);
+  const { size } = statSync(files.embeddings);
+  if (size === about.bytes) return about;
+  throw new WorkerUsageError(
+    `--output: ${files.embeddings} has ${size} bytes, but ${files.about} says ${about.bytes}; remove both files and run the command again`,
+  );
+}
+
+async function listsImages(path: string): Promise<boolean> {
+  for await (const line of jsonLines(path)) return isCount(fieldsOf(line)['item']) && 'id' in fieldsOf(line);
+  return true;
+}
+
+async function setAsideOutdated(files: EmbeddingFiles, wanted: EmbeddingSettings, formerHash?: string): Promise<void> {
+  const begun = readProgress(files)?.settings;
+  if (begun === undefined) return;
+  const isElsewhere = begun.data.path !== wanted.data.path && begun.data.fingerprint !== wanted.data.fingerprint;
+  const difference = differenceOf(begun, wanted, formerHash) ?? (isElsewhere ? 'other data' : null);
+  if (difference !== null) {
+    throw new WorkerUsageError(
+      `--output: the unfinished embeddings in ${files.unfinished} were started with ${difference}; run the original command to resume, choose another path, or remove that folder`,
+    );
+  }
+  if (isCurrent(begun, wanted)) return;
+  const folder = await mkdtemp(join(files.unfinished, SET_ASIDE));
+  // The progress moves first, because without it the other files count for nothing.
+  for (const name of [PROGRESS, PARTS.items, PARTS.embeddings]) {
+    await moveIfThere(join(files.unfinished, name), join(folder, name));
+  }
+}
+
+/** Returns the SHA-256 of an embeddings file and of its list of images, if it has one. */
+export async function checksumsOf({
+  embeddings,
+  items,
+}: Pick<EmbeddingFiles, 'embeddings' | 'items'>): Promise<string[]> {
+  const paths = [embeddings, items].filter((path) => path !== null).filter((path) => existsSync(path));
+  return await Promise.all(paths.map(async (path) => (await fileDigest(path, false)).sha256));
 }
 
 /** Moves the complete files to their final names, the metadata last. It may be killed at any point and called again. */
 export async function publish(files: EmbeddingFiles, about: EmbeddingsAbout): Promise<void> {
   const { unfinished: folder } = files;
-  if (about.broken === 0) await rm(files.broken, { force: true }); // A deleted output may have left its list behind.
+  // Nothing opens the output without its metadata, so no reader pairs new names with old rows.
+  await rm(files.about, { force: true });
+  if (about.broken === 0) await rm(files.broken, { force: true });
+  syncFolder(dirname(files.embeddings));
   if (files.items !== null) await moveIfThere(join(folder, PARTS.items), files.items);
   if (about.broken > 0) await moveIfThere(join(folder, PARTS.broken), files.broken);
   await moveIfThere(join(folder, PARTS.embeddings), files.embeddings);
+  // A progress that outlived its files would read as damage.
+  await rm(join(folder, PROGRESS), { force: true });
   syncFolder(dirname(files.embeddings));
   await moveIfThere(join(folder, PARTS.about), files.about);
   syncFolder(dirname(files.embeddings));
@@ -59,12 +139,4 @@ export async function publish(files: EmbeddingFiles, about: EmbeddingsAbout): Pr
 
 async function moveIfThere(from: string, to: string): Promise<void> {
   if (existsSync(from)) await rename(from, to);
-}
-
-function assertSameSettings(about: EmbeddingsAbout, settings: EmbeddingSettings, { embeddings }: EmbeddingFiles): void {
-  const difference = differenceOf(about, settings);
-  if (difference === null) return;
-  throw new WorkerUsageError(
-    `--output: ${embeddings} already holds the embeddings of ${difference}; choose another path, or remove that file`,
-  );
 }

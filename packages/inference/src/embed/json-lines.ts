@@ -3,14 +3,34 @@ import { EmbeddingsDamagedError } from '../errors.ts';
 import { MAX_EMBEDDING_LINE_BYTES } from '../limits.ts';
 
 /** Streams a JSON lines file, holding one megabyte and one line in memory. @throws EmbeddingsDamagedError */
-export async function* jsonLines(path: string): AsyncGenerator<unknown> {
+export function jsonLines(path: string): AsyncGenerator<unknown> {
+  return mappedLines(path, (value) => value);
+}
+
+/** A parsed line, with its position and size in the file. */
+export interface PlacedLine {
+  readonly value: unknown;
+  readonly offset: number;
+  readonly bytes: number;
+}
+
+/** Streams a file as {@link jsonLines} does, so that a line can be read again later. */
+export function placedJsonLines(path: string): AsyncGenerator<PlacedLine> {
+  return mappedLines(path, (value, offset, bytes) => ({ value, offset, bytes }));
+}
+
+async function* mappedLines<T>(
+  path: string,
+  map: (value: unknown, offset: number, bytes: number) => T,
+): AsyncGenerator<T> {
   let rest: Buffer = Buffer.alloc(0);
-  let number = 0;
+  let [number, offset] = [0, 0];
   for await (const chunk of createReadStream(path, { highWaterMark: 2 ** 20 }) as AsyncIterable<Buffer>) {
     const bytes = rest.length === 0 ? chunk : Buffer.concat([rest, chunk]);
     let from = 0;
     for (let end = bytes.indexOf(10); end >= 0; end = bytes.indexOf(10, from)) {
-      yield parsed(path, ++number, bytes.toString('utf8', from, end));
+      yield map(parsed(path, ++number, bytes.toString('utf8', from, end)), offset, end - from);
+      offset += end + 1 - from;
       from = end + 1;
     }
     rest = bytes.subarray(from);

@@ -13,6 +13,8 @@ export interface EmbeddedItem {
   readonly item: number;
   readonly id: string;
   readonly class: string;
+  /** The image's `imageDigest`, by which an update finds its row. */
+  readonly digest?: string | undefined;
 }
 
 export interface Layout {

@@ -5,7 +5,7 @@ import { isAlive, isCount, syncFolder, writeWhole } from '@circlet/common';
 import { type EmbeddingFiles, type EmbeddingSettings, fieldsOf, isSettings, readJson } from './about.ts';
 import { LAYOUTS } from './layout.ts';
 
-const PROGRESS = 'progress.json';
+export const PROGRESS = 'progress.json';
 
 /** The sizes of the partial files of embeddings, image names and corrupt images. Resuming overwrites any excess. */
 export type Bytes = Readonly<Record<'embeddings' | 'items' | 'broken', number>>;
@@ -26,7 +26,7 @@ export function freshProgress(settings: EmbeddingSettings): SavedProgress {
 }
 
 /** Returns the progress that an earlier call saved, or null. */
-export function readProgress({ unfinished }: EmbeddingFiles): SavedProgress | null {
+export function readProgress({ unfinished }: Pick<EmbeddingFiles, 'unfinished'>): SavedProgress | null {
   const path = join(unfinished, PROGRESS);
   return existsSync(path) ? readJson(path, isProgress, 'its contents are invalid') : null;
 }

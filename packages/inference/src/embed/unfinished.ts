@@ -1,26 +1,24 @@
 import { existsSync } from 'node:fs';
-import { type FileHandle, mkdir, open } from 'node:fs/promises';
+import { type FileHandle, mkdir, open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { WorkerUsageError } from '@circlet/common';
 import { READER_VERSION, type ReaderVersion } from '@circlet/data';
 import { EmbeddingsDamagedError, EmbeddingsWriteError } from '../errors.ts';
 import {
   ABOUT_FORMAT,
-  differenceOf,
   embeddingFiles,
   type EmbeddingFiles,
   type EmbeddingsAbout,
   type EmbeddingSettings,
+  isCurrent,
   metadataOf,
   readAbout,
 } from './about.ts';
 import type { EmbeddedBlock } from './embed-images.ts';
-import { finishedBefore, PARTS, publish } from './finished.ts';
+import { checksumsOf, PARTS, publish, settleOutput } from './finished.ts';
 import { LAYOUTS } from './layout.ts';
 import {
   type Bytes,
   freshProgress,
-  otherOwner,
   readProgress,
   type SavedProgress,
   writeJson,
@@ -43,22 +41,27 @@ export interface UnfinishedEmbeddings extends AsyncDisposable {
 export interface UnfinishedOptions {
   /** A kill loses at most this much work. The first block is saved at once. Default: 5,000; 0 saves every block. */
   readonly saveEveryMs?: number;
+  /** The hash that older files hold for the same model. */
+  readonly formerHash?: string | undefined;
 }
 
 /**
- * Starts an embeddings file, or resumes one that was started with the same settings.
+ * Starts an embeddings file, or resumes one that was started with the same settings. A finished file of images that
+ * have changed since stays as it is until `finish` replaces it.
  * @throws WorkerUsageError if another file is in the way; EmbeddingsWriteError
  */
 export async function openEmbeddings(
   output: string,
   settings: EmbeddingSettings,
-  { saveEveryMs = 5_000 }: UnfinishedOptions = {},
+  { saveEveryMs = 5_000, formerHash }: UnfinishedOptions = {},
 ): Promise<UnfinishedEmbeddings> {
   const files = embeddingFiles(output);
   return await guarded(output, async () => {
-    assertResumable(files, settings);
-    const finished = await finishedBefore(files, settings);
-    if (finished !== null) return finishedEmbeddings(finished);
+    const finished = await settleOutput(files, settings, formerHash);
+    if (finished !== null && isCurrent(finished, settings)) {
+      await rm(files.unfinished, { recursive: true, force: true }); // A call that was killed at its very end leaves it.
+      return finishedEmbeddings(finished);
+    }
     await mkdir(files.unfinished, { recursive: true });
     const begun = readProgress(files) ?? freshProgress(settings);
     await writeProgress(files, begun);
@@ -131,12 +134,18 @@ async function writing(
       }),
     finish: () =>
       guarded(files.embeddings, async () => {
-        const about: EmbeddingsAbout = { format: ABOUT_FORMAT, rows, broken, bytes: bytes.embeddings, ...settings };
         await writeAt(handles.embeddings, layout.header(rows, settings.dimension, metadataOf(settings)), 0);
         for (const part of ['embeddings', 'items', 'broken'] as const) {
           await handles[part].truncate(bytes[part]);
           await handles[part].sync();
         }
+        const partOf = (name: string): string => join(files.unfinished, name);
+        const checksums = await checksumsOf({
+          embeddings: partOf(PARTS.embeddings),
+          items: files.items && partOf(PARTS.items),
+        });
+        const size = { rows, broken, bytes: bytes.embeddings };
+        const about: EmbeddingsAbout = { format: ABOUT_FORMAT, ...size, checksums, ...settings };
         await writeJson(files, PARTS.about, about);
         await publish(files, about);
         return about;
@@ -145,23 +154,6 @@ async function writing(
       await Promise.all(Object.values(handles).map((handle) => handle.close()));
     },
   };
-}
-
-/** @throws WorkerUsageError if the partial output has other settings, or another process is writing it */
-function assertResumable(files: EmbeddingFiles, settings: EmbeddingSettings): void {
-  const begun = readProgress(files);
-  if (begun === null) return;
-  const difference = differenceOf(begun.settings, settings);
-  if (difference !== null) {
-    throw new WorkerUsageError(
-      `--output: the unfinished embeddings in ${files.unfinished} were started with ${difference}; run the original command to resume, choose another path, or remove that folder`,
-    );
-  }
-  const pid = otherOwner(begun.owner);
-  if (pid === null) return;
-  throw new WorkerUsageError(
-    `--output: process ${pid} is writing ${files.embeddings}; wait for it, or name another file`,
-  );
 }
 
 /** Opens the three partial files: the embeddings, each row's image (`items`) and the corrupt images (`broken`). */
@@ -200,7 +192,8 @@ function linesOf(values: readonly object[]): Uint8Array {
   return Buffer.from(values.map((value) => `${JSON.stringify(value)}\n`).join(''));
 }
 
-async function guarded<T>(output: string, work: () => Promise<T>): Promise<T> {
+/** Turns an error of the file system into an EmbeddingsWriteError. */
+export async function guarded<T>(output: string, work: () => Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (error) {

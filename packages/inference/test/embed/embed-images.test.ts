@@ -31,7 +31,7 @@ const trainer = {
 };
 
 async function blocks(changes: Partial<Parameters<typeof embeddedBlocks>[0]> = {}): Promise<EmbeddedBlock[]> {
-  const options = { dataset, loader: loader(), trainer, dimension: 2, blockImages: BLOCK, first: 0, unitLength: false };
+  const options = { dataset, loader: loader(), trainer, dimension: 2, blockImages: BLOCK, unitLength: false };
   const all: EmbeddedBlock[] = [];
   for await (const block of embeddedBlocks({ ...options, ...changes })) all.push(block);
   return all;
@@ -60,8 +60,8 @@ describe('embedding a data set', () => {
   });
 
   it('resumes with the blocks of an uninterrupted run', async () => {
-    expect(await blocks({ first: 4 })).toEqual((await blocks()).slice(1));
-    expect(await blocks({ first: NUM_IMAGES })).toEqual([]);
+    expect(await blocks({ items: Int32Array.of(4, 5, 6, 7, 8, 9, 10) })).toEqual((await blocks()).slice(1));
+    expect(await blocks({ items: new Int32Array() })).toEqual([]);
   });
 
   it('prefetches two blocks ahead, each once', async () => {
