@@ -6,6 +6,7 @@ import { failure } from '../../../vitest.matchers.ts';
 import { walkShard } from '../src/formats/prepared/walk-shard.ts';
 import { imageReader } from '../src/image/read-image.ts';
 import {
+  contentDigest,
   type ImageDataset,
   openDataset,
   prepareDataset,
@@ -73,7 +74,7 @@ describe('prepareDataset', () => {
   it('resumes after an interruption at any byte, and gives the same files as an uninterrupted run', async () => {
     await using folder = await tempFolder();
     const dataset = await source(folder);
-    await prepare(dataset, folder, { shardBytes: 200 });
+    const content = (await prepare(dataset, folder, { shardBytes: 200 }))?.from.content;
     const whole = join(folder.path, 'prepared');
     const expected = await contents(whole);
     const shards = expected.filter(([name]) => name.endsWith('.crec'));
@@ -85,7 +86,7 @@ describe('prepareDataset', () => {
       const { size } = await stat(join(whole, kept.at(-1)?.[0] ?? ''));
       await folder.write(
         `cut-${cut}/preparing.json`,
-        JSON.stringify({ fingerprint: dataset.fingerprint, pixels: 'as encoded', shardBytes: 200 }),
+        JSON.stringify({ fingerprint: dataset.fingerprint, content, pixels: 'as encoded', shardBytes: 200 }),
       );
       for (const [name, hex] of kept) await writeFile(join(halfway, name), Buffer.from(hex, 'hex'));
       await truncate(join(halfway, kept.at(-1)?.[0] ?? ''), Math.min(cut, size));
@@ -137,6 +138,24 @@ describe('prepareDataset', () => {
     expect(told.slice(0, 2)).toEqual([64, 64]);
     expect(manifest?.images).toBe(150);
   });
+
+  it.each(['finished', 'finished without a digest', 'interrupted'])(
+    'refuses a set that was %s before a picture was replaced by one of the same size',
+    async (state) => {
+      await using folder = await tempFolder();
+      const dataset = await manyImages(folder);
+      const stop = new AbortController();
+      const onProgress = (): void => (state === 'interrupted' ? stop.abort() : undefined);
+      const manifest = await prepare(dataset, folder, { signal: stop.signal, onProgress });
+      if (manifest !== null && state !== 'finished') {
+        const from = { ...manifest.from, content: undefined };
+        await folder.write('prepared/prepared.json', JSON.stringify({ ...manifest, from }));
+        expect(await prepare(dataset, folder)).toMatchObject({ images: 150 });
+      }
+      await folder.write('set/a/001.pgm', await readFile(join(folder.path, 'set/a/002.pgm')));
+      await expect(prepare(dataset, folder)).rejects.toMatchObject({ code: 'CIRCLET_DATA_PREPARE' });
+    },
+  );
 
   it('stores resized pixels that equal those of the loader', async () => {
     await using folder = await tempFolder();
@@ -282,7 +301,8 @@ describe('prepareDataset', () => {
     await expect(prepare(dataset, folder, { pixels: shape })).rejects.toThrow(
       failure({ code: 'CIRCLET_DATA_PREPARE', folder: join(folder.path, 'prepared') }),
     );
-    const begun = { fingerprint: dataset.fingerprint, pixels: 'as encoded', shardBytes: 2 ** 30 };
+    const content = await contentDigest(dataset);
+    const begun = { fingerprint: dataset.fingerprint, content, pixels: 'as encoded', shardBytes: 2 ** 30 };
     await folder.write('twice/preparing.json', JSON.stringify(begun));
     const shard = await readFile(join(folder.path, 'prepared/images-00000.crec'));
     await writeFile(join(folder.path, 'twice/images-00000.crec'), Buffer.concat([shard, shard]));

@@ -26,6 +26,7 @@ const dataset = {
     classIndex: item < NUM_PROBES ? item >> 1 : item,
     part: item < NUM_PROBES ? 'query' : 'gallery',
   })),
+  locate: (item: number) => ({ kind: 'memory', path: '', contents: Buffer.from(`picture ${item}`) }),
 } as unknown as ImageDataset;
 
 /** Directions in space that follow from the item alone; some distractors come between the probes of a person. */
@@ -91,6 +92,8 @@ describe('MegaFace in several processes', () => {
     const share: DistractorShare = { kind: 'merge', files };
     const other = { ...dataset, fingerprint: 'f2' };
     await expect(run(share, { of: other })).rejects.toThrow(workerUsageError('--merge', files[0], dataset.name));
+    const replaced = { ...dataset, locate: (item: number) => dataset.locate(item === NUM_PROBES + 4096 ? 0 : item) };
+    await expect(run(share, { of: replaced })).rejects.toThrow(workerUsageError('--merge', files[1], dataset.name));
     await expect(run(share, { model: 'm2' })).rejects.toThrow(workerUsageError('--merge', files[0], '--flip'));
   });
 

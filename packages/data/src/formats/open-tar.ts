@@ -91,8 +91,9 @@ async function uncompressed(path: string, { cacheDir = defaultCacheDir(), onProg
     throw new FormatUnsupportedError(path, 'compressed with bzip2, xz or zstd', remedy);
   }
   if (!magic.startsWith('1f8b')) return resolve(path);
-  const { size, mtimeMs } = await stat(path);
-  const key = createHash('sha256').update(`${await realpath(path)}\0${size}\0${mtimeMs}`);
+  // Unlike the modification time, the time of the last status change cannot be copied or set back.
+  const { size, mtimeMs, ctimeMs } = await stat(path);
+  const key = createHash('sha256').update(`${await realpath(path)}\0${size}\0${mtimeMs}\0${ctimeMs}`);
   const name = `${basename(path).replace(/\.(?:tgz|tar\.gz|tar)$/i, '')}.tar`;
   const copy = join(cacheDir, `tar-${key.digest('hex').slice(0, 16)}`, name);
   await buildFileOnce(copy, async function* () {

@@ -1,5 +1,5 @@
 import { WorkerUsageError } from '@circlet/common';
-import type { ImageDataset } from '@circlet/data';
+import { contentDigest, type ImageDataset } from '@circlet/data';
 import {
   countDistractors,
   type DistractorBlock,
@@ -11,7 +11,7 @@ import {
   mustCountAll,
 } from '@circlet/evaluation';
 import { labelled } from '../embed/embed-items.ts';
-import { readCounts, writeCounts } from './distractor-counts-file.ts';
+import { type CountsOrigin, readCounts, writeCounts } from './distractor-counts-file.ts';
 import { itemsOfPart } from './measured-items.ts';
 import { assertWritable } from './output-file.ts';
 import type { CountedPartOptions, DistractorShare } from './protocol-flags.ts';
@@ -48,7 +48,7 @@ export function distractorsProtocol(share: DistractorShare | undefined): Protoco
           'give a folder with facescrub_lst and megaface_lst',
       );
     }
-    if (share?.kind === 'merge') return { items: probes, score: mergeCounts(share.files, dataset, distractors.length) };
+    if (share?.kind === 'merge') return { items: probes, score: mergeCounts(share.files, dataset, distractors) };
     const range = share === undefined ? { first: 0, count: distractors.length } : rangeOf(share, distractors.length);
     const score: Score<DistractorScores | CountedPart> =
       share === undefined
@@ -63,8 +63,9 @@ type Score<S> = Scoring<S>['score'];
 function countedPart(share: CountedPartOptions, distractors: Int32Array, range: DistractorRange): Score<CountedPart> {
   assertWritable('--counts', share.counts);
   return async (input) => {
+    const data = await dataOfPart(input.dataset, distractors, [range]);
     const counts = await count(input, distractors, range);
-    writeCounts(share.counts, { model: input.model, data: input.dataset.fingerprint }, counts);
+    writeCounts(share.counts, { model: input.model, data }, counts);
     const numProbes = input.items_N.length;
     return {
       protocol: 'megaface-part',
@@ -76,32 +77,52 @@ function countedPart(share: CountedPartOptions, distractors: Int32Array, range: 
   };
 }
 
+/** Identifies the images that the counts of some ranges of distractors depend on. */
+async function dataOfPart(
+  dataset: ImageDataset,
+  distractors: Int32Array,
+  ranges: readonly DistractorRange[],
+): Promise<string> {
+  const parts = [
+    itemsOfPart(dataset, 'query'),
+    ...ranges.map(({ first, count }) => distractors.subarray(first, first + count)),
+  ];
+  const digests = await Promise.all(parts.map((items) => contentDigest(dataset, { items })));
+  return [dataset.fingerprint, ...digests].join(' ');
+}
+
 /** Reads the counts before anything is embedded, so that a missing part is reported at once. */
-function mergeCounts(files: readonly string[], dataset: ImageDataset, numDistractors: number): Score<DistractorScores> {
-  const models = new Map<string, string>();
+function mergeCounts(
+  files: readonly string[],
+  dataset: ImageDataset,
+  distractors: Int32Array,
+): Score<DistractorScores> {
+  const numDistractors = distractors.length;
+  const origins = new Map<string, CountsOrigin & Pick<DistractorCounts, 'ranges'>>();
+  const otherData = (file: string): WorkerUsageError =>
+    new WorkerUsageError(
+      `--merge: the counts in ${file} come from other data than ${dataset.name}; count that part again`,
+    );
   let counts: DistractorCounts | undefined;
   for (const file of files) {
     const read = readCounts(file);
-    if (read.origin.data !== dataset.fingerprint) {
-      throw new WorkerUsageError(
-        `--merge: the counts in ${file} come from other data than ${dataset.name}; count that part again`,
-      );
-    }
-    models.set(file, read.origin.model);
+    if (!read.origin.data.startsWith(`${dataset.fingerprint} `)) throw otherData(file);
+    origins.set(file, { ...read.origin, ranges: read.counts.ranges });
     // The parts are merged one at a time, so that only two are in memory.
     counts = mergeDistractorCounts(counts === undefined ? [read.counts] : [counts, read.counts]);
   }
   const all = counts as DistractorCounts;
   mustCountAll(all.ranges, numDistractors);
-  return (input) => {
-    for (const [file, model] of models) {
+  return async (input) => {
+    for (const [file, { model, data, ranges }] of origins) {
+      if (data !== (await dataOfPart(dataset, distractors, ranges))) throw otherData(file);
       if (model === input.model) continue;
       throw new WorkerUsageError(
         `--merge: the counts in ${file} come from another model or --flip setting; count that part again with the same model and flags`,
       );
     }
     const scores = scoresOf(input, all);
-    return Promise.resolve({ ...scores, numBrokenElsewhere: numDistractors - scores.numDistractors });
+    return { ...scores, numBrokenElsewhere: numDistractors - scores.numDistractors };
   };
 }
 

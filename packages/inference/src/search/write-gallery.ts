@@ -1,5 +1,8 @@
-import { formatCount } from '@circlet/common';
-import type { ImageDataset } from '@circlet/data';
+import { formatCount, WorkerUsageError } from '@circlet/common';
+import { type ImageDataset, imageDigests } from '@circlet/data';
+import { embeddingFiles, fieldsOf } from '../embed/about.ts';
+import { jsonLines } from '../embed/json-lines.ts';
+import { maybeLayoutOf } from '../embed/layout.ts';
 import { writeOutput } from '../evaluate/output-file.ts';
 import { MAX_GALLERY_PICTURES } from '../limits.ts';
 import type { EmbeddingIndex } from './embedding-index.ts';
@@ -24,7 +27,20 @@ export async function writeGallery(
   ];
   const queryItems = shown.map(({ query }) => query.item);
   const indexItems = shown.flatMap(({ neighbours }) => neighbours.map(({ item }) => item));
+  if (maybeLayoutOf(path) !== null) await assertUnchanged(path, images, new Set(indexItems));
   const queryPictures = await thumbnails(queries, queryItems);
   const indexPictures = await thumbnails(images, indexItems);
   writeOutput('--gallery', file, galleryPage({ results: shown, facts, queryPictures, indexPictures }));
+}
+
+/** @throws WorkerUsageError if one of these images is no longer the picture that its row was computed from */
+async function assertUnchanged(path: string, images: ImageDataset, items: ReadonlySet<unknown>): Promise<void> {
+  for await (const line of jsonLines(embeddingFiles(path).items ?? path)) {
+    const { item, id, digest } = fieldsOf(line);
+    if (digest === undefined || !items.has(item)) continue;
+    if (digest === (await imageDigests(images, { items: [item as number] }))[0]) continue;
+    throw new WorkerUsageError(
+      `--gallery: ${String(id)} has changed since it was embedded; run circlet embed again to update ${path}`,
+    );
+  }
 }

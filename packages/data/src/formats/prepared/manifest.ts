@@ -33,8 +33,11 @@ export interface PreparedList {
 export interface Manifest {
   readonly version: number;
   readonly name: string;
-  /** `fingerprint` identifies the original data set. `stored` is `as encoded`, or the size of images kept as pixels. */
-  readonly from: { readonly fingerprint: string; readonly stored: string };
+  /**
+   * `fingerprint` identifies the original data set's names and labels, and `content`, which older sets lack, its images and
+   * crops. `stored` is `as encoded`, or the size of images kept as pixels.
+   */
+  readonly from: { readonly fingerprint: string; readonly content?: string; readonly stored: string };
   /** These rules turn image files into pixels, for example by EXIF orientation. Absent means `version-1`. */
   readonly decoding?: Decoding;
   readonly images: number;

@@ -47,20 +47,27 @@ export interface Preparation extends AsyncDisposable {
 
 /**
  * Starts a prepared set in a folder, or resumes one that was started there with the same data and options.
+ * @param content The data set's `contentDigest`.
  * @throws PrepareError, PrepareWriteError
  */
-export async function openPreparation(dataset: ImageDataset, options: PrepareOptions): Promise<Preparation> {
+export async function openPreparation(
+  dataset: ImageDataset,
+  content: string,
+  options: PrepareOptions,
+): Promise<Preparation> {
   const folder = resolve(options.folder);
+  const opened: AsyncDisposable[] = [];
   try {
     await mkdir(folder, { recursive: true });
-    const settings = settingsOf(dataset, options);
-    if (existsSync(join(folder, MANIFEST))) return finishedPreparation(folder, settings);
+    const settings = { ...settingsOf(dataset, options), content };
+    if (existsSync(join(folder, MANIFEST))) return await finishedPreparation(folder, dataset, settings);
     await assertResumable(folder, settings);
     const owner = { host: hostname(), process: process.pid };
     const text = `${JSON.stringify({ ...settings, owner }, null, 2)}\n`;
     await writeFile(join(folder, IN_PROGRESS_FILE), text, { flush: true });
-    return await unfinishedPreparation(folder, dataset, settings);
+    return await unfinishedPreparation(folder, dataset, settings, opened);
   } catch (error) {
+    await closeAll(opened);
     throw asWriteError(folder, error);
   }
 }
@@ -68,13 +75,17 @@ export async function openPreparation(dataset: ImageDataset, options: PrepareOpt
 /** These settings determine the output, so they must match for a resume. */
 interface Settings {
   readonly fingerprint: string;
+  readonly content: string;
   /** This is `as encoded`, or the size and resize settings of the stored raw pixels. */
   readonly pixels: string;
   readonly shardBytes: number;
   readonly decoding: Decoding;
 }
 
-function settingsOf(dataset: ImageDataset, { pixels, resize = {}, shardBytes = 2 ** 30 }: PrepareOptions): Settings {
+function settingsOf(
+  dataset: ImageDataset,
+  { pixels, resize = {}, shardBytes = 2 ** 30 }: PrepareOptions,
+): Omit<Settings, 'content'> {
   const { fit = 'fill', kernel = 'linear' } = resize;
   return {
     fingerprint: dataset.fingerprint,
@@ -98,10 +109,16 @@ export function readerVersionOfPrepared(folder: string): ReaderVersion {
   }
 }
 
-function finishedPreparation(folder: string, settings: Settings): Preparation {
+async function finishedPreparation(folder: string, dataset: ImageDataset, settings: Settings): Promise<Preparation> {
   const manifest = readManifest(folder);
   if (manifest.from.fingerprint !== settings.fingerprint || manifest.from.stored !== settings.pixels) {
     throw new PrepareError(folder, 'another set was prepared there');
+  }
+  if ((manifest.from.content ?? settings.content) !== settings.content)
+    throw changedSincePrepared(folder, 'an image or a crop');
+  for (const { name, path } of dataset.lists) {
+    const copy = manifest.lists?.find(({ file }) => file === name);
+    if (copy !== undefined && copy.sha256 !== (await sha256OfFile(path))) throw changedSincePrepared(folder, name);
   }
   const reject = (): Promise<never> => Promise.reject(new PrepareError(folder, 'it is prepared already'));
   return {
@@ -114,6 +131,10 @@ function finishedPreparation(folder: string, settings: Settings): Preparation {
     finish: () => Promise.resolve(manifest),
     [Symbol.asyncDispose]: () => Promise.resolve(),
   };
+}
+
+export function changedSincePrepared(folder: string, what: string): PrepareError {
+  return new PrepareError(folder, `${what} has changed since the set there was prepared`);
 }
 
 /** Throws PrepareError unless the folder is empty, or holds an interrupted preparation with the same settings. */
@@ -135,16 +156,34 @@ async function assertResumable(folder: string, settings: Settings): Promise<void
     const problem = `a preparation with another ${key} was begun there (${previous} instead of ${settings[key]})`;
     throw new PrepareError(folder, problem);
   }
+  if (begun.content !== settings.content) {
+    throw new PrepareError(
+      folder,
+      'a preparation was begun there from other images or crops, or by an earlier version',
+    );
+  }
   const owner = begun.owner?.process ?? process.pid;
   if (begun.owner?.host === hostname() && owner !== process.pid && isAlive(owner)) {
     throw new PrepareError(folder, `process ${owner} is preparing it`);
   }
 }
 
-async function unfinishedPreparation(folder: string, dataset: ImageDataset, settings: Settings): Promise<Preparation> {
+async function closeAll(opened: readonly AsyncDisposable[]): Promise<void> {
+  await Promise.all(opened.map((file) => file[Symbol.asyncDispose]()));
+}
+
+/** @param opened Receives each file as it is opened, so that the caller can close them if the recovery fails. */
+async function unfinishedPreparation(
+  folder: string,
+  dataset: ImageDataset,
+  settings: Settings,
+  opened: AsyncDisposable[],
+): Promise<Preparation> {
   const { pixels, shardBytes, decoding } = settings;
   const index = await open(join(folder, INDEX), 'w');
+  opened.push(index);
   const duplicatesFile = await open(join(folder, DUPLICATES_LOG), 'w');
+  opened.push(duplicatesFile);
   const duplicates = findDuplicates();
   const itemIndices = column(Uint32Array);
   let [numImages, numBroken, numDuplicates, numAcross] = [0, 0, 0, 0];
@@ -179,7 +218,9 @@ async function unfinishedPreparation(folder: string, dataset: ImageDataset, sett
   numBroken = brokenLines.length;
   await writeFile(join(folder, CORRUPT_LOG), brokenLines.map((line) => `${line}\n`).join(''));
   const broken = await open(join(folder, CORRUPT_LOG), 'a');
+  opened.push(broken);
   const writer = await shardWriter(folder, shardBytes, recovered.shards);
+  opened.push(writer);
   const guarded = async <T>(work: () => Promise<T>): Promise<T> => {
     try {
       return await work();
@@ -218,7 +259,7 @@ async function unfinishedPreparation(folder: string, dataset: ImageDataset, sett
         const manifest: Manifest = {
           version: PREPARED_VERSION,
           name: dataset.name,
-          from: { fingerprint: dataset.fingerprint, stored: pixels },
+          from: { fingerprint: dataset.fingerprint, content: settings.content, stored: pixels },
           decoding,
           images: numImages,
           classes: dataset.classes.length,
@@ -241,10 +282,7 @@ async function unfinishedPreparation(folder: string, dataset: ImageDataset, sett
         await rm(join(folder, IN_PROGRESS_FILE), { force: true });
         return manifest;
       }),
-    async [Symbol.asyncDispose]() {
-      await Promise.all([index, duplicatesFile, broken].map((file) => file.close()));
-      await writer[Symbol.asyncDispose]();
-    },
+    [Symbol.asyncDispose]: () => closeAll(opened),
   };
 }
 

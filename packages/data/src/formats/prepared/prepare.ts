@@ -1,14 +1,17 @@
+import { join } from 'node:path';
 import type { Item } from '../../contract.ts';
 import type { ImageDataset, ImageLocation } from '../../core/image-dataset.ts';
 import { DataStorageError, PrepareError } from '../../errors.ts';
 import { decodeImage, decodePixels, fitPixels } from '../../image/decode.ts';
+import { contentDigest, imageDigest } from '../../image/digest.ts';
 import { type ImageReader, imageReader } from '../../image/read-image.ts';
 import { checkOptions } from '../../options.ts';
 import { cropRegion } from '../../transforms/crop-region.ts';
 import { asDataError } from '../folder.ts';
 import type { Manifest } from './manifest.ts';
-import { openPreparation, type Preparation, type PrepareOptions } from './preparation.ts';
+import { changedSincePrepared, openPreparation, type Preparation, type PrepareOptions } from './preparation.ts';
 import { encodeRecord, NO_SOURCE, type StoredImage } from './record.ts';
+import { walkShard } from './walk-shard.ts';
 
 /** The abort signal is checked after each batch of this many images. */
 const BATCH_SIZE = 64;
@@ -26,9 +29,18 @@ const BATCH_SIZE = 64;
 export async function prepareDataset(dataset: ImageDataset, options: PrepareOptions): Promise<Manifest | null> {
   validateOptions(dataset, options);
   const { resize = {}, atOnce = 8, signal, onProgress = () => undefined } = options;
-  await using preparation = await openPreparation(dataset, options);
-  if (preparation.finished !== null) return preparation.finished;
+  const content = await contentDigest(dataset, { signal }).catch((error: unknown) => {
+    if (signal?.aborted === true) return null;
+    throw error;
+  });
+  if (content === null) return null;
+  await using preparation = await openPreparation(dataset, content, options);
   using reader = imageReader(resize);
+  const { finished } = preparation;
+  if (finished !== null) {
+    if (finished.from.content === undefined) await assertSameRecords(dataset, finished, reader, options);
+    return finished;
+  }
   const numItems = dataset.items.length;
   const numBefore = preparation.nextItemIndex;
   const read = async (itemIndex: number): Promise<StoredImage> =>
@@ -47,6 +59,26 @@ export async function prepareDataset(dataset: ImageDataset, options: PrepareOpti
     reportProgress(end);
   }
   return await preparation.finish();
+}
+
+/** Compares each record of a set whose manifest has no digest of its source with what would be stored for it today. */
+async function assertSameRecords(
+  dataset: ImageDataset,
+  { shards }: Manifest,
+  reader: ImageReader,
+  options: PrepareOptions,
+): Promise<void> {
+  for (const { file } of shards) {
+    for await (const { place, isPixels, contentHash } of walkShard(join(options.folder, file))) {
+      const location = dataset.locate(place);
+      const image = await (isPixels ? imageToStore(reader, location, options) : reader.stored(location)).catch(
+        () => null,
+      );
+      const payload = image?.kind === 'pixels' ? image.pixels.values : image?.bytes;
+      if (payload !== undefined && imageDigest(payload).startsWith(contentHash.toString('hex'))) continue;
+      throw changedSincePrepared(options.folder, (dataset.items.at(place) as Item).id);
+    }
+  }
 }
 
 /** Each entry is an item's index, and the image to store or the error that reading it caused. */

@@ -84,9 +84,14 @@ async function findTables(
   options: TableOptions,
 ): Promise<{ readonly labeled: string[]; readonly unlabeled: string[]; readonly certain: ReadonlySet<string> }> {
   const columns = columnNamesOf(options.columns);
+  // `circlet embed` may have written its lists of images into this folder. `FILE.json` beside them marks them.
+  const described = new Set(files.filter(({ path }) => path.endsWith('.json')).map(({ path }) => path));
+  const isEmbedOutput = (path: string): boolean =>
+    described.has(`${path.replace(/\.(?:items|broken)\.jsonl$/, '')}.json`);
   const candidates = files
     .map(({ path }) => path)
     .filter((path) => isTableName(path) && path.split('/').length <= MAX_TABLE_DEPTH + 1)
+    .filter((path) => !isEmbedOutput(path))
     // A file such as Kaggle's sample_submission.csv has placeholder labels.
     .filter((path) => !isSystemFile(path, READER_VERSION) && !/submission/i.test(fileNameOf(path)))
     .sort();

@@ -1,6 +1,6 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { DataError, openDataset, prepareDataset } from '@circlet/data';
+import { contentDigest, DataError, openDataset, prepareDataset } from '@circlet/data';
 import { encodeRecord } from '@circlet/data/parsers';
 import { edge, mutateBytes } from '../byte-mutations.ts';
 import { type FuzzedParser, mustHold } from '../fuzzed-parser.ts';
@@ -30,7 +30,8 @@ export const unfinishedSetParser: FuzzedParser = {
       writeFileSync(join(source, image), bytesOf(index));
     }
     const dataset = await openDataset(source, { kind: 'folder' });
-    const begun = { fingerprint: dataset.fingerprint, pixels: 'as encoded', shardBytes: 2 ** 30 };
+    const content = await contentDigest(dataset);
+    const begun = { fingerprint: dataset.fingerprint, content, pixels: 'as encoded', shardBytes: 2 ** 30 };
     return {
       make: (random) => mutateHalf(begun, random),
       isPastHeader: (_input, error) => !(error instanceof Error && /was begun there/.test(error.message)),
