@@ -124,10 +124,13 @@ const images: readonly BadInput[] = [
 
 const models: readonly BadInput[] = [
   {
-    what: 'neither pip nor TensorFlow to score with',
+    what: 'neither a package index nor TensorFlow to score with',
     prepare: (place) => () =>
-      circlet(['evaluate', `--model=${trained}`], options(place, { XDG_CACHE_HOME: place.path, PATH: place.path })),
-    names: ['pip'],
+      circlet(
+        ['evaluate', `--model=${trained}`],
+        options(place, { XDG_CACHE_HOME: place.path, PATH: place.path, PIP_NO_INDEX: '1' }),
+      ),
+    names: ['PIP_NO_INDEX'],
   },
   {
     what: 'truncated checkpoint',

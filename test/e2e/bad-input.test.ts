@@ -184,24 +184,32 @@ const host: readonly BadInput[] = [
     names: ['--coordinator', 'there'],
   },
   {
-    what: 'neither pip nor TensorFlow',
+    what: 'neither a package index nor TensorFlow',
     prepare: (place) => {
       const recipe = place.recipe({ steps: 3 });
       return () =>
-        circlet(['launch', `--recipe=${recipe}`], options(place, { XDG_CACHE_HOME: place.path, PATH: place.path }));
+        circlet(
+          ['launch', `--recipe=${recipe}`],
+          options(place, { XDG_CACHE_HOME: place.path, PATH: place.path, PIP_NO_INDEX: '1' }),
+        );
     },
-    names: ['pip'],
+    names: ['PIP_NO_INDEX'],
   },
   {
-    what: 'neither pip nor TensorFlow, for the quick start: before its images are drawn',
-    prepare: (place) => () => circlet(['launch'], options(place, { XDG_CACHE_HOME: place.path, PATH: place.path })),
-    names: ['pip'],
-  },
-  {
-    what: 'no pip',
+    what: 'neither a package index nor TensorFlow, for the quick start: before its images are drawn',
     prepare: (place) => () =>
-      start(process.execPath, [entries.install], options(place, { XDG_CACHE_HOME: place.path, PATH: place.path })),
-    names: ['pip'],
+      circlet(['launch'], options(place, { XDG_CACHE_HOME: place.path, PATH: place.path, PIP_NO_INDEX: '1' })),
+    names: ['PIP_NO_INDEX'],
+  },
+  {
+    what: 'no package index',
+    prepare: (place) => () =>
+      start(
+        process.execPath,
+        [entries.install],
+        options(place, { XDG_CACHE_HOME: place.path, PATH: place.path, PIP_NO_INDEX: '1' }),
+      ),
+    names: ['PIP_NO_INDEX'],
   },
 ];
 

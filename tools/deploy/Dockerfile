@@ -5,15 +5,13 @@
 # Add --build-arg FLAVOUR=cpu for nodes without a GPU.
 FROM node:22-bookworm-slim
 
-# Circlet downloads TensorFlow's libraries with pip. The GPU build brings its own CUDA libraries.
-RUN apt-get update && apt-get install -y --no-install-recommends python3-pip && rm -rf /var/lib/apt/lists/*
-
 COPY circlet-0.3.0.tgz /tmp/
 RUN npm install --global /tmp/circlet-0.3.0.tgz && npm cache clean --force
 
+# The GPU build brings its own CUDA libraries.
 ARG FLAVOUR=gpu
 ENV XDG_CACHE_HOME=/var/cache
-RUN PIP_NO_CACHE_DIR=1 circlet install --flavour=$FLAVOUR
+RUN circlet install --flavour=$FLAVOUR
 
 # NVIDIA's container runtime then mounts the driver and nvidia-smi.
 ENV NVIDIA_DRIVER_CAPABILITIES=compute,utility

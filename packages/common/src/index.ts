@@ -30,3 +30,4 @@ export { isFile, readTextFile } from './text-file.ts';
 export { isCount, isRecord, numElements } from './values.ts';
 export { CIRCLET_VERSION } from './version.ts';
 export { commandLine } from './command-line.ts';
+export { proxySettings, type ProxySettings } from './proxy-settings.ts';

@@ -1,7 +1,7 @@
 """Runs a command in a terminal of its own: python3 terminal.py COLUMNS COMMAND…
 
 What comes in on standard input is typed there (\\x03 is Ctrl-C), what the terminal shows goes to standard output. Ends with
-the command's exit code. Python, because Node has no pseudo-terminals and this project needs Python for pip anyway.
+the command's exit code. Python, because Node has no pseudo-terminals.
 """
 
 import fcntl

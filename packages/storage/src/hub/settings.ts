@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { expandHome, UsageError } from '@circlet/common';
+import { expandHome, proxySettings, type ProxySettings, UsageError } from '@circlet/common';
 
 export interface HubSettings {
   /** The URL of the Hugging Face hub without a final slash. `cache` is the folder of downloaded models. */
@@ -13,7 +13,7 @@ export interface HubSettings {
   readonly metadataTimeoutMs: number;
   /** A download is retried after this long without a byte. */
   readonly downloadTimeoutMs: number;
-  readonly proxies: { readonly httpProxy: string; readonly httpsProxy: string; readonly noProxy: string };
+  readonly proxies: ProxySettings;
 }
 
 const DEFAULT_TIMEOUT_SECONDS = 10;
@@ -31,10 +31,6 @@ export function hubSettings(env: NodeJS.ProcessEnv): HubSettings {
     if (!(seconds >= 0)) throw new UsageError(`${name} must be a number of seconds, but it is "${env[name]}".`);
     return Math.min(Math.ceil(1000 * (seconds || DEFAULT_TIMEOUT_SECONDS)), MAX_TIMER_MS);
   };
-  const proxy = (name: string): string => {
-    const url = first(name, name.toUpperCase(), 'all_proxy', 'ALL_PROXY') ?? '';
-    return url === '' || url.includes('://') ? url : `http://${url}`;
-  };
 
   const endpoint = (first('HF_ENDPOINT') ?? 'https://huggingface.co').replace(/\/+$/, '');
   if (!/^https?:\/\//.test(endpoint) || !URL.canParse(endpoint)) {
@@ -51,11 +47,7 @@ export function hubSettings(env: NodeJS.ProcessEnv): HubSettings {
     showsProgress: !isOn('HF_HUB_DISABLE_PROGRESS_BARS'),
     metadataTimeoutMs: timeoutMs('HF_HUB_ETAG_TIMEOUT'),
     downloadTimeoutMs: timeoutMs('HF_HUB_DOWNLOAD_TIMEOUT'),
-    proxies: {
-      httpProxy: proxy('http_proxy'),
-      httpsProxy: proxy('https_proxy'),
-      noProxy: first('no_proxy', 'NO_PROXY') ?? '',
-    },
+    proxies: proxySettings(env),
   };
 }
 

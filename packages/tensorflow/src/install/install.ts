@@ -2,6 +2,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync,
 import { basename, dirname, join } from 'node:path';
 import { InstallError } from '../errors.ts';
 import { checkSpace, diskFull, isFull, makeWritable, NEEDED_BYTES } from './disk.ts';
+import { downloadPinnedWheel } from './download.ts';
 import {
   cacheDirectory,
   COMPLETE_MARK,
@@ -15,6 +16,7 @@ import { withLock } from './lock.ts';
 import { downloadWheel, findPython } from './pip.ts';
 import { chooseWheel, type Machine, type WheelChoice } from './platform.ts';
 import { unpackWheel } from './unpack.ts';
+import { PINNED_WHEELS, pinnedWheel, type WheelChecksums } from './wheels.ts';
 
 export interface InstallOptions {
   readonly machine: Machine;
@@ -23,6 +25,8 @@ export interface InstallOptions {
   readonly cache?: string;
   /** The free disk space that is required. The default depends on the build. */
   readonly neededBytes?: number;
+  /** The wheels to install. Their checksums count where there is no pip. Default: TensorFlow's and CUDA's. */
+  readonly wheels?: WheelChecksums;
   /** Aborts the installation, and removes its partial files. */
   readonly signal?: AbortSignal;
 }
@@ -80,41 +84,28 @@ export async function installTensorflow(options: InstallOptions): Promise<string
   );
 }
 
-/**
- * TensorFlow accepts a range of these libraries, but their kernels decide a step's bits, so every host gets the same release.
- * cuDNN 9.10 is the last release that supports Pascal and Volta (V100), and it also supports Blackwell.
- */
-const PINNED_VERSIONS: Readonly<Record<string, string>> = {
-  'nvidia-cublas-cu12': '12.9.1.4',
-  'nvidia-cudnn-cu12': '9.10.2.21',
-};
-
-function withPinnedVersion(requirement: string): string {
-  const [name = ''] = requirement.split(/[<>=!~]/);
-  const version = PINNED_VERSIONS[name];
-  return version === undefined ? requirement : `${name}==${version}`;
-}
-
 /** Builds the installation in the subfolder `files`, and writes the completion marker last. */
 async function downloadAndUnpack(
   workFolder: string,
   choice: WheelChoice,
-  python: string,
+  python: string | null,
   options: InstallOptions,
 ): Promise<void> {
-  const { report } = options;
+  const { report, wheels = PINNED_WHEELS } = options;
+  const { platforms } = choice;
   const signal = options.signal === undefined ? {} : { signal: options.signal };
   const files = join(workFolder, 'files');
-  const add = async (requirement: string, wanted: (path: string) => boolean): Promise<void> => {
+  const add = async (named: string, wanted: (path: string) => boolean): Promise<void> => {
     const directory = mkdtempSync(join(workFolder, 'wheel-'));
-    const wheel = await downloadWheel({
-      python,
-      requirement,
-      platforms: choice.platforms,
-      directory,
-      onBytes: (bytes, total) => report.progress(`downloading ${requirement}`, bytes, total),
-      ...signal,
-    });
+    const pinned = pinnedWheel(wheels, named, platforms);
+    const requirement = pinned === null ? named : `${pinned.project}==${pinned.version}`;
+    const onBytes = (bytes: number, total: number | null): void =>
+      report.progress(`downloading ${requirement}`, bytes, total);
+    const request = { requirement, platforms, directory, onBytes, ...signal };
+    let wheel: string;
+    if (python !== null) wheel = await downloadWheel({ python, ...request });
+    else if (pinned !== null) wheel = await downloadPinnedWheel(pinned, request);
+    else throw new InstallError(`no checksum of ${requirement} is known`, 'install Python 3 with pip, then try again');
     await unpackWheel({
       wheel,
       directory: files,
@@ -135,7 +126,7 @@ async function downloadAndUnpack(
   if (choice.flavour === 'gpu') {
     // The GPU library finds CUDA through its run path ../nvidia/*/lib, so the wheels' layout is kept.
     for (const requirement of cudaRequirements(readMetadata(files))) {
-      await add(withPinnedVersion(requirement), (path) => isCudaFile(path) || isLicence(path));
+      await add(requirement, (path) => isCudaFile(path) || isLicence(path));
     }
   }
   writeFileSync(join(files, COMPLETE_MARK), `${choice.name} ${TENSORFLOW_VERSION}\n`);

@@ -15,3 +15,9 @@ export const MAX_WHEEL_ENTRIES = 200_000;
  * raises `CIRCLET_TENSORFLOW_INSTALL`.
  */
 export const MAX_UNPACKED_BYTES: number = 8 * 2 ** 30;
+
+/**
+ * The maximum size of a project's page on a package index. TensorFlow's has under 1 MB. Exceeding it raises
+ * `CIRCLET_TENSORFLOW_INSTALL`.
+ */
+export const MAX_INDEX_PAGE_BYTES: number = 32 * 2 ** 20;

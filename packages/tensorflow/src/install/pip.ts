@@ -27,12 +27,13 @@ const VERSION_SCRIPT = 'import sys, pip; print("pip", pip.__version__); sys.exit
 /**
  * Finds a Python 3 with a recent enough pip: `$PYTHON` if it is set, or else `python3` or `python`.
  *
- * @throws InstallError saying whether Python is missing, pip is missing, or pip is too old
+ * @returns Null if the machine has no pip.
+ * @throws InstallError if its pip is too old, or `$PYTHON` has none
  */
-export async function findPython(env: NodeJS.ProcessEnv = process.env): Promise<string> {
+export async function findPython(env: NodeJS.ProcessEnv = process.env): Promise<string | null> {
   const named = env['PYTHON'];
   const candidates = named === undefined || named === '' ? ['python3', 'python'] : [named];
-  let firstProblem: InstallError | undefined;
+  let tooOld: InstallError | undefined;
   for (const python of candidates) {
     const outcome = await maybeRun(python, ['-c', VERSION_SCRIPT], { env });
     const pip = /^pip (\d\S*)$/m.exec(outcome?.output ?? '')?.[1];
@@ -40,24 +41,15 @@ export async function findPython(env: NodeJS.ProcessEnv = process.env): Promise<
       return python;
     }
     if (outcome?.code === 0 && pip !== undefined) {
-      firstProblem ??= new InstallError(
+      tooOld ??= new InstallError(
         `expected pip ${MIN_PIP} or later in ${python}, got ${pip}`,
         `update it ('${python} -m pip install --user --upgrade pip'), or name another Python in the variable PYTHON`,
       );
-    } else if (outcome !== null && /No module named '?pip/.test(outcome.output)) {
-      firstProblem ??= new InstallError(
-        `${python} has no pip`,
-        `install it ('${python} -m ensurepip', or your system's package python3-pip), then try again`,
-      );
     }
   }
-  throw (
-    firstProblem ??
-    new InstallError(
-      `there is no Python 3 (tried ${candidates.join(', ')})`,
-      'install Python 3 with pip, which is used only for the download, or name one in the variable PYTHON',
-    )
-  );
+  if (tooOld !== undefined) throw tooOld;
+  if (named === undefined || named === '') return null;
+  throw new InstallError(`PYTHON names ${named}, which is no Python 3 with pip`, 'name another, or unset the variable');
 }
 
 /**

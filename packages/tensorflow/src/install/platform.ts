@@ -50,7 +50,9 @@ export function chooseWheel(machine: Machine): WheelChoice {
   if (platform !== 'linux' || (arch !== 'x64' && arch !== 'arm64')) {
     throw new InstallError(
       `there is no build for ${platform} on ${arch}`,
-      'use x86-64 or arm64 Linux, or a Mac with Apple silicon',
+      platform === 'win32'
+        ? 'run Circlet in WSL 2 or in a Linux container'
+        : 'use x86-64 or arm64 Linux, or a Mac with Apple silicon and the arm64 build of Node',
     );
   }
   if (machine.glibc === null) {

@@ -155,7 +155,7 @@ describe('installTensorflow', () => {
       failure('CIRCLET_TENSORFLOW_INSTALL', 'file/cache', 'XDG_CACHE_HOME'),
     ],
     [
-      'no Python',
+      'a PYTHON that does not exist',
       () => vi.stubEnv('PYTHON', join(folder, 'none')) && {},
       failure('CIRCLET_TENSORFLOW_INSTALL', '/none', 'PYTHON'),
     ],

@@ -51,22 +51,11 @@ describe('findPython', () => {
     );
   });
 
-  it('reports a missing Python', async () => {
-    await expect(findPython(env())).rejects.toThrow(
-      failure('CIRCLET_TENSORFLOW_INSTALL', 'python3', 'python', 'PYTHON'),
-    );
-  });
-
-  it('rejects Python 2', async () => {
+  it('finds nothing without Python, with Python 2, or without pip', async () => {
+    expect(await findPython(env())).toBeNull();
     command('python', 'echo pip 19.0; exit 1');
-    await expect(findPython(env())).rejects.toThrow(
-      failure('CIRCLET_TENSORFLOW_INSTALL', 'python3', 'python', 'PYTHON'),
-    );
-  });
-
-  it('reports a missing pip, and how to install it', async () => {
     command('python3', noPip);
-    await expect(findPython(env())).rejects.toThrow(failure('CIRCLET_TENSORFLOW_INSTALL', 'python3 -m ensurepip'));
+    expect(await findPython(env())).toBeNull();
   });
 });
 
