@@ -79,7 +79,7 @@ const mayImport = {
     'diagnostics',
     'storage',
   ],
-  circlet: ['coordinator', 'worker', 'recipe', 'backbone', 'loss', 'data', 'index', 'ops', 'training'],
+  circlet: ['coordinator', 'worker', 'recipe', 'backbone', 'loss', 'embedder', 'data', 'index', 'ops', 'training'],
 };
 
 /** The folders and files of apps/coordinator/src, from top to bottom. Each may import only those below it, types included. */

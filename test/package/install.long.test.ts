@@ -1,7 +1,9 @@
 import { execFile } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { runInNewContext } from 'node:vm';
+import { build } from 'esbuild';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { temporaryPlace } from '../e2e/support/place.ts';
 import { workspace } from '../e2e/support/program.ts';
@@ -14,6 +16,26 @@ const run: TrainResult = await train({ recipe: RECIPE, workers: 2, threads: 1, s
 const { images } = await evaluate({ model: run.directory });
 const { rows } = await embed({ model: run.directory, images: DATA, output: 'all.npy' });
 console.log(JSON.stringify({ steps: run.steps, images, rows }));
+`;
+
+/** This program uses the project's own tfjs-core and backend, so it fails if Circlet brings a second engine. */
+const BROWSER_PROGRAM = `import * as tf from '@tensorflow/tfjs-core';
+import '@tensorflow/tfjs-backend-cpu';
+import { loadEmbedder, similarity } from 'circlet/embedder';
+import { circleLoss } from 'circlet/loss';
+const loss = circleLoss({ gamma: 80, margin: 0.4 });
+const rows = tf.tensor2d([[1, 0], [1, 1], [0, 1], [-1, 1]]);
+const gradient = tf.grad((x) => loss(x as tf.Tensor2D, [0, 0, 1, 1]).loss)(rows);
+const cosine: number = similarity(Float32Array.of(1, 0), Float32Array.of(1, 0));
+console.log(JSON.stringify([gradient instanceof tf.Tensor, gradient.shape, cosine, typeof loadEmbedder]));
+`;
+
+const EMBEDDER_PROGRAM = `import '@tensorflow/tfjs-backend-cpu';
+import { loadEmbedder } from 'circlet/embedder';
+import { folder } from 'circlet/embedder/folder';
+const embedder = await loadEmbedder(folder('page'));
+const [row] = await embedder.embed([{ width: 8, height: 8, data: new Uint8Array(192).fill(9) }]);
+console.log(Math.hypot(...(row ?? [])).toFixed(3));
 `;
 
 describe('an installation', { timeout: MINUTES_20 }, () => {
@@ -63,6 +85,8 @@ describe('an installation', { timeout: MINUTES_20 }, () => {
       JSON.stringify(place.data),
     );
     writeFileSync(join(project, 'main.ts'), program);
+    writeFileSync(join(project, 'browser.ts'), BROWSER_PROGRAM);
+    writeFileSync(join(project, 'embedder.ts'), EMBEDDER_PROGRAM);
     const tsc = join(workspace, 'node_modules/typescript/bin/tsc');
     await run(
       project,
@@ -74,9 +98,25 @@ describe('an installation', { timeout: MINUTES_20 }, () => {
       'nodenext',
       '--target',
       'es2022',
-      'main.ts',
+      ...['main.ts', 'browser.ts', 'embedder.ts'],
     );
     expect(JSON.parse(await run(project, 'node', 'main.js'))).toEqual({ steps: 3, images: 24, rows: 48 });
+    expect(await run(project, 'node', 'embedder.js')).toBe('1.000\n');
+
+    const { metafile } = await build({
+      ...{ absWorkingDir: project, entryPoints: ['browser.ts'], outfile: 'bundle.js' },
+      ...{ bundle: true, platform: 'browser', metafile: true },
+    });
+    const cores = Object.keys(metafile.inputs).filter((file) => file.endsWith('tfjs-core/dist/engine.js'));
+    expect(cores).toEqual(['node_modules/@tensorflow/tfjs-core/dist/engine.js']);
+    // The bundle runs where there is no `process` and no `require`.
+    const lines: string[] = [];
+    const page = { console: { log: (line: string) => lines.push(line) }, document: {}, location: { search: '' } };
+    const globals = { ...page, navigator: {}, performance, TextEncoder, TextDecoder, setTimeout };
+    runInNewContext(`globalThis.window = globalThis; ${readFileSync(join(project, 'bundle.js'), 'utf8')}`, globals);
+    expect([...lines, (await run(project, 'node', 'browser.js')).trim()]).toEqual(
+      Array(2).fill('[true,[4,2],1,"function"]'),
+    );
   }
 
   it('works from the tarball of npm run pack, and npx circlet works in the clone', async () => {

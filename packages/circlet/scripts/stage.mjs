@@ -24,10 +24,10 @@ const out = join(root, 'dist');
 rmSync(out, { recursive: true, force: true });
 cpSync(join(root, 'packages/circlet/dist'), out, { recursive: true, filter: isShipped });
 for (const [name, folder] of packages) {
-  const { version, type, exports, files } = manifestOf(folder);
+  const { version, type, sideEffects, exports, files } = manifestOf(folder);
   const target = join(out, 'node_modules', name);
   mkdirSync(target, { recursive: true });
-  writeFileSync(join(target, 'package.json'), JSON.stringify({ name, version, type, exports }));
+  writeFileSync(join(target, 'package.json'), JSON.stringify({ name, version, type, sideEffects, exports }));
   for (const file of files.filter(
     (file) => !/^(?:src|commonjs|.*\.md)$/.test(file) && existsSync(join(folder, file)),
   )) {

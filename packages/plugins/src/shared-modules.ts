@@ -50,7 +50,7 @@ function resolveHook(mark: string, home: string, version: string): ResolveHook {
     const hash = new URL(parentURL).searchParams.get(mark);
     if (hash === null) return next(specifier, context);
     const from = async (parent: string, name = specifier) => next(name, { ...context, parentURL: parent });
-    if (specifier === 'circlet' || specifier === '@tensorflow/tfjs-core') return from(home);
+    if (/^circlet(?:\/|$)/.test(specifier) || specifier === '@tensorflow/tfjs-core') return from(home);
     if (/^@tensorflow\/tfjs-node(?:-gpu)?(?:\/|$)/.test(specifier)) {
       throw new Error(
         `it imports ${specifier}, which would load a second TensorFlow library. Import @tensorflow/tfjs instead; Circlet provides the native backend.`,
