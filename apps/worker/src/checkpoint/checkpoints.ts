@@ -39,6 +39,8 @@ export interface CheckpointDependencies {
   readonly trainer: Trainer;
   readonly recipe: Recipe;
   readonly train: ImageDataset;
+  /** The hash of the images' bytes and crops. */
+  readonly content?: string | undefined;
   readonly sampler: PlannedSampler;
   /** The host's properties that affect floating-point rounding. The list is empty unless the run is deterministic. */
   readonly arithmetic: readonly string[];
@@ -115,13 +117,17 @@ export function checkpointSaves(dependencies: SavesDependencies): BackgroundSave
 
 /** Creates the training loop's `Checkpoints` for one generation, which lasts until a worker joins or leaves. */
 export function generationCheckpoints(dependencies: CheckpointDependencies): Checkpoints {
-  const { trainer, recipe, train, sampler, arithmetic, progress, group, ended, runFolder, saves } = dependencies;
+  const { trainer, recipe, train, content, sampler, arithmetic, progress, group, ended, runFolder, saves } =
+    dependencies;
   const folder = checkpointFolder(runFolder.path);
   const { isDue } = checkpointSchedule(recipe.checkpoints, sampler.stepsPerEpoch);
   const checkpointInfo = () => ({
     epoch: progress.position / sampler.stepsPerEpoch,
     recipe: formatRecipe(recipe),
-    sampler: samplerState(train, sampler, progress.position) as unknown as JsonValue,
+    sampler: {
+      ...samplerState(train, sampler, progress.position),
+      ...(content && { content }),
+    } as unknown as JsonValue,
     // The seed and the position (the number of batches drawn) determine all randomness of augmentation and dropout.
     random: { seed: recipe.seed, position: progress.position },
     metadata: {

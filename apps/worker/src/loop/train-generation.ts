@@ -110,6 +110,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
     trainer,
     recipe,
     train: data.split.train,
+    content: data.content,
     sampler: data.sampler,
     arithmetic: worker.arithmetic,
     progress,

@@ -12,6 +12,8 @@ export interface SamplerState {
   /** The sampler's kind, seed and batch sizes. `fingerprint` is a hash that identifies the data set. */
   readonly plan: SamplerPlan;
   readonly fingerprint: string;
+  /** A hash of the images' bytes and crops, which a training run adds. */
+  readonly content?: string | undefined;
   /** This counts the steps since the start of training, and so is the number of the next step. */
   readonly step: number;
 }

@@ -2,8 +2,9 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { formatCount, type ProgressStream, readable } from '@circlet/common';
 import type { LabelFlags } from '@circlet/data';
+import type { Recipe } from '@circlet/recipe';
 import { locateTensorflow } from '@circlet/tensorflow';
-import { pluginOptionsOf } from '@circlet/training/loader';
+import { pluginOptionsOf, rememberedLabels } from '@circlet/training/loader';
 import { optionalInteger } from '../integer-flag.ts';
 import {
   findModel,
@@ -36,7 +37,7 @@ export interface EmbedFlags extends LinkFlags, LabelFlags, PrecisionFlag {
   readonly flip?: boolean;
   /** Skips the L2 normalization. */
   readonly raw?: boolean;
-  /** The most corrupt images to skip before failing. The default is that of the model's training configuration. */
+  /** The most unreadable images to skip before failing. The default is that of the model's training configuration. */
   readonly maxBroken?: number | string;
   readonly threads?: number | string;
   readonly json?: boolean;
@@ -47,7 +48,7 @@ export interface EmbedResult {
   readonly output: string;
   readonly rows: number;
   readonly dimension: number;
-  /** The number of corrupt images that were skipped. */
+  /** The number of unreadable images that were skipped. */
   readonly broken: number;
   /** `model` is the hash of the model, and `fingerprint` that of the data. */
   readonly model: string;
@@ -66,7 +67,7 @@ export interface EmbedDependencies {
   readonly onProgress?: (progress: EmbedProgress) => void;
 }
 
-/** At most this many corrupt images are printed. A file beside the output lists them all. */
+/** At most this many unreadable images are printed. A file beside the output lists them all. */
 const MAX_LISTED = 10;
 
 /**
@@ -86,12 +87,16 @@ export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependen
   const { directory } = locateTensorflow();
   // A resumed output must list and decode its images by the same version of the rules that it was begun with.
   const readerVersion = await readerVersionOfOutput(flags.output);
-  await using dataset = await openImages(flags.images, kind, flags, readerVersion, pluginOptionsOf(recipe.data, kind));
+  const labels = labelsOf(flags, recipe);
+  await using dataset = await openImages(
+    flags.images,
+    kind,
+    { ...flags, ...labels },
+    readerVersion,
+    pluginOptionsOf(recipe.data, kind),
+  );
   const { name, fingerprint } = dataset;
   [...model.caveats, ...dataset.caveats].forEach((caveat) => print(caveat));
-  const { namePattern, cameraPattern, columns } = flags;
-  const imageRoot = flags.imageRoot && resolve(flags.imageRoot);
-  const labels = { layout: flags.layout, namePattern, cameraPattern, columns, imageRoot };
   const numImages = dataset.items.length;
   const tensors = await readEmbeddingTensors(model.path);
   const images = await readDigests(dataset, stream);
@@ -139,7 +144,7 @@ export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependen
   const computed = isPartial ? `, ${formatCount(done)} computed and the others reused` : '';
   const speed = rate === null ? ', all from an earlier run' : `${computed}, ${rateText(rate)} images/s`;
   print(`${formatCount(about.rows)} embeddings of ${about.dimension} dimensions in ${flags.output}${speed}`);
-  (await corruptImageLines(about.broken, files.broken)).forEach((line) => print(line));
+  (await unreadableImageLines(about.broken, files.broken)).forEach((line) => print(line));
   if (numZero > 0) print(`${formatCount(numZero)} embeddings are zero: they have no direction`);
   const { rows, dimension, broken } = about;
   const { sha256 } = about.model;
@@ -149,11 +154,20 @@ export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependen
   return result;
 }
 
-/** Returns lines with the number of corrupt images and the first few of them. */
-async function corruptImageLines(numBroken: number, path: string): Promise<string[]> {
+/** Returns the label flags as the metadata stores them. Folders are read as those of the training data were. */
+function labelsOf(flags: LabelFlags, { data }: Recipe): LabelFlags {
+  const remembered = rememberedLabels(data);
+  const { layout, namePattern, cameraPattern, columns, imageRoot } = flags;
+  const { classLevel = remembered.classLevel, unknownLabels = remembered.unknownLabels } = flags;
+  const paths = { imageRoot: imageRoot && resolve(imageRoot) };
+  return { layout, namePattern, cameraPattern, columns, ...paths, classLevel: classLevel?.toString(), unknownLabels };
+}
+
+/** Returns lines with the number of unreadable images and the first few of them. */
+async function unreadableImageLines(numBroken: number, path: string): Promise<string[]> {
   if (numBroken === 0) return [];
-  if (!existsSync(path)) return [`${formatCount(numBroken)} corrupt images were skipped`];
-  const lines = [`${formatCount(numBroken)} corrupt images were skipped; they are listed in ${path}`];
+  if (!existsSync(path)) return [`${formatCount(numBroken)} unreadable images were skipped`];
+  const lines = [`${formatCount(numBroken)} unreadable images were skipped; they are listed in ${path}`];
   for await (const line of jsonLines(path)) {
     const { id, reason } = fieldsOf(line);
     lines.push(`  ${readable(String(id), 200)}: ${readable(String(reason), 200)}`);

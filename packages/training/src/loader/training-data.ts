@@ -1,5 +1,7 @@
 import type { JsonValue } from '@circlet/checkpoint';
 import {
+  contentDigest,
+  DataChangedError,
   type DatasetSplit,
   type ImageBatch,
   type ImageDataset,
@@ -42,6 +44,8 @@ export interface TrainingData extends RankBatches, AsyncDisposable {
   readonly warnings: readonly string[];
   /** The hash of the full data set, which the ranks compare before the first step. */
   readonly fingerprint: string;
+  /** The hash of the images' bytes and crops, by which a resumed run notices a replaced file of the same size. */
+  readonly content: string | undefined;
   readonly sampler: PlannedSampler;
   readonly shape: ImageShape;
   readonly totalSteps: number;
@@ -65,6 +69,17 @@ export interface TrainingData extends RankBatches, AsyncDisposable {
 /** A decoder process holds this many images at a time, so this many more are prefetched for each additional one. */
 const IMAGES_PER_DECODER = 64;
 
+/** Every worker reads at most this many images at its start. Those of a larger data set are spread evenly over it. */
+const MAX_HASHED_IMAGES = 100_000;
+
+/** A prepared set needs no hash, since its fingerprint covers its images. A plugin may fetch each image at a cost. */
+async function contentOf(dataset: ImageDataset, onShare: (share: number) => void): Promise<string | undefined> {
+  if (['prepared', 'plugin'].includes(dataset.locate(0).kind)) return undefined;
+  const length = Math.min(MAX_HASHED_IMAGES, dataset.items.length);
+  const items = Int32Array.from({ length }, (_, index) => Math.floor((index * dataset.items.length) / length));
+  return await contentDigest(dataset, { items, onProgress: (numDone) => onShare(numDone / length) });
+}
+
 /**
  * Opens a run's data, splits it as the recipe says, and starts the decoder processes.
  *
@@ -85,6 +100,7 @@ export async function openTrainingData(
     onProgress: (numDone, numAll) => onShare(numDone / numAll),
   });
   const { sampler, split, validation, warnings } = splitForTraining(dataset, recipe, numShards);
+  const content = await contentOf(dataset, onShare);
   const { augmentation, maxBroken, resize } = recipe.data;
   const shape = shapeOf(recipe);
   const extraShards = Math.ceil(((decoders - 1) * IMAGES_PER_DECODER) / sampler.shardSize);
@@ -135,6 +151,7 @@ export async function openTrainingData(
     split,
     warnings,
     fingerprint: dataset.fingerprint,
+    content,
     sampler,
     shape,
     totalSteps: lastStep,
@@ -154,6 +171,8 @@ export async function openTrainingData(
     },
     mustBeThatOf(state) {
       resumeSampler(split.train, state as unknown as SamplerState);
+      const saved = (state as unknown as SamplerState).content ?? content;
+      if (saved !== content) throw new DataChangedError(dataset.name, String(saved), String(content));
     },
     get skipped() {
       return [loader, ...evaluationLoaders.values()].flatMap(({ skipped }) => skipped);

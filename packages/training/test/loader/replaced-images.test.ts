@@ -1,6 +1,8 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { JsonValue } from '@circlet/checkpoint';
+import { samplerState } from '@circlet/data';
 import { parseRecipe } from '@circlet/recipe';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { replacedImages } from '../../src/loader/replaced-images.ts';
@@ -38,6 +40,22 @@ data: { unseenEvery: 0, sampler: shuffled }
 batch: { global: 4, shardSize: 2 }
 optimizer: { kind: sgd, learningRate: 0.1, momentum: 0.9 }
 epochs: 3`);
+
+  it('refuses to resume after a picture was replaced by one of the same size', async () => {
+    for (const name of ['x', 'y']) {
+      mkdirSync(join(folder, name));
+      for (let image = 0; image < 4; image++) writeFileSync(join(folder, name, `${image}.pgm`), pgm(60 * image));
+    }
+    await using before = await openTrainingData(recipe, folder, 2);
+    const withoutContent = samplerState(before.split.train, before.sampler, 1);
+    const saved = { ...withoutContent, content: before.content } as unknown as JsonValue;
+    before.mustBeThatOf(saved);
+    writeFileSync(join(folder, 'x/2.pgm'), pgm(7));
+    await using after = await openTrainingData(recipe, folder, 2);
+    expect(() => after.mustBeThatOf(saved)).toThrow(expect.objectContaining({ code: 'CIRCLET_DATA_CHANGED' }));
+    // The checkpoints of earlier versions record no content.
+    after.mustBeThatOf(withoutContent as unknown as JsonValue);
+  });
 
   it('tells of every position at which a rank of several met a broken image, once, whoever had its shard', async () => {
     for (const name of ['x', 'y']) {
