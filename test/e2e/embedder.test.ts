@@ -25,6 +25,7 @@ data:
 batch: { global: 8 }
 optimizer: { kind: sgd, learningRate: 0.05 }
 epochs: 1
+precision: bf16
 `;
 
 /** [N, 16], by `coordinator:embed`, in the order of the names. */

@@ -1,6 +1,10 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { usePlugins } from '@circlet/plugins';
 import { applyOverrides, parseRecipe } from '@circlet/recipe';
-import { expect, it } from 'vitest';
-import { modelHash } from '../src/open-model.ts';
+import { expect, it, onTestFinished } from 'vitest';
+import { hashWithoutPlugin, modelHash } from '../src/open-model.ts';
 
 const recipe = parseRecipe(`
 name: person
@@ -22,4 +26,26 @@ it.each([
   ['model.pooling', 'gem'],
 ])('a model of another %s has another hash', (key, value) => {
   expect(modelHash(applyOverrides(recipe, { [key]: value }), tensors)).not.toBe(modelHash(recipe, tensors));
+});
+
+it('covers the plugin that defines the backbone and its local imports, and no other plugin', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'circlet-hash-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const own = { ...recipe, model: { ...recipe.model, backbone: 'own' } };
+  const hashWith = async (files: Record<string, string>, plugins = ['backbone.mjs']): Promise<string> => {
+    for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
+    await usePlugins(plugins.map((name) => join(folder, name)));
+    return modelHash(own, tensors);
+  };
+  const formerHash = hashWithoutPlugin(own, tensors);
+  const first = await hashWith({
+    'backbone.mjs': "import './layers.cjs'; export default { defines: 'backbone', name: 'own' };",
+    'layers.cjs': "require('./activation');",
+    'activation.js': "exports.name = 'sigmoid';",
+    'loss.mjs': "export default { defines: 'loss', name: 'own' };",
+  });
+  expect(await hashWith({}, ['loss.mjs', 'backbone.mjs'])).toBe(first);
+  expect(await hashWith({ 'activation.js': "exports.name = 'tanh';" })).not.toBe(first);
+  expect(hashWithoutPlugin(own, tensors)).toBe(formerHash);
+  expect(modelHash(recipe, tensors)).toBe(hashWithoutPlugin(recipe, tensors));
 });

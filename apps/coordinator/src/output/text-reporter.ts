@@ -1,12 +1,5 @@
-import {
-  duration,
-  formatScore,
-  formatSpeed,
-  progressBar,
-  progressDisplay,
-  type ProgressStream,
-  type Style,
-} from '@circlet/common';
+import { duration, progressBar, progressDisplay, type ProgressStream, type Style } from '@circlet/common';
+import { formatScore, formatSpeed } from '@circlet/common/format';
 import type { WorkerFacts } from '@circlet/dashboard';
 import { type ControlBodies, hasTrainedClasses } from '@circlet/protocol';
 import { describeEvent } from './event-text.ts';
