@@ -56,6 +56,7 @@ export {
 } from './formats/faces/ijb-lists.ts';
 export { type MegafaceImage, readMegafaceList } from './formats/faces/megaface.ts';
 export { type AugmentOptions, mirror } from './transforms/augment.ts';
+export { imageFile } from './image/image-file.ts';
 export type { ResizeOptions } from './image/decode.ts';
 export { type PictureSheet, pictureSheet, type PictureSheetOptions } from './image/picture-sheet.ts';
 export { type ImageLoader, imageLoader, type LoaderDependencies, type LoaderOptions } from './loader/image-loader.ts';

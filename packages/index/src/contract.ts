@@ -49,6 +49,8 @@ export interface IndexItem {
   readonly metadata: Readonly<Record<string, unknown>>;
   /** The absolute path of the image, if it was added as a path. */
   readonly path: string | null;
+  /** The first 32 digits of the image file's SHA-256. It is null for a vector that came without an image. */
+  readonly digest: string | null;
 }
 
 /** An item that a search found. */

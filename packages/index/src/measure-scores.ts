@@ -1,7 +1,8 @@
 // Measures how an index would answer, by using its own items as queries (probes).
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { IndexModel } from './contract.ts';
-import type { SampledItem, Store, StoredMatch } from './store.ts';
+import { matchFingerprints } from '@circlet/data/copies';
+import type { IndexModel, Match } from './contract.ts';
+import type { SampledItem, Store } from './store.ts';
 
 export interface Probe {
   /** The probes of one label share this number. The label itself is not stored, so that a removal leaves no trace. */
@@ -47,7 +48,7 @@ export async function measureScores(
     const beyond = await neighbours(store, model, crowded, true);
     for (const [at, probe] of batch.entries()) {
       const { others, copies } = nearest[at] as Neighbours;
-      const isOwn = ({ label }: StoredMatch): boolean => label === probe.label;
+      const isOwn = ({ label }: Match): boolean => label === probe.label;
       const impostor = others.find((match) => !isOwn(match)) ?? beyond[crowded.indexOf(probe)]?.others[0];
       const [best] = others;
       const hasGenuine = best !== undefined && probe.labelSize > 1 + copies.filter(isOwn).length;
@@ -67,8 +68,8 @@ export async function measureScores(
 }
 
 interface Neighbours {
-  readonly copies: StoredMatch[];
-  readonly others: StoredMatch[];
+  readonly copies: Match[];
+  readonly others: Match[];
 }
 
 async function neighbours(
@@ -80,9 +81,13 @@ async function neighbours(
   if (probes.length === 0) return [];
   const queries = probes.map(({ vector, label }) => (isOwnLabelLeftOut ? { vector, exceptLabel: label } : { vector }));
   const found = await store.nearest(model, queries, NEIGHBOURS);
+  const fingerprints = await store.fingerprints([...probes, ...found.flat()].map(({ id }) => id));
+  const originals = await matchFingerprints(Buffer.concat([...fingerprints.values()]));
+  const originalOf = new Map([...fingerprints.keys()].map((id, at) => [id, originals[at]]));
   return probes.map((probe, at) => {
-    const matches = (found[at] as StoredMatch[]).filter(({ id }) => id !== probe.id);
-    const isCopy = ({ similarity }: StoredMatch): boolean => similarity >= IDENTICAL;
+    const original = originalOf.get(probe.id) ?? -1;
+    const matches = (found[at] as Match[]).filter(({ id }) => id !== probe.id);
+    const isCopy = ({ id, similarity }: Match): boolean => similarity >= IDENTICAL || originalOf.get(id) === original;
     return { copies: matches.filter(isCopy), others: matches.filter((match) => !isCopy(match)) };
   });
 }

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { formatCount, isRecord, readable } from '@circlet/common';
 import { imageDigest } from '@circlet/data';
+import { fingerprintOfFile } from '@circlet/data/copies';
 import { calibrator } from './calibrator.ts';
 import type { ImageIndex, IndexItem, IndexModel, Match, NewItem, Query } from './contract.ts';
 import { IndexError } from './errors.ts';
@@ -17,7 +18,7 @@ import {
 } from './inputs.ts';
 import { isPostgresUrl, openPostgresStore } from './postgres-store.ts';
 import { openSqliteStore, SQLITE_FILE } from './sqlite-store.ts';
-import { assertSameModel, type NewRow, type Store, type StoredItem } from './store.ts';
+import { assertSameModel, type NewRow, type Store } from './store.ts';
 
 /** The options of {@link openIndex}. */
 export interface OpenIndexOptions {
@@ -103,7 +104,7 @@ function indexOn(store: Store, model: IndexModel): ImageIndex {
     const [matches = []] = await store.nearest(model, [{ vector }], k);
     // Rounding may carry an image's similarity to itself past 1, or leave it short of a threshold of 1.
     return matches.map((match) => ({
-      ...publicItem(match),
+      ...match,
       similarity: match.similarity > 1 - 1e-6 ? 1 : Math.max(-1, match.similarity),
     }));
   }
@@ -124,12 +125,11 @@ function indexOn(store: Store, model: IndexModel): ImageIndex {
       ),
     ),
     list: tracked(async ({ label, after, limit } = {}) => {
-      const items = await store.list({
+      return await store.list({
         label: label === undefined ? label : checkedLabel(label),
         after: checkedInteger('after', after ?? 0, 0),
         limit: limit === undefined ? limit : checkedInteger('limit', limit, 1),
       });
-      return items.map(publicItem);
     }),
     count: tracked(async () => (await store.state()).count),
     image: tracked(async (id) => {
@@ -151,10 +151,6 @@ function indexOn(store: Store, model: IndexModel): ImageIndex {
     close,
     [Symbol.asyncDispose]: close,
   };
-}
-
-function publicItem({ id, label, metadata, path }: StoredItem): IndexItem {
-  return { id, label, metadata, path };
 }
 
 /** The model gathers concurrent calls into batches. */
@@ -181,12 +177,12 @@ async function rowOf({ image, vector, label, metadata, keepImage }: NewItem, mod
     path: path && resolve(path),
     digest: imageDigest(bytes),
     image: (keepImage ?? path === null) ? bytes : null,
-    fingerprint: null,
+    fingerprint: await fingerprintOfFile(bytes),
   };
 }
 
 /** Returns the kept copy of an item's image, or else the file at its path if that still has the same content. */
-async function imageOf(store: Store, { id, path, digest }: StoredItem): Promise<Buffer | null> {
+async function imageOf(store: Store, { id, path, digest }: IndexItem): Promise<Buffer | null> {
   const bytes = (await store.image(id)) ?? (path === null ? null : await imageBytes(path).catch(() => null));
   return bytes !== null && imageDigest(bytes) === digest ? bytes : null;
 }
@@ -214,7 +210,7 @@ async function reembed(store: Store, model: IndexModel, onProgress: OpenIndexOpt
   } while (!(await store.replaceVectors(model, vectors)));
 }
 
-function lostImagesError(location: string, items: readonly StoredItem[]): IndexError {
+function lostImagesError(location: string, items: readonly IndexItem[]): IndexError {
   const lines = items
     .slice(0, MAX_NAMED_ITEMS)
     .map(({ id, label, path }) => `  ${id} ${label}: ${path === null ? 'no image was kept' : readable(path, 500)}`);

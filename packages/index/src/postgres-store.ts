@@ -1,6 +1,7 @@
 // The store for several servers: PostgreSQL, whose pgvector extension searches approximately with an HNSW graph.
 import { messageOf } from '@circlet/common';
 import type { PoolClient } from 'pg';
+import type { Match } from './contract.ts';
 import { IndexError } from './errors.ts';
 import {
   assertSameModel,
@@ -13,7 +14,6 @@ import {
   parseState,
   sampleSql,
   type Store,
-  type StoredMatch,
   type StoredModel,
   type StoreState,
 } from './store.ts';
@@ -134,7 +134,7 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
         await sql(`SET LOCAL hnsw.ef_search = ${Math.min(1000, Math.max(EF_SEARCH, 2 * k))}`);
         if (hasIterativeScan) await sql('SET LOCAL hnsw.iterative_scan = relaxed_order');
         const type = `${graphType(model.dimension)}(${model.dimension})`;
-        const found: StoredMatch[][] = [];
+        const found: Match[][] = [];
         for (const { vector, exceptLabel = '' } of queries) {
           const select = (order: string): Promise<Row[]> =>
             sql(

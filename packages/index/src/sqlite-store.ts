@@ -6,6 +6,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { IndexItem, Match } from './contract.ts';
 import { IndexError } from './errors.ts';
 import { type FlatSearch, flatSearch } from './flat-search.ts';
 import { openSqliteFile, type Row } from './sqlite-file.ts';
@@ -19,8 +20,6 @@ import {
   parseState,
   sampleSql,
   type Store,
-  type StoredItem,
-  type StoredMatch,
   type StoredModel,
   type StoreQuery,
   type StoreState,
@@ -106,7 +105,7 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
     return added.length < limit ? resident.search : null;
   }
 
-  function itemsById(ids: readonly number[]): Map<number, StoredItem> {
+  function itemsById(ids: readonly number[]): Map<number, IndexItem> {
     const rows = query(`SELECT ${ITEM_COLUMNS} FROM items WHERE label IS NOT NULL AND ${HAS_ID}`, JSON.stringify(ids));
     return new Map(rows.map(parseItem).map((item) => [item.id, item]));
   }
@@ -119,14 +118,14 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
     return ids;
   }
 
-  function findNearest(search: FlatSearch, queries: readonly StoreQuery[], k: number): StoredMatch[][] {
+  function findNearest(search: FlatSearch, queries: readonly StoreQuery[], k: number): Match[][] {
     const excepted = idsByLabel(queries.flatMap(({ exceptLabel }) => exceptLabel ?? []));
     const found = search.nearest(
       queries.map(({ vector, exceptLabel = '' }) => ({ vector, except: excepted.get(exceptLabel) })),
       k,
     );
     const items = itemsById(found.flat().map(({ id }) => id));
-    return found.map((hits) => hits.map(({ id, similarity }) => ({ ...(items.get(id) as StoredItem), similarity })));
+    return found.map((hits) => hits.map(({ id, similarity }) => ({ ...(items.get(id) as IndexItem), similarity })));
   }
 
   /** A failure, as for lack of space or another process's lock, loses nothing, and the next removal tries again. */

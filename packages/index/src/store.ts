@@ -1,4 +1,4 @@
-import type { IndexItem, IndexModel, ListOptions } from './contract.ts';
+import type { IndexItem, IndexModel, ListOptions, Match } from './contract.ts';
 import { IndexError } from './errors.ts';
 
 /** The version of the tables. A change to them needs a migration. */
@@ -18,22 +18,13 @@ export interface StoreState {
   readonly target: number | null;
 }
 
-export interface StoredItem extends IndexItem {
-  /** The `imageDigest` of the image file, if there was one. */
-  readonly digest: string | null;
-}
-
-export interface StoredMatch extends StoredItem {
-  readonly similarity: number;
-}
-
-export interface SampledItem extends StoredItem {
+export interface SampledItem extends IndexItem {
   readonly vector: Float32Array;
   /** The number of items that have its label. */
   readonly labelSize: number;
 }
 
-export interface NewRow extends Omit<StoredItem, 'id'> {
+export interface NewRow extends Omit<IndexItem, 'id'> {
   /** Its length is 1, as is that of every vector that a store sees. */
   readonly vector: Float32Array;
   readonly image: Uint8Array | null;
@@ -53,9 +44,9 @@ export interface Store {
   state(): Promise<StoreState>;
   add(model: StoredModel, rows: readonly NewRow[]): Promise<number[]>;
   remove(which: readonly number[] | { readonly label: string }): Promise<number>;
-  list(options: ListOptions): Promise<StoredItem[]>;
+  list(options: ListOptions): Promise<IndexItem[]>;
   /** Returns the `k` nearest items of each query, nearest first. */
-  nearest(model: StoredModel, queries: readonly StoreQuery[], k: number): Promise<StoredMatch[][]>;
+  nearest(model: StoredModel, queries: readonly StoreQuery[], k: number): Promise<Match[][]>;
   /** Returns the kept copy of an item's image. */
   image(id: number): Promise<Buffer | null>;
   fingerprints(ids: readonly number[]): Promise<Map<number, Uint8Array>>;
@@ -105,7 +96,7 @@ export function modelJson({ sha256, dimension, source }: StoredModel): string {
 /** The columns that {@link parseItem} reads. */
 export const ITEM_COLUMNS = 'id, label, metadata, path, digest';
 
-export function parseItem({ id, label, metadata, path, digest }: Readonly<Record<string, unknown>>): StoredItem {
+export function parseItem({ id, label, metadata, path, digest }: Readonly<Record<string, unknown>>): IndexItem {
   return {
     id: Number(id),
     label: label as string,

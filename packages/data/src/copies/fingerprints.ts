@@ -3,10 +3,13 @@ import { crc32 } from 'node:zlib';
 import type { Item } from '../contract.ts';
 import { type ImageDataset, imageDataset } from '../core/image-dataset.ts';
 import { itemTable } from '../core/item-table.ts';
+import { decodeImage } from '../image/decode.ts';
 import { imageLoader } from '../loader/image-loader.ts';
 
 /** Every image is first stretched to a square of this side. */
 export const SIDE = 64;
+const SQUARE = { height: SIDE, width: SIDE, channels: 3 } as const;
+const RESIZE = { averagesAreas: true };
 /** A fingerprint has 16×16 grey values, then 4×4 RGB values, then the CRC-32 of the square. */
 export const GREY_BYTES = 256;
 export const CHECKSUM_OFFSET = 304;
@@ -39,6 +42,11 @@ export async function imageFingerprints(images: Images, options: DecodingOptions
   return fingerprints_NF;
 }
 
+/** Returns the fingerprint of one image file, or null if it is unreadable. It decodes in this process, and starts no other. */
+export function fingerprintOfFile(bytes: Uint8Array): Promise<Uint8Array | null> {
+  return decodeImage(bytes, SQUARE, RESIZE).then(fingerprintOf, () => null);
+}
+
 /** Returns a view of images from any data sets. `imageAt` gives each one's data set and its index there. */
 export function gatherImages(count: number, imageAt: (index: number) => readonly [Images, number]): Images {
   const lookUp = <T>(index: number, read: (images: Images, item: number) => T): T => read(...imageAt(index));
@@ -59,9 +67,14 @@ export async function forEachSquare(
   // The loader draws a substitute for an unreadable image from its class, and here all images are of one class.
   const items = itemTable(length, (index) => ({ id: (images.items.at(index) as Item).id, classIndex: 0 }));
   const dataset = imageDataset({ name: '', classes: [''], notes: [], fingerprint: '', items, locate: images.locate });
-  const shape = { height: SIDE, width: SIDE, channels: 3 } as const;
-  const resize = { averagesAreas: true };
-  await using loader = imageLoader(dataset, { shape, resize, seed: 0, processes, prefetch: 2, maxBroken: length });
+  await using loader = imageLoader(dataset, {
+    shape: SQUARE,
+    resize: RESIZE,
+    seed: 0,
+    processes,
+    prefetch: 2,
+    maxBroken: length,
+  });
   const requestAt = (begin: number) => ({
     items: Int32Array.from({ length: Math.min(BLOCK, length - begin) }, (_, at) => begin + at),
     augment: null,

@@ -1,9 +1,11 @@
 // Both stores must pass these tests.
+import { createHash } from 'node:crypto';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import sharp from 'sharp';
 import { expect, it } from 'vitest';
 import { temporaryFolder } from '../../../../vitest.folders.ts';
-import { failure } from '../../../../vitest.matchers.ts';
+import { failure, naming } from '../../../../vitest.matchers.ts';
 import { isIndex, openIndex } from '../../src/index.ts';
 import { photo, pixelModel, randomVector, range, vectorModel, view, views } from './inputs.ts';
 
@@ -14,6 +16,10 @@ export function storeSuite(newLocation: () => string): void {
   it('adds, lists and removes items, which last, and never reuses an id', async () => {
     const location = newLocation();
     const metadata = { price: 4.5, tags: ['ü', '杯\0'], nested: { none: null } };
+    const digest = createHash('sha256')
+      .update(await photo(1))
+      .digest('hex')
+      .slice(0, 32);
     const first = await openIndex(location, { model });
     const mug = await first.add(await photo(1), { label: 'caf\u0065\u0301 "mug"', metadata });
     const cups = await first.addAll([2, 3, 4].map((key) => ({ vector: randomVector(64, key), label: '007' })));
@@ -23,7 +29,7 @@ export function storeSuite(newLocation: () => string): void {
     await using index = await openIndex(location);
     expect(isIndex(location)).toBe(true);
     expect(await index.list({ label: 'caf\u00e9 "mug"' })).toEqual([
-      { id: mug, label: 'caf\u00e9 "mug"', metadata, path: null },
+      { id: mug, label: 'caf\u00e9 "mug"', metadata, path: null, digest },
     ]);
     expect((await index.list({ after: mug, limit: 2 })).map(({ id }) => id)).toEqual(cups.slice(0, 2));
     expect([await index.image(mug), await index.image(cups[0] as number)]).toEqual([await photo(1), null]);
@@ -152,6 +158,26 @@ export function storeSuite(newLocation: () => string): void {
     const answers = await Promise.all(range(1000, 1200).map((thing) => other.identify(view(16, thing, 0))));
     expect(answers[0]?.threshold).toBe(stated.threshold);
     expect(Math.abs(answers.filter(({ label }) => label !== null).length / 200 - 0.2)).toBeLessThan(0.1);
+  });
+
+  it('counts no resized copy as a second photo or as an impostor, and names one with two labels', async () => {
+    await using index = await openIndex(newLocation(), { model });
+    const copy = async (thing: number): Promise<Buffer> =>
+      sharp(await photo(thing))
+        .resize(96)
+        .jpeg({ quality: 95 })
+        .toBuffer();
+    for (const thing of range(0, 6)) await index.add(await photo(thing), { label: `thing ${thing}` });
+    const { threshold } = await index.calibrate({ falseIdentificationRate: 0.5 });
+    await index.add(await copy(0), { label: 'thing 0' });
+    expect(await index.calibrate()).toMatchObject({
+      missRate: null,
+      threshold: expect.closeTo(threshold, 1) as number,
+    });
+    const mislabelled = await index.add(await copy(1), { label: 'thing 2' });
+    const after = await index.calibrate({ falseIdentificationRate: 0.3 });
+    expect(after.threshold).toBeLessThan(0.6);
+    expect(after.warnings).toContainEqual(naming('Copies', mislabelled));
   });
 
   it('finds the nearest other label beyond the many photos of one', async () => {
