@@ -1,11 +1,11 @@
-import { execFileSync, spawn, spawnSync } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
 import pg from 'pg';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { failure } from '../../../vitest.matchers.ts';
 import { openIndex } from '../src/index.ts';
 import { range, vectorModel, view, views } from './support/inputs.ts';
@@ -41,7 +41,7 @@ describe.skipIf(programs === '')('an index in PostgreSQL', () => {
       ...user,
       stdio: 'ignore',
     });
-    await expect.poll(() => spawnSync(join(programs, 'pg_isready'), ['-h', folder]).status, { interval: 200 }).toBe(0);
+    await vi.waitFor(() => sql('SELECT 1'), { timeout: 120_000, interval: 200 });
   });
   afterAll(async () => {
     server.kill('SIGINT');
