@@ -32,6 +32,8 @@ const mayImport = {
   training: ['recipe', 'tensorflow', 'ops', 'backbone', 'loss', 'collective', 'data', 'checkpoint'],
   weights: ['checkpoint', 'backbone', 'data'],
   inference: [
+    'dashboard',
+    'embedder',
     'checkpoint',
     'storage',
     'security',

@@ -6,10 +6,10 @@ import { DEADLINE_MS } from './support/deadline.ts';
 import { writeImageFolder } from './support/images.ts';
 import { writeModel } from './support/model.ts';
 import { temporaryPlace } from './support/place.ts';
-import { circlet } from './support/program.ts';
+import { circlet, start, workspace } from './support/program.ts';
 import { lastJson, run } from './support/runs.ts';
 
-it('follows the tutorial: trains on a folder, compares two images, and serves the same answer', async () => {
+it('follows the tutorial: trains on a folder, compares two images, serves the same answer, and recognises things', async () => {
   using place = temporaryPlace();
   const photos = writeImageFolder(join(place.path, 'photos'), { classes: 16, imagesPerClass: 4 });
   // A small random network stands in for the pretrained one, so that nothing is downloaded.
@@ -43,4 +43,16 @@ it('follows the tutorial: trains on a folder, compares two images, and serves th
   });
   server.child.kill('SIGTERM');
   expect((await server.ended).code).toBe(0);
+
+  const [photo = ''] = images;
+  await using example = start(process.execPath, [join(workspace, 'examples/recognise.mjs'), photo, 'none.jpg', photo], {
+    cwd: place.path,
+  });
+  await example.printed(/unknown/);
+  example.type('blue-mug\n');
+  expect(await example.ended).toMatchObject({
+    code: 1,
+    stdout: expect.stringContaining(`${photo}: blue-mug (similarity 1.00)`) as string,
+    stderr: expect.stringContaining('none.jpg') as string,
+  });
 });

@@ -9,7 +9,8 @@ export const ERRORS: Readonly<Record<string, ErrorHelp>> = {
   CIRCLET_API_ACCESS: {
     cause:
       '`circlet api` refused a request without the right token (401), from a web page of another origin (403), or for another host name (421).',
-    remedy: 'Send `Authorization: Bearer TOKEN`. Behind a proxy or a host name, start the server with `--token-file`.',
+    remedy:
+      'Send `Authorization: Bearer TOKEN`. Behind a proxy or a host name, start the server with `--token-file`. Name the origin of a page with `--allow-origin` or `--allow-write-origin`.',
   },
   CIRCLET_API_BUSY: {
     cause: '`circlet api` is at its capacity or is stopping (503), or receives too many requests (429).',
@@ -20,7 +21,8 @@ export const ERRORS: Readonly<Record<string, ErrorHelp>> = {
     remedy: "Read the server's standard error for the cause.",
   },
   CIRCLET_API_REQUEST: {
-    cause: 'A request to `circlet api` is malformed, too slow, or has the wrong route or method.',
+    cause:
+      'A request to `circlet api` is malformed, too slow, has the wrong route or method, or names an index or item that the server does not have.',
     remedy: 'Correct what the message names.',
   },
   CIRCLET_API_TOO_LARGE: {

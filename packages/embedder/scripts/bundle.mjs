@@ -1,5 +1,5 @@
-// Puts what the page that compares two images is made of into dist/page: the program as one file, the style and the HTML.
-import { copyFileSync, mkdirSync } from 'node:fs';
+// Puts the parts of two pages into dist/page: the one that compares two images, and the one of `circlet api`.
+import { cpSync, mkdirSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 
@@ -7,8 +7,8 @@ const here = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
 const out = here('dist/page');
 mkdirSync(out, { recursive: true });
 await build({
-  entryPoints: [here('src/browser/main.ts')],
-  outfile: `${out}/page.js`,
+  entryPoints: { page: here('src/browser/main.ts'), recognise: here('src/browser/recognise.ts') },
+  outdir: out,
   bundle: true,
   format: 'iife',
   target: ['chrome111', 'firefox115', 'safari16.4'],
@@ -17,4 +17,4 @@ await build({
   legalComments: 'inline',
   logLevel: 'warning',
 });
-for (const name of ['page.css', 'body.html', 'side.html']) copyFileSync(here(`static/${name}`), `${out}/${name}`);
+cpSync(here('static'), out, { recursive: true });

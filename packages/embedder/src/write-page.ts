@@ -53,7 +53,7 @@ async function write(path: string, { folder, name, colours, parts }: Required<Pa
   const weightSpecs = weightsManifest.flatMap(({ weights }) => weights);
   const file = await open(path, 'w');
   try {
-    await file.write(head(name, style, program));
+    await file.write(head(`Compare two images: ${name}`, style, program));
     await file.write(body);
     const json = JSON.stringify({ modelTopology, signature, userDefinedMetadata, weightSpecs });
     await file.write(data('id="model" type="application/json"', json));
@@ -71,7 +71,19 @@ async function write(path: string, { folder, name, colours, parts }: Required<Pa
 
 const PARTS = new URL('../dist/page/', import.meta.url);
 
-function head(name: string, style: string, program: string): string {
+/**
+ * Returns the page of `circlet api`, which identifies and enrols photos. It may call only the server that it came from.
+ * @throws PageNotBuiltError
+ */
+export function recognitionPage(colours: string): string {
+  mustHavePage();
+  const read = (part: string): string => readFileSync(new URL(part, PARTS), 'utf8');
+  const [program, style] = [read('recognise.js'), [colours, read('page.css'), read('recognise.css')].join('\n')];
+  const start = head('Circlet: identify and enrol', style, program, ["connect-src 'self'"]);
+  return `${start}${read('recognise.html')}<script>${program}</script>\n</body>\n</html>\n`;
+}
+
+function head(title: string, style: string, program: string, permissions: readonly string[] = []): string {
   const policy = [
     "default-src 'none'",
     `script-src ${hashOf(program)}`,
@@ -79,6 +91,7 @@ function head(name: string, style: string, program: string): string {
     'img-src blob: data:',
     "base-uri 'none'",
     "form-action 'none'",
+    ...permissions,
   ].join('; ');
   return `<!doctype html>
 <html lang="en">
@@ -88,7 +101,7 @@ function head(name: string, style: string, program: string): string {
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <meta name="color-scheme" content="light dark">
 <meta name="referrer" content="no-referrer">
-<title>Compare two images: ${escapeHtml(name)}</title>
+<title>${escapeHtml(title)}</title>
 <link rel="icon" href="data:,">
 <style>${style}</style>
 </head>

@@ -1,5 +1,6 @@
-import { readFileSync, statSync } from 'node:fs';
-import { readModelThreshold } from '@circlet/checkpoint';
+import { readFileSync, realpathSync, statSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { missingThresholdHint, readModelThreshold } from '@circlet/checkpoint';
 import { readable, WorkerUsageError } from '@circlet/common';
 import type { Threshold } from '@circlet/common/threshold';
 import { bytesDecoder, MAX_IMAGE_BYTES, type ReaderVersion } from '@circlet/data';
@@ -22,6 +23,8 @@ import {
 
 export interface ResidentModelOptions extends PrecisionFlag {
   readonly model: string;
+  /** What the user named, if `model` is a copy of it in a cache. */
+  readonly source?: string;
   readonly threads?: number | undefined;
   /** The most images in one forward pass. */
   readonly maxBatch: number;
@@ -34,6 +37,8 @@ export interface ResidentModelOptions extends PrecisionFlag {
 export interface ModelInfo {
   /** The name of the model's recipe. */
   readonly name: string;
+  /** The absolute path or the URL from which the model can be loaded again. */
+  readonly source: string;
   /** Embeddings are comparable if their models have the same hash. */
   readonly sha256: string;
   /** The height, width and channels that images are resized to. */
@@ -55,6 +60,8 @@ interface EmbedOptions {
 /** A model that stays in memory and embeds images as they arrive, for `api`, `compare` and the library's `loadModel`. */
 export interface ResidentModel extends AsyncDisposable {
   readonly info: ModelInfo;
+  /** Says how to calibrate a missing threshold. */
+  readonly thresholdHint: string;
   readonly found: FoundModel;
   readonly tensors: EmbeddingTensors;
   readonly trainer: Pick<Trainer, 'embed'>;
@@ -99,8 +106,10 @@ export async function openResidentModel(options: ResidentModelOptions): Promise<
   }
 
   const { inputShape } = recipe.model;
+  const source = options.source ?? pinnedPath(options.model);
   return {
-    info: { name: recipe.name, sha256: modelHash(recipe, tensors), inputShape, dimension, threshold },
+    thresholdHint: missingThresholdHint(options.source ?? options.model),
+    info: { name: recipe.name, source, sha256: modelHash(recipe, tensors), inputShape, dimension, threshold },
     found,
     tensors,
     trainer,
@@ -124,6 +133,11 @@ export async function openResidentModel(options: ResidentModelOptions): Promise<
       await trainer[Symbol.asyncDispose]();
     },
   };
+}
+
+/** Resolves links such as `runs/latest`, which moves on. A model's file may be a link into a cache, and stays one. */
+function pinnedPath(path: string): string {
+  return statSync(path).isDirectory() ? realpathSync(path) : join(realpathSync(dirname(path)), basename(path));
 }
 
 /** @throws WorkerUsageError */

@@ -28,9 +28,11 @@ export {
   type PageLimits,
   type PageOptions,
   type PageRoutes,
+  type ResourceRoute,
   servePage,
   textPage,
 } from './http/server.ts';
+export { type AllowedOrigins, allowedOrigins } from './http/origins.ts';
 export { type PageAction } from './http/actions.ts';
 export { type PageAccess, pageAccess, type PageFlags, pageWarning } from './http/access.ts';
 export { type PrivateFile, readPrivateFile, writePrivateFile } from './private-file.ts';

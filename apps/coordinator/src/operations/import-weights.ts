@@ -2,7 +2,7 @@ import { createHash, randomUUID } from 'node:crypto';
 import { createReadStream, existsSync, readdirSync } from 'node:fs';
 import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import { CIRCLET_VERSION, UsageError } from '@circlet/common';
+import { CIRCLET_VERSION, commandLine, UsageError } from '@circlet/common';
 import { thresholdMetadata } from '@circlet/common/threshold';
 import { formatRecipe, type ModelRecipe, type Recipe, resnetFeatures, type WrittenRecipe } from '@circlet/recipe';
 import { HubModel, type HubOptions, hubUrlOf, isHubUrl, s3CacheFolder } from '@circlet/storage';
@@ -68,21 +68,22 @@ export async function convertWeights(
  * source as it is. A pretrained network is converted once, into the user's cache. @throws as `convertWeights`
  */
 export async function importedModel(source: string, log: HubOptions['log']): Promise<string> {
+  if (!needsImport(source)) return source;
   const hub = isHubUrl(source) ? new HubModel(source, { log }) : null;
-  if (hub === null && (!existsSync(join(source, 'config.json')) || existsSync(join(source, 'recipe.yaml'))))
-    return source;
   // A repository without a config.json may hold the two files of a Circlet model.
   if (hub !== null && (await hub.fetchFile('config.json')) === null && (await hub.fetchFile('recipe.yaml')) !== null) {
     return hub.fetchWeights();
   }
   const flags = { weights: hub?.url ?? resolve(source), names: 'auto' };
+  const warn: typeof log = (level, text) => (level === 'warn' ? log(level, text) : undefined);
   // The recipe names the hub's commit. A local folder is known by its contents.
-  const key = createHash('sha256').update(CIRCLET_VERSION + formatRecipe(await recipeOfWeights(flags, log)));
+  const key = createHash('sha256').update(CIRCLET_VERSION + formatRecipe(await recipeOfWeights(flags, warn)));
   for (const name of hub === null ? readdirSync(source).filter((name) => WEIGHTS_FILE.test(name)) : []) {
     for await (const chunk of createReadStream(join(source, name))) key.update(chunk as Buffer);
   }
   const folder = join(dirname(s3CacheFolder()), 'models', key.digest('hex').slice(0, 32));
   if (existsSync(folder)) return folder;
+  log('note', `Converting ${source} once, as this does: ${commandLine('import')} --weights=${source} --out=${folder}`);
   const out = `${folder}.${randomUUID()}`;
   try {
     await convertWeights({ ...flags, out }, log);
@@ -94,6 +95,10 @@ export async function importedModel(source: string, log: HubOptions['log']): Pro
     await rm(out, { recursive: true, force: true });
   }
   return folder;
+}
+
+export function needsImport(source: string): boolean {
+  return isHubUrl(source) || (existsSync(join(source, 'config.json')) && !existsSync(join(source, 'recipe.yaml')));
 }
 
 const WEIGHTS_FILE = /\.(safetensors|bin|pth?|onnx)$/;

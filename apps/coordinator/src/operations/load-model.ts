@@ -1,8 +1,8 @@
-import { existsSync, realpathSync, statSync } from 'node:fs';
-import { basename, dirname, join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { types } from 'node:util';
 import { readable, UsageError } from '@circlet/common';
+import { markEmbedding } from '@circlet/index';
 import type { ModelCall, ModelInfo, TaskOptions, TaskResult, ThresholdChoice } from '@circlet/worker/tasks';
 import { ModelChangedError, ModelClosedError, ModelCrashedError } from '../errors.ts';
 import { type ModelProcess, startModelProcess } from '../processes/model-process.ts';
@@ -13,8 +13,6 @@ export type ImageInput = Uint8Array | ArrayBuffer | Blob | string | URL;
 
 /** A model that stays loaded in a worker process. The package `circlet` documents its methods. */
 export interface LoadedModel extends ModelInfo, AsyncDisposable {
-  /** The absolute path or the URL from which the model can be loaded again. */
-  readonly source: string;
   embed(image: ImageInput, options?: { readonly signal?: AbortSignal }): Promise<Float32Array>;
   embed(images: readonly ImageInput[], options?: { readonly signal?: AbortSignal }): Promise<Float32Array[]>;
   compare(first: ImageInput, second: ImageInput, choice?: ThresholdChoice): Promise<TaskResult<'compare'>>;
@@ -33,18 +31,18 @@ export async function loadModel(
   { signal = new AbortController().signal }: { readonly signal?: AbortSignal | undefined } = {},
 ): Promise<LoadedModel> {
   const local = await withDownloads(given, { signal });
-  // A restart must find the same files after the working directory has changed, or `runs/latest` has moved on.
-  const options = { ...local, model: pinnedPath(local.model), plugin: local.plugin?.map((path) => resolve(path)) };
-  let worker = await startModelProcess(options, signal);
+  const first = { ...local, plugin: local.plugin?.map((path) => resolve(path)) };
+  let worker = await startModelProcess(first, signal);
   const { info } = worker;
-  const source = URL_SCHEME.test(given.model) ? given.model : pinnedPath(given.model);
+  // A restart must find the same files after the working directory has changed, or `runs/latest` has moved on.
+  const options = { ...first, model: local.source === undefined ? info.source : local.model };
 
   let restarting: Promise<ModelProcess> | undefined;
   async function restart(): Promise<ModelProcess> {
     const started = await startModelProcess(options);
     if (started.info.sha256 === info.sha256) return (worker = started);
     await started.close();
-    throw new ModelChangedError(source);
+    throw new ModelChangedError(info.source);
   }
   /** Only a call starts a process, and it is repeated once, so a model that always crashes cannot cause a loop. */
   async function callWorker(call: ModelCall, mayRepeat = true): Promise<unknown> {
@@ -78,7 +76,7 @@ export async function loadModel(
         return callWorker({ method: 'embed', images: await readBlobs(part), firstNumber: begin + 1 });
       });
       // The received rows are views into one message. Each copy has a buffer of its own.
-      embeddings.push(...(rows as Float32Array[]).map((row) => row.slice()));
+      embeddings.push(...(rows as Float32Array[]).map((row) => markEmbedding(row.slice(), info.sha256)));
     }
     return embeddings;
   }
@@ -87,7 +85,6 @@ export async function loadModel(
 
   return {
     ...info,
-    source,
     embed: embed as LoadedModel['embed'],
     compare: (first, second, { threshold, far } = {}) =>
       accept(async () => {
@@ -99,12 +96,6 @@ export async function loadModel(
     close,
     [Symbol.asyncDispose]: close,
   };
-}
-
-/** Resolves the links among a model's folders. The file itself may be a link into a cache, away from its recipe. */
-function pinnedPath(path: string): string {
-  if (!existsSync(path)) return resolve(path);
-  return statSync(path).isDirectory() ? realpathSync(path) : join(realpathSync(dirname(path)), basename(path));
 }
 
 /** Returns an image as its contents or an absolute path. @throws UsageError */

@@ -2,7 +2,7 @@
 import { addAbortListener, setMaxListeners } from 'node:events';
 import { closeSync, mkdtempSync, openSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { commandLine, EXIT, messageOf, UsageError } from '@circlet/common';
 import { type HubOptions, isHubUrl, isS3Url } from '@circlet/storage';
 import { chooseGpus, gpuEnvironment } from '@circlet/tensorflow/hardware';
@@ -14,7 +14,7 @@ import { runInWorker, type TaskContext, TaskError } from '../processes/worker-pr
 import { threadsOf } from '../settings/defaults.ts';
 import { deviceChoice } from '../settings/parse-values.ts';
 import { localModel } from '../storage/download-run.ts';
-import { importedModel } from './import-weights.ts';
+import { importedModel, needsImport } from './import-weights.ts';
 
 export type CompareOptions = Omit<TaskOptions<'compare'>, 'first' | 'second'> & { readonly images: readonly string[] };
 
@@ -62,9 +62,9 @@ export async function evaluate(
       `--save-threshold changes the model file, so it needs a local one. Download model.safetensors and recipe.yaml from ${options.model}, calibrate, and upload the model again.`,
     );
   }
-  if (options.saveThreshold === true && isHubUrl(options.model)) {
+  if (options.saveThreshold === true && needsImport(options.model)) {
     throw new UsageError(
-      `--save-threshold changes the model file, so it needs a local one. Make it with: ${commandLine('import')} --weights=${options.model} --out=FOLDER`,
+      `--save-threshold changes the model file, so it needs one in Circlet's format. Make it with: ${commandLine('import')} --weights=${options.model} --out=FOLDER`,
     );
   }
   if (workers === 1) return runTask('evaluate', options, context);
@@ -81,7 +81,7 @@ export async function evaluate(
   }
 }
 
-/** Fetches the model and TensorFlow if they are not on this host, and returns the options with the model's local path. */
+/** Fetches the model and TensorFlow if they are not on this host, and returns the options with the model's local path. `source` then keeps what the user named. */
 export async function withDownloads<Options extends { readonly model?: string; readonly device?: string | undefined }>(
   options: Options,
   { signal, sharesStderr }: TaskContext,
@@ -90,11 +90,11 @@ export async function withDownloads<Options extends { readonly model?: string; r
     if (sharesStderr === true) process.stderr.write(`${text}\n`);
     else if (level === 'warn') process.emitWarning(text, 'CircletWarning');
   };
-  const { model } = options;
-  const local =
-    model === undefined ? options : { ...options, model: await importedModel(await localModel(model), log) };
+  const { model: given } = options;
+  const model = given === undefined ? given : await importedModel(await localModel(given), log);
   await installForDevice(options.device ?? 'auto', signal);
-  return local;
+  if (given === undefined || model === given) return options;
+  return { ...options, model, source: isS3Url(given) || isHubUrl(given) ? given : resolve(given) };
 }
 
 function assertSplittable({ protocol, part, counts, merge, curve }: TaskOptions<'evaluate'>): void {

@@ -1,4 +1,3 @@
-import { missingThresholdHint } from '@circlet/checkpoint';
 import { STOP_SIGNALS } from '@circlet/common';
 import { decide, decisionRule, openResidentModel } from '@circlet/inference/serving';
 import { type ModelCall, type ModelMessage, type ModelReply, sentError, type TaskOptions } from './messages.ts';
@@ -13,7 +12,7 @@ export async function answerCalls(options: TaskOptions<'model'>): Promise<void> 
 
   async function answer(call: ModelCall) {
     if (call.method === 'embed') return model.embed(call.images, { firstNumber: call.firstNumber });
-    const rule = decisionRule(call.calibration, call.choice, missingThresholdHint(options.model));
+    const rule = decisionRule(call.calibration, call.choice, model.thresholdHint);
     const [first, second] = (await model.embed(call.images)) as [Float32Array, Float32Array];
     return decide(first, second, rule);
   }

@@ -312,7 +312,7 @@ export const API_FLAGS: readonly Flag[] = [
   {
     name: 'index',
     value: 'PATH',
-    help: 'Images for /search: an embeddings file that embed wrote, or a folder or data set to embed first',
+    help: 'Index to enrol in and identify with: a new folder, one that index add filled, or a postgres:// URL. An embeddings file or a folder of images can only be searched',
   },
   OUTSIDE_LINKS,
   PLUGIN,
@@ -333,9 +333,25 @@ export const API_FLAGS: readonly Flag[] = [
       default: '8000',
       parse: integer(0, 65_535),
     },
-    { name: 'token-file', value: 'FILE', help: 'File with the bearer token that every route but /health requires' },
+    {
+      name: 'token-file',
+      value: 'FILE',
+      help: 'File with the bearer token that every route but /health, /openapi.json and the page requires',
+    },
     { name: 'cert', value: 'FILE', help: 'TLS certificate in PEM format' },
     { name: 'key', value: 'FILE', help: 'Private key of the TLS certificate' },
+    {
+      name: 'allow-origin',
+      value: 'ORIGIN',
+      help: 'Let the web pages of this origin call the routes that change nothing; may be repeated. * is any origin, and needs --token-file',
+      isRepeatable: true,
+    },
+    {
+      name: 'allow-write-origin',
+      value: 'ORIGIN',
+      help: 'Let the web pages of this origin also enrol and remove; may be repeated, and needs --token-file',
+      isRepeatable: true,
+    },
   ]),
   ...section('Limits', [
     MAX_BATCH,

@@ -2,12 +2,14 @@ import { element } from './element.ts';
 
 /** The callbacks of a camera preview, which the user opens, captures and closes with buttons. */
 export interface CameraOptions {
+  /** The camera to prefer on a phone. The default faces the user. */
+  readonly facingMode?: 'user' | 'environment';
   taken(frame: ImageBitmap): void;
   failed(reason: string): void;
 }
 
-/** Wires up the camera preview of one of the page's two image panels. `side` is the prefix of its element IDs. */
-export function camera(side: string, { taken, failed }: CameraOptions): void {
+/** Wires up the camera preview of an image panel. `side` is the prefix of its element IDs. */
+export function camera(side: string, { facingMode = 'user', taken, failed }: CameraOptions): void {
   const open = element(`${side}-camera`, HTMLButtonElement);
   const live = element(`${side}-live`, HTMLDivElement);
   const video = element(`${side}-video`, HTMLVideoElement);
@@ -26,7 +28,7 @@ export function camera(side: string, { taken, failed }: CameraOptions): void {
   open.hidden = !('mediaDevices' in navigator);
   open.addEventListener('click', () => {
     navigator.mediaDevices
-      .getUserMedia({ video: { facingMode: 'user' }, audio: false })
+      .getUserMedia({ video: { facingMode }, audio: false })
       .then(async (opened) => {
         stream = opened;
         video.srcObject = opened;

@@ -1,41 +1,66 @@
-import { batcher } from '../batcher.ts';
+import * as z from 'zod';
 import { decide, decisionRule } from '../compare/decide.ts';
 import type { ResidentModel } from '../resident-model.ts';
-import type { ResidentIndex } from '../search/resident-index.ts';
-import { MAX_NEIGHBOURS } from './limits.ts';
-import type { ApiRequest } from './parse-request.ts';
+import type { ApiRequest, RequestRules } from './parse-request.ts';
 import { ApiError } from './responses.ts';
 
-/** A POST route. */
-export interface Endpoint {
-  readonly optionNames: readonly string[];
+/** An operation of the API. The same schemas parse its requests and describe it in /openapi.json. */
+export interface Endpoint<Options extends z.ZodObject = z.ZodObject> extends RequestRules<Options> {
+  readonly method: 'get' | 'post' | 'delete';
+  /** It may contain `{id}`, which is then one of the `options`. */
+  readonly path: string;
+  /** The operation's name in generated clients. */
+  readonly name: string;
+  readonly summary: string;
+  /** Whether it changes the index, which a page of another origin may not. */
+  readonly isWrite?: true;
+  /** The schema of the answer, which is JSON unless it is the bytes of a JPEG file. */
+  readonly response: z.ZodType | 'image/jpeg';
   /** @param signal - Aborts when the client has left. */
-  answer(request: ApiRequest, signal: AbortSignal): Promise<object>;
+  answer(request: ApiRequest<z.output<Options>>, signal: AbortSignal): Promise<object>;
+}
+
+/** Gives `answer` the type of its options. */
+export function endpoint<Options extends z.ZodObject>(definition: Endpoint<Options>): Endpoint {
+  return definition;
 }
 
 const NO_THRESHOLD =
   "The model has no threshold. Pass the option threshold, or calibrate the server's model with: circlet evaluate --model=RUN --save-threshold";
 
-/** Returns the HTTP endpoints by path. Concurrent requests share batches. The option `far` is a false accept rate. */
-export function modelEndpoints(model: ResidentModel, index: ResidentIndex | null): Readonly<Record<string, Endpoint>> {
+/** Returns the endpoints that need only the model. */
+export function modelEndpoints(model: Pick<ResidentModel, 'info' | 'embed'>): Endpoint[] {
   const { dimension, threshold } = model.info;
-  // Searches are batched too, so that one matrix product over the index serves all waiting queries.
-  const findNeighbours = batcher(SEARCH_BATCH_SIZES, async (queries: readonly { row: Float32Array; k: number }[]) => {
-    const queries_QD = Float32Array.from(queries.flatMap(({ row }) => [...row]));
-    const found = await (index as ResidentIndex).search(queries_QD, Math.max(...queries.map(({ k }) => k)));
-    return queries.map(({ k }, at) => found[at]?.slice(0, k) ?? []);
-  });
-
-  return {
-    '/embed': {
-      optionNames: [],
+  return [
+    endpoint({
+      method: 'post',
+      path: '/embed',
+      name: 'embed',
+      summary: 'Returns an embedding of length 1 for each image.',
+      options: z.object({}),
+      response: z.object({ dimension: z.int(), embeddings: z.array(z.array(z.number()).length(dimension)) }),
       answer: async ({ images }, signal) => ({
         dimension,
         embeddings: (await model.embed(images, { signal })).map((row) => [...row]),
       }),
-    },
-    '/compare': {
-      optionNames: ['threshold', 'far'],
+    }),
+    endpoint({
+      method: 'post',
+      path: '/compare',
+      name: 'compare',
+      summary: 'Tells whether two images show the same thing.',
+      options: z.object({
+        threshold: z.number().optional().describe('The similarity, from -1 to 1, from which two images are the same.'),
+        far: z.number().optional().describe("Selects the model's threshold for this false accept rate, such as 0.01."),
+      }),
+      response: z.object({
+        same: z.boolean().nullable().describe('It is null if there is no threshold.'),
+        similarity: z.number(),
+        threshold: z.number().nullable(),
+        falseAcceptRate: z.number().nullable(),
+        falseRejectRate: z.number().nullable(),
+        warnings: z.array(z.string()),
+      }),
       async answer({ images, options }, signal) {
         if (images.length !== 2) {
           throw new ApiError(
@@ -47,22 +72,6 @@ export function modelEndpoints(model: ResidentModel, index: ResidentIndex | null
         const [first, second] = (await model.embed(images, { signal })) as [Float32Array, Float32Array];
         return decide(first, second, rule);
       },
-    },
-    '/search': {
-      optionNames: ['k'],
-      async answer({ images, options }, signal) {
-        if (index === null) throw new ApiError(404, 'This server has nothing to search. Start it with --index=PATH.');
-        const k = Number(options['k'] ?? 10);
-        if (!Number.isInteger(k) || k < 1 || k > MAX_NEIGHBOURS) {
-          throw new ApiError(400, `Expected k to be an integer from 1 to ${MAX_NEIGHBOURS}.`);
-        }
-        const rows = await model.embed(images, { signal, like: index });
-        const found = await Promise.all(rows.map((row) => findNeighbours({ row, k }, signal)));
-        return { k, results: found.map((neighbours) => ({ neighbours })) };
-      },
-    },
-  };
+    }),
+  ];
 }
-
-/** A search needs no compiled graph, so it takes any number of queries up to 32. */
-const SEARCH_BATCH_SIZES = Array.from({ length: 32 }, (_, at) => 32 - at);

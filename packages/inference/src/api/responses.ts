@@ -25,20 +25,22 @@ const CODE_BY_STATUS: Readonly<Record<number, `CIRCLET_${string}`>> = {
 /** The rest of a refused upload is discarded for this long. Closing at once would reset the connection before the client reads why. */
 const LINGER_MS = 2_000;
 
-/** Sends a JSON response. If the request's body has not been read to its end, the connection closes afterwards. */
-export function sendJson(
+/** Sends JSON, or a Buffer as a JPEG file. If the request's body has not been read to its end, the connection closes afterwards. */
+export function sendAnswer(
   response: ServerResponse,
   status: number,
   value: object,
   headers: OutgoingHttpHeaders = {},
 ): void {
-  const body = `${JSON.stringify(value)}\n`;
+  const isJpeg = Buffer.isBuffer(value);
+  const body = isJpeg ? value : `${JSON.stringify(value)}\n`;
   const isUploading = hasUnreadBody(response.req);
   response.writeHead(status, {
-    'content-type': 'application/json',
+    'content-type': isJpeg ? 'image/jpeg' : 'application/json',
     'content-length': Buffer.byteLength(body),
     'cache-control': 'no-store',
     'x-content-type-options': 'nosniff',
+    'cross-origin-resource-policy': 'same-origin',
     ...((status === 429 || status === 503) && { 'retry-after': '1' }),
     ...(isUploading && { connection: 'close' }),
     ...headers,
@@ -60,5 +62,5 @@ export function sendError(
   { status, code, message }: Pick<ApiError, 'status' | 'code' | 'message'>,
   headers?: OutgoingHttpHeaders,
 ): void {
-  sendJson(response, status, { error: { code, message } }, headers);
+  sendAnswer(response, status, { error: { code, message } }, headers);
 }

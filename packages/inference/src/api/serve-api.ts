@@ -1,21 +1,24 @@
 import { once } from 'node:events';
-import { missingThresholdHint } from '@circlet/checkpoint';
+import { readFileSync } from 'node:fs';
 import { STOP_SIGNALS } from '@circlet/common';
+import { colourFile } from '@circlet/dashboard';
 import { DecoderStartError } from '@circlet/data';
-import { isLoopback, pageAccess } from '@circlet/security';
+import { recognitionPage } from '@circlet/embedder/page';
+import { allowedOrigins, isLoopback, pageAccess } from '@circlet/security';
 import { collectDefaultMetrics } from 'prom-client';
 import type { EmbedDependencies } from '../embed/embed.ts';
 import type { PrecisionFlag } from '../open-model.ts';
 import { openResidentModel } from '../resident-model.ts';
-import { loadResidentIndex } from '../search/resident-index.ts';
 import { modelEndpoints } from './endpoints.ts';
+import { indexEndpoints } from './index-endpoints.ts';
 import { apiMetrics } from './instruments.ts';
+import { openServedIndex } from './served-index.ts';
 import { startApiServer } from './server.ts';
 
 /** The options of `circlet api`. */
 export interface ApiOptions extends PrecisionFlag {
   readonly model: string;
-  /** The embeddings file or the images that `/search` searches. */
+  /** An index, or an embeddings file or images, which can only be searched. */
   readonly index?: string;
   /** Whether symbolic links in the index's folder of images may lead out of it. */
   readonly outsideLinks?: boolean;
@@ -24,6 +27,8 @@ export interface ApiOptions extends PrecisionFlag {
   readonly tokenFile?: string;
   readonly cert?: string;
   readonly key?: string;
+  readonly allowOrigin?: readonly string[];
+  readonly allowWriteOrigin?: readonly string[];
   readonly maxBatch: number;
   /** The most images in work at once. Further requests are refused. */
   readonly maxQueue: number;
@@ -43,6 +48,8 @@ export async function serveApi(options: ApiOptions, { print, stream }: EmbedDepe
   // The API shares its token and TLS rules with the metrics pages, whose option names `pageAccess` expects.
   const accessFlags = { metricsHost: host, metricsTokenFile: tokenFile, metricsCert: cert, metricsKey: key };
   const access = pageAccess(accessFlags, options.port, { prefix: '--', readers: 'clients' });
+  const origins = allowedOrigins(options, access.token);
+  const homePage = recognitionPage(readFileSync(colourFile, 'utf8'));
   if (!isLoopback(access.host) && access.tls === null) {
     warn(
       `The API on ${access.host} has no TLS, so its token and the images travel in the clear. Give --cert and --key.`,
@@ -56,15 +63,19 @@ export async function serveApi(options: ApiOptions, { print, stream }: EmbedDepe
   };
   await using model = await openResidentModel({ ...options, onBatch });
   model.found.caveats.forEach(warn);
-  const { threshold, ...about } = model.info;
-  if (threshold === null) print(missingThresholdHint(options.model));
-  const indexOptions = { ...model, model: model.found, print, stream, outsideLinks: options.outsideLinks === true };
-  using index = options.index === undefined ? null : await loadResidentIndex(options.index, indexOptions);
+  const { name, sha256, inputShape, dimension, threshold } = model.info;
+  if (threshold === null) print(model.thresholdHint);
+  const indexOptions = { print, stream, outsideLinks: options.outsideLinks === true };
+  await using index = options.index === undefined ? null : await openServedIndex(options.index, model, indexOptions);
   // All graphs are compiled now, so that no request waits for that.
   await model.warmUp(maxBatch);
   collectDefaultMetrics({ register: metrics.registry });
-  const endpoints = modelEndpoints(model, index);
-  const description = { model: about, threshold, index: index === null ? null : { rows: index.rows } };
+  const endpoints = [...modelEndpoints(model), ...indexEndpoints(model, index)];
+  const describe = async (): Promise<object> => ({
+    model: { name, sha256, inputShape, dimension },
+    threshold,
+    index: index && { rows: await index.count(), editable: index.kind === 'editable' },
+  });
   const stopping = new AbortController();
   const stopped = once(stopping.signal, 'abort');
   const onFailure = (error: unknown): void => {
@@ -73,14 +84,27 @@ export async function serveApi(options: ApiOptions, { print, stream }: EmbedDepe
     else warn((error as Error).stack ?? String(error));
   };
   // The listeners stay, because a terminal's Ctrl-C arrives twice: directly, and through the parent process.
-  for (const name of STOP_SIGNALS) process.on(name, () => stopping.abort());
-  await using server = await startApiServer(endpoints, { ...limits, access, description, metrics, onFailure });
+  for (const signal of STOP_SIGNALS) process.on(signal, () => stopping.abort());
+  await using server = await startApiServer(endpoints, {
+    ...limits,
+    access,
+    origins,
+    describe,
+    homePage,
+    metrics,
+    onFailure,
+  });
   const { origin } = server;
   const curl = access.token === null ? 'curl' : `curl -H "Authorization: Bearer $(cat ${tokenFile})"`;
-  print(`Serving ${about.name} at ${origin}`);
+  print(`Serving ${name} at ${origin}`);
   print(`  ${curl} --data-binary @photo.jpg ${origin}/embed`);
   print(`  ${curl} -F a=@a.jpg -F b=@b.jpg ${origin}/compare`);
   if (index !== null) print(`  ${curl} --data-binary @photo.jpg '${origin}/search?k=5'`);
+  if (index?.kind === 'editable') {
+    print(`  ${curl} -F image=@photo.jpg -F label=blue-mug ${origin}/items`);
+    print(`  ${curl} --data-binary @photo.jpg ${origin}/identify`);
+    print('Open that address in a browser to identify and enrol photos. /openapi.json describes every route.');
+  }
   await stopped;
   if (stopping.signal.reason instanceof DecoderStartError) throw stopping.signal.reason;
   print('Stopping after the accepted requests');

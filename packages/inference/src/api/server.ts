@@ -1,21 +1,33 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { PortInUseError } from '@circlet/common';
-import { type PageAccess, type PageHandler, registryPage, SecurityError, servePage } from '@circlet/security';
+import {
+  type AllowedOrigins,
+  type PageAccess,
+  type PageHandler,
+  registryPage,
+  type ResourceRoute,
+  SecurityError,
+  servePage,
+} from '@circlet/security';
 import type { Endpoint } from './endpoints.ts';
 import type { ApiMetrics } from './instruments.ts';
 import { MAX_BUFFERED_BYTES, MAX_CONNECTIONS, MAX_REQUEST_IMAGES, MAX_REQUESTS_PER_SECOND } from './limits.ts';
+import { openApiDocument } from './openapi.ts';
 import { parseRequest } from './parse-request.ts';
 import { type BodyLimits, bodyTooLarge, readBody } from './read-body.ts';
-import { ApiError, sendError, sendJson } from './responses.ts';
+import { ApiError, sendError, sendAnswer } from './responses.ts';
 
 export interface ApiServerOptions extends BodyLimits {
   /** The address to listen on, with the bearer token and TLS certificate if there are any. */
   readonly access: PageAccess;
   /** The most images in work at once. A request counts as one until its body is parsed. */
   readonly maxQueue: number;
-  /** What `GET /` says about the model. */
-  readonly description: object;
+  readonly origins: AllowedOrigins;
+  /** Returns what `GET /` says about the model and the index. */
+  describe(): Promise<object>;
+  /** The HTML that a browser gets at `/`. */
+  readonly homePage: string;
   readonly metrics: ApiMetrics;
   /** Receives the errors that are the server's fault. Clients learn only that there was one. */
   readonly onFailure: (error: unknown) => void;
@@ -33,14 +45,19 @@ const RESPONSE_MS = 30_000;
 /** nginx's status for a client that left before its response. */
 const CLIENT_LEFT = 499;
 
-const STATUS_BY_CODE: Readonly<Record<string, number>> = { CIRCLET_DATA_IMAGE_CORRUPT: 422, CIRCLET_WORKER_USAGE: 400 };
+const STATUS_BY_CODE: Readonly<Record<string, number>> = {
+  CIRCLET_DATA_IMAGE_CORRUPT: 422,
+  CIRCLET_WORKER_USAGE: 400,
+  CIRCLET_INDEX_INPUT: 400,
+  CIRCLET_INDEX_MODEL: 409,
+  CIRCLET_INDEX_BUSY: 503,
+  CIRCLET_INDEX_UNAVAILABLE: 503,
+  CIRCLET_INDEX_STORAGE: 507,
+};
 
-/** Serves the endpoints, `/`, `/health` and `/metrics`. @throws PortInUseError, PageOptionsError */
-export async function startApiServer(
-  endpoints: Readonly<Record<string, Endpoint>>,
-  options: ApiServerOptions,
-): Promise<ApiServer> {
-  const { access, maxQueue, maxBodyBytes, bodyTimeoutMs, metrics } = options;
+/** Serves the endpoints, `/`, `/health`, `/metrics` and `/openapi.json`. @throws PortInUseError, PageOptionsError */
+export async function startApiServer(endpoints: readonly Endpoint[], options: ApiServerOptions): Promise<ApiServer> {
+  const { access, maxQueue, maxBodyBytes, bodyTimeoutMs, metrics, origins, homePage } = options;
   const maxImages = Math.min(MAX_REQUEST_IMAGES, maxQueue);
   const maxBytes = Math.max(MAX_BUFFERED_BYTES, maxBodyBytes);
   const total = { images: 0, bytes: 0 };
@@ -75,9 +92,10 @@ export async function startApiServer(
     try {
       reserve(held, { images: 1, bytes: announced });
       if (headers.expect !== undefined) response.writeContinue();
-      const body = await readBody(request, options, (bytes) => reserve(held, { bytes }));
+      const body =
+        endpoint.method === 'post' ? await readBody(request, options, (bytes) => reserve(held, { bytes })) : null;
       const parsed = parseRequest(url, headers['content-type'] ?? '', body, { ...endpoint, maxImages });
-      reserve(held, { images: parsed.images.length });
+      reserve(held, { images: parsed.images.length + parsed.vectors.length });
       // The connection is silent while the request waits for the model, and that is not the client's fault.
       request.socket.setTimeout(0);
       return await endpoint.answer(parsed, signal);
@@ -99,14 +117,15 @@ export async function startApiServer(
   }
 
   const handlerOf =
-    (route: string, endpoint: Endpoint): PageHandler =>
+    (endpoint: Endpoint): PageHandler =>
     (request, response) => {
+      const route = endpoint.path;
       const stopTimer = metrics.requestSeconds.startTimer({ route });
       const left = new AbortController();
       const closed = new Promise((resolve) => response.once('close', resolve)).then(() => left.abort());
       const answered = compute(endpoint, request, response, left.signal)
         .then((result) => {
-          sendJson(response, 200, result);
+          sendAnswer(response, 200, result);
           stopTimer();
         })
         .catch((error: unknown) => {
@@ -120,18 +139,30 @@ export async function startApiServer(
 
   const limits = { maxBodyBytes, maxImages, maxQueue, bodyTimeoutSeconds: bodyTimeoutMs / 1000 };
   const health: PageHandler = (_request, response) =>
-    sendJson(response, isStopping ? 503 : 200, { status: isStopping ? 'stopping' : 'ok' });
+    sendAnswer(response, isStopping ? 503 : 200, { status: isStopping ? 'stopping' : 'ok' });
+  const about: PageHandler = (_request, response) =>
+    void options.describe().then(
+      (description) => sendAnswer(response, 200, { ...description, limits }),
+      (error: unknown) => sendError(response, describeError(error)),
+    );
+  const openApi = openApiDocument(endpoints, { maxImages, hasToken: access.token !== null });
+  const resources: Record<string, ResourceRoute> = {};
+  for (const endpoint of endpoints) {
+    const { path, method, isWrite } = endpoint;
+    resources[path] = { ...resources[path], [method]: handlerOf(endpoint), ...(isWrite && { isWritable: true }) };
+  }
   const page = await servePage(
     {
-      '/': (_request, response) => sendJson(response, 200, { ...options.description, limits }),
+      '/': about,
       '/health': { open: health },
       '/metrics': registryPage(metrics.registry),
-      ...Object.fromEntries(
-        Object.entries(endpoints).map(([path, endpoint]) => [path, { post: handlerOf(path, endpoint) }]),
-      ),
+      '/openapi.json': { open: (_request, response) => sendAnswer(response, 200, openApi) },
+      ...resources,
     },
     {
       ...access,
+      origins,
+      homePage,
       limits: {
         requestMs: bodyTimeoutMs + RESPONSE_MS,
         connections: MAX_CONNECTIONS,

@@ -1,4 +1,3 @@
-import { missingThresholdHint } from '@circlet/checkpoint';
 import { formatErrorRates, formatPairCounts, type Threshold } from '@circlet/common/threshold';
 import { optionalInteger } from '../integer-flag.ts';
 import type { PrecisionFlag } from '../open-model.ts';
@@ -25,7 +24,7 @@ export async function compareImages(flags: CompareFlags, print: (line: string) =
   await using model = await openResidentModel({ ...flags, threads, maxBatch: 1, decoders: 1 });
   model.found.caveats.forEach((caveat) => print(caveat));
   const stored = model.info.threshold;
-  const rule = decisionRule(stored, flags, missingThresholdHint(flags.model));
+  const rule = decisionRule(stored, flags, model.thresholdHint);
   const [first, second] = (await model.embed(paths)) as [Float32Array, Float32Array];
   const comparison = decide(first, second, rule);
   if (flags.json === true) print(JSON.stringify(comparison));

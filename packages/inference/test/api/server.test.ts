@@ -1,21 +1,29 @@
 import { once } from 'node:events';
 import { type ClientRequest, type IncomingMessage, type OutgoingHttpHeaders, request } from 'node:http';
+import { allowedOrigins } from '@circlet/security';
 import { expect, it } from 'vitest';
+import * as z from 'zod';
 import { batcher } from '../../src/batcher.ts';
+import { endpoint } from '../../src/api/endpoints.ts';
 import { apiMetrics } from '../../src/api/instruments.ts';
-import type { ApiRequest } from '../../src/api/parse-request.ts';
 import { type ApiServer, type ApiServerOptions, startApiServer } from '../../src/api/server.ts';
 
 const LOOPBACK = { host: '127.0.0.1', port: 0, token: null, tls: null };
 
 /** Its one endpoint echoes what was parsed. */
 function startEcho(options: Partial<ApiServerOptions> = {}): Promise<ApiServer> {
-  const answer = ({ images, options: given }: ApiRequest) => Promise.resolve({ images: images.map(String), ...given });
+  const echo = endpoint({
+    ...({ method: 'post', path: '/echo', name: 'echo', summary: '', response: z.object({}), dimension: 2 } as const),
+    options: z.object({ k: z.int().optional(), label: z.string().optional() }),
+    answer: ({ images, vectors, options: given }) =>
+      Promise.resolve({ images: [...images.map(String), ...vectors.map((vector) => [...vector])], ...given }),
+  });
   const limits = { maxQueue: 3, maxBodyBytes: 1_000, bodyTimeoutMs: 60_000 };
-  return startApiServer(
-    { '/echo': { optionNames: ['k'], answer } },
-    { access: LOOPBACK, description: {}, metrics: apiMetrics(), onFailure: () => undefined, ...limits, ...options },
-  );
+  const pages = { describe: () => Promise.resolve({}), homePage: '<p>', origins: { readers: [], writers: [] } };
+  return startApiServer([echo, { ...echo, path: '/write', isWrite: true }], {
+    ...{ access: LOOPBACK, metrics: apiMetrics(), onFailure: () => undefined },
+    ...{ ...pages, ...limits, ...options },
+  });
 }
 
 function post({ origin }: ApiServer, body: string | FormData, headers: Record<string, string> = {}): Promise<Response> {
@@ -50,7 +58,27 @@ it('reads a raw body, a form and JSON', async () => {
   const json = JSON.stringify({ images: [btoa('one\r\n--'), `data:image/png;base64,${btoa('two')}`], k: 2 });
   expect(await (await post(server, 'one')).json()).toEqual({ images: ['one'] });
   for (const body of [form, json])
-    expect(await (await post(server, body)).json()).toEqual({ images: ['one\r\n--', 'two'], k: '2' });
+    expect(await (await post(server, body)).json()).toEqual({ images: ['one\r\n--', 'two'], k: 2 });
+});
+
+it('scales vectors to length 1, and reads text as the type that an option has', async () => {
+  await using server = await startEcho();
+  const body = JSON.stringify({
+    vectors: [
+      [0, 5],
+      [-2, 0],
+    ],
+    k: '3',
+    label: '007',
+  });
+  expect(await (await post(server, body)).json()).toEqual({
+    images: [
+      [0, 1],
+      [-1, 0],
+    ],
+    k: 3,
+    label: '007',
+  });
 });
 
 it.each<[string, string, number, Record<string, string>?]>([
@@ -58,6 +86,10 @@ it.each<[string, string, number, Record<string, string>?]>([
   ['broken JSON', '{"image"', 400],
   ['a path', '{"path": "photo.jpg"}', 400],
   ['a URL', '{"image": "http://127.0.0.1/photo.jpg"}', 400],
+  ['a vector of another length', '{"vector": [1]}', 400],
+  ['a vector of zeros', '{"vector": [0, 0]}', 400],
+  ['a vector beside an image', '{"vector": [0, 1], "image": "eA=="}', 400],
+  ['an option of another type', '{"image": "eA==", "k": "many"}', 400],
   ['too many images', '{"images": ["", "", "", ""]}', 413],
   ['deep JSON', `{"image": ${'['.repeat(500)}`, 413],
   ['a large body', 'x'.repeat(2 ** 22), 413],
@@ -85,15 +117,51 @@ it('times out a slow body and frees its queue slot', async () => {
   for (let n = 0; n < 2; n++) expect((await responseOf(begin(server, { 'content-length': 9 }))).statusCode).toBe(408);
 });
 
-it('needs the token for everything but /health', async () => {
+it('needs the token for everything but /health and the description', async () => {
   await using server = await startEcho({ access: { ...LOOPBACK, token: 'a-token-for-this-test' } });
   const responses = await Promise.all([
     post(server, 'x'),
     fetch(`${server.origin}/metrics`),
     fetch(`${server.origin}/health`),
+    fetch(`${server.origin}/openapi.json`),
     post(server, 'x', { authorization: 'Bearer a-token-for-this-test' }),
   ]);
-  expect(responses.map(({ status }) => status)).toEqual([401, 401, 200, 200]);
+  expect(responses.map(({ status }) => status)).toEqual([401, 401, 200, 200, 200]);
+});
+
+it('lets named origins read, and only write origins change anything', async () => {
+  const token = 'a-token-for-this-test';
+  const flags = { allowOrigin: ['http://reader.example:80/'], allowWriteOrigin: ['https://writer.example'] };
+  await using server = await startEcho({ access: { ...LOOPBACK, token }, origins: allowedOrigins(flags, token) });
+  const call = async (origin: string, method: string, path: string): Promise<string> => {
+    const init = method === 'POST' && { body: 'x', headers: { origin, authorization: `Bearer ${token}` } };
+    const { status, headers } = await fetch(server.origin + path, { method, headers: { origin }, ...init });
+    return `${status}${headers.get('access-control-allow-origin') === origin ? ' shared' : ''}`;
+  };
+  const answers = (origin: string): Promise<string[]> =>
+    Promise.all([
+      call(origin, 'OPTIONS', '/echo'),
+      call(origin, 'GET', '/'),
+      call(origin, 'POST', '/echo'),
+      call(origin, 'POST', '/write'),
+    ]);
+  expect(await answers('http://reader.example')).toEqual(['204 shared', '401 shared', '200 shared', '403 shared']);
+  expect(await answers('https://writer.example')).toEqual(['204 shared', '401 shared', '200 shared', '200 shared']);
+  for (const other of ['http://writer.example', 'http://reader.example:81', 'http://reader.example.org', 'null']) {
+    expect(await answers(other), other).toEqual(['403', '401', '403', '403']);
+  }
+});
+
+it.each([
+  [{ allowOrigin: ['shop.example'] }, 'token'],
+  [{ allowOrigin: ['https://shop.example/app'] }, 'token'],
+  [{ allowOrigin: ['https://*.shop.example'] }, 'token'],
+  [{ allowOrigin: ['null'] }, 'token'],
+  [{ allowWriteOrigin: ['*'] }, 'token'],
+  [{ allowOrigin: ['*'] }, null],
+  [{ allowWriteOrigin: ['https://shop.example'] }, null],
+])('refuses the flags %j with the token %s', (flags, token) => {
+  expect(() => allowedOrigins(flags, token)).toThrow(expect.objectContaining({ code: 'CIRCLET_SECURITY_PAGE' }));
 });
 
 it('answers 503 while it is full or stopping, and finishes what it has accepted', async () => {

@@ -5,7 +5,8 @@ import { isLoopback } from '../mode.ts';
 import type { PageAccess } from './access.ts';
 import { PageOptionsError } from '../errors.ts';
 import { bearerCheck } from './bearer-token.ts';
-import { actionBody, actionRefusal, crossOriginRefusal, type PageAction, type Refusal } from './actions.ts';
+import { actionBody, actionRefusal, type PageAction, type Refusal } from './actions.ts';
+import { type AllowedOrigins, answerPreflight, originRefusal, shareResponse } from './origins.ts';
 
 /** The resource limits of an HTTP server. */
 export interface PageLimits {
@@ -44,18 +45,25 @@ export interface OpenRoute {
 }
 
 /**
- * Takes POST requests that have passed the checks of rate, host, token and origin. The handler limits and reads the body itself, and calls
- * `writeContinue` if the request has an Expect header.
+ * The handlers of a path by method, for requests that have passed the checks of rate, host, token and origin. `post`
+ * limits and reads the body itself, and calls `writeContinue` if the request has an Expect header.
  */
-interface UploadRoute {
-  readonly post: PageHandler;
+export interface ResourceRoute {
+  readonly get?: PageHandler;
+  readonly post?: PageHandler;
+  readonly delete?: PageHandler;
+  /** Whether `post` and `delete` change what the server stores. */
+  readonly isWritable?: boolean;
 }
 
-/** The handler of each path, such as `/metrics`. A `PageAction` takes a JSON POST, as from a dashboard button. */
-export type PageRoutes = Readonly<Record<string, PageHandler | OpenRoute | UploadRoute | PageAction>>;
+/** The handler of each path, such as `/metrics`, where `{id}` matches an integer. A `PageAction` takes a JSON POST, as from a dashboard button. */
+export type PageRoutes = Readonly<Record<string, PageHandler | OpenRoute | ResourceRoute | PageAction>>;
 
 export interface PageOptions extends PageAccess {
   readonly limits?: Partial<PageLimits>;
+  readonly origins?: AllowedOrigins | undefined;
+  /** The HTML that a browser gets at `/`. It needs no token, and asks for one itself. */
+  readonly homePage?: string | undefined;
   /** Called for each rejected request or connection. */
   readonly onRefused: () => void;
   /** Sends refusals, and the answer to an unknown path, in another form than plain text. */
@@ -84,12 +92,12 @@ export function textPage(contentType: string, text: () => Promise<string>): Page
 
 /**
  * Starts the HTTP server behind the metrics, the dashboard and the API. It checks the rate limit, host and token of
- * every request. Ordinary routes take only GET and HEAD without a body, and actions and uploads take POST.
+ * every request. Ordinary routes take only GET and HEAD without a body, actions take POST, and resources name their methods.
  *
  * @throws PageOptionsError, or the system's error if it cannot listen on the address
  */
 export async function servePage(routes: PageRoutes, options: PageOptions): Promise<Page> {
-  const { port, host, token, tls, onRefused, sendRefusal } = options;
+  const { port, host, token, tls, onRefused, sendRefusal, homePage, origins = { readers: [], writers: [] } } = options;
   const limits = { ...DEFAULT_PAGE_LIMITS, ...options.limits };
   if (token === null && !isLoopback(host)) {
     throw new PageOptionsError(`expected a token for a page on ${host}, which other hosts reach, got none`);
@@ -110,23 +118,29 @@ export async function servePage(routes: PageRoutes, options: PageOptions): Promi
   };
   const handleRequest = (request: IncomingMessage, response: ServerResponse): void => {
     const { method = '', url = '', headers } = request;
+    shareResponse(origins, request, response);
     if (!takeToken()) return refuse(response, 429, 'too many requests', { 'retry-after': '1' });
     if (hasToken === null && !isLoopback(hostOf(headers.host))) {
       // This prevents DNS rebinding: a website can point its name at this host, but cannot choose the Host header.
       return refuse(response, 421, 'expected a Host header that names this host');
     }
-    const path = url.split('?')[0] ?? '';
+    const path = (url.split('?')[0] ?? '').replace(/\/\d+(?=\/|$)/, '/{id}');
     const route = Object.hasOwn(routes, path) ? routes[path] : undefined;
     if (typeof route === 'object' && 'act' in route) return handleAction(route, request, response);
+    if (method === 'OPTIONS' && headers.origin !== undefined && options.origins !== undefined) {
+      // A preflight carries no token. The request that follows is checked again, with its method.
+      const refusal = originRefusal(origins, request, false);
+      return refusal === null ? answerPreflight(response) : refuse(response, refusal.status, refusal.text);
+    }
+    // Some HTTP libraries accept text/html too, but only browsers ask for XHTML.
+    if (homePage !== undefined && method === 'GET' && path === '/' && headers.accept?.includes('xhtml') === true) {
+      return void response.writeHead(200, HOME_HEADERS).end(homePage);
+    }
     const isOpen = typeof route === 'object' && 'open' in route;
     if (!isOpen && hasToken !== null && !hasToken(headers.authorization)) {
       return refuse(response, 401, 'expected the bearer token of this page', { 'www-authenticate': 'Bearer' });
     }
-    if (typeof route === 'object' && 'post' in route) {
-      if (method !== 'POST') return refuse(response, 405, 'expected POST', REFUSAL_HEADERS[405]);
-      const refusal = crossOriginRefusal(headers);
-      return refusal === null ? route.post(request, response) : refuse(response, refusal.status, refusal.text);
-    }
+    if (typeof route === 'object' && !('open' in route)) return handleResource(route, request, response);
     if (route === undefined && sendRefusal !== undefined) {
       return sendRefusal(response, { status: 404, text: `see ${Object.keys(routes).join(', ')}` }, {});
     }
@@ -138,6 +152,16 @@ export async function servePage(routes: PageRoutes, options: PageOptions): Promi
     }
     if (typeof route === 'object') route.open(request, response);
     else route(request, response);
+  };
+  const handleResource = (route: ResourceRoute, request: IncomingMessage, response: ServerResponse): void => {
+    const methods = (['get', 'post', 'delete'] as const).filter((name) => route[name] !== undefined);
+    const method = methods.find((name) => name === request.method?.replace('HEAD', 'GET').toLowerCase());
+    const allow = methods.join(', ').toUpperCase();
+    if (method === undefined) return refuse(response, 405, `expected ${allow}`, { allow });
+    const refusal = originRefusal(origins, request, route.isWritable === true && method !== 'get');
+    if (refusal !== null) return refuse(response, refusal.status, refusal.text);
+    if (method !== 'post' && hasBody(request.headers)) return refuse(response, 413, 'expected no body');
+    route[method]?.(request, response);
   };
   const handleAction = (action: PageAction, request: IncomingMessage, response: ServerResponse): void => {
     const refusal = actionRefusal(request, action);
@@ -191,6 +215,14 @@ export async function servePage(routes: PageRoutes, options: PageOptions): Promi
 }
 
 const HEADERS = { 'cache-control': 'no-store', 'x-content-type-options': 'nosniff' } as const;
+
+/** No other site may frame the page, where it could steer the user's clicks. */
+const HOME_HEADERS = {
+  ...HEADERS,
+  'content-type': 'text/html; charset=utf-8',
+  'content-security-policy': "frame-ancestors 'none'",
+  'cross-origin-opener-policy': 'same-origin',
+} as const;
 
 const REFUSAL_HEADERS: Readonly<Record<number, Record<string, string>>> = {
   401: { 'www-authenticate': 'Bearer' },

@@ -1,0 +1,137 @@
+import { CIRCLET_VERSION } from '@circlet/common';
+import * as z from 'zod';
+import type { Endpoint } from './endpoints.ts';
+import { inputSchemas } from './parse-request.ts';
+
+/** The answer of `GET /`. */
+const About = z.object({
+  model: z.object({ name: z.string(), sha256: z.string(), inputShape: z.array(z.int()), dimension: z.int() }),
+  threshold: z.looseObject({ value: z.number() }).nullable().describe('The calibration of /compare.'),
+  index: z.object({ rows: z.int(), editable: z.boolean() }).nullable(),
+  limits: z.object({ maxBodyBytes: z.int(), maxImages: z.int(), maxQueue: z.int(), bodyTimeoutSeconds: z.number() }),
+});
+
+const Failure = z.object({
+  error: z.object({ code: z.string().describe('It is explained in docs/reference/errors.md.'), message: z.string() }),
+});
+
+const ACCESS_ERRORS = {
+  401: 'The token is missing or wrong.',
+  421: 'The Host header does not name this host.',
+  429: 'There are too many requests. Retry-After says when to try again.',
+  500: 'The server has failed, and its log says why.',
+  503: 'The server or its index is busy, unavailable or stopping.',
+};
+
+const ERRORS = {
+  ...ACCESS_ERRORS,
+  400: 'The request is malformed.',
+  403: 'The request comes from a page of an origin that is not allowed.',
+  404: 'The server has no such index or item.',
+  408: 'The body did not arrive in time.',
+  409: 'The index has been embedded again with another model.',
+  413: 'The body is too large, or has too many images.',
+  415: 'The body is compressed.',
+  422: 'An image cannot be read.',
+  507: "The index's disk is full or cannot be written.",
+};
+
+function jsonSchema(schema: z.ZodType, io: 'input' | 'output'): z.core.JSONSchema.JSONSchema {
+  const { $schema: _dialect, ...converted } = z.toJSONSchema(schema, {
+    io,
+    // A later release may add fields to an answer.
+    override: ({ jsonSchema: node }) => {
+      if (io === 'output' && node.additionalProperties === false) delete node.additionalProperties;
+    },
+  });
+  return converted;
+}
+
+const json = (schema: z.ZodType): object => ({ 'application/json': { schema: jsonSchema(schema, 'output') } });
+
+function responses(content: object, errors: Readonly<Record<number, string>>): object {
+  const failure = { 'application/json': { schema: { $ref: '#/components/schemas/Error' } } };
+  return {
+    200: { description: 'The request has succeeded.', content },
+    ...Object.fromEntries(
+      Object.entries(errors).map(([status, text]) => [status, { description: text, content: failure }]),
+    ),
+  };
+}
+
+/** A POST takes its options in the query string, where a raw image leaves no other place, or in the body. */
+function operationOf(endpoint: Endpoint, maxImages: number): object {
+  const { method, path, name, summary, options, response } = endpoint;
+  const { properties = {}, required = [] } = jsonSchema(options, 'input');
+  const parameters = Object.entries(properties as Record<string, z.core.JSONSchema.JSONSchema>).map(
+    ([key, schema]) => ({
+      name: key,
+      in: path.includes(`{${key}}`) ? 'path' : 'query',
+      required: method !== 'post' && required.includes(key),
+      description: schema.description,
+      ...(schema.type === 'object' ? { content: { 'application/json': { schema } } } : { schema }),
+    }),
+  );
+  const file = { type: 'string', format: 'binary' };
+  const inputs = inputSchemas({ ...endpoint, maxImages });
+  const requestBody = {
+    required: true,
+    description: `Send ${Object.keys(inputs).join(', ')} in JSON, or files in a form, or one image file as the body.`,
+    content: {
+      'application/json': {
+        schema: jsonSchema(z.strictObject({ ...z.object(inputs).partial().shape, ...options.shape }), 'input'),
+      },
+      'multipart/form-data': {
+        schema: {
+          type: 'object',
+          properties: { images: { type: 'array', items: file, minItems: 1, maxItems: maxImages }, ...properties },
+          required: ['images', ...required],
+        },
+      },
+      'application/octet-stream': { schema: file },
+    },
+  };
+  return {
+    operationId: name,
+    summary,
+    parameters,
+    ...(method === 'post' && { requestBody }),
+    responses: responses(response === 'image/jpeg' ? { [response]: { schema: file } } : json(response), ERRORS),
+  };
+}
+
+/** Describes the server in OpenAPI 3.1, from the schemas that parse its requests. */
+export function openApiDocument(
+  endpoints: readonly Endpoint[],
+  { maxImages, hasToken }: { readonly maxImages: number; readonly hasToken: boolean },
+): object {
+  const get = (operationId: string, summary: string, content: object, more = {}) => ({
+    get: { operationId, summary, responses: responses(content, ACCESS_ERRORS), ...more },
+  });
+  const health = json(z.object({ status: z.enum(['ok', 'stopping']) }));
+  const paths: Record<string, object> = {
+    '/': get('describe', 'Describes the model, the index and the limits. A browser gets the page.', json(About)),
+    '/health': get('health', 'Tells whether the server takes requests.', health, {
+      security: [],
+      responses: { ...responses(health, ACCESS_ERRORS), 503: { description: 'It is stopping.', content: health } },
+    }),
+    '/metrics': get('metrics', 'Returns metrics for Prometheus.', { 'text/plain': { schema: { type: 'string' } } }),
+  };
+  for (const endpoint of endpoints) {
+    paths[endpoint.path] = { ...paths[endpoint.path], [endpoint.method]: operationOf(endpoint, maxImages) };
+  }
+  return {
+    openapi: '3.1.0',
+    info: {
+      title: 'Circlet',
+      version: CIRCLET_VERSION,
+      description: 'Embeds, compares, enrols and identifies images.',
+    },
+    security: hasToken ? [{ token: [] }] : [],
+    paths,
+    components: {
+      schemas: { Error: jsonSchema(Failure, 'output') },
+      securitySchemes: { token: { type: 'http', scheme: 'bearer' } },
+    },
+  };
+}

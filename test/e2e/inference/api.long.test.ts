@@ -1,0 +1,253 @@
+import { spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { createRequire } from 'node:module';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { type Browser, type BrowserContextOptions, chromium as launcher, type Page } from 'playwright-core';
+import sharp from 'sharp';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { findChromium } from '../../../apps/coordinator/test/support/browser.ts';
+import { DEADLINE_MS } from '../support/deadline.ts';
+import { writeModel } from '../support/model.ts';
+import { temporaryPlace } from '../support/place.ts';
+import { circlet, type RunningProgram, start } from '../support/program.ts';
+
+const TOKEN = 'a-token-for-this-test';
+const place = temporaryPlace();
+const at = (name: string): string => join(place.path, name);
+const [A, B] = [at('images/class-01/0.pgm'), at('images/class-07/1.pgm')];
+/** This server is another origin. As `localhost` it is named by `--allow-origin`, and as 127.0.0.1 it is not. */
+const site = createServer((_request, response) => response.setHeader('content-type', 'text/html').end('<p>'));
+const siteAt = (host: string): string => `http://${host}:${(site.address() as AddressInfo).port}`;
+const servers: RunningProgram[] = [];
+let [open, guarded] = ['', ''];
+
+async function serve(...flags: string[]): Promise<string> {
+  const server = circlet(['api', '--model=model', '--port=0', '--max-batch=1', '--threads=1', ...flags], {
+    cwd: place.path,
+  });
+  servers.push(server);
+  return (await server.printed(/http:\/\/127\.0\.0\.1:\d+(?=\n)/))[0];
+}
+
+async function call(method: string, path: string, body: Buffer | FormData | string | null = null, origin = open) {
+  const response = await fetch(origin + path, { method, body, headers: { authorization: `Bearer ${TOKEN}` } });
+  return { status: response.status, ...((await response.json()) as Record<string, unknown>) } as Record<
+    string,
+    unknown
+  >;
+}
+
+beforeAll(async () => {
+  await writeModel(at('model'), place.recipe({ steps: 1 }), 1);
+  writeFileSync(at('token'), TOKEN, { mode: 0o600 });
+  await once(site.listen(0, '127.0.0.1'), 'listening');
+  [open, guarded] = await Promise.all([
+    serve('--index=open', `--allow-origin=${siteAt('localhost')}`),
+    serve('--index=guarded', '--token-file=token', `--allow-write-origin=${siteAt('localhost')}`),
+  ]);
+});
+afterAll(async () => {
+  for (const server of servers) await server[Symbol.asyncDispose]();
+  site.close();
+  place[Symbol.dispose]();
+});
+
+it('adds, lists, searches, identifies and removes', async () => {
+  const [a, b] = [readFileSync(A), readFileSync(B)];
+  expect(await call('POST', '/identify', a)).toMatchObject({ results: [{ label: null, similarity: null }] });
+  const form = (...files: Buffer[]): FormData => {
+    const data = new FormData();
+    files.forEach((file) => data.append('images', new Blob([file]), 'photo'));
+    data.append('label', 'Bär');
+    data.append('metadata', '{"price": 3}');
+    return data;
+  };
+  expect(await call('POST', '/items', form(a, a.subarray(0, 40)))).toMatchObject({ status: 422 });
+  const twoLabels = form(a, b);
+  twoLabels.append('label', 'other');
+  expect(await call('POST', '/items', twoLabels)).toMatchObject({ status: 400 });
+  expect(await call('POST', '/items', form(a))).toEqual({ status: 200, ids: [1] });
+  const [vector] = (await call('POST', '/embed', b))['embeddings'] as number[][];
+  expect(await call('POST', '/items', JSON.stringify({ vector, label: '7' }))).toEqual({ status: 200, ids: [2] });
+
+  const [first, second] = [
+    { id: 1, label: 'Bär', metadata: { price: 3 } },
+    { id: 2, label: '7', metadata: {} },
+  ];
+  expect(await call('GET', '/items?limit=1')).toEqual({ status: 200, items: [first], next: 1 });
+  expect(await call('GET', '/items?limit=1&after=1')).toEqual({ status: 200, items: [second], next: null });
+  expect(await call('GET', '/')).toMatchObject({ index: { rows: 2, editable: true } });
+  for (const query of [b, JSON.stringify({ vector })]) {
+    expect((await call('POST', '/search?threshold=1', query))['results']).toEqual([
+      { neighbours: [{ ...second, similarity: 1 }] },
+    ]);
+  }
+  expect(await call('POST', '/identify', a)).toMatchObject({
+    results: [{ label: 'Bär', neighbours: [first, second] }],
+  });
+  const thumbnail = await (await fetch(`${open}/items/1/thumbnail`)).arrayBuffer();
+  expect(await sharp(thumbnail).metadata()).toMatchObject({ format: 'jpeg', width: 192 });
+
+  expect(await call('DELETE', '/items')).toMatchObject({ status: 400 });
+  expect(await call('DELETE', '/items/1')).toEqual({ status: 200, removed: 1 });
+  expect(await call('POST', '/identify?threshold=1', a)).toMatchObject({
+    results: [{ label: null, neighbours: [second] }],
+  });
+  expect(await call('GET', '/items/1/thumbnail')).toMatchObject({ status: 404 });
+  expect(await call('DELETE', '/items/1')).toMatchObject({ status: 404 });
+  expect(await call('DELETE', '/items?label=7')).toEqual({ status: 200, removed: 1 });
+});
+
+const chromium = findChromium();
+
+describe.skipIf(chromium === null)('in a browser', () => {
+  let browser: Browser;
+  beforeAll(async () => {
+    const args = [
+      '--disable-gpu',
+      '--disable-dev-shm-usage',
+      '--use-fake-device-for-media-stream',
+      '--use-fake-ui-for-media-stream',
+    ];
+    if (process.getuid?.() === 0) args.push('--no-sandbox');
+    browser = await launcher.launch({ executablePath: chromium as string, args });
+  });
+  afterAll(() => browser.close());
+
+  async function visit(url: string, options: BrowserContextOptions = {}): Promise<Page> {
+    const page = await browser.newPage(options);
+    page.setDefaultTimeout(DEADLINE_MS);
+    await page.goto(url);
+    return page;
+  }
+  async function expectAccessible(page: Page): Promise<void> {
+    await page.evaluate(readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8'));
+    expect(await page.evaluate('axe.run().then(({ violations }) => violations.map(({ id }) => id))')).toEqual([]);
+    expect(await page.evaluate<number>('document.documentElement.scrollWidth')).toBeLessThanOrEqual(
+      page.viewportSize()?.width ?? NaN,
+    );
+  }
+  const shown = (page: Page, selector: string, hasText: string): Promise<void> =>
+    page.locator(selector, { hasText }).waitFor();
+  const PICTURE_IS_SHOWN = () =>
+    (
+      globalThis as unknown as { neighbours: { querySelector(name: string): { naturalWidth: number } | null } }
+    ).neighbours.querySelector('img')?.naturalWidth === 192;
+
+  it('asks for the token, enrols a dropped photo by keyboard, shows its label as text, and removes it', async () => {
+    const page = await visit(guarded);
+    const errors: Error[] = [];
+    page.on('pageerror', (error) => errors.push(error));
+    await page.locator('#token').fill('wrong');
+    await page.keyboard.press('Enter');
+    await shown(page, '#login-problem', 'refused');
+    await page.locator('#token').fill(TOKEN);
+    await page.keyboard.press('Enter');
+    await shown(page, '#status', '0 items');
+    await page.setInputFiles('#photo-file', at('token'));
+    await shown(page, '#problem', 'Image 1');
+
+    await page.evaluate(`{
+      const dataTransfer = new DataTransfer();
+      dataTransfer.items.add(new File([Uint8Array.from(${JSON.stringify([...readFileSync(A)])})], 'a.pgm'));
+      document.getElementById('photo-drop').dispatchEvent(new DragEvent('drop', { dataTransfer, bubbles: true }));
+    }`);
+    await shown(page, '#answer', 'Unknown');
+    const label = `<img src=x onerror=alert(1)>&k=${'long'.repeat(30)}`;
+    await page.keyboard.press('Tab');
+    await page.keyboard.press('Tab');
+    await page.keyboard.insertText(label);
+    await page.keyboard.press('Enter');
+    await shown(page, '#answer', label);
+    await page.waitForFunction(PICTURE_IS_SHOWN);
+    expect([await page.locator('#neighbours strong').textContent(), await page.locator('[onerror]').count()]).toEqual([
+      label,
+      0,
+    ]);
+    await expectAccessible(page);
+
+    page.once('dialog', (dialog) => void dialog.accept());
+    await page.keyboard.press('Tab');
+    await page.keyboard.press('Enter');
+    await shown(page, '#status', '0 items');
+    expect(errors).toEqual([]);
+    await page.close();
+  });
+
+  it('enrols from the camera on a dark phone, with the token in the link', async () => {
+    const phone = {
+      viewport: { width: 360, height: 740 },
+      isMobile: true,
+      hasTouch: true,
+      colorScheme: 'dark',
+    } as const;
+    const page = await visit(`${guarded}/#token=${TOKEN}`, phone);
+    await page.locator('#photo-camera').tap();
+    await page.locator('#photo-take').tap();
+    await page.locator('#label').fill('x'.repeat(200));
+    await page.locator('#enrol button').tap();
+    await shown(page, '#answer', 'xxx');
+    await page.waitForFunction(PICTURE_IS_SHOWN);
+    expect([page.url(), await page.evaluate('document.getElementById("photo-video").srcObject')]).toEqual([
+      `${guarded}/`,
+      null,
+    ]);
+    await expectAccessible(page);
+    await page.close();
+  });
+
+  it('lets a named origin identify, and no other origin change the index unless it is named for that', async () => {
+    const { ids } = await call('POST', '/items?label=kept', readFileSync(A));
+    const image = `Uint8Array.from(${JSON.stringify([...readFileSync(B)])})`;
+    const status = (page: Page, url: string, init: string): Promise<unknown> =>
+      page.evaluate(`fetch('${url}', ${init}).then(({ status }) => status, () => 'blocked')`);
+    const authorised = `{ method: 'POST', body: ${image}, headers: { authorization: 'Bearer ${TOKEN}' } }`;
+    for (const [host, allowed] of [
+      ['127.0.0.1', 'blocked'],
+      ['localhost', 200],
+    ] as const) {
+      const page = await visit(siteAt(host));
+      expect(await status(page, `${open}/identify`, authorised)).toBe(allowed);
+      expect(await status(page, `${open}/items`, '{}')).toBe(allowed);
+      expect(await status(page, `${guarded}/items?label=shop`, authorised)).toBe(allowed);
+      await status(page, `${open}/items?label=bytes`, `{ method: 'POST', mode: 'no-cors', body: ${image} }`);
+      await status(page, `${open}/items?label=cors`, authorised);
+      await status(page, `${open}/items?label=kept`, `{ method: 'DELETE' }`);
+      // A form needs no preflight, and a sandboxed frame has the origin "null".
+      const form = `<form method=post enctype=multipart/form-data action=${open}/items><input name=label value=form><input name=vector value=[1,0,0,0,0,0,0,0]></form><script>document.forms[0].submit()</script>`;
+      for (const html of [`<iframe sandbox="allow-forms allow-scripts" srcdoc="${form}"></iframe>`, form]) {
+        const [response] = await Promise.all([
+          page.waitForResponse(`${open}/items`),
+          page.setContent(html, { waitUntil: 'commit' }),
+        ]);
+        expect(response.status()).toBe(403);
+      }
+      await page.close();
+    }
+    expect((await call('GET', '/items'))['items']).toEqual([{ id: (ids as number[])[0], label: 'kept', metadata: {} }]);
+    expect((await call('GET', '/items?label=shop', null, guarded))['items']).toHaveLength(1);
+  });
+});
+
+it.skipIf(spawnSync('schemathesis', ['--version']).status !== 0)('does what its OpenAPI description says', async () => {
+  const checks =
+    'not_a_server_error,status_code_conformance,content_type_conformance,response_schema_conformance,ignored_auth';
+  const flags = [
+    `--checks=${checks}`,
+    '--phases=examples,fuzzing',
+    '--max-examples=12',
+    '--seed=1',
+    '--generation-database=none',
+    '--suppress-health-check=all',
+  ];
+  await using tool = start(
+    'schemathesis',
+    ['run', `${guarded}/openapi.json`, `--header=Authorization: Bearer ${TOKEN}`, ...flags],
+    { cwd: place.path },
+  );
+  const { code, stdout } = await tool.ended;
+  expect(code, stdout).toBe(0);
+});
