@@ -1,7 +1,6 @@
 import { MIN_FALSE_ACCEPTS } from '@circlet/common/threshold';
 import { equalErrorRate } from './curve-points.ts';
-import { rowProduct, type UnitEmbeddings } from './embeddings.ts';
-import { rocAuc, rocOfScores } from './roc.ts';
+import { rocAuc, rocOfCounts } from './roc.ts';
 import { type FarRule, tarAtFar } from './tar-at-far.ts';
 import { forEachSampledPair } from './threshold/sample-pairs.ts';
 import { marginOf, sum } from './uncertainty.ts';
@@ -9,36 +8,57 @@ import { marginOf, sum } from './uncertainty.ts';
 /** The classes are dealt into this many groups, each of which costs one ROC curve. */
 const MAX_GROUPS = 20;
 
-/**
- * Returns the half-widths of the 95% confidence intervals of the verification metrics, by a jackknife that leaves out
- * one group of classes at a time. It uses at most 300,000 pairs, so the lowest false accept rates get no margin.
- */
-export function verificationMargins(
-  unit: UnitEmbeddings,
-  labels: ArrayLike<number>,
-  fars: readonly number[],
-  rule: FarRule,
-): Record<string, number> {
+export interface SampledPair {
+  readonly second: number;
+  readonly isSame: boolean;
+  /** A bit mask of the groups of its two classes. */
+  readonly groups: number;
+  /** The caller fills in the similarity. */
+  score: number;
+}
+
+/** Samples at most 300,000 pairs, and returns those that begin with each row. */
+export function pairsByRow(labels: ArrayLike<number>): SampledPair[][] {
   const groupByClass = new Map<number, number>();
-  // Same pairs come first, so their classes spread evenly over the groups. A group is one bit of a mask.
+  // Same pairs come first, so their classes spread evenly over the groups.
   const groupOf = (row: number): number => {
     const label = labels[row] as number;
     if (!groupByClass.has(label)) groupByClass.set(label, 1 << (groupByClass.size % MAX_GROUPS));
     return groupByClass.get(label) as number;
   };
-  const pairs: { score: number; isSame: boolean; groups: number }[] = [];
-  forEachSampledPair(labels, (a, b) => {
-    pairs.push({ score: rowProduct(unit, a, b), isSame: labels[a] === labels[b], groups: groupOf(a) | groupOf(b) });
+  const byRow = Array.from(labels, (): SampledPair[] => []);
+  forEachSampledPair(labels, (first, second) => {
+    const isSame = labels[first] === labels[second];
+    byRow[first]?.push({ second, isSame, groups: groupOf(first) | groupOf(second), score: NaN });
   });
-  const numSame = pairs.findIndex(({ isSame }) => !isSame);
+  return byRow;
+}
+
+/**
+ * Returns the half-widths of the 95% confidence intervals of the verification metrics, by a jackknife that leaves out
+ * one group of classes at a time. A false accept rate that the sampled pairs cannot resolve gets no margin.
+ */
+export function verificationMargins(
+  sampled: readonly SampledPair[],
+  fars: readonly number[],
+  rule: FarRule,
+): Record<string, number> {
+  const pairs = sampled.toSorted((a, b) => b.score - a.score);
+  const thresholds = Float64Array.from(new Set(pairs.map(({ score }) => score)));
+  const numSame = pairs.filter(({ isSame }) => isSame).length;
   const measurable = fars.filter((far) => far * (pairs.length - numSame) >= MIN_FALSE_ACCEPTS);
-  const numGroups = Math.min(MAX_GROUPS, groupByClass.size);
+  const numGroups = 32 - Math.clz32(pairs.reduce((mask, { groups }) => mask | groups, 0));
   const replicates: number[][] = [];
   for (let group = 0; group < numGroups; group++) {
-    const kept = pairs.filter(({ groups }) => (groups & (1 << group)) === 0);
-    if (kept[0]?.isSame !== true || kept.at(-1)?.isSame !== false) return {};
-    const [scores, same] = [kept.map(({ score }) => score), kept.map(({ isSame }) => isSame)];
-    const curve = rocOfScores(scores, same);
+    const [genuine, impostor] = [new Float64Array(thresholds.length), new Float64Array(thresholds.length)];
+    let at = 0;
+    for (const { score, isSame, groups } of pairs) {
+      if (score !== thresholds[at]) at++;
+      const counts = isSame ? genuine : impostor;
+      if ((groups & (1 << group)) === 0) counts[at] = (counts[at] as number) + 1;
+    }
+    if ([genuine, impostor].some((counts) => counts.every((count) => count === 0))) return {};
+    const curve = rocOfCounts({ thresholds, genuine, impostor });
     const tars = measurable.map((far) => tarAtFar(curve, far, rule).tar);
     replicates.push([rocAuc(curve), equalErrorRate(curve).rate, ...tars]);
   }

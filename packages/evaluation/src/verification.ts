@@ -5,7 +5,7 @@ import { countScore, emptyHistogram, HISTOGRAM_TIES, rocOfHistograms } from './s
 import { type BlockOptions, forEachQuery } from './similarity.ts';
 import { type FarRule, type TarAtFar, tarAtFar } from './tar-at-far.ts';
 import { MARGINS } from './uncertainty.ts';
-import { verificationMargins } from './verification-margins.ts';
+import { pairsByRow, verificationMargins } from './verification-margins.ts';
 
 export interface VerificationOptions extends LabelledEmbeddings, BlockOptions {
   /** The false accept rates to report. Default: each power of ten from 1e-1 to 1e-6. */
@@ -51,7 +51,9 @@ export async function evaluateVerification(options: VerificationOptions): Promis
   const labels = Float64Array.from(options.labels);
   const genuine = emptyHistogram();
   const impostor = emptyHistogram();
+  const sampled = pairsByRow(labels);
   await forEachQuery(unit, unit, options, (query, row) => {
+    for (const pair of sampled[query] ?? []) pair.score = row[pair.second] as number;
     for (let other = query + 1; other < row.length; other += 1) {
       countScore(labels[other] === labels[query] ? genuine : impostor, row[other] as number);
     }
@@ -62,7 +64,7 @@ export async function evaluateVerification(options: VerificationOptions): Promis
     rocAuc: rocAuc(curve),
     equalErrorRate: equalErrorRate(curve).rate,
     tarAtFar: fars.map((far) => tarAtFar(curve, far, rule)),
-    margins: verificationMargins(unit, labels, fars, rule),
+    margins: verificationMargins(sampled.flat(), fars, rule),
     numGenuine: curve.numGenuine,
     numImpostor: curve.numImpostor,
     numZeroEmbeddings: unit.numZero,

@@ -165,7 +165,15 @@ describe('evaluateRetrieval', () => {
 
   it('names its conventions', async () => {
     const scores = await evaluateRetrieval({ embeddings: flat([[1], [1]]), dimension: 1, labels: [0, 0] });
-    expect(Object.keys(scores.conventions)).toEqual(['similarity', 'query', 'loneQueries', 'ties', 'map', 'mapAtR']);
+    expect(Object.keys(scores.conventions)).toEqual([
+      'similarity',
+      'query',
+      'loneQueries',
+      'ties',
+      'map',
+      'mapAtR',
+      'margins',
+    ]);
   });
 
   it.each([
