@@ -9,7 +9,7 @@ import { type Browser, type BrowserContextOptions, chromium as launcher, type Pa
 import sharp from 'sharp';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { findChromium } from '../../../apps/coordinator/test/support/browser.ts';
-import { DEADLINE_MS } from '../support/deadline.ts';
+import { DEADLINE_MS, getText, until } from '../support/deadline.ts';
 import { writeModel } from '../support/model.ts';
 import { temporaryPlace } from '../support/place.ts';
 import { circlet, type RunningProgram, start } from '../support/program.ts';
@@ -132,10 +132,12 @@ describe.skipIf(chromium === null)('in a browser', () => {
   }
   const shown = (page: Page, selector: string, hasText: string): Promise<void> =>
     page.locator(selector, { hasText }).waitFor();
-  const PICTURE_IS_SHOWN = () =>
-    (
-      globalThis as unknown as { neighbours: { querySelector(name: string): { naturalWidth: number } | null } }
-    ).neighbours.querySelector('img')?.naturalWidth === 192;
+  const pictureShown = (page: Page): Promise<unknown> =>
+    until(
+      'a thumbnail',
+      () => page.evaluate('document.querySelector("#neighbours img")?.naturalWidth'),
+      (width) => width === 192,
+    );
 
   it('asks for the token, enrols a dropped photo by keyboard, shows its label as text, and removes it', async () => {
     const page = await visit(guarded);
@@ -162,7 +164,7 @@ describe.skipIf(chromium === null)('in a browser', () => {
     await page.keyboard.insertText(label);
     await page.keyboard.press('Enter');
     await shown(page, '#answer', label);
-    await page.waitForFunction(PICTURE_IS_SHOWN);
+    await pictureShown(page);
     expect([await page.locator('#neighbours strong').textContent(), await page.locator('[onerror]').count()]).toEqual([
       label,
       0,
@@ -190,7 +192,7 @@ describe.skipIf(chromium === null)('in a browser', () => {
     await page.locator('#label').fill('x'.repeat(200));
     await page.locator('#enrol button').tap();
     await shown(page, '#answer', 'xxx');
-    await page.waitForFunction(PICTURE_IS_SHOWN);
+    await pictureShown(page);
     expect([page.url(), await page.evaluate('document.getElementById("photo-video").srcObject')]).toEqual([
       `${guarded}/`,
       null,
@@ -232,22 +234,23 @@ describe.skipIf(chromium === null)('in a browser', () => {
   });
 });
 
+/** All checks run but one: random bytes fit the description, and are still no image. */
+const SCHEMATHESIS_CONFIG = `seed = 1
+suppress-health-check = ["all"]
+headers = { Authorization = "Bearer ${TOKEN}" }
+generation = { max-examples = 10, database = "none" }
+phases.stateful.enabled = false
+checks.positive_data_acceptance.enabled = false
+checks.negative_data_rejection.expected-statuses = ["4xx"]`;
+
 it.skipIf(spawnSync('schemathesis', ['--version']).status !== 0)('does what its OpenAPI description says', async () => {
-  const checks =
-    'not_a_server_error,status_code_conformance,content_type_conformance,response_schema_conformance,ignored_auth';
-  const flags = [
-    `--checks=${checks}`,
-    '--phases=examples,fuzzing',
-    '--max-examples=12',
-    '--seed=1',
-    '--generation-database=none',
-    '--suppress-health-check=all',
-  ];
-  await using tool = start(
-    'schemathesis',
-    ['run', `${guarded}/openapi.json`, `--header=Authorization: Bearer ${TOKEN}`, ...flags],
-    { cwd: place.path },
-  );
+  writeFileSync(at('schemathesis.toml'), SCHEMATHESIS_CONFIG);
+  await using tool = start('schemathesis', ['run', `${guarded}/openapi.json`], { cwd: place.path });
   const { code, stdout } = await tool.ended;
   expect(code, stdout).toBe(0);
+  // The description's examples are accepted, so the tool has checked successful answers too.
+  const metrics = await getText(`${guarded}/metrics`, { authorization: `Bearer ${TOKEN}` });
+  for (const route of ['/embed', '/compare', '/search', '/identify', '/items']) {
+    expect(metrics).toContain(`route="${route}",status="200"`);
+  }
 });

@@ -1,4 +1,3 @@
-import type { IndexItem } from '@circlet/index';
 import * as z from 'zod';
 import type { ResidentModel } from '../resident-model.ts';
 import { type Endpoint, endpoint } from './endpoints.ts';
@@ -11,13 +10,14 @@ const id = z.int().min(1).describe('The id of an item.');
 const label = z
   .string()
   .min(1)
-  .meta({ description: 'The name of the thing or person.', examples: ['blue-mug'] });
+  .meta({ description: 'The name of the thing or person, in printable characters.', examples: ['blue-mug'] });
 const metadata = z.record(z.string(), z.unknown()).describe('Any JSON object.');
 const k = z.int().min(1).max(MAX_NEIGHBOURS).default(10).describe('The most neighbours to return.');
 const threshold = z.number().min(-1).max(1).optional().describe('The lowest cosine similarity that counts as a match.');
 
+/** Parsing an item with this drops its other fields, so that clients do not learn where the server's files lie. */
 const Item = z.object({ id, label, metadata });
-const Match = Item.extend({ similarity: z.number() });
+const Matches = z.array(Item.extend({ similarity: z.number() }));
 const FileMatch = z
   .object({ row: z.int(), item: z.int(), id: z.string(), class: z.string(), similarity: z.number() })
   .describe('An image of an embeddings file or a folder.');
@@ -25,18 +25,13 @@ const Removed = z.object({ removed: z.int().describe('The number of items that w
 const Identification = z.object({
   label: label.nullable().describe('It is null for a stranger.'),
   similarity: z.number().nullable().describe('The similarity to the nearest item, or null if the index is empty.'),
-  neighbours: z.array(Match).describe('The nearest items, also those below the threshold.'),
+  neighbours: Matches.describe('The nearest items, also those below the threshold.'),
   threshold: z.number(),
   basis: z.string().describe('Where the threshold comes from.'),
   falseIdentificationRate: z.number().nullable().describe('The expected fraction of strangers that get a label.'),
   missRate: z.number().nullable().describe('The expected fraction of enrolled things that get none or a wrong one.'),
   warnings: z.array(z.string()),
 });
-
-/** Clients do not learn where the server's files lie. */
-function withoutPath<Found extends IndexItem>({ path: _path, ...item }: Found): Omit<Found, 'path'> {
-  return item;
-}
 
 /** Returns the endpoints that read and change the index. An embeddings file or a folder of images has only `/search`. */
 export function indexEndpoints(model: Pick<ResidentModel, 'info' | 'embed'>, served: ServedIndex | null): Endpoint[] {
@@ -60,7 +55,10 @@ export function indexEndpoints(model: Pick<ResidentModel, 'info' | 'embed'>, ser
       summary: 'Returns the nearest items of each image or vector, nearest first.',
       dimension,
       options: z.object({ k, threshold }),
-      response: z.object({ k: z.int(), results: z.array(z.object({ neighbours: z.array(like ? FileMatch : Match) })) }),
+      response: z.object({
+        k: z.int(),
+        results: z.array(z.object({ neighbours: like ? z.array(FileMatch) : Matches })),
+      }),
       async answer(request, signal) {
         if (served === null) throw new ApiError(404, 'This server has nothing to search. Start it with --index=PATH.');
         const { k, threshold = -Infinity } = request.options;
@@ -68,7 +66,7 @@ export function indexEndpoints(model: Pick<ResidentModel, 'info' | 'embed'>, ser
           const nearest =
             served.kind === 'fixed'
               ? await served.nearest({ vector, k }, signal)
-              : (await served.search(vector, { k })).map(withoutPath);
+              : Matches.parse(await served.search(vector, { k }));
           return { neighbours: nearest.filter(({ similarity }) => similarity >= threshold) };
         });
         return { k, results: await Promise.all(found) };
@@ -93,11 +91,8 @@ export function indexEndpoints(model: Pick<ResidentModel, 'info' | 'embed'>, ser
       response: z.object({ results: z.array(Identification) }),
       async answer(request, signal) {
         const index = editable();
-        const results = (await vectorsOf(request, signal)).map(async (vector) => {
-          const answer = await index.identify(vector, request.options);
-          return { ...answer, neighbours: answer.neighbours.map(withoutPath) };
-        });
-        return { results: await Promise.all(results) };
+        const found = (await vectorsOf(request, signal)).map((vector) => index.identify(vector, request.options));
+        return { results: (await Promise.all(found)).map((answer) => Identification.parse(answer)) };
       },
     }),
     endpoint({
@@ -136,7 +131,7 @@ export function indexEndpoints(model: Pick<ResidentModel, 'info' | 'embed'>, ser
       response: z.object({ items: z.array(Item), next: id.nullable().describe('It is null on the last page.') }),
       async answer({ options }) {
         const found = await editable().list({ ...options, limit: options.limit + 1 });
-        const items = found.slice(0, options.limit).map(withoutPath);
+        const items = found.slice(0, options.limit).map((item) => Item.parse(item));
         return { items, next: found.length > items.length ? items.at(-1)?.id : null };
       },
     }),

@@ -36,6 +36,9 @@ const ERRORS = {
   507: "The index's disk is full or cannot be written.",
 };
 
+const ONE_PIXEL_PNG =
+  'iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNk+M9QDwADhgGAWjR9awAAAABJRU5ErkJggg==';
+
 function jsonSchema(schema: z.ZodType, io: 'input' | 'output'): z.core.JSONSchema.JSONSchema {
   const { $schema: _dialect, ...converted } = z.toJSONSchema(schema, {
     io,
@@ -74,18 +77,21 @@ function operationOf(endpoint: Endpoint, maxImages: number): object {
   );
   const file = { type: 'string', format: 'binary' };
   const inputs = inputSchemas({ ...endpoint, maxImages });
+  const fields = z.strictObject({ ...inputs, ...options.shape }).partial();
+  const needed = required.map((key) => ` Give ${key} here or in the query string.`).join('');
   const requestBody = {
     required: true,
-    description: `Send ${Object.keys(inputs).join(', ')} in JSON, or files in a form, or one image file as the body.`,
+    description: `Send ${Object.keys(inputs).join(', ')} in JSON, or files in a form, or one image file as the body.${needed}`,
     content: {
       'application/json': {
-        schema: jsonSchema(z.strictObject({ ...z.object(inputs).partial().shape, ...options.shape }), 'input'),
+        schema: { ...jsonSchema(fields, 'input'), oneOf: Object.keys(inputs).map((key) => ({ required: [key] })) },
+        example: { images: [ONE_PIXEL_PNG, ONE_PIXEL_PNG], ...(required.includes('label') && { label: 'blue-mug' }) },
       },
       'multipart/form-data': {
         schema: {
           type: 'object',
           properties: { images: { type: 'array', items: file, minItems: 1, maxItems: maxImages }, ...properties },
-          required: ['images', ...required],
+          required: ['images'],
         },
       },
       'application/octet-stream': { schema: file },

@@ -27,10 +27,10 @@ export function inputSchemas({ dimension, maxImages }: Omit<Rules, 'options'>): 
   const image = z
     .string()
     .meta({ contentEncoding: 'base64', description: 'An image file in base64, or as a data URL.' });
-  const images = { image, images: z.array(image).max(maxImages) };
+  const images = { image, images: z.array(image).min(1).max(maxImages) };
   if (dimension === undefined) return images;
   const vector = z.array(z.number()).length(dimension).describe("An embedding by the server's model.");
-  return { ...images, vector, vectors: z.array(vector).max(maxImages) };
+  return { ...images, vector, vectors: z.array(vector).min(1).max(maxImages) };
 }
 
 /**
@@ -52,7 +52,7 @@ export function parseRequest(
   const given = new Map<string, unknown>(id === undefined ? [] : [['id', id]]);
   for (const [name, value] of [...new URLSearchParams(query), ...fields]) {
     // Keeping the last of two labels would enrol or erase the wrong images.
-    if (given.has(name) && (name === 'label' || name === 'id')) {
+    if (given.has(name) && given.get(name) !== value && (name === 'label' || name === 'id')) {
       throw new ApiError(400, `'${name}' is given twice. Send a request for each.`);
     }
     given.set(name, value);
