@@ -1,0 +1,127 @@
+import { mkdtempSync, rmSync, statSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { keyedRandom } from '@circlet/data';
+import { type ImageIndex, openIndex } from '@circlet/index';
+import { readFlags, runBench } from '../command-line.ts';
+import { startLineProcess } from '../line-process.ts';
+import { besidePeer } from '../report.ts';
+
+const USAGE = `Measures the size and the search time of an index, beside faiss's flat index. Times are CPU times of one thread.
+
+  npx nx run bench:index --dimension=128 --peer-python=python3
+
+  --vectors=N         Number of made-up vectors, five of each label (default 1000000)
+  --dimension=N       (default 128)
+  --pairs=N           Turns of each side (default 5)
+  --queries=N         Queries in each turn (default 4)
+  --peer-python=PATH  Python that can import faiss
+  --calibrate         Also time the calibration of identify
+  --postgres=URL      Also fill this new index, and measure how many of the exact neighbours it finds`;
+
+const PEER = fileURLToPath(new URL('../../peers/faiss_flat.py', import.meta.url));
+const [ITEMS_PER_LABEL, LABELS_PER_BATCH] = [5, 200];
+
+function parse(args: readonly string[]) {
+  const texts = ['vectors', 'dimension', 'pairs', 'queries', 'peer-python', 'postgres'];
+  const flags = readFlags(args, { texts, switches: ['calibrate'], usage: USAGE });
+  if (flags === null) return null;
+  const options = {
+    numLabels: Math.ceil(flags.count('vectors', 1_000_000) / ITEMS_PER_LABEL),
+    dimension: flags.count('dimension', 128),
+    numPairs: flags.count('pairs', 5),
+    numQueries: flags.count('queries', 4),
+    python: flags.text('peer-python'),
+    postgres: flags.text('postgres'),
+    calibrates: flags.isSet('calibrate'),
+  };
+  flags.mustBeRight();
+  return options;
+}
+
+await runBench(parse, USAGE, async ({ numLabels, dimension, numPairs, numQueries, python, postgres, calibrates }) => {
+  const random = keyedRandom(0);
+  const noise = Float32Array.from({ length: 2 ** 20 }, () => random.between(-1, 1));
+  /** A label and a shot are each a window of the noise. Two shots of a label have a cosine of about 0.67. */
+  function vectorOf(label: number, shot: number): Float32Array {
+    const [vector, offset] = [
+      noise.slice(label % 2 ** 19, (label % 2 ** 19) + dimension),
+      2 ** 19 + keyedRandom(label, shot).below(2 ** 18),
+    ];
+    for (let at = 0; at < dimension; at++) vector[at] = (vector[at] as number) + 0.7 * (noise[offset + at] as number);
+    return vector;
+  }
+  async function fill(index: ImageIndex): Promise<void> {
+    for (let first = 0; first < numLabels; first += LABELS_PER_BATCH) {
+      const length = ITEMS_PER_LABEL * Math.min(LABELS_PER_BATCH, numLabels - first);
+      const labels = Array.from({ length }, (_, at) => first + Math.floor(at / ITEMS_PER_LABEL));
+      await index.addAll(
+        labels.map((label, at) => ({ vector: vectorOf(label, at % ITEMS_PER_LABEL), label: `product-${label}` })),
+      );
+    }
+  }
+  const queriesOf = (turn: number): Float32Array[] =>
+    Array.from({ length: numQueries }, (_, at) => vectorOf(keyedRandom(turn, at).below(numLabels), ITEMS_PER_LABEL));
+
+  const folder = mkdtempSync(join(tmpdir(), 'circlet-bench-'));
+  try {
+    const model = { sha256: 'made-up', dimension, embed: () => Promise.resolve([]) };
+    await using index = await openIndex(folder, { model });
+    console.log(`adding: ${(await cpuSeconds(() => fill(index))).toFixed(1)} s`);
+    console.log(`loading: ${(await cpuSeconds(() => index.search(vectorOf(0, 0)))).toFixed(1)} s`);
+    const file = join(folder, 'index.sqlite');
+    await using peer = python === undefined ? null : startLineProcess('faiss', python, [PEER, file, String(dimension)]);
+    const [seconds, peerSeconds]: [number[], number[]] = [[], []];
+    for (let turn = 0; turn < numPairs; turn++) {
+      const queries = queriesOf(turn);
+      let ids: number[][] = [];
+      seconds.push((await cpuSeconds(async () => (ids = await nearestIds(index, queries)))) / numQueries);
+      if (peer === null) continue;
+      peer.send(JSON.stringify(queries.map((query) => [...query])));
+      const answer = await peer.next();
+      peerSeconds.push(answer['seconds'] as number);
+      if (recall(ids, answer['ids'] as number[][], 10) < 1) throw new Error('faiss found other neighbours.');
+    }
+    const timing = besidePeer(seconds, peerSeconds);
+    const versus =
+      timing.peerSeconds === null
+        ? ''
+        : `; faiss ${(1000 * timing.peerSeconds).toFixed(1)} ms; speedup ${timing.ratio?.toFixed(2)}`;
+    console.log(`a search: ${(1000 * timing.seconds).toFixed(1)} ms${versus}`);
+    if (calibrates) console.log(`calibrating: ${(await cpuSeconds(() => index.calibrate())).toFixed(1)} s`);
+    const times = (bytes: number): string => (bytes / (4 * dimension * numLabels * ITEMS_PER_LABEL)).toFixed(2);
+    console.log(
+      `times the vectors' size: file ${times(statSync(file).size)}; peak of the whole process ${times(1024 * process.resourceUsage().maxRSS)}`,
+    );
+    if (postgres === undefined) return;
+
+    await using approximate = await openIndex(postgres, { model });
+    if ((await approximate.count()) > 0) throw new Error(`${approximate.location} is not empty. Name another ?index=`);
+    await fill(approximate);
+    const queries = Array.from({ length: numPairs }, (_, turn) => queriesOf(turn)).flat();
+    const [exact, found] = [await nearestIds(index, queries), await nearestIds(approximate, queries)];
+    console.log(`PostgreSQL: ${[1, 5, 10].map((k) => `recall@${k} ${recall(exact, found, k).toFixed(3)}`).join(', ')}`);
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+});
+
+async function cpuSeconds(work: () => Promise<unknown>): Promise<number> {
+  const start = process.cpuUsage();
+  await work();
+  const { user, system } = process.cpuUsage(start);
+  return (user + system) / 1e6;
+}
+
+async function nearestIds(index: ImageIndex, queries: readonly Float32Array[]): Promise<number[][]> {
+  const ids: number[][] = [];
+  for (const query of queries) ids.push((await index.search(query, { k: 10 })).map(({ id }) => id));
+  return ids;
+}
+
+/** Returns the fraction of the first `k` exact neighbours that are among the first `k` found ones. */
+function recall(exact: readonly number[][], found: readonly number[][], k: number): number {
+  const isFound = exact.flatMap((ids, query) => ids.slice(0, k).map((id) => found[query]?.slice(0, k).includes(id)));
+  return isFound.filter(Boolean).length / isFound.length;
+}
