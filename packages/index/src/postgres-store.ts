@@ -23,6 +23,8 @@ type Sql = (text: string, ...values: unknown[]) => Promise<Row[]>;
 
 /** HNSW examines this many candidates for each query. pgvector's default of 40 misses too many neighbours. */
 const EF_SEARCH = 200;
+/** An index of at most this many items is searched exactly. */
+const MAX_SCANNED_ITEMS = 2000;
 /** pgvector indexes float32 vectors up to the first dimension, and float16 ones up to the second. */
 const [MAX_FLOAT32_DIMENSION, MAX_FLOAT16_DIMENSION] = [2000, 4000];
 const ROWS_PER_UPDATE = 500;
@@ -131,6 +133,10 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
     nearest: (model, queries, k) =>
       transaction(async (sql) => {
         const { count } = await lockModel(sql, model);
+        const usesGraph = count > MAX_SCANNED_ITEMS && model.dimension <= MAX_FLOAT16_DIMENSION;
+        // The planner underestimates a scan, which must read every vector, and would prefer it to the graph.
+        await sql(`SET LOCAL enable_seqscan = ${!usesGraph}`);
+        await sql('SET LOCAL jit = off');
         await sql(`SET LOCAL hnsw.ef_search = ${Math.min(1000, Math.max(EF_SEARCH, 2 * k))}`);
         if (hasIterativeScan) await sql('SET LOCAL hnsw.iterative_scan = relaxed_order');
         const type = `${graphType(model.dimension)}(${model.dimension})`;
@@ -141,7 +147,7 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
               `SELECT ${ITEM_COLUMNS}, -(vector <#> $1::vector) AS similarity FROM ${items} WHERE label <> $2 ORDER BY ${order} LIMIT $3`,
               ...[vectorText(vector), exceptLabel, k],
             );
-          let rows = await select(`vector::${type} <#> $1::vector::${type}`);
+          let rows = usesGraph ? await select(`vector::${type} <#> $1::vector::${type}`) : [];
           // The graph may lead to too few items, as after many removals. An order that it cannot serve scans them all.
           if (rows.length < Math.min(k, count)) rows = await select('similarity DESC');
           const matches = rows.map((row) => ({ ...parseItem(row), similarity: row['similarity'] as number }));

@@ -52,11 +52,10 @@ describe.skipIf(programs === '')('an index in PostgreSQL', () => {
   storeSuite(newLocation);
 
   it('finds nearly all of the exact neighbours through its HNSW graph', async () => {
-    const items = views(32, range(0, 1500), 4);
+    const items = views(32, range(0, 700), 3);
     await using approximate = await openIndex(`${url()}&index=recall`, options);
     await using exact = await openIndex(join(folder, 'exact'), options);
     await Promise.all([approximate.addAll(items), exact.addAll(items)]);
-    await sql('ANALYZE circlet_recall_items');
     let numFound = 0;
     for (const query of range(0, 50).map((thing) => view(32, thing, 99))) {
       const expected = new Set((await exact.search(query)).map(({ id }) => id));

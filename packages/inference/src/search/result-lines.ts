@@ -7,6 +7,7 @@ const MAX_NAME_CHARACTERS = 200;
 export function resultLines(results: readonly SearchResult[]): string[] {
   return results.flatMap(({ query, neighbours }) => [
     readable(query.id, MAX_NAME_CHARACTERS),
+    ...(neighbours.length === 0 ? ['     no match'] : []),
     ...neighbours.map(({ similarity, id }, index) => {
       const [rank, cosine] = [String(index + 1).padStart(4), similarity.toFixed(4).padStart(7)];
       return `  ${rank}  ${cosine}  ${readable(id, MAX_NAME_CHARACTERS)}`;

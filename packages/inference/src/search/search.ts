@@ -35,6 +35,8 @@ export interface SearchFlags extends LinkFlags, PrecisionFlag {
   /** The default is the model that made the index. An index of images needs one. */
   readonly model?: string;
   readonly k: number | string;
+  /** The lowest cosine similarity that counts as a match. */
+  readonly threshold?: number;
   /** The HTML file that receives a page with thumbnails of the results. */
   readonly gallery?: string;
   /** The location of the index's images. The default is where they were embedded. */
@@ -54,6 +56,9 @@ export interface SearchResults {
   readonly broken: number;
   readonly results: readonly SearchResult[];
 }
+
+/** An image must match itself at a threshold of 1, although float32 sums may fall this much short. */
+const ROUNDING = 1e-6;
 
 /** A search whose options have been checked. */
 interface Search extends EmbedDependencies {
@@ -130,7 +135,11 @@ async function runQueries(
   const { rows, model, mirrored } = index.about;
   const { maxBroken } = recipe.data;
   const blocks = embedDataset(queries, { recipe, trainer, unitLength: true, mirrored, maxBroken });
-  const results = await searchQueries(index, await collect(blocks), k);
+  const { threshold = -1 } = flags;
+  const results = (await searchQueries(index, await collect(blocks), k)).map(({ query, neighbours }) => ({
+    query,
+    neighbours: neighbours.filter(({ similarity }) => similarity >= threshold - ROUNDING),
+  }));
   const broken = queries.items.length - results.length;
   if (broken > 0) print(`${formatCount(broken)} corrupt images were skipped`);
   resultLines(results).forEach((line) => print(line));

@@ -17,7 +17,7 @@ export async function writeGallery(
   results: readonly SearchResult[],
   { queries, images }: { readonly queries: ImageDataset; readonly images: ImageDataset },
 ): Promise<void> {
-  const perQuery = 1 + (results[0]?.neighbours.length ?? 0);
+  const perQuery = 1 + results.reduce((most, { neighbours }) => Math.max(most, neighbours.length), 0);
   const shown = results.slice(0, Math.max(1, Math.floor(MAX_GALLERY_PICTURES / perQuery)));
   const isCut = shown.length < results.length;
   const facts = [

@@ -1,0 +1,78 @@
+// What the commands on an index share.
+import { type Flag, UsageError } from '@circlet/common';
+import { formatRate } from '@circlet/common/threshold';
+import type { Calibration } from '@circlet/index';
+import { LOAD_MODEL_FLAGS, MODEL } from '@circlet/worker/tasks';
+import type { Caller } from '../caller.ts';
+import { prepareReporter } from '../output/prepare-progress.ts';
+import type { TaskContext } from '../processes/worker-program.ts';
+import { taskCommand } from './task-command.ts';
+
+export const INDEX: Flag = {
+  name: 'index',
+  value: 'FOLDER|URL',
+  help: 'Folder of the index, or its postgres:// URL (docs/recognition.md)',
+  isRequired: true,
+};
+
+export const INDEX_MODEL_FLAGS: readonly Flag[] = [
+  { name: 'model', value: 'FILE', help: `${MODEL.help}; default: the index’s model, or runs/latest for a new index` },
+  ...LOAD_MODEL_FLAGS.filter(({ name }) => name !== 'model' && name !== 'max-batch'),
+];
+
+export const FALSE_IDENTIFICATION_RATE: Flag = {
+  name: 'false-identification-rate',
+  value: 'RATE',
+  help: 'Fraction of strangers that may get a label; default: what index calibrate last set, or 0.01',
+  parse: number('a fraction between 0 and 1, such as 0.01', (value) => value > 0 && value < 1),
+};
+
+export const THRESHOLD: Flag = {
+  name: 'threshold',
+  value: 'COSINE',
+  help: 'Lowest similarity that counts as a match',
+  parse: number('a cosine from -1 to 1', (value) => Math.abs(value) <= 1),
+};
+
+function number(expected: string, isValid: (value: number) => boolean): NonNullable<Flag['parse']> {
+  return (flag, text) => {
+    if (String(text).trim() !== '' && isValid(Number(text))) return Number(text);
+    throw new UsageError(`${flag}: expected ${expected}, got '${String(text)}'`);
+  };
+}
+
+export type IndexContext = TaskContext & Required<Pick<TaskContext, 'onLine'>>;
+
+/** Runs an operation with a progress line. With `json`, its result is printed as the last line. */
+export function indexCommand(
+  operation: (context: IndexContext) => Promise<object>,
+  json: boolean | undefined,
+  caller?: Caller,
+): Promise<number> {
+  return taskCommand(async (context) => {
+    using display = prepareReporter(process.stderr, () => performance.now());
+    const onLine = (text: string): void => {
+      // This erases the progress line.
+      display[Symbol.dispose]();
+      context.onLine?.(text);
+    };
+    const result = await operation({
+      ...context,
+      onLine,
+      onProgress: ({ numDone, numImages: numItems, numBroken }) => {
+        if (numDone < numItems) display.update({ numDone, numItems, numBroken, numDuplicates: 0, numBefore: 0 });
+      },
+    });
+    if (json === true) onLine(JSON.stringify(result));
+    return result;
+  }, caller);
+}
+
+export function calibrationLines({ threshold, falseIdentificationRate, missRate, warnings }: Calibration): string[] {
+  const rate = (value: number | null): string => (value === null ? 'not measurable' : formatRate(value));
+  return [
+    `An image gets a label at a similarity of ${threshold.toFixed(4)} or more`,
+    `  strangers that get a label: ${rate(falseIdentificationRate)}; enrolled things that are missed: ${rate(missRate)}`,
+    ...warnings.map((text) => `  ${text}`),
+  ];
+}

@@ -1,0 +1,177 @@
+import { commandLine, formatCount, isRecord, messageOf, readable, UsageError } from '@circlet/common';
+import { type IndexItem, openIndex } from '@circlet/index';
+import type { Command } from '../cli/command.ts';
+import {
+  calibrationLines,
+  FALSE_IDENTIFICATION_RATE,
+  INDEX,
+  INDEX_MODEL_FLAGS,
+  indexCommand,
+  type IndexContext,
+} from '../cli/index-command.ts';
+import { KIND, LABEL_FLAGS, OUTSIDE_LINKS } from '../cli/shared-flags.ts';
+import { allItems, enrol, type EnrolFlags, openWithModel } from '../operations/use-index.ts';
+import { wholeNumber } from '../settings/parse-values.ts';
+
+type Flags = EnrolFlags & { readonly falseIdentificationRate?: number; readonly json?: boolean };
+
+interface Action {
+  /** The flags that only some actions take. Ignoring one, as in `remove 7 --metadata=…`, would mislead. */
+  readonly takes: readonly (keyof typeof OWN_FLAGS | 'arguments')[];
+  run(flags: Flags, args: readonly string[], context: IndexContext): Promise<object>;
+}
+
+const OWN_FLAGS = {
+  label: '--label',
+  metadata: '--metadata',
+  keepImages: '--keep-images',
+  falseIdentificationRate: '--false-identification-rate',
+} as const;
+
+/** `add` lists this many new items, and counts the rest. */
+const MAX_LISTED = 20;
+
+const ACTIONS: Readonly<Record<string, Action>> = {
+  add: { takes: ['arguments', 'label', 'metadata', 'keepImages'], run: add },
+  remove: { takes: ['arguments', 'label'], run: remove },
+  list: { takes: ['label'], run: list },
+  calibrate: { takes: ['falseIdentificationRate'], run: calibrate },
+  reembed: { takes: [], run: reembed },
+};
+
+export const command: Command<Flags> = {
+  group: 'Use a model',
+  summary: 'Add, remove and list the things to identify',
+  description:
+    'Keeps an index of labelled images for identify, search and api. The actions are: add images, folders or data sets; remove ids or a label; list; calibrate the threshold of identify; and reembed with another model.',
+  arguments: '[action] [items...]',
+  flags: [
+    INDEX,
+    { name: 'label', value: 'NAME', help: 'Label to add, remove or list; add’s default: each image’s class' },
+    { name: 'metadata', value: 'JSON', help: 'Object to store with each added image', parse: jsonObject },
+    { name: 'keep-images', help: 'Copy the added files into the index, which otherwise refers to their paths' },
+    { ...FALSE_IDENTIFICATION_RATE, help: 'Fraction of strangers that may get a label, which calibrate stores' },
+    { name: 'json', help: 'Print the result as one JSON object on the last line' },
+    KIND,
+    OUTSIDE_LINKS,
+    ...INDEX_MODEL_FLAGS,
+    ...LABEL_FLAGS,
+  ],
+  examples: [
+    'index add photos --index=products --model=runs/latest',
+    'index add mug.jpg --index=products --label=blue-mug',
+    'index list --index=products',
+    'index remove --index=products --label=blue-mug',
+    'index calibrate --index=products --false-identification-rate=0.05',
+    'index reembed --index=products --model=runs/better',
+  ],
+  run(flags, [name = '', ...args], caller) {
+    const action = Object.hasOwn(ACTIONS, name) ? ACTIONS[name] : undefined;
+    if (action === undefined) {
+      throw new UsageError(
+        `index: expected one of the actions ${Object.keys(ACTIONS).join(', ')}, got '${readable(name, 40)}'.`,
+      );
+    }
+    const keys = Object.keys(OWN_FLAGS) as (keyof typeof OWN_FLAGS)[];
+    const stray = keys.find((key) => flags[key] !== undefined && !action.takes.includes(key));
+    const unexpected =
+      stray === undefined ? (action.takes.includes('arguments') ? undefined : args[0]) : OWN_FLAGS[stray];
+    if (unexpected !== undefined) throw new UsageError(`index ${name} does not take ${unexpected}. Omit it.`);
+    return indexCommand((context) => action.run(flags, args, context), flags.json, caller);
+  },
+};
+
+async function add(flags: Flags, sources: readonly string[], context: IndexContext): Promise<object> {
+  if (sources.length === 0)
+    throw new UsageError(`Name the images, as in: ${commandLine('index')} add photos --index=products`);
+  const enrolment = await enrol(sources, flags, context);
+  const { added, present, broken } = enrolment;
+  for (const { id, label, image } of added.slice(0, MAX_LISTED))
+    context.onLine(itemLine({ id, label, path: image, metadata: {} }));
+  const others = [
+    present > 0 && `; ${formatCount(present)} already enrolled`,
+    broken > 0 && `; ${formatCount(broken)} unreadable`,
+  ];
+  context.onLine(`Added ${counted(added.length, 'image')}${others.filter(Boolean).join('')}`);
+  return enrolment;
+}
+
+async function remove(
+  { index: location, label }: Flags,
+  args: readonly string[],
+  { onLine }: IndexContext,
+): Promise<object> {
+  if ((label === undefined) === (args.length === 0))
+    throw new UsageError('Name either the ids to remove, or a --label.');
+  const ids = [...new Set(args.map((id) => wholeNumber('an id (for a label, use --label)', id, 1)))];
+  await using index = await openIndex(location);
+  const removed = await index.remove(label === undefined ? ids : { label });
+  onLine(`Removed ${counted(removed, 'item')}`);
+  // A typing error must not pass for an erasure.
+  if (removed < Math.max(1, ids.length)) {
+    const missing = label === undefined ? `${ids.length - removed} of the ids` : `the label '${label}'`;
+    throw new UsageError(`${index.location} lacks ${missing}. See what it has with: ${commandLine('index')} list`);
+  }
+  return { removed };
+}
+
+async function list(
+  { index: location, label, json }: Flags,
+  _args: unknown,
+  { onLine }: IndexContext,
+): Promise<object> {
+  await using index = await openIndex(location);
+  const items: IndexItem[] = [];
+  for await (const item of allItems(index, label)) {
+    if (json === true) items.push(item);
+    else onLine(itemLine(item));
+  }
+  onLine(`${index.location} has ${counted(await index.count(), 'item')}, of model ${index.model.sha256.slice(0, 12)}`);
+  return { index: index.location, model: index.model, items };
+}
+
+async function calibrate(flags: Flags, _args: unknown, context: IndexContext): Promise<object> {
+  await using opened = await openWithModel(flags, context);
+  const calibration = await opened.index.calibrate(flags);
+  calibrationLines(calibration).forEach((line) => context.onLine(line));
+  return calibration;
+}
+
+async function reembed(flags: Flags, _args: unknown, context: IndexContext): Promise<object> {
+  if (flags.model === undefined) throw new UsageError('Name the new model, as in: --model=runs/latest');
+  const onProgress = (numDone: number, numImages: number): void => {
+    context.signal.throwIfAborted();
+    context.onProgress?.({ numDone, numImages, numBefore: 0, numBroken: 0 });
+  };
+  await using opened = await openWithModel(flags, context, { create: false, reembed: true, onProgress });
+  const { location, model } = opened.index;
+  context.onLine(`${location} now holds the embeddings of model ${model.sha256.slice(0, 12)}`);
+  return { index: location, model };
+}
+
+function itemLine({ id, label, path, metadata }: Omit<IndexItem, 'digest'>): string {
+  const fields = [
+    String(id).padStart(6),
+    label,
+    path ?? '',
+    Object.keys(metadata).length > 0 ? JSON.stringify(metadata) : '',
+  ];
+  return fields
+    .filter(Boolean)
+    .map((field) => readable(field, 500))
+    .join('  ');
+}
+
+function counted(count: number, noun: string): string {
+  return `${formatCount(count)} ${noun}${count === 1 ? '' : 's'}`;
+}
+
+function jsonObject(flag: string, text: unknown): object {
+  try {
+    const value: unknown = JSON.parse(String(text));
+    if (isRecord(value)) return value;
+    throw new Error('it is no object');
+  } catch (cause) {
+    throw new UsageError(`${flag}: expected a JSON object such as '{"price": 4}', but ${messageOf(cause)}`, { cause });
+  }
+}
