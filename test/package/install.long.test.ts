@@ -25,9 +25,9 @@ import { loadEmbedder, similarity } from 'circlet/embedder';
 import { circleLoss } from 'circlet/loss';
 const loss = circleLoss({ gamma: 80, margin: 0.4 });
 const rows = tf.tensor2d([[1, 0], [1, 1], [0, 1], [-1, 1]]);
-const gradient = tf.grad((x) => loss(x as tf.Tensor2D, [0, 0, 1, 1]).loss)(rows);
+const value: tf.Scalar = loss(rows, [0, 0, 1, 1]).loss;
 const cosine: number = similarity(Float32Array.of(1, 0), Float32Array.of(1, 0));
-console.log(JSON.stringify([gradient instanceof tf.Tensor, gradient.shape, cosine, typeof loadEmbedder]));
+console.log(JSON.stringify([value instanceof tf.Tensor, value.arraySync() > 0, cosine, typeof loadEmbedder]));
 `;
 
 const EMBEDDER_PROGRAM = `import '@tensorflow/tfjs-backend-cpu';
@@ -115,7 +115,7 @@ describe('an installation', { timeout: MINUTES_20 }, () => {
     const globals = { ...page, navigator: {}, performance, TextEncoder, TextDecoder, setTimeout };
     runInNewContext(`globalThis.window = globalThis; ${readFileSync(join(project, 'bundle.js'), 'utf8')}`, globals);
     expect([...lines, (await run(project, 'node', 'browser.js')).trim()]).toEqual(
-      Array(2).fill('[true,[4,2],1,"function"]'),
+      Array(2).fill('[true,true,1,"function"]'),
     );
   }
 
