@@ -58,6 +58,7 @@ export { type MegafaceImage, readMegafaceList } from './formats/faces/megaface.t
 export { type AugmentOptions, mirror } from './transforms/augment.ts';
 export { imageFile } from './image/image-file.ts';
 export type { ResizeOptions } from './image/decode.ts';
+export { type SampledRange, sampleValueRange } from './image/sample-value-range.ts';
 export { type PictureSheet, pictureSheet, type PictureSheetOptions } from './image/picture-sheet.ts';
 export { type ImageLoader, imageLoader, type LoaderDependencies, type LoaderOptions } from './loader/image-loader.ts';
 export { type Manifest as PreparedManifest } from './formats/prepared/manifest.ts';

@@ -1,13 +1,20 @@
 /**
- * The maximum size of an image file, record or zip entry, compressed or not. A larger image is skipped as corrupt and
- * counts towards `data.maxBroken`.
+ * The maximum size of an image file, record or zip entry, compressed or not. A larger image is reported with this
+ * limit, skipped, and counts towards `data.maxBroken`.
  */
 export const MAX_IMAGE_BYTES: number = 256 * 2 ** 20;
 
+/** The maximum height × width of an image, such as 16,384 × 16,384. A larger image is reported and skipped. */
+export const MAX_IMAGE_PIXELS: number = 2 ** 28;
+
 /**
- * The maximum height × width of an image before resizing, such as 8,192 × 8,192. A larger image is skipped as corrupt.
+ * The maximum height × width that is held in memory at full size. A larger image is shrunk while it is read, or skipped
+ * if it is a BMP or a TIFF of 64-bit floats.
  */
-export const MAX_IMAGE_PIXELS: number = 2 ** 26;
+export const MAX_FULL_SIZE_PIXELS: number = 2 ** 26;
+
+/** The maximum height × width of a HEIC image, whose decoder has 2 GB of memory. A larger one is reported and skipped. */
+export const MAX_HEIC_PIXELS: number = 3 * 2 ** 26;
 
 /** The maximum UTF-8 length of a name in a zip file. Exceeding it raises `CIRCLET_DATA_ARCHIVE_CORRUPT`. */
 export const MAX_ENTRY_NAME_BYTES = 1_024;

@@ -71,9 +71,9 @@ describe('an untrusted zip file', () => {
 describe('an untrusted image', () => {
   it('is rejected before decoding if its header exceeds the pixel limit', async () => {
     const huge = png(30_000, 30_000, 8, 'grey', [[0]]);
-    await expect(decodeImage(huge, shape, {})).rejects.toThrow(/pixel limit/);
-    await expect(decodeImage(Buffer.from('P5 9000 9000 255\n'), shape, {})).rejects.toThrow(
-      failure({ name: 'Error' }, 9000, 2 ** 26),
+    await expect(decodeImage(huge, shape, {})).rejects.toThrow(/above the limit of 268 megapixels/);
+    await expect(decodeImage(Buffer.from('P5 19000 19000 255\n'), shape, {})).rejects.toThrow(
+      failure({ name: 'Error' }, 19_000, 268),
     );
   });
 

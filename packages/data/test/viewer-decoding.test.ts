@@ -55,7 +55,7 @@ it('a CMYK image with a profile is converted by it', async () => {
   expect(await errorOf('viewer')).toBeLessThan(await errorOf('reference'));
 });
 
-it('a truncated BMP and a HEIC image are refused', async () => {
+it('truncated BMP and HEIC images are refused', async () => {
   await expect(decodePixels(fileOf('rgb.bmp').subarray(0, 100))).rejects.toThrow(/BMP/);
   await expect(decodePixels(Buffer.from('\0\0\0\x18ftypheic\0\0\0\0mif1heic'))).rejects.toThrow(/HEIC/);
 });

@@ -59,11 +59,17 @@ function resize(image: Pixels, { height, width }: Size, { fit, kernel }: FitOpti
     return cropWithOffset(vipsResize(image, shrink, shrink, kernel, corner), height, width, offsetOf);
   }
   const filter = kernel.slice('pil-'.length) as ResampleFilter;
-  if (fit === 'fill') return resample(image, height, width, filter);
+  const size = pilResizedSize(image, { height, width }, fit);
+  return resample(image, size.height, size.width, filter);
+}
+
+/** Returns the size that a PIL kernel resizes an image to, before any crop. */
+export function pilResizedSize(image: Size, { height, width }: Size, fit: FitOptions['fit']): Size {
+  if (fit === 'fill') return { height, width };
   // As in torchvision, the short side gets the target size, and the long side is scaled alike and truncated.
   const scale = Math.max(height / image.height, width / image.width);
   const covered = (side: number, min: number): number => Math.max(min, Math.trunc(side * scale + 1e-9));
-  return resample(image, covered(image.height, height), covered(image.width, width), filter);
+  return { height: covered(image.height, height), width: covered(image.width, width) };
 }
 
 /** Crops an image. Given the number of excess rows or columns, `offsetOf` returns how many to drop at the top or left. */

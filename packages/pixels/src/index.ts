@@ -1,4 +1,11 @@
-export { centerCrop, fitPixels, type FitOptions, type ResizeKernel, sizeBeforeCrop } from './fit-pixels.ts';
+export {
+  centerCrop,
+  fitPixels,
+  type FitOptions,
+  pilResizedSize,
+  type ResizeKernel,
+  sizeBeforeCrop,
+} from './fit-pixels.ts';
 export { resample, type ResampleFilter } from './resample.ts';
 export { roundHalfEven } from './vips-weights.ts';
 export { flatten, luma, type Pixels, toChannels } from './pixels.ts';

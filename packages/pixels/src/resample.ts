@@ -54,35 +54,47 @@ function weightsFor(inSize: number, outSize: number, { support: filterSupport, w
   const first = new Int32Array(outSize);
   const count = new Int32Array(outSize);
   const weights = new Int32Array(outSize * numWeights);
+  const exact = new Float64Array(numWeights);
   for (let outIndex = 0; outIndex < outSize; outIndex++) {
     const centre = (outIndex + 0.5) * scale;
     const begin = Math.max(0, Math.trunc(centre - support + 0.5));
     const end = Math.min(inSize, Math.trunc(centre + support + 0.5));
-    const exact = Array.from({ length: end - begin }, (_, i) => weight((i + begin - centre + 0.5) * (1 / filterScale)));
-    const sum = exact.reduce((total, value) => total + value, 0);
-    exact.forEach((value, i) => {
-      const normalized = sum === 0 ? value : value / sum;
+    let sum = 0;
+    for (let i = 0; i < end - begin; i++) sum += exact[i] = weight((i + begin - centre + 0.5) * (1 / filterScale));
+    for (let i = 0; i < end - begin; i++) {
+      const normalized = (exact[i] as number) / (sum === 0 ? 1 : sum);
       weights[outIndex * numWeights + i] = Math.trunc(normalized * 2 ** PRECISION_BITS + (normalized < 0 ? -0.5 : 0.5));
-    });
+    }
     first[outIndex] = begin;
     count[outIndex] = end - begin;
   }
   return { first, count, weights, numWeights };
 }
 
+/** Every sum starts at one half, so that dropping the fraction rounds it. */
+const HALF = 1 << (PRECISION_BITS - 1);
+
+// The sums fit in 32 bits, and `Math.imul` and `| 0` spare V8 its checks for overflow.
 function resizeWidth({ height, width, channels, values }: Pixels, outSize: number, filter: Filter): Pixels {
   const { first, count, weights, numWeights } = weightsFor(width, outSize, filter);
   const result = new Uint8Array(height * outSize * channels);
-  for (let row = 0; row < height; row++) {
+  for (let row = 0, to = 0; row < height; row++) {
     for (let col = 0; col < outSize; col++) {
-      const begin = (row * width + (first[col] as number)) * channels;
-      for (let channel = 0; channel < channels; channel++) {
-        let sum = 1 << (PRECISION_BITS - 1);
-        for (let i = 0; i < (count[col] as number); i++) {
-          sum += (values[begin + i * channels + channel] as number) * (weights[col * numWeights + i] as number);
-        }
-        result[(row * outSize + col) * channels + channel] = toByte(sum);
+      let from = (row * width + (first[col] as number)) * channels;
+      let red = HALF;
+      let green = HALF;
+      let blue = HALF;
+      for (let i = col * numWeights, end = i + (count[col] as number); i < end; i++, from += channels) {
+        const weight = weights[i] as number;
+        red = (red + Math.imul(values[from] as number, weight)) | 0;
+        if (channels === 1) continue;
+        green = (green + Math.imul(values[from + 1] as number, weight)) | 0;
+        blue = (blue + Math.imul(values[from + 2] as number, weight)) | 0;
       }
+      result[to++] = toByte(red);
+      if (channels === 1) continue;
+      result[to++] = toByte(green);
+      result[to++] = toByte(blue);
     }
   }
   return { height, width: outSize, channels, values: result };
@@ -92,15 +104,24 @@ function resizeHeight({ height, width, channels, values }: Pixels, outSize: numb
   const { first, count, weights, numWeights } = weightsFor(height, outSize, filter);
   const stride = width * channels;
   const result = new Uint8Array(outSize * stride);
+  const sums = new Int32Array(stride);
   for (let row = 0; row < outSize; row++) {
-    const begin = (first[row] as number) * stride;
-    for (let offset = 0; offset < stride; offset++) {
-      let sum = 1 << (PRECISION_BITS - 1);
-      for (let i = 0; i < (count[row] as number); i++) {
-        sum += (values[begin + i * stride + offset] as number) * (weights[row * numWeights + i] as number);
+    sums.fill(HALF);
+    const numRows = count[row] as number;
+    // Rows are added two at a time, and an odd last one is paired with itself at a weight of zero.
+    for (let i = 0; i < numRows; i += 2) {
+      const hasNext = i + 1 < numRows;
+      const from = ((first[row] as number) + i) * stride;
+      const next = hasNext ? from + stride : from;
+      const weight = weights[row * numWeights + i] as number;
+      const nextWeight = hasNext ? (weights[row * numWeights + i + 1] as number) : 0;
+      for (let offset = 0; offset < stride; offset++) {
+        const pair =
+          Math.imul(values[from + offset] as number, weight) + Math.imul(values[next + offset] as number, nextWeight);
+        sums[offset] = ((sums[offset] as number) + pair) | 0;
       }
-      result[row * stride + offset] = toByte(sum);
     }
+    for (let offset = 0; offset < stride; offset++) result[row * stride + offset] = toByte(sums[offset] as number);
   }
   return { height: outSize, width, channels, values: result };
 }

@@ -132,6 +132,21 @@ const data = z.strictObject({
         .describe(
           "Resizes to the input size divided by this fraction, then crops the centre, like timm's crop_pct. At 224 pixels, 0.875 with fit: cover is Resize(256) and CenterCrop(224).",
         ),
+      shrinkOnLoad: z
+        .boolean()
+        .optional()
+        .describe(
+          "Decodes a JPEG that is at least twice as large as needed at a reduced scale, like Pillow's draft mode. That is several times as fast, but no longer matches Pillow bit for bit. Pretrained models turn it on.",
+        ),
+      valueRange: z
+        .union([
+          z.literal('auto'),
+          z.tuple([z.number(), z.number()]).refine(([black, white]) => black < white, 'expected black below white'),
+        ])
+        .optional()
+        .describe(
+          'The values that become black and white in images of more than 8 bits, such as [0, 4095]. auto, which a new run gets, chooses them for each image (docs/data.md).',
+        ),
     })
     .prefault({})
     .describe('How images are resized to the input size.'),

@@ -162,6 +162,8 @@ export interface DataRecipe {
     readonly kernel: ResizeKernel;
     readonly fit: 'fill' | 'cover';
     readonly cropFraction?: number | undefined;
+    readonly shrinkOnLoad?: boolean | undefined;
+    readonly valueRange?: 'auto' | readonly [black: number, white: number] | undefined;
   };
   readonly normalization: { readonly mean: readonly number[]; readonly deviation: readonly number[] };
   readonly augmentation: {

@@ -64,13 +64,14 @@ export async function recipeWithPretrained(
     return overrideWritten(written, { 'model.initialWeights': pretrained.source });
   };
 
-  let recipe = withDefaults({ kernel: preprocessing?.resize.kernel });
+  const sets = (key: string): boolean => key in mappingOf(data['resize']) || `data.resize.${key}` in overrides;
+  // Whoever names a kernel gets exactly that kernel.
+  const shrinkOnLoad = sets('kernel') ? undefined : preprocessing?.resize.shrinkOnLoad;
+  let recipe = withDefaults({ kernel: preprocessing?.resize.kernel, shrinkOnLoad });
   // The weights' cropping applies only to their aspect ratio: a 256×128 person is not cropped like a 224×224 photo.
-  const setsCrop = ['fit', 'cropFraction'].some(
-    (key) => key in mappingOf(data['resize']) || `data.resize.${key}` in overrides,
-  );
+  const setsCrop = sets('fit') || sets('cropFraction');
   if (preprocessing !== null && !setsCrop && hasAspectRatioOf(preprocessing, recipe))
-    recipe = withDefaults(preprocessing.resize);
+    recipe = withDefaults({ ...preprocessing.resize, shrinkOnLoad });
   if (kept === null) reportDifferences(pretrained, recipe, log);
   return recipe;
 }

@@ -50,7 +50,12 @@ export function timmPreprocessing(pretrainedCfg: unknown): Preprocessing | null 
   const { input_size: size, interpolation, crop_mode: mode, crop_pct: cropFraction } = config;
   return {
     inputShape: [size[1], size[2], 3],
-    resize: { kernel: `pil-${interpolation}`, fit: mode === 'center' ? 'cover' : 'fill', cropFraction },
+    resize: {
+      kernel: `pil-${interpolation}`,
+      fit: mode === 'center' ? 'cover' : 'fill',
+      cropFraction,
+      shrinkOnLoad: true,
+    },
     normalization: inPixels(config.mean, config.std, 255),
   };
 }
@@ -82,6 +87,7 @@ export function transformersPreprocessing(preprocessorConfig: unknown, modelType
       kernel: PIL_KERNELS[config.resample ?? (isVit ? 2 : 3)],
       fit: isStretched ? 'fill' : 'cover',
       cropFraction,
+      shrinkOnLoad: true,
     },
     normalization: config.do_normalize ? inPixels(config.image_mean, config.image_std, unit) : inPixels([0], [1], unit),
   };

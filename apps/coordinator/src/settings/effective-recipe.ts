@@ -65,8 +65,13 @@ export function writtenRecipe(name: string, flags: RecipeFlags, resumed?: string
 
 /** Works like {@link writtenRecipe} on a recipe's YAML. */
 export function writtenRecipeOf(text: string, flags: RecipeFlags, resumed?: string): WrittenRecipe {
-  const kept = resumed === undefined ? {} : { 'data.readerVersion': readStoredRecipe(resumed).data.readerVersion };
-  return withFlags(overrideWritten(parseWrittenRecipe(text, flags.plugin), kept), flags);
+  const written = parseWrittenRecipe(text, flags.plugin);
+  const { readerVersion, resize } = resumed === undefined ? written.data : readStoredRecipe(resumed).data;
+  // A stored recipe without a range reads 16-bit images as viewers do, so only a new run gets `auto`.
+  const isNew = resumed === undefined && readerVersion >= 3;
+  const valueRange = written.data.resize.valueRange ?? (isNew ? 'auto' : resize.valueRange);
+  const kept = { 'data.readerVersion': readerVersion, ...(valueRange && { 'data.resize.valueRange': valueRange }) };
+  return withFlags(overrideWritten(written, kept), flags);
 }
 
 export function recipeText(name: string): string {

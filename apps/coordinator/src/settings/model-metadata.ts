@@ -4,6 +4,7 @@ import type { Recipe } from '@circlet/recipe';
 type Metadata = Readonly<Record<string, string>>;
 
 const CROP_FRACTION = 'circlet.cropFraction';
+const VALUE_RANGE = 'circlet.valueRange';
 
 /** Returns the metadata entries that tell the user of an export how to prepare images. */
 export function preprocessingMetadata({ normalization, resize }: Recipe['data']): Metadata {
@@ -13,6 +14,7 @@ export function preprocessingMetadata({ normalization, resize }: Recipe['data'])
     'circlet.kernel': resize.kernel,
     'circlet.fit': resize.fit,
     ...(resize.cropFraction !== undefined && { [CROP_FRACTION]: String(resize.cropFraction) }),
+    ...(typeof resize.valueRange === 'object' && { [VALUE_RANGE]: resize.valueRange.join(',') }),
   };
 }
 
@@ -41,7 +43,10 @@ export function importedThreshold(
   if (hasNewTensors) return dropped('the network has new layers');
   const own = preprocessingMetadata(data);
   // An export states its preprocessing, and a run's own model does not.
-  if ('circlet.mean' in metadata && [...Object.keys(own), CROP_FRACTION].some((key) => metadata[key] !== own[key])) {
+  if (
+    'circlet.mean' in metadata &&
+    [...Object.keys(own), CROP_FRACTION, VALUE_RANGE].some((key) => metadata[key] !== own[key])
+  ) {
     return dropped('the recipe prepares images differently');
   }
   return {

@@ -57,6 +57,8 @@ function folderWith(config: object, preprocessor?: object): string {
   return folder;
 }
 
+const DECODING = { shrinkOnLoad: true, valueRange: 'auto' };
+
 describe('recipeWithPretrained', () => {
   it("prefers the recipe's std to that of the weights", async () => {
     const { data } = await fill(`${TRAINING}data: { normalization: { std: [50] } }`);
@@ -72,7 +74,7 @@ describe('recipeWithPretrained', () => {
       initialWeights: PINNED,
     });
     expect(data.normalization).toEqual(IMAGENET);
-    expect(data.resize).toEqual({ kernel: 'pil-bicubic', fit: 'cover', cropFraction: 0.95 });
+    expect(data.resize).toEqual({ kernel: 'pil-bicubic', fit: 'cover', cropFraction: 0.95, ...DECODING });
     expect(warnings).toEqual([]);
     writeFileSync(join(home, 'own.yaml'), TRAINING);
     expect(namedPlugins({ recipe: join(home, 'own.yaml') })).toEqual([]);
@@ -82,7 +84,7 @@ describe('recipeWithPretrained', () => {
     const text = `${TRAINING}data: { normalization: { mean: [127.5] } }`;
     const { data } = await fill(text, { set: ['data.resize.cropFraction=0.5'] });
     expect(data.normalization).toEqual({ mean: [127.5], deviation: IMAGENET.deviation });
-    expect(data.resize).toEqual({ kernel: 'pil-bicubic', fit: 'fill', cropFraction: 0.5 });
+    expect(data.resize).toEqual({ kernel: 'pil-bicubic', fit: 'fill', cropFraction: 0.5, ...DECODING });
     expect(warnings).toEqual([expect.stringMatching(/data\.normalization\.mean.*data\.resize\.fit/)]);
   });
 
@@ -137,19 +139,19 @@ describe('pretrainedSections', () => {
         crop_size: { height: 224, width: 224 },
       },
       { backbone: 'vit', embeddingDimension: 384, vit: { size: 'small', pretrainedImageSize: 518, layerScale: true } },
-      { kernel: 'pil-bicubic', fit: 'cover', cropFraction: 0.875 },
+      { kernel: 'pil-bicubic', fit: 'cover', cropFraction: 0.875, shrinkOnLoad: true },
     ],
     [
       { model_type: 'vit' },
       { size: 224 },
       { backbone: 'vit', vit: { size: 'base', patchSize: 16, layerScale: false, layerNormEpsilon: 1e-12 } },
-      { kernel: 'pil-bilinear', fit: 'fill', cropFraction: 1 },
+      { kernel: 'pil-bilinear', fit: 'fill', cropFraction: 1, shrinkOnLoad: true },
     ],
     [
       { model_type: 'resnet' },
       { feature_extractor_type: 'ConvNextFeatureExtractor', size: 224, crop_pct: 0.875, resample: 3 },
       { backbone: 'resnet50', embeddingDimension: 2048, lastStride: 2 },
-      { kernel: 'pil-bicubic', fit: 'cover', cropFraction: 0.875 },
+      { kernel: 'pil-bicubic', fit: 'cover', cropFraction: 0.875, shrinkOnLoad: true },
     ],
   ])('reads %j of transformers', async (config, preprocessor, model, resize) => {
     const sections = await pretrainedSections(folderWith(config, { ...preprocessor, ...normalized }), options());

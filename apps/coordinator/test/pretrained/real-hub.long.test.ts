@@ -24,6 +24,12 @@ it.each([
     inputShape: [224, 224, 3],
     initialWeights: expect.stringMatching(/@[0-9a-f]{40}$/) as string,
   });
-  expect(data.resize).toEqual({ kernel: 'pil-bicubic', fit: 'cover', cropFraction });
+  expect(data.resize).toEqual({
+    kernel: 'pil-bicubic',
+    fit: 'cover',
+    cropFraction,
+    shrinkOnLoad: true,
+    valueRange: 'auto',
+  });
   expect(data.normalization.mean).toEqual([123.675, 116.28, 103.53]);
 });

@@ -140,7 +140,7 @@ export function reasonToSkip(path: string, version: ReaderVersion): SkipReason |
   if (isSystemFile(path, version)) return 'litter';
   if (isImageName(path, version)) return null;
   if (isImageName(path, READER_VERSION)) return 'newerReader';
-  if (isUnsupportedImageName(path)) return 'unsupportedImage';
+  if (isUnsupportedImageName(path, version)) return 'unsupportedImage';
   return isTableName(path) ? 'table' : 'notAnImage';
 }
 

@@ -3,12 +3,13 @@ import { decodeUtf8OrWindows } from '@circlet/common';
 import type { ReaderVersion } from './reader-version.ts';
 
 /** These extensions count as images in each version of the file-reading rules. The contents decide the real format. */
-const IMAGE_EXTENSIONS: Readonly<Record<1 | 2, RegExp>> = {
+const IMAGE_EXTENSIONS: Readonly<Record<ReaderVersion, RegExp>> = {
   1: /\.(?:png|jpe?g|pgm|ppm|pnm)$/i,
   2: /\.(?:a?png|p?jpe?g|jpe|jf?if|pjp|mpo|pgm|ppm|pnm|webp|gif|tiff?|bmp|dib|avif)$/i,
+  3: /\.(?:a?png|p?jpe?g|jpe|jf?if|pjp|mpo|pgm|ppm|pnm|webp|gif|tiff?|bmp|dib|avif|hei[cf]|hif)$/i,
 };
 
-/** Image formats that the decoder cannot read. They are reported apart from files that are not images at all. */
+/** Image formats that some or all versions do not read. They are reported apart from files that are not images at all. */
 const UNSUPPORTED_IMAGE = /\.(?:hei[cf]|hif|jxl|jp2|j2k|pbm|svg|psd|ico|tga|exr|dcm|dng|cr[23]|nef|arw|raf|orf|rw2)$/i;
 
 /** Windows, macOS, file systems, NAS boxes and common tools leave these names in folders. They are in lower case. */
@@ -21,11 +22,11 @@ const SYSTEM_NAMES: ReadonlySet<string> = new Set([
 const SYSTEM_NAME_PATTERN = /^(?:\.|~\$|albumart(?:small|_\{).*\.jpg$|found\.\d{3}$|paxheaders?\b)|:zone\.identifier$/;
 
 export function isImageName(path: string, version: ReaderVersion): boolean {
-  return IMAGE_EXTENSIONS[version === 1 ? 1 : 2].test(path);
+  return IMAGE_EXTENSIONS[version].test(path);
 }
 
-export function isUnsupportedImageName(path: string): boolean {
-  return UNSUPPORTED_IMAGE.test(path);
+export function isUnsupportedImageName(path: string, version: ReaderVersion): boolean {
+  return UNSUPPORTED_IMAGE.test(path) && !isImageName(path, version);
 }
 
 export function isTableName(path: string): boolean {

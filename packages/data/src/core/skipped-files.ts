@@ -31,7 +31,7 @@ const REASONS: Readonly<Record<SkipReason, readonly [string, IgnoredReason | nul
   litterFolder: ['hidden, system or tool folder(s)', null],
   notAnImage: ['file(s) without an image extension', 'notAnImage'],
   unsupportedImage: ['image(s) in a format that cannot be decoded (convert to JPEG or PNG)', 'notAnImage'],
-  newerReader: ['image(s) that reader version 1 does not read (a new run does)', 'notAnImage'],
+  newerReader: ['image(s) that an older reader version does not read (a new run does)', 'notAnImage'],
   table: ['table(s) (to use the labels in one, unpack it if needed and give its path as the data)', 'notAnImage'],
   brokenLink: ['link(s) without a readable target', null],
   specialFile: ['special file(s) such as pipes or devices', null],

@@ -17,6 +17,7 @@ export interface DecoderProcess {
 
 export interface DecoderEvents {
   ready(): void;
+  progress(): void;
   /** Receives a finished task, which is a group of images. `pixels` has the shape [images, height, width, channels]. */
   decoded(task: number, pixels: Uint8Array, broken: readonly FailedJob[]): void;
   /** `exitReason` completes a message, such as `exited with code 1` or `was killed by SIGKILL`. */
@@ -50,6 +51,8 @@ export function startDecoder(
   child.on('message', (received) => {
     const message = received as FromDecoder;
     if (message.kind === 'ready') return events.ready();
+    if (message.kind === 'progress') return events.progress();
+    if (message.kind === 'note') return printOnce(message.text);
     const { task, pixels, broken } = message;
     events.decoded(task, pixels instanceof Uint8Array ? pixels : (memory as SharedMemory).read(pixels), broken);
   });
@@ -71,6 +74,14 @@ export function startDecoder(
     kill: () => void child.kill('SIGKILL'),
     exited,
   };
+}
+
+const printedNotes = new Set<string>();
+
+/** Every way of using a model decodes through these processes, so this one place tells the user how images were read. */
+function printOnce(note: string): void {
+  if (!printedNotes.has(note)) process.stderr.write(`${note}\n`);
+  printedNotes.add(note);
 }
 
 /** Returns the decoder's program. Tests that run from source use the built file, because a child cannot load TypeScript on Node 20. */

@@ -41,7 +41,7 @@ function main(): void {
   process.on('message', (message: ToDecoder) => {
     if (message.kind === 'configure') {
       settings = message.settings;
-      reader = imageReader(settings.resize, settings.cachesImages ? imageCache() : undefined);
+      reader = imageReader({ ...settings.resize, onRangeNote }, settings.cachesImages ? imageCache() : undefined);
       sendPixels = pixelSender(imageBytesOf(settings), message.hasMemory ? CHILD_DESCRIPTOR : null);
       return;
     }
@@ -54,6 +54,16 @@ function main(): void {
   });
   reply({ kind: 'ready' });
 }
+
+const sentNotes = new Set<string>();
+
+function onRangeNote(text: string): void {
+  if (!sentNotes.has(text)) reply({ kind: 'note', text });
+  sentNotes.add(text);
+}
+
+/** A task of large photos may outlast the parent's watchdog, so its progress is reported at this interval. */
+const PROGRESS_INTERVAL_MS = 1_000;
 
 let pluginsLoaded: Promise<void> | undefined;
 
@@ -72,6 +82,7 @@ async function decodeAll(
   const pixels = new Uint8Array(jobs.length * imageBytes);
   const broken: FailedJob[] = [];
   let next = 0;
+  let reportedMs = performance.now();
   const runJobs = async (): Promise<void> => {
     while (next < jobs.length) {
       const jobIndex = next++;
@@ -89,6 +100,9 @@ async function decodeAll(
         // A corrupt image is an ordinary result here. The loader counts and replaces it.
         broken.push({ jobIndex, reason: firstLine(error), ...(isPluginError(error) && { isPluginFault: true }) });
       }
+      if (performance.now() - reportedMs < PROGRESS_INTERVAL_MS) continue;
+      reportedMs = performance.now();
+      reply({ kind: 'progress' });
     }
   };
   await Promise.all(Array.from({ length: Math.min(threads, jobs.length) }, runJobs));

@@ -38,6 +38,9 @@ export type ToDecoder =
 
 export type FromDecoder =
   | { readonly kind: 'ready' }
+  /** A slow task is still making progress. */
+  | { readonly kind: 'progress' }
+  | { readonly kind: 'note'; readonly text: string }
   | {
       readonly kind: 'decoded';
       readonly task: number;

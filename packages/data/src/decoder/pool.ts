@@ -111,6 +111,7 @@ class Pool implements DecoderPool {
   #startDecoder(): Decoder {
     const events: DecoderEvents = {
       ready: () => this.#onReady(decoder),
+      progress: () => this.#resetWatchdog(decoder),
       decoded: (task, pixels, broken) => this.#onDecoded(decoder, task, pixels, broken),
       exit: (exitReason) => this.#onExit(decoder, exitReason),
     };

@@ -1,6 +1,7 @@
 import { flatten, type Pixels } from '@circlet/pixels';
 import { decode } from 'bmp-ts';
-import { MAX_IMAGE_PIXELS } from '../limits.ts';
+import { MAX_FULL_SIZE_PIXELS } from '../limits.ts';
+import { assertPixelCount } from './read-file.ts';
 
 /** The `biCompression` values of BI_BITFIELDS and BI_ALPHABITFIELDS, the only forms with an alpha channel. */
 const WITH_BIT_FIELDS: readonly number[] = [3, 6];
@@ -21,7 +22,10 @@ export function maybeDecodeBmp(bytes: Uint8Array): Pixels | null {
   if (WRAPPING.includes(compression)) throw new Error('a BMP that wraps a JPEG or PNG is not read; convert it to PNG');
   // The library allocates the palette before it validates the header.
   if (file.readUInt32LE(46) > file.length) throw new Error('the BMP palette is larger than the file');
-  const { height, width, data } = decode(file, { toRGBA: true, maxResolutionInMP: MAX_IMAGE_PIXELS / 1e6 });
+  // The oldest header, of 12 bytes, has its size elsewhere, and the library rejects it.
+  if (file.readUInt32LE(14) > 12)
+    assertPixelCount({ width: file.readUInt32LE(18), height: Math.abs(file.readInt32LE(22)) }, MAX_FULL_SIZE_PIXELS);
+  const { height, width, data } = decode(file, { toRGBA: true, maxResolutionInMP: MAX_FULL_SIZE_PIXELS / 1e6 });
   // Many writers leave the alpha channel at zero, and viewers show such an image as opaque.
   const hasAlpha = WITH_BIT_FIELDS.includes(compression) && data.some((value, index) => index % 4 === 3 && value !== 0);
   if (!hasAlpha) for (let index = 3; index < data.length; index += 4) data[index] = 255;

@@ -1,8 +1,8 @@
-import { readable } from '@circlet/common';
 import {
   centerCrop,
   fitPixels as fitPixelsInJs,
   type Pixels,
+  pilResizedSize,
   type ResizeKernel,
   sizeBeforeCrop,
   toChannels,
@@ -10,19 +10,30 @@ import {
 import type { Sharp } from 'sharp';
 import type { ImageShape } from '../contract.ts';
 import type { Decoding } from '../core/image-dataset.ts';
-import { MAX_IMAGE_PIXELS } from '../limits.ts';
-import { alignFace } from '../transforms/align/align-face.ts';
 import { cropRegion } from '../transforms/crop-region.ts';
 import type { ChooseCrop } from '../transforms/random-resized-crop.ts';
 import { averageAreas } from './average-areas.ts';
 import { maybeDecodeBmp } from './bmp.ts';
+import { maybeReadDeepImage } from './deep-image.ts';
+import { decodeHeic } from './heic.ts';
 import { maybeDecodeNetpbm } from './netpbm.ts';
 import { loadSharp } from './sharp.ts';
+import {
+  halveIfHuge,
+  headOf,
+  isHeic,
+  openWithSharp,
+  type Reduced,
+  sizeOf,
+  TIFF,
+  withShortErrors,
+} from './sharp-input.ts';
 import { maybeDecodeSmallJpeg, maybeJpegTraits } from './small-jpeg.ts';
 import { maybeDecodeSmallPng } from './small-png.ts';
+import { rangeFor, type RangeOptions, toEightBits } from './value-range.ts';
 
 /** These options say how an image is resized to the target shape. */
-export interface ResizeOptions {
+export interface ResizeOptions extends RangeOptions {
   /** `fill` stretches both sides, as re-ID and face models do. `cover` keeps the aspect ratio and crops the centre. Default: `fill`. */
   readonly fit?: 'fill' | 'cover';
   /**
@@ -30,6 +41,11 @@ export interface ResizeOptions {
    * 0.2 grey levels when shrinking and 1.8 when enlarging. Default: `linear`.
    */
   readonly kernel?: ResizeKernel;
+  /**
+   * Decodes a JPEG that is at least twice as large as needed at a reduced scale, like PIL's `draft`, and finishes
+   * with libvips' kernel. Without it, `pil-…` kernels decode every image in full. Default: false.
+   */
+  readonly shrinkOnLoad?: boolean | undefined;
   /** Resizes to the target size divided by this fraction, then crops the centre, like timm's `crop_pct`. Default: no such crop. */
   readonly cropFraction?: number | undefined;
   /** Stretches small images by averaging areas, so that the result barely depends on their size. Fingerprints need that. */
@@ -45,8 +61,8 @@ interface DecodeOptions extends ResizeOptions {
 }
 
 /**
- * Decodes an image file and resizes it to `shape`. Transparent parts become white, 16 bits become 8, and CMYK becomes
- * RGB. The color profile of an RGB image is ignored, as PIL and OpenCV do.
+ * Decodes an image file and resizes it to `shape`. Transparent parts become white, more than 8 bits become 8, and CMYK
+ * becomes RGB. The color profile of an RGB image is ignored, as PIL and OpenCV do.
  *
  * @param landmarks If five facial landmarks are given, the face is aligned by them (docs/data.md).
  * @throws Error if the image is corrupt or truncated
@@ -59,14 +75,36 @@ export async function decodeImage(
 ): Promise<Uint8Array> {
   const { decoding = 'viewer' } = options;
   if (landmarks !== undefined)
-    return fitPixels(alignFace(await decodePixels(bytes, decoding), landmarks), shape, options);
-  const special = await maybeDecodeSpecialFormat(bytes, decoding);
+    return fitPixels(cropRegion(await decodePixels(bytes, decoding, options), { landmarks }), shape, options);
+  const special =
+    (await maybeDecodeSpecialFormat(bytes, decoding, options)) ?? (await maybeDraft(bytes, shape, options));
   if (special !== null) return fitPixels(special, shape, options);
   if (isPilKernel(options.kernel) || (options.averagesAreas === true && bytes.length <= MAX_AVERAGED_FILE_BYTES))
-    return fitPixels(await decodePixels(bytes, decoding), shape, options);
+    return fitPixels(await decodeUsualFormat(bytes, decoding), shape, options);
   const small = await maybeDecodeUprightJpeg(bytes, decoding, sizeBeforeCrop(shape, options.cropFraction));
   if (small !== null) return fitPixels(small, shape, options);
-  return await withShortErrors(() => resizeWithSharp(openFlattened(bytes, decoding), shape, options));
+  return await withShortErrors(bytes, () => resizeWithSharp(openFlattened(bytes, decoding), shape, options));
+}
+
+/** Half the size is libjpeg's first reduced scale. Smaller images keep PIL's exact pixels. */
+const MIN_SHRINK_ON_LOAD = 2;
+
+/** Tells whether `shrinkOnLoad` applies to a file that is resized to `size`. */
+function shrinksOnLoad(bytes: Uint8Array, size: Omit<ImageShape, 'channels'>, options: ResizeOptions): boolean {
+  const jpeg = options.shrinkOnLoad === true ? maybeJpegTraits(bytes) : null;
+  return jpeg?.isCmyk === false && jpeg.numPixels >= MIN_SHRINK_ON_LOAD ** 2 * size.height * size.width;
+}
+
+/** Shrinks a large JPEG to the size that a PIL kernel would give it, which leaves only the crop to do. */
+async function maybeDraft(bytes: Uint8Array, shape: ImageShape, options: DecodeOptions): Promise<Pixels | null> {
+  const { kernel, fit = 'fill', cropFraction, decoding = 'viewer' } = options;
+  const target = sizeBeforeCrop(shape, cropFraction);
+  if (!isPilKernel(kernel) || !shrinksOnLoad(bytes, target, options)) return null;
+  return await withShortErrors(bytes, async () => {
+    const image = openFlattened(bytes, decoding);
+    const { height, width } = pilResizedSize(await sizeOf(image, decoding), target, fit);
+    return await toPixels(image.resize(width, height, { fit: 'fill', kernel: vipsKernelOf(kernel) }));
+  });
 }
 
 /** Larger files and images are left to libvips, which is faster and does not enlarge them. */
@@ -77,7 +115,7 @@ const MAX_AVERAGED_PIXELS = 2 ** 18;
 const MIN_SCALED_DECODE_BYTES = 2 ** 18;
 
 /**
- * Decodes a part of an image and stretches it to `shape`. With a libvips kernel a large JPEG is shrunk while it is decoded and cropped
+ * Decodes a part of an image and stretches it to `shape`. With a libvips kernel or `shrinkOnLoad` a large JPEG is shrunk while it is decoded and cropped
  * afterwards, which moves the box by at most half a pixel of the result.
  *
  * @throws Error if the image is corrupt or truncated
@@ -85,20 +123,21 @@ const MIN_SCALED_DECODE_BYTES = 2 ** 18;
 export async function decodeCrop(
   bytes: Uint8Array,
   shape: ImageShape,
-  { kernel = 'linear', decoding = 'viewer' }: DecodeOptions,
+  options: DecodeOptions,
   chooseCrop: ChooseCrop,
 ): Promise<Uint8Array> {
-  if (isPilKernel(kernel) || bytes.length < MIN_SCALED_DECODE_BYTES || maybeJpegTraits(bytes)?.isCmyk !== false) {
-    return resizeCrop(await decodePixels(bytes, decoding), shape, { kernel }, chooseCrop);
+  const { kernel = 'linear', decoding = 'viewer' } = options;
+  const isLargeJpeg = bytes.length >= MIN_SCALED_DECODE_BYTES && maybeJpegTraits(bytes)?.isCmyk === false;
+  if ((isPilKernel(kernel) || !isLargeJpeg) && !shrinksOnLoad(bytes, shape, options)) {
+    return resizeCrop(await decodePixels(bytes, decoding, options), shape, { kernel }, chooseCrop);
   }
-  return await withShortErrors(async () => {
+  return await withShortErrors(bytes, async () => {
     const image = openFlattened(bytes, decoding);
-    const metadata = await image.metadata();
-    const size = decoding === 'viewer' ? metadata.autoOrient : metadata;
+    const size = await sizeOf(image, decoding);
     const [left, top, right, bottom] = chooseCrop(size);
     const [scaleX, scaleY] = [shape.width / (right - left), shape.height / (bottom - top)];
     const [width, height] = [Math.round(size.width * scaleX), Math.round(size.height * scaleY)];
-    image.resize(width, height, { fit: 'fill', kernel }).extract({
+    image.resize(width, height, { fit: 'fill', kernel: vipsKernelOf(kernel) }).extract({
       left: Math.min(Math.round(left * scaleX), width - shape.width),
       top: Math.min(Math.round(top * scaleY), height - shape.height),
       width: shape.width,
@@ -115,26 +154,45 @@ export function resizeCrop(
   { kernel = 'linear' }: ResizeOptions,
   chooseCrop: ChooseCrop,
 ): Promise<Uint8Array> {
-  return fitPixels(cropRegion(pixels, { box: chooseCrop(pixels) }), shape, { kernel, fit: 'fill' });
+  // The box is chosen in these pixels, also if they are fewer than the file's.
+  const unscaled = { ...pixels, scale: 1 };
+  return fitPixels(cropRegion(unscaled, { box: chooseCrop(pixels) }), shape, { kernel, fit: 'fill' });
 }
 
 /**
- * Decodes an image at its original size. The result is RGB, or grey for some grey files such as PGM.
- * @throws Error if the image is corrupt or truncated
+ * Decodes an image at its original size, or at half of it beyond `MAX_FULL_SIZE_PIXELS`. The result is RGB, or grey for
+ * some grey files such as PGM.
+ *
+ * @throws Error if the image is corrupt, truncated or too large
  */
-export async function decodePixels(bytes: Uint8Array, decoding: Decoding = 'viewer'): Promise<Pixels> {
+export async function decodePixels(
+  bytes: Uint8Array,
+  decoding: Decoding = 'viewer',
+  options: RangeOptions = {},
+): Promise<Reduced<Pixels>> {
+  return (await maybeDecodeSpecialFormat(bytes, decoding, options)) ?? (await decodeUsualFormat(bytes, decoding));
+}
+
+async function decodeUsualFormat(bytes: Uint8Array, decoding: Decoding): Promise<Reduced<Pixels>> {
   return (
-    (await maybeDecodeSpecialFormat(bytes, decoding)) ??
     (await maybeDecodeUprightJpeg(bytes, decoding)) ??
-    (await withShortErrors(() => toPixels(openFlattened(bytes, decoding))))
+    (await withShortErrors(bytes, () => toWholePixels(openFlattened(bytes, decoding), decoding)))
   );
 }
 
 /** Decodes the files whose pixels do not come out of sharp's usual pipeline. */
-async function maybeDecodeSpecialFormat(bytes: Uint8Array, decoding: Decoding): Promise<Pixels | null> {
+async function maybeDecodeSpecialFormat(
+  bytes: Uint8Array,
+  decoding: Decoding,
+  options: RangeOptions,
+): Promise<Reduced<Pixels> | null> {
+  const deep = await maybeReadDeepImage(bytes, decoding);
+  const range = deep && rangeFor(deep, options);
+  if (deep !== null && range !== null) return { ...toEightBits(deep, range), scale: deep.scale };
+  if (isHeic(bytes)) return decodeHeic(bytes);
   const pixels = maybeDecodeNetpbm(bytes) ?? maybeDecodeSmallPng(bytes);
   if (pixels !== null || decoding === 'version-1') return pixels;
-  return maybeDecodeBmp(bytes) ?? (await withShortErrors(() => maybeDecodeCmyk(bytes, decoding)));
+  return maybeDecodeBmp(bytes) ?? (await withShortErrors(bytes, () => maybeDecodeCmyk(bytes, decoding)));
 }
 
 /** The fast decoder knows nothing of orientations, so it leaves files with EXIF data to sharp. */
@@ -151,12 +209,13 @@ async function maybeDecodeUprightJpeg(
  * libvips converts CMYK by a generic print profile. PIL multiplies the inks instead, and so do browsers if the file has no profile.
  * A viewer uses the file's own profile where there is one.
  */
-async function maybeDecodeCmyk(bytes: Uint8Array, decoding: Decoding): Promise<Pixels | null> {
+async function maybeDecodeCmyk(bytes: Uint8Array, decoding: Decoding): Promise<Reduced<Pixels> | null> {
   if (maybeJpegTraits(bytes)?.isCmyk !== true && !TIFF.test(headOf(bytes))) return null;
   const { space, channels, depth, hasProfile } = await openWithSharp(bytes, decoding).metadata();
   if (space !== 'cmyk' || channels !== 4 || depth !== 'uchar') return null;
-  if (hasProfile && decoding === 'viewer') return await toPixels(openWithSharp(bytes, decoding, false));
+  if (hasProfile && decoding === 'viewer') return await toWholePixels(openWithSharp(bytes, decoding, false), decoding);
   const inks = openWithSharp(bytes, decoding).pipelineColourspace('cmyk').toColourspace('cmyk');
+  const scale = await halveIfHuge(inks, decoding);
   const { data, info } = await inks.raw().toBuffer({ resolveWithObject: true });
   // The RGB values overwrite inks that have been read already.
   const values = data.subarray(0, info.height * info.width * 3);
@@ -166,54 +225,11 @@ async function maybeDecodeCmyk(bytes: Uint8Array, decoding: Decoding): Promise<P
       ((255 - (data[pixel + (index % 3)] as number)) * (255 - (data[pixel + 3] as number))) / 255,
     );
   }
-  return { height: info.height, width: info.width, channels: 3, values };
+  return { height: info.height, width: info.width, channels: 3, values, ...scale };
 }
 
 function openFlattened(bytes: Uint8Array, decoding: Decoding): Sharp {
   return openWithSharp(bytes, decoding).flatten({ background: '#ffffff' });
-}
-
-/** @throws Error if the format is not supported */
-function openWithSharp(bytes: Uint8Array, decoding: Decoding, ignoreIcc = true): Sharp {
-  assertRasterFormat(headOf(bytes), decoding);
-  // With `failOn: 'error'`, truncated and damaged files fail, while files that only cause warnings are decoded.
-  return loadSharp()(bytes, {
-    failOn: 'error',
-    autoOrient: decoding === 'viewer',
-    ignoreIcc,
-    limitInputPixels: MAX_IMAGE_PIXELS,
-  });
-}
-
-async function withShortErrors<T>(read: () => Promise<T>): Promise<T> {
-  try {
-    return await read();
-  } catch (cause) {
-    // libvips reports one line for each warning, and the first names the original fault.
-    const [reason = ''] = (cause as Error).message.split('\n', 1);
-    throw new Error(readable(reason, 300), { cause });
-  }
-}
-
-/** Every decoding mode accepts these signatures: PNG, JPEG, GIF, WebP and classic TIFF. */
-const VERSION_1_FORMATS = /^(\x89PNG\r\n\x1a\n|\xff\xd8\xff|GIF8|RIFF[^]{4}WEBP|II\*\0|MM\0\*)/;
-/** Classic TIFF and BigTIFF. */
-const TIFF = /^(II[*+]\0|MM\0[*+])/;
-/** An AVIF file names its format in the `ftyp` box, as the major brand or as a compatible one. */
-const AVIF = /^[^]{4}ftyp([^]{4})*avi[fs]/;
-const HEIC = /^[^]{4}ftyp(hei[cxms]|hev[cx]|mif1|msf1)/;
-
-function headOf(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, Math.min(32, bytes.length)).toString('latin1');
-}
-
-/** Rejects SVG and the other document formats of libvips, which could make it read files or compute without limit. */
-function assertRasterFormat(head: string, decoding: Decoding): void {
-  if (VERSION_1_FORMATS.test(head)) return;
-  if (decoding !== 'version-1' && (TIFF.test(head) || AVIF.test(head))) return;
-  if (HEIC.test(head)) throw new Error('a HEIC image, which is not decoded; convert it to JPEG');
-  const newer = decoding === 'version-1' ? '' : ' AVIF, BMP,';
-  throw new Error(`expected a PNG, JPEG, WebP, GIF, TIFF,${newer} PGM or PPM image, got something else`);
 }
 
 /**
@@ -239,15 +255,25 @@ function isPilKernel(kernel: ResizeKernel | undefined): kernel is Extract<Resize
   return kernel?.startsWith('pil-') ?? false;
 }
 
+function vipsKernelOf(kernel: ResizeKernel = 'linear'): Exclude<ResizeKernel, `pil-${string}`> {
+  const counterparts = { 'pil-bilinear': 'linear', 'pil-bicubic': 'cubic', 'pil-lanczos': 'lanczos3' } as const;
+  return isPilKernel(kernel) ? counterparts[kernel] : kernel;
+}
+
 /** Resizes to RGB even for grey targets, because libvips' conversion to grey differs from the usual luma (see `toChannels`). */
 async function resizeWithSharp(image: Sharp, shape: ImageShape, options: ResizeOptions): Promise<Uint8Array> {
   const { height, width } = sizeBeforeCrop(shape, options.cropFraction);
-  const kernel = (options.kernel ?? 'linear') as 'linear' | 'cubic' | 'lanczos3';
+  const kernel = vipsKernelOf(options.kernel);
   const pixels = await toPixels(image.resize(width, height, { fit: options.fit ?? 'fill', kernel }));
   if (pixels.height !== height || pixels.width !== width) {
     throw new Error(`decoded to ${pixels.height}×${pixels.width}, expected ${height}×${width}`);
   }
   return toChannels(centerCrop(pixels, shape), shape.channels);
+}
+
+async function toWholePixels(image: Sharp, decoding: Decoding): Promise<Reduced<Pixels>> {
+  const scale = await halveIfHuge(image, decoding);
+  return { ...(await toPixels(image)), ...scale };
 }
 
 async function toPixels(image: Sharp): Promise<Pixels> {

@@ -1,5 +1,7 @@
 import type { Pixels } from '@circlet/pixels';
 import { MAX_IMAGE_PIXELS } from '../limits.ts';
+import { assertPixelCount } from './read-file.ts';
+import type { DeepImage } from './value-range.ts';
 
 /**
  * Decodes PGM (P2, P5) and PPM (P3, P6) files, and scales values of up to 16 bits to 8. sharp's prebuilt libvips cannot
@@ -9,31 +11,57 @@ import { MAX_IMAGE_PIXELS } from '../limits.ts';
  * @throws Error if the file is corrupt or truncated
  */
 export function maybeDecodeNetpbm(bytes: Uint8Array): Pixels | null {
+  const header = maybeHeader(bytes);
+  if (header === null) return null;
+  const { height, width, channels, maxValue } = header;
+  return { height, width, channels, values: readValues(header, Uint8Array, 255 / maxValue) };
+}
+
+/** Reads a PGM or PPM file of more than 8 bits, and returns null for any other. @throws Error if it is corrupt */
+export function maybeReadDeepNetpbm(bytes: Uint8Array): DeepImage | null {
+  const header = maybeHeader(bytes);
+  if (header === null || header.maxValue <= 255) return null;
+  const { height, width, channels, maxValue } = header;
+  const values = readValues(header, Uint16Array, 1);
+  return { height, width, channels, values, type: '16-bit integers', isFloat: false, nominalRange: [0, maxValue] };
+}
+
+interface Header extends Omit<Pixels, 'values'> {
+  readonly maxValue: number;
+  readonly isBinary: boolean;
+  /** The reader stands at the first value. */
+  readonly reader: Reader;
+}
+
+function maybeHeader(bytes: Uint8Array): Header | null {
   const kind = bytes[0] === 0x50 /* P */ ? '2356'.indexOf(String.fromCharCode(bytes[1] ?? 0)) : -1;
   if (kind < 0) return null;
-  const isBinary = kind >= 2;
-  const channels = kind % 2 === 0 ? 1 : 3;
   const reader = { bytes, at: 2 };
   const width = nextNumber(reader);
   const height = nextNumber(reader);
   const maxValue = nextNumber(reader);
   if (width < 1 || height < 1 || maxValue < 1 || maxValue > 65535) throw new Error('impossible PGM or PPM header');
-  if (width * height > MAX_IMAGE_PIXELS) {
-    throw new Error(`${width} × ${height} pixels, above the limit of ${MAX_IMAGE_PIXELS}`);
-  }
-  const numValues = width * height * channels;
-  // The length is checked before allocating, because a tiny header may claim terabytes.
-  const minBytes = isBinary ? numValues * (maxValue > 255 ? 2 : 1) : 2 * numValues - 1;
+  assertPixelCount({ height, width }, MAX_IMAGE_PIXELS);
   reader.at += 1; // Exactly one whitespace character separates the header from the values.
-  if (bytes.length - reader.at < minBytes) throw new Error('PGM or PPM data ends early');
-  const values = new Uint8Array(numValues);
-  const scale = 255 / maxValue;
+  return { height, width, channels: kind % 2 === 0 ? 1 : 3, maxValue, isBinary: kind >= 2, reader };
+}
+
+function readValues<Values extends Uint8Array | Uint16Array>(
+  { height, width, channels, maxValue, isBinary, reader }: Header,
+  ArrayType: new (length: number) => Values,
+  scale: number,
+): Values {
+  const numValues = width * height * channels;
+  // The length is checked before allocating, because a tiny header may claim gigabytes.
+  const minBytes = isBinary ? numValues * (maxValue > 255 ? 2 : 1) : 2 * numValues - 1;
+  if (reader.bytes.length - reader.at < minBytes) throw new Error('PGM or PPM data ends early');
+  const values = new ArrayType(numValues);
   for (let i = 0; i < numValues; i++) {
     const value = isBinary ? nextBinary(reader, maxValue) : nextNumber(reader);
     if (value > maxValue) throw new Error(`PGM or PPM value ${value} above its maximum ${maxValue}`);
     values[i] = Math.round(value * scale);
   }
-  return { height, width, channels, values };
+  return values;
 }
 
 interface Reader {

@@ -53,7 +53,16 @@ async function readAsync(path: string): Promise<Buffer> {
 
 /** @throws Error if this size exceeds the limit for one image */
 export function assertImageSize(bytes: number): void {
-  if (bytes > MAX_IMAGE_BYTES) throw new Error(`${bytes} bytes, above the limit of ${MAX_IMAGE_BYTES} for one image`);
+  if (bytes <= MAX_IMAGE_BYTES) return;
+  throw new Error(`${bytes} bytes, above the limit of ${MAX_IMAGE_BYTES} for one image; compress it or scale it down`);
+}
+
+/** @throws Error if an image has more pixels than the limit for its format */
+export function assertPixelCount({ height, width }: { height: number; width: number }, limit: number): void {
+  if (height * width <= limit) return;
+  throw new Error(
+    `${width} × ${height} pixels, above the limit of ${Math.floor(limit / 1e6)} megapixels; scale it down`,
+  );
 }
 
 /** Reads exactly `numBytes` at an offset. @throws Error if the file ends earlier */

@@ -89,7 +89,7 @@ export function imageReader(options: ResizeOptions, cache?: ImageCache): ImageRe
     const landmarks = location.kind === 'file' ? location.landmarks : undefined;
     const values =
       location.kind === 'file' && location.box !== undefined
-        ? await fitPixels(cropRegion(await decodePixels(image.bytes, decoding), location), shape, options)
+        ? await fitPixels(cropRegion(await decodePixels(image.bytes, decoding, options), location), shape, options)
         : await decodeImage(image.bytes, shape, { ...options, decoding }, landmarks);
     cache?.set(location, values);
     return values;
@@ -99,7 +99,7 @@ export function imageReader(options: ResizeOptions, cache?: ImageCache): ImageRe
     if (image.kind === 'pixels') return resizeCrop(image.pixels, shape, options, crop);
     const { decoding } = location;
     return location.kind === 'file' && (location.landmarks ?? location.box) !== undefined
-      ? resizeCrop(cropRegion(await decodePixels(image.bytes, decoding), location), shape, options, crop)
+      ? resizeCrop(cropRegion(await decodePixels(image.bytes, decoding, options), location), shape, options, crop)
       : decodeCrop(image.bytes, shape, { ...options, decoding }, crop);
   };
   return {

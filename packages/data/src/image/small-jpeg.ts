@@ -66,16 +66,24 @@ async function loadDecoder(): Promise<Decoder> {
   return { jpeg: new JPEGDecoder(), numFailures: 0 };
 }
 
-/** Reads from a JPEG's header whether it has EXIF data and whether it is CMYK. Returns null for other files. */
-export function maybeJpegTraits(bytes: Uint8Array): { readonly hasExif: boolean; readonly isCmyk: boolean } | null {
+interface JpegTraits {
+  readonly hasExif: boolean;
+  readonly isCmyk: boolean;
+  readonly numPixels: number;
+}
+
+/** Reads a JPEG's header. Returns null for other files. */
+export function maybeJpegTraits(bytes: Uint8Array): JpegTraits | null {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   if (bytes.length < 4 || view.getUint16(0) !== START_OF_IMAGE) return null;
-  const traits = { hasExif: false, isCmyk: false };
+  const traits = { hasExif: false, isCmyk: false, numPixels: 0 };
   for (let offset = 2; offset + 10 <= bytes.length; offset += 2 + view.getUint16(offset + 2)) {
     const marker = view.getUint16(offset);
     if (marker === START_OF_SCAN) break;
     if (marker === EXIF) traits.hasExif = true;
-    if (marker >= BASELINE_FRAME && marker <= PROGRESSIVE_FRAME) traits.isCmyk = view.getUint8(offset + 9) === 4;
+    if (marker < BASELINE_FRAME || marker > PROGRESSIVE_FRAME) continue;
+    traits.isCmyk = view.getUint8(offset + 9) === 4;
+    traits.numPixels = view.getUint16(offset + 5) * view.getUint16(offset + 7);
   }
   return traits;
 }

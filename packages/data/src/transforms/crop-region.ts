@@ -1,4 +1,5 @@
 import type { Pixels } from '@circlet/pixels';
+import type { Reduced } from '../image/sharp-input.ts';
 import { alignFace } from './align/align-face.ts';
 
 /** This is the region of an image that a data set's annotations select, in pixels of the upright image. */
@@ -14,11 +15,12 @@ export interface Region {
  *
  * @throws Error if the region is empty
  */
-export function cropRegion(image: Pixels, { landmarks, box }: Region): Pixels {
-  if (landmarks !== undefined) return alignFace(image, landmarks);
+export function cropRegion(image: Reduced<Pixels>, { landmarks, box }: Region): Pixels {
+  const { channels, scale = 1 } = image;
+  const scaled = (coordinates: readonly number[]): number[] => coordinates.map((value) => value * scale);
+  if (landmarks !== undefined) return alignFace(image, scaled(landmarks));
   if (box === undefined) return image;
-  const { channels } = image;
-  const [left = 0, top = 0, right = 0, bottom = 0] = box.map((edge, index) =>
+  const [left = 0, top = 0, right = 0, bottom = 0] = scaled(box).map((edge, index) =>
     Math.min(Math.max(Math.round(edge), 0), index % 2 === 0 ? image.width : image.height),
   );
   const [width, height] = [right - left, bottom - top];

@@ -29,14 +29,14 @@ async function greysOf(dataset: ImageDataset): Promise<(number | undefined)[]> {
 
 describe('the files of a folder', () => {
   it('count as images by every extension that the decoder reads, in any case', async () => {
-    const names = ['jpg', 'JPEG', 'jfif', 'Png', 'webp', 'TIF', 'tiff', 'gif', 'BMP', 'avif', 'ppm'].map(
+    const names = ['jpg', 'JPEG', 'jfif', 'Png', 'webp', 'TIF', 'tiff', 'gif', 'BMP', 'avif', 'HEIC', 'ppm'].map(
       (end) => `a/1.${end}`,
     );
-    await using folder = await tree([...names, 'a/1.heic', 'a/2.heic', 'a/3.heic', 'a/4.heic', 'a/5.CR2', 'a/1.xml']);
+    await using folder = await tree([...names, 'a/1.jxl', 'a/2.jxl', 'a/3.jxl', 'a/4.jxl', 'a/5.CR2', 'a/1.xml']);
     const dataset = await openDataset(folder.path);
     expect(dataset.items.map(({ id }) => id)).toEqual(names.toSorted());
     expect(skipCounts(dataset)).toEqual({ unsupportedImage: 5, notAnImage: 1 });
-    expect(dataset.caveats).toContainEqual(naming(5, 'a/1.heic', 'a/5.CR2'));
+    expect(dataset.caveats).toContainEqual(naming(5, 'a/1.jxl', 'a/5.CR2'));
   });
 
   it('are skipped without an error if they are system files, annotations or dangling links', async () => {

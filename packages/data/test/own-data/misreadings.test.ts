@@ -25,7 +25,7 @@ const partsOf = ({ items }: ImageDataset): unknown[] => items.map(({ part }) => 
 const numTrained = (dataset: ImageDataset): number => countTrainedClasses(splitByParts(dataset) as DatasetSplit);
 
 describe('the files that a table omits', () => {
-  const paths = ['a/1.png', 'a/2.png', 'b/deep/1.png', 'b/2.heic', 'notes.md', '@eaDir/1.png'];
+  const paths = ['a/1.png', 'a/2.png', 'b/deep/1.png', 'b/2.jxl', 'notes.md', '@eaDir/1.png'];
   const tables = { 'metadata.csv': 'path,label\na/1.png,a', 'test.csv': 'path,other\nb/deep/1.png,b' };
 
   it('are all reported for a folder', async () => {

@@ -7,6 +7,7 @@ import { FileFinder } from '../../core/file-finder.ts';
 import { isUnsupportedImageName, parentOf, printablePath } from '../../core/file-names.ts';
 import type { ImageDataset } from '../../core/image-dataset.ts';
 import { checkCameraPattern, patternReader } from '../../core/name-labels.ts';
+import { READER_VERSION, type ReaderVersion } from '../../core/reader-version.ts';
 import { SkipLog } from '../../core/skipped-files.ts';
 import { isFullTrainingSet, parseSplitName, partOfName, resolveSplitRoles } from '../../core/split-names.ts';
 import { unknownLabelTest } from '../../core/unknown-labels.ts';
@@ -47,7 +48,13 @@ export async function openTables(
   options: TableOptions,
   listing?: Listing<FoundFile>,
 ): Promise<ImageDataset> {
-  const { imageRoot, outsideLinks = false, sourcePattern, allowLooseImages = false } = options;
+  const {
+    imageRoot,
+    outsideLinks = false,
+    sourcePattern,
+    allowLooseImages = false,
+    readerVersion = READER_VERSION,
+  } = options;
   const columns = columnNamesOf(options.columns);
   const sourceFolder = resolve(tables.includes(source) ? dirname(source) : source);
   const root = imageRoot === undefined ? sourceFolder : resolve(imageRoot);
@@ -80,7 +87,7 @@ export async function openTables(
   caveats.push(...mergeFloatLabels(located));
   const resolveSplit = resolveSplitRoles(partsOf(located));
   const readCamera = sourcePattern === undefined ? null : patternReader('--camera-pattern', sourcePattern);
-  const images = withoutRepeats(located, skipLog).map(({ row, file, id }): ListedImage => {
+  const images = withoutRepeats(located, skipLog, readerVersion).map(({ row, file, id }): ListedImage => {
     const { label, part, box, landmarks } = row;
     const camera = readCamera === null ? row.camera : readCamera(id)?.identity;
     return { id, file, className: label, source: camera, part: part && resolveSplit(part), box, landmarks };
@@ -166,12 +173,16 @@ function partsOf(located: readonly LocatedRow[]): Set<Part> {
 }
 
 /** Gives each row a unique id. A file may be listed again with another box or in another split, but not with another label. */
-function withoutRepeats(located: readonly LocatedRow[], skipLog: SkipLog): (LocatedRow & { readonly id: string })[] {
+function withoutRepeats(
+  located: readonly LocatedRow[],
+  skipLog: SkipLog,
+  version: ReaderVersion,
+): (LocatedRow & { readonly id: string })[] {
   const rowsOfFile = new Map<string, TableRow[]>();
   const regionOf = ({ box, landmarks }: TableRow): string => `${box?.join()} ${landmarks?.join()}`;
   return located.flatMap(({ table, row, file }) => {
     const path = printablePath(file);
-    if (isUnsupportedImageName(path)) {
+    if (isUnsupportedImageName(path, version)) {
       skipLog.add('unsupportedImage', path);
       return [];
     }

@@ -1,0 +1,119 @@
+import { flatten, type Pixels } from '@circlet/pixels';
+
+type Range = readonly [black: number, white: number];
+
+/** The values that become black and white in an image of more than 8 bits. `auto` chooses them for each image. */
+export type ValueRange = Range | 'auto';
+
+export interface RangeOptions {
+  /**
+   * Without a range, 16-bit images span 0 to 65,535, as models that store none expect, and other types are read as with
+   * `auto`.
+   */
+  readonly valueRange?: ValueRange | undefined;
+  /** Receives a sentence for the user if a range was chosen for an image, or does not suit it. */
+  readonly onRangeNote?: (note: string) => void;
+}
+
+/** An image of more than 8 bits, with its values as the file has them: [height, width, channels] in row-major order. */
+export interface DeepImage {
+  readonly height: number;
+  readonly width: number;
+  /** With two or four channels, the last is alpha. */
+  readonly channels: number;
+  readonly values: Uint16Array | Float32Array | Float64Array;
+  /** The type of the values in messages, such as `16-bit integers`. */
+  readonly type: string;
+  readonly isFloat: boolean;
+  /** The range that image viewers assume for this kind of file, or null if they cannot show it. */
+  readonly nominalRange: Range | null;
+}
+
+/** Cameras and scanners write 8 to 16 bits, whatever type holds them. */
+const INTEGER_RANGES: readonly Range[] = [8, 10, 12, 14, 16].map((bits) => [0, 2 ** bits - 1]);
+const FLOAT_RANGES: readonly Range[] = [[0, 1], [-1, 1], ...INTEGER_RANGES];
+/** Filtering makes floats overshoot their range by up to about this fraction. */
+const FLOAT_OVERSHOOT = 0.1;
+/** Values that span less than this fraction of a range would be left with fewer than 16 grey levels. */
+const MIN_CONTRAST = 1 / 16;
+
+/** Returns the lowest and the highest finite value, without alpha. */
+export function extentOf({ values, channels }: DeepImage): Range {
+  let [min, max] = [Infinity, -Infinity];
+  const numColours = channels < 3 ? 1 : 3;
+  for (let pixel = 0; pixel < values.length; pixel += channels) {
+    for (let index = pixel; index < pixel + numColours; index++) {
+      const value = values[index] as number;
+      if (value < min && value > -Infinity) min = value;
+      if (value > max && value < Infinity) max = value;
+    }
+  }
+  return min <= max ? [min, max] : [0, 0];
+}
+
+/** Returns the smallest usual range that holds these values, or null if there is none or they use too little of it. */
+export function usualRange(extent: Range, isFloat: boolean): Range | null {
+  const range = (isFloat ? FLOAT_RANGES : INTEGER_RANGES).find((usual) => holds(usual, extent, isFloat));
+  return range !== undefined && hasContrast(range, extent) ? range : null;
+}
+
+function holds([black, white]: Range, [min, max]: Range, isFloat: boolean): boolean {
+  const slack = isFloat ? FLOAT_OVERSHOOT * (white - black) : 0;
+  return min >= black - slack && max <= white + slack;
+}
+
+export function hasContrast([black, white]: Range, [min, max]: Range): boolean {
+  return min === max || max - min >= MIN_CONTRAST * (white - black);
+}
+
+/**
+ * Chooses the range in which an image is read, and tells the user unless it is the model's own and suits the image.
+ *
+ * @returns null if the options state no range and the image is to be read as viewers read it.
+ */
+export function rangeFor(image: DeepImage, { valueRange, onRangeNote }: RangeOptions): Range | null {
+  const { type, isFloat, nominalRange, values } = image;
+  const extent = extentOf(image);
+  const suits = (range: Range): boolean => holds(range, extent, isFloat) && hasContrast(range, extent);
+  const note = (text: string): void => onRangeNote?.(`${text} data.resize.valueRange sets the range (docs/data.md).`);
+  const isNominal =
+    valueRange === undefined && nominalRange !== null && (values instanceof Uint16Array || suits(nominalRange));
+  const fixed = typeof valueRange === 'object' ? valueRange : isNominal ? nominalRange : null;
+  if (fixed !== null) {
+    if (!suits(fixed)) {
+      note(
+        `Some images of ${type} exceed the model's range, ${fixed.join(' to ')}, or use little of it, and lose detail.`,
+      );
+    }
+    return isNominal ? null : fixed;
+  }
+  // A PGM or PPM file with a maximum such as 4,095 states its own range.
+  const isDeclared = values instanceof Uint16Array && nominalRange !== null && nominalRange[1] < 65_535;
+  const usual = isDeclared ? nominalRange : usualRange(extent, isFloat);
+  const how = usual === null ? 'from their lowest to their highest value' : `in the range ${usual.join(' to ')}`;
+  note(`Images of ${type} are read ${how}, which is chosen for each image.`);
+  return usual ?? extent;
+}
+
+/** Maps a range linearly to 0 to 255. Values outside it are clipped, NaN becomes black, and transparent parts white. */
+export function toEightBits(image: DeepImage, [black, white]: Range): Pixels {
+  const { height, width, channels, values, isFloat } = image;
+  const [numPixels, hasAlpha] = [height * width, channels % 2 === 0];
+  const scale = 255 / (white - black);
+  // This array rounds and clips what it is given, and turns NaN into 0.
+  const levels = new Uint8ClampedArray(hasAlpha ? 4 * numPixels : values.length);
+  if (!hasAlpha) {
+    for (let index = 0; index < values.length; index++) levels[index] = ((values[index] as number) - black) * scale;
+    return { height, width, channels: channels as 1 | 3, values: new Uint8Array(levels.buffer) };
+  }
+  // Programs that write float colours from 0 to 255 do the same with alpha.
+  const opaque = !isFloat ? 65_535 : values.some((value, index) => (index + 1) % channels === 0 && value > 2) ? 255 : 1;
+  for (let pixel = 0; pixel < numPixels; pixel++) {
+    for (let colour = 0; colour < 3; colour++) {
+      levels[4 * pixel + colour] =
+        ((values[pixel * channels + (channels === 2 ? 0 : colour)] as number) - black) * scale;
+    }
+    levels[4 * pixel + 3] = ((values[(pixel + 1) * channels - 1] as number) * 255) / opaque;
+  }
+  return flatten(height, width, levels);
+}
