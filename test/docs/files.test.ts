@@ -16,6 +16,7 @@ const EXPLAINED = [
   'events.jsonl',
   'refused.jsonl',
   'profile.json',
+  'trained-on.json',
   'trace.json',
   'ledger.jsonl',
   'flight-record-N.json',

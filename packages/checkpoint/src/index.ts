@@ -51,8 +51,14 @@ export { type ExpectedTensor, mustMatchTensors } from './tensors-match.ts';
 export { verifyCheckpoint } from './verify-checkpoint.ts';
 export { type CheckpointContent, type CheckpointDraft, draftCheckpoint, writeCheckpoint } from './write-checkpoint.ts';
 export { numElements } from '@circlet/common';
-export type { FileAnswer, FileRequest } from './transfer/messages.ts';
+export { type FileAnswer, type FileRequest, TRAINING_RECORD_FILE } from './transfer/messages.ts';
 export { type LocalCheckpoint, type RunFolder, runFolderClient } from './transfer/run-folder-client.ts';
 export { type CheckpointMirror, type RunFolderServer, runFolderServer } from './transfer/run-folder-server.ts';
-export { missingThresholdHint, readModelThreshold, writeModelThreshold } from './model-threshold.ts';
+export {
+  missingThresholdHint,
+  readModelMetadata,
+  readModelThreshold,
+  writeModelMetadata,
+  writeModelThreshold,
+} from './model-threshold.ts';
 export { fileDigest } from './file-digest.ts';

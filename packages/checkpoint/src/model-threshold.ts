@@ -24,9 +24,19 @@ export function readModelThreshold(path: string): Threshold | null {
  *
  * @throws CheckpointDamagedError, CheckpointWriteError
  */
-export async function writeModelThreshold(path: string, threshold: Threshold): Promise<void> {
+export function writeModelThreshold(path: string, threshold: Threshold): Promise<void> {
+  return writeModelMetadata(path, thresholdMetadata(threshold));
+}
+
+/** @throws CheckpointDamagedError */
+export function readModelMetadata(path: string): Readonly<Record<string, string>> {
+  return readHeader(path).metadata;
+}
+
+/** Adds or replaces entries of a model's metadata, as {@link writeModelThreshold} does. */
+export async function writeModelMetadata(path: string, entries: Readonly<Record<string, string>>): Promise<void> {
   const { json, metadata } = readHeader(path);
-  const __metadata__ = { ...metadata, ...thresholdMetadata(threshold) };
+  const __metadata__ = { ...metadata, ...entries };
   const header = frameHeader(JSON.stringify({ ...(JSON.parse(json.toString('utf8')) as object), __metadata__ }));
   async function* pieces(): AsyncGenerator<Uint8Array> {
     yield header;

@@ -15,6 +15,8 @@ export interface EvaluateOptions extends ModelOptions {
   readonly ks?: readonly number[];
   /** Calibrates the threshold of `compare` on these images or pairs, and stores it in the model file. */
   readonly saveThreshold?: boolean;
+  /** Also scores the classes that the model was trained on, and lets their threshold replace a stored one. */
+  readonly includeTrained?: boolean;
 }
 
 /** The object that `circlet evaluate --json` prints. Its metrics depend on the protocol, and are fractions. */
@@ -22,6 +24,9 @@ export interface EvaluateResult {
   readonly protocol: string;
   readonly images: number;
   readonly classes: number;
+  /** Whether the model was trained on none of these classes. It is null if that is unknown. */
+  readonly heldOut: boolean | null;
+  readonly trainedClasses: number;
   /** The number of corrupt images that were skipped. */
   readonly skipped: number;
   readonly recallAt1?: number;

@@ -3,6 +3,7 @@ import { statSync } from 'node:fs';
 import type { ImageShape, Item } from './contract.ts';
 import { systemPath } from './core/file-names.ts';
 import type { ImageDataset, ImageLocation } from './core/image-dataset.ts';
+import { pickEvenly } from './core/pick-evenly.ts';
 import { decodePixels } from './image/decode.ts';
 import { pictureSheet } from './image/picture-sheet.ts';
 import { imageReader } from './image/read-image.ts';
@@ -162,12 +163,6 @@ function sizeKeyOf(location: ImageLocation): string {
   if (location.kind !== 'file') return '';
   const size = statSync(systemPath(location.path), { throwIfNoEntry: false })?.size;
   return `${size} ${(location.landmarks ?? location.box)?.join() ?? ''}`;
-}
-
-/** Picks at most `count` entries at even distances. */
-function pickEvenly<T>(entries: readonly T[], count: number): T[] {
-  const length = Math.min(count, entries.length);
-  return Array.from({ length }, (_, index) => entries[Math.floor((index * entries.length) / length)] as T);
 }
 
 function append<Key>(groups: Map<Key, number[]>, key: Key, index: number): void {

@@ -1,8 +1,12 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { applyOverrides, parseRecipe, presetText } from '@circlet/recipe';
+import { openDataset, splitDataset } from '@circlet/data';
+import { recordTraining } from '@circlet/data/record';
+import { applyOverrides, parseRecipe, presetText, type Recipe } from '@circlet/recipe';
+import { datasetOptionsOf } from '@circlet/training/loader';
 import { afterAll, describe, expect, it } from 'vitest';
+import { measuredItems } from '../src/evaluate/measured-items.ts';
 import { type DataSelection, openEvaluationData, selectImages } from '../src/evaluate/evaluation-data.ts';
 import { arrangeFolds } from '../src/evaluate/path-pairs.ts';
 import { protocolOf } from '../src/evaluate/protocols.ts';
@@ -12,22 +16,29 @@ afterAll(() => rmSync(root, { recursive: true }));
 for (const folder of ['train/a', 'train/b', 'val/a', 'val/b', 'test/c', 'test/d']) {
   const path = join(root, folder, '1.png');
   mkdirSync(dirname(path), { recursive: true });
-  writeFileSync(path, '');
+  writeFileSync(path, folder);
+}
+
+/** Writes a run folder that has nothing but the record of its training. */
+async function modelOf(recipe: Recipe) {
+  const path = mkdtempSync(join(root, '.run-'));
+  writeFileSync(join(path, 'run.json'), '{}');
+  if (recipe.data.source === root) {
+    const split = splitDataset(await openDataset(root, datasetOptionsOf(recipe.data)), recipe.data);
+    writeFileSync(join(path, 'trained-on.json'), JSON.stringify(await recordTraining(split)));
+  }
+  return { path, recipe };
 }
 
 /** Returns the images that `evaluate` would embed for a model that was trained on `trainedOn`. */
 async function evaluated(source: string, trainedOn: string, split?: string) {
   const recipe = applyOverrides(parseRecipe(presetText('emoji-quickstart')), { 'data.source': trainedOn });
   const selection: DataSelection = { kind: undefined, outsideLinks: false, pairs: undefined, split, labels: {} };
-  const { dataset, heldOut } = selectImages(
-    await openEvaluationData(source, recipe, selection),
-    source,
-    recipe,
-    selection,
-  );
+  const whole = await openEvaluationData(source, recipe, selection);
+  const { dataset, statusOf } = await selectImages(whole, source, await modelOf(recipe), selection);
   const unset = { protocol: undefined, pairs: undefined, ks: undefined, reRanking: undefined, curve: undefined };
   const { items } = protocolOf({ ...unset, singleShot: false, share: undefined, data: source })(dataset);
-  return { ids: [...items].map((index) => dataset.items.at(index)?.id), heldOut };
+  return { ids: [...items].map((index) => dataset.items.at(index)?.id), heldOut: (await statusOf(items)).heldOut };
 }
 
 describe('evaluate', () => {
@@ -38,11 +49,11 @@ describe('evaluate', () => {
     ];
     expect(await evaluated(root, root)).toEqual({ ids: test, heldOut: true });
     expect(await evaluated(root, root, 'val')).toEqual({ ids: val, heldOut: false });
-    expect(await evaluated(root, 'emoji')).toEqual({ ids: test, heldOut: false });
-    expect(await evaluated(root, 'emoji', 'val')).toEqual({ ids: val, heldOut: false });
+    expect(await evaluated(root, 'emoji')).toEqual({ ids: test, heldOut: null });
+    expect(await evaluated(root, 'emoji', 'val')).toEqual({ ids: val, heldOut: null });
   });
 
-  it("reads an old run's data with the newest reader if a layout is given, and then calls nothing held out", async () => {
+  it("reads an old run's data with the newest reader if a layout is given, and finds what it trained there", async () => {
     const overrides = { 'data.source': root, 'data.readerVersion': 1 };
     const recipe = applyOverrides(parseRecipe(presetText('emoji-quickstart')), overrides);
     const plain: DataSelection = {
@@ -57,7 +68,8 @@ describe('evaluate', () => {
       const selection = { ...plain, labels: { layout } };
       const dataset = await openEvaluationData(root, recipe, selection);
       expect(dataset.classes).toEqual(['a', 'b', 'c', 'd']);
-      expect(selectImages(dataset, root, recipe, selection).heldOut).toBe(false);
+      const { dataset: selected, statusOf } = await selectImages(dataset, root, await modelOf(recipe), selection);
+      expect((await statusOf(measuredItems(selected))).heldOut).toBe(false);
     }
   });
 

@@ -87,7 +87,8 @@ export async function exportModel({ model, format, out, fold, page, names, plugi
       await writePage(join(path, 'index.html'), { folder: path, name: recipe.name, colours });
     }
   } else {
-    await writeWeights(path, network, tensors, chosen, usage);
+    const { recordMetadata, trainingRecordOf } = await import('@circlet/training/record');
+    await writeWeights(path, network, tensors, chosen, { ...usage, ...recordMetadata(await trainingRecordOf(file)) });
   }
   const [height, width, channels] = network.inputShape;
   const named = format !== 'safetensors' ? '' : `, with the tensor names and layouts of ${chosen}`;

@@ -1,5 +1,6 @@
-import { existsSync, readdirSync, rmSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { TRAINING_RECORD_FILE } from '@circlet/checkpoint';
 import { readTextFile, removePartials } from '@circlet/common';
 import { removeKeys } from '../failover/keys-file.ts';
 import type { Predecessor } from '../failover/predecessor.ts';
@@ -47,10 +48,12 @@ function reopen(directory: RunDirectory): RunDirectory {
   return directory;
 }
 
-/** Writes recipe.yaml and run.json, which describe the run's recipe and hardware. */
+/** Writes recipe.yaml and run.json, which describe the run's recipe and hardware. A resumed run keeps its training record. */
 export function writeRunSettings(options: JobOptions, directory: RunDirectory): void {
   const { numWorkers, numShards, local, resumePath, circletVersion, access } = options;
   directory.write('recipe.yaml', formatJobRecipe(options));
+  const record = options.resumedRun == null ? '' : join(options.resumedRun, TRAINING_RECORD_FILE);
+  if (existsSync(record)) directory.write(TRAINING_RECORD_FILE, readFileSync(record, 'utf8'));
   const settings = {
     circlet: circletVersion,
     node: process.version,

@@ -56,7 +56,9 @@ export async function convertWeights(
     throw new UsageError(`--out: expected a folder or a place for one, got ${out} (${cause.message})`, { cause });
   });
   const { threshold, note } = importedThreshold(file.metadata, recipe.data, matched.initial.length > 0);
-  await writeWeights(model, network, matched.tensors, 'circlet', thresholdMetadata(threshold));
+  const { recordMetadata, trainingRecordOf } = await import('@circlet/training/record');
+  const metadata = { ...thresholdMetadata(threshold), ...recordMetadata(await trainingRecordOf(file.path)) };
+  await writeWeights(model, network, matched.tensors, 'circlet', metadata);
   await writeFile(join(out, 'recipe.yaml'), formatRecipe(recipe));
   const choices = flags.recipe === undefined ? '' : describeChoices(recipe.model);
   const warning = warnOfNewLayer(recipe.model, matched.initial);

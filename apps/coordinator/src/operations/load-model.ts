@@ -16,6 +16,8 @@ export interface LoadedModel extends ModelInfo, AsyncDisposable {
   embed(image: ImageInput, options?: { readonly signal?: AbortSignal }): Promise<Float32Array>;
   embed(images: readonly ImageInput[], options?: { readonly signal?: AbortSignal }): Promise<Float32Array[]>;
   compare(first: ImageInput, second: ImageInput, choice?: ThresholdChoice): Promise<TaskResult<'compare'>>;
+  /** Returns those labels of an index's items that the model was trained on. */
+  trainedLabels(items: readonly { readonly label: string; readonly digest: string | null }[]): Promise<string[]>;
   close(): Promise<void>;
 }
 
@@ -93,6 +95,7 @@ export async function loadModel(
         const result = await inTurn(2, async () => callWorker({ ...call, images: await readBlobs(pair) }));
         return result as TaskResult<'compare'>;
       }),
+    trainedLabels: async (items) => (await import('@circlet/training/record')).trainedLabels(options.model, items),
     close,
     [Symbol.asyncDispose]: close,
   };

@@ -1,7 +1,12 @@
 import { existsSync } from 'node:fs';
 import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
-import { CheckpointDamagedError, CheckpointNoneGoodError, verifyCheckpoint } from '@circlet/checkpoint';
+import {
+  CheckpointDamagedError,
+  CheckpointNoneGoodError,
+  TRAINING_RECORD_FILE,
+  verifyCheckpoint,
+} from '@circlet/checkpoint';
 import { UsageError } from '@circlet/common';
 import { LEDGER_FILE } from '@circlet/ledger';
 import { isS3Url, parseS3Url, s3CacheFolder, s3Folder, type S3Folder, type S3Object } from '@circlet/storage';
@@ -66,7 +71,7 @@ export async function localModel(path: string): Promise<string> {
   const [, run = url, checkpoint = '', file = MODEL] =
     /^(s3:\/\/.+?)(\/checkpoints\/step-\d+)?(?:\/([^/]+\.safetensors))?$/.exec(url) ?? [];
   const name = `${checkpoint}/${file}`.slice(1);
-  const folder = await cachedRun(run, (other) => other === name || other === 'recipe.yaml');
+  const folder = await cachedRun(run, (other) => [name, 'recipe.yaml', TRAINING_RECORD_FILE].includes(other));
   for (const needed of [name, 'recipe.yaml']) {
     if (existsSync(join(folder, needed))) continue;
     throw new UsageError(`--model: expected a finished run or its model, found nothing at ${run}/${needed}`);

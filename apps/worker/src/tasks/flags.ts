@@ -200,6 +200,10 @@ export const EVALUATE_FLAGS: readonly Flag[] = [
     help: 'Calibrate the threshold for “same or different” on these images or pairs, and store it in the model file',
   },
   {
+    name: 'include-trained',
+    help: 'Also score the classes that the model was trained on, and let their threshold replace a stored one',
+  },
+  {
     name: 'part',
     value: 'K/N',
     help: 'Count only the K-th of N parts of MegaFace’s distractors, to spread them over hosts',

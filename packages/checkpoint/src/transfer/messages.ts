@@ -63,6 +63,9 @@ export interface FileAnswer {
   readonly notes?: readonly { readonly level: string; readonly text: string }[];
 }
 
+/** This file of a run's folder records what the run and its ancestors were trained on. */
+export const TRAINING_RECORD_FILE = 'trained-on.json';
+
 export const CHECKPOINT_FILES: readonly string[] = ['model.safetensors', 'optimizer.safetensors', 'state.json'];
 
 /**

@@ -56,7 +56,7 @@ export interface CheckpointMirror {
 }
 
 /** The only files that a worker may store at the top of a run folder. */
-const RUN_FILE = /^(?:model\.safetensors|profile\.json|replicas-step-\d{6,10}\.json)$/;
+const RUN_FILE = /^(?:model\.safetensors|profile\.json|trained-on\.json|replicas-step-\d{6,10}\.json)$/;
 
 /**
  * These operations bypass the queue. `probe`, the test for a shared disk, does so that a joining worker never waits for

@@ -1,12 +1,17 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { writeModelThreshold } from '@circlet/checkpoint';
+import { readModelThreshold, writeModelThreshold } from '@circlet/checkpoint';
 import { WorkerUsageError } from '@circlet/common';
 import type { Threshold } from '@circlet/common/threshold';
 import type { DatasetPairs, ImageDataset, Item } from '@circlet/data';
 import { calibrateThreshold, calibrateThresholdOnPairs } from '@circlet/evaluation';
 import { type Embedded, labelled } from '../embed/embed-items.ts';
+import type { HeldOutStatus } from './held-out-status.ts';
 import { maybeCamerasOf } from './measured-items.ts';
+
+const TRAINED_WARNING = 'The model was trained on some of these classes, so expect more errors on new classes.';
+const UNKNOWN_WARNING =
+  'If the model was trained on some of these classes, which is unknown, expect more errors on new classes.';
 
 /**
  * Calibrates the cosine similarity from which two images count as the same. With query and gallery splits (`part`), a
@@ -33,14 +38,18 @@ export function calibrateOnImages(
     (queryClasses.has(rows.labels[first]) && (cameras === null || cameras[first] !== cameras[second]));
   const threshold = calibrateThreshold({ ...rows, isSamePairValid });
   if (threshold === null || !hasTrainedClasses) return threshold;
-  const warning = 'The model was trained on some of these classes, so expect more errors on new classes.';
-  return { ...threshold, warnings: [...threshold.warnings, warning] };
+  return { ...threshold, warnings: [...threshold.warnings, TRAINED_WARNING] };
 }
 
 /** Refuses what `evaluate --save-threshold` cannot do, before anything is embedded. @throws WorkerUsageError */
 export function assertCalibratable(
   model: string,
-  flags: { readonly flip: boolean; readonly isOfImages: boolean },
+  flags: {
+    readonly flip: boolean;
+    readonly isOfImages: boolean;
+    readonly status: HeldOutStatus;
+    readonly includeTrained: boolean;
+  },
 ): void {
   if (flags.flip) {
     throw new WorkerUsageError(
@@ -57,6 +66,13 @@ export function assertCalibratable(
       `--save-threshold would break the checksum of the checkpoint ${dirname(model)}. Copy its model.safetensors and the run's recipe.yaml to a new folder, and name that with --model.`,
     );
   }
+  const { heldOut, isOwnData, warning } = flags.status;
+  if (heldOut === true || (heldOut === null && !isOwnData) || flags.includeTrained) return;
+  if (readModelThreshold(model)?.warnings.includes(TRAINED_WARNING) === false) {
+    throw new WorkerUsageError(
+      `--save-threshold would replace the stored threshold with one that may flatter the model: ${warning}. Give --data with other classes, or add --include-trained to replace it all the same.`,
+    );
+  }
 }
 
 interface EvaluatedImages extends Embedded {
@@ -64,21 +80,23 @@ interface EvaluatedImages extends Embedded {
   readonly dimension: number;
   /** The listed pairs, as rows of the embeddings. Without them, pairs are made from the labels. */
   readonly pairs: DatasetPairs | undefined;
-  readonly hasTrainedClasses: boolean;
+  readonly status: HeldOutStatus;
 }
 
 /** Calibrates a threshold and stores it in the model file. @throws WorkerUsageError, CheckpointWriteError */
 export async function saveThreshold(model: string, evaluated: EvaluatedImages): Promise<Threshold> {
-  const { dataset, embeddings_ND: embeddings, dimension, pairs, hasTrainedClasses } = evaluated;
-  const threshold =
+  const { dataset, embeddings_ND: embeddings, dimension, pairs, status } = evaluated;
+  const calibrated =
     pairs === undefined
-      ? calibrateOnImages(dataset, evaluated, dimension, hasTrainedClasses)
+      ? calibrateOnImages(dataset, evaluated, dimension, false)
       : calibrateThresholdOnPairs({ embeddings, dimension, pairs: pairs.items, same: pairs.same });
-  if (threshold === null) {
+  if (calibrated === null) {
     throw new WorkerUsageError(
       `--save-threshold found no same pair or no different pair in ${dataset.name}. Give --data with several classes that have at least two images each.`,
     );
   }
+  const doubts = status.heldOut === true ? [] : [status.heldOut === null ? UNKNOWN_WARNING : TRAINED_WARNING];
+  const threshold = { ...calibrated, warnings: [...calibrated.warnings, ...doubts] };
   await writeModelThreshold(realpathSync(model), threshold);
   return threshold;
 }

@@ -22,8 +22,6 @@ export interface EvaluateOptions extends DataSelection, DistractorOptions, Preci
   readonly model: string;
   /** The default is the data that the model was trained on. */
   readonly data?: string | undefined;
-  /** The benchmark's rules of evaluation. The default is verification if there are pairs, and retrieval otherwise. */
-  readonly protocol?: string | undefined;
   /** Adds the embedding of each image's mirror image. */
   readonly flip?: boolean;
   /** Further values of K for Recall@K and CMC@K. As text, they read `1,10,100`. */
@@ -50,6 +48,9 @@ export interface Evaluation {
   readonly protocol: string;
   readonly images: number;
   readonly classes: number;
+  /** Whether the model was trained on none of these classes. It is null if that is unknown. */
+  readonly heldOut: boolean | null;
+  readonly trainedClasses: number;
   /** The number of corrupt images that were skipped. */
   readonly skipped: number;
   readonly [metric: string]: unknown;
@@ -57,7 +58,7 @@ export interface Evaluation {
 
 /** Evaluates a trained model on images. @throws WorkerUsageError, and the errors of the data, the model and the protocol */
 export async function evaluateModel(options: EvaluateOptions): Promise<Evaluation> {
-  const { print, threads, flip = false, singleShot = false } = options;
+  const { print, threads, flip = false, singleShot = false, includeTrained = false } = options;
   const [ks, reRanking] = [kList(options.ks), reRankingOf(options.reRank)];
   const model = findModel(options.model, options);
   model.caveats.forEach((caveat) => print(caveat));
@@ -75,12 +76,14 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
   });
   const { directory } = locateTensorflow();
   await using fullDataset = await openEvaluationData(source, recipe, options);
-  const { dataset, heldOut, hasTrainedClasses = false, notes } = selectImages(fullDataset, source, recipe, options);
+  const { dataset, notes, statusOf } = await selectImages(fullDataset, source, model, options);
   // The protocol gives the images to embed first (`items`), how many more `score` embeds itself (`numFurther`), and the
   // pairs that a threshold can be calibrated on (`calibration`). Shapes: N = images, D = embedding dimension.
   const { items, numFurther = 0, calibration, score } = protocol(dataset);
+  const status = await statusOf(items);
   const calibrates = options.saveThreshold === true;
-  if (calibrates) assertCalibratable(model.path, { flip, isOfImages: calibration !== undefined });
+  if (calibrates)
+    assertCalibratable(model.path, { flip, isOfImages: calibration !== undefined, status, includeTrained });
   // An unwritable file is reported now, before hours of embedding.
   if (options.curve !== undefined) writeCurve(options.curve, undefined);
   const tensors = await readEmbeddingTensors(model.path);
@@ -131,15 +134,20 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
     data: dataset.name,
     images: items_N.length,
     classes: new Set(labelsOf(dataset, items)).size,
+    heldOut: status.heldOut,
+    trainedClasses: status.trainedClasses,
     skipped: loader.skipped.length + (numBrokenElsewhere as number),
   };
-  print(`${subject.images} images of ${subject.classes}${heldOut ? ' held-out' : ''} classes in ${fullDataset.name}`);
+  print(
+    `${subject.images} images of ${subject.classes}${status.heldOut === true && status.isOwnData ? ' held-out' : ''} classes in ${fullDataset.name}`,
+  );
   notes.forEach((note) => print(note));
+  if (status.warning !== null) print(status.warning);
   fullDataset.caveats.forEach((caveat) => print(caveat));
   if (subject.skipped > 0) print(`${subject.skipped} corrupt images were skipped`);
   scoreLines({ ...scored, conventions: named.conventions }).forEach((line) => print(line));
   const pairs = calibration === 'labels' ? undefined : calibration;
-  const evaluated = { dataset, embeddings_ND, items_N, dimension, pairs, hasTrainedClasses };
+  const evaluated = { dataset, embeddings_ND, items_N, dimension, pairs, status };
   const savedThreshold = calibrates ? await saveThreshold(model.path, evaluated) : undefined;
   if (savedThreshold !== undefined) {
     [...thresholdLines(savedThreshold), `The threshold is stored in ${model.path}`].forEach((line) => print(line));

@@ -1,0 +1,158 @@
+// A training record says what a model and its ancestors were trained on. It holds hashes, so it names no class, and it
+// depends on no path or position (docs/file-formats.md).
+import { createHash } from 'node:crypto';
+import { isRecord } from '@circlet/common';
+import { FINGERPRINT_BYTES, gatherImages, imageFingerprints, type Images } from '../copies/fingerprints.ts';
+import { indexByClass, itemsOfClass } from '../core/class-index.ts';
+import { wrapperDepth } from '../core/class-level.ts';
+import { looseClassKey } from '../core/describe.ts';
+import type { ImageDataset } from '../core/image-dataset.ts';
+import { pickEvenly } from '../core/pick-evenly.ts';
+import { type DatasetSplit, sharedClasses } from '../core/split.ts';
+import { partOfName } from '../core/split-names.ts';
+import { TooManyBrokenImagesError } from '../errors.ts';
+import { type DigestOptions, imageDigests } from '../image/digest.ts';
+
+export interface RecordedClass {
+  /** This is the hash of the class's name. */
+  readonly name: string;
+  /** These are the digests of some or all of its images, end to end. */
+  readonly images: string;
+  /** This is the perceptual fingerprint of the first of them in base64, by which a resized copy is recognized. */
+  readonly thumbnail?: string | undefined;
+}
+
+export interface RecordedRun {
+  /** The classes that validated count as trained. */
+  readonly trained: readonly RecordedClass[];
+  readonly heldOut: readonly RecordedClass[];
+  /** Whether every trained image has its digest here. */
+  readonly hasAllImages: boolean;
+}
+
+export interface TrainingRecord {
+  readonly format: 1;
+  readonly runs: readonly RecordedRun[];
+  /** This is false if it is unknown what one of the runs was trained on. */
+  readonly isComplete: boolean;
+}
+
+/** Names and digests are cut to this many hex digits. */
+export const HASH_DIGITS = 12;
+/** Each side of a run keeps about this many digests, but at least one for each class. */
+const MAX_DIGESTS = 20_000;
+const MAX_THUMBNAILS = 500;
+
+export const UNKNOWN_TRAINING: TrainingRecord = { format: 1, runs: [], isComplete: false };
+
+/** Records the two sides of a run's data. @throws DataStorageError */
+export async function recordTraining(
+  { train, unseen }: DatasetSplit,
+  options: DigestOptions = {},
+): Promise<TrainingRecord> {
+  const trained = await recordClasses(train, new Set(), options);
+  const heldOut = unseen === null ? [] : await recordClasses(unseen, new Set(sharedClasses(train, unseen)), options);
+  const pictured = [...pickEvenly(trained, MAX_THUMBNAILS), ...pickEvenly(heldOut, MAX_THUMBNAILS)];
+  const images = gatherImages(pictured.length, (at) => (pictured[at] as SampledClass).first);
+  const fingerprints = await thumbnailsOf(images, options);
+  pictured.forEach((sampled, at) => {
+    sampled.thumbnail = fingerprints.toString('base64', at * FINGERPRINT_BYTES, (at + 1) * FINGERPRINT_BYTES);
+  });
+  const stored = ({ first: _, ...recorded }: SampledClass): RecordedClass => recorded;
+  const run = {
+    trained: trained.map(stored),
+    heldOut: heldOut.map(stored),
+    hasAllImages: train.items.length <= MAX_DIGESTS,
+  };
+  return { format: 1, runs: [run], isComplete: true };
+}
+
+/** Returns the images' perceptual fingerprints, which are blank if hardly any image can be decoded. */
+export async function thumbnailsOf(images: Images, options: DigestOptions): Promise<Buffer> {
+  try {
+    return Buffer.from(await imageFingerprints(images, options));
+  } catch (error) {
+    if (error instanceof TooManyBrokenImagesError) return Buffer.alloc(images.items.length * FINGERPRINT_BYTES);
+    throw error;
+  }
+}
+
+interface SampledClass extends RecordedClass {
+  readonly first: readonly [ImageDataset, number];
+  thumbnail?: string;
+}
+
+async function recordClasses(
+  dataset: ImageDataset,
+  skipped: ReadonlySet<string>,
+  options: DigestOptions,
+): Promise<SampledClass[]> {
+  const { classes, items } = dataset;
+  const byClass = indexByClass(dataset);
+  const perClass = items.length <= MAX_DIGESTS ? Infinity : Math.max(1, Math.floor(MAX_DIGESTS / classes.length));
+  const samples = classes.map((name, index) =>
+    skipped.has(name) ? [] : pickEvenly(itemsOfClass(byClass, index), perClass),
+  );
+  const digests = await imageDigests(dataset, { ...options, items: samples.flat() });
+  const names = nameKeys(classes).map(hashOfName);
+  let position = 0;
+  return samples.flatMap((sample, index) => {
+    const readable = sample.flatMap((item) => {
+      const digest = digests[position++]?.slice(0, HASH_DIGITS);
+      return digest === undefined ? [] : [{ item, digest }];
+    });
+    if (readable[0] === undefined) return [];
+    const images = readable.map(({ digest }) => digest).join('');
+    return [{ name: names[index] as string, images, first: [dataset, readable[0].item] as const }];
+  });
+}
+
+/** Returns class names without what differs between copies of a data set: outer and split folders, case and leading zeros. */
+export function nameKeys(classes: readonly string[]): string[] {
+  const wrappers = classes.length > 1 ? wrapperDepth(classes) : 0;
+  return classes.map((name) => {
+    if (!name.includes('/')) return looseClassKey(name).replace(/^0+(?=\d+$)/, '');
+    const folders = name
+      .split('/')
+      .slice(wrappers)
+      .filter((folder, at, all) => at === all.length - 1 || partOfName(folder) === undefined);
+    return looseClassKey(folders.join('/')).replace(/^0+(?=\d+$)/, '');
+  });
+}
+
+export function hashOfName(key: string): string {
+  return createHash('sha256').update(key).digest('hex').slice(0, HASH_DIGITS);
+}
+
+/** Joins the records of a model and its ancestors. A run that occurs twice is kept once. */
+export function mergeRecords(records: readonly TrainingRecord[]): TrainingRecord {
+  const runs = new Map<string, RecordedRun>();
+  for (const run of records.flatMap((record) => record.runs)) {
+    const key = JSON.stringify(run, withoutThumbnails);
+    if (!runs.has(key)) runs.set(key, run);
+  }
+  return { format: 1, runs: [...runs.values()], isComplete: records.every(({ isComplete }) => isComplete) };
+}
+
+/** This replacer for `JSON.stringify` leaves out the thumbnails, which must not travel with a model. */
+export function withoutThumbnails(key: string, value: unknown): unknown {
+  return key === 'thumbnail' ? undefined : value;
+}
+
+/** Parses a record. A damaged one, or one of a newer format, says that the training data is unknown. */
+export function parseTrainingRecord(json: string): TrainingRecord {
+  let record: unknown;
+  try {
+    record = JSON.parse(json);
+  } catch {
+    return UNKNOWN_TRAINING;
+  }
+  const isClass = (value: unknown): boolean =>
+    isRecord(value) &&
+    [value['name'], value['images'], value['thumbnail'] ?? ''].every((text) => typeof text === 'string');
+  const isRun = (value: unknown): boolean =>
+    isRecord(value) && [value['trained'], value['heldOut']].every((side) => Array.isArray(side) && side.every(isClass));
+  const isValid =
+    isRecord(record) && record['format'] === 1 && Array.isArray(record['runs']) && record['runs'].every(isRun);
+  return isValid ? (record as TrainingRecord) : UNKNOWN_TRAINING;
+}

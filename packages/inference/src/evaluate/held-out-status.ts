@@ -1,0 +1,75 @@
+import { readable } from '@circlet/common';
+import type { ImageDataset } from '@circlet/data';
+import { findTrainedImages, type Overlap, type TrainingRecord } from '@circlet/data/record';
+
+/** Whether some scored images are of classes that the model has not been trained on. */
+export interface HeldOutStatus {
+  /** This is null if it cannot be told. */
+  readonly heldOut: boolean | null;
+  readonly trainedClasses: number;
+  /** Whether the images come from the model's own data, of which they are the held-out part. */
+  readonly isOwnData: boolean;
+  /** This sentence qualifies a score that is not known to be held out. */
+  readonly warning: string | null;
+}
+
+interface Evidence {
+  readonly record: TrainingRecord;
+  readonly overlap: Overlap;
+  /** Whether the data lies where the model's training data lay. */
+  readonly isTrainingSource: boolean;
+}
+
+/** Judges the `items` of a data set by the model's training record. */
+export async function heldOutStatus(
+  dataset: ImageDataset,
+  items: Int32Array,
+  evidence: Evidence,
+): Promise<HeldOutStatus> {
+  const { record, overlap, isTrainingSource } = evidence;
+  const labelOf = (item: number): string => dataset.classes[dataset.items.at(item)?.classIndex as number] as string;
+  const classes = [...new Set(Array.from(items, labelOf))].filter((name) => name !== '');
+  const trained = classes.filter((name) => overlap.trained.has(name));
+  const isOwnData = isTrainingSource || overlap.trained.size + overlap.heldOut.size > 0;
+  const status = (heldOut: boolean | null, warning: string | null): HeldOutStatus => ({
+    heldOut,
+    trainedClasses: trained.length,
+    isOwnData,
+    warning,
+  });
+  if (trained.length > 0) {
+    return status(
+      false,
+      `${trained.length} of these classes were also trained, so they are not held out: ${someOf(trained)}`,
+    );
+  }
+  // The images of a list of pairs may have no class.
+  const { size } = await findTrainedImages(
+    record,
+    dataset,
+    items.filter((item) => labelOf(item) === ''),
+  );
+  if (size > 0) return status(false, `the model was trained on ${size} of these images, so they are not held out`);
+  if (!record.isComplete) {
+    const why = isTrainingSource
+      ? 'the data has changed since a run that kept no record of it'
+      : 'the model has no full record of its training data';
+    return status(null, `it is unknown whether these classes are held out, because ${why}`);
+  }
+  // The classes of a benchmark's pairs are mere numbers.
+  const namesakes = dataset.pairs === undefined ? classes.filter((name) => overlap.namesakes.has(name)) : [];
+  if (namesakes.length === 0) return status(true, null);
+  return status(
+    true,
+    `${namesakes.length} classes share only their names with classes of the training data (${someOf(namesakes)}), and count as other classes. If they are the same, expect more errors on new classes`,
+  );
+}
+
+function someOf(names: readonly string[]): string {
+  return (
+    names
+      .slice(0, 3)
+      .map((name) => readable(name, 60))
+      .join(', ') + (names.length > 3 ? ', …' : '')
+  );
+}

@@ -1,0 +1,55 @@
+import { type DatasetSplit, type ImageDataset, splitDataset, subset } from '@circlet/data';
+import { findOverlap, mergeRecords, pickEvenly, recordTraining, type TrainingRecord } from '@circlet/data/record';
+import type { Recipe } from '@circlet/recipe';
+import { recordInFolder, trainingRecordOf } from './model-record.ts';
+
+/** This many training classes show whether the data is that of an ancestor, under the same class names. */
+const SAMPLED_CLASSES = 100;
+
+/** What a run inherits from the model that it starts from, and what it passes on. */
+export interface RunRecord {
+  /** These evaluated classes were trained by an ancestor. */
+  readonly trainedBefore: ReadonlySet<string>;
+  readonly warnings: readonly string[];
+  /** Returns the record of this run and its ancestors. The first call reads the images that it samples. */
+  readonly trainingRecord: () => Promise<TrainingRecord>;
+}
+
+/** @param runFolder - A resumed run finds its ancestors there, if the initial weights are gone. */
+export async function runRecord(
+  dataset: ImageDataset,
+  { unseen }: DatasetSplit,
+  {
+    source,
+    recipe,
+    runFolder,
+  }: { readonly source: string; readonly recipe: Recipe; readonly runFolder?: string | undefined },
+): Promise<RunRecord> {
+  const { initialWeights } = recipe.model;
+  const resumed = initialWeights === null || runFolder === undefined ? null : recordInFolder(runFolder);
+  const ancestors =
+    (await trainingRecordOf(initialWeights, source)) ?? (resumed && { ...resumed, runs: resumed.runs.slice(1) });
+  const trainedBefore = new Set<string>();
+  const warnings: string[] = [];
+  if (ancestors !== null && unseen !== null) {
+    const compared = new Set([...unseen.classes, ...pickEvenly(dataset.classes, SAMPLED_CLASSES)]);
+    const classIndices = dataset.classes.flatMap((name, index) => (compared.has(name) ? index : []));
+    const { trained } = await findOverlap(ancestors, subset(dataset, classIndices, dataset.name, ''));
+    for (const name of unseen.classes) if (trained.has(name)) trainedBefore.add(name);
+    if (trainedBefore.size > 0) {
+      warnings.push(
+        `the starting model was trained on ${trainedBefore.size} of the ${unseen.classes.length} evaluated classes, so they are not held out`,
+      );
+    } else if (!ancestors.isComplete) {
+      warnings.push(
+        'it is unknown what the starting model was trained on, so the evaluated classes may not be held out',
+      );
+    }
+  }
+  let record: Promise<TrainingRecord> | undefined;
+  const makeRecord = async (): Promise<TrainingRecord> => {
+    const own = await recordTraining(splitDataset(dataset, recipe.data));
+    return ancestors === null ? own : mergeRecords([own, ancestors]);
+  };
+  return { trainedBefore, warnings, trainingRecord: () => (record ??= makeRecord()) };
+}
