@@ -9,11 +9,14 @@ import { MAX_SUMMARY_BYTES } from '../run-folder/limits.ts';
 export const SUMMARY_FILE = 'summary.json';
 const MODEL_FILE = 'model.safetensors';
 
-/** Returns whether a run has a model whose summary is missing or older than the model. */
+/**
+ * Returns whether a run has a model whose summary is missing or older than the model. The times are those of the last
+ * status change, because a model that was moved here keeps its modification time.
+ */
 export function lacksSummary(folder: string): boolean {
   const [model, summary] = [join(folder, MODEL_FILE), join(folder, SUMMARY_FILE)];
   if (!existsSync(model)) return false;
-  return !existsSync(summary) || statSync(summary).mtimeMs < statSync(model).mtimeMs;
+  return !existsSync(summary) || statSync(summary).ctimeMs < statSync(model).ctimeMs;
 }
 
 /** Reads a run's summary, or returns null if it has none. @throws UsageError when it is invalid */
