@@ -1,4 +1,4 @@
-"""What several peers share: ResNet50 for re-identification with torchvision's names, and a reader of safetensors files."""
+"""What several peers share: ResNet50 for re-identification with torchvision's names, DINOv2's ViT-S/14 with timm's, and a reader of safetensors files."""
 import json
 
 import torch
@@ -48,6 +48,48 @@ class ResNet50(nn.Module):
         x = self.pool(F.relu(self.bn1(self.conv1(x))))
         x = self.layer4(self.layer3(self.layer2(self.layer1(x))))
         return self.bottleneck(x.mean((2, 3)))
+
+
+class LayerScale(nn.Module):
+    def __init__(self, features):
+        super().__init__()
+        self.gamma = nn.Parameter(torch.ones(features))
+
+    def forward(self, x):
+        return x * self.gamma
+
+
+class TransformerBlock(nn.Module):
+    def __init__(self, features, heads):
+        super().__init__()
+        self.heads = heads
+        self.norm1, self.norm2 = nn.LayerNorm(features, 1e-6), nn.LayerNorm(features, 1e-6)
+        self.attn = nn.ModuleDict({"qkv": nn.Linear(features, 3 * features), "proj": nn.Linear(features, features)})
+        self.mlp = nn.ModuleDict({"fc1": nn.Linear(features, 4 * features), "fc2": nn.Linear(4 * features, features)})
+        self.ls1, self.ls2 = LayerScale(features), LayerScale(features)
+
+    def forward(self, x):
+        q, k, v = self.attn.qkv(self.norm1(x)).unflatten(2, (3, self.heads, -1)).permute(2, 0, 3, 1, 4).unbind()
+        x = x + self.ls1(self.attn.proj(F.scaled_dot_product_attention(q, k, v).transpose(1, 2).flatten(2)))
+        return x + self.ls2(self.mlp.fc2(F.gelu(self.mlp.fc1(self.norm2(x)))))
+
+
+class ViT(nn.Module):
+    def __init__(self, features=384, grid=37):
+        super().__init__()
+        self.grid = grid
+        self.patch_embed = nn.ModuleDict({"proj": nn.Conv2d(3, features, 14, 14)})
+        self.cls_token = nn.Parameter(torch.zeros(1, 1, features))
+        self.pos_embed = nn.Parameter(torch.zeros(1, 1 + grid * grid, features))
+        self.blocks = nn.Sequential(*(TransformerBlock(features, 6) for _ in range(12)))
+        self.norm = nn.LayerNorm(features, 1e-6)
+
+    def forward(self, x):
+        patches = self.patch_embed.proj(x)
+        stored = self.pos_embed[:, 1:].unflatten(1, (self.grid, self.grid)).permute(0, 3, 1, 2)
+        patches = patches + F.interpolate(stored, patches.shape[2:], mode="bicubic")
+        first = (self.cls_token + self.pos_embed[:, :1]).expand(x.shape[0], -1, -1)
+        return self.norm(self.blocks(torch.cat([first, patches.flatten(2).transpose(1, 2)], 1))[:, 0])
 
 
 def tensors_of(path):

@@ -1,7 +1,8 @@
 """Peer: one training step, or inference of a batch, in PyTorch, on the CPU or (--device=cuda) on a GPU, alone or as one rank of DistributedDataParallel over Gloo or NCCL.
 
 r18 to r200: IResNet at 112x112 with class-level Circle loss (gamma 256, m 0.25). reid50: ResNet50, last stride 1, BNNeck, at
-256x128 with the pair-level form (gamma 128, m 0.25), four images of each class.
+256x128 with the pair-level form (gamma 128, m 0.25), four images of each class. vit: DINOv2's ViT-S/14 at 224x224
+with the same loss, fused attention and AdamW.
 
 Images, labels and, with --weights, first weights are those of src/step/training-step.ts, so losses and gradients of both are equal.
 
@@ -12,7 +13,8 @@ each step with a barrier that is not timed. Ends with its stdin.
 
 --mode=embed: inference as PyTorch has it at its best: traced, frozen, batch norms folded and weights in oneDNN's layout
 (torch.jit.optimize_for_inference); checked against the module itself before it is timed. Its loss is the sum of the sizes of all
-values of the embeddings, and there is no gradient."""
+values of the embeddings, and there is no gradient. The ViT runs eagerly, in batches of 8 on a CPU, as it is usually served.
+--openvino compiles the network with OpenVINO instead."""
 import argparse
 import json
 import math
@@ -28,15 +30,16 @@ import torch.nn.functional as F
 from torch.distributed.algorithms.ddp_comm_hooks.powerSGD_hook import PowerSGDState, powerSGD_hook
 
 from class_circle import class_circle
-from networks import ResNet50, stage, tensors_of
+from networks import ResNet50, ViT, stage, tensors_of
 
 parser = argparse.ArgumentParser()
-parser.add_argument("--net", choices=["r18", "r34", "r50", "r100", "r200", "reid50"], required=True)
+parser.add_argument("--net", choices=["r18", "r34", "r50", "r100", "r200", "reid50", "vit"], required=True)
 parser.add_argument("--batch", type=int, required=True)
 parser.add_argument("--precision", choices=["fp32", "bf16"], required=True)
 parser.add_argument("--threads", type=int, required=True)
 parser.add_argument("--classes", type=int, required=True)
 parser.add_argument("--mode", choices=["train", "embed"], default="train")
+parser.add_argument("--openvino", action="store_true")
 parser.add_argument("--device", choices=["cpu", "cuda"], default="cpu")
 parser.add_argument("--rank", type=int, default=0)
 parser.add_argument("--size", type=int, default=1)
@@ -118,6 +121,8 @@ class Model(nn.Module):
         super().__init__()
         if args.net == "reid50":
             self.net, self.head = ResNet50(), None
+        elif args.net == "vit":
+            self.net, self.head = ViT(), None
         else:
             self.net, self.head = IResNet(BLOCKS[args.net]), nn.Parameter(torch.randn(args.classes, 512) * 0.01)
 
@@ -157,8 +162,11 @@ if args.size > 1:
     if args.power_sgd > 0:
         state = PowerSGDState(None, matrix_approximation_rank=args.power_sgd, start_powerSGD_iter=2)
         model.register_comm_hook(state, powerSGD_hook)
-optimizer = torch.optim.SGD(model.parameters(), lr=0.01, momentum=0.9, weight_decay=5e-4)
-height, width = (256, 128) if args.net == "reid50" else (112, 112)
+if args.net == "vit":
+    optimizer = torch.optim.AdamW(model.parameters(), lr=1e-5, weight_decay=0.01)
+else:
+    optimizer = torch.optim.SGD(model.parameters(), lr=0.01, momentum=0.9, weight_decay=5e-4)
+height, width = {"reid50": (256, 128), "vit": (224, 224)}.get(args.net, (112, 112))
 mean, deviation = (
     (torch.tensor([123.675, 116.28, 103.53]), torch.tensor([58.395, 57.12, 57.375])) if args.net == "reid50" else (127.5, 127.5)
 )
@@ -170,6 +178,15 @@ del pixels
 
 def folded(net):
     net.eval()
+    if args.openvino:
+        import openvino
+
+        converted = openvino.convert_model(net, example_input=images[:8], input=list(images[:8].shape))
+        options = {"INFERENCE_PRECISION_HINT": args.precision.replace("fp", "f"), "INFERENCE_NUM_THREADS": args.threads}
+        compiled = openvino.compile_model(converted, "CPU", options)
+        return lambda batch: torch.cat([torch.from_numpy(compiled(part.contiguous().numpy())[0]) for part in batch.split(8)])
+    if args.net == "vit":
+        return lambda batch: torch.cat([net(part) for part in batch.split(8 if args.device == "cpu" else len(batch))])
     with torch.no_grad(), torch.autocast(args.device, dtype=torch.bfloat16, enabled=args.precision == "bf16", cache_enabled=False):
         fast = torch.jit.optimize_for_inference(torch.jit.freeze(torch.jit.trace(net, images)))
         with torch.autocast(args.device, enabled=False):
@@ -186,10 +203,10 @@ def embed(net):
 
 
 places = first + torch.arange(args.batch)
-labels = (places // 4 if args.net == "reid50" else places * 7919 % args.classes).to(args.device)
+labels = (places // 4 if args.net in ("reid50", "vit") else places * 7919 % args.classes).to(args.device)
 if args.mode == "embed":
     frozen = folded(model.net)
-where = f" on {torch.cuda.get_device_name()}" if args.device == "cuda" else ""
+where = f" on {torch.cuda.get_device_name()}" if args.device == "cuda" else " with OpenVINO" if args.openvino else ""
 print(json.dumps({"version": f"torch {torch.__version__}{where}"}), flush=True)
 for _ in sys.stdin:
     if args.size > 1:

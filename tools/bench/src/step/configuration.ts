@@ -1,8 +1,8 @@
-export const NETWORKS = ['r18', 'r34', 'r50', 'r100', 'r200', 'reid50'] as const;
+export const NETWORKS = ['r18', 'r34', 'r50', 'r100', 'r200', 'reid50', 'vit'] as const;
 
 /**
  * `r18` to `r200` are IResNets at 112×112, by default with class-level Circle loss. `reid50` is a ResNet50 at 256×128
- * with the pair-level loss.
+ * with the pair-level loss, and `vit` is DINOv2's ViT-S/14 at 224×224 with that loss and AdamW.
  */
 export type NetworkName = (typeof NETWORKS)[number];
 
@@ -29,6 +29,10 @@ export interface StepConfiguration {
 /** A benchmark times either a training step or inference. */
 export type Mode = 'train' | 'embed';
 
+export function isPairLevel({ network, pairLevel }: { network: NetworkName; pairLevel?: true | undefined }): boolean {
+  return network === 'reid50' || network === 'vit' || pairLevel === true;
+}
+
 /** Lists the reasons why a batch size does not suit a network. */
 export function batchProblems(
   { network, batch, pairLevel }: Pick<StepConfiguration, 'network' | 'batch' | 'pairLevel'>,
@@ -39,7 +43,7 @@ export function batchProblems(
       ? []
       : [`--batch-size must be a multiple of ${EMBED_BATCH} with --mode=embed, got ${batch}`];
   }
-  return (network === 'reid50' || pairLevel === true) && (batch < 8 || batch % 4 !== 0)
+  return isPairLevel({ network, pairLevel }) && (batch < 8 || batch % 4 !== 0)
     ? [
         `--batch-size must be a multiple of 4, at least 8, for a pair-level loss (four images of each class), got ${batch}`,
       ]
@@ -71,12 +75,12 @@ export function computedHere(configurations: readonly StepConfiguration[], hasBf
 }
 
 /** These configurations run with `--full`. */
-export const WHOLE_TABLE: readonly StepConfiguration[] = (['r18', 'r34', 'r50', 'r100', 'reid50'] as const).flatMap(
-  (network) => [8, 32].flatMap((batch) => PRECISIONS.map((precision) => ({ network, batch, precision }))),
-);
+export const WHOLE_TABLE: readonly StepConfiguration[] = (
+  ['r18', 'r34', 'r50', 'r100', 'reid50', 'vit'] as const
+).flatMap((network) => [8, 32].flatMap((batch) => PRECISIONS.map((precision) => ({ network, batch, precision }))));
 
 /** These configurations take about ten minutes on two cores. */
-export const SHORT_TABLE: readonly StepConfiguration[] = (['r18', 'r50', 'r100', 'reid50'] as const).flatMap(
+export const SHORT_TABLE: readonly StepConfiguration[] = (['r18', 'r50', 'r100', 'reid50', 'vit'] as const).flatMap(
   (network) => PRECISIONS.map((precision) => ({ network, batch: 8, precision })),
 );
 
@@ -94,7 +98,7 @@ function gpuRows(networks: readonly NetworkName[]): StepConfiguration[] {
 export const EMBED_BATCH = 32;
 
 /** These networks are timed for inference, and all of them with `--full`. */
-export const EMBED_TABLE: readonly StepConfiguration[] = embeddings(['r18', 'r50', 'r100', 'reid50']);
+export const EMBED_TABLE: readonly StepConfiguration[] = embeddings(['r18', 'r50', 'r100', 'reid50', 'vit']);
 export const WHOLE_EMBED_TABLE: readonly StepConfiguration[] = embeddings(NETWORKS);
 
 function embeddings(networks: readonly NetworkName[]): StepConfiguration[] {

@@ -16,20 +16,23 @@ export interface StepOptions {
   readonly classes: number;
   /** A Python that has PyTorch, or null to time only Circlet. */
   readonly peerPython: string | null;
+  /** Whether the peer compiles its network with OpenVINO. It needs one configuration and `--mode=embed`. */
+  readonly openvino: boolean;
   /** Prints the results as one JSON object on the last line. */
   readonly json: boolean;
 }
 
 export const USAGE: string = `Times training steps with Circle loss, or evaluation, and PyTorch's in turn. Ratios are PyTorch's time over ours: above 1 is faster.
 
-  npx nx run bench:step --peer-python=python3                     a table: four networks, in fp32 and, where the processor has it, bf16
+  npx nx run bench:step --peer-python=python3                     a table: five networks, in fp32 and, where the processor has it, bf16
   npx nx run bench:step --depth=100 --precision=bf16 --peer-python=python3     one row, pair by pair
   npx nx run bench:embed --peer-python=python3                    evaluation: embeddings of 32 images
 
   --mode=MODE        train or embed (default train); bench:embed is bench:step with --mode=embed
-  --full             the whole table: batches of 8 and 32, five networks (hours on two cores)
+  --full             the whole table: batches of 8 and 32, six networks (hours on two cores)
   --net=NAME         ${NETWORKS.join(', ')}: IResNet at 112×112 with class-level
-                     Circle loss, ResNet50 at 256×128 with the pair-level form (default r100)
+                     Circle loss, ResNet50 at 256×128 and DINOv2 ViT-S/14 at
+                     224×224 with the pair-level form (default r100)
   --depth=N          the same as --net=rN
   --precision=P      fp32 or bf16 (default fp32)
   --batch-size=N     images in a step (default 8; ${EMBED_BATCH}, or a multiple, to embed); --batch works too where Nx does not take it for its own
@@ -38,6 +41,7 @@ export const USAGE: string = `Times training steps with Circle loss, or evaluati
   --pairs=N          timed steps of each side (default 5)
   --classes=N        classes of the head (default 1000)
   --peer-python=PATH Python that can import torch; without it only our figures
+  --openvino         with --mode=embed and --net, the peer runs in OpenVINO, which that Python must have
   --json             one JSON object as the last line
   --help             this text`;
 
@@ -60,7 +64,7 @@ export function parseOptions(args: readonly string[]): StepOptions | null {
       'peer-python',
       'recompute',
     ],
-    switches: ['full', 'json'],
+    switches: ['full', 'json', 'openvino'],
     usage: USAGE,
   });
   if (flags === null) return null;
@@ -70,6 +74,9 @@ export function parseOptions(args: readonly string[]): StepOptions | null {
   if (single !== null && flags.isSet('full')) {
     flags.problems.push('--full is for the table; leave out --net, --depth, --precision, --batch-size and --recompute');
   }
+  if (flags.isSet('openvino') && (mode !== 'embed' || single === null || !flags.isSet('peer-python'))) {
+    flags.problems.push('--openvino needs --mode=embed, --net and --peer-python');
+  }
   const options: StepOptions = {
     mode: mode === 'embed' ? 'embed' : 'train',
     single,
@@ -78,6 +85,7 @@ export function parseOptions(args: readonly string[]): StepOptions | null {
     pairs: flags.count('pairs', 5),
     classes: flags.count('classes', 1000),
     peerPython: flags.text('peer-python') ?? null,
+    openvino: flags.isSet('openvino'),
     json: flags.isSet('json'),
   };
   flags.mustBeRight();

@@ -2,7 +2,8 @@ import { fileURLToPath } from 'node:url';
 import { startLineProcess } from '../line-process.ts';
 import type { Outcome } from './agreement.ts';
 import { firstWeights } from './first-weights.ts';
-import { type Mode, nameOf, type StepConfiguration } from './configuration.ts';
+import { nameOf, type StepConfiguration } from './configuration.ts';
+import type { StepOptions } from './options.ts';
 
 /** PyTorch in a separate process, which is idle between its steps. */
 export interface Peer extends AsyncDisposable {
@@ -23,7 +24,7 @@ export interface PeerStep extends Outcome {
 export async function startPeer(
   python: string,
   configuration: StepConfiguration,
-  { mode, threads, classes }: { readonly mode: Mode; readonly threads: number; readonly classes: number },
+  { mode, threads, classes, openvino }: Pick<StepOptions, 'mode' | 'threads' | 'classes' | 'openvino'>,
   device: 'cpu' | 'cuda',
 ): Promise<Peer> {
   const { network, batch, precision } = configuration;
@@ -33,6 +34,7 @@ export async function startPeer(
   const peer = startLineProcess(`the peer at ${nameOf({ network, batch, precision })}`, python, [
     script,
     ...Object.entries(values).map(([name, value]) => `--${name}=${value}`),
+    ...(openvino ? ['--openvino'] : []),
   ]);
   const ready = await peer.next();
   return {

@@ -3,7 +3,7 @@ import { applyOverrides, parseRecipe, presetText, type Recipe, withBf16Buckets }
 import type { MeasuredStep } from '@circlet/prediction';
 import type { Engine } from '@circlet/tensorflow';
 import { createTrainer, type PendingStep, planShards, stepBallot } from '@circlet/training';
-import type { StepConfiguration } from './configuration.ts';
+import { isPairLevel, type StepConfiguration } from './configuration.ts';
 
 /**
  * These steps are not timed. The first optimizes the graph and compiles oneDNN's kernels, and the second fills caches.
@@ -22,6 +22,16 @@ export interface StepOutcome extends Pick<PendingStep, 'loss' | 'gradientNorm' |
   /** The timings that a step profile needs. */
   readonly measured: MeasuredStep;
 }
+
+const VIT = `
+name: vit
+model: { backbone: vit, inputShape: [224, 224, 3], embeddingDimension: 384 }
+losses: [{ kind: pair-circle }]
+data: { sampler: { P: 8, K: 4 }, normalization: { mean: [127.5, 127.5, 127.5], deviation: [127.5, 127.5, 127.5] } }
+batch: { global: 32 }
+optimizer: { kind: adamw, learningRate: 1.0e-5 }
+epochs: 1
+`;
 
 /** A batch for a pair-level loss has this many images of each class. */
 const IMAGES_PER_CLASS = 4;
@@ -84,10 +94,6 @@ export function noise(length: number, first: number): Uint8Array {
   return Uint8Array.from({ length }, (_, index) => Math.imul(first + index + 1, 0x9e3779b1) >>> 24);
 }
 
-export function isPairLevel({ network, pairLevel }: StepConfiguration): boolean {
-  return network === 'reid50' || pairLevel === true;
-}
-
 /** Returns a configuration's recipe, with the network and loss of the built-in recipes. */
 export function stepRecipe(configuration: StepConfiguration): Recipe {
   const { network, batch, precision, batchNorm, keepActivations = false, recompute = [] } = configuration;
@@ -118,6 +124,10 @@ export function stepRecipe(configuration: StepConfiguration): Recipe {
         }
       : {}),
   };
+  if (network === 'vit') {
+    const optimizer = { kind: 'adamw', learningRate: 1e-5, weightDecay: 0.01, decayed: overrides.optimizer.decayed };
+    return applyOverrides(parseRecipe(VIT), { ...overrides, optimizer });
+  }
   return network === 'reid50'
     ? applyOverrides(parseRecipe(presetText('reid-r50')), overrides)
     : applyOverrides(parseRecipe(presetText('face-r100')), { ...overrides, 'model.depth': Number(network.slice(1)) });

@@ -20,7 +20,8 @@ const tensors = new Map(
   ),
 );
 const own = mode === 'embed' ? withUnitGain(tensors) : tensors;
-await writeWeights(join(folder, 'network.safetensors'), network, own, usualNames(network.name));
+const names = configuration.network === 'vit' ? 'timm' : usualNames(network.name);
+await writeWeights(join(folder, 'network.safetensors'), network, own, names);
 if (losses.some(({ kind }) => kind === 'class-circle')) {
   const dimension = network.embeddingDimension;
   const values = initialClassWeights({ dimension, numClasses: classes, seed });

@@ -52,6 +52,7 @@ describe('the options of bench:step', () => {
 
   it.each([
     [['--fast'], usageError('--fast')],
+    [['--net=vit', '--openvino'], usageError('--openvino', '--mode=embed')],
     [['--net=vgg'], usageError('--net', 'vgg', 'reid50')],
     [['--net=r18', '--depth=18'], usageError('--net', '--depth')],
     [['--full', '--precision=bf16'], usageError('--full')],
@@ -70,9 +71,9 @@ describe('the options of bench:step', () => {
 describe('the tables', () => {
   it('name every row once; the short one is part of the whole', () => {
     const whole = WHOLE_TABLE.map(nameOf);
-    expect(new Set(whole).size).toBe(20);
+    expect(new Set(whole).size).toBe(24);
     expect(whole).toEqual(expect.arrayContaining(SHORT_TABLE.map(nameOf)));
-    expect(EMBED_TABLE.map(nameOf)).toHaveLength(8);
+    expect(EMBED_TABLE.map(nameOf)).toHaveLength(10);
     expect(WHOLE_EMBED_TABLE.map(nameOf)).toEqual(expect.arrayContaining(EMBED_TABLE.map(nameOf)));
   });
 
@@ -84,6 +85,7 @@ describe('the tables', () => {
       'r50 b8 fp32',
       'r100 b8 fp32',
       'reid50 b8 fp32',
+      'vit b8 fp32',
     ]);
     expect(tableOf({ ...options, mode: 'embed', full: true }, false)).toHaveLength(NETWORKS.length);
   });
