@@ -1,7 +1,7 @@
 import '@tensorflow/tfjs';
 import * as tf from '@tensorflow/tfjs-core';
 import { beforeAll, expect, it } from 'vitest';
-import { bnInception, initialBuffers, initialParameters, iresnet, type Network, resnet50 } from '../src/index.ts';
+import { bnInception, initialBuffers, initialParameters, iresnet, type Network, resnet50, vit } from '../src/index.ts';
 import { pattern } from './support/pattern.ts';
 
 beforeAll(async () => {
@@ -69,4 +69,15 @@ it('folds the bias before a norm in too, and leaves no norm in BN-Inception', ()
   const scale = Math.max(...plain.map(Math.abs));
   folded.forEach((value, index) => expect(Math.abs(value - (plain[index] ?? NaN))).toBeLessThan(2e-5 * scale));
   expect(network.folded.filter(({ name }) => name.endsWith('.running_var'))).toEqual([]);
+});
+
+it('folds a ViT’s LayerScale and attention scale into its linear layers', () => {
+  const network = vit({ size: 'tiny', patchSize: 4, inputShape: [8, 8, 3], pretrainedImageSize: 8, widthMultiplier: 0.0625 }); // prettier-ignore
+  const tensors = tensorsOf(network);
+  for (const { name, shape } of network.parameters) {
+    if (/\.(gamma|bias)$/.test(name)) tensors[name] = tf.tensor1d(pattern(name.length, shape[0] ?? 0));
+  }
+  const plain = embed(network, tensors, false);
+  embed(network, tensors, true).forEach((value, index) => expect(value).toBeCloseTo(plain[index] ?? NaN, 5));
+  expect(network.folded.filter(({ name }) => name.endsWith('.gamma'))).toEqual([]);
 });

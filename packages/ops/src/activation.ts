@@ -1,7 +1,6 @@
 import * as tf from '@tensorflow/tfjs-core';
-import { fusible } from './fusible.ts';
+import { fusedLayer, fusible } from './fusible.ts';
 import { firstGradient, type KernelDefinition, runKernel } from './kernel.ts';
-import { fp32 } from './precision.ts';
 
 // Each `KernelDefinition` is like a `torch.autograd.Function`. `composed` is its forward pass from tfjs ops, unless the
 // backend has a faster kernel of that name. `fusible` marks ops that the XLA compiler may fuse.
@@ -63,24 +62,34 @@ const RELU_GRADIENT: KernelDefinition<'dy' | 'y'> = {
 
 /** The exact GELU, x · Φ(x), where Φ is the normal distribution function. It is computed in float32 in every precision. */
 export function gelu<X extends tf.Tensor>(x: X): X {
-  return fp32(() => runKernel(GELU, { x })[0] as X);
+  return runKernel(GELU, { x })[0] as X;
 }
 
-/** On a CPU, TensorFlow fuses these ops, in this order, into the matrix product before them. */
 function normalDistribution(x: tf.Tensor): tf.Tensor {
   return tf.mul(tf.add(tf.erf(tf.mul(x, Math.SQRT1_2)), 1), 0.5);
 }
 
+function geluGradient(dy: tf.Tensor, x: tf.Tensor): tf.Tensor[] {
+  const density = tf.mul(tf.exp(tf.mul(tf.square(x), -0.5)), 1 / Math.sqrt(2 * Math.PI));
+  return [tf.mul(dy, tf.add(normalDistribution(x), tf.mul(x, density)))];
+}
+
 const GELU: KernelDefinition<'x'> = {
   name: 'CircletGelu',
-  composed: ({ x }) => [fusible(() => tf.mul(normalDistribution(x), x))],
+  composed: (inputs) =>
+    fusedLayer({
+      name: 'gelu',
+      inputs: [inputs.x],
+      feedsProducts: true,
+      body: (x) => [tf.mul(normalDistribution(x), x)],
+    }),
   gradient: {
     inputsToSave: ['x'],
     gradFunc: (dys, saved) => {
-      const [x] = saved as [tf.Tensor];
-      const density = (): tf.Tensor => tf.mul(tf.exp(tf.mul(tf.square(x), -0.5)), 1 / Math.sqrt(2 * Math.PI));
-      const derivative = (): tf.Tensor => tf.add(normalDistribution(x), tf.mul(x, density()));
-      return { x: () => fusible(() => tf.mul(firstGradient(dys), derivative())) };
+      const inputs = [firstGradient(dys), ...saved];
+      return {
+        x: () => fusedLayer({ name: 'gelu_gradient', inputs, feedsProducts: true, body: geluGradient })[0] as tf.Tensor,
+      };
     },
   },
 };

@@ -1,4 +1,5 @@
 import * as tf from '@tensorflow/tfjs-core';
+import { compiledLayer } from './fusible.ts';
 import { firstGradient, type KernelDefinition, runKernel } from './kernel.ts';
 
 /**
@@ -17,7 +18,11 @@ const BIAS_ADD: KernelDefinition<'x' | 'bias'> = {
   gradient: {
     gradFunc: (dys) => {
       const dy = firstGradient(dys);
-      return { x: () => tf.clone(dy), bias: () => tf.sum(dy, [...dy.shape.keys()].slice(0, -1)) };
+      const body = (x: tf.Tensor): tf.Tensor[] => [tf.sum(x, [...x.shape.keys()].slice(0, -1))];
+      const layer = { name: 'bias_gradient', inputs: [dy], feedsProducts: false, body };
+      // Convolutions have too many shapes to compile a kernel for each.
+      const sum = (): tf.Tensor[] => (dy.rank === 2 ? compiledLayer(layer) : null) ?? body(dy);
+      return { x: () => tf.clone(dy), bias: () => sum()[0] as tf.Tensor };
     },
   },
 };

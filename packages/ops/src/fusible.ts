@@ -1,8 +1,21 @@
 import * as tf from '@tensorflow/tfjs-core';
+import { fp32 } from './precision.ts';
 
-/** A backend that can compile several ops into one kernel adds this method to tfjs's interface. */
+/** A backend that can compile several ops into one kernel adds these methods to tfjs's interface. */
 interface FusingBackend {
   fusibleScope<T>(body: () => T): T;
+  compileLayer(layer: FusedLayer): tf.Tensor[] | null;
+}
+
+/** A chain of elementwise ops and reductions, which computes in float32 whatever the precision of its inputs. */
+export interface FusedLayer {
+  /** The name, `epsilon` and the inputs' shapes must determine `body`, because equal layers share one kernel. */
+  readonly name: string;
+  readonly epsilon?: number;
+  readonly inputs: readonly tf.Tensor[];
+  /** Whether matrix products read the first output, so that mixed precision may store it in 16 bits. */
+  readonly feedsProducts: boolean;
+  body(this: void, ...inputs: tf.Tensor[]): tf.Tensor[];
 }
 
 /**
@@ -13,4 +26,14 @@ interface FusingBackend {
 export function fusible<T>(body: () => T): T {
   const backend = tf.backend() as Partial<FusingBackend>;
   return backend.fusibleScope === undefined ? body() : backend.fusibleScope(body);
+}
+
+/** Runs a layer as one kernel in a CPU graph. It returns null anywhere else, and for a layer too small to gain. */
+export function compiledLayer(layer: FusedLayer): tf.Tensor[] | null {
+  return (tf.backend() as Partial<FusingBackend>).compileLayer?.(layer) ?? null;
+}
+
+/** Runs a layer as one kernel if it can, and otherwise as {@link fusible} ops. It has no gradient of its own. */
+export function fusedLayer(layer: FusedLayer): tf.Tensor[] {
+  return compiledLayer(layer) ?? fp32(() => fusible(() => tf.tidy(() => layer.body(...layer.inputs))));
 }

@@ -22,7 +22,7 @@ export { conv2d, type Conv2dOptions } from './convolution.ts';
 export { softmaxCrossEntropy, type CrossEntropyOptions } from './cross-entropy.ts';
 export { dropout, type DropoutOptions } from './dropout.ts';
 export { OpInputError } from './errors.ts';
-export { fusible } from './fusible.ts';
+export { type FusedLayer, fusible } from './fusible.ts';
 export { layerNorm } from './layer-norm.ts';
 export { linear } from './linear.ts';
 export { registerMissingGradients } from './missing-gradients.ts';

@@ -1,7 +1,6 @@
 import * as tf from '@tensorflow/tfjs-core';
-import { fusible } from './fusible.ts';
+import { fusedLayer } from './fusible.ts';
 import { firstGradient, type KernelDefinition, runKernel } from './kernel.ts';
-import { fp32 } from './precision.ts';
 
 /** Layer normalisation of M rows of D features, as `torch.nn.LayerNorm`. It always computes in float32. */
 export function layerNorm(
@@ -10,9 +9,7 @@ export function layerNorm(
   offset_D: tf.Tensor1D,
   epsilon: number,
 ): tf.Tensor2D {
-  return fp32(
-    () => runKernel(LAYER_NORM, { x: x_MD, scale: scale_D, offset: offset_D }, { epsilon })[0] as tf.Tensor2D,
-  );
+  return runKernel(LAYER_NORM, { x: x_MD, scale: scale_D, offset: offset_D }, { epsilon })[0] as tf.Tensor2D;
 }
 
 function standardise(x_MD: tf.Tensor, epsilon: number): { normalised_MD: tf.Tensor; inverseStd_M1: tf.Tensor } {
@@ -21,20 +18,30 @@ function standardise(x_MD: tf.Tensor, epsilon: number): { normalised_MD: tf.Tens
   return { normalised_MD: tf.mul(centred_MD, inverseStd_M1), inverseStd_M1 };
 }
 
-/** A custom op: `composed` is its forward pass in ordinary tfjs ops, and `fusible` marks ops that XLA may fuse. */
+/** A custom op, whose forward pass (`composed`) and gradient are each one fused layer. */
 const LAYER_NORM: KernelDefinition<'x' | 'scale' | 'offset'> = {
   name: 'CircletLayerNorm',
-  composed: ({ x, scale, offset }, { epsilon }) => [
-    fusible(() => tf.add(tf.mul(standardise(x, epsilon as number).normalised_MD, scale), offset)),
-  ],
+  composed: ({ x, scale, offset }, attributes) => {
+    const epsilon = attributes['epsilon'] as number;
+    return fusedLayer({
+      name: 'layer_norm',
+      epsilon,
+      inputs: [x, scale, offset],
+      feedsProducts: false,
+      body: (x_MD, scale_D, offset_D) => [tf.add(tf.mul(standardise(x_MD, epsilon).normalised_MD, scale_D), offset_D)],
+    });
+  },
   gradient: {
     inputsToSave: ['x', 'scale'],
-    gradFunc: (dys, saved, { epsilon }) => {
-      const [x_MD, scale_D] = saved as [tf.Tensor, tf.Tensor];
-      const dy_MD = firstGradient(dys);
-      const [dx_MD, dScale_D, dOffset_D] = fusible(() =>
-        tf.tidy((): [tf.Tensor, tf.Tensor, tf.Tensor] => {
-          const { normalised_MD, inverseStd_M1 } = standardise(x_MD, epsilon as number);
+    gradFunc: (dys, saved, attributes) => {
+      const epsilon = attributes['epsilon'] as number;
+      const [dx_MD, dScale_D, dOffset_D] = fusedLayer({
+        name: 'layer_norm_gradient',
+        epsilon,
+        inputs: [firstGradient(dys), ...saved],
+        feedsProducts: false,
+        body(dy_MD, x_MD, scale_D) {
+          const { normalised_MD, inverseStd_M1 } = standardise(x_MD, epsilon);
           const scaled_MD = tf.mul(dy_MD, scale_D);
           const along_MD = tf.mul(normalised_MD, tf.mean(tf.mul(scaled_MD, normalised_MD), 1, true));
           return [
@@ -42,8 +49,8 @@ const LAYER_NORM: KernelDefinition<'x' | 'scale' | 'offset'> = {
             tf.sum(tf.mul(dy_MD, normalised_MD), 0),
             tf.sum(dy_MD, 0),
           ];
-        }),
-      );
+        },
+      }) as [tf.Tensor, tf.Tensor, tf.Tensor];
       return { x: () => dx_MD, scale: () => dScale_D, offset: () => dOffset_D };
     },
   },

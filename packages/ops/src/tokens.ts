@@ -1,5 +1,5 @@
 import * as tf from '@tensorflow/tfjs-core';
-import { fusible } from './fusible.ts';
+import { compiledLayer, fusedLayer, fusible } from './fusible.ts';
 import { composite, firstGradient, type KernelDefinition, runKernel } from './kernel.ts';
 import { fp32 } from './precision.ts';
 
@@ -69,27 +69,33 @@ export function attention(
     tf.transpose(tf.reshape(x, [batch, -1, numHeads, dimension / numHeads]), [0, 2, 1, 3]);
   return composite('CircletAttention', { queries, keys: keys_MD, values: values_MD }, { numHeads }, () => {
     const scores = tf.matMul(byHead(queries), byHead(keys_MD), false, true);
-    const weights = fp32(() => runKernel(SOFTMAX, { x: scores })[0] as tf.Tensor);
+    const weights = runKernel(SOFTMAX, { x: scores })[0] as tf.Tensor;
     return tf.reshape<tf.Rank.R2>(tf.transpose(tf.matMul(weights, byHead(values_MD)), [0, 2, 1, 3]), queries.shape);
   });
 }
 
+function softmaxGradient(dy: tf.Tensor, y: tf.Tensor): tf.Tensor[] {
+  const weighted = tf.mul(dy, y);
+  return [tf.sub(weighted, tf.mul(tf.sum(weighted, -1, true), y))];
+}
+
 /**
- * Softmax over the last axis. `fusible` lets the XLA compiler fuse the ops inside it. The gradient computes the softmax
- * again, so that a fused forward pass need not write its float32 result. Without XLA, TensorFlow computes it only once.
+ * Softmax over the last axis. On a GPU the gradient computes the softmax again, so that a fused forward pass need not
+ * write its float32 result. Without XLA, TensorFlow computes it only once.
  */
 const SOFTMAX: KernelDefinition<'x'> = {
   name: 'CircletSoftmax',
-  composed: ({ x }) => [fusible(() => tf.softmax(x))],
+  composed: (inputs) =>
+    fusedLayer({ name: 'softmax', inputs: [inputs.x], feedsProducts: true, body: (x) => [tf.softmax(x)] }),
   gradient: {
     inputsToSave: ['x'],
-    gradFunc: (dys, [x]) => ({
-      x: () =>
-        fusible(() => {
-          const y = tf.softmax(x as tf.Tensor);
-          const weighted = tf.mul(firstGradient(dys), y);
-          return tf.sub(weighted, tf.mul(tf.sum(weighted, -1, true), y));
-        }),
-    }),
+    outputsToSave: [true],
+    gradFunc: (dys, saved) => {
+      const [dy, x, y] = [firstGradient(dys), ...saved] as [tf.Tensor, tf.Tensor, tf.Tensor];
+      const gradient = (): tf.Tensor[] =>
+        compiledLayer({ name: 'softmax_gradient', inputs: [dy, y], feedsProducts: true, body: softmaxGradient }) ??
+        fp32(() => fusible(() => softmaxGradient(dy, tf.softmax(x))));
+      return { x: () => gradient()[0] as tf.Tensor };
+    },
   },
 };

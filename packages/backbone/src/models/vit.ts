@@ -5,7 +5,7 @@ import { BackboneOptionsError } from '../errors.ts';
 import { type ImageShape, inputShapeProblems } from '../input-size.ts';
 import { type Layer, parameterOf } from '../layers/layers.ts';
 import { networkName, networkOf, networkTable, type NetworkTable } from '../network-table.ts';
-import type { ForwardContext, Initializer, Network } from '../network.ts';
+import type { ForwardContext, Initializer, Network, TensorOf } from '../network.ts';
 import { ops, tf } from '../runtime.ts';
 
 // Shapes: B = images, M = the tokens of all images, D = features, R = register tokens, G = the side of the stored grid
@@ -187,44 +187,58 @@ function transformerBlock(
 ): (x_MD: Tensor2D, batch: number, context: ForwardContext) => Tensor2D {
   const { dimension } = settings;
   const { numHeads } = SIZES[settings.size];
-  const layerScale = (name: string): ((context: ForwardContext) => Tensor | undefined) => {
-    if (!settings.layerScale) return () => undefined;
-    const gamma = table.parameter(`${path}.${name}.gamma`, [dimension], 'norm-scale', ONES);
-    return (context) => parameterOf(context, gamma);
-  };
+  const layerScale = (name: string): string | undefined => (settings.layerScale ? `${path}.${name}.gamma` : undefined);
   const norm1 = layerNorm(table, `${path}.norm1`, settings);
-  const query = linear(table, `${path}.attn.q`, dimension, dimension);
+  const query = linear(table, `${path}.attn.q`, dimension, dimension, Math.sqrt(numHeads / dimension));
   const key = linear(table, `${path}.attn.k`, dimension, dimension);
   const value = linear(table, `${path}.attn.v`, dimension, dimension);
-  const project = linear(table, `${path}.attn.proj`, dimension, dimension);
-  const scale1 = layerScale('ls1');
+  const project = linear(table, `${path}.attn.proj`, dimension, dimension, layerScale('ls1'));
   const norm2 = layerNorm(table, `${path}.norm2`, settings);
   const fc1 = linear(table, `${path}.mlp.fc1`, dimension, 4 * dimension);
-  const fc2 = linear(table, `${path}.mlp.fc2`, 4 * dimension, dimension);
-  const scale2 = layerScale('ls2');
+  const fc2 = linear(table, `${path}.mlp.fc2`, 4 * dimension, dimension, layerScale('ls2'));
   const add = (branch: Tensor2D, x: Tensor2D): Tensor2D => ops.fp32(() => tf.add(branch, x));
 
   return (x_MD, batch, context) => {
     const kept = (tokens: Tensor2D): Tensor2D => (onlyClassToken ? ops.meanOfTokens(tokens, batch, 0, 1) : tokens);
     const normalised_MD = norm1(x_MD, context);
-    const queries = query(kept(normalised_MD), context, tf.scalar(Math.sqrt(numHeads / dimension)));
+    const queries = query(kept(normalised_MD), context);
     const [keys, values] = [key(normalised_MD, context), value(normalised_MD, context)];
     const attended = ops.attention(queries, keys, values, { batch, numHeads });
-    const x = add(project(attended, context, scale1(context)), kept(x_MD));
-    return add(fc2(ops.gelu(fc1(norm2(x, context), context)), context, scale2(context)), x);
+    const x = add(project(attended, context), kept(x_MD));
+    return add(fc2(ops.gelu(fc1(norm2(x, context), context)), context), x);
   };
 }
 
+/**
+ * Builds a linear layer whose outputs are scaled. Evaluation folds the scale into the weight and the bias.
+ * @param scale A number, or the name for a parameter with a factor for each output (LayerScale). Default: none.
+ */
 function linear(
   table: NetworkTable,
   path: string,
   inFeatures: number,
   outFeatures: number,
-): (x: Tensor2D, context: ForwardContext, scale?: Tensor) => Tensor2D {
+  scale?: number | string,
+): Layer<Tensor2D> {
   const weight = table.parameter(`${path}.weight`, [inFeatures, outFeatures], 'weight', NORMAL);
   const bias = table.parameter(`${path}.bias`, [outFeatures], 'bias', ZEROS);
-  return (x, context, scale) =>
-    ops.linear(x, parameterOf(context, weight) as Tensor2D, parameterOf(context, bias) as Tensor1D, scale);
+  const apply = (x: Tensor2D, context: ForwardContext, names: readonly string[], factor?: Tensor): Tensor2D =>
+    ops.linear(x, ...(names.map((name) => parameterOf(context, name)) as [Tensor2D, Tensor1D]), factor);
+  if (scale === undefined) return (x, context) => apply(x, context, [weight, bias]);
+  const gamma = typeof scale === 'string' ? [table.parameter(scale, [outFeatures], 'norm-scale', ONES)] : [];
+  const scaleOf = (tensorOf: TensorOf): Tensor => (typeof scale === 'string' ? tensorOf(scale) : tf.scalar(scale));
+  const fold = (name: string, shape: readonly number[]): string =>
+    table.fold({ name: `${name}_scaled`, shape, value: (read) => tf.mul(read(name), scaleOf(read)) }, [name, ...gamma]);
+  const folded = [fold(weight, [inFeatures, outFeatures]), fold(bias, [outFeatures])];
+  return (x, context) =>
+    context.folded === true
+      ? apply(x, context, folded)
+      : apply(
+          x,
+          context,
+          [weight, bias],
+          scaleOf((name) => parameterOf(context, name)),
+        );
 }
 
 function layerNorm(table: NetworkTable, path: string, settings: Settings): Layer<Tensor2D> {

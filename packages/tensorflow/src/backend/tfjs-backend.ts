@@ -1,7 +1,10 @@
+import type { FusedLayer } from '@circlet/ops';
 import * as tf from '@tensorflow/tfjs-core';
+import { FusedFunctions } from '../compile/fused-functions.ts';
 import { isTracedId } from '../compile/trace.ts';
 import { createEagerBinding } from '../eager/eager-binding.ts';
 import { createSavedModels } from '../eager/saved-models.ts';
+import { addFusedLayer } from '../kernels/fused-layers.ts';
 import { registerKernels } from '../kernels/register.ts';
 import { BINDING_CONSTANTS, type OpAttribute, type TensorValues } from '../native-binding.ts';
 import { gpusOf, type Runtime } from '../runtime.ts';
@@ -76,6 +79,11 @@ export function registerTfjsBackend(runtime: Runtime): TfjsBackend {
       return active === undefined ? body() : active.trace.xla.scope(body);
     }
 
+    /** `fusedLayer()` of @circlet/ops calls this. */
+    compileLayer(layer: FusedLayer): tf.Tensor[] | null {
+      return addFusedLayer(runtime, backend, functions, layer);
+    }
+
     /** `recomputed()` of @circlet/ops calls this. Eager ops always keep their activations. */
     recomputedScope<X extends tf.Tensor>(body: () => X): { result: X; begin(gradient: tf.Tensor): void } {
       if (active === undefined) return { result: body(), begin: () => undefined };
@@ -103,7 +111,8 @@ export function registerTfjsBackend(runtime: Runtime): TfjsBackend {
     },
     activeProgram: () => active,
   };
-  registerKernels(runtime, backend);
+  const functions = new FusedFunctions(runtime, backend);
+  registerKernels(runtime, backend, functions);
   registered = { runtime, backend };
   return backend;
 }

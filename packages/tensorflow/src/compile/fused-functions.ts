@@ -1,15 +1,25 @@
-import type * as tf from '@tensorflow/tfjs-core';
+import * as tf from '@tensorflow/tfjs-core';
 import type { TfjsBackend } from '../backend/backend-contract.ts';
 import { DT } from '../dtypes.ts';
 import type { Runtime } from '../runtime.ts';
 import { addFunction } from './add-function.ts';
+import type { GraphNode } from './graph.ts';
 import { type FusedFunction, Trace } from './trace.ts';
 import { readEager } from './traced-program.ts';
 
+/** A function of float32 tensors. Its inputs may be stored in 16 bits, and so may its first output. */
+interface FunctionSpec {
+  /** The name and the inputs' shapes must determine `body`. */
+  readonly name: string;
+  readonly inputs: readonly Pick<GraphNode, 'shape' | 'dtype'>[];
+  readonly firstOutputType: number;
+  body(this: void, ...inputs: tf.Tensor[]): tf.Tensor[];
+}
+
 /**
- * Caches the small elementwise functions that Winograd convolutions call. XLA compiles each one when it first runs, so
- * that a chain of slices, products and sums takes one pass over memory. There is one function for each name and input
- * shape, and all graphs of the process share it.
+ * Caches small functions for CPU graphs: a transformer's layers between its matrix products, and Winograd's transforms.
+ * XLA compiles each one when it first runs, so that a chain of ops takes few passes over memory. All blocks of a network
+ * and all graphs of the process share a function, where XLA's own clusters would each be compiled separately.
  */
 export class FusedFunctions {
   readonly #runtime: Runtime;
@@ -21,31 +31,38 @@ export class FusedFunctions {
     this.#tfjs = tfjs;
   }
 
-  /** Returns the function for a float32 input, and traces `body` if it is new. Name and shape must determine it. */
-  get(name: string, shape: readonly number[], body: (x: tf.Tensor) => tf.Tensor): FusedFunction {
-    const key = `${name}_${shape.join('x')}`;
-    const fused = this.#cache.get(key) ?? this.#trace(`circlet_${key}`, shape, body);
-    this.#cache.set(key, fused);
+  /** Returns the function, and traces its body if it is new. */
+  get(spec: FunctionSpec): FusedFunction {
+    const inputs = spec.inputs.map(({ shape, dtype }) => `${shape.join('x')}t${dtype}`);
+    const name = ['circlet', spec.name, ...inputs, spec.firstOutputType].join('_').replaceAll(/\W/g, '_');
+    const fused = this.#cache.get(name) ?? this.#trace(name, spec);
+    this.#cache.set(name, fused);
     return fused;
   }
 
-  #trace(name: string, inputShape: readonly number[], body: (x: tf.Tensor) => tf.Tensor): FusedFunction {
+  #trace(name: string, spec: FunctionSpec): FusedFunction {
     const { backend } = this.#tfjs;
     const trace = new Trace(
       this.#runtime.api,
       { precision: 'fp32', emulatesBf16: false, cancellable: false },
       { where: () => `in ${name}`, readEager: (id) => readEager(this.#runtime, this.#tfjs, id) },
     );
+    const { graph } = trace;
+    const cast = (node: GraphNode, dtype: number): GraphNode => (node.dtype === dtype ? node : graph.cast(node, dtype));
     try {
-      const input = trace.graph.placeholder('x', inputShape, DT.FLOAT);
-      const output = this.#tfjs.tracing({ trace }, () => {
-        const result = body(backend.createOutputTensor(trace.register(input)));
-        return trace.node(backend.getInputTensorIds([result])[0] as number);
-      });
-      addFunction(this.#runtime, name, { graph: trace.graph, inputs: [input], outputs: [output], effects: [] });
-      return { name, shape: output.shape };
+      const inputs = spec.inputs.map(({ shape, dtype }) => graph.placeholder('x', shape, dtype));
+      let outputs: GraphNode[] = [];
+      this.#tfjs.tracing({ trace }, () =>
+        tf.tidy(() => {
+          const tensors = inputs.map((node) => backend.createOutputTensor(trace.register(cast(node, DT.FLOAT))));
+          const ids = backend.getInputTensorIds(spec.body(...tensors));
+          outputs = ids.map((id, index) => cast(trace.node(id), index === 0 ? spec.firstOutputType : DT.FLOAT));
+        }),
+      );
+      addFunction(this.#runtime, name, { graph, inputs, outputs, effects: [] });
+      return { name, outputs: outputs.map(({ shape, dtype }) => ({ shape, dtype })) };
     } finally {
-      trace.graph.delete();
+      graph.delete();
     }
   }
 }

@@ -63,11 +63,10 @@ export interface TileableConvolution {
   readonly hasGradients: boolean;
 }
 
-/** A TensorFlow function from one float32 tensor to another, which XLA compiles. */
+/** A TensorFlow function that XLA compiles. */
 export interface FusedFunction {
   readonly name: string;
-  /** The shape of the function's result. */
-  readonly shape: readonly number[];
+  readonly outputs: readonly Pick<GraphNode, 'shape' | 'dtype'>[];
 }
 
 /** The callbacks that a trace needs from its caller. */
@@ -102,7 +101,7 @@ export class Trace implements TensorBinding {
   readonly #nodes = new Map<number, GraphNode>();
   readonly #casts = new Map<string, GraphNode>();
   readonly #captured = new Map<number, GraphNode>();
-  readonly #calls = new Map<string, GraphNode>();
+  readonly #calls = new Map<string, GraphNode[]>();
   #fp32Scopes = 0;
   #flops = 0;
   #refusedRead: TraceValueError | undefined;
@@ -237,35 +236,42 @@ export class Trace implements TensorBinding {
   }
 
   /**
-   * Calls a function that XLA compiles. A repeated call with the same `x` and `after` returns the first result.
+   * Calls a function that XLA compiles, on inputs that keep their types. A repeated call with the same inputs and first
+   * awaited value returns the first results.
    *
-   * @param after - The call waits for this value. Neither this method nor TensorFlow merges calls that wait for
-   * different values.
-   * @param notBefore - A new call also waits for these values.
+   * @param awaited - The call waits for these values. Neither this method nor TensorFlow merges calls that wait for
+   * different ones.
    */
   callFused(
-    { name, shape }: FusedFunction,
-    x: GraphNode,
-    after: GraphNode,
-    notBefore: readonly GraphNode[] = [],
-  ): GraphNode {
-    const key = [name, ...[x, after].map(({ output }) => `${output.oper}:${output.index}`)].join(' ');
+    { name, outputs }: FusedFunction,
+    inputs: readonly GraphNode[],
+    awaited: readonly GraphNode[] = [],
+  ): GraphNode[] {
+    const ids = [...inputs, ...awaited.slice(0, 1)].map(({ output }) => `${output.oper}:${output.index}`);
+    const key = [name, ...ids].join(' ');
     const known = this.#calls.get(key);
     if (known !== undefined) return known;
+    const typesOf = (values: FusedFunction['outputs']): number[] => values.map(({ dtype }) => dtype);
     const attributes = [
-      typeListAttribute('Tin', [DT.FLOAT]),
-      typeListAttribute('Tout', [DT.FLOAT]),
+      typeListAttribute('Tin', typesOf(inputs)),
+      typeListAttribute('Tout', typesOf(outputs)),
       functionAttribute('f', name),
       boolAttribute('_XlaMustCompile', true),
     ];
-    const predecessors = [after, ...notBefore].map(operationOf);
-    const [result] = this.run('PartitionedCall', attributes, [x], 1, predecessors) as [GraphNode];
-    // TensorFlow does not infer the shape of a call's result; the Reshape costs nothing when it runs.
-    const dims = this.graph.constant([shape.length], DT.INT32, Int32Array.from(shape));
-    const reshape = [typeAttribute('T', DT.FLOAT), typeAttribute('Tshape', DT.INT32)];
-    const [shaped] = this.run('Reshape', reshape, [result, dims], 1) as [GraphNode];
+    const results = this.runUncast('PartitionedCall', attributes, inputs, outputs.length, awaited.map(operationOf));
+    // TensorFlow does not infer the shapes of a call's results; a Reshape costs nothing when it runs.
+    const shaped = outputs.flatMap(({ shape, dtype }, index) => {
+      const dims = this.graph.constant([shape.length], DT.INT32, Int32Array.from(shape));
+      const types = [typeAttribute('T', dtype), typeAttribute('Tshape', DT.INT32)];
+      return this.runUncast('Reshape', types, [results[index] as GraphNode, dims], 1);
+    });
     this.#calls.set(key, shaped);
     return shaped;
+  }
+
+  /** The type in which a matrix product that is added now would read its operands. */
+  get productType(): number {
+    return this.#emulatesBf16 || this.#fp32Scopes > 0 ? DT.FLOAT : (this.#lowType ?? DT.FLOAT);
   }
 
   /** Casts an op's operands as the rules of mixed precision demand. */
@@ -287,7 +293,6 @@ export class Trace implements TensorBinding {
     attributes: readonly OpAttribute[],
     originalInputs: readonly GraphNode[],
     numOutputs: number,
-    predecessors: readonly Predecessor[] = [],
   ): GraphNode[] {
     const inputs = originalInputs.map((node) => this.recomputation.insteadOf(node));
     const operands = this.operands(name, inputs);
@@ -298,15 +303,24 @@ export class Trace implements TensorBinding {
       lowType !== null && (isLow(first) || (first?.dtype !== DT.FLOAT && operands.some(isLow)))
         ? attributes.map((a) => (a.name === 'T' && a.value === DT.FLOAT ? typeAttribute('T', lowType) : a))
         : attributes;
-    const numListed = listLength(name, operands.length);
-    const grouped = numListed === null ? operands : [operands.slice(0, numListed), ...operands.slice(numListed)];
-    const outputs = this.#addAndRecord({ type: name, inputs: grouped, attributes: adapted, numOutputs }, predecessors);
+    const outputs = this.runUncast(name, adapted, operands, numOutputs);
     const inputShapes = inputs.map(({ shape }) => shape);
     this.#flops += productFlops(name, inputShapes, outputs[0]?.shape ?? []);
     return outputs;
   }
 
-  #addAndRecord(op: AddedOp, predecessors: readonly Predecessor[] = []): GraphNode[] {
+  /** Adds an op whose inputs keep their types. */
+  runUncast(
+    type: string,
+    attributes: readonly OpAttribute[],
+    originalInputs: readonly GraphNode[],
+    numOutputs: number,
+    predecessors: readonly Predecessor[] = [],
+  ): GraphNode[] {
+    const operands = originalInputs.map((node) => this.recomputation.insteadOf(node));
+    const numListed = listLength(type, operands.length);
+    const inputs = numListed === null ? operands : [operands.slice(0, numListed), ...operands.slice(numListed)];
+    const op = { type, inputs, attributes, numOutputs };
     const outputs = this.#addOp(op, predecessors);
     this.recomputation.record(op, outputs);
     return outputs;
@@ -339,7 +353,7 @@ export class Trace implements TensorBinding {
       return this.recomputation.insteadOf(known);
     }
     const attributes = [typeAttribute('SrcT', node.dtype), typeAttribute('DstT', dtype)];
-    const [cast] = this.#addAndRecord({ type: 'Cast', inputs: [node], attributes, numOutputs: 1 }) as [GraphNode];
+    const [cast] = this.runUncast('Cast', attributes, [node], 1) as [GraphNode];
     this.#casts.set(key, cast);
     return cast;
   }

@@ -32,7 +32,7 @@ const EPILOGUES: ReadonlySet<string> = new Set(['Cast', 'Sum', 'Identity']);
  * it may join at any time.
  */
 export class XlaClusters {
-  readonly #isEnabled: boolean;
+  readonly isEnabled: boolean;
   readonly #clusterOfOp = new Map<Pointer, string>();
   #depth = 0;
   #reachesPorts = false;
@@ -41,7 +41,7 @@ export class XlaClusters {
   #numFilterGradients = 0;
 
   constructor(isEnabled: boolean) {
-    this.#isEnabled = isEnabled;
+    this.isEnabled = isEnabled;
   }
 
   /** Marks the ops that `body` adds. A scope inside another one is part of it. */
@@ -70,7 +70,7 @@ export class XlaClusters {
   }
 
   get #openCluster(): string | undefined {
-    return this.#isEnabled && this.#depth > 0 ? `scope${this.#numScopes}` : undefined;
+    return this.isEnabled && this.#depth > 0 ? `scope${this.#numScopes}` : undefined;
   }
 
   /** Ends the current cluster before a collective op. */

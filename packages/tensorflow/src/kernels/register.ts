@@ -1,6 +1,7 @@
 import { registerMissingGradients } from '@circlet/ops';
 import * as tf from '@tensorflow/tfjs-core';
 import { BACKEND_NAME, type TfjsBackend } from '../backend/backend-contract.ts';
+import type { FusedFunctions } from '../compile/fused-functions.ts';
 import {
   boolAttribute,
   type GraphNode,
@@ -20,7 +21,7 @@ import { stridedPointwiseKernels } from './strided-pointwise.ts';
 import { winogradKernels } from './winograd.ts';
 
 /** Registers TensorFlow's fast kernels for @circlet/ops, and replaces tfjs-node's kernels that cannot be traced. */
-export function registerKernels(runtime: Runtime, tfjs: TfjsBackend): void {
+export function registerKernels(runtime: Runtime, tfjs: TfjsBackend, functions: FusedFunctions): void {
   const kernels: Record<string, Kernel> = {
     ...batchNormKernels,
     CircletBiasAdd: biasAdd,
@@ -46,7 +47,7 @@ export function registerKernels(runtime: Runtime, tfjs: TfjsBackend): void {
   }
   stridedPointwiseKernels();
   explicitPaddingKernels();
-  winogradKernels(runtime, tfjs);
+  winogradKernels(runtime, tfjs, functions);
   registerMissingGradients();
 }
 

@@ -1,6 +1,6 @@
 import * as tf from '@tensorflow/tfjs-core';
 import type { TfjsBackend } from '../backend/backend-contract.ts';
-import { FusedFunctions } from '../compile/fused-functions.ts';
+import type { FusedFunctions } from '../compile/fused-functions.ts';
 import type { GraphNode } from '../compile/graph.ts';
 import type { Trace } from '../compile/trace.ts';
 import { DT, numElements } from '../dtypes.ts';
@@ -75,9 +75,8 @@ const previousResults = new WeakMap<Trace, GraphNode>();
  * Makes CPU graphs compute float32 3 × 3 convolutions of stride 1 with Winograd's algorithm
  * (docs/design-notes.md#winograd-convolutions). Eager convolutions stay direct, and are the reference in tests.
  */
-export function winogradKernels(runtime: Runtime, tfjs: TfjsBackend): void {
+export function winogradKernels(runtime: Runtime, tfjs: TfjsBackend, functions: FusedFunctions): void {
   if (gpusOf(runtime).length > 0) return;
-  const functions = new FusedFunctions(runtime, tfjs);
   for (const [name, kernel] of Object.entries(KERNELS)) {
     overrideKernel(
       name,
@@ -122,8 +121,9 @@ function winogradConvolution(
   const computeWinograd = (operands: Operands): tf.Tensor => {
     const previous = previousResults.get(trace);
     const fused: Fused = (name, x, body) => {
-      const compiled = functions.get(name, x.shape, body);
-      return tensorOf(trace.callFused(compiled, nodeOf(x), awaited, previous && [previous]));
+      const inputs = [nodeOf(x)];
+      const compiled = functions.get({ name, inputs, firstOutputType: DT.FLOAT, body: (input) => [body(input)] });
+      return tensorOf(trace.callFused(compiled, inputs, previous ? [awaited, previous] : [awaited])[0] as GraphNode);
     };
     const result = kernel.compute(fused, operands);
     previousResults.set(trace, nodeOf(result));

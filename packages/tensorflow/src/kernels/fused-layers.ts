@@ -1,0 +1,54 @@
+import type { FusedLayer } from '@circlet/ops';
+import type * as tf from '@tensorflow/tfjs-core';
+import type { TfjsBackend } from '../backend/backend-contract.ts';
+import type { FusedFunctions } from '../compile/fused-functions.ts';
+import { floatAttribute, type GraphNode, typeAttribute } from '../compile/graph.ts';
+import type { Trace } from '../compile/trace.ts';
+import { DT } from '../dtypes.ts';
+import { gpusOf, type Runtime } from '../runtime.ts';
+import { tryOr } from '../try-or.ts';
+
+/** A layer with fewer values stays separate ops, because it would not repay the time of its compilation. */
+const MIN_VALUES = 2 ** 16;
+
+type OneDnnLayer = (trace: Trace, inputs: readonly GraphNode[], layer: FusedLayer) => GraphNode[] | null;
+
+/** oneDNN computes these layers two to three times as fast as XLA does. Its sums are float32 for bf16 inputs too. */
+const ONEDNN_LAYERS: Readonly<Record<string, OneDnnLayer>> = {
+  // A build of TensorFlow without oneDNN does not know this op.
+  layer_norm: (trace, inputs, { epsilon = 0 }) =>
+    tryOr(
+      () => trace.run('_MklLayerNorm', [typeAttribute('T', DT.FLOAT), floatAttribute('epsilon', epsilon)], inputs, 1),
+      null,
+    ),
+  // TensorFlow replaces this op with oneDNN's, which has no fp16 kernel on most CPUs.
+  softmax: (trace, inputs) =>
+    inputs[0]?.dtype === DT.BFLOAT16 ? trace.runUncast('Softmax', [typeAttribute('T', DT.BFLOAT16)], inputs, 1) : null,
+};
+
+/**
+ * Adds a layer to the CPU graph that is being traced, as one op of oneDNN or one function that XLA compiles
+ * (docs/design-notes.md#transformers-on-a-cpu). It returns null if the layer is to stay separate ops.
+ */
+export function addFusedLayer(
+  runtime: Runtime,
+  tfjs: TfjsBackend,
+  functions: FusedFunctions,
+  layer: FusedLayer,
+): tf.Tensor[] | null {
+  const { name, epsilon = '', inputs: tensors, feedsProducts, body } = layer;
+  const trace = tfjs.activeProgram()?.trace;
+  if (trace === undefined || trace.xla.isEnabled || gpusOf(runtime).length > 0) return null;
+  if (tensors.every(({ size }) => size < MIN_VALUES)) return null;
+  const inputs = tfjs.backend.getInputTensorIds(tensors).map((id) => trace.node(id));
+  const tensorOf = (node: GraphNode): tf.Tensor => tfjs.backend.createOutputTensor(trace.register(node));
+  const oneDnnLayer = ONEDNN_LAYERS[name];
+  if (oneDnnLayer !== undefined) {
+    const usesOneDnn = process.arch === 'x64' && process.env['TF_ENABLE_ONEDNN_OPTS'] === '1';
+    return usesOneDnn ? (oneDnnLayer(trace, inputs, layer)?.map(tensorOf) ?? null) : null;
+  }
+  const firstOutputType = feedsProducts ? trace.productType : DT.FLOAT;
+  return trace
+    .callFused(functions.get({ name: `${name}${epsilon}`, inputs, firstOutputType, body }), inputs)
+    .map(tensorOf);
+}
