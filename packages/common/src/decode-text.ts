@@ -17,7 +17,7 @@ export function decodeUtf8OrWindows(bytes: Buffer): string {
 }
 
 /** Without a byte order mark, UTF-16 shows in the zero byte of every ASCII character. */
-function utf16ByteOrder(bytes: Buffer): 'utf-16le' | 'utf-16be' | null {
+export function utf16ByteOrder(bytes: Buffer): 'utf-16le' | 'utf-16be' | null {
   const mark = bytes.toString('hex', 0, 2);
   if (mark === 'fffe') return 'utf-16le';
   if (mark === 'feff') return 'utf-16be';

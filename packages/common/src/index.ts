@@ -8,7 +8,7 @@ export {
   writePartial,
   writeWhole,
 } from './atomic-write.ts';
-export { decodeText, decodeUtf8OrWindows } from './decode-text.ts';
+export { decodeText, decodeUtf8OrWindows, utf16ByteOrder } from './decode-text.ts';
 export {
   CircletError,
   errorText,

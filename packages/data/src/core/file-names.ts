@@ -33,6 +33,10 @@ export function isTableName(path: string): boolean {
   return /\.(?:csv|tsv|jsonl|ndjson|parquet)$/i.test(path);
 }
 
+export function isParquetName(path: string): boolean {
+  return /\.parquet$/i.test(path);
+}
+
 /** Tells whether any part of a path is hidden, or was left by an operating system or a tool. */
 export function isSystemFile(path: string, version: ReaderVersion): boolean {
   if (version === 1) return path.split('/').some((part) => part.startsWith('.') || part === '__MACOSX');

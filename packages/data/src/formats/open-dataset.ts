@@ -34,7 +34,7 @@ import { openCars } from './retrieval/open-cars.ts';
 import { openCub } from './retrieval/open-cub.ts';
 import { openInShop } from './retrieval/open-in-shop.ts';
 import { openStanfordProducts } from './retrieval/open-sop.ts';
-import { openFolderOrTables } from './table/folder-tables.ts';
+import { openFolderOrTables, openLooseImages } from './table/folder-tables.ts';
 import { openTables, type TableOptions } from './table/open-table.ts';
 import { openTfRecord } from './tfrecord/open-tfrecord.ts';
 import { openWebDataset } from './webdataset/open-webdataset.ts';
@@ -144,7 +144,9 @@ async function openAnyFolder(source: string, options: OpenDatasetOptions): Promi
   const withLayout = { ...options, layout: 'auto' } as const;
   if (Object.keys(columns).length > 0 || imageRoot !== undefined)
     return await openFolderOrTables(listing, withLayout, true);
-  return allowLooseImages ? buildIndex(listing, withLayout) : await openFolderOrTables(listing, withLayout, false);
+  return await (allowLooseImages
+    ? openLooseImages(listing, withLayout)
+    : openFolderOrTables(listing, withLayout, false));
 }
 
 function hasExplicitLayout({ layout = 'auto', namePattern }: OpenDatasetOptions): boolean {

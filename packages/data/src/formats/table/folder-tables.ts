@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { buildIndex, type FoundFile, type IndexOptions, type Listing } from '../../core/build-index.ts';
 import { dataFolder } from '../../core/data-folder.ts';
-import { fileNameOf, isSystemFile, isTableName, parentOf } from '../../core/file-names.ts';
+import { fileNameOf, isImageName, isParquetName, isSystemFile, isTableName, parentOf } from '../../core/file-names.ts';
 import type { ImageDataset } from '../../core/image-dataset.ts';
 import { READER_VERSION } from '../../core/reader-version.ts';
 import {
@@ -15,7 +15,7 @@ import {
 } from '../../errors.ts';
 import { columnNamesOf, countRequired, hasCertainLabel } from './columns.ts';
 import { openTables, partOfTable, type TableOptions } from './open-table.ts';
-import { openLabelTable } from './table-rows.ts';
+import { openLabelTable, withImageColumn } from './table-rows.ts';
 
 /** Tables are looked for this many folders below the root, as in `my-set/train/metadata.csv`. */
 const MAX_TABLE_DEPTH = 2;
@@ -24,7 +24,8 @@ const MAX_TABLES = 64;
 
 /** Hugging Face's name for the table of an image folder. */
 const METADATA = /^metadata\.\w+$/i;
-const SHARD = /-\d+-of-\d+/;
+/** This part of a name numbers a shard, as in `train-00000-of-00002.parquet`, `0001.parquet` or Spark's `part-00001-….parquet`. */
+const SHARD = /-\d+-of-\d+(?:-[0-9a-f]{16})?|(?<=^|\/)(?:\d+|part-\d[^/]*)(?=\.parquet$)/;
 
 /**
  * Opens a folder whose labels may be in its subfolders and file names, or in tables such as CSV files. If both have
@@ -75,6 +76,19 @@ export async function openFolderOrTables<File extends FoundFile>(
   ]);
 }
 
+/** Opens a folder whose images need no labels: its image files, or without any, the images that its Parquet files hold. */
+export async function openLooseImages(
+  listing: Listing<FoundFile>,
+  options: IndexOptions & TableOptions,
+): Promise<ImageDataset> {
+  const { root, files } = listing;
+  const hasImages = files.some(({ path }) => isImageName(path, READER_VERSION) && !isSystemFile(path, READER_VERSION));
+  const names = hasImages ? [] : files.filter(({ path }) => isParquetName(path) && !isSystemFile(path, READER_VERSION));
+  if (names.length === 0) return buildIndex(listing, options);
+  const folder = dataFolder(root, options);
+  return await openTables(root, names.map(({ path }) => folder.pathOf(path)).sort(), options, listing);
+}
+
 /**
  * Sorts a folder's tables into `labeled`, with a path and a label column, and `unlabeled`, which have only one of them
  * or cannot be parsed. `certain` holds those whose label column has an unambiguous name or was named by the user.
@@ -95,18 +109,21 @@ async function findTables(
     // A file such as Kaggle's sample_submission.csv has placeholder labels.
     .filter((path) => !isSystemFile(path, READER_VERSION) && !/submission/i.test(fileNameOf(path)))
     .sort();
-  const names = candidates.length > MAX_TABLES ? candidates.filter((path) => parentOf(path) === '') : candidates;
+  const numTables = new Set(candidates.map((path) => (isParquetName(path) ? path.replace(SHARD, '') : path))).size;
+  const names = numTables > MAX_TABLES ? candidates.filter((path) => parentOf(path) === '') : candidates;
   const [labeled, unlabeled]: [string[], string[]] = [[], []];
   const certain = new Set<string>();
   const folder = dataFolder(root, options);
   for (const name of names) {
     try {
-      const { header } = await openLabelTable(folder.pathOf(name), columns);
-      if (hasCertainLabel(header, columns)) certain.add(name);
-      const numRequired = countRequired(header, columns);
+      const table = await openLabelTable(folder.pathOf(name), columns, options);
+      if (hasCertainLabel(table.header, columns)) certain.add(name);
+      const numRequired = countRequired(table.header, withImageColumn(table, columns));
       if (numRequired > 0) (numRequired === 2 ? labeled : unlabeled).push(name);
     } catch (error) {
       if (!(error instanceof DataTableError || error instanceof FormatError)) throw error;
+      // Leaving out a damaged shard would lose its images.
+      if (isParquetName(name) && SHARD.test(name)) throw error;
       unlabeled.push(name);
     }
   }

@@ -15,12 +15,13 @@ import { DataTableError, NoImagesError } from '../../errors.ts';
 import { listedDataset, type ListedImage } from '../listed.ts';
 import { type ColumnNames, columnNamesOf } from './columns.ts';
 import { locateRows } from './locate-rows.ts';
+import type { ReadOptions } from './table.ts';
 import { openLabelTable, readRows, type TableRow } from './table-rows.ts';
 import { logUnusedFiles, logUnusedImages } from './unlisted-files.ts';
 
 /** `sourcePattern` finds the camera in an image's file name, and `allowLooseImages` accepts rows without a label. */
 export interface TableOptions
-  extends LinkOptions, Pick<IndexOptions, 'sourcePattern' | 'allowLooseImages' | 'unknownLabels' | 'readerVersion'> {
+  extends LinkOptions, ReadOptions, Pick<IndexOptions, 'sourcePattern' | 'allowLooseImages' | 'unknownLabels'> {
   /** Names the columns that are not recognized, for example `{ label: 'sku' }` or `'label=sku'`. */
   readonly columns?: ColumnNames | string;
   /** The folder that holds the images of a table. Default: the table's folder. */
@@ -31,7 +32,10 @@ export interface TableOptions
 interface LocatedRow {
   readonly table: string;
   readonly row: TableRow;
+  /** For an embedded image, this is a name such as `train.parquet#12/cat.jpg`, with its row's number. */
   readonly file: string;
+  /** The absolute path of an embedded image's copy. */
+  readonly copy: string | undefined;
 }
 
 /**
@@ -65,7 +69,7 @@ export async function openTables(
   const descriptions = new Set<string>();
   let located: LocatedRow[] = [];
   for (const table of tables) {
-    const opened = await openLabelTable(table, columns);
+    const opened = await openLabelTable(table, columns, options);
     const { rows, description, warnings } = await readRows(opened, columns, skipLog, allowLooseImages);
     descriptions.add(description);
     caveats.push(...warnings);
@@ -74,8 +78,16 @@ export async function openTables(
     for (const row of rows) row.part ??= tablePart;
     const belowRoot = relative(root, dirname(resolve(table)));
     const tableFolder = belowRoot.startsWith('..') ? '' : belowRoot;
-    const files = locateRows(rows, { table, root, tableFolder, finder, outsideLinks });
-    located = located.concat(rows.map((row, index) => ({ table, row, file: files[index] as string })));
+    const listed = rows.filter(({ row }) => opened.embeddedFile?.(row) === undefined);
+    const files = locateRows(listed, { table, root, tableFolder, finder, outsideLinks }).values();
+    const tableName = relative(sourceFolder, resolve(table));
+    located = located.concat(
+      rows.map((row) => {
+        const copy = opened.embeddedFile?.(row.row);
+        const file = copy === undefined ? (files.next().value as string) : `${tableName}#${row.row}/${row.path}`;
+        return { table, row, file, copy };
+      }),
+    );
   }
   const listedFiles = located.map(({ file }) => file);
   const isUnknown = unknownLabelTest(options);
@@ -87,7 +99,8 @@ export async function openTables(
   caveats.push(...mergeFloatLabels(located));
   const resolveSplit = resolveSplitRoles(partsOf(located));
   const readCamera = sourcePattern === undefined ? null : patternReader('--camera-pattern', sourcePattern);
-  const images = withoutRepeats(located, skipLog, readerVersion).map(({ row, file, id }): ListedImage => {
+  const images = withoutRepeats(located, skipLog, readerVersion).map(({ row, file: name, copy, id }): ListedImage => {
+    const file = copy === undefined ? name : relative(root, copy);
     const { label, part, box, landmarks } = row;
     const camera = readCamera === null ? row.camera : readCamera(id)?.identity;
     return { id, file, className: label, source: camera, part: part && resolveSplit(part), box, landmarks };
@@ -101,7 +114,9 @@ export async function openTables(
     const outside = listing?.files.filter(({ path }) => !resolve(sourceFolder, path).startsWith(`${root}/`)) ?? [];
     logUnusedFiles(outside, usedBelow(sourceFolder), skipLog);
   }
-  const folder = dataFolder(root, options);
+  // The way to the cache may lead through symbolic links.
+  const isEmbedded = located.every(({ copy }) => copy !== undefined);
+  const folder = dataFolder(root, { outsideLinks: outsideLinks || isEmbedded });
   const name = basename(resolve(source));
   const dataset = listedDataset({ path: source, name, folder, images, skipLog, isLocated: true });
   const names = usedBelow(sourceFolder).slice(0, 6);
@@ -180,9 +195,9 @@ function withoutRepeats(
 ): (LocatedRow & { readonly id: string })[] {
   const rowsOfFile = new Map<string, TableRow[]>();
   const regionOf = ({ box, landmarks }: TableRow): string => `${box?.join()} ${landmarks?.join()}`;
-  return located.flatMap(({ table, row, file }) => {
+  return located.flatMap(({ table, row, file, copy }) => {
     const path = printablePath(file);
-    if (isUnsupportedImageName(path, version)) {
+    if (copy === undefined && isUnsupportedImageName(path, version)) {
       skipLog.add('unsupportedImage', path);
       return [];
     }
@@ -198,6 +213,6 @@ function withoutRepeats(
       return [];
     }
     rowsOfFile.set(path, earlier.concat(row));
-    return [{ table, row, file, id: earlier.length === 0 ? path : `${path}#${earlier.length + 1}` }];
+    return [{ table, row, file, copy, id: earlier.length === 0 ? path : `${path}#${earlier.length + 1}` }];
   });
 }

@@ -11,7 +11,8 @@ import {
   headerForData,
   LANDMARK_ROLES,
 } from './columns.ts';
-import { openTableFile, type Table } from './read-table.ts';
+import { openTableFile } from './read-table.ts';
+import type { ReadOptions, Table } from './table.ts';
 
 /** One image as a table lists it. */
 export interface TableRow {
@@ -48,8 +49,13 @@ const SPLIT_FLAGS: readonly (readonly [string, Part])[] = [
 ];
 
 /** Opens a table and finds its header. @throws DataTableError, DataMissingError, DataUnreadableError, FormatError */
-export function openLabelTable(path: string, names: ColumnNames): Promise<Table> {
-  return openTableFile(path, (cells) => countRequired(cells, names), headerForData);
+export function openLabelTable(path: string, names: ColumnNames, options: ReadOptions): Promise<Table> {
+  return openTableFile(path, (cells) => countRequired(cells, names), headerForData, options);
+}
+
+/** Adds the column that holds a table's images to the names that the user gave, which take precedence. */
+export function withImageColumn({ imageColumn }: Table, names: ColumnNames): ColumnNames {
+  return imageColumn === undefined ? names : { path: imageColumn, ...names };
 }
 
 /**
@@ -66,7 +72,12 @@ export async function readRows(
   isLabelOptional: boolean,
 ): Promise<TableRows> {
   const { path, header } = table;
-  const columns = findColumns(path, header, names, isLabelOptional ? ['path'] : ['path', 'label']);
+  const columns = findColumns(
+    path,
+    header,
+    withImageColumn(table, names),
+    isLabelOptional ? ['path'] : ['path', 'label'],
+  );
   const { byRole, rivalLabels } = columns;
   const [boxRoles, landmarkRoles] = [boxRolesOf(path, columns), landmarkRolesOf(path, columns)];
   // A rival is another column that could be the label. That is an error unless both group the rows in the same way.
@@ -77,7 +88,7 @@ export async function readRows(
   const nameOf = (role: string): string => header[byRole.get(role) as number] as string;
   let isSplitByFlags = false;
   let unknownSplit: string | undefined;
-  await table.read([...new Set([...byRole.values(), ...rivalLabels])], (cells, row) => {
+  const readRow = (cells: readonly string[], row: number): void => {
     const cell = (role: string): string => {
       const text = cells[byRole.get(role) ?? -1] ?? '';
       return MISSING.test(text) ? '' : text;
@@ -124,9 +135,18 @@ export async function readRows(
       box: box && cornersOf(path, row, box, boxRoles),
       landmarks: numbers(landmarkRoles, 10),
     });
-  });
+  };
+  await table.read([...new Set([...byRole.values(), ...rivalLabels])], readRow, byRole.get('path') as number);
   const hasSplits = rows.some(({ part }) => part !== undefined);
-  const warnings: string[] = [];
+  const warnings = table.encodingWarning === undefined ? [] : [table.encodingWarning];
+  // Programs write these characters for those that their encoding lacks.
+  const damaged = rows.find(({ label }) => /\ufffd|\?\?|\p{L}\?\p{L}/u.test(label));
+  if (damaged !== undefined) {
+    warnings.push(
+      `${basename(path)} has labels such as "${damaged.label}" (row ${damaged.row}) that seem to have lost characters when ` +
+        'it was saved, so that different classes may share a label. Export it again as UTF-8.',
+    );
+  }
   if (unknownSplit !== undefined) {
     const problem = `${unknownSplit} Use train, val, test, query or gallery, or ignore the column with --columns=split=`;
     // A column is only tentatively the split if its name, such as `set`, could mean something else.

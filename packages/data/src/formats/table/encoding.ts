@@ -1,0 +1,179 @@
+import { isUtf8 } from 'node:buffer';
+import { basename } from 'node:path';
+import { decodeText, readable, utf16ByteOrder } from '@circlet/common';
+import { READER_VERSION, type ReaderOptions } from '../../core/reader-version.ts';
+import { DataTableError } from '../../errors.ts';
+
+/**
+ * A legacy encoding, with about how many bits it takes to describe each of its usual byte sequences: the logarithm of
+ * the number of characters of that kind. The encoding in which a table is cheapest to describe is the likeliest.
+ * Detectors such as ICU's count letter triples of running text, and mostly fail on a list of labels.
+ */
+interface Encoding {
+  /** `TextDecoder` and iconv both know this name. */
+  readonly name: string;
+  readonly costs: readonly (readonly [sequence: RegExp, bits: number])[];
+}
+
+const ASCII_BITS = 5;
+const UNUSUAL_BYTE_BITS = 14;
+/** An East Asian character seldom follows a small Latin letter. */
+const SCRIPT_CHANGE_BITS = 4;
+/** Another encoding must save this much over Windows-1252, which is the most common one. */
+const DEFAULT_ADVANTAGE_BITS = 4;
+const MAX_SAMPLED_WORDS = 1000;
+
+const besideAsciiLetter = (letters: string): RegExp => new RegExp(`(?<=[A-Za-z])[${letters}]|[${letters}](?=[A-Za-z])`);
+const WESTERN_LETTERS = '\\x8a\\x8c\\x8e\\x9a\\x9c\\x9e\\xc0-\\xff';
+const PUNCTUATION = [
+  /[\x80\x85\x91-\x94\x96\x97\x99\xa0\xa3\xa7\xa9\xab\xae\xb0\xb2\xb4\xb5\xb7\xba\xbb\xbd]/,
+  8,
+] as const;
+
+const ENCODINGS: readonly Encoding[] = [
+  {
+    name: 'Windows-1252',
+    costs: [[besideAsciiLetter(WESTERN_LETTERS), 5], [new RegExp(`[${WESTERN_LETTERS}]`), 9], PUNCTUATION],
+  },
+  {
+    name: 'Windows-1250',
+    costs: [
+      [
+        /[\x8a\x8c-\x8f\x9a\x9c-\x9f\xa3\xa5\xaf\xb3\xb9\xbe\xbf\xc0-\xfe](?=[\x80-\xff]{0,2}[a-z])|(?<=[a-z][\x80-\xff]{0,2})[\x9a-\x9f\xb3\xb9\xbe\xbf\xe0-\xfe]/,
+        5.5,
+      ],
+      PUNCTUATION,
+    ],
+  },
+  {
+    name: 'Windows-1251',
+    costs: [
+      // These are letters beside a Latin one, small letters, and capitals that do not follow a small letter.
+      [besideAsciiLetter('\\xc0-\\xff'), UNUSUAL_BYTE_BITS],
+      [/[\xe0-\xff]/, 4.7],
+      [/(?<![\xe0-\xff])[\xc0-\xdf]/, 6.3],
+      [/[\xa8\xaa\xaf\xb2\xb3\xb8-\xba\xbf]/, 9],
+      PUNCTUATION,
+    ],
+  },
+  {
+    name: 'Shift_JIS',
+    // These are kana, the common kanji, half-width kana, and all other characters.
+    costs: [
+      [/[\x81-\x83][^]/, 8],
+      [/[\x88-\x98][^]/, 11.6],
+      [/[\xa1-\xdf]/, 9],
+      [/[\x99-\x9f\xe0-\xea][^]/, 17],
+    ],
+  },
+  // In the other East Asian encodings too, the first byte tells the common characters from the rare ones.
+  {
+    name: 'GBK',
+    costs: [
+      [/[\xa1\xa3\xb0-\xd7][\xa1-\xfe]/, 11.7],
+      [/[\x81-\xfe][^]/, 18],
+    ],
+  },
+  {
+    name: 'Big5',
+    costs: [
+      [/[\xa1\xa4-\xc6][^]/, 12.4],
+      [/[\xa1-\xf9][^]/, 18],
+    ],
+  },
+  {
+    name: 'EUC-JP',
+    costs: [
+      [/[\xa1\xa4\xa5][\xa1-\xfe]/, 8],
+      [/[\xb0-\xcf][\xa1-\xfe]/, 12],
+      [/[\xa1-\xfe]{2}/, 18],
+    ],
+  },
+  {
+    name: 'EUC-KR',
+    costs: [
+      [/[\xb0-\xc8][\xa1-\xfe]/, 10.2],
+      [/[\xa1-\xfe]{2}/, 18],
+    ],
+  },
+];
+
+/** Most Korean syllables consist of these letters, but less than half of those that Chinese text decodes to. */
+const COMMON_SYLLABLE = /[ᄀᄂᄃᄅ-ᄇᄉᄋᄌᄎᄐ-ᄒ][ᅡ-ᅣᅥ-ᅧᅩᅪᅬ-ᅮᅲ-ᅵ](?:[ᆨᆫᆯᆷᆸᆼ]|(?![ᆨ-ᇂ]))/gu;
+const RARE_SYLLABLE_BITS = 5;
+
+/**
+ * Decodes a table's text. One that is neither UTF-8 nor UTF-16 is read in the likeliest legacy encoding, with a warning
+ * that names it. No byte is dropped or replaced, so labels that differ in the file stay different.
+ *
+ * @throws DataTableError if the text is damaged or mixes encodings
+ */
+export function decodeTable(
+  path: string,
+  bytes: Buffer,
+  { readerVersion = READER_VERSION }: ReaderOptions,
+): { readonly text: string; readonly encodingWarning?: string } {
+  // Older runs keep Windows-1252 for every legacy table, because the order of their classes depends on the names.
+  if (readerVersion < 3) return { text: decodeText(bytes) };
+  if (/^(?:fffe0000|0000feff)$/.test(bytes.toString('hex', 0, 4)))
+    throw new DataTableError(path, 'It is encoded as UTF-32. Save it as UTF-8.');
+  if (utf16ByteOrder(bytes) !== null || isUtf8(bytes)) return { text: decodeText(bytes) };
+
+  const lines = bytes.toString('latin1').split(/\r\n?|\n/);
+  const words = new Set<string>();
+  for (const line of lines) {
+    // No East Asian character has one of these separators as its second byte.
+    for (const word of line.split(/[\0- "',./;]/)) if (/[\x80-\xff]/.test(word)) words.add(word);
+    if (words.size >= MAX_SAMPLED_WORDS) break;
+  }
+  assertOneEncoding(path, lines, [...words]);
+  const sample = [...words].join(' ');
+  const ranked = ENCODINGS.map((encoding) => ({ ...encoding, bits: bitsOf(sample, encoding) }));
+  for (const { name } of ranked.sort((a, b) => a.bits - b.bits)) {
+    const text = maybeDecode(bytes, name);
+    if (text === null) continue;
+    const examples = readable(maybeDecode(Buffer.from([...words].slice(0, 3).join(', '), 'latin1'), name) ?? '', 100);
+    const encodingWarning =
+      `${basename(path)} is not UTF-8, and is read as ${name}, which gives ${examples}. If that is garbled, save the ` +
+      'table as UTF-8 ("CSV UTF-8" in Excel, or iconv -f ITS_ENCODING -t UTF-8).';
+    return { text, encodingWarning };
+  }
+  throw new Error('Windows-1252 decodes any bytes');
+}
+
+/** Rows that were added to a UTF-8 table in another encoding would garble it, and split their classes in two. */
+function assertOneEncoding(path: string, lines: readonly string[], words: readonly string[]): void {
+  const isUtf8Text = (latin1: string): boolean => isUtf8(Buffer.from(latin1, 'latin1'));
+  const utf8Words = words.filter(isUtf8Text);
+  // A Chinese character in GBK is valid UTF-8 by chance once in ten times, but longer words hardly ever are.
+  const isEvidence = (word: string): boolean =>
+    /^\xef\xbb\xbf|[a-z][\x80-\xff]|[\x80-\xff][a-z]|[\x80-\xff]{6}/i.test(word);
+  if (utf8Words.filter(isEvidence).length < words.length / 4) return;
+  const line = lines.findIndex((text) => !isUtf8Text(text)) + 1;
+  throw new DataTableError(path, `It is UTF-8 in part, but line ${line} is not. Save all of its lines as UTF-8.`);
+}
+
+function bitsOf(sample: string, { name, costs }: Encoding): number {
+  const sequences = new RegExp([...costs.map(([{ source }]) => `(${source})`), '[^]'].join('|'), 'g');
+  let bits = name === 'Windows-1252' ? -DEFAULT_ADVANTAGE_BITS : 0;
+  let previous = '';
+  for (const [text, ...groups] of sample.matchAll(sequences)) {
+    const usual = costs.find((_, index) => groups[index] !== undefined);
+    bits += usual?.[1] ?? (text < '\x80' ? ASCII_BITS : UNUSUAL_BYTE_BITS);
+    if (text.length === 2 && /^[a-z]$/.test(previous)) bits += SCRIPT_CHANGE_BITS;
+    previous = text;
+  }
+  if (name !== 'EUC-KR') return bits;
+  const letters = (maybeDecode(Buffer.from(sample, 'latin1'), name) ?? '').normalize('NFD');
+  return bits + RARE_SYLLABLE_BITS * (letters.replace(COMMON_SYLLABLE, '').match(/[ᄀ-ᄒ]/gu)?.length ?? 0);
+}
+
+/** Returns null if the bytes are not valid in the encoding. */
+function maybeDecode(bytes: Buffer, name: string): string | null {
+  if (name === 'Windows-1252') return decodeText(bytes);
+  try {
+    return new TextDecoder(name, { fatal: true }).decode(bytes);
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,170 @@
+import { isUtf8 } from 'node:buffer';
+import { createHash } from 'node:crypto';
+import { mkdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { isRecord } from '@circlet/common';
+import type { FileMetaData, SchemaTree } from 'hyparquet';
+import { READER_VERSION } from '../../core/reader-version.ts';
+import { DataCacheError, DataError, DataTableError } from '../../errors.ts';
+import { buildFileOnce } from '../emoji/build-once.ts';
+import { defaultCacheDir } from '../emoji/pixel-cache.ts';
+import { asDataError } from '../folder.ts';
+import { cellsOf, type ReadOptions, type Table } from './table.ts';
+
+/** For each row, this is the name that came with its embedded image, or what its cell holds in place of one. */
+type Extracted = readonly (readonly [name: string, isEmbedded: boolean])[];
+
+type Row = Record<string, unknown>;
+
+const FILES_PER_FOLDER = 1000;
+const CONCURRENT_WRITES = 16;
+
+/**
+ * Opens a Parquet file, and reads it one row group at a time. As on the Hugging Face Hub, a column may hold image files,
+ * and the metadata may name the classes of an integer column.
+ *
+ * @throws DataTableError, DataMissingError, DataUnreadableError
+ */
+export async function parquetTable(path: string, options: ReadOptions): Promise<Table> {
+  const { readerVersion = READER_VERSION, cacheDir = defaultCacheDir() } = options;
+  const [parquet, { compressors }] = await Promise.all([import('hyparquet'), import('hyparquet-compressors')]);
+  const guarded = async <T>(read: () => Promise<T>): Promise<T> => {
+    try {
+      return await read();
+    } catch (cause) {
+      if (cause instanceof DataError || 'syscall' in (cause as Error)) throw asDataError(path, cause);
+      const isPointer =
+        statSync(path).size < 1024 && readFileSync(path, 'latin1').startsWith('version https://git-lfs');
+      const problem = `It is not a complete Parquet file (${(cause as Error).message}). Copy or write it again.`;
+      throw new DataTableError(path, isPointer ? 'It is a Git LFS pointer. Run git lfs pull.' : problem, { cause });
+    }
+  };
+  const file = await guarded(() => parquet.asyncBufferFromFile(path));
+  const metadata = await guarded(() => parquet.parquetMetadataAsync(file));
+  const { children } = await guarded(() => Promise.resolve(parquet.parquetSchema(metadata)));
+  const header = children.map(({ element }) => element.name);
+  async function* rowGroups(columns: string[], utf8: boolean): AsyncGenerator<Row[]> {
+    let rowStart = 0;
+    for (const group of metadata.row_groups) {
+      const rows = { rowStart, rowEnd: (rowStart += Number(group.num_rows)) };
+      yield await guarded(() => parquet.parquetReadObjects({ file, metadata, compressors, columns, utf8, ...rows }));
+    }
+  }
+  const classNames = readerVersion >= 3 ? classNamesOf(metadata) : new Map<string, string[]>();
+  const structs = children.filter(isImageStruct).map(({ element }) => element.name);
+  const imageColumn = structs.length === 1 ? structs[0] : structs.find((name) => /^(?:image|img)$/i.test(name));
+  let images: { readonly folder: string; readonly rows: Extracted } | undefined;
+  return {
+    path,
+    header,
+    ...(readerVersion >= 3 && { imageColumn }),
+    read: (columns, visit, pathColumn) =>
+      guarded(async () => {
+        const [column, name] = [children[pathColumn] as SchemaTree, header[pathColumn] as string];
+        if (isImageStruct(column) || isBinary(column))
+          images = await extractImages(cacheFolderOf(path, name, cacheDir), name, rowGroups([name], false));
+        const others = columns.filter((other) => images === undefined || other !== pathColumn);
+        const names = others.map((other) => header[other] as string);
+        let row = 0;
+        const visitRecord = (record: Row): void => {
+          for (const [key, classes] of classNames) record[key] = classNameOf(record[key], classes);
+          const cells = cellsOf(path, header, others, record, ++row);
+          if (images !== undefined) cells[pathColumn] = images.rows[row - 1]?.[0] ?? '';
+          visit(cells, row);
+        };
+        if (names.length === 0) images?.rows.forEach(() => visitRecord({}));
+        else for await (const records of rowGroups(names, true)) records.forEach(visitRecord);
+      }),
+    embeddedFile: (row) => (images?.rows[row - 1]?.[1] === true ? fileOfRow(images.folder, row) : undefined),
+  };
+}
+
+/** The Hub stores an image as a struct of `bytes` and `path`, either of which may be null. */
+function isImageStruct({ children }: SchemaTree): boolean {
+  return children.some(({ element }) => element.name === 'bytes');
+}
+
+function isBinary({ element }: SchemaTree): boolean {
+  return element.type === 'BYTE_ARRAY' && (element.converted_type ?? element.logical_type) === undefined;
+}
+
+/** Returns the names of each `ClassLabel` column. A name that several classes share gets their numbers. */
+function classNamesOf({ key_value_metadata: entries = [] }: FileMetaData): Map<string, string[]> {
+  const parsed: unknown = JSON.parse(entries.find(({ key }) => key === 'huggingface')?.value ?? '{}');
+  const features = isRecord(parsed) && isRecord(parsed['info']) ? parsed['info']['features'] : undefined;
+  const byColumn = new Map<string, string[]>();
+  for (const [column, feature] of Object.entries(isRecord(features) ? features : {})) {
+    if (!isRecord(feature) || !Array.isArray(feature['names'])) continue;
+    const names = feature['names'].map((name) => String(name).trim().normalize('NFC'));
+    const counts = new Map<string, number>();
+    for (const name of names) counts.set(name, (counts.get(name) ?? 0) + 1);
+    byColumn.set(
+      column,
+      names.map((name, index) => (counts.get(name) === 1 ? name : `${name} (${index})`)),
+    );
+  }
+  return byColumn;
+}
+
+/** A negative number marks a row without a label, as in many test splits. */
+function classNameOf(value: unknown, names: readonly string[]): unknown {
+  if (typeof value !== 'number' && typeof value !== 'bigint') return value;
+  return value < 0 ? null : (names[Number(value)] ?? value);
+}
+
+function cacheFolderOf(path: string, column: string, cacheDir: string): string {
+  // Unlike the modification time, the time of the last status change cannot be copied or set back.
+  const { size, mtimeMs, ctimeMs } = statSync(path);
+  const key = createHash('sha256').update([realpathSync(path), size, mtimeMs, ctimeMs, column].join('\0'));
+  return join(cacheDir, `parquet-${key.digest('hex').slice(0, 16)}`);
+}
+
+function fileOfRow(folder: string, row: number): string {
+  return join(folder, String(Math.floor(row / FILES_PER_FOLDER)), String(row));
+}
+
+/**
+ * Copies a column's images into the cache, once. Parquet compresses a hundred images or more as one page, so reading them
+ * in place in training's random order would decompress all of those for each one. The list of rows is written last.
+ *
+ * @throws DataCacheError
+ */
+async function extractImages(
+  folder: string,
+  column: string,
+  rowGroups: AsyncIterable<Row[]>,
+): Promise<{ readonly folder: string; readonly rows: Extracted }> {
+  const list = join(folder, 'rows.json');
+  const extract = async (cell: unknown, row: number): Promise<Extracted[number]> => {
+    const { bytes = null, path = null } = cell instanceof Uint8Array ? asImageOrPath(cell) : isRecord(cell) ? cell : {};
+    const name = typeof path === 'string' ? path.trim() : '';
+    if (!(bytes instanceof Uint8Array)) return [name, false];
+    try {
+      mkdirSync(dirname(fileOfRow(folder, row)), { recursive: true });
+      await writeFile(fileOfRow(folder, row), bytes);
+    } catch (cause) {
+      throw new DataCacheError(folder, (cause as Error).message, { cause });
+    }
+    return [name.split(/[/\\]/).at(-1) || column, true];
+  };
+  await buildFileOnce(list, async function* () {
+    const rows: Extracted[number][] = [];
+    for await (const records of rowGroups) {
+      for (let from = 0; from < records.length; from += CONCURRENT_WRITES) {
+        const some = records.slice(from, from + CONCURRENT_WRITES);
+        rows.push(
+          ...(await Promise.all(some.map((record, index) => extract(record[column], rows.length + index + 1)))),
+        );
+      }
+    }
+    yield Buffer.from(JSON.stringify(rows));
+  });
+  return { folder, rows: JSON.parse(readFileSync(list, 'utf8')) as Extracted };
+}
+
+/** Some writers do not mark their strings as text, and a path differs from an image file by being one line of it. */
+function asImageOrPath(bytes: Uint8Array): Row {
+  const isPath = isUtf8(bytes) && !bytes.includes(0) && !bytes.includes(10);
+  return isPath ? { path: Buffer.from(bytes).toString() } : { bytes };
+}
