@@ -285,7 +285,7 @@ export const ERRORS: Readonly<Record<string, ErrorHelp>> = {
     remedy: 'Lower the batch size, or add images.',
   },
   CIRCLET_DATA_TOO_MANY_BROKEN: {
-    cause: 'More images are corrupt than the limit allows. The message names them.',
+    cause: 'More images are unreadable than the limit allows. The message names them.',
     remedy: 'Repair or remove them, or raise `data.maxBroken`.',
   },
   CIRCLET_DATA_UNREADABLE: {
@@ -325,7 +325,7 @@ export const ERRORS: Readonly<Record<string, ErrorHelp>> = {
     remedy: 'Check that training did not diverge, and that the batch norm statistics were loaded.',
   },
   CIRCLET_EVALUATION_PAIR_LIST: {
-    cause: 'A pair list is not in the format of LFW or YTF, or names a missing or corrupt image or video.',
+    cause: 'A pair list is not in the format of LFW or YTF, or names a missing or unreadable image or video.',
     remedy: 'Correct the line that the message names, or pass the folder that holds the images.',
   },
   CIRCLET_EVALUATION_SIMILARITY: {

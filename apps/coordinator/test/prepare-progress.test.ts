@@ -25,15 +25,15 @@ describe('progress of prepare', () => {
   it('prints a line at intervals without a terminal', () => {
     expect(written(false)).toEqual([
       'Resuming after 100 images.\n',
-      '500 of 1,000 images  40 images/s  13 s left  3 corrupt\n',
+      '500 of 1,000 images  40 images/s  13 s left  3 skipped\n',
     ]);
   });
 
   it.each([
-    [80, '██████████░░░░░░░░░░  500 of 1,000 images  40 images/s  13 s left  3 corrupt'],
-    [77, '██████████░░░░░░░░░░  500 of 1,000 images  40 images/s  13 s left  3 corrupt'],
-    [76, '███░░░  500 of 1,000 images  40 images/s  13 s left  3 corrupt'],
-    [62, '500 of 1,000 images  40 images/s  13 s left  3 corrupt'],
+    [80, '██████████░░░░░░░░░░  500 of 1,000 images  40 images/s  13 s left  3 skipped'],
+    [77, '██████████░░░░░░░░░░  500 of 1,000 images  40 images/s  13 s left  3 skipped'],
+    [76, '███░░░  500 of 1,000 images  40 images/s  13 s left  3 skipped'],
+    [62, '500 of 1,000 images  40 images/s  13 s left  3 skipped'],
     [40, '500 of 1,000 images'],
     [11, '500 of 1,0'],
   ])(

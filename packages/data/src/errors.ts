@@ -304,14 +304,14 @@ export class DataCacheError extends DataError {
   }
 }
 
-/** The number of corrupt images exceeds the limit. */
+/** The number of unreadable images exceeds the limit. */
 export class TooManyBrokenImagesError extends DataError {
   readonly code = 'CIRCLET_DATA_TOO_MANY_BROKEN';
 
   constructor(limit: number, broken: readonly { readonly id: string; readonly reason: string }[]) {
     const named = broken.map((b) => `${b.id} (${b.reason})`);
     super(
-      `loader: at most ${limit} corrupt images are skipped, found ${broken.length}: ${listFirstTen(named)}; repair or remove them, or raise the limit: in training --set=data.maxBroken=N`,
+      `loader: at most ${limit} unreadable images are skipped, found ${broken.length}: ${listFirstTen(named)}; repair or remove them, or raise the limit: in training --set=data.maxBroken=N`,
     );
   }
 }

@@ -106,7 +106,7 @@ const data = z.strictObject({
     ),
   maxBroken: nonNegativeInt
     .default(100)
-    .describe('Number of corrupt images that each worker may skip before the run fails.'),
+    .describe('Number of unreadable images that each worker may skip before the run fails.'),
   decoders: count
     .max(256)
     .nullable()

@@ -16,7 +16,7 @@ export const command: Command<AuditFlags> = {
   group: 'Look at runs',
   summary: 'Check that every planned sample was trained exactly once',
   description:
-    'Checks that the ledger of a run (default: runs/latest) proves that every planned sample was trained exactly once. It names gaps, repeated samples, and corrupt images with their replacements.',
+    'Checks that the ledger of a run (default: runs/latest) proves that every planned sample was trained exactly once. It names gaps, repeated samples, and unreadable images with their replacements.',
   arguments: '[run]',
   flags: [{ name: 'json', help: 'Print the verdict, the findings and the skipped images as one JSON object' }],
   examples: ['audit runs/latest'],

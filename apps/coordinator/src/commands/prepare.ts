@@ -17,6 +17,7 @@ export interface PrepareFlags extends LabelFlags {
   readonly fit: string;
   readonly shardMegabytes: string;
   readonly outsideLinks?: boolean;
+  readonly valueRange?: string;
   readonly json?: boolean;
 }
 
@@ -24,7 +25,7 @@ export const command: Command<PrepareFlags> = {
   group: 'Prepare and examine',
   summary: 'Pack a data set into checked, seekable shards',
   description:
-    'Packs a data set of any format (docs/data.md) into checked, seekable shards, and reports its classes, corrupt images and duplicates. After an interruption, the same command resumes.',
+    'Packs a data set of any format (docs/data.md) into checked, seekable shards, and reports its classes, unreadable images and duplicates. After an interruption, the same command resumes.',
   flags: [
     { name: 'data', value: 'PATH', help: 'Data set to prepare (docs/data.md)', isRequired: true },
     { name: 'out', value: 'FOLDER', help: 'Folder that receives the prepared set and nothing else', isRequired: true },
@@ -47,6 +48,12 @@ export const command: Command<PrepareFlags> = {
       value: 'fill|cover',
       help: 'How --pixels changes the aspect ratio: fill stretches the image, cover crops its centre',
       default: 'fill',
+    },
+    {
+      name: 'value-range',
+      value: 'BLACK,WHITE|auto',
+      help: 'Range of images of more than 8 bits, for --pixels and for boxes, which are stored with 8',
+      default: 'auto',
     },
     { name: 'shard-megabytes', value: 'N', help: 'Approximate size of each shard', default: '1024' },
     { name: 'json', help: 'Print the counts and the fingerprint as one JSON object on the last line' },
@@ -96,7 +103,8 @@ function summaryOf(manifest: PreparedManifest, fingerprint: string): Readonly<Re
   return { name, ...counts, fingerprint };
 }
 
-function optionsOf({ kind, pixels, kernel, fit, shardMegabytes }: PrepareFlags, { definitions }: Plugins) {
+function optionsOf(flags: PrepareFlags, { definitions }: Plugins) {
+  const { kind, pixels, kernel, fit, valueRange = 'auto', shardMegabytes } = flags;
   const problems: string[] = [];
   const checkChoice = (flag: string, value: string, values: readonly string[]): void => {
     if (!values.includes(value)) problems.push(`--${flag}: expected ${values.join(', ')}, got '${value}'`);
@@ -111,12 +119,23 @@ function optionsOf({ kind, pixels, kernel, fit, shardMegabytes }: PrepareFlags, 
   }
   const shape = pixels === undefined ? undefined : shapeOf(pixels);
   if (shape === null) problems.push(`--pixels: expected height,width,channels as 112,112,3, got '${pixels}'`);
+  const [black = NaN, white = NaN, ...rest] = valueRange.split(',').map(Number);
+  if (valueRange !== 'auto' && !(black < white && Number.isFinite(white - black) && rest.length === 0))
+    problems.push(`--value-range: expected auto, or black and white as 0,4095, got '${valueRange}'`);
   if (problems.length > 0) throw new UsageError(problems.join('\n'));
   return {
     kind,
-    resize: { kernel: kernel as ResizeKernel, fit: fit as 'fill' | 'cover' },
+    resize: { kernel: kernel as ResizeKernel, fit: fit as 'fill' | 'cover', valueRange: valueRange === 'auto' ? ('auto' as const) : ([black, white] as const), onRangeNote: printOnce() },
     shardBytes: megabytes * 2 ** 20,
     ...(shape === undefined || shape === null ? {} : { pixels: shape }),
+  };
+}
+
+function printOnce(): (note: string) => void {
+  const printed = new Set<string>();
+  return (note) => {
+    if (!printed.has(note)) process.stdout.write(`${note.replace('data.resize.valueRange', '--value-range')}\n`);
+    printed.add(note);
   };
 }
 
@@ -133,7 +152,7 @@ function preparedLines(manifest: PreparedManifest, fingerprint: string, folder: 
   return [
     `prepared ${formatCount(images)} images of ${formatCount(classes)} classes (${from.stored}) in ${folder}: ` +
       `${formatCount(bytes)} bytes in ${shards.length} files`,
-    `Corrupt images: ${formatCount(broken)}${broken > 0 ? ' (skipped, and listed in broken.jsonl)' : ''}`,
+    `Unreadable images: ${formatCount(broken)}${broken > 0 ? ' (skipped, and listed in broken.jsonl)' : ''}`,
     'Duplicates: ' +
       `${formatCount(duplicates)}${duplicates > 0 ? ` (${formatCount(across)} of them in another class; duplicates.jsonl lists all)` : ''}`,
     `Fingerprint: ${fingerprint}`,

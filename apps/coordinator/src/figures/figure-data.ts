@@ -2,7 +2,7 @@ import type { BalancePanel, FigureFacts, GradientFacts, RunFacts, Sweep } from '
 import type { FigurePlan, PlannedRun, PlannedSweep } from './plan.ts';
 
 /** These rows of a run's summary (its `facts`) differ between the runs, so the figures' common summary omits them. */
-const PER_RUN_SETTINGS = new Set(['Losses', 'Parameters', 'Started', 'Weights from step', 'Corrupt images']);
+const PER_RUN_SETTINGS = new Set(['Losses', 'Parameters', 'Started', 'Weights from step', 'Unreadable images']);
 
 /**
  * Collects the data that the Circle loss paper's figures are drawn from. `robustness` is Recall@1 over the loss's scale

@@ -30,7 +30,7 @@ export function prepareReporter(
   };
 }
 
-/** Returns as much as fits of `█████░░░░░░░░░░░░░░░  1,280 of 5,000 images  412 images/s  9 s left  3 corrupt`. */
+/** Returns as much as fits of `█████░░░░░░░░░░░░░░░  1,280 of 5,000 images  412 images/s  9 s left  3 skipped`. */
 function fitLine(parts: readonly string[], fraction: number, width: number): string {
   const withBars = BAR_CELLS.map((cells) => [progressBar(fraction, cells), ...parts]);
   const lines = [...withBars, parts].map((shown) => shown.join('  '));
@@ -42,7 +42,7 @@ function partsOf({ numDone, numItems, numBroken, numDuplicates, numBefore }: Pre
   return [
     `${formatCount(numDone)} of ${formatCount(numItems)} images`,
     ...(rate > 0 ? [`${formatCount(Math.round(rate))} images/s`, `${duration((numItems - numDone) / rate)} left`] : []),
-    ...(numBroken > 0 ? [`${formatCount(numBroken)} corrupt`] : []),
+    ...(numBroken > 0 ? [`${formatCount(numBroken)} skipped`] : []),
     ...(numDuplicates > 0 ? [`${formatCount(numDuplicates)} duplicates`] : []),
   ];
 }

@@ -65,7 +65,7 @@ const METRICS: Readonly<Record<string, TotalMetric>> = {
   },
   circlet_workers_broken_images: {
     fold: 'sum',
-    help: 'Corrupt images that were skipped, summed over workers.',
+    help: 'Unreadable images that were skipped, summed over workers.',
     labels: [],
   },
   circlet_workers_strangers_total: {

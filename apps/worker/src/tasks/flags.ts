@@ -239,12 +239,12 @@ export const EMBED_FLAGS: readonly Flag[] = [
   {
     name: 'max-broken',
     value: 'N',
-    help: 'Most corrupt images to skip before failing; default: the recipe’s',
+    help: 'Most unreadable images to skip before failing; default: the recipe’s',
     parse: integer(0),
   },
   {
     name: 'json',
-    help: 'Print the numbers of rows and corrupt images, and the speed, as one JSON object on the last line',
+    help: 'Print the numbers of rows and unreadable images, and the speed, as one JSON object on the last line',
   },
   TASK_THREADS,
   DEVICE,

@@ -47,7 +47,7 @@ export interface StepMetrics {
   readonly learningRate: number;
   /** The number of images that this worker trained on in the step. */
   readonly images: number;
-  /** The number of corrupt images so far. */
+  /** The number of unreadable images so far. */
   readonly skipped: number;
   /** The floating-point operations of this worker's convolutions and matrix products in the step. */
   readonly flops: number;
@@ -98,7 +98,7 @@ export function workerMetrics(): WorkerMetrics {
     labelNames: ['reason'],
     registers,
   });
-  const brokenImages = gauge('circlet_worker_broken_images', 'Corrupt images that this worker skipped.');
+  const brokenImages = gauge('circlet_worker_broken_images', 'Unreadable images that this worker skipped.');
   const flops = counter(
     'circlet_worker_flops_total',
     'Floating-point operations of convolutions and matrix products in applied steps, forward and backward.',

@@ -14,12 +14,12 @@ export interface EmbedProgress {
 const LOG_INTERVAL_MS = 10_000;
 const REDRAW_INTERVAL_MS = 200;
 
-/** Formats a line such as `1,280 of 5,000 images  412 images/s  9 s left  3 corrupt`. */
+/** Formats a line such as `1,280 of 5,000 images  412 images/s  9 s left  3 skipped`. */
 export function embedProgress({ numDone, numImages, numBefore, numBroken }: EmbedProgress, seconds: number): string {
   const rate = seconds > 0 ? (numDone - numBefore) / seconds : 0;
   const parts = [`${formatCount(numDone)} of ${formatCount(numImages)} images`];
   if (rate > 0) parts.push(`${rateText(rate)} images/s`, `${duration((numImages - numDone) / rate)} left`);
-  if (numBroken > 0) parts.push(`${formatCount(numBroken)} corrupt`);
+  if (numBroken > 0) parts.push(`${formatCount(numBroken)} skipped`);
   return parts.join('  ');
 }
 

@@ -32,12 +32,12 @@ export function pairsProtocol(path: string): Protocol<ListedPairsScores> {
       calibration: { items: pairs, same },
       score: ({ embeddings_ND: embeddings, items_N, dimension }) => {
         // A pair cannot be skipped, because the folds would shift and the score would not be comparable.
-        // `items_N` lists the images that could be decoded, so the first mismatch is a corrupt image.
+        // `items_N` lists the images that could be decoded, so the first mismatch is an unreadable image.
         if (items_N.length < images.length) {
           const row = images.findIndex((item, index) => items_N[index] !== item);
           throw new PairListError(
             list.pairs[Math.floor(pairs.indexOf(row) / 2)]?.line ?? 0,
-            `the image ${ids[images[row] ?? 0]} is corrupt; repair it, because the protocol needs every pair of the list`,
+            `the image ${ids[images[row] ?? 0]} cannot be read; repair it, because the protocol needs every pair of the list`,
           );
         }
         const { numFolds } = list;
@@ -62,7 +62,7 @@ export function builtInPairs(dataset: ImageDataset, { items, same }: DatasetPair
       if (items_N.length < images.length) {
         const broken = images.find((item, row) => items_N[row] !== item) ?? 0;
         throw new WorkerUsageError(
-          `the image ${dataset.items.at(broken)?.id} of ${dataset.name} is corrupt; repair it, because the protocol needs every pair`,
+          `the image ${dataset.items.at(broken)?.id} of ${dataset.name} cannot be read; repair it, because the protocol needs every pair`,
         );
       }
       return Promise.resolve({ ...evaluateListedPairs({ embeddings, dimension, pairs, same, numFolds: NUM_FOLDS }) });

@@ -24,12 +24,12 @@ export function pathPairs(
     items: images,
     calibration: { items: rows, same },
     score({ embeddings_ND, items_N, dimension }) {
-      // `items_N` lists the images that could be decoded, so the first mismatch is a corrupt image.
+      // `items_N` lists the images that could be decoded, so the first mismatch is an unreadable image.
       const corrupt = images.find((item, row) => items_N[row] !== item);
       if (corrupt !== undefined) {
         const line = pairs[Math.floor(items.indexOf(corrupt) / 2)]?.line ?? 0;
         const id = dataset.items.at(corrupt)?.id;
-        throw new PairListError(line, `the image ${id} is corrupt; repair it or remove its pairs`);
+        throw new PairListError(line, `the image ${id} cannot be read; repair it or remove its pairs`);
       }
       const scores = evaluateListedPairs({ embeddings: embeddings_ND, dimension, pairs: rows, same, numFolds });
       const folds = `${numFolds} stratified folds, to which the same and then the different pairs are dealt in turn`;

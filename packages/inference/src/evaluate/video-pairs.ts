@@ -43,5 +43,5 @@ function assertAllEmbedded(list: PairList, pairs: Int32Array, embedded: Int32Arr
   const pair = list.pairs[Math.floor(position / 2)];
   if (pair === undefined) return;
   const { name, number } = position % 2 === 0 ? pair.first : pair.second;
-  throw new PairListError(pair.line, `all frames of the video ${name}/${number} are corrupt; repair one of them`);
+  throw new PairListError(pair.line, `all frames of the video ${name}/${number} are unreadable; repair one of them`);
 }

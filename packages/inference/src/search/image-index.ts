@@ -29,7 +29,7 @@ export async function embedIndex(path: string, dataset: ImageDataset, options: I
     blocks.push(block.rows_BD);
   }
   const numCorrupt = dataset.items.length - items.length;
-  if (numCorrupt > 0) print(`${formatCount(numCorrupt)} corrupt images of ${path} were skipped`);
+  if (numCorrupt > 0) print(`${formatCount(numCorrupt)} unreadable images of ${path} were skipped`);
   return {
     path,
     about: {

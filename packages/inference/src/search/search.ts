@@ -141,7 +141,7 @@ async function runQueries(
     neighbours: neighbours.filter(({ similarity }) => similarity >= threshold - ROUNDING),
   }));
   const broken = queries.items.length - results.length;
-  if (broken > 0) print(`${formatCount(broken)} corrupt images were skipped`);
+  if (broken > 0) print(`${formatCount(broken)} unreadable images were skipped`);
   resultLines(results).forEach((line) => print(line));
   if (flags.gallery !== undefined && images !== null) {
     await writeGallery(flags.gallery, index, results, { queries, images });

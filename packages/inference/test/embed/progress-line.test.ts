@@ -19,7 +19,7 @@ function written(isTTY: boolean, times: readonly number[], columns?: number): st
 
 describe('progress of embedding', () => {
   it('shows the speed of this call alone, and the remaining time', () => {
-    expect(embedProgress(at(2000, 3), 4)).toBe('2,000 of 5,000 images  250 images/s  12 s left  3 corrupt');
+    expect(embedProgress(at(2000, 3), 4)).toBe('2,000 of 5,000 images  250 images/s  12 s left  3 skipped');
     expect(embedProgress(at(1003), 2)).toBe('1,003 of 5,000 images  1.5 images/s  44 min 25 s left');
     expect(embedProgress(at(1000), 0)).toBe('1,000 of 5,000 images');
   });

@@ -86,11 +86,11 @@ function settingsOf(
   dataset: ImageDataset,
   { pixels, resize = {}, shardBytes = 2 ** 30 }: PrepareOptions,
 ): Omit<Settings, 'content'> {
-  const { fit = 'fill', kernel = 'linear' } = resize;
+  const { fit = 'fill', kernel = 'linear', valueRange } = resize;
+  const form = pixels === undefined ? 'as encoded' : `${pixels.height}×${pixels.width}×${pixels.channels} ${fit} ${kernel}`;
   return {
     fingerprint: dataset.fingerprint,
-    pixels:
-      pixels === undefined ? 'as encoded' : `${pixels.height}×${pixels.width}×${pixels.channels} ${fit} ${kernel}`,
+    pixels: typeof valueRange === 'object' ? `${form}, values from ${valueRange.join(' to ')}` : form,
     shardBytes,
     decoding: dataset.locate(0).decoding ?? 'viewer',
   };
@@ -249,7 +249,7 @@ async function unfinishedPreparation(
       }),
     finish: () =>
       guarded(async () => {
-        if (numImages === 0) throw new PrepareError(folder, `all ${numBroken} images of the source are corrupt`);
+        if (numImages === 0) throw new PrepareError(folder, `all ${numBroken} images of the source are unreadable`);
         const shards = await writer.finish();
         await index.sync();
         const classLines = dataset.classes.map((name) => `${JSON.stringify(name)}\n`);
