@@ -87,8 +87,10 @@ export async function exportModel({ model, format, out, fold, page, names, plugi
       await writePage(join(path, 'index.html'), { folder: path, name: recipe.name, colours });
     }
   } else {
-    const { recordMetadata, trainingRecordOf } = await import('@circlet/training/record');
-    await writeWeights(path, network, tensors, chosen, { ...usage, ...recordMetadata(await trainingRecordOf(file)) });
+    // An export is shared, so it only says that it was trained on something, and a later score is marked as unchecked.
+    const { recordMetadata } = await import('@circlet/training/record');
+    const { UNKNOWN_TRAINING } = await import('@circlet/data/record');
+    await writeWeights(path, network, tensors, chosen, { ...usage, ...recordMetadata(UNKNOWN_TRAINING) });
   }
   const [height, width, channels] = network.inputShape;
   const named = format !== 'safetensors' ? '' : `, with the tensor names and layouts of ${chosen}`;

@@ -35,17 +35,19 @@ export const KIND: Flag = {
   default: 'auto',
 };
 
+const CLASS_LEVEL: Flag = {
+  name: 'class-level',
+  value: 'LEVEL',
+  help: 'Level of nested folders that is the class: 1 for PERSON/VISIT, last for FAMILY/MEMBER, name for VISIT/PERSON; default: auto',
+};
+
 export const LABEL_FLAGS: readonly Flag[] = section('Labels (docs/data.md)', [
   {
     name: 'layout',
     value: 'NAME',
     help: 'Take labels from class folders (classes), from class folders in train, val and so on (splits), or from file names (names); default: auto',
   },
-  {
-    name: 'class-level',
-    value: 'LEVEL',
-    help: 'Level of nested folders that is the class: 1 for PERSON/VISIT, last for FAMILY/MEMBER, name for VISIT/PERSON; default: auto',
-  },
+  CLASS_LEVEL,
   {
     name: 'unknown-labels',
     value: 'LABEL,…',
@@ -273,6 +275,7 @@ export const SEARCH_FLAGS: readonly Flag[] = [
     help: 'Location of the index’s images, for the gallery; default: where they were embedded',
   },
   OUTSIDE_LINKS,
+  CLASS_LEVEL,
   { name: 'json', help: 'Print each query with its neighbours as one JSON object on the last line' },
   PLUGIN,
   TASK_THREADS,

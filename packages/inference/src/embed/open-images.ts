@@ -13,7 +13,8 @@ import { activePlugins } from '@circlet/plugins';
 import { DATA_KINDS } from '@circlet/recipe';
 import { isS3Url } from '@circlet/storage';
 
-export interface LinkFlags {
+/** These flags say how a folder of images is read. */
+export interface LinkFlags extends Pick<LabelFlags, 'classLevel'> {
   /** Whether symbolic links in a folder of images may lead out of it. */
   readonly outsideLinks?: boolean;
 }

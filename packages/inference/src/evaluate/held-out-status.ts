@@ -52,8 +52,8 @@ export async function heldOutStatus(
   if (size > 0) return status(false, `the model was trained on ${size} of these images, so they are not held out`);
   if (!record.isComplete) {
     const why = isTrainingSource
-      ? 'the data has changed since a run that kept no record of it'
-      : 'the model has no full record of its training data';
+      ? 'the record of the training data is missing or damaged, and the data cannot be found as it was'
+      : "the model's record of its training data is missing or damaged";
     return status(null, `it is unknown whether these classes are held out, because ${why}`);
   }
   // The classes of a benchmark's pairs are mere numbers.

@@ -3,7 +3,7 @@ import { formatCount, WorkerUsageError } from '@circlet/common';
 import type { ImageDataset } from '@circlet/data';
 import { locateTensorflow } from '@circlet/tensorflow';
 import type { Trainer } from '@circlet/training';
-import { pluginOptionsOf } from '@circlet/training/loader';
+import { pluginOptionsOf, rememberedLabels } from '@circlet/training/loader';
 import type { EmbedDependencies } from '../embed/embed.ts';
 import { embedDataset, type EmbedDatasetOptions } from '../embed/embed-images.ts';
 import { maybeLayoutOf } from '../embed/layout.ts';
@@ -111,7 +111,10 @@ async function searchImages(request: Search): Promise<SearchResults> {
   }
   const model = findModel(flags.model, flags);
   model.caveats.forEach((caveat) => print(caveat));
-  await using images = await openImages(flags.index, 'auto', flags);
+  await using images = await openImages(flags.index, 'auto', {
+    ...flags,
+    classLevel: flags.classLevel ?? rememberedLabels(model.recipe.data).classLevel,
+  });
   images.caveats.forEach((caveat) => print(`${images.name}: ${caveat}`));
   const tensors = await readEmbeddingTensors(model.path);
   await using trainer = await startModel(model, tensors, request);
