@@ -21,6 +21,8 @@ import { IndexError } from './errors.ts';
 const BLOCK_BYTES = 2 ** 26;
 /** All queries visit this much of a block before any goes on, so that it stays in the L2 cache. */
 const TILE_BYTES = 2 ** 17;
+/** The kernel multiplies this many floats at a time, and rows are padded with zeros to a multiple of it. */
+const STEP = 16;
 
 export interface Hit {
   readonly id: number;
@@ -38,21 +40,20 @@ export interface FlatSearch {
 interface Block {
   readonly floats: Float32Array;
   readonly ids: Float64Array;
-  readonly dots: (endByte: number, beginByte: number, queryByte: number, outputByte: number) => void;
+  readonly dots: (endByte: number, beginByte: number, outputByte: number) => void;
 }
 
 export function flatSearch(dimension: number, blockBytes: number = BLOCK_BYTES): FlatSearch {
   if (wasm === undefined)
     throw new IndexError('UNAVAILABLE', 'Searching needs WebAssembly. Run Node without --jitless.');
   const { Module, Instance } = wasm;
-  // Rows are padded with zeros to whole SIMD vectors.
-  const width = 4 * Math.ceil(dimension / 4);
+  const width = STEP * Math.ceil(dimension / STEP);
   const rowsPerBlock = Math.ceil(blockBytes / (4 * width));
   const rowsPerTile = Math.ceil(TILE_BYTES / (4 * width));
   const queryAt = rowsPerBlock * width;
   const outputAt = queryAt + width;
   const numPages = Math.ceil((4 * (outputAt + rowsPerTile)) / WASM_PAGE_BYTES);
-  const kernel = new Module(assemble(numPages, { dots: dotsKernel(width) }));
+  const kernel = new Module(assemble(numPages, { dots: dotsKernel(4 * queryAt, 4 * width) }));
   const blocks: Block[] = [];
   let numRows = 0;
 
@@ -84,22 +85,16 @@ export function flatSearch(dimension: number, blockBytes: number = BLOCK_BYTES):
       blocks.length = Math.ceil(numRows / rowsPerBlock);
     },
     nearest(queries, k) {
-      const searches = queries.map((query) => ({ ...query, hits: [] as Hit[], floor: -Infinity }));
+      const searches = queries.map(({ vector, except }): Search => ({ vector, except, hits: [], floor: -Infinity }));
       for (const [blockIndex, { floats, ids, dots }] of blocks.entries()) {
         const numFilled = Math.min(rowsPerBlock, numRows - blockIndex * rowsPerBlock);
         for (let begin = 0; begin < numFilled; begin += rowsPerTile) {
           const end = Math.min(numFilled, begin + rowsPerTile);
+          const [products, tileIds] = [floats.subarray(outputAt, outputAt + end - begin), ids.subarray(begin, end)];
           for (const search of searches) {
             floats.set(search.vector, queryAt);
-            dots(4 * width * end, 4 * width * begin, 4 * queryAt, 4 * outputAt);
-            const { floor, hits, except } = search;
-            for (let row = begin; row < end; row++) {
-              const similarity = floats[outputAt + row - begin] as number;
-              if (similarity < floor) continue;
-              const id = ids[row] as number;
-              if (except?.has(id) !== true) hits.push({ id, similarity });
-            }
-            if (hits.length >= 2 * k) search.floor = (keepBest(hits, k).at(-1) as Hit).similarity;
+            dots(4 * width * end, 4 * width * begin, 4 * outputAt);
+            collect(search, products, tileIds, k);
           }
         }
       }
@@ -108,27 +103,56 @@ export function flatSearch(dimension: number, blockBytes: number = BLOCK_BYTES):
   };
 }
 
+/** A query with its candidates so far. No similarity below `floor` can be among the best. */
+interface Search {
+  readonly vector: Float32Array;
+  readonly except: ReadonlySet<number> | undefined;
+  readonly hits: Hit[];
+  floor: number;
+}
+
+function collect(search: Search, similarities: Float32Array, ids: Float64Array, k: number): void {
+  const { floor, hits, except } = search;
+  for (let row = 0; row < similarities.length; row++) {
+    if ((similarities[row] as number) < floor) continue;
+    const id = ids[row] as number;
+    if (except?.has(id) !== true) hits.push({ id, similarity: similarities[row] as number });
+  }
+  if (hits.length >= 2 * k) search.floor = (keepBest(hits, k).at(-1) as Hit).similarity;
+}
+
 function keepBest(hits: Hit[], k: number): Hit[] {
   hits.sort((a, b) => b.similarity - a.similarity || a.id - b.id).splice(k);
   return hits;
 }
 
-/** Returns the code of `dots`, which stores the product of each row and the query. Four sums hide the additions' latency. */
-function dotsKernel(width: number): Code {
-  const [QUERY, OUTPUT, SUM] = [2, 3, 4];
-  const [f32x4Mul, f32Add, f32Store, i32Add] = [simd(0xe6), 0x92, [0x38, 2, 0], 0x6a];
-  const numSums = Math.min(4, width / 4);
-  const products = Array.from({ length: width / 4 }, (_, step) => [
-    ...[...localGet(AT), ...v128Load(16 * step), ...localGet(QUERY), ...v128Load(16 * step), ...f32x4Mul],
-    ...(step < numSums ? [] : [...localGet(SUM + (step % numSums)), ...f32x4Add]),
-    ...localSet(SUM + (step % numSums)),
-  ]);
-  const total = Array.from({ length: numSums }, (_, sum) => [...localGet(SUM + sum), ...(sum === 0 ? [] : f32x4Add)]);
+/**
+ * Returns the code of `dots`, which stores the product of each row and the query. Four sums hide the additions' latency.
+ * The loop over a row is not unrolled further, because V8 would then spill its registers.
+ */
+function dotsKernel(queryByte: number, rowBytes: number): Code {
+  const [OUTPUT, QUERY, SUMS] = [2, 3, [4, 5, 6, 7]] as const;
+  const [f32x4Mul, v128Zero] = [simd(0xe6), simd(0x0c, ...new Uint8Array(16))];
+  const [f32Add, i32Add, i32LtU, f32Store] = [0x92, 0x6a, 0x49, [0x38, 2, 0]];
   const f32x4ExtractLane = (lane: number): Code => simd(0x1f, lane);
-  const otherLanes = [1, 2, 3].flatMap((lane) => [...localGet(SUM), ...f32x4ExtractLane(lane), f32Add]);
-  return loop(4 * width, [
-    ...products.flat(),
-    ...[...localGet(OUTPUT), ...total.flat(), ...localTee(SUM), ...f32x4ExtractLane(0), ...otherLanes, ...f32Store],
-    ...[...localGet(OUTPUT), ...i32Const(4), i32Add, ...localSet(OUTPUT)],
+  const advance = (local: number, bytes: number): Code => [
+    ...localGet(local),
+    ...i32Const(bytes),
+    i32Add,
+    ...localSet(local),
+  ];
+  const step = SUMS.flatMap((sum, at) => [
+    ...[...localGet(AT), ...v128Load(16 * at), ...localGet(QUERY), ...v128Load(16 * at), ...f32x4Mul],
+    ...[...localGet(sum), ...f32x4Add, ...localSet(sum)],
+  ]);
+  const total = SUMS.flatMap((sum, at) => [...localGet(sum), ...(at === 0 ? [] : f32x4Add)]);
+  const otherLanes = [1, 2, 3].flatMap((lane) => [...localGet(SUMS[0]), ...f32x4ExtractLane(lane), f32Add]);
+  return loop(0, [
+    ...[...SUMS.flatMap((sum) => [...v128Zero, ...localSet(sum)]), ...i32Const(queryByte), ...localSet(QUERY)],
+    // do { step } while (QUERY < the query's end)
+    ...[0x03, 0x40, ...step, ...advance(AT, 4 * STEP), ...advance(QUERY, 4 * STEP)],
+    ...[...localGet(QUERY), ...i32Const(queryByte + rowBytes), i32LtU, 0x0d, 0, 0x0b],
+    ...[...localGet(OUTPUT), ...total, ...localTee(SUMS[0]), ...f32x4ExtractLane(0), ...otherLanes, ...f32Store],
+    ...advance(OUTPUT, 4),
   ]);
 }

@@ -6,5 +6,6 @@
 
 export type * from './contract.ts';
 export { IndexError } from './errors.ts';
+export { type FlatSearch, flatSearch, type Hit } from './flat-search.ts';
 export { markEmbedding } from './inputs.ts';
 export { isIndex, openIndex, type OpenIndexOptions } from './open-index.ts';

@@ -90,7 +90,7 @@ it('refuses a folder of other files, a damaged file and a newer format', async (
 });
 
 it('searches across blocks of memory, which shrink and grow again', () => {
-  const search = flatSearch(6, 100);
+  const search = flatSearch(6, 256);
   const add = (id: number): void => search.add(id, randomVector(6, id));
   range(1, 20).forEach(add);
   search.remove(new Set(range(3, 17)));

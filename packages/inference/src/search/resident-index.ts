@@ -1,12 +1,15 @@
 import { READER_VERSION, type ReaderVersion } from '@circlet/data';
-import { searchGallery, unitEmbeddings } from '@circlet/evaluation';
-import { maybeLayoutOf } from '../embed/layout.ts';
+import { unitEmbeddings } from '@circlet/evaluation';
+import { flatSearch, type Hit } from '@circlet/index';
+import { type EmbeddedItem, maybeLayoutOf } from '../embed/layout.ts';
 import { type LinkFlags, openImages } from '../embed/open-images.ts';
-import { engineSimilarity } from '../evaluate/similarity.ts';
 import { type EmbeddingIndex, openIndex } from './embedding-index.ts';
 import { embedIndex, type IndexOptions } from './image-index.ts';
 import { mustHaveMade } from './search.ts';
-import { type Neighbour, neighboursOf } from './search-queries.ts';
+import type { Neighbour } from './search-queries.ts';
+
+/** A file is read in blocks this small, so that loading needs little memory beside the vectors. */
+const BLOCK_VALUES = 2 ** 18;
 
 /** The embeddings of the images to search. They are read and normalised once and stay in memory for many searches. */
 export interface ResidentIndex extends Disposable {
@@ -24,30 +27,33 @@ export interface ResidentIndex extends Disposable {
  * @throws WorkerUsageError if another model made the file; EmbeddingsDamagedError, DataError
  */
 export async function loadResidentIndex(path: string, options: IndexOptions & LinkFlags): Promise<ResidentIndex> {
-  const stored = maybeLayoutOf(path) === null ? null : openIndex(path);
+  const stored = maybeLayoutOf(path) === null ? null : openIndex(path, BLOCK_VALUES);
   if (stored !== null) mustHaveMade(stored, options.model, options.tensors);
   const index = stored ?? (await embedFolder(path, options));
   const { rows, dimension, mirrored } = index.about;
-  const blocks: Float32Array[] = [];
-  for await (const block of index.blocks()) blocks.push(unitEmbeddings(block, dimension, 'gallery row').values);
+  const unitRows = (matrix: Float32Array, what: string, firstRow = 0): Float32Array[] => {
+    const { values, count } = unitEmbeddings(matrix, dimension, what, firstRow);
+    return Array.from({ length: count }, (_, row) => values.subarray(row * dimension, (row + 1) * dimension));
+  };
+  let [vectors, numRows] = [flatSearch(dimension), 0];
+  for await (const block of index.blocks()) {
+    for (const vector of unitRows(block, 'gallery row', numRows)) vectors.add(numRows++, vector);
+  }
   const items = await index.itemsOf(new Set(Array(rows).keys()));
-  const similarityBlock = engineSimilarity();
+  const neighbourOf = ({ id: row, similarity }: Hit): Neighbour => ({
+    row,
+    ...(items.get(row) as EmbeddedItem),
+    similarity,
+  });
   return {
     rows,
     mirrored,
     readerVersion: stored === null ? READER_VERSION : (stored.about.data.readerVersion ?? 1),
-    async search(queries, numNeighbours) {
-      const found = await searchGallery({
-        queries,
-        dimension,
-        numNeighbours,
-        blocks,
-        isNormalized: true,
-        similarityBlock,
-      });
-      return Array.from({ length: queries.length / dimension }, (_, query) => neighboursOf(found, query, items));
+    search(queries_QD, k) {
+      const queries = unitRows(queries_QD, 'query').map((vector) => ({ vector }));
+      return Promise.resolve(vectors.nearest(queries, k).map((hits) => hits.map(neighbourOf)));
     },
-    [Symbol.dispose]: similarityBlock[Symbol.dispose],
+    [Symbol.dispose]: () => void (vectors = flatSearch(dimension)),
   };
 }
 

@@ -60,7 +60,7 @@ export async function searchQueries(
   return items.map((query, position) => ({ query, neighbours: neighboursOf(found, position, itemsByRow) }));
 }
 
-export function neighboursOf(
+function neighboursOf(
   { rows_QK, similarities_QK, numNeighbours }: GalleryNeighbours,
   query: number,
   itemsByRow: ReadonlyMap<number, EmbeddedItem>,
