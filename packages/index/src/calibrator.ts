@@ -10,6 +10,8 @@ import type { Store, StoreState } from './store.ts';
 const DEFAULT_TARGET = 0.01;
 /** Scores are stale when this fraction of the items has changed, and useless at the second. */
 const [STALE, USELESS] = [0.1, 1];
+/** An index of fewer items than this is measured after every change, which is cheap. */
+const SMALL_INDEX = 100;
 /** An index of more items than this goes on answering while its stale scores are measured again. */
 const LARGE_INDEX = 2000;
 /** There are enough probes for about 20 false identifications at the index's target, within these bounds. */
@@ -26,7 +28,7 @@ export interface Calibrator {
 export function calibrator(store: Store, model: IndexModel): Calibrator {
   const stopping = new AbortController();
   let scores: Scores | null = null;
-  let knownTarget: number | null = null;
+  let calibrationsSeen = 0;
   let refreshing: Promise<Scores> | null = null;
 
   async function measure({ target }: StoreState, newTarget: number | null): Promise<Scores> {
@@ -41,12 +43,14 @@ export function calibrator(store: Store, model: IndexModel): Calibrator {
   }
 
   async function usableScores(state: StoreState): Promise<Scores> {
-    const drift = (): number =>
-      scores === null ? Infinity : (state.changes - scores.changes) / Math.max(1, scores.count);
-    // Another process may have measured the scores already, or more of them for a new target.
-    if (refreshing === null && (drift() > STALE || state.target !== knownTarget)) {
+    const drift = (): number => {
+      if (scores === null) return Infinity;
+      return (state.changes - scores.changes) / (scores.count < SMALL_INDEX ? 1 : scores.count);
+    };
+    // Another process may have measured the scores.
+    if (state.calibrations !== calibrationsSeen) {
       scores = (JSON.parse((await store.readScores()) ?? 'null') as Scores | null) ?? scores;
-      knownTarget = state.target;
+      calibrationsSeen = state.calibrations;
     }
     while (drift() > STALE) {
       refreshing ??= measure(state, null).finally(() => (refreshing = null));

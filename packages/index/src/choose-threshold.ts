@@ -10,6 +10,7 @@ import type { Scores } from './measure-scores.ts';
 
 /** With fewer labels, the impostor scores say too little about strangers to state a rate. */
 const MIN_LABELS = 5;
+const MIN_TAIL_SCORES = 20;
 /** The threshold when neither the index nor the model offers anything to go by. */
 const LAST_RESORT = 0.8;
 /** A threshold lies this far above the scores that it rejects, which covers the rounding of float32 sums. */
@@ -41,14 +42,15 @@ export function chooseThreshold(scores: Scores, { count, target, pairs }: Thresh
     return { ...calibrationAt(scores, count, Math.min(1, rejected.score + MARGIN)), basis: 'index' };
   }
   // Beyond the highest score, the chance of a stranger falls as a power of its distance, which the tail's scores fit.
-  const threshold = 1 - distanceOf(values[0]) * (target / rateWith(0)) ** tailExponent(values);
-  return report(
-    scores,
-    { threshold: Math.min(1, threshold + MARGIN), basis: 'extrapolated', falseIdentificationRate: target },
-    [
-      `The threshold is extrapolated, because ${formatCount(numLabels)} labels can only show false identification rates down to ${formatRate(rateWith(0))}.`,
-    ],
-  );
+  const exponent = tailExponent(values);
+  const wanted = (target / rateWith(0)) ** exponent;
+  // A fit to a handful of scores may demand a similarity that only a copy has.
+  const fraction = values.length < MIN_TAIL_SCORES ? Math.max(wanted, 0.5) : wanted;
+  const threshold = Math.min(1, 1 - fraction * distanceOf(values[0]) + MARGIN);
+  const falseIdentificationRate = fraction === wanted ? target : rateWith(0) * fraction ** (1 / exponent);
+  return report(scores, { threshold, basis: 'extrapolated', falseIdentificationRate }, [
+    `The threshold is extrapolated${fraction === wanted ? '' : ' and may miss the target'}, because ${formatCount(numLabels)} labels can only show false identification rates down to ${formatRate(rateWith(0))}.`,
+  ]);
 }
 
 /** Returns the error rates of a threshold. */
@@ -132,14 +134,14 @@ function report(scores: Scores, point: Omit<Calibration, 'missRate' | 'warnings'
   const genuine = weighted(scores, 'genuine');
   const missed = genuine.filter(({ score }) => score < point.threshold);
   const missRate = genuine.length === 0 ? null : totalWeight(missed) / totalWeight(genuine);
-  if (missRate !== null && missRate >= HIGH_MISS_RATE) {
+  if (missRate !== null && missRate >= HIGH_MISS_RATE && scores.closest !== null) {
     warnings.push(
-      `${formatRate(missRate)} of photos of enrolled labels are missed. Enrol more photos of each, allow more false identifications, or train the model on such images.`,
+      `${formatRate(missRate)} of photos of enrolled labels are missed. Check that items ${scores.closest.join(' and ')}, the most similar under two labels, are two things. Then enrol more photos, allow more false identifications, or train the model on such images.`,
     );
   }
   if (scores.conflict !== null) {
     warnings.push(
-      `Copies of one image have different labels, as items ${scores.conflict.join(' and ')} do. Remove the wrong ones.`,
+      `Copies of one image have different labels, as items ${scores.conflict.join(' and ')} do. Remove the wrong ones, and calibrate again.`,
     );
   }
   if (scores.numTrained > 0) {

@@ -18,13 +18,16 @@ export interface Scores {
   readonly count: number;
   readonly changes: number;
   readonly probes: readonly Probe[];
+  /** The ids of the most similar two items that have different labels and are no copies. */
+  readonly closest: readonly number[] | null;
   /** The ids of two copies of one image that have different labels. */
   readonly conflict: readonly number[] | null;
   /** The number of the probes' labels that the model was trained on. */
   readonly numTrained: number;
 }
 
-const PROBES_PER_BATCH = 32;
+/** A batch of probes blocks the event loop, so it has at most this many probes and about this many multiplications. */
+const [MAX_BATCH_PROBES, MAX_BATCH_PRODUCTS] = [32, 2 ** 30];
 const NEIGHBOURS = 16;
 /** Vectors this similar are the same, apart from rounding. */
 const IDENTICAL = 1 - 1e-6;
@@ -41,8 +44,10 @@ export async function measureScores(
   const groups = new Map([...new Set(sample.map(({ label }) => label))].map((label, group) => [label, group]));
   const probes: Probe[] = [];
   let conflict: number[] | null = null;
-  for (let first = 0; first < sample.length; first += PROBES_PER_BATCH) {
-    const batch = sample.slice(first, first + PROBES_PER_BATCH);
+  let [closest, highest]: [number[] | null, number] = [null, -Infinity];
+  const batchSize = Math.min(MAX_BATCH_PROBES, Math.ceil(MAX_BATCH_PRODUCTS / (count * model.dimension)));
+  for (let first = 0; first < sample.length; first += batchSize) {
+    const batch = sample.slice(first, first + batchSize);
     const nearest = await neighbours(store, model, batch, false);
     const crowded = batch.filter(({ label }, at) => nearest[at]?.others.every((match) => match.label === label));
     const beyond = await neighbours(store, model, crowded, true);
@@ -57,6 +62,8 @@ export async function measureScores(
         impostor: impostor?.similarity ?? null,
         genuine: !hasGenuine ? null : isOwn(best) ? best.similarity : -1,
       });
+      if (impostor !== undefined && impostor.similarity > highest)
+        [closest, highest] = [[probe.id, impostor.id], impostor.similarity];
       const mislabelled = copies.find((match) => !isOwn(match));
       if (mislabelled !== undefined) conflict ??= [probe.id, mislabelled.id];
     }
@@ -64,7 +71,7 @@ export async function measureScores(
     signal?.throwIfAborted();
   }
   const trained = (await model.trainedLabels?.(sample.map(({ label, digest }) => ({ label, digest })))) ?? [];
-  return { count, changes, probes, conflict, numTrained: trained.length };
+  return { count, changes, probes, closest, conflict, numTrained: trained.length };
 }
 
 interface Neighbours {

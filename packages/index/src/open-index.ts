@@ -34,7 +34,8 @@ export interface OpenIndexOptions {
 
 const DEFAULT_NEIGHBOURS = 10;
 const IMAGES_PER_BATCH = 32;
-const MAX_NAMED_ITEMS = 20;
+/** An error describes this many items, and its remedy lists this many ids. */
+const [MAX_NAMED_ITEMS, MAX_REMOVED_IDS] = [20, 1000];
 
 /** Tells an index from an embeddings file or a folder of images, without opening it. */
 export function isIndex(location: string): boolean {
@@ -124,13 +125,13 @@ function indexOn(store: Store, model: IndexModel): ImageIndex {
           : [which].flat().map((id) => checkedInteger('an id', id, 1)),
       ),
     ),
-    list: tracked(async ({ label, after, limit } = {}) => {
-      return await store.list({
+    list: tracked(({ label, after, limit } = {}) =>
+      store.list({
         label: label === undefined ? label : checkedLabel(label),
         after: checkedInteger('after', after ?? 0, 0),
         limit: limit === undefined ? limit : checkedInteger('limit', limit, 1),
-      });
-    }),
+      }),
+    ),
     count: tracked(async () => (await store.state()).count),
     image: tracked(async (id) => {
       const [item] = await store.list({ after: checkedInteger('an id', id, 1) - 1, limit: 1 });
@@ -214,12 +215,10 @@ function lostImagesError(location: string, items: readonly IndexItem[]): IndexEr
   const lines = items
     .slice(0, MAX_NAMED_ITEMS)
     .map(({ id, label, path }) => `  ${id} ${label}: ${path === null ? 'no image was kept' : readable(path, 500)}`);
+  const ids = items.slice(0, MAX_REMOVED_IDS).map(({ id }) => id);
   if (items.length > lines.length) lines.push(`  and ${formatCount(items.length - lines.length)} more`);
   return new IndexError(
     'IMAGES',
-    `${location} is unchanged, because the images of these items have gone or changed:\n${lines.join('\n')}\nRestore the files, or erase the items with: circlet index remove --index=${location} ${items
-      .map(({ id }) => id)
-      .slice(0, 1000)
-      .join(' ')}`,
+    `${location} is unchanged, because the images of these items have gone or changed:\n${lines.join('\n')}\nRestore the files, or erase the items with: circlet index remove --index=${location} ${ids.join(' ')}`,
   );
 }

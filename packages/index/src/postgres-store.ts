@@ -66,7 +66,10 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
   }
   const single = (text: string, ...values: unknown[]): Promise<Row[]> => transaction((sql) => sql(text, ...values));
   const state = async (sql: Sql): Promise<StoreState> =>
-    parseState(location, (await sql(`SELECT version, model, count, changes, target FROM ${stateTable}`))[0] as Row);
+    parseState(
+      location,
+      (await sql(`SELECT version, model, count, changes, calibrations, target FROM ${stateTable}`))[0] as Row,
+    );
   /** The lock keeps `replaceVectors` from changing the model until the transaction ends. */
   async function lockModel(sql: Sql, model: StoredModel): Promise<StoreState> {
     await sql(`LOCK TABLE ${items} IN ACCESS SHARE MODE`);
@@ -87,12 +90,12 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
       if (createFor === null) throw noIndexError(location);
       await sql('CREATE EXTENSION IF NOT EXISTS vector');
       await sql(`CREATE TABLE ${stateTable}
-        (version integer, model text, count bigint, changes bigint, target double precision, scores text)`);
+        (version integer, model text, count bigint, changes bigint, calibrations bigint, target float8, scores text)`);
       await sql(`CREATE TABLE ${items} (id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, label text NOT NULL,
         metadata text, path text, digest text, vector vector(${createFor.dimension}), fingerprint bytea, image bytea)`);
       await sql(`CREATE INDEX ON ${items} (label)`);
       await createGraph(sql, createFor);
-      await sql(`INSERT INTO ${stateTable} VALUES ($1, $2, 0, 0)`, FORMAT_VERSION, modelJson(createFor));
+      await sql(`INSERT INTO ${stateTable} VALUES ($1, $2, 0, 0, 0)`, FORMAT_VERSION, modelJson(createFor));
     }
     await state(sql);
     const isRecent = `string_to_array(extversion, '.')::int[] >= '{0,8}'`;
@@ -196,7 +199,11 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
     writeScores: (model, json, target) =>
       transaction(async (sql) => {
         await lockModel(sql, model);
-        await sql(`UPDATE ${stateTable} SET scores = $1, target = coalesce($2, target)`, json, target);
+        await sql(
+          `UPDATE ${stateTable} SET scores = $1, calibrations = calibrations + 1, target = coalesce($2, target)`,
+          json,
+          target,
+        );
       }),
     close: () => pool.end(),
   };

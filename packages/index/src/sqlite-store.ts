@@ -29,7 +29,7 @@ export const SQLITE_FILE = 'index.sqlite';
 
 const VECTORS_TABLE = 'vectors (id INTEGER PRIMARY KEY, vector BLOB)';
 const TABLES = [
-  'state (version INTEGER, model TEXT, count INTEGER, changes INTEGER, target REAL, last_vacuum INTEGER)',
+  'state (version INTEGER, model TEXT, count INTEGER, changes INTEGER, calibrations INTEGER, target REAL, last_vacuum INTEGER)',
   'items (id INTEGER PRIMARY KEY, label TEXT, metadata TEXT, path TEXT, digest TEXT)',
   VECTORS_TABLE,
   'images (id INTEGER PRIMARY KEY, fingerprint BLOB, image BLOB)',
@@ -73,7 +73,7 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
       await file.write(() => {
         if (!isEmpty()) return;
         for (const table of TABLES) query(`CREATE TABLE ${table}`);
-        query('INSERT INTO state VALUES (?, ?, 0, 0, NULL, 0)', FORMAT_VERSION, modelJson(createFor));
+        query('INSERT INTO state VALUES (?, ?, 0, 0, 0, NULL, 0)', FORMAT_VERSION, modelJson(createFor));
         query('INSERT INTO scores VALUES (NULL)');
       });
     }
@@ -226,7 +226,7 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
       file.write(() => {
         assertSameModel(location, state().model, model);
         query('UPDATE scores SET json = ?', json);
-        query('UPDATE state SET target = coalesce(?, target)', target);
+        query('UPDATE state SET calibrations = calibrations + 1, target = coalesce(?, target)', target);
       }),
     close() {
       resident = null;

@@ -14,6 +14,8 @@ export interface StoreState {
   readonly count: number;
   /** The number of items ever added, removed or embedded again. */
   readonly changes: number;
+  /** The number of times that scores were written. */
+  readonly calibrations: number;
   /** The target rate of false identifications, if one was chosen. */
   readonly target: number | null;
 }
@@ -85,6 +87,7 @@ export function parseState(location: string, row: Readonly<Record<string, unknow
     model: JSON.parse(row['model'] as string) as StoredModel,
     count: Number(row['count']),
     changes: Number(row['changes']),
+    calibrations: Number(row['calibrations']),
     target: row['target'] as number | null,
   };
 }

@@ -43,7 +43,12 @@ it('adds what is new, answers, removes and embeds again by commands', async () =
   writeFileSync(at('images/class-00/new.pgm'), patternImage(0, 9, 16, 16));
   writeFileSync(at('images/class-00/broken.pgm'), 'P5 no image');
   const again = await json('index', 'add', 'images', INDEX, '--metadata={"shelf":3}', '--keep-images');
-  expect(again).toEqual({ added: [{ id: 49, label: 'class-00', image: 'class-00/new.pgm' }], present: 48, broken: 1 });
+  expect(again).toEqual({
+    added: [{ id: 49, label: 'class-00', image: 'class-00/new.pgm' }],
+    present: 48,
+    broken: 1,
+    calibration: null,
+  });
 
   const { results } = await json<{ results: Identification[] }>(
     'identify',

@@ -85,7 +85,7 @@ async function add(flags: Flags, sources: readonly string[], context: IndexConte
   if (sources.length === 0)
     throw new UsageError(`Name the images, as in: ${commandLine('index')} add photos --index=products`);
   const enrolment = await enrol(sources, flags, context);
-  const { added, present, broken } = enrolment;
+  const { added, present, broken, calibration } = enrolment;
   for (const { id, label, image } of added.slice(0, MAX_LISTED))
     context.onLine(itemLine({ id, label, path: image, metadata: {} }));
   const others = [
@@ -93,6 +93,7 @@ async function add(flags: Flags, sources: readonly string[], context: IndexConte
     broken > 0 && `; ${formatCount(broken)} unreadable`,
   ];
   context.onLine(`Added ${counted(added.length, 'image')}${others.filter(Boolean).join('')}`);
+  if (calibration !== null) calibrationLines(calibration).forEach((line) => context.onLine(line));
   return enrolment;
 }
 

@@ -10,6 +10,7 @@ import {
   openDataset,
 } from '@circlet/data';
 import {
+  type Calibration,
   type ImageIndex,
   IndexError,
   type IndexItem,
@@ -44,6 +45,8 @@ export interface Enrolment {
   /** The numbers of images that the index had under the same label already, and that could not be read. */
   readonly present: number;
   readonly broken: number;
+  /** The new threshold of `identify`, if so many images were added that it was calibrated again. */
+  readonly calibration: Calibration | null;
 }
 
 const IMAGES_PER_BATCH = 64;
@@ -98,7 +101,9 @@ export async function enrol(sources: readonly string[], flags: EnrolFlags, conte
     );
     added.push(...batch.map((image, at) => ({ id: ids[at] as number, label: labelOf(image), image: image.name })));
   }
-  return { added, present, broken: images.count - added.length - present };
+  // Otherwise the next call of `identify` would have to wait for it.
+  const calibration = added.length > (await index.count()) / 10 ? await index.calibrate() : null;
+  return { added, present, broken: images.count - added.length - present, calibration };
 }
 
 /** Answers each image of the sources with the index. It returns the answers, and the number of unreadable images. */
