@@ -215,6 +215,10 @@ export const ERRORS: Readonly<Record<string, ErrorHelp>> = {
     cause: 'A file uses an unsupported variant of its format, such as compression, HDF5 or a newer version.',
     remedy: 'Convert the file as the message describes.',
   },
+  CIRCLET_DATA_HEIC_DECODER_MISSING: {
+    cause: 'An image is in HEIC, and the optional decoder is not installed.',
+    remedy: 'Run `npm install libheif-js`, or convert the images to JPEG.',
+  },
   CIRCLET_DATA_IMAGE_CORRUPT: {
     cause: 'An image that was given to `compare` or to the API (422) is corrupt, too large or in an unknown format.',
     remedy: 'Convert it to JPEG or PNG.',

@@ -329,6 +329,18 @@ export class DecoderCrashedError extends DataError {
   }
 }
 
+/** An image is in HEIC, whose optional decoder is not installed. That is no fault of the image, so it is not skipped. */
+export class HeicDecoderMissingError extends DataError {
+  readonly code = 'CIRCLET_DATA_HEIC_DECODER_MISSING';
+
+  constructor(options?: ErrorOptions) {
+    super(
+      'HEIC images need libheif-js, an optional dependency that is not installed. Run npm install libheif-js, or convert them to JPEG.',
+      options,
+    );
+  }
+}
+
 /** A decoder process cannot be started. */
 export class DecoderStartError extends DataError {
   readonly code = 'CIRCLET_DATA_DECODER_START';

@@ -125,7 +125,12 @@ function optionsOf(flags: PrepareFlags, { definitions }: Plugins) {
   if (problems.length > 0) throw new UsageError(problems.join('\n'));
   return {
     kind,
-    resize: { kernel: kernel as ResizeKernel, fit: fit as 'fill' | 'cover', valueRange: valueRange === 'auto' ? ('auto' as const) : ([black, white] as const), onRangeNote: printOnce() },
+    resize: {
+      kernel: kernel as ResizeKernel,
+      fit: fit as 'fill' | 'cover',
+      valueRange: valueRange === 'auto' ? ('auto' as const) : ([black, white] as const),
+      onRangeNote: printOnce(),
+    },
     shardBytes: megabytes * 2 ** 20,
     ...(shape === undefined || shape === null ? {} : { pixels: shape }),
   };

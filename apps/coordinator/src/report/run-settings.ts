@@ -22,7 +22,10 @@ export function listSettings(
     ['Data', data.source],
     ['Training classes', report === null ? null : report.data.classes.toLocaleString('en')],
     ['Training images', report === null ? null : report.data.images.toLocaleString('en')],
-    ['Unreadable images', report === null || report.data.skipped.length === 0 ? null : String(report.data.skipped.length)],
+    [
+      'Unreadable images',
+      report === null || report.data.skipped.length === 0 ? null : String(report.data.skipped.length),
+    ],
     ['Backbone', `${model.backbone}${size}, ${model.embeddingDimension} dimensions`],
     ['Plugins', recipe.plugins?.join(', ') ?? null],
     ['Images', `${height} × ${width}, ${channels === 1 ? 'grey' : 'RGB'}`],

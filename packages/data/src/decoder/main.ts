@@ -2,6 +2,7 @@ import { writeSync } from 'node:fs';
 import { messageOf } from '@circlet/common';
 import { isPluginError, mustMatchPlugins, usePlugins } from '@circlet/plugins';
 import { applyTransforms } from '../custom/plugin-transforms.ts';
+import { HeicDecoderMissingError } from '../errors.ts';
 import { imageCache } from '../image/image-cache.ts';
 import { imageReader, type ImageReader } from '../image/read-image.ts';
 import { setSharpLoader } from '../image/sharp.ts';
@@ -98,7 +99,12 @@ async function decodeAll(
         pixels.set(values, jobIndex * imageBytes);
       } catch (error) {
         // A corrupt image is an ordinary result here. The loader counts and replaces it.
-        broken.push({ jobIndex, reason: firstLine(error), ...(isPluginError(error) && { isPluginFault: true }) });
+        broken.push({
+          jobIndex,
+          reason: firstLine(error),
+          ...(isPluginError(error) && { isPluginFault: true }),
+          ...(error instanceof HeicDecoderMissingError && { isDecoderMissing: true }),
+        });
       }
       if (performance.now() - reportedMs < PROGRESS_INTERVAL_MS) continue;
       reportedMs = performance.now();

@@ -65,4 +65,6 @@ export interface FailedJob {
   readonly reason: string;
   /** A plugin is at fault and not the image, so the whole batch fails. */
   readonly isPluginFault?: boolean;
+  /** The optional HEIC decoder is not installed, so the whole batch fails. */
+  readonly isDecoderMissing?: boolean;
 }

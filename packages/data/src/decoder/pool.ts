@@ -1,6 +1,6 @@
 import { PluginFailedError } from '@circlet/plugins';
 import { type Item } from '../contract.ts';
-import { DecoderCrashedError, DecoderStartError, LoaderClosedError } from '../errors.ts';
+import { DecoderCrashedError, DecoderStartError, HeicDecoderMissingError, LoaderClosedError } from '../errors.ts';
 import { type DecoderEvents, type DecoderProcess, startDecoder } from './decoder-process.ts';
 import { type FailedJob, type DecodeJob, type DecoderSettings, IMAGES_PER_TASK, TASKS_IN_FLIGHT } from './messages.ts';
 
@@ -155,6 +155,7 @@ class Pool implements DecoderPool {
   #finish({ batch, jobs }: Task, pixels: Uint8Array, broken: readonly FailedJob[]): void {
     const fault = broken.find(({ isPluginFault }) => isPluginFault);
     if (fault !== undefined) return batch.reject(new PluginFailedError(fault.reason));
+    if (broken.some(({ isDecoderMissing }) => isDecoderMissing)) return batch.reject(new HeicDecoderMissingError());
     jobs.forEach((job, jobIndex) => {
       const from = jobIndex * this.#imageBytes;
       batch.pixels.set(pixels.subarray(from, from + this.#imageBytes), job.slot * this.#imageBytes);

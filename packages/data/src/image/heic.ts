@@ -1,5 +1,6 @@
 import { createRequire } from 'node:module';
 import { flatten, type Pixels } from '@circlet/pixels';
+import { HeicDecoderMissingError } from '../errors.ts';
 import { MAX_HEIC_PIXELS } from '../limits.ts';
 import { assertPixelCount } from './read-file.ts';
 
@@ -39,7 +40,7 @@ let loaded: Libheif | undefined;
  * Decodes the primary image of a HEIC file to RGB, with transparent parts on white. libheif applies the file's rotation,
  * mirroring and crop, which the EXIF orientation only repeats. sharp's prebuilt libvips has no HEVC decoder.
  *
- * @throws Error if the file is corrupt or too large, or the optional decoder is not installed
+ * @throws Error if the file is corrupt or too large; HeicDecoderMissingError
  */
 export function decodeHeic(bytes: Uint8Array): Pixels {
   const heif = (loaded ??= loadLibheif());
@@ -91,7 +92,6 @@ function loadLibheif(): Libheif {
     return load({ print: () => undefined, printErr: () => undefined });
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code !== 'MODULE_NOT_FOUND') throw cause;
-    const remedy = 'run npm install libheif-js, or convert the image to JPEG';
-    throw new Error(`HEIC needs an optional package that is not installed; ${remedy}`, { cause });
+    throw new HeicDecoderMissingError({ cause });
   }
 }

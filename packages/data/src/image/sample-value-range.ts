@@ -1,4 +1,5 @@
 import type { ImageDataset } from '../core/image-dataset.ts';
+import { pickEvenly } from '../core/pick-evenly.ts';
 import { maybeReadDeepImage } from './deep-image.ts';
 import { imageReader } from './read-image.ts';
 import { extentOf, hasContrast, usualRange, type ValueRange } from './value-range.ts';
@@ -20,14 +21,11 @@ export interface SampledRange {
  * @returns null if the sample has no such image
  */
 export async function sampleValueRange(dataset: ImageDataset): Promise<SampledRange | null> {
-  const { length } = dataset.items;
-  const count = Math.min(length, NUM_SAMPLES);
   const samples = [];
   using reader = imageReader({});
-  for (let sample = 0; sample < count; sample++) {
-    const location = dataset.locate(Math.floor((sample * length) / count));
+  for (const index of pickEvenly([...dataset.items.keys()], NUM_SAMPLES)) {
     try {
-      const stored = await reader.stored(location);
+      const stored = await reader.stored(dataset.locate(index));
       const image = stored.kind === 'encoded' ? await maybeReadDeepImage(stored.bytes, 'viewer') : null;
       if (image !== null) samples.push({ type: image.type, isFloat: image.isFloat, extent: extentOf(image) });
     } catch {

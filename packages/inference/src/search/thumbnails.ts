@@ -12,7 +12,13 @@ export async function thumbnails(dataset: ImageDataset, items: Iterable<number>)
   const shape = { height: THUMBNAIL_PIXELS, width: THUMBNAIL_PIXELS, channels: 3 } as const;
   const pictures = new Map<number, string>();
   const maxBroken = wanted.length;
-  await using loader = imageLoader(dataset, { shape, seed: 0, resize: { fit: 'cover' }, prefetch: 0, maxBroken });
+  await using loader = imageLoader(dataset, {
+    shape,
+    seed: 0,
+    resize: { fit: 'cover', valueRange: 'auto' },
+    prefetch: 0,
+    maxBroken,
+  });
   for (let begin = 0; begin < wanted.length; begin += BATCH) {
     const part = wanted.subarray(begin, begin + BATCH);
     const batch = await loader.load({ items: part, augment: null });

@@ -87,7 +87,8 @@ function settingsOf(
   { pixels, resize = {}, shardBytes = 2 ** 30 }: PrepareOptions,
 ): Omit<Settings, 'content'> {
   const { fit = 'fill', kernel = 'linear', valueRange } = resize;
-  const form = pixels === undefined ? 'as encoded' : `${pixels.height}×${pixels.width}×${pixels.channels} ${fit} ${kernel}`;
+  const form =
+    pixels === undefined ? 'as encoded' : `${pixels.height}×${pixels.width}×${pixels.channels} ${fit} ${kernel}`;
   return {
     fingerprint: dataset.fingerprint,
     pixels: typeof valueRange === 'object' ? `${form}, values from ${valueRange.join(' to ')}` : form,

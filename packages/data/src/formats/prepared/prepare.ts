@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import type { Item } from '../../contract.ts';
 import type { ImageDataset, ImageLocation } from '../../core/image-dataset.ts';
-import { DataStorageError, PrepareError } from '../../errors.ts';
+import { DataStorageError, HeicDecoderMissingError, PrepareError } from '../../errors.ts';
 import { decodeImage, decodePixels, fitPixels } from '../../image/decode.ts';
 import { contentDigest, imageDigest } from '../../image/digest.ts';
 import { type ImageReader, imageReader } from '../../image/read-image.ts';
@@ -109,24 +109,27 @@ async function imageToStore(
 ): Promise<StoredImage> {
   const { pixels: shape = null, resize = {} } = options;
   const stored = await reader.stored(location);
-  let pixels = stored.kind === 'pixels' ? stored.pixels : await decodePixels(stored.bytes, location.decoding);
+  const { decoding } = location;
   const hasRegion = location.kind === 'file' && (location.landmarks ?? location.box) !== undefined;
-  if (hasRegion) pixels = cropRegion(pixels, location);
-  if (shape !== null) {
+  if (shape !== null && stored.kind === 'encoded' && !hasRegion) {
     // Decoding and resizing in one call lets libvips shrink on load, which gives the same pixels as in training.
-    const values =
-      stored.kind === 'encoded' && !hasRegion
-        ? await decodeImage(stored.bytes, shape, { ...resize, decoding: location.decoding })
-        : await fitPixels(pixels, shape, resize);
-    return { kind: 'pixels', pixels: { ...shape, values } };
+    return {
+      kind: 'pixels',
+      pixels: { ...shape, values: await decodeImage(stored.bytes, shape, { ...resize, decoding }) },
+    };
   }
+  // A file that is stored as it is gets decoded only as a check, and the model that reads it chooses its range.
+  let pixels =
+    stored.kind === 'pixels' ? stored.pixels : await decodePixels(stored.bytes, decoding, hasRegion ? resize : {});
+  if (hasRegion) pixels = cropRegion(pixels, location);
+  if (shape !== null) return { kind: 'pixels', pixels: { ...shape, values: await fitPixels(pixels, shape, resize) } };
   return hasRegion ? { kind: 'pixels', pixels } : stored;
 }
 
-/** Throws if a file has vanished or the storage failed. That does not make the image corrupt, and may affect others. */
+/** Throws if a file has vanished or the storage or a decoder failed. That is no fault of the image, and may affect others. */
 function throwOnIoError(dataset: ImageDataset, images: Batch): void {
   for (const [itemIndex, image] of images) {
-    if (image instanceof DataStorageError) throw image;
+    if (image instanceof DataStorageError || image instanceof HeicDecoderMissingError) throw image;
     if (image instanceof Error && 'syscall' in image) throw asDataError(dataset.locate(itemIndex).path, image);
   }
 }
