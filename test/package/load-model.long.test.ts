@@ -92,6 +92,7 @@ it('lets an idle program end, after its pending call, whatever options Node has'
   });
   expect(await program.ended).toMatchObject({
     code: 0,
+    stderr: expect.not.stringContaining('CircletWarning') as string,
     stdout: expect.stringMatching(/^[-\d.,e]+ false\n$/) as string,
   });
   await untilAllGone(program);

@@ -26,7 +26,8 @@ export async function startModelProcess(options: TaskOptions<'model'>, signal?: 
     detached: true,
     windowsHide: true,
   });
-  const lastLine = watchLastLine(child);
+  // The worker says there what a user must know, such as how it reads the values of a float image.
+  const lastLine = watchLastLine(child, (text) => process.emitWarning(text, 'CircletWarning'));
   const pending = new Map<number, { resolve(result: unknown): void; reject(error: Error): void }>();
   let nextId = 0;
   let failure: Error | undefined;
@@ -49,10 +50,7 @@ export async function startModelProcess(options: TaskOptions<'model'>, signal?: 
   const ready = new Promise<ModelInfo>((resolve, reject) => {
     void ended.then(reject);
     child.on('message', (reply: ModelReply | TaskReply) => {
-      if (reply.kind === 'ready') {
-        reply.caveats.forEach((caveat) => process.emitWarning(caveat, 'CircletWarning'));
-        resolve(reply.info);
-      }
+      if (reply.kind === 'ready') resolve(reply.info);
       if (reply.kind === 'error') failure = Object.assign(new TaskError(), reply.error);
       if (reply.kind !== 'answer' && reply.kind !== 'failure') return;
       const caller = pending.get(reply.id);

@@ -91,10 +91,14 @@ export async function runInWorker<Name extends TaskName>(
 }
 
 /** Returns a function that gives the last line of a process's standard error, skipping the indented lines of a stack. */
-export function watchLastLine({ stderr }: ChildProcess): () => string {
+export function watchLastLine({ stderr }: ChildProcess, onLine?: (text: string) => void): () => string {
   let lastLine = '';
   if (stderr != null) {
-    createInterface({ input: stderr }).on('line', (text) => (lastLine = /^\S/.test(text) ? text : lastLine));
+    createInterface({ input: stderr }).on('line', (text) => {
+      if (!/^\S/.test(text)) return;
+      lastLine = text;
+      onLine?.(text);
+    });
   }
   return () => lastLine;
 }

@@ -8,6 +8,7 @@ export async function answerCalls(options: TaskOptions<'model'>): Promise<void> 
   for (const name of STOP_SIGNALS) process.on(name, () => undefined);
   const send = (reply: ModelReply): void => void process.send?.(reply, () => undefined);
   await using model = await openResidentModel(options);
+  for (const caveat of model.found.caveats) process.stderr.write(`${caveat}\n`);
   await model.warmUp(1);
 
   async function answer(call: ModelCall) {
@@ -26,6 +27,6 @@ export async function answerCalls(options: TaskOptions<'model'>): Promise<void> 
         (error: unknown) => send({ kind: 'failure', id, error: sentError(error) }),
       );
     });
-    send({ kind: 'ready', info: model.info, caveats: model.found.caveats });
+    send({ kind: 'ready', info: model.info });
   });
 }

@@ -89,7 +89,7 @@ export type ModelMessage =
   { readonly kind: 'call'; readonly id: number; readonly call: ModelCall } | { readonly kind: 'close' };
 
 export type ModelReply =
-  | { readonly kind: 'ready'; readonly info: ModelInfo; readonly caveats: readonly string[] }
+  | { readonly kind: 'ready'; readonly info: ModelInfo }
   | { readonly kind: 'answer'; readonly id: number; readonly result: Float32Array[] | Comparison }
   | { readonly kind: 'failure'; readonly id: number; readonly error: SentError };
 

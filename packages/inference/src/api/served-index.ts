@@ -1,6 +1,7 @@
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { type BytesDecoder, bytesDecoder, pictureSheet } from '@circlet/data';
 import { type ImageIndex, isIndex, openIndex } from '@circlet/index';
+import { trainedLabels } from '@circlet/training/record';
 import { batcher } from '../batcher.ts';
 import type { EmbedDependencies } from '../embed/embed.ts';
 import { maybeLayoutOf } from '../embed/layout.ts';
@@ -38,7 +39,9 @@ export async function openServedIndex(
 ): Promise<ServedIndex> {
   const isNew = !isIndex(location) && isVacant(location);
   if (isIndex(location) || isNew) {
-    const index = await openIndex(location, { model: { ...model.info, embed: model.embed } });
+    const index = await openIndex(location, {
+      model: { ...model.info, embed: model.embed, trainedLabels: (items) => trainedLabels(model.found.path, items) },
+    });
     if (isNew) options.print(`Created an empty index in ${index.location}`);
     return withThumbnails(index);
   }
