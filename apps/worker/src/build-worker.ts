@@ -72,6 +72,8 @@ export interface BuiltWorker extends AsyncDisposable {
   assertFitsGpu(): void;
   /** Returns the trainer. A sharded head depends on the rank and world size, so a change of them builds a new one. */
   trainerAt(place: Place): Promise<Trainer>;
+  /** Builds the network of another recipe, only to embed with it. The caller disposes of it. */
+  readonly createEmbedder: (recipe: Recipe) => Trainer;
 }
 
 const SHARDED_NOTE =
@@ -147,6 +149,8 @@ export async function buildWorker(
       const place = { rank: welcome.rank, size: welcome.worldSize };
       assertPlanFits({ ...trainerOptions, place }, memoryPlans, availableBytes);
     },
+    createEmbedder: (other) =>
+      createTrainer({ ...trainerOptions, recipe: other, numClasses: 1, group: null, numShards: 1 }),
     async trainerAt(place) {
       if (recipe.head.sharded && (place.rank !== lastPlace.rank || place.size !== lastPlace.size)) {
         await trainer?.[Symbol.asyncDispose]();

@@ -18,13 +18,14 @@ function finishing(runDirectory: string, log: FinishContext['log'], wantsToStop:
   return {
     trainer: { step: 12, hold: () => held },
     group: { rank: 0, size: 1, broadcast: () => Promise.resolve() },
-    data: { split: { unseen: null } },
+    data: { validation: null, test: null },
     ...{
       link,
       runFolder: sharedRunFolder(runDirectory),
       log,
       complete: true,
-      recipe: { validation: { bestCheckpoint: false } },
+      recipe: { model: {}, validation: { bestCheckpoint: false } },
+      memory: { features: new Map() },
       signal: new AbortController().signal,
     },
   } as unknown as FinishContext;
@@ -65,8 +66,7 @@ it('has written the model when the closing evaluation fails', async () => {
       () => undefined,
       () => false,
     ),
-    data: { split: { unseen: {} } },
-    evaluate: () => Promise.reject(fault),
+    data: { validation: null, test: { name: 'test', items: Int32Array.of(0), load: () => Promise.reject(fault) } },
   } as unknown as FinishContext;
   await expect(finishTraining(finish)).rejects.toBe(fault);
   expect(readdirSync(root)).toEqual(['model.safetensors']);

@@ -9,7 +9,7 @@ describe('validation', () => {
   const settings: Settings = { everySteps: 0, everyEpochs: 1, bestCheckpoint: true, earlyStop: { patience: 2 } };
 
   /** Two ranks that validate these scores one after the other; only rank 0 knows them. */
-  function validations(scores: readonly number[], changed: Partial<Settings> = {}) {
+  function validations(scores: readonly number[], changed: Partial<Settings> = {}, startingScore?: number) {
     return memoryGroups(2, { generation: 1 }).map((group) => {
       const progress = initialProgress();
       let index = 0;
@@ -19,6 +19,7 @@ describe('validation', () => {
         group,
         progress,
         step: () => index * 10,
+        startingScore: group.rank === 0 ? startingScore : undefined,
         evaluate: () => {
           const recallAt1 = scores[index++];
           return Promise.resolve(group.rank === 0 ? ({ recallAt1 } as RetrievalScores) : null);
@@ -56,6 +57,12 @@ describe('validation', () => {
     await runAll(both, 2);
     expect(both.map(({ validation }) => validation.hasStalled)).toEqual([false, false]);
     await runAll(both, 1);
+    expect(both.map(({ validation }) => validation.hasStalled)).toEqual([true, true]);
+  });
+
+  it('stops early if training does not beat the model that it started from', async () => {
+    const both = validations([0.25, 0.5], {}, 0.75);
+    expect((await runAll(both, 2)).flat()).not.toContain(true);
     expect(both.map(({ validation }) => validation.hasStalled)).toEqual([true, true]);
   });
 

@@ -23,6 +23,8 @@ export interface TrainOptions extends CallOptions, LabelOptions {
   readonly lr?: number;
   /** The global batch size over all workers. A P×K sampler keeps its K. */
   readonly batchSize?: number;
+  /** With the recipe `'auto'`, the time for the whole call, at the speed measured on this machine. Default: 12 on a CPU. */
+  readonly minutes?: number;
   readonly epochs?: number;
   /** Stops after this many steps, without shortening the learning-rate schedule. */
   readonly steps?: number;

@@ -14,3 +14,4 @@ export { findModel } from './open-model.ts';
 export { openIndex } from './search/embedding-index.ts';
 export { resultLines } from './search/result-lines.ts';
 export { putInitialWeights } from './load-pretrained.ts';
+export { keepForSummary } from './summary/kept-embeddings.ts';

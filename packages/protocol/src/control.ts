@@ -40,7 +40,7 @@ export interface ControlBodies {
   readonly suspect: Fields<circlet.control.Suspect>;
   readonly leaving: Fields<circlet.control.Leaving>;
   readonly progress: Fields<circlet.control.Progress>;
-  readonly evaluation: FieldsWithOptional<circlet.control.Evaluation, 'threshold'>;
+  readonly evaluation: FieldsWithOptional<circlet.control.Evaluation, 'threshold' | 'choice'>;
   readonly checkpointSaved: Fields<circlet.control.CheckpointSaved>;
   readonly heartbeat: Fields<circlet.control.Heartbeat>;
   readonly failed: FieldsWithOptional<circlet.control.Failed, 'nextMemoryPlan'>;

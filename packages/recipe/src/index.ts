@@ -38,6 +38,6 @@ export type {
   WrittenRecipe,
 } from './recipe.ts';
 export { DATA_KINDS, RESIZE_KERNELS } from './recipe.ts';
-export { scheduledSteps, totalSteps } from './training-length.ts';
+export { scheduledSteps, totalSteps, whitensAgain } from './training-length.ts';
 export { readYaml } from './yaml.ts';
 export { withPretrainedInput } from './pretrained-input.ts';

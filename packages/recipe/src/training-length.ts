@@ -9,3 +9,11 @@ export function scheduledSteps({ epochs }: Pick<Recipe, 'epochs'>, stepsPerEpoch
 export function totalSteps(recipe: Pick<Recipe, 'epochs' | 'maxSteps'>, stepsPerEpoch: number): number {
   return Math.min(scheduledSteps(recipe, stepsPerEpoch), recipe.maxSteps ?? Infinity);
 }
+
+/**
+ * Tells whether whitening is computed again after training through it. That gains little and costs a pass over its
+ * images, so a run does it only if it has trained on several times as many.
+ */
+export function whitensAgain(numTrained: number, numWhitened: number): boolean {
+  return numTrained >= 4 * numWhitened;
+}

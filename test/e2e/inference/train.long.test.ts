@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseRecipe } from '@circlet/recipe';
 import { readSafetensors } from '@circlet/training';
@@ -25,6 +25,11 @@ async function placeWithModel() {
   return { ...place, photos, start, reportIn, tensorsIn };
 }
 
+/** Returns the mAP@R that `evaluate` finds for the run `a`. */
+async function evaluated(place: Parameters<typeof run>[0]): Promise<number> {
+  return lastJson<{ mapAtR: number }>(await run(place, ['evaluate', '--model=a', '--json', '--threads=1'])).mapAtR;
+}
+
 it('trains a probe on a frozen backbone, and stores a model and a recipe that give the same metrics again', async () => {
   using place = await placeWithModel();
   writeFileSync(join(place.photos, 'class-00', 'corrupt.jpg'), 'not an image');
@@ -40,48 +45,62 @@ it('trains a probe on a frozen backbone, and stores a model and a recipe that gi
   for (const [name, tensor] of before) expect(after.get(name), name).toEqual(tensor);
   expect(after.get('probe.weight')?.values.some((value) => value !== 0)).toBe(true);
 
-  const evaluated = lastJson<{ scores: { mapAtR: number } }>(
-    await run(place, ['evaluate', '--model=a', '--json', '--threads=1']),
-  );
-  expect(evaluated.mapAtR).toBeCloseTo(report.scores?.['mapAtR'] ?? NaN, 4);
+  expect(await evaluated(place)).toBeCloseTo(report.scores?.['mapAtR'] ?? NaN, 4);
   await run(place, ['launch', '--recipe=a/recipe.yaml', '--run-dir=b', ...FAST]);
   expect(place.reportIn('b')).toMatchObject({ workers: 1, scores: report.scores, pretrained: report.pretrained });
 });
 
-it('fine-tunes the backbone on a CPU when there are enough photos, and evaluates only at the end', async () => {
+it('fine-tunes the backbone on a CPU when there are enough photos, and keeps the candidate that validates best', async () => {
   using place = await placeWithModel();
   writeImageFolder(join(place.path, 'many'), { classes: 24, imagesPerClass: 30 });
-  await run(place, ['train', 'many', '--pretrained=start', '--run-dir=a', '--device=cpu', '--lr=0.003', ...FAST]);
-  const report = place.reportIn('a');
-  expect(report.scores?.['mapAtR']).toBeGreaterThan(report.pretrained?.['mapAtR'] ?? NaN);
-  expect(await place.tensorsIn('a')).not.toEqual(await place.tensorsIn('start'));
-  expect((await place.tensorsIn('a')).has('probe.weight')).toBe(false);
-  const evaluations = place.events('a').filter(({ event }) => event === 'evaluation');
-  expect(evaluations.map(({ what }) => what)).toEqual(['pretrained', 'unseen', 'raw-pixels']);
-});
-
-it('keeps the pretrained weights when training makes them worse', async () => {
-  using place = await placeWithModel();
-  const ruin = ['--mode=fine-tune', '--lr=3', '--steps=3', '--workers=2'];
-  await run(place, ['train', 'photos', '--pretrained=start', '--run-dir=a', ...ruin, ...FAST]);
-  const report = place.reportIn('a');
-  expect(report).toMatchObject({ steps: 3, modelStep: 0, scores: report.pretrained });
-  expect(await place.tensorsIn('a')).toEqual(await place.tensorsIn('start'));
-});
-
-it('validates on classes that are neither trained nor reported', async () => {
-  using place = await placeWithModel();
-  const validation = ['--set=validation.classEvery=6', '--steps=80', '--set=data.sampler.P=8', '--set=batch.global=32'];
-  await run(place, ['train', 'photos', '--pretrained=start', '--run-dir=a', '--workers=2', ...validation, ...FAST]);
-  const evaluations = place.events('a').filter(({ event }) => event === 'evaluation');
-  expect(evaluations.map(({ what, numClasses }) => `${String(what)} ${String(numClasses)}`)).toEqual([
-    'validation 3',
-    'validation 3',
-    'pretrained 6',
-    'unseen 6',
-    'raw-pixels 6',
+  await run(place, [
+    'train',
+    'many',
+    '--pretrained=start',
+    '--run-dir=a',
+    '--device=cpu',
+    '--lr=0.003',
+    '--steps=100',
+    '--threads=1',
   ]);
-  expect(place.reportIn('a').data.classes).toBe(15);
+  const { scores, pretrained, candidates = [], data } = place.reportIn('a');
+  expect(scores?.['mapAtR']).toBeGreaterThan(pretrained?.['mapAtR'] ?? NaN);
+  expect(candidates.map(({ name }) => name)).toEqual(
+    expect.arrayContaining(['pretrained', 'pretrained, whitened', 'trained', 'half trained, half pretrained']),
+  );
+  const validated = candidates.map((candidate) => candidate.scores?.['mapAtR'] ?? NaN);
+  expect(candidates.findIndex(({ chosen }) => chosen)).toBe(validated.indexOf(Math.max(...validated)));
+
+  // The classes that train, those that choose and those that are reported are three different sets.
+  const numClassesOf = (what: string) =>
+    Number(place.events('a').find((event) => event['what'] === what)?.['numClasses']);
+  expect(data.classes + numClassesOf('validation') + numClassesOf('unseen')).toBe(24);
+  expect(existsSync(join(place.path, 'a', 'summary.json'))).toBe(true);
+  expect(existsSync(join(place.path, 'a', 'held-out.safetensors'))).toBe(false);
+  expect(await evaluated(place)).toBeCloseTo(scores?.['mapAtR'] ?? NaN, 4);
+});
+
+it('stops early and keeps the pretrained backbone when training makes it worse, and shows what the trained one scores', async () => {
+  using place = await placeWithModel();
+  const ruin = ['--mode=fine-tune', '--lr=3', '--workers=2', '--set=validation.everySteps=2'];
+  await run(place, ['train', 'photos', '--pretrained=start', '--run-dir=a', ...ruin, ...FAST]);
+  const { steps, modelStep, scores, trained } = place.reportIn('a');
+  expect([steps, modelStep]).toEqual([10, 0]);
+  expect(trained?.['mapAtR']).toBeLessThan(scores?.['mapAtR'] ?? NaN);
+  const kept = await place.tensorsIn('a');
+  for (const [name, tensor] of await place.tensorsIn('start')) expect(kept.get(name), name).toEqual(tensor);
+});
+
+it('leaves the whitened model when it is stopped at its first step', async () => {
+  using place = await placeWithModel();
+  const stop = new AbortController();
+  const options = { data: place.photos, pretrained: join(place.path, 'start'), runDir: join(place.path, 'a') };
+  const flags = { mode: 'quick', threads: 1, steps: 10_000, lr: 3, minutes: 30, signal: stop.signal };
+  const result = await train({ recipe: 'auto', ...options, ...flags, onProgress: () => stop.abort() });
+  expect(result.complete).toBe(false);
+  const kept = await place.tensorsIn('a');
+  for (const [name, tensor] of await place.tensorsIn('start')) expect(kept.get(name), name).toEqual(tensor);
+  expect(kept.get('probe.weight')?.values.some((value) => value !== 0)).toBe(true);
 });
 
 it('prints nothing but a recipe with --check', async () => {
@@ -97,7 +116,7 @@ it('is what the library runs for the recipe "auto", also as the only task of a S
   const pretrained = join(place.path, 'start', 'model.safetensors');
   const options = { batchSize: 18, epochs: 2, threads: 1, skipEmbeddings: true, runDir: join(place.path, 'a') };
   const result = await train({ recipe: 'auto', data: place.photos, pretrained, ...options });
-  expect(result).toMatchObject({ complete: true, steps: 16 });
+  expect(result).toMatchObject({ complete: true, epochs: 2 });
   expect(result.pretrained?.['mapAtR']).toBeGreaterThan(0);
 });
 
@@ -126,5 +145,6 @@ export const data = defineDataset({
     ...set,
     ...FAST,
   ]);
-  expect(place.reportIn('a')).toMatchObject({ complete: true, steps: 3, data: { classes: 12 } });
+  expect(place.reportIn('a')).toMatchObject({ complete: true, steps: 3 });
+  expect(place.reportIn('a').data.classes).toBeLessThanOrEqual(12);
 });

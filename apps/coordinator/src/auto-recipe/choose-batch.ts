@@ -8,14 +8,20 @@ const PROBE_BATCH = 64;
  * not depend on the GPU's memory, because a run later picks micro-batches that fit.
  *
  * @param trainSizes - The number of training images in each class.
- * @param mode - `probe` trains only a linear layer, and `quick` fine-tunes for as long as a CPU's time budget allows.
+ * @param mode - `probe` trains only a linear layer, and `quick` fine-tunes in few steps.
  * @throws UsageError if no P×K equals the batch size that the user has set (`fixed.batchSize`)
  */
 export function chooseBatch(
   { numGpus, fixed }: Situation,
   trainSizes: Int32Array,
   mode: Mode,
-): { readonly P: number; readonly K: number; readonly numWorkers: number; readonly reason: string } {
+): {
+  readonly P: number;
+  readonly K: number;
+  readonly usualSize: number;
+  readonly numWorkers: number;
+  readonly reason: string;
+} {
   const isProbe = mode === 'probe';
   // A quick run has few steps, so each should compare many classes.
   const minK = mode === 'quick' ? 2 : 4;
@@ -25,15 +31,13 @@ export function chooseBatch(
   const numWorkers = fixed.workers ?? (isProbe ? 1 : Math.max(1, Math.min(numGpus, sizes.length)));
   // On a CPU, the activations of 32 images take about 3 GB.
   const targetSize = isProbe ? PROBE_BATCH : numGpus === 0 ? 32 : 64 * numWorkers;
-  const { P, K } =
-    fixed.batchSize === undefined
-      ? batchOfAbout(targetSize, sizes.length, median, numWorkers, minK)
-      : batchOfExactly(fixed.batchSize, sizes.length, median, minK);
+  const usual = batchOfAbout(targetSize, sizes.length, median, numWorkers, minK);
+  const { P, K } = fixed.batchSize === undefined ? usual : batchOfExactly(fixed.batchSize, sizes.length, median, minK);
   const numSingle = trainSizes.length - sizes.length;
   const singles =
     numSingle === 0 ? '' : ` ${numSingle} classes have one image and so no positive pair; they are not trained.`;
   const reason = `Each batch has ${K} images of each of ${P} classes, and small classes are drawn as often as large ones.${singles}`;
-  return { P, K, numWorkers, reason };
+  return { P, K, usualSize: usual.P * usual.K, numWorkers, reason };
 }
 
 interface Batch {

@@ -1,12 +1,18 @@
-import type { OptimizerRecipe } from '@circlet/recipe';
+import { duration } from '@circlet/common';
+import { formatScore, formatSpeed } from '@circlet/common/format';
+import { type DataRecipe, type ValidationRecipe, vitFeatures } from '@circlet/recipe';
+import { describeFraming, keepsWholePicture, wholePicture } from '../pretrained/framing.ts';
 import { chooseBatch } from './choose-batch.ts';
-import { chooseLength } from './choose-length.ts';
-import { vitDepth } from './choose-resolution.ts';
+import { chooseLength, type Length } from './choose-length.ts';
+import { chooseRates } from './choose-rates.ts';
+import { inputShapes } from './choose-resolution.ts';
 import { chooseValidation, countImages } from './choose-split.ts';
 import type { Mode, Situation } from './situation.ts';
 
-/** With fewer training images, fine-tuning a whole network mostly memorises them. */
+/** With fewer training images, fine-tuning mostly memorises them. */
 const MIN_IMAGES_TO_FINE_TUNE = 500;
+/** If the time does not suffice to train this many images, a larger input for the frozen backbone gains more. */
+const MIN_TRAINED_IMAGES = 380;
 
 export interface RecipeChoice {
   /** The keys of a recipe file, without the data's source. */
@@ -18,29 +24,92 @@ export interface RecipeChoice {
 
 /**
  * Chooses a recipe (training config) for fine-tuning a pretrained model on this data and hardware. The function is
- * pure. Its mode is `probe` (a linear probe), `fine-tune`, or `quick` (fine-tuning within a CPU's time budget).
+ * pure. Its mode is `probe` (a linear probe), `fine-tune`, or `quick` (fine-tuning tuned for few steps).
  */
 export function chooseRecipe(situation: Situation): RecipeChoice {
-  const { split, pretrained, numGpus, numCores } = situation;
-  const { mode, reason: whyMode } = chooseMode(situation, countImages(split.trainSizes));
-  const [isProbe, isQuick] = [mode === 'probe', mode === 'quick'];
-  // A quick run does not validate, because one validation would cost as much as many of its steps.
-  const validation = isQuick || split.numHeldOut === 0 ? null : chooseValidation(split);
+  const chosen = chooseMode(situation);
+  const plan = planRun(situation, chosen.mode);
+  const { fixed } = situation;
+  const isOpen = (fixed.mode ?? fixed.epochs ?? fixed.steps) === undefined && chosen.mode !== 'probe';
+  return isOpen && plan.length.steps * plan.batch.P * plan.batch.K < MIN_TRAINED_IMAGES
+    ? describeRun(situation, planRun(situation, 'probe'), ', because the time is too short to fine-tune.')
+    : describeRun(situation, plan, chosen.why);
+}
+
+/** Chooses what is trained, before the speed is known. `why` ends the sentence that describes the mode. */
+export function chooseMode({ split, fixed, numGpus }: Pick<Situation, 'split' | 'fixed' | 'numGpus'>): {
+  mode: Mode;
+  why: string;
+} {
+  const numImages = countImages(split.trainSizes);
+  if (fixed.mode !== undefined) return { mode: fixed.mode, why: '.' };
+  if (numImages < MIN_IMAGES_TO_FINE_TUNE) {
+    return {
+      mode: 'probe',
+      why: `, because ${numImages} training images are few. --mode=quick fine-tunes the backbone.`,
+    };
+  }
+  return numGpus > 0
+    ? { mode: 'fine-tune', why: `, because there are ${numImages} training images and a GPU.` }
+    : { mode: 'quick', why: '.' };
+}
+
+interface RunPlan {
+  readonly mode: Mode;
+  readonly model: Situation['pretrained']['model'];
+  readonly validation: ReturnType<typeof chooseValidation> | null;
+  readonly batch: ReturnType<typeof chooseBatch>;
+  readonly length: Length;
+}
+
+function planRun(situation: Situation, mode: Mode): RunPlan {
+  const { split } = situation;
+  const validation = split.numHeldOut === 0 ? null : chooseValidation(split);
   const { trainSizes } = validation ?? split;
-  const { P, K, numWorkers, reason: whyBatch } = chooseBatch(situation, trainSizes, mode);
-  const { steps, epochs, everySteps, resolution, minutes } = chooseLength(situation, {
-    mode,
-    numImages: countImages(trainSizes),
-    batchSize: P * K,
-    numSpared: validation?.numSpared ?? 0,
+  const batch = chooseBatch(situation, trainSizes, mode);
+  const model = validation === null ? situation.pretrained.model : withWhitening(situation);
+  const length = chooseLength(situation, {
+    ...{ mode, numImages: countImages(trainSizes), numSpared: validation?.numSpared ?? 0 },
+    ...{ batchSize: batch.P * batch.K, numWorkers: batch.numWorkers, dimension: model.embeddingDimension ?? 0 },
   });
-  const model = { ...pretrained.model, inputShape: resolution.inputShape };
-  const rates = chooseRates(mode, model);
-  const layerDecayNote = rates.rateFactors.length === 0 ? '' : ', lower in early layers,';
-  const checkpointNote =
-    split.numHeldOut === 0
-      ? ''
-      : ` The ${validation === null ? 'last' : 'best'} checkpoint is kept, or the pretrained model if it is better.`;
+  return { mode, model: { ...model, inputShape: length.inputShape }, validation, batch, length };
+}
+
+/** Whitening can weigh a ViT's class token against its middle block's texture, so a new ViT gets both. */
+function withWhitening({ pretrained: { model }, fixed }: Situation): RunPlan['model'] {
+  if (fixed.whitening === false) return model;
+  if (model.vit === undefined || fixed.pooling === true) return { ...model, whitening: true };
+  const vit = { ...model.vit, pooling: 'class-and-middle' } as const;
+  return { ...model, whitening: true, vit, embeddingDimension: vitFeatures({ vit, width: model.width ?? 1 }) };
+}
+
+function describeRun(
+  situation: Situation,
+  { mode, model, validation, batch, length }: RunPlan,
+  whyMode: string,
+): RecipeChoice {
+  const { split, pretrained, imageSize, fixed } = situation;
+  const { P, K, numWorkers } = batch;
+  const { steps, epochs, freezes } = length;
+  const [isProbe, isQuick] = [mode === 'probe', mode === 'quick'];
+  const { learningRate: usualRate, rateFactors } = chooseRates(mode, model, freezes);
+  // Adam's best rate grows with the square root of the batch size.
+  const learningRate = Number((usualRate * Math.sqrt((P * K) / batch.usualSize)).toPrecision(2));
+  const { resize, reason: whyFraming } = chooseFraming(situation, length);
+  const ratio = imageSize.width / imageSize.height;
+  // The random crops have the images' aspect ratios, so that they are stretched as evaluation stretches the whole picture.
+  const randomResizedCrop = { scale: [0.3, 1], ratio: [(3 / 4) * ratio, (4 / 3) * ratio] };
+  const pretrainedInput = ownInput(situation, length, resize);
+  const trained = isProbe
+    ? 'A linear layer is trained on the frozen backbone, whose features are computed once'
+    : `The ${rateFactors.some(({ factor }) => factor === 0) ? 'upper layers are' : 'whole network is'} fine-tuned, with random crops and flips`;
+  const candidates = [
+    'the pretrained model',
+    ...(pretrainedInput === undefined ? [] : ['the same with its own input']),
+    'the trained one',
+    ...(isProbe ? [] : ['the mean of their weights']),
+  ];
+  const whitened = model.whitening === true ? ', with and without whitening' : '';
   return {
     numWorkers,
     recipe: {
@@ -52,76 +121,81 @@ export function chooseRecipe(situation: Situation): RecipeChoice {
       data: {
         ...pretrained.data,
         ...(validation ?? split).rule,
-        resize: resolution.resize,
+        resize,
         sampler: { P, K },
-        augmentation: isProbe ? {} : { flip: 0.5, randomResizedCrop: resolution.crop },
+        augmentation: isProbe ? {} : { flip: 0.5, randomResizedCrop },
       },
       batch: { global: P * K },
-      optimizer: { kind: 'adamw', ...rates, weightDecay: 0.01 },
+      optimizer: { kind: 'adamw', learningRate, rateFactors, weightDecay: 0.01 },
       schedule: { kind: 'cosine', warmupSteps: isProbe ? 0 : Math.round(steps / (isQuick ? 10 : 20)) },
       epochs,
       precision: 'auto',
       validation: {
-        everySteps,
-        metric: 'mapAtR',
-        classEvery: validation?.classEvery,
-        by: validation?.by,
-        keepPretrained: true,
+        ...length.validation,
+        ...(validation === null && { earlyStop: null }),
+        ...{ metric: 'mapAtR', classEvery: validation?.classEvery, by: validation?.by },
+        ...{ keepPretrained: true, pretrainedInput, interpolate: !isProbe },
       },
-      checkpoints: { everySteps: isProbe ? steps : everySteps || Math.ceil(steps / 4), keep: 1 },
+      checkpoints: { everySteps: isProbe ? steps : length.validation.everySteps, keep: 1 },
     },
     reasons: [
       ['Split', validation === null ? split.reason : `${split.reason} ${validation.reason}`],
-      ['Mode', whyMode],
-      ['Resolution', resolution.reason],
-      ['Batches', whyBatch],
+      ['Mode', trained + whyMode],
+      ['Resolution', `${describeSize(situation, length)} ${whyFraming}`],
+      ['Batches', batch.reason],
       ['Loss', 'Pair-level Circle loss has no class weights to learn first, so it works with any number of classes.'],
       [
         'Length',
-        `AdamW runs ${steps} steps (${Number(epochs.toPrecision(2))} epochs) at ${rates.learningRate}${layerDecayNote} with cosine decay.${checkpointNote}`,
+        `AdamW runs ${length.validation.earlyStop === null ? '' : 'up to '}${Math.min(steps, fixed.steps ?? steps)} steps (${Number(epochs.toPrecision(2))} epochs) at ${learningRate} with cosine decay.`,
       ],
-      ...(numGpus > 0 ? [] : [['Time', `On ${numCores} CPU cores this takes roughly ${minutes} minutes.`] as const]),
+      ...(validation === null
+        ? []
+        : [['Choice', `The best of these is kept${whitened}: ${candidates.join(', ')}.`] as const]),
+      ...(situation.budgetSeconds === Infinity ? [] : [['Time', describeTime(situation, length)] as const]),
     ],
   };
 }
 
-function chooseMode({ fixed, numGpus }: Situation, numImages: number): { mode: Mode; reason: string } {
-  const fineTuning = 'The whole network is fine-tuned, with random crops and flips';
-  const descriptions = {
-    probe: 'A linear layer is trained on the frozen backbone, whose features are computed once',
-    quick: `${fineTuning}, for as long as a CPU's time allows`,
-    'fine-tune': fineTuning,
-  };
-  const chosen = (mode: Mode, why: string) => ({ mode, reason: descriptions[mode] + why });
-  if (fixed.mode !== undefined) return chosen(fixed.mode, '.');
-  if (numImages < MIN_IMAGES_TO_FINE_TUNE) {
-    return chosen('probe', `, because ${numImages} training images are few. --mode=quick trains the whole network.`);
-  }
-  return numGpus > 0
-    ? chosen('fine-tune', `, because there are ${numImages} training images and a GPU.`)
-    : chosen('quick', ', because there is no GPU. --mode=fine-tune trains longer and on larger images.');
+/** Keeps the whole picture, unless the trial has shown the pretrained model's crop to be better beyond doubt. */
+function chooseFraming(
+  { pretrained, imageSize, framings, fixed }: Situation,
+  { inputShape }: Length,
+): { resize: DataRecipe['resize']; reason: string } {
+  const { resize: cropped } = pretrained.data;
+  const crops = framings !== null && framings.crop - framings.whole > framings.margin;
+  const resize = { ...(crops ? cropped : wholePicture(cropped)), ...fixed.framing };
+  const compared =
+    framings === null
+      ? ''
+      : ` On some training images, mAP@R was ${formatScore(framings.whole)} with the whole picture and ${formatScore(framings.crop)} with a crop${!crops && framings.crop > framings.whole ? ', which may be chance' : ''}.`;
+  return { resize, reason: `The model sees ${describeFraming(resize, inputShape, imageSize)}.${compared}` };
 }
 
-/** The learning rate falls by this factor from each of a ViT's 12 blocks to the one before. */
-const LAYER_DECAY = 0.85;
+/** Returns the pretrained model's own input, unless the run has the same or the user has set another. */
+function ownInput(
+  { pretrained, fixed }: Situation,
+  { inputShape }: Length,
+  resize: DataRecipe['resize'],
+): ValidationRecipe['pretrainedInput'] {
+  const { model, data } = pretrained;
+  const isSameSize = inputShape.join() === model.inputShape.join();
+  if (fixed.framing !== undefined || (fixed.inputShape !== undefined && !isSameSize)) return undefined;
+  if (isSameSize && keepsWholePicture(resize) === keepsWholePicture(data.resize)) return undefined;
+  return { inputShape: model.inputShape, fit: data.resize.fit, cropFraction: data.resize.cropFraction };
+}
 
-/** Chooses AdamW's rates. A quick run needs a high one, so a ViT's early layers are protected by layer-wise decay. */
-function chooseRates(
-  mode: Mode,
-  { backbone, vit }: Situation['pretrained']['model'],
-): Pick<OptimizerRecipe, 'learningRate' | 'rateFactors'> {
-  if (mode === 'probe') return { learningRate: 5e-4, rateFactors: [] };
-  if (backbone !== 'vit') return { learningRate: 1e-4, rateFactors: [] };
-  if (mode === 'fine-tune') return { learningRate: 1e-5, rateFactors: [] };
-  const depth = vitDepth(vit);
-  const factorOf = (block: number): number => Number((LAYER_DECAY ** ((12 * (depth - 1 - block)) / depth)).toFixed(2));
-  const registers = (vit?.registers ?? 0) > 0 ? ['register_tokens'] : [];
-  const embeddings = ['patch_embed', 'cls_token', 'pos_embed', ...registers];
-  return {
-    learningRate: 5e-5,
-    rateFactors: [
-      ...embeddings.map((layer) => ({ layer, factor: factorOf(-1) })),
-      ...Array.from({ length: depth }, (_, block) => ({ layer: `blocks.${block}`, factor: factorOf(block) })),
-    ],
-  };
+function describeSize({ pretrained, imageSize, fixed }: Situation, { inputShape: [height, width] }: Length): string {
+  const [best] = inputShapes(pretrained.model, imageSize);
+  const isShrunk = fixed.inputShape === undefined && best?.slice(0, 2).join() !== [height, width].join();
+  return `Typical images have ${imageSize.height}×${imageSize.width} pixels (height × width) and are resized to ${height}×${width}${isShrunk ? ', to fit the time' : ''}.`;
+}
+
+function describeTime({ speed, budgetSeconds }: Situation, { seconds, validation }: Length): string {
+  const rate = `${formatSpeed(1 / speed.embedSeconds)} images/s at ${speed.inputShape.slice(0, 2).join('×')}`;
+  const sampled = validation.maxImages === undefined ? '' : ' It embeds samples of the larger splits.';
+  const advice =
+    seconds > 1.1 * budgetSeconds
+      ? 'That is more than --minutes allows, but it cannot be shortened further.'
+      : 'More --minutes train longer.';
+  return `This machine embeds ${rate}, so the rest takes about ${duration(10 * Math.ceil(seconds / 10))}.${sampled} ${advice}`;
 }

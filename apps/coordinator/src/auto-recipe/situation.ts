@@ -1,7 +1,10 @@
 import type { ImageSize } from '@circlet/data';
-import type { ModelRecipe } from '@circlet/recipe';
+import type { DataRecipe, ModelRecipe } from '@circlet/recipe';
+import type { TaskResult } from '@circlet/worker/tasks';
 import type { PretrainedSections } from '../pretrained/pretrained-model.ts';
 import type { SplitChoice } from './choose-split.ts';
+
+type Trial = TaskResult<'trial'>;
 
 /** The data, pretrained model, hardware and flags from which `circlet train` chooses a recipe (training config). */
 export interface Situation {
@@ -10,9 +13,14 @@ export interface Situation {
   readonly imageSize: ImageSize;
   readonly pretrained: PretrainedSections;
   readonly numGpus: number;
-  readonly numCores: number;
-  /** Whether the run computes with native bf16 arithmetic. */
-  readonly isBf16: boolean;
+  /** The time that is left of the budget, which is infinite on a GPU unless the user sets one. */
+  readonly budgetSeconds: number;
+  /** The speeds that the trial measured for an input size. `decodeSeconds` is the time that one image takes to load. */
+  readonly speed: Omit<Trial, 'framings'> & {
+    readonly inputShape: ModelRecipe['inputShape'];
+    readonly decodeSeconds: number;
+  };
+  readonly framings: Trial['framings'];
   /** The values that the user has set with flags, which the chosen recipe keeps. */
   readonly fixed: {
     readonly mode?: Mode | undefined;
@@ -22,9 +30,13 @@ export interface Situation {
     /** The step at which the run stops. A shorter schedule is lengthened to reach it. */
     readonly steps?: number | undefined;
     readonly inputShape?: ModelRecipe['inputShape'] | undefined;
+    readonly framing?: Partial<Pick<DataRecipe['resize'], 'fit' | 'cropFraction'>> | undefined;
+    readonly whitening?: boolean | undefined;
+    /** Whether the ViT's pooling is given, as by a model that was trained with it. */
+    readonly pooling?: boolean | undefined;
   };
 }
 
-/** `probe` trains a linear layer and `fine-tune` the whole network. `quick` fine-tunes within a CPU time budget. */
+/** `probe` trains a linear layer and `fine-tune` the whole network. `quick` fine-tunes in few steps. */
 export const MODES = ['probe', 'quick', 'fine-tune'] as const;
 export type Mode = (typeof MODES)[number];

@@ -1,9 +1,8 @@
 import { UsageError } from '@circlet/common';
-import { BUDGET_SECONDS } from '../auto-recipe/choose-resolution.ts';
 import { MODES } from '../auto-recipe/situation.ts';
 import type { Command } from '../cli/command.ts';
 import { integer, LABEL_FLAGS, OUTPUT_FLAGS, OUTSIDE_LINKS, TIMEOUT_FLAGS } from '../cli/shared-flags.ts';
-import { DEFAULT_MODEL, train, type TrainOptions } from '../operations/train.ts';
+import { DEFAULT_MINUTES, DEFAULT_MODEL, train, type TrainOptions } from '../operations/train.ts';
 import { MAX_WORKERS } from '../settings/parse-values.ts';
 import { command as launch } from './launch.ts';
 
@@ -16,7 +15,7 @@ const FLAGS_OF_LAUNCH: readonly string[] = [
 export const command: Command<TrainOptions> = {
   group: 'Train',
   summary: 'Fine-tune a pretrained model on your photos, with no recipe',
-  description: `Looks at your photos and this machine, chooses a recipe, prints why, and trains with it. The untouched pretrained model is evaluated on the same held-out images, and is kept if it is better.
+  description: `Looks at your photos and this machine, chooses a recipe, prints why, and trains with it. A first model, the pretrained one with whitening, is saved before training begins. The best candidate on validation classes is kept, and is evaluated beside the pretrained model on held-out classes.
 
 Afterwards runs/latest holds the model, its report and recipe.yaml, which you can edit and pass to launch --recipe.`,
   arguments: '[data]',
@@ -30,7 +29,17 @@ Afterwards runs/latest holds the model, its report and recipe.yaml, which you ca
     {
       name: 'mode',
       value: MODES.join('|'),
-      help: `Train a linear layer on the frozen backbone, the whole network for about ${BUDGET_SECONDS / 60} minutes on a CPU, or the whole network in full; default: probe for few images, else quick on a CPU and fine-tune on a GPU`,
+      help: 'Train a linear layer on the frozen backbone, fine-tune in few steps, or fine-tune the whole network in full; default: probe for few images, else quick on a CPU and fine-tune on a GPU',
+    },
+    {
+      name: 'minutes',
+      value: 'N',
+      help: `Time for the whole command, at the speed measured on this machine; default: ${DEFAULT_MINUTES}, or no limit with fine-tune`,
+      parse(flag, value) {
+        const minutes = Number(value);
+        if (minutes > 0 && minutes < Infinity) return minutes;
+        throw new UsageError(`${flag}: expected a number of minutes above 0, got '${String(value)}'`);
+      },
     },
     {
       name: 'workers',
@@ -44,6 +53,7 @@ Afterwards runs/latest holds the model, its report and recipe.yaml, which you ca
   ],
   examples: [
     'train photos',
+    'train photos --minutes=4',
     'train products.csv --pretrained=hf://timm/resnet18.a1_in1k --mode=fine-tune',
     '# Write the recipe to a file, for example to launch it on a cluster:',
     'train photos --check > recipe.yaml',

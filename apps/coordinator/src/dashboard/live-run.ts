@@ -175,7 +175,7 @@ export function liveRun(options: LiveRunOptions): LiveRun {
   const onEvaluation = ({ what, step, scores: values }: ControlBodies['evaluation']): void => {
     const metric = (name: string): number => values.find((score) => score.name === name)?.value ?? NaN;
     if (what === 'raw-pixels') rawPixels = metric('recallAt1');
-    else if (what !== 'pretrained')
+    else if (what === 'unseen' || what === 'validation')
       scores.push({ step, recallAt1: metric('recallAt1'), recallAt8: metric('recallAt8'), mapAtR: metric('mapAtR') });
     feed.touch('scores', 'rawPixels');
   };

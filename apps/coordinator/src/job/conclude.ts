@@ -3,11 +3,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { writeModelThreshold } from '@circlet/checkpoint';
 import { commandLine, EXIT, UsageError } from '@circlet/common';
 import { parseThreshold, type Threshold } from '@circlet/common/threshold';
-import { parseStoredRecipe } from '@circlet/recipe';
+import { formatRecipe, parseStoredRecipe, withPretrainedInput } from '@circlet/recipe';
 import { StorageError } from '@circlet/storage';
 import { RunFailedError } from '../errors.ts';
 import type { Outcome } from '../membership/state.ts';
 import { buildReport } from '../output/report.ts';
+import { describeFraming } from '../pretrained/framing.ts';
 import { MODEL } from '../storage/bucket-layout.ts';
 import { writeFinalReport, type FinalReportOptions } from './final-report.ts';
 import type { Job } from './job.ts';
@@ -45,6 +46,7 @@ export async function conclude(
     case 'stopped': {
       const { first } = observer;
       if (first === null) throw new RunFailedError('the workers finished without a plan; report this as a bug');
+      if (observer.heldOut?.choice?.hasPretrainedInput === true) adoptPretrainedInput(job);
       const report = buildReport({
         // The workers' hardware may have decided its precision since the start.
         recipe: parseStoredRecipe(settings.recipe),
@@ -58,6 +60,7 @@ export async function conclude(
         lastLoss: observer.last?.loss ?? null,
         unseen: observer.heldOut,
         pretrained: observer.pretrained,
+        trained: observer.trained,
         rawPixels: observer.rawPixels,
         threshold: outcome.finished.complete ? await storeThreshold(job) : null,
         replicaDifferences: observer.replicaDifferences,
@@ -79,6 +82,19 @@ export async function conclude(
       return EXIT.OK;
     }
   }
+}
+
+/** Makes recipe.yaml, by which every command prepares images, describe the input of the pretrained model that won. */
+function adoptPretrainedInput({ membership, directory, reporter }: Job): void {
+  const trained = parseStoredRecipe(membership.state.settings.recipe);
+  directory.write('recipe-as-trained.yaml', formatRecipe(trained));
+  const recipe = withPretrainedInput(trained) ?? trained;
+  const { model, data } = recipe;
+  directory.write('recipe.yaml', formatRecipe(recipe));
+  reporter.note(
+    `The model takes ${model.inputShape.slice(0, 2).join('×')} pixels and sees ${describeFraming(data.resize, model.inputShape)}. ` +
+      'recipe-as-trained.yaml repeats this run.',
+  );
 }
 
 /** Saves what helps to explain a failure: the curves, each worker's last operations (flight record) and the trace. */

@@ -1,5 +1,7 @@
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { duration } from '@circlet/common';
+import { EMBEDDINGS_FILE } from '@circlet/protocol';
 import { gpuEnvironment } from '@circlet/tensorflow/hardware';
 import type { Report } from '../output/report.ts';
 import type { Reporter } from '../output/reporter.ts';
@@ -33,6 +35,7 @@ export async function writeFinalReport(
   const hasHeldOutScores = report.complete && report.scores !== null;
   if (hasHeldOutScores && !isTrialRun && !job.skipEmbeddings && lacksSummary(folder))
     await summarise(report, job, options);
+  rmSync(join(folder, EMBEDDINGS_FILE), { force: true });
   try {
     const { readRun } = await import('../report/read-run.ts');
     const { writeReport } = await import('../report/write-report.ts');
@@ -48,7 +51,7 @@ export async function writeFinalReport(
   }
 }
 
-/** Embeds the held-out images in a worker process, and saves the summary from which the report draws its plots. */
+/** Has a worker process save the summary of the held-out embeddings, from which the report draws its plots. */
 async function summarise(
   { trainSeconds }: Report,
   { numWorkers, local, plugins }: Pick<JobOptions, 'numWorkers' | 'local' | 'plugins'>,
@@ -57,14 +60,14 @@ async function summarise(
   // `local` is null under `circlet serve`, where this host runs no workers and may lack the data and TensorFlow.
   if (local === null) return;
   await waitForWorkers();
-  reporter.note("Embedding the held-out images for the report's plots. Press Ctrl-C to skip this.");
+  reporter.note("Drawing the report's plots. Press Ctrl-C to skip this.");
   const limitSeconds = Math.min(Math.max(MIN_TIMEOUT_SECONDS, Math.ceil(trainSeconds)), MAX_TIMEOUT_SECONDS);
   const limit = AbortSignal.timeout(1000 * limitSeconds);
   try {
     const threads = local.threads * (local.numOwn ?? numWorkers);
     await runInWorker(
       'summarise',
-      { model: folder, out: join(folder, SUMMARY_FILE), threads, plugin: plugins },
+      { model: folder, out: join(folder, SUMMARY_FILE), threads, isAfterRun: true, plugin: plugins },
       { signal: AbortSignal.any([stop, limit]), onLine: (text) => reporter.note(text) },
       // A detached process does not get the terminal's Ctrl-C, which is for the coordinator alone.
       { env: { ...process.env, ...gpuEnvironment(local.gpus[0] ?? '') }, detached: true },

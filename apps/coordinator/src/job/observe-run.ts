@@ -42,6 +42,8 @@ export interface RunObserver {
   /** The evaluations of the trained model, the pretrained model, and a baseline that compares raw pixels. */
   readonly heldOut: ControlBodies['evaluation'] | null;
   readonly pretrained: ControlBodies['evaluation'] | null;
+  /** The last step's model has its own evaluation if the run kept the pretrained backbone. */
+  readonly trained: ControlBodies['evaluation'] | null;
   readonly rawPixels: ControlBodies['evaluation'] | null;
   /** The checks that found different weights on different ranks. */
   readonly replicaDifferences: readonly ControlBodies['replicasDiffered'][];
@@ -159,6 +161,9 @@ export function observeRun(
     },
     get pretrained() {
       return evaluations['pretrained'] ?? null;
+    },
+    get trained() {
+      return evaluations['trained'] ?? null;
     },
     get rawPixels() {
       return evaluations['raw-pixels'] ?? null;

@@ -1,15 +1,24 @@
 import { existsSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { commandLine, expandHome, UsageError } from '@circlet/common';
-import { classSizes, type HoldOutRule, labelOptionsOf, openDataset, typicalImageSize } from '@circlet/data';
+import {
+  classSizes,
+  type HoldOutRule,
+  labelOptionsOf,
+  openDataset,
+  sampleValueRange,
+  typicalImageSize,
+} from '@circlet/data';
 import { usePlugins } from '@circlet/plugins';
-import { chooseGpus, hasNativeBf16 } from '@circlet/tensorflow/hardware';
+import { chooseGpus } from '@circlet/tensorflow/hardware';
 import { chooseRecipe, type RecipeChoice } from '../auto-recipe/choose-recipe.ts';
 import { chooseSplit } from '../auto-recipe/choose-split.ts';
-import { type Mode, MODES } from '../auto-recipe/situation.ts';
+import { type Mode, MODES, type Situation } from '../auto-recipe/situation.ts';
+import { runTrial } from '../auto-recipe/trial.ts';
 import type { Caller } from '../caller.ts';
 import { coordinate, DEFAULT_RECIPE, LAUNCH_DEFAULTS, type LaunchFlags } from './coordinate.ts';
-import { threadsOf } from '../settings/defaults.ts';
+import { ensureTensorflow } from '../processes/ensure-tensorflow.ts';
+import { autoPrecision, threadsOf } from '../settings/defaults.ts';
 import { imageSizeOf, overridesOf, writtenRecipe } from '../settings/effective-recipe.ts';
 import { deviceChoice, wholeNumber } from '../settings/parse-values.ts';
 import { storedModel } from '../settings/stored-model.ts';
@@ -22,13 +31,16 @@ export type { LaunchFlags };
 export { launch } from './launch.ts';
 
 export interface TrainOptions extends Omit<LaunchFlags, keyof typeof LAUNCH_DEFAULTS> {
-  /** `probe` trains a linear layer, `fine-tune` the whole network, and `quick` fine-tunes within a time budget. */
+  /** `probe` trains a linear layer, `fine-tune` the whole network, and `quick` fine-tunes in few steps. */
   readonly mode?: string;
+  /** The time budget of the whole command. */
+  readonly minutes?: number;
   /** Whether symbolic links may point outside the data's folder. */
   readonly outsideLinks?: boolean;
 }
 
 export const DEFAULT_MODEL = 'hf://facebook/dinov2-small';
+export const DEFAULT_MINUTES = 12;
 
 /** Implements `circlet train`: chooses a training config (recipe), trains with it, and returns the exit code. */
 export async function train(flags: TrainOptions, caller?: Caller): Promise<number> {
@@ -44,7 +56,7 @@ export async function train(flags: TrainOptions, caller?: Caller): Promise<numbe
   const log: PretrainedOptions['log'] = (level, text) =>
     flags.check === true ? void process.stderr.write(`${text}\n`) : reporter[level](text);
   const source = expandHome(data);
-  const { recipe, numWorkers, reasons } = await choose(source, flags, log);
+  const { recipe, numWorkers, reasons } = await choose(source, flags, log, caller);
   for (const [topic, text] of reasons) log('note', `${topic.padEnd(12)}${text}`);
   const overridden = (['lr', 'steps', 'set'] as const).some((flag) => flags[flag] !== undefined);
   if (overridden) log('note', 'Your flags override these choices; recipe.yaml holds the result.');
@@ -62,7 +74,13 @@ export async function train(flags: TrainOptions, caller?: Caller): Promise<numbe
 }
 
 /** Reads the data before the model, so that a fault of the data costs no download. */
-async function choose(source: string, flags: TrainOptions, log: PretrainedOptions['log']): Promise<RecipeChoice> {
+async function choose(
+  source: string,
+  flags: TrainOptions,
+  log: PretrainedOptions['log'],
+  caller?: Caller,
+): Promise<RecipeChoice> {
+  const begun = performance.now();
   // An invalid override counts as absent here, and the recipe's schema reports it afterwards.
   const overrides = overridesOf(flags);
   const mode = modeOf(flags, overrides);
@@ -93,34 +111,61 @@ async function choose(source: string, flags: TrainOptions, log: PretrainedOption
   }
   const start = flags.pretrained ?? DEFAULT_MODEL;
   const run = isRun(expandHome(start)) ? sectionsOfRun(expandHome(start)) : null;
-  const pretrained = run ?? (await pretrainedSections(start, { log, withWeights: false }));
+  const described = run ?? (await pretrainedSections(start, { log, withWeights: false }));
+  const hasRange = 'data.resize.valueRange' in overrides || (described.data.resize.valueRange ?? 'auto') !== 'auto';
+  const range = hasRange ? null : await sampleValueRange(dataset);
+  const resize = {
+    valueRange: 'auto' as const,
+    ...described.data.resize,
+    ...(range && { valueRange: range.valueRange }),
+  };
+  const pretrained = { ...described, data: { ...described.data, resize } };
   const isProbed = run?.model.linearProbe === true;
   if (isProbed && (mode ?? 'probe') !== 'probe') {
     throw new UsageError(
       `${start} holds a linear probe, which cannot be fine-tuned. Pass --pretrained with its backbone, or leave it out.`,
     );
   }
-  const threads = flags.threads === undefined ? null : wholeNumber('--threads', flags.threads, 1);
-  const choice = chooseRecipe({
-    split,
-    imageSize,
-    pretrained,
-    numGpus: gpus.length,
-    numCores: threadsOf(threads, flags.threads, 1).value,
-    isBf16:
-      hasNativeBf16(gpus) && [undefined, 'auto', 'bf16'].some((precision) => precision === overrides['precision']),
+  const downloadBegun = performance.now();
+  await ensureTensorflow(deviceChoice(flags.device), caller);
+  if (run === null) await pretrainedSections(start, { log });
+  // The first download of the model and of TensorFlow does not count against the budget.
+  const deadline = begun + (performance.now() - downloadBegun) + 60_000 * minutesOf(flags, mode, gpus.length);
+  const secondsLeft = (): number => Math.max(1, (deadline - performance.now()) / 1000);
+  const isSet = (pattern: RegExp): boolean => Object.keys(overrides).some((key) => pattern.test(key));
+  const situation = {
+    ...{ split, imageSize, pretrained, numGpus: gpus.length, budgetSeconds: secondsLeft() },
     fixed: {
       ...{ mode: isProbed ? 'probe' : mode, workers, batchSize, epochs, steps },
-      inputShape: size ? [...size, pretrained.model.inputShape[2]] : run?.model.inputShape,
+      inputShape: size ? ([...size, pretrained.model.inputShape[2]] as const) : run?.model.inputShape,
+      framing: isSet(/^data\.resize\.(fit|cropFraction)$/) ? framingOf(overrides) : undefined,
+      whitening: overrides['model.whitening'] === 'false' ? false : undefined,
+      pooling: run !== null || isSet(/^model\.(vit|embeddingDimension)\b/),
     },
+  };
+  const threads = flags.threads === undefined ? null : wholeNumber('--threads', flags.threads, 1);
+  const precision = (['fp32', 'bf16', 'fp16'] as const).find((name) => name === overrides['precision']);
+  log('note', 'Timing the pretrained model on some of the images.');
+  const trial = await runTrial(situation, {
+    precision: precision ?? autoPrecision(null, gpus).value,
+    threads: threadsOf(threads, flags.threads, 1).value,
+    gpu: gpus[0]?.id,
+    plugins: namedPlugins(flags),
+    signal: caller?.signal ?? new AbortController().signal,
   });
+  const choice = chooseRecipe({ ...situation, ...trial, budgetSeconds: secondsLeft() });
   const sizes = classSizes(dataset).sort();
   const found = `${dataset.name} has ${dataset.items.length} images in ${sizes.length} classes of ${[...new Set([sizes[0], sizes.at(-1)])].join(' to ')} images each.`;
   const why =
     flags.pretrained === undefined
       ? ' (DINOv2 ViT-S/14), whose features suit most photographs; --pretrained names another model'
       : '';
-  const reasons = [['Data', found], ['Backbone', `Training starts from ${start}${why}.`], ...choice.reasons] as const;
+  const reasons = [
+    ['Data', found],
+    ...(range === null ? [] : [['Range', range.reason] as const]),
+    ['Backbone', `Training starts from ${start}${why}.`],
+    ...choice.reasons,
+  ] as const;
   return { ...choice, reasons };
 }
 
@@ -134,6 +179,17 @@ function modeOf({ mode }: TrainOptions, overrides: Overrides): Mode | undefined 
   }
   const isProbe = overrides['model.linearProbe'];
   return isProbe === 'true' ? 'probe' : isProbe === 'false' && named !== 'quick' ? 'fine-tune' : named;
+}
+
+/** Full fine-tuning, which is the default on a GPU, has a budget only if the user sets one. */
+function minutesOf({ minutes }: TrainOptions, mode: Mode | undefined, numGpus: number): number {
+  return minutes ?? (mode === 'fine-tune' || (numGpus > 0 && mode !== 'quick') ? Infinity : DEFAULT_MINUTES);
+}
+
+function framingOf(overrides: Overrides): Situation['fixed']['framing'] {
+  const fit = (['fill', 'cover'] as const).find((name) => name === overrides['data.resize.fit']);
+  const cropFraction = positive(overrides['data.resize.cropFraction']);
+  return { ...(fit !== undefined && { fit }), ...(cropFraction !== undefined && { cropFraction }) };
 }
 
 /** Returns the overrides of the validation split: every `unseenEvery`-th class, folder or image is held out. */

@@ -27,7 +27,7 @@ export function eventReporter(
       emit('step', { ...progress, totalSteps: run.totalSteps, ...rate, seconds: phases });
     },
     workers: () => undefined,
-    evaluation: ({ scores, threshold: _inReport, ...rest }) =>
+    evaluation: ({ scores, threshold: _inReport, choice: _alsoInReport, ...rest }) =>
       emit('evaluation', { ...rest, scores: Object.fromEntries(scores.map(({ name, value }) => [name, value])) }),
     report: (report, directory, page) => emit('report', { ...report, directory, page }),
     failed: ({ name, message }) => emit('failed', { name, text: message }, 'error'),

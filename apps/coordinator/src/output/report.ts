@@ -1,7 +1,7 @@
 import { commandLine, duration, type Style } from '@circlet/common';
 import { formatScore, formatSpeed } from '@circlet/common/format';
 import { type Threshold, thresholdLines } from '@circlet/common/threshold';
-import { type ControlBodies, COPIES, hasTrainedClasses, REFUSED_FILE, SELECTION } from '@circlet/protocol';
+import { type ControlBodies, COPIES, hasTrainedClasses, REFUSED_FILE, SAMPLE, SELECTION } from '@circlet/protocol';
 import { describeDevices, type WorkerDevice } from '../run-folder/worker-devices.ts';
 
 /** The content of report.json. Metrics are fractions from 0 to 1. */
@@ -27,10 +27,21 @@ export interface Report {
   readonly scores: Readonly<Record<string, number>> | null;
   /** The metrics of the initial weights on the same images, if `validation.keepPretrained` had them evaluated. */
   readonly pretrained?: Readonly<Record<string, number>> | null;
+  /** The metrics of the trained model on the same images, if the run kept the pretrained backbone instead. */
+  readonly trained?: Readonly<Record<string, number>> | null;
+  /** The models that the run chose from, with their metrics and margins on the validation images. */
+  readonly candidates?: readonly {
+    readonly name: string;
+    readonly chosen: boolean;
+    readonly scores: Report['scores'];
+    readonly margins: Report['scores'];
+  }[];
   /** The metrics of a baseline without learning, which uses each image's pixels as its embedding. */
   readonly rawPixels: Readonly<Record<string, number>> | null;
-  /** The half-widths of the 95% confidence intervals over classes of `scores`, `pretrained` and `rawPixels`. */
-  readonly margins?: Readonly<Record<'scores' | 'pretrained' | 'rawPixels', Report['scores']>> | undefined;
+  /** The half-widths of the 95% confidence intervals over classes of `scores`, `pretrained`, `trained` and `rawPixels`. */
+  readonly margins?:
+    | Readonly<Record<'scores' | 'pretrained' | 'rawPixels', Report['scores']> & { trained?: Report['scores'] }>
+    | undefined;
   /** The similarity from which two images count as the same, with its error rates. Null without held-out pairs. */
   readonly threshold: Threshold | null;
   /** Notes of the form `name: value` on how the scores were computed. */
@@ -82,6 +93,7 @@ export interface ReportInputs {
   /** The final evaluation on the held-out images. */
   readonly unseen: ControlBodies['evaluation'] | null;
   readonly pretrained?: ControlBodies['evaluation'] | null;
+  readonly trained?: ControlBodies['evaluation'] | null;
   readonly rawPixels: ControlBodies['evaluation'] | null;
   readonly threshold?: Threshold | null;
   readonly replicaDifferences: Report['replicaDifferences'];
@@ -109,10 +121,18 @@ export function buildReport(inputs: ReportInputs): Report {
     loss: inputs.lastLoss,
     scores: scoresOf(unseen),
     ...(inputs.pretrained == null ? {} : { pretrained: scoresOf(inputs.pretrained) }),
+    ...(inputs.trained == null ? {} : { trained: scoresOf(inputs.trained) }),
+    ...(unseen?.choice !== undefined && {
+      candidates: unseen.choice.candidates.map((each) => ({
+        ...{ name: each.name, chosen: each.isChosen },
+        ...{ scores: scoresOf(each), margins: scoresOf(each, 'margin') },
+      })),
+    }),
     rawPixels: scoresOf(rawPixels),
     margins: {
       scores: scoresOf(unseen, 'margin'),
       pretrained: scoresOf(inputs.pretrained ?? null, 'margin'),
+      ...(inputs.trained == null ? {} : { trained: scoresOf(inputs.trained, 'margin') }),
       rawPixels: scoresOf(rawPixels, 'margin'),
     },
     threshold: inputs.threshold ?? null,
@@ -137,7 +157,7 @@ export function buildReport(inputs: ReportInputs): Report {
 
 /** Formats the summary that ends a run's log. @param page - The path of the HTML report, or null if there is none. */
 export function formatReport(report: Report, directory: string, style: Style, page: string | null = null): string {
-  const { scores, pretrained = null, rawPixels, margins, devices = [] } = report;
+  const { scores, pretrained = null, trained = null, rawPixels, margins, devices = [] } = report;
   const lines = [
     '',
     `${style.bold(report.complete ? 'Trained' : 'Stopped after')} ${report.steps} steps (${Number(report.epochs.toFixed(1))} epochs) ` +
@@ -145,6 +165,7 @@ export function formatReport(report: Report, directory: string, style: Style, pa
       `${report.precision}, ${formatSpeed(report.imagesPerSecond)} images/s`,
   ];
   if (devices.length > 0) lines.push(`Computed on ${describeDevices(devices)}`);
+  lines.push(...candidateLines(report, style));
   if (scores !== null) {
     const title = hasTrainedClasses(report.conventions)
       ? 'Results on held-out images, with classes that were also trained'
@@ -153,13 +174,14 @@ export function formatReport(report: Report, directory: string, style: Style, pa
     const headings = COLUMNS.map(([, heading]) => heading);
     lines.push(style.dim(row('', headings)));
     lines.push(style.accent(row('  this model', metricCells(scores, margins?.scores))));
+    if (trained !== null) lines.push(row('  trained', metricCells(trained, margins?.trained)));
     if (pretrained !== null) lines.push(row('  pretrained', metricCells(pretrained, margins?.pretrained)));
     if (rawPixels !== null) lines.push(row('  raw pixels', metricCells(rawPixels, margins?.rawPixels)));
-    for (const name of ['margins', COPIES, SELECTION]) {
+    for (const name of ['margins', SAMPLE, COPIES, SELECTION]) {
       const note = report.conventions.find((line) => line.startsWith(`${name}: `));
       if (note !== undefined) lines.push('', `${note.slice(name.length + 2)}.`);
     }
-    if (report.modelStep === 0) lines.push('Training did not improve on the pretrained model, so that one was kept.');
+    if (report.modelStep === 0) lines.push('Training did not pay, so the pretrained backbone was kept.');
   }
   if (report.threshold !== null) lines.push('', ...thresholdLines(report.threshold));
   if (report.stragglers.length > 0) {
@@ -206,6 +228,19 @@ export function formatReport(report: Report, directory: string, style: Style, pa
   return lines.join('\n');
 }
 
+function candidateLines({ candidates = [] }: Report, style: Style): string[] {
+  if (candidates.length < 2) return [];
+  const width = Math.max(...candidates.map(({ name }) => name.length));
+  const line = (name: string, cells: readonly string[]): string =>
+    row(`  ${name.padEnd(width)}`, [cells[0] ?? '', cells.at(-1) ?? '']);
+  const rows = candidates.map(({ name, chosen, scores, margins }) => {
+    const text = line(name, metricCells(scores ?? {}, margins));
+    return chosen ? style.accent(`${text}  chosen`) : text;
+  });
+  const headings = COLUMNS.map(([, heading]) => heading);
+  return ['', style.bold('Candidates on the validation images'), '', style.dim(line('', headings)), ...rows];
+}
+
 function stragglerLine({ text, firstStep, lastStep }: ReportedStraggler): string {
   return `  from step ${firstStep} to ${lastStep === null ? 'the end' : lastStep}: ${text}`;
 }
@@ -241,7 +276,7 @@ function row(label: string, cells: readonly string[]): string {
 }
 
 function scoresOf(
-  evaluation: ControlBodies['evaluation'] | null,
+  evaluation: Pick<ControlBodies['evaluation'], 'scores'> | null,
   field: 'value' | 'margin' = 'value',
 ): Report['scores'] {
   return evaluation === null ? null : Object.fromEntries(evaluation.scores.map((score) => [score.name, score[field]]));

@@ -118,7 +118,7 @@ function eventLine(event: string, fields: Readonly<Record<string, unknown>>, sty
 }
 
 function evaluationLine(evaluation: ControlBodies['evaluation']): string {
-  const { what, scores, numImages, numClasses, step, conventions } = evaluation;
+  const { what, scores, numImages, numClasses, step, conventions, choice } = evaluation;
   const heldOut = hasTrainedClasses(conventions) ? 'classes, which are not held out' : 'held-out classes';
   const classes = what === 'validation' ? 'validation classes' : heldOut;
   const format = (metric: string): string => {
@@ -126,7 +126,7 @@ function evaluationLine(evaluation: ControlBodies['evaluation']): string {
     return formatScore(score?.value ?? NaN, score?.margin);
   };
   const model = step === 0 ? 'The pretrained model' : `After step ${step}, the model`;
-  const subject = what === 'raw-pixels' ? 'The raw-pixel baseline' : model;
+  const subject = what === 'raw-pixels' ? 'The raw-pixel baseline' : choice === undefined ? model : 'The chosen model';
   return `${subject} reaches Recall@1 ${format('recallAt1')} on ${numImages} images of ${numClasses} ${classes} (mAP@R ${format('mapAtR')}).`;
 }
 

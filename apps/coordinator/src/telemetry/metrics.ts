@@ -158,8 +158,8 @@ export function coordinatorMetrics(): CoordinatorMetrics {
     refused: () => skippedBatches.inc(),
     checkpoint: (outcome) => checkpoints.inc({ outcome }),
     evaluation({ what, scores: values }) {
-      // These two are baselines, and not scores of the model in training.
-      if (what === 'raw-pixels' || what === 'pretrained') return;
+      // The others are baselines, and not scores of the model in training.
+      if (what !== 'unseen' && what !== 'validation') return;
       values.forEach(({ name, value }) => scores.set({ score: boundedLabel(SCORE_NAMES, name) }, value));
     },
   };

@@ -33,14 +33,21 @@ function indexOf(sizes: readonly number[]): ImageDataset {
 
 const even = (numClasses: number, size: number) => Array.from({ length: numClasses }, () => size);
 
+/** The speed of about two AVX2 cores with DINOv2-S, times a factor. */
+const speedOf = (factor: number): Situation['speed'] => ({
+  ...{ inputShape: [140, 140, 3], startSeconds: 3, decodeSeconds: 0.002 / factor },
+  ...{ embedSeconds: 0.03 / factor, gradientSeconds: 0.05 / factor, applySeconds: 0.05 / factor },
+});
+
 function choose(sizes: readonly number[], situation: Partial<Situation> = {}) {
   const dataset = indexOf(sizes);
   const usual = {
     imageSize: { height: 480, width: 640 },
     pretrained: DINOV2,
     numGpus: 0,
-    numCores: 2,
-    isBf16: false,
+    budgetSeconds: situation.numGpus === undefined ? 700 : Infinity,
+    speed: speedOf(1),
+    framings: null,
     fixed: {},
   };
   const choice = chooseRecipe({ ...usual, split: chooseSplit(dataset), ...situation });
@@ -52,8 +59,8 @@ function choose(sizes: readonly number[], situation: Partial<Situation> = {}) {
 }
 
 describe.each<[string, Partial<Situation>, number, number]>([
-  ['for a linear probe', { fixed: { mode: 'probe' } }, 400, 10],
-  ['for a quick run', { fixed: { mode: 'quick' } }, 38, 0],
+  ['for a linear probe', { fixed: { mode: 'probe' }, budgetSeconds: Infinity }, 400, 10],
+  ['for a quick run', { fixed: { mode: 'quick' } }, 40, 4],
   ['on 3 GPUs', { numGpus: 3, fixed: { mode: 'fine-tune' } }, 200, 10],
 ])('a recipe that is chosen %s', (_, situation, minSteps, numValidations) => {
   it.each([
@@ -108,20 +115,34 @@ it('fine-tunes the whole network if there are enough images, and in full if ther
 });
 
 describe('a quick run', () => {
-  it.each([[even(5, 400)], [even(80, 30)], [even(80, 70)], [even(2000, 20)]])(
-    'is planned for at most 15 minutes on two cores (%#)',
-    (sizes) => {
-      const { recipe, reasons } = choose(sizes);
-      expect(recipe.model.linearProbe).toBe(false);
-      expect(Number(/(\d+) minutes/.exec(new Map(reasons).get('Time')!)![1])).toBeLessThanOrEqual(15);
-    },
-  );
+  it.each([
+    [even(5, 400), 240],
+    [even(80, 70), 240],
+    [even(80, 70), 700],
+    [even(1000, 20), 240],
+  ])('embeds and trains no more images than the time allows (%#)', (sizes, budgetSeconds) => {
+    const { recipe, split, train } = choose(sizes, { budgetSeconds });
+    const { maxImages = {} } = recipe.validation;
+    const numEmbedded =
+      (maxImages.train ?? train.items.length) + 2 * (maxImages.test ?? split.unseen?.items.length ?? 0);
+    const numTrained = recipe.epochs * train.items.length;
+    const seconds = (0.03 * numEmbedded + 0.05 * numTrained) * (recipe.model.inputShape[0] / 140) ** 2;
+    expect(recipe.name).toBe('quick');
+    expect(seconds / budgetSeconds).toBeGreaterThan(0.4);
+    expect(seconds / budgetSeconds).toBeLessThan(0.9);
+  });
 
-  it('spares no classes for validation, and still compares with the pretrained model', () => {
-    const { recipe, reasons } = choose(even(200, 10));
-    expect(recipe.validation).toMatchObject({ everySteps: 0, keepPretrained: true });
-    expect(recipe.validation.classEvery).toBeUndefined();
-    expect(reasons.join(' ')).not.toContain('best checkpoint');
+  it('gives way to a linear probe if there is time for only a few steps', () => {
+    expect(choose(even(80, 70), { budgetSeconds: 60 }).recipe).toMatchObject({
+      model: { linearProbe: true, whitening: true },
+    });
+  });
+
+  it('freezes the lower blocks when the time is short', () => {
+    const { rateFactors } = choose(even(80, 70)).recipe.optimizer;
+    expect(rateFactors.filter(({ factor }) => factor > 0).map(({ layer }) => layer)).toEqual(
+      [8, 9, 10, 11].map((block) => `blocks.${block}`),
+    );
   });
 
   it.each([
@@ -129,7 +150,7 @@ describe('a quick run', () => {
     [{ size: 'large', registers: 4 }, 1024, ['patch_embed', 'cls_token', 'pos_embed', 'register_tokens'], 24],
   ])('lowers the rate towards the input of the ViT %j', (vit, embeddingDimension, embeddings, depth) => {
     const pretrained = { ...DINOV2, model: { ...DINOV2.model, vit, embeddingDimension } } as Situation['pretrained'];
-    const { rateFactors } = choose(even(80, 30), { pretrained }).recipe.optimizer;
+    const { rateFactors } = choose(even(80, 30), { pretrained, budgetSeconds: 1e5 }).recipe.optimizer;
     const blocks = Array.from({ length: depth }, (_, index) => `blocks.${index}`);
     expect(rateFactors.map(({ layer }) => layer)).toEqual([...embeddings, ...blocks]);
     const factors = rateFactors.map(({ factor }) => factor);
@@ -137,10 +158,11 @@ describe('a quick run', () => {
     expect([factors[0], factors.at(-1)]).toEqual([0.14, 1]);
   });
 
-  it('trains longer on more cores, up to the epochs of a full run, or as long as --epochs says', () => {
+  it('trains longer on a faster machine or with more minutes, up to the epochs of a full run, or as long as --epochs says', () => {
     const epochsOf = (situation: Partial<Situation>) => choose(even(80, 70), situation).recipe.epochs;
-    expect(epochsOf({ numCores: 16 })).toBeGreaterThan(2 * epochsOf({}));
-    expect(epochsOf({ numCores: 1024 })).toBe(10);
+    expect(epochsOf({ speed: speedOf(3) })).toBeGreaterThan(2 * epochsOf({}));
+    expect(epochsOf({ budgetSeconds: 2100 })).toBeGreaterThan(2 * epochsOf({}));
+    expect(epochsOf({ speed: speedOf(500) })).toBeCloseTo(10, 0);
     expect(epochsOf({ fixed: { epochs: 3 } })).toBe(3);
   });
 });
@@ -150,10 +172,23 @@ it('follows the size and the shape of the images, and the time that a CPU needs'
   expect(shapeOf(even(20, 10))).toEqual([224, 224, 3]);
   expect(shapeOf(even(20, 10), { imageSize: { height: 32, width: 32 } })).toEqual([112, 112, 3]);
   expect(shapeOf(even(20, 10), { imageSize: { height: 128, width: 64 } })).toEqual([252, 126, 3]);
-  expect(shapeOf(even(50, 400))).toEqual([140, 140, 3]);
-  expect(shapeOf(even(50, 400), { fixed: { mode: 'probe' } })).toEqual([168, 168, 3]);
-  expect(shapeOf(even(50, 400), { isBf16: true })).toEqual([182, 182, 3]);
-  expect(shapeOf(even(50, 400), { numCores: 32 })).toEqual([224, 224, 3]);
+  expect(shapeOf(even(50, 400), { budgetSeconds: 240 })[0]).toBeLessThan(168);
+  expect(shapeOf(even(50, 400), { budgetSeconds: 240, speed: speedOf(16) })).toEqual([224, 224, 3]);
+});
+
+it.each([
+  [null, 'fill'],
+  [{ whole: 0.5, crop: 0.52, margin: 0.03 }, 'fill'],
+  [{ whole: 0.5, crop: 0.56, margin: 0.03 }, 'cover'],
+])('keeps the whole picture unless the crop is clearly better: %j', (framings, fit) => {
+  const { recipe, reasons } = choose(even(20, 10), { framings });
+  expect(recipe.data.resize.fit).toBe(fit);
+  expect(new Map(reasons).get('Resolution')).toContain(
+    fit === 'fill' ? 'sees the whole picture' : 'sees a centre crop',
+  );
+  // The pretrained model's own input is a candidate if the run has another.
+  const own = { inputShape: [224, 224, 3], fit: 'cover', cropFraction: 0.875 };
+  expect(recipe.validation.pretrainedInput).toEqual(fit === 'fill' ? own : undefined);
 });
 
 it.each([[even(100, 1)], [[50]], [[3, 3]]])('refuses data without pairs on both sides: %j', (sizes) => {
@@ -172,9 +207,15 @@ describe('a choice that flags have narrowed', () => {
     [even(80, 30), 256, { P: 32, K: 8 }],
     [even(80, 30), 6, { P: 2, K: 3 }],
   ])('fills the batch size and keeps its length (%#)', (sizes, batchSize, sampler) => {
-    const choice = choose(sizes, { fixed: { mode: 'probe', batchSize } });
+    const choice = choose(sizes, { fixed: { mode: 'probe', batchSize }, budgetSeconds: Infinity });
     expect(choice.recipe.data.sampler).toMatchObject(sampler);
     expect(lengthOf(choice)).toEqual({ steps: 400, validations: 10 });
+  });
+
+  it('scales the learning rate with the square root of the batch size', () => {
+    const rateAt = (batchSize?: number) =>
+      choose(even(200, 10), { fixed: { batchSize } }).recipe.optimizer.learningRate;
+    expect([rateAt(), rateAt(8), rateAt(128)]).toEqual([5e-5, 2.5e-5, 1e-4]);
   });
 
   it('refuses a batch size that no classes add up to', () => {

@@ -14,11 +14,13 @@ import { sendHeartbeatStatus } from '../control/heartbeat-status.ts';
 import type { RejectionLog } from '../control/unauthorized-peers.ts';
 import { CoordinatorGoneError } from '../errors.ts';
 import { broadcastScalar } from '../loop/broadcast-scalar.ts';
+import type { EvaluationMemory } from '../loop/evaluation.ts';
 import { initializeHead } from '../loop/initial-head.ts';
 import { loadInitialWeights } from '../loop/pretrained-weights.ts';
 import { checkStepsRemain } from '../loop/progress.ts';
 import { trainGeneration } from '../loop/train-generation.ts';
 import { unlessAborted } from '../loop/unless-aborted.ts';
+import { saveFirstModel } from '../selection/first-model.ts';
 import { connectionNotes } from '../telemetry/connection-notes.ts';
 import { sampledTimeline } from '../telemetry/dashboard/sampled-timeline.ts';
 import { flightRecord } from '../telemetry/flight-record.ts';
@@ -67,6 +69,7 @@ export async function participate(
   const { metrics, data, recipe } = worker;
   const security = { mode, onStranger: rejections.onStranger };
   const rankState = initialRankState();
+  const memory: EvaluationMemory = { features: new Map() };
   const nowMs = (): number => performance.now();
   // This logs the worker's last operations to diagnose hangs, like PyTorch's NCCL flight recorder.
   const flight = flightRecord(nowMs);
@@ -171,6 +174,10 @@ export async function participate(
           restoreCheckpoint,
           async initialize() {
             await loadInitialWeights(rankTrainer, formed, recipe, log);
+            const { createEmbedder } = worker;
+            const onShare = link.setShareDone;
+            const shared = { createEmbedder, data, recipe, link, runFolder, memory, log, onShare, signal };
+            await saveFirstModel({ ...shared, trainer: rankTrainer, group: formed });
             await initializeHead(rankTrainer, formed, data, recipe, {
               signal,
               onBegin(numImages) {
@@ -214,6 +221,7 @@ export async function participate(
           link,
           observers: { metrics, timeline: timeline ?? sampled, flight, stepTiming },
           rankState,
+          memory,
           saves,
           runFolder,
           group: group as Group,

@@ -1,86 +1,152 @@
+import type { RunFolder } from '@circlet/checkpoint';
 import type { Group } from '@circlet/collective';
-import type { Threshold } from '@circlet/common/threshold';
-import { countTrainedClasses, DataError, type DatasetSplit, type ImageDataset } from '@circlet/data';
+import { countTrainedClasses, DataError, type DatasetSplit } from '@circlet/data';
 import { EvaluationError, type RetrievalScores } from '@circlet/evaluation';
-import {
-  BLOCK,
-  calibrateOnImages,
-  type Embedded,
-  type EmbeddingOptions,
-  embedItems,
-  pixelKeeper,
-  scoreUnseen,
-  withoutCopies,
-} from '@circlet/inference';
-import { type ControlBodies, COPIES, SCORE_NAMES, TRAINED_CLASSES } from '@circlet/protocol';
-import type { Trainer } from '@circlet/training';
+import { BLOCK, type Embedded, embedItems, pixelKeeper, scoreUnseen, withoutCopies } from '@circlet/inference';
+import { type ControlBodies, COPIES, SAMPLE, SCORE_NAMES, TRAINED_CLASSES } from '@circlet/protocol';
+import type { Recipe } from '@circlet/recipe';
+import type { Trainer, TrainingBatch } from '@circlet/training';
 import type { HeldOut, TrainingData } from '@circlet/training/loader';
+import type { RunLogger } from '../checkpoint/restore.ts';
+import type { ControlLink } from '../control/control-link.ts';
+import { broadcastScalar } from './broadcast-scalar.ts';
 
-interface HeldOutOptions extends Required<EmbeddingOptions> {
-  /** Whether the ranks divide whole batches of `BLOCK` images, so that no batch depends on the world size. */
-  readonly inBlocks: boolean;
-  /** Called on a rank whose images or embeddings cannot be evaluated. All ranks then skip this evaluation. */
-  readonly onSkipped: (error: Error) => void;
+/** What a rank needs to evaluate and save models. */
+export interface EvaluationContext {
+  readonly trainer: Trainer;
+  /** Builds the network of another recipe, only to embed with it. */
+  readonly createEmbedder: (recipe: Recipe) => Trainer;
+  readonly data: TrainingData;
+  readonly recipe: Recipe;
+  readonly group: Group;
+  /** The connection to the coordinator, the process that supervises the workers and reports their results. */
+  readonly link: ControlLink;
+  readonly runFolder: RunFolder;
+  readonly memory: EvaluationMemory;
+  readonly log: RunLogger;
+  /** Receives the fraction of a long phase that is done. */
+  readonly onShare: (share: number) => void;
+  /** This signal is aborted when the process group is dissolved, as after the loss of a worker. */
+  readonly signal: AbortSignal;
+}
+
+/** What rank 0 keeps between evaluations, so that no backbone embeds an image twice. A new rank 0 computes it again. */
+export interface EvaluationMemory {
+  /** The features of each split, by the key of the backbone that computed them. They are null if that failed. */
+  readonly features: Map<string, Partial<Record<HeldOut['name'], Embedded | null>>>;
+  /** The validation score of the model that was saved before the first step, if there is one. */
+  firstModelScore?: number;
 }
 
 export interface HeldOutScores extends RetrievalScores {
-  /** Calibrates the cosine from which two images count as the same. It takes up to 2 s, so validations skip it. */
-  readonly calibrate: (hasTrainedClasses: boolean) => Threshold | null;
+  /** The embeddings that were scored. */
+  readonly embedded: Embedded;
 }
 
 /** A rank sends this as its number of embeddings when it could not embed its images. */
 const FAILED = -1;
 
+/** Returns the key of the backbone's weights after a step. */
+export function stepKey(step: number): string {
+  return `step ${step}`;
+}
+
+/** Frees the features of all steps but one. */
+export function forgetSteps({ features }: EvaluationMemory, keptStep?: number): void {
+  for (const key of features.keys()) {
+    if (key.startsWith('step ') && key !== stepKey(keptStep ?? NaN)) features.delete(key);
+  }
+}
+
+/** Returns the metrics of the trainer's current model on rank 0, as {@link scoreFeatures}. Every rank must call it. */
+export async function evaluateStep(context: EvaluationContext, images: HeldOut | null): Promise<HeldOutScores | null> {
+  return images && scoreFeatures(context, images, await featuresOf(context, images, stepKey(context.trainer.step)));
+}
+
 /**
- * Embeds the held-out ("unseen") images, divided among the ranks, and computes the retrieval metrics on rank 0.
- * `onShare` receives the fraction of this rank's images that is done.
+ * Returns the backbone's outputs for a split, which the ranks compute together unless rank 0 has them already. Every
+ * rank must call it. The result is null on other ranks than 0, and if images could not be embedded.
  *
- * @param onEmbedded - Receives all embeddings on rank 0, after they were scored.
- * @returns The metrics on rank 0. It is null on other ranks, without held-out classes, or after a skipped evaluation.
+ * @param backbone - The key of the weights that `embedder` holds.
  */
-export async function evaluateUnseen(
-  trainer: Trainer,
-  heldOut: HeldOut | null,
-  group: Group,
-  dimension: number,
-  { inBlocks, signal, onShare, onSkipped }: HeldOutOptions,
-  onEmbedded: (all: Embedded) => Promise<void> = () => Promise.resolve(),
-): Promise<HeldOutScores | null> {
-  if (heldOut === null) return null;
-  const { dataset: unseen } = heldOut;
-  const numImages = unseen.items.length;
-  const unit = inBlocks ? BLOCK : 1;
-  const numUnits = Math.ceil(numImages / unit);
-  const bound = (rank: number): number => Math.min(numImages, unit * Math.floor((rank * numUnits) / group.size));
-  const first = bound(group.rank);
-  const localItems = Int32Array.from({ length: bound(group.rank + 1) - first }, (_, index) => first + index);
-  const embedding = embedItems(trainer, (wanted) => heldOut.load(wanted), localItems, dimension, { signal, onShare });
-  const local = await embedding.catch(skipEvaluation(onSkipped));
+export async function featuresOf(
+  context: EvaluationContext,
+  images: HeldOut,
+  backbone: string,
+  embedder: Trainer = context.trainer,
+): Promise<Embedded | null> {
+  const { group, memory } = context;
+  const known = memory.features.get(backbone) ?? {};
+  if ((await broadcastScalar(group, 'features', Number(images.name in known))) === 0) {
+    known[images.name] = await embedOnAllRanks(context, images, embedder);
+    if (group.rank === 0) memory.features.set(backbone, known);
+  }
+  return group.rank === 0 ? (known[images.name] ?? null) : null;
+}
+
+async function embedOnAllRanks(
+  context: EvaluationContext,
+  images: HeldOut,
+  embedder: Trainer,
+): Promise<Embedded | null> {
+  const { trainer, recipe, group, link, signal, onShare } = context;
+  link.setPhase(trainer.step, 'evaluation');
+  const dimension = recipe.model.embeddingDimension;
+  // In a deterministic run the ranks divide whole batches, so that no batch depends on the world size.
+  const unit = recipe.deterministic ? BLOCK : 1;
+  const numUnits = Math.ceil(images.items.length / unit);
+  const bound = (rank: number): number => unit * Math.floor((rank * numUnits) / group.size);
+  const localItems = images.items.subarray(bound(group.rank), bound(group.rank + 1));
+  // A linear probe's loader returns cached features in place of pixels.
+  const embed = (input: TrainingBatch['images'], count: number): Promise<Float32Array> =>
+    input instanceof Float32Array ? Promise.resolve(input) : embedder.features(input, count);
+  const embedding = embedItems({ embed }, (wanted) => images.load(wanted), localItems, dimension, { signal, onShare });
+  const local = await embedding.catch(skipEvaluation((error) => warnOfSkip(context, error.message)));
   const options = { name: 'evaluation', signal };
   const ones = Array.from({ length: group.size }, () => 1);
   const counts = [...(await group.allGather(Int32Array.of(local?.items_N.length ?? FAILED), ones, options))];
   if (local === null || counts.includes(FAILED)) return null;
+  // A gather would make a copy even for one rank.
+  if (group.size === 1) return local;
   const items_N = await group.allGather(local.items_N, counts, options);
   const lengths = counts.map((count) => count * dimension);
-  // A gather would make a copy even for one rank.
-  const embeddings =
-    group.size === 1 ? local.embeddings_ND : await group.allGather(local.embeddings_ND, lengths, options);
-  if (group.rank !== 0) return null;
-  const distinct = await heldOut.distinct({ signal, onShare }).catch(skipEvaluation(onSkipped));
+  return { items_N, embeddings_ND: await group.allGather(local.embeddings_ND, lengths, options) };
+}
+
+/**
+ * Passes features through the linear layer that the trainer now has, if any, and computes the retrieval metrics without
+ * the copies among the images. It returns null without features, and warns and returns null if they cannot be scored.
+ */
+export async function scoreFeatures(
+  context: EvaluationContext,
+  images: HeldOut,
+  features: Embedded | null,
+): Promise<HeldOutScores | null> {
+  if (features === null) return null;
+  const { trainer, recipe, signal, onShare } = context;
+  const { dataset, items } = images;
+  const distinct = await images
+    .distinct({ signal, onShare })
+    .catch(skipEvaluation((error) => warnOfSkip(context, error.message)));
   if (distinct === null) return null;
   const { note } = distinct;
-  const all = withoutCopies({ embeddings_ND: embeddings, items_N }, distinct);
-  const scores = await scoreUnseen(unseen, all, dimension, { onShare }).catch(
-    skipEvaluation((error) => onSkipped(note === null ? error : new Error(`${error.message}. ${note}`))),
+  const { embeddings_ND, items_N } = withoutCopies(features, distinct);
+  const embedded = { items_N, embeddings_ND: await trainer.embed(embeddings_ND, items_N.length) };
+  const scores = await scoreUnseen(dataset, embedded, recipe.model.embeddingDimension, { onShare }).catch(
+    skipEvaluation(({ message }) => warnOfSkip(context, note === null ? message : `${message}. ${note}`)),
   );
   if (scores === null) return null;
-  await onEmbedded(all);
-  const conventions = { ...scores.conventions, ...(note !== null && { [COPIES]: note }) };
-  return {
-    ...scores,
-    conventions,
-    calibrate: (hasTrainedClasses) => calibrateOnImages(unseen, all, dimension, hasTrainedClasses),
+  const sample = `To save time, ${items.length} of the ${dataset.items.length} images were scored. \`circlet evaluate\` scores all`;
+  const conventions = {
+    ...scores.conventions,
+    ...(note !== null && { [COPIES]: note }),
+    ...(items.length < dataset.items.length && { [SAMPLE]: sample }),
   };
+  return { ...scores, conventions, embedded };
+}
+
+function warnOfSkip({ trainer, log }: EvaluationContext, reason: string): void {
+  log('warn', `the evaluation at step ${trainer.step} was skipped: ${reason}`);
 }
 
 /** Returns a `catch` handler that turns a fault of the held-out images or embeddings into null, and rethrows everything else. */
@@ -93,21 +159,21 @@ export function skipEvaluation(onSkipped: (error: Error) => void): (error: unkno
 }
 
 /** Computes the same metrics with raw pixels as embeddings, as a baseline. Returns null if they do not fit in RAM. */
-export async function evaluateRawPixels(data: TrainingData, unseen: ImageDataset): Promise<RetrievalScores | null> {
+export async function evaluateRawPixels(data: TrainingData, test: HeldOut): Promise<RetrievalScores | null> {
   const { height, width, channels } = data.shape;
   const numValues = height * width * channels;
-  const pixels = pixelKeeper((wanted) => data.evaluation(wanted), unseen.items.length, numValues);
+  const pixels = pixelKeeper((wanted) => data.evaluation(wanted), test.items.length, numValues);
   if (pixels === null) return null;
-  await pixels.load(Int32Array.from(unseen.items.keys()));
-  const distinct = await (data.test as HeldOut).distinct();
-  const scores = await scoreUnseen(unseen, withoutCopies(pixels.embedded(), distinct), numValues);
+  await pixels.load(test.items);
+  const distinct = await test.distinct();
+  const scores = await scoreUnseen(test.dataset, withoutCopies(pixels.embedded(), distinct), numValues);
   const embedding = 'pixels minus the mean image of the evaluated set';
   return { ...scores, conventions: { ...scores.conventions, embedding } };
 }
 
 /** Builds the coordinator's `evaluation` message. Its `conventions` say how the metrics were computed. */
 export function scoresMessage(
-  what: 'unseen' | 'validation' | 'pretrained' | 'raw-pixels',
+  what: 'unseen' | 'validation' | 'pretrained' | 'trained' | 'raw-pixels',
   step: number,
   scores: RetrievalScores,
   split: DatasetSplit,
@@ -119,9 +185,13 @@ export function scoresMessage(
   return {
     step,
     what,
-    scores: SCORE_NAMES.map((name) => ({ name, value: scores[name], margin: scores.margins[name] })),
+    scores: scoreList(scores),
     conventions: Object.entries(conventions).map(([name, text]) => `${name}: ${text}`),
     numImages: scores.numQueries,
     numClasses,
   };
+}
+
+export function scoreList(scores: RetrievalScores): ControlBodies['evaluation']['scores'] {
+  return SCORE_NAMES.map((name) => ({ name, value: scores[name], margin: scores.margins[name] }));
 }

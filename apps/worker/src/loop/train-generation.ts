@@ -1,13 +1,14 @@
 import { join } from 'node:path';
 import type { RunFolder } from '@circlet/checkpoint';
 import type { Group } from '@circlet/collective';
-import { type Embedded, engineSimilarity } from '@circlet/inference';
+import { engineSimilarity } from '@circlet/inference';
 import { type ControlBodies, REFUSED_FILE } from '@circlet/protocol';
 import { isPairLevel } from '@circlet/recipe';
 import { planShards, stepBallot, type Trainer, type Wishes } from '@circlet/training';
 import type { BuiltWorker } from '../build-worker.ts';
 import type { BackgroundSaves } from '../checkpoint/background-saves.ts';
 import { generationCheckpoints } from '../checkpoint/checkpoints.ts';
+import type { RunLogger } from '../checkpoint/restore.ts';
 import type { ControlLink } from '../control/control-link.ts';
 import { announceCompiling } from '../control/heartbeat-status.ts';
 import { untilRecorded } from '../control/until-recorded.ts';
@@ -18,8 +19,8 @@ import { densityReporter } from '../telemetry/dashboard/density-reporter.ts';
 import { retrievals } from '../telemetry/dashboard/retrievals.ts';
 import { recordSteps } from '../telemetry/record-steps.ts';
 import { type StepObservers, stepReporting } from '../telemetry/step-reports.ts';
-import { evaluateUnseen } from './evaluation.ts';
-import { type FinishContext, finishTraining } from './finish.ts';
+import { type EvaluationMemory, evaluateStep, forgetSteps, type HeldOutScores } from './evaluation.ts';
+import { finishTraining } from './finish.ts';
 import { stepPhases } from './phases.ts';
 import { train } from './train.ts';
 import { periodicValidation } from './validation.ts';
@@ -34,6 +35,7 @@ export interface GenerationOptions {
   readonly link: ControlLink;
   readonly observers: StepObservers;
   readonly rankState: RankState;
+  readonly memory: EvaluationMemory;
   readonly saves: BackgroundSaves;
   readonly runFolder: RunFolder;
   readonly group: Group;
@@ -53,10 +55,10 @@ export interface GenerationOptions {
  */
 export async function trainGeneration(options: GenerationOptions): Promise<ControlBodies['finished'] | null> {
   const { worker, trainer, welcome, link, observers, rankState, saves, runFolder, group, replicas, signal } = options;
+  const { memory } = options;
   const { data, recipe, threads, engine } = worker;
   const { progress } = rankState;
   const { rank, size, generation } = group;
-  const dimension = recipe.model.embeddingDimension;
   // A "shard" is a micro-batch of the global batch, and `deal` tells the data loader which ones this rank loads.
   const localMicroBatches = planShards(welcome.numShards, size)[rank] ?? { first: 0, count: 0 };
   data.deal(localMicroBatches);
@@ -86,19 +88,23 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
     link.setShareDone(fraction);
     observers.flight.markProgress();
   };
-  const evaluate: FinishContext['evaluate'] = (heldOut, { isBaseline = false } = {}) => {
-    const onSkipped = ({ message }: Error): void =>
-      warn(`the evaluation at step ${trainer.step} was skipped: ${message}`);
-    const settings = { inBlocks: recipe.deterministic, signal, onShare, onSkipped };
-    const onEmbedded = heldOut === data.test && !isBaseline ? showRetrievals : undefined;
-    return evaluateUnseen(trainer, heldOut, group, dimension, settings, onEmbedded);
+  const log: RunLogger = (level, text) => link.send('note', { level, text });
+  const { createEmbedder } = worker;
+  const evaluation = { trainer, createEmbedder, data, recipe, group, link, runFolder, memory, log, onShare, signal };
+  // The weights of a step may differ from those that an earlier generation had at that step.
+  forgetSteps(memory);
+  const validate = async (): Promise<HeldOutScores | null> => {
+    forgetSteps(memory, progress.best?.step);
+    const scores = await evaluateStep(evaluation, data.validation ?? data.test);
+    if (scores !== null && data.validation === null) await showRetrievals(scores);
+    return scores;
   };
   // Shows nearest neighbors of held-out (`unseen`) images on the dashboard. They are optional, so a failure only warns.
-  const showRetrievals = async (all: Embedded): Promise<void> => {
+  const showRetrievals = async ({ embedded }: HeldOutScores): Promise<void> => {
     const { unseen } = data.split;
     if (unseen === null) return;
     using similarityBlock = engineSimilarity();
-    const shown = await retrievals(trainer.step, all, unseen, data, similarityBlock).catch((error: Error) => {
+    const shown = await retrievals(trainer.step, embedded, unseen, data, similarityBlock).catch((error: Error) => {
       warn(`the dashboard will show no images: ${error.message}`);
       return null;
     });
@@ -126,8 +132,6 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
     observers.flight.phase(trainer.step, COMPUTING_FEATURES);
     await data.cacheFeatures((pixels, count) => trainer.features(pixels, count), {
       position: progress.position,
-      // Several ranks divide the held-out images when they evaluate.
-      includesHeldOut: size === 1,
       signal,
       onShare,
       isStopped: () => link.stopRequested,
@@ -174,7 +178,8 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
       group,
       progress,
       step: () => trainer.step,
-      evaluate: async () => reporting.onValidated(trainer.step, await evaluate(data.validation ?? data.test)),
+      startingScore: memory.firstModelScore,
+      evaluate: async () => reporting.onValidated(trainer.step, await validate()),
     }),
     checkpoints,
   });
@@ -186,18 +191,11 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
   if (rank === 0) await record.write(warn);
   const complete = ending === 'complete';
   const modelPath = await finishTraining({
-    trainer,
-    data,
-    group,
-    link,
+    ...evaluation,
     progress,
-    evaluate,
     complete,
-    runFolder,
-    recipe,
     onRestore: () => (rankState.hasState = false),
-    log: (level, text) => link.send('note', { level, text }),
-    signal,
+    onEvaluated: showRetrievals,
   });
   // No rank may exit while another still needs it for a collective op.
   await group.barrier({ name: 'end', signal });

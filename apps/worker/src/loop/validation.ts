@@ -6,6 +6,8 @@ import type { Progress } from './progress.ts';
 
 const RECALL_TOLERANCE = 0.01;
 
+export const METRIC_NAMES = { recallAt1: 'Recall@1', map: 'mAP', mapAtR: 'mAP@R' } as const;
+
 export interface Validation {
   isDue(step: number): boolean;
   /** Evaluates the current weights and updates the best score. */
@@ -22,13 +24,15 @@ export interface ValidationDependencies {
   readonly group: Group;
   readonly progress: Progress;
   readonly step: () => number;
+  /** On rank 0, the score before the first step, if it is known. A validation must beat it to count as an improvement. */
+  readonly startingScore?: number | undefined;
   /** Returns the metrics on rank 0, and null on other ranks or without held-out classes. */
   readonly evaluate: () => Promise<RetrievalScores | null>;
 }
 
 /** Validates on held-out classes at the recipe's interval, and tracks the best score, as early stopping needs. */
 export function periodicValidation(dependencies: ValidationDependencies): Validation {
-  const { settings, stepsPerEpoch, group, progress, step, evaluate } = dependencies;
+  const { settings, stepsPerEpoch, group, progress, step, evaluate, startingScore = -Infinity } = dependencies;
   const interval = settings.everySteps > 0 ? settings.everySteps : Math.round(settings.everyEpochs * stepsPerEpoch);
   return {
     isDue: (at) => isMultiple(at, interval),
@@ -36,7 +40,7 @@ export function periodicValidation(dependencies: ValidationDependencies): Valida
       const score = await broadcastScalar(group, 'validation', (await evaluate())?.[metricOf(settings)] ?? NaN);
       // An evaluation that was skipped counts neither as the best nor towards an early stop.
       if (Number.isNaN(score)) return;
-      if (score > (progress.best?.score ?? -Infinity)) {
+      if (score > (progress.best?.score ?? (await broadcastScalar(group, 'starting score', startingScore)))) {
         progress.best = { step: step(), score, path: '' };
         progress.validationsSinceBest = 0;
       } else {

@@ -11,6 +11,7 @@ import type { SearchFlags, SearchResults } from '@circlet/inference/search';
 import type { ModelInfo, ResidentModelOptions, ThresholdChoice } from '@circlet/inference/serving';
 import type { SummariseOptions } from '@circlet/inference/summary';
 import type { PageFlags } from '@circlet/security';
+import type { TrialOptions, TrialResult } from '../selection/trial.ts';
 
 /** The options of a worker that trains in a coordinator's run. */
 export interface JoinTaskOptions extends PageFlags {
@@ -43,6 +44,7 @@ interface Tasks {
   api: { options: ApiOptions; result: void };
   /** Keeps a model loaded, and answers each {@link ModelMessage} with a {@link ModelReply}. */
   model: { options: Omit<ResidentModelOptions, 'onBatch'>; result: void };
+  trial: { options: TrialOptions; result: TrialResult };
   summarise: { options: Omit<SummariseOptions, 'print'>; result: void };
   'gradient-maps': { options: Omit<GradientMapOptions, 'print'>; result: void };
 }

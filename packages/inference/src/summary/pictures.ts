@@ -8,7 +8,7 @@ import {
 } from '@circlet/evaluation';
 import type { TrainingData } from '@circlet/training/loader';
 import type { Embedded } from '../embed/embed-items.ts';
-import { rowsAt } from '../embed/rows-at.ts';
+import { subset } from './kept-embeddings.ts';
 import { itemsOfWholeClasses } from './sampled-items.ts';
 
 // This file prepares the thumbnails of a training report: a 2-D map of the embeddings, and example retrievals.
@@ -66,11 +66,8 @@ const NEIGHBOURS = 5;
 const GALLERY_PIXELS = 64;
 
 export async function imageMap({ embedded, dimension, dataset, data, seed }: PictureSource): Promise<ImageMap> {
-  const { embeddings_ND, items_N } = embedded;
-  const rowOf = new Map([...items_N].map((item, row) => [item, row]));
-  const items = itemsOfWholeClasses(dataset, items_N, MAP_IMAGES);
-  const rows = Array.from(items, (item) => rowOf.get(item) as number);
-  const points_SD = rowsAt(embeddings_ND, dimension, rows);
+  const items = itemsOfWholeClasses(dataset, embedded.items_N, MAP_IMAGES);
+  const points_SD = subset(embedded, items).embeddings_ND;
   const { points_N2, shares } = principalComponents(points_SD, dimension);
   const map_N2 = await neighbourMap(points_SD, dimension, seed);
   return {

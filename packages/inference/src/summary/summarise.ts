@@ -1,7 +1,9 @@
+import { dirname } from 'node:path';
 import { WorkerUsageError } from '@circlet/common';
-import { imageLoader, openDataset, splitDataset } from '@circlet/data';
+import { type ImageDataset, imageLoader, openDataset, splitDataset } from '@circlet/data';
+import { distinctImages } from '@circlet/data/copies';
 import type { Recipe } from '@circlet/recipe';
-import { locateTensorflow } from '@circlet/tensorflow';
+import { locateTensorflow, startTensorflow } from '@circlet/tensorflow';
 import type { Trainer } from '@circlet/training';
 import { datasetOptionsOf, featureCache, shapeOf } from '@circlet/training/loader';
 import { type Embedded, embedItems, labelsOf } from '../embed/embed-items.ts';
@@ -12,6 +14,7 @@ import { pixelKeeper } from '../evaluate/raw-pixels.ts';
 import { engineSimilarity } from '../evaluate/similarity.ts';
 import { putInitialWeights } from '../load-pretrained.ts';
 import { findModel, modelHash, loadWeights, readEmbeddingTensors, untrainedModel } from '../open-model.ts';
+import { type KeptEmbeddings, MAX_PLOTTED_IMAGES, readKeptEmbeddings, subset } from './kept-embeddings.ts';
 import { pairScores, type PairScores } from './pair-scores.ts';
 import { gallery, type Gallery, type ImageMap, imageMap } from './pictures.ts';
 import { itemsOfWholeClasses } from './sampled-items.ts';
@@ -42,11 +45,11 @@ export interface SummariseOptions {
   /** The file to be written. */
   readonly out: string;
   readonly threads?: number | undefined;
+  /** Whether the model's run has just ended, so that the embeddings which it kept belong to this model. */
+  readonly isAfterRun?: boolean;
   readonly print: (line: string) => void;
 }
 
-/** All pairs of this many images are compared in seconds. A larger set is sampled by classes. */
-const MAX_IMAGES = 12_000;
 /** Images are embedded twice, so their total pixels are limited to this, but at least `MIN_IMAGES` are allowed. */
 const MAX_PIXELS = 2 ** 24;
 const MIN_IMAGES = 2_000;
@@ -56,7 +59,7 @@ const FRACTION_OF_TRAINING = 1 / 8;
 const MIN_IMAGES_IF_SHORT = 512;
 
 /** Embeds a model's held-out images, and writes the summary that its report needs. @throws WorkerUsageError */
-export async function summarise({ model: given, out, threads, print }: SummariseOptions): Promise<void> {
+export async function summarise({ model: given, out, threads, isAfterRun, print }: SummariseOptions): Promise<void> {
   const begun = performance.now();
   const model = findModel(given);
   const { recipe } = model;
@@ -71,40 +74,45 @@ export async function summarise({ model: given, out, threads, print }: Summarise
       'the model was trained on all classes of its data, so there are no held-out classes to evaluate',
     );
   }
-  const all = measuredItems(dataset);
+  const measured = measuredItems(dataset);
+  const kept = isAfterRun ? await readKeptEmbeddings(dirname(model.path)) : null;
   const shape = shapeOf(recipe);
-  const maxImages = Math.min(MAX_IMAGES, Math.max(MIN_IMAGES, Math.floor(MAX_PIXELS / (shape.height * shape.width))));
+  const maxImages = Math.min(
+    MAX_PLOTTED_IMAGES,
+    Math.max(MIN_IMAGES, Math.floor(MAX_PIXELS / (shape.height * shape.width))),
+  );
   // A linear probe trains on cached outputs of a frozen backbone, so its epochs cost next to nothing.
   const numTrained = isProbe ? 0 : recipe.epochs * train.items.length;
   const affordable = Math.max(MIN_IMAGES_IF_SHORT, Math.floor(FRACTION_OF_TRAINING * numTrained));
+  const all = await distinctItems(dataset, train, measured, kept);
   const items = itemsOfWholeClasses(dataset, all, Math.min(maxImages, affordable));
-  await using trainer = untrainedModel(recipe, { directory, threads });
   const { resize, maxBroken } = data;
   await using loader = imageLoader(dataset, { shape, seed, resize, prefetch: 0, maxBroken });
   const dimension = recipe.model.embeddingDimension;
   const load = (wanted: Int32Array) => loader.load({ items: wanted, augment: null });
   const numPixels = shape.height * shape.width * shape.channels;
   const pixels = pixelKeeper(load, items.length, numPixels);
-  const loadAndKeep = pixels?.load ?? load;
-  const features = isProbe
-    ? featureCache(
-        { load: (request) => loadAndKeep(request.items) },
-        (images, count) => trainer.features(images, count),
-        dimension,
-      )
-    : null;
-  const embed = (from: typeof load, when: string): Promise<Embedded> =>
-    embedItems(trainer, (wanted) => features?.load(wanted) ?? from(wanted), items, dimension, {
-      onShare: progressPrinter(items.length, when, print),
-    });
+  startTensorflow({ directory, threads });
   using similarityBlock = engineSimilarity();
   const scoresOf = ({ embeddings_ND, items_N }: Embedded, length = dimension): Promise<PairScores> =>
     pairScores(embeddings_ND, length, labelsOf(dataset, items_N), similarityBlock);
 
-  const hasInitialWeights = await loadInitialWeights(trainer, recipe, print);
-  const untrained = hasInitialWeights ? await scoresOf(await embed(load, 'before training')) : null;
-  await loadWeights(trainer, model.path, tensors);
-  const embedded = await embed(loadAndKeep, 'after training');
+  await using trainer = kept?.pretrained === undefined ? untrainedModel(recipe, { directory, threads }) : null;
+  const features =
+    isProbe && trainer !== null
+      ? featureCache(loader, (images, count) => trainer.features(images, count), dimension)
+      : null;
+  const embed = (from: Trainer, when: string): Promise<Embedded> =>
+    embedItems(from, (wanted) => features?.load(wanted) ?? load(wanted), items, dimension, {
+      onShare: progressPrinter(items.length, when, print),
+    });
+  let before = kept?.pretrained && subset(kept.pretrained, items);
+  if (trainer !== null && (await loadInitialWeights(trainer, recipe, print)))
+    before = await embed(trainer, 'before training');
+  const untrained = before === undefined ? null : await scoresOf(before);
+  if (kept === null) await loadWeights(trainer as Trainer, model.path, tensors);
+  const embedded = kept === null ? await embed(trainer as Trainer, 'after training') : subset(kept.final, items);
+  await pixels?.load(items);
   const labels = labelsOf(dataset, embedded.items_N);
   const source = { embedded, dimension, dataset, data: { evaluation: load, shape }, seed };
   const summary: ModelSummary = {
@@ -112,7 +120,7 @@ export async function summarise({ model: given, out, threads, print }: Summarise
     model: modelHash(recipe, tensors),
     data: fullDataset.name,
     images: embedded.items_N.length,
-    ofImages: all.length,
+    ofImages: measured.length,
     classes: new Set(labels).size,
     scores: await scoresOf(embedded),
     untrained,
@@ -125,6 +133,21 @@ export async function summarise({ model: given, out, threads, print }: Summarise
   print(
     `evaluated ${summary.images} images of ${summary.classes} classes in ${summary.data}, ${summary.seconds.toFixed(1)} s`,
   );
+}
+
+/** Returns the measured images without the copies among them, which a run's final evaluation has left out already. */
+async function distinctItems(
+  dataset: ImageDataset,
+  train: ImageDataset,
+  measured: Int32Array,
+  kept: KeptEmbeddings | null,
+): Promise<Int32Array> {
+  if (kept !== null) {
+    const wanted = new Set(measured);
+    return kept.final.items_N.filter((item) => wanted.has(item));
+  }
+  const { leftOut } = await distinctImages(dataset, { trained: [train] });
+  return measured.filter((item) => !leftOut.has(item));
 }
 
 /** Loads the weights that training began with, and returns whether they are still available. */

@@ -2,4 +2,5 @@
 export { TrainingDataError } from '../errors.ts';
 export { featureCache } from './feature-cache.ts';
 export { datasetOptionsOf, pluginOptionsOf, rememberedLabels, shapeOf } from './recipe-options.ts';
-export { type HeldOut, openTrainingData, type TrainingData } from './training-data.ts';
+export type { HeldOut } from './held-out.ts';
+export { openTrainingData, type TrainingData } from './training-data.ts';

@@ -18,8 +18,8 @@ export interface RankBatches {
   batches(position: number): Promise<TrainingBatch[]>;
   /** Returns the corrupt images that were found since the last call, each with its replacement. */
   takeReplaced(): readonly ReplacedImage[];
-  /** Returns the data set indices (items) of all images that this rank trains on from a position to the run's end. */
-  itemsFrom(position: number): Int32Array;
+  /** Returns the data set indices (items) of the images of these micro-batches, by default this rank's, from a position to the run's end. */
+  itemsFrom(position: number, shards?: RankShards): Int32Array;
 }
 
 interface RankBatchesOptions {
@@ -37,10 +37,10 @@ interface RankBatchesOptions {
 export function rankBatches(options: RankBatchesOptions): RankBatches {
   const { train, sampler, globalBatch, lastStep, loader, extraShards, currentCache } = options;
   let shardRange: RankShards = { first: 0, count: 0 };
-  const requests = (position: number) => {
+  const requests = (position: number, { first, count } = shardRange) => {
     const { epoch, step } = placeOfStep(sampler, position);
-    return Array.from({ length: shardRange.count }, (_, index) => {
-      const shard = shardRange.first + index;
+    return Array.from({ length: count }, (_, index) => {
+      const shard = first + index;
       return { items: sampler.shard(epoch, step, shard), augment: { epoch, step, shard } };
     });
   };
@@ -85,10 +85,10 @@ export function rankBatches(options: RankBatchesOptions): RankBatches {
       replaced = [];
       return taken;
     },
-    itemsFrom(position) {
+    itemsFrom(position, shards) {
       const planned = new Set<number>();
       for (let next = position; next < lastStep && planned.size < train.items.length; next++) {
-        for (const { items } of requests(next)) items.forEach((item) => planned.add(item));
+        for (const { items } of requests(next, shards)) items.forEach((item) => planned.add(item));
       }
       return Int32Array.from(planned);
     },

@@ -5,7 +5,6 @@ import {
   type DatasetSplit,
   type ImageBatch,
   type ImageDataset,
-  type ImageLoader,
   imageLoader,
   type ImageShape,
   openDataset,
@@ -13,27 +12,18 @@ import {
   resumeSampler,
   type SamplerState,
 } from '@circlet/data';
-import { type DecodingOptions, type DistinctImages, distinctImages } from '@circlet/data/copies';
+import { gatherImages, type Images } from '@circlet/data/copies';
 import { type Recipe, totalSteps } from '@circlet/recipe';
-import type { Trainer, TrainingBatch } from '../trainer.ts';
+import type { Trainer } from '../trainer.ts';
 import { featureCaches, type FillOptions } from './feature-caches.ts';
+import { evaluationImages, type HeldOut } from './held-out.ts';
 import { AHEAD, type RankBatches, rankBatches } from './rank-batches.ts';
 import { augmentOptions, datasetOptionsOf, shapeOf } from './recipe-options.ts';
 import { splitForTraining } from './split-for-training.ts';
 
-/** A held-out split, with a way to load its images. */
-export interface HeldOut {
-  readonly dataset: ImageDataset;
-  /** Returns what `Trainer.embed` takes: the pixels, or the cached features of a linear probe. */
-  load(items: Int32Array): Promise<TrainingBatch>;
-  /** Finds the copies that must not be scored. The first call decodes these images and the training images once. */
-  distinct(options?: DecodingOptions): Promise<DistinctImages>;
-}
-
 interface CacheOptions extends FillOptions {
   /** The index of the next global batch, counted over all epochs. */
   readonly position: number;
-  readonly includesHeldOut: boolean;
 }
 
 /** One rank's access to the data of a run: its training batches, and the held-out splits. */
@@ -55,9 +45,11 @@ export interface TrainingData extends RankBatches, AsyncDisposable {
   readonly test: HeldOut | null;
   /** The classes that are withheld from training to pick the best checkpoint. If this is null, `test` picks it. */
   readonly validation: HeldOut | null;
+  /** The training images from which whitening is computed. */
+  readonly trainSample: HeldOut;
   /**
    * For a linear probe, makes all further batches hold the frozen backbone's features instead of pixels. It computes
-   * the features for the remaining steps now, and with `includesHeldOut` those of the held-out images too.
+   * the features for the remaining steps now, and those of other images at their first use.
    */
   cacheFeatures(extract: Trainer['features'], options: CacheOptions): Promise<void>;
   /** Asserts that a checkpoint's sampler state belongs to this data. @throws DataChangedError */
@@ -115,27 +107,8 @@ export async function openTrainingData(
     prefetch: (AHEAD + 1) * numShards + extraShards,
     maxBroken,
   });
-  const evaluationLoaders = new Map<ImageDataset, ImageLoader>();
-  const evaluationLoader = (images: ImageDataset): ImageLoader => {
-    const options = { shape, seed: recipe.seed, resize, processes: decoders, prefetch: 0, maxBroken };
-    const cached = evaluationLoaders.get(images) ?? imageLoader(images, options);
-    evaluationLoaders.set(images, cached);
-    return cached;
-  };
   const caches = featureCaches(recipe.model.embeddingDimension);
-  const distinctByDataset = new Map<ImageDataset, DistinctImages>();
-  const heldOut = (images: ImageDataset | null): HeldOut | null =>
-    images && {
-      dataset: images,
-      load: (items) => caches.get(images)?.load(items) ?? evaluationLoader(images).load({ items, augment: null }),
-      async distinct(options) {
-        const distinct =
-          distinctByDataset.get(images) ??
-          (await distinctImages(images, { ...options, processes: decoders, trained: [split.train] }));
-        distinctByDataset.set(images, distinct);
-        return distinct;
-      },
-    };
+  const evaluated = evaluationImages(recipe, decoders, caches);
   const lastStep = totalSteps(recipe, sampler.stepsPerEpoch);
   const rankLoader = rankBatches({
     train: split.train,
@@ -146,6 +119,17 @@ export async function openTrainingData(
     extraShards,
     currentCache: () => caches.get(split.train),
   });
+  const trainSample = evaluated.split('train', split.train, () => []);
+  const whitens = recipe.model.whitening === true;
+  let drawn: Images | undefined;
+  // A run on a time budget may draw few of its images, and only those are searched for copies of the held-out ones.
+  const trained = (): Images => {
+    const isShort = recipe.validation.maxImages?.train !== undefined && lastStep < sampler.stepsPerEpoch;
+    if (!isShort) return split.train;
+    if (drawn !== undefined) return drawn;
+    const items = [...new Set([...trainSample.items, ...rankLoader.itemsFrom(0, { first: 0, count: numShards })])];
+    return (drawn = gatherImages(items.length, (at) => [split.train, items[at] as number]));
+  };
   return {
     ...rankLoader,
     split,
@@ -155,19 +139,24 @@ export async function openTrainingData(
     sampler,
     shape,
     totalSteps: lastStep,
-    evaluation: (items) => evaluationLoader(split.unseen as ImageDataset).load({ items, augment: null }),
-    test: heldOut(split.unseen),
-    validation: heldOut(validation),
-    cacheFeatures(extract, { position, includesHeldOut, ...options }) {
-      const trained = { images: split.train, loader, items: rankLoader.itemsFrom(position) };
-      const evaluated = [validation, split.unseen]
+    evaluation: (items) => evaluated.loaderOf(split.unseen as ImageDataset).load({ items, augment: null }),
+    test:
+      split.unseen &&
+      evaluated.split('test', split.unseen, () => [
+        trained(),
+        ...(validation === null || !whitens ? [] : [validation]),
+      ]),
+    validation: validation && evaluated.split('validation', validation, () => [trained()]),
+    trainSample,
+    cacheFeatures(extract, { position, ...options }) {
+      const heldOut = [validation, split.unseen]
         .filter((images) => images !== null)
-        .map((images) => ({
-          images,
-          loader: evaluationLoader(images),
-          items: Int32Array.from(includesHeldOut ? images.items.keys() : []),
-        }));
-      return caches.fill([trained, ...evaluated], extract, options);
+        .map((images) => ({ images, loader: evaluated.loaderOf(images), items: new Int32Array(0) }));
+      return caches.fill(
+        [{ images: split.train, loader, items: rankLoader.itemsFrom(position) }, ...heldOut],
+        extract,
+        options,
+      );
     },
     mustBeThatOf(state) {
       resumeSampler(split.train, state as unknown as SamplerState);
@@ -175,11 +164,11 @@ export async function openTrainingData(
       if (saved !== content) throw new DataChangedError(dataset.name, String(saved), String(content));
     },
     get skipped() {
-      return [loader, ...evaluationLoaders.values()].flatMap(({ skipped }) => skipped);
+      return [loader, ...evaluated.loaders].flatMap(({ skipped }) => skipped);
     },
     async [Symbol.asyncDispose]() {
       await loader[Symbol.asyncDispose]();
-      for (const other of evaluationLoaders.values()) await other[Symbol.asyncDispose]();
+      await evaluated[Symbol.asyncDispose]();
       await dataset[Symbol.asyncDispose]();
     },
   };

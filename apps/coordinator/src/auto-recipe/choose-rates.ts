@@ -1,0 +1,40 @@
+import type { OptimizerRecipe } from '@circlet/recipe';
+import type { Mode, Situation } from './situation.ts';
+
+/** The learning rate falls by this factor from each of a ViT's 12 blocks to the one before. */
+const LAYER_DECAY = 0.85;
+/** To save time, this fraction of a ViT's blocks is frozen, or these layers of a ResNet. */
+const FROZEN_BLOCKS = 2 / 3;
+const FROZEN_RESNET_LAYERS = ['conv1', 'bn1', 'layer1', 'layer2'];
+
+/**
+ * Chooses AdamW's rates. A quick run needs a high one, so a ViT's early layers are protected by layer-wise decay.
+ *
+ * @param freezes - Whether the lower layers get the factor 0, which spares them the backward pass.
+ */
+export function chooseRates(
+  mode: Mode,
+  { backbone, vit }: Situation['pretrained']['model'],
+  freezes: boolean,
+): Pick<OptimizerRecipe, 'learningRate' | 'rateFactors'> {
+  if (mode === 'probe') return { learningRate: 5e-4, rateFactors: [] };
+  if (backbone !== 'vit') {
+    const frozen = freezes && backbone.startsWith('resnet') ? FROZEN_RESNET_LAYERS : [];
+    return { learningRate: 1e-4, rateFactors: frozen.map((layer) => ({ layer, factor: 0 })) };
+  }
+  if (mode === 'fine-tune') return { learningRate: 1e-5, rateFactors: [] };
+  const depth = vit?.size === 'large' ? 24 : 12;
+  const factorOf = (block: number): number =>
+    freezes
+      ? Number(block >= FROZEN_BLOCKS * depth)
+      : Number((LAYER_DECAY ** ((12 * (depth - 1 - block)) / depth)).toFixed(2));
+  const registers = (vit?.registers ?? 0) > 0 ? ['register_tokens'] : [];
+  const embeddings = ['patch_embed', 'cls_token', 'pos_embed', ...registers];
+  return {
+    learningRate: 5e-5,
+    rateFactors: [
+      ...embeddings.map((layer) => ({ layer, factor: factorOf(-1) })),
+      ...Array.from({ length: depth }, (_, block) => ({ layer: `blocks.${block}`, factor: factorOf(block) })),
+    ],
+  };
+}

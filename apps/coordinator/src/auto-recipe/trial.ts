@@ -1,0 +1,94 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { imageLoader, type Item, sampleClasses } from '@circlet/data';
+import type { DataRecipe, Recipe } from '@circlet/recipe';
+import { gpuEnvironment } from '@circlet/tensorflow/hardware';
+import { keepsWholePicture, wholePicture } from '../pretrained/framing.ts';
+import { runInWorker } from '../processes/worker-program.ts';
+import { chooseRates } from './choose-rates.ts';
+import { chooseMode } from './choose-recipe.ts';
+import { inputShapes } from './choose-resolution.ts';
+import type { Situation } from './situation.ts';
+
+/** The two framings are compared on at most this many images, and for at most this fraction of the budget. */
+const MAX_IMAGES = 192;
+const SHARE_OF_BUDGET = 0.02;
+/** This many images are decoded before the decoder is timed. */
+const WARM_UP_IMAGES = 2;
+
+export interface TrialSettings {
+  readonly precision: Recipe['precision'];
+  readonly threads: number;
+  /** The id of the first GPU, if there is one. */
+  readonly gpu: string | undefined;
+  readonly plugins: readonly string[];
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Runs the pretrained model on some training images in a worker process. It measures how fast this machine decodes,
+ * embeds and trains, and whether the model's own crop scores better than the whole picture.
+ */
+export async function runTrial(
+  situation: Omit<Situation, 'speed' | 'framings'>,
+  { precision, threads, gpu, plugins, signal }: TrialSettings,
+): Promise<Pick<Situation, 'speed' | 'framings'>> {
+  const { split, pretrained, imageSize, budgetSeconds, fixed } = situation;
+  const { model, data } = pretrained;
+  const inputShape = fixed.inputShape ?? inputShapes(model, imageSize).slice(-3)[0] ?? model.inputShape;
+  const classOf = (item: number): number => (split.train.items.at(item) as Item).classIndex;
+  const items = sampleClasses(split.train, MAX_IMAGES, 1).sort((a, b) => classOf(a) - classOf(b));
+  const decode = async (resize: DataRecipe['resize']) => {
+    const [height, width, channels] = inputShape;
+    await using loader = imageLoader(split.train, {
+      shape: { height, width, channels },
+      seed: 1,
+      resize,
+      maxBroken: split.train.items.length,
+    });
+    await loader.load({ items: items.subarray(0, WARM_UP_IMAGES), augment: null });
+    const begin = performance.now();
+    const batch = await loader.load({ items, augment: null });
+    return { ...batch, seconds: (performance.now() - begin) / 1000 };
+  };
+  const whole = await decode(wholePicture(data.resize));
+  const crop = keepsWholePicture(data.resize) || fixed.framing !== undefined ? [] : [await decode(data.resize)];
+
+  const { mode } = chooseMode(situation);
+  // A batch must be large enough to keep the device busy, and small enough to take a slow one only seconds.
+  const batchSize = gpu === undefined ? Math.min(32, Math.max(8, 4 * threads)) : 32;
+  const recipe = {
+    name: 'trial',
+    model: { ...model, inputShape, batchNorm: 'frozen' },
+    losses: [{ kind: 'pair-circle', gamma: 32, margin: 0.25 }],
+    data: { ...data, sampler: { P: batchSize / 2, K: 2 } },
+    batch: { global: batchSize },
+    optimizer: { kind: 'adamw', ...chooseRates(mode, model, true) },
+    epochs: 1,
+  };
+  const folder = mkdtempSync(join(tmpdir(), 'circlet-trial-'));
+  try {
+    const pixels = join(folder, 'pixels');
+    writeFileSync(pixels, Buffer.concat([whole, ...crop].map(({ images }) => images)));
+    const { framings, ...speed } = await runInWorker(
+      'trial',
+      {
+        ...{
+          recipe: JSON.stringify(recipe),
+          precision,
+          threads,
+          plugin: plugins,
+          device: gpu === undefined ? 'cpu' : 'gpu',
+        },
+        ...{ pixels, labels: [...whole.labels], maxSeconds: Math.min(60, SHARE_OF_BUDGET * budgetSeconds) },
+        timesTraining: mode !== 'probe' && budgetSeconds < Infinity,
+      },
+      { signal },
+      { env: { ...process.env, ...gpuEnvironment(gpu ?? '') } },
+    );
+    return { speed: { ...speed, inputShape, decodeSeconds: whole.seconds / items.length }, framings };
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}

@@ -1,0 +1,59 @@
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { CheckpointWriteError, saveModel } from '@circlet/training';
+import { broadcastScalar } from './broadcast-scalar.ts';
+import type { EvaluationContext } from './evaluation.ts';
+
+export const MODEL_FILE = 'model.safetensors';
+
+/** A failed write of the model is retried after this delay, which doubles each time. */
+const FIRST_RETRY_MS = 1_000;
+const LONGEST_RETRY_MS = 60_000;
+/** While it waits to retry, the worker checks for a stop request at this interval. */
+const STOP_POLL_MS = 200;
+
+/**
+ * Writes the trainer's model into the run's folder, and returns its path. Every rank must call it. While the model
+ * cannot be written, for example on a full disk, the weights stay in memory and the write is retried.
+ *
+ * @throws CheckpointWriteError on rank 0, if the run is stopped before the model could be written.
+ */
+export async function writeModel(context: EvaluationContext): Promise<string> {
+  const { trainer, group, runFolder, signal } = context;
+  let model = join(runFolder.path, MODEL_FILE);
+  const write = (path: string): Promise<void> => saveModel(trainer, group, path);
+  for (let retryMs = FIRST_RETRY_MS; ; retryMs = Math.min(LONGEST_RETRY_MS, 2 * retryMs)) {
+    const saving: Promise<unknown> =
+      group.rank === 0 ? runFolder.saveFile(MODEL_FILE, write, signal).then((saved) => (model = saved)) : write(model);
+    const failure = await saving.then(() => null, catchWriteError);
+    if (failure !== null) await waitForRetry(context, failure, retryMs);
+    if ((await broadcastScalar(group, 'model', failure === null ? 1 : 0)) === 1) return model;
+  }
+}
+
+/** Returns a write error, which a retry may cure, and rethrows any other error. */
+function catchWriteError(error: unknown): CheckpointWriteError {
+  if (error instanceof CheckpointWriteError) return error;
+  throw error;
+}
+
+/** Waits for the next attempt, and throws `failure` if the run is asked to stop meanwhile. */
+async function waitForRetry(
+  { link, trainer, log, signal }: EvaluationContext,
+  failure: CheckpointWriteError,
+  retryMs: number,
+): Promise<void> {
+  const { step } = trainer;
+  link.setPhase(step, 'waiting until the model can be written');
+  const retryNote = `The weights stay in memory, and the write is retried in ${retryMs / 1000} s`;
+  if (!link.stopRequested)
+    log('warn', `${failure.message}. ${retryNote}. If you stop the run before it succeeds, they are lost.`);
+  for (let waitedMs = 0; waitedMs < retryMs; waitedMs += STOP_POLL_MS) {
+    if (link.stopRequested) {
+      const loss = 'the steps after the last checkpoint are lost';
+      log('warn', `the run stopped without saving the model of step ${step}, so ${loss}`);
+      throw failure;
+    }
+    await sleep(STOP_POLL_MS, undefined, { signal });
+  }
+}

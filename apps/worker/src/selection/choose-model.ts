@@ -1,0 +1,143 @@
+import { type Embedded, putInitialWeights } from '@circlet/inference';
+import { whitensAgain, withPretrainedInput } from '@circlet/recipe';
+import { broadcastJson, copyState, readWeightsOf, type Trainer, type Weights } from '@circlet/training';
+import type { HeldOut } from '@circlet/training/loader';
+import { broadcastScalar } from '../loop/broadcast-scalar.ts';
+import { type EvaluationContext, featuresOf, type HeldOutScores, scoreFeatures, stepKey } from '../loop/evaluation.ts';
+import { writeModel } from '../loop/write-model.ts';
+import {
+  backboneFeatures,
+  bestCandidate,
+  type Candidate,
+  candidatesOf,
+  finalProjection,
+  PRETRAINED,
+  pretrainedCandidates,
+  validationImages,
+} from './candidates.ts';
+
+/** The outcome of a run's choice. All but `step` are empty or null on other ranks than 0. */
+export interface Choice {
+  readonly candidates: readonly Candidate[];
+  readonly winner?: Candidate | undefined;
+  /** The step of the chosen backbone, which is 0 for the pretrained one. */
+  readonly step: number;
+  /** These are the metrics on the held-out images. The trained model has its own only if the pretrained backbone won. */
+  readonly chosen: HeldOutScores | null;
+  readonly pretrained?: HeldOutScores | null;
+  readonly trained?: (HeldOutScores & { readonly step: number }) | null;
+}
+
+/** The key of the pretrained backbone on `validation.pretrainedInput`. */
+export const OWN_INPUT = 'own input';
+const INTERPOLATED = 'interpolated';
+const TRAINED = 'trained';
+
+/**
+ * Chooses the final model among the candidates that the recipe allows, writes it, and evaluates it on the held-out
+ * images beside the pretrained and the trained model. Every rank must call it. Training cannot continue afterwards.
+ */
+export async function chooseModel(context: EvaluationContext): Promise<Choice> {
+  const { trainer, group, data, recipe } = context;
+  const { step } = trainer;
+  const trained = stepKey(step);
+  const backbones = new Map([[trained, await readWeightsOf(trainer, 'backbone')]]);
+  // A probe's layer is what it has trained, so no whitening replaces it.
+  const withTrain =
+    recipe.model.whitening === true &&
+    recipe.model.linearProbe !== true &&
+    (recipe.validation.keepPretrained !== true ||
+      whitensAgain(step * recipe.batch.global, data.trainSample.items.length));
+  const projection = await readWeightsOf(trainer, 'projection');
+  const trainedFeatures = await backboneFeatures(context, trained, { withTrain });
+  const candidates = await candidatesOf(context, TRAINED, trained, projection, trainedFeatures);
+
+  const hasPretrained = recipe.validation.keepPretrained === true && (await loadPretrained(context));
+  const ownRecipe = hasPretrained ? withPretrainedInput(recipe) : null;
+  await using ownTrainer = ownRecipe && context.createEmbedder(ownRecipe);
+  const embed = (images: HeldOut, backbone: string): Promise<Embedded | null> => {
+    const isOwn = backbone === OWN_INPUT && ownRecipe !== null;
+    const embedder = isOwn ? (ownTrainer as Trainer) : trainer;
+    embedder.loadWeights(backbones.get(backbone) as Weights);
+    return featuresOf(context, isOwn ? images.preparedFor(ownRecipe) : images, backbone, embedder);
+  };
+  if (hasPretrained) {
+    const pretrained = await readWeightsOf(trainer, 'backbone');
+    backbones.set(PRETRAINED, pretrained).set(OWN_INPUT, pretrained);
+    const cheap = await pretrainedCandidates(context);
+    candidates.unshift(...cheap);
+    const images = validationImages(context) as HeldOut;
+    if (ownRecipe !== null) {
+      const name = `pretrained, at its own ${ownRecipe.model.inputShape.slice(0, 2).join('×')}${ownRecipe.data.resize.fit === 'cover' ? ' crop' : ''}`;
+      const features = { validation: await embed(images, OWN_INPUT), train: null };
+      candidates.unshift(...(await candidatesOf(context, name, OWN_INPUT, cheap[0]?.projection ?? null, features)));
+    }
+    if (recipe.validation.interpolate === true) {
+      backbones.set(INTERPOLATED, meanWeights(pretrained, backbones.get(trained) as Weights));
+      // The mean of two nearby networks gives about the mean of their features, which saves a pass for the whitening.
+      const train = meanFeatures((await backboneFeatures(context, PRETRAINED)).train, trainedFeatures.train);
+      const features = { validation: await embed(images, INTERPOLATED), train };
+      candidates.push(
+        ...(await candidatesOf(context, 'half trained, half pretrained', INTERPOLATED, projection, features)),
+      );
+    }
+  }
+
+  const winner = bestCandidate(context, candidates);
+  const chosen = await broadcastJson(group, 0, winner?.backbone ?? trained, 'chosen model');
+  const isUntrained = chosen === PRETRAINED || chosen === OWN_INPUT;
+  const chosenProjection = winner === undefined ? projection : await finalProjection(winner);
+  if (isUntrained) trainer.startOver();
+  trainer.loadWeights(new Map([...(backbones.get(chosen) as Weights), ...chosenProjection]));
+  await writeModel(context);
+
+  const evaluate = async (backbone: string, weights: Weights | undefined): Promise<HeldOutScores | null> => {
+    if (data.test === null) return null;
+    const features = await embed(data.test, backbone);
+    if (weights === undefined) return null;
+    trainer.loadWeights(weights);
+    return await scoreFeatures(context, data.test, features);
+  };
+  const projectionOf = (name: string): Weights | undefined => candidates.find((each) => each.name === name)?.projection;
+  const lost = isUntrained ? await evaluate(trained, projectionOf(TRAINED)) : null;
+  return {
+    ...{ candidates, winner, step: isUntrained ? 0 : step, trained: lost && { ...lost, step } },
+    chosen: await evaluate(chosen, chosenProjection),
+    pretrained: hasPretrained
+      ? await evaluate(chosen === OWN_INPUT ? chosen : PRETRAINED, projectionOf(PRETRAINED))
+      : null,
+  };
+}
+
+/** Gives all ranks the pretrained weights. If their file is unreadable, it warns and returns false. */
+async function loadPretrained({ trainer, group, recipe, log }: EvaluationContext): Promise<boolean> {
+  const load = (): Promise<boolean> =>
+    putInitialWeights(trainer, recipe, () => undefined).then(
+      () => true,
+      ({ message }: Error) => {
+        log('warn', `the trained model is kept without a comparison with the pretrained one: ${message}`);
+        return false;
+      },
+    );
+  if ((await broadcastScalar(group, 'initial weights', Number(group.rank === 0 && (await load())))) === 0) return false;
+  await copyState(trainer, group, 0);
+  return true;
+}
+
+function meanWeights(first: Weights, second: Weights): Weights {
+  return new Map(
+    [...first].map(([name, { shape, values }]) => [
+      name,
+      { shape, values: mean(values, second.get(name)?.values ?? values) },
+    ]),
+  );
+}
+
+function meanFeatures(first: Embedded | null, second: Embedded | null): Embedded | null {
+  if (first === null || second?.items_N.length !== first.items_N.length) return null;
+  return { items_N: first.items_N, embeddings_ND: mean(first.embeddings_ND, second.embeddings_ND) };
+}
+
+function mean(first: Float32Array, second: Float32Array): Float32Array {
+  return first.map((value, at) => (value + (second[at] as number)) / 2);
+}

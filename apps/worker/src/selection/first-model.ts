@@ -1,0 +1,42 @@
+import { copyState } from '@circlet/training';
+import type { EvaluationContext } from '../loop/evaluation.ts';
+import { metricOf } from '../loop/validation.ts';
+import { writeModel } from '../loop/write-model.ts';
+import {
+  bestCandidate,
+  describeCandidate,
+  finalProjection,
+  pretrainedCandidates,
+  validationImages,
+} from './candidates.ts';
+
+/**
+ * Saves the best model that needs no gradient step, so that a run which is stopped leaves a usable one. Every rank must
+ * call it, after the pretrained weights are loaded and only when the run does not resume.
+ */
+export async function saveFirstModel(context: EvaluationContext): Promise<void> {
+  const { trainer, group, data, recipe, memory, signal, onShare, log } = context;
+  if (recipe.model.whitening !== true) return;
+  if (validationImages(context) === null) {
+    if (group.rank === 0) log('warn', 'No whitening is computed, because no images are held out to validate it.');
+    return;
+  }
+  if (recipe.validation.keepPretrained !== true) return;
+  if (recipe.model.linearProbe === true) {
+    // The probe then trains on the features that are computed here.
+    const options = { position: data.totalSteps, signal, onShare, isStopped: () => false };
+    await data.cacheFeatures((pixels, count) => trainer.features(pixels, count), options);
+  }
+  const candidates = await pretrainedCandidates(context);
+  const best = bestCandidate(context, candidates);
+  if (best !== undefined) trainer.loadWeights(await finalProjection(best));
+  const path = await writeModel(context);
+  if (best !== undefined) {
+    const scored = candidates.map((candidate) => describeCandidate(context, candidate)).join('; ');
+    log('note', `Validated without training: ${scored}. The best is saved as ${path}, and Ctrl-C keeps it.`);
+    // Training starts from a whitening that has not seen the validation images.
+    trainer.loadWeights(best.projection);
+    memory.firstModelScore = best.scores[metricOf(recipe.validation)];
+  }
+  await copyState(trainer, group, 0);
+}

@@ -1,0 +1,125 @@
+import { readFileSync } from 'node:fs';
+import { numElements } from '@circlet/common';
+import { EvaluationError, evaluateRetrieval, scoreDifference } from '@circlet/evaluation';
+import { engineSimilarity, putInitialWeights } from '@circlet/inference';
+import { applyOverrides, parseWrittenRecipe, type Recipe } from '@circlet/recipe';
+import { locateTensorflow, startTensorflow, tensorflowEngine } from '@circlet/tensorflow';
+import { createTrainer, type Trainer } from '@circlet/training';
+
+/** Before `circlet train` chooses its recipe, a trial of a few seconds measures this machine and compares two framings. */
+export interface TrialOptions {
+  /** A recipe whose model, batch size and frozen layers are timed. */
+  readonly recipe: string;
+  readonly precision: Recipe['precision'];
+  /** A file with the pixels of N whole pictures, which may be followed by the centre crops of the same N. */
+  readonly pixels: string;
+  /** The class of each of the N images, in an order that keeps a class together. */
+  readonly labels: readonly number[];
+  /** The comparison of the framings ends after this time. */
+  readonly maxSeconds: number;
+  readonly timesTraining: boolean;
+  readonly threads: number;
+  readonly plugin: readonly string[];
+}
+
+export interface TrialResult {
+  /** The time from the start of the process until the model had its weights and had embedded a batch. */
+  readonly startSeconds: number;
+  /** The time that one image takes to embed. */
+  readonly embedSeconds: number;
+  /** The time of one image's forward and backward pass, and of one optimizer step. Both are 0 if they were not timed. */
+  readonly gradientSeconds: number;
+  readonly applySeconds: number;
+  /** The mAP@R of both framings, and the half-width of their difference's 95% interval. Null if it was not measured. */
+  readonly framings: { readonly whole: number; readonly crop: number; readonly margin: number } | null;
+}
+
+/** Each speed is the median of at least this many measurements. */
+const MIN_TIMINGS = 3;
+
+export async function runTrial(options: TrialOptions): Promise<TrialResult> {
+  const { labels, maxSeconds, threads } = options;
+  const recipe = applyOverrides(parseWrittenRecipe(options.recipe, options.plugin), {}, options.precision);
+  const engine = tensorflowEngine(startTensorflow({ directory: locateTensorflow().directory, threads }));
+  await using trainer = createTrainer({ engine, recipe, group: null, numClasses: 1, numShards: 1, totalSteps: 1, stepsPerEpoch: 1 }); // prettier-ignore
+  await putInitialWeights(trainer, recipe, () => undefined);
+
+  const { global: batchSize } = recipe.batch;
+  const imageBytes = numElements(recipe.model.inputShape);
+  const pixels = readFileSync(options.pixels);
+  const numFramings = pixels.length / imageBytes / labels.length;
+  // A batch that runs past the last image continues with the first.
+  const batchAt = (first: number, framing = 0): Uint8Array =>
+    Buffer.concat(
+      Array.from({ length: batchSize }, (_, at) => {
+        const begin = (framing * labels.length + ((first + at) % labels.length)) * imageBytes;
+        return pixels.subarray(begin, begin + imageBytes);
+      }),
+    );
+  const embeddings = Array.from({ length: numFramings }, (): number[] => []);
+  const timings: number[] = [];
+  let [numEmbedded, startSeconds] = [0, 0];
+  const isComparing = (): boolean =>
+    numFramings > 1 && numEmbedded < labels.length && process.uptime() - startSeconds < maxSeconds;
+  for (; timings.length <= MIN_TIMINGS || isComparing(); numEmbedded += batchSize) {
+    for (const [framing, rows] of embeddings.entries()) {
+      const [embedded, seconds] = await timed(() => trainer.embed(batchAt(numEmbedded, framing), batchSize, batchSize));
+      for (const value of embedded) rows.push(value);
+      timings.push(seconds);
+      startSeconds ||= process.uptime();
+    }
+  }
+  const framings = await compareFramings(embeddings, labels.slice(0, numEmbedded), recipe.model.embeddingDimension);
+  const step = options.timesTraining
+    ? await timeStep(trainer, batchAt(0), batchSize)
+    : { gradientSeconds: 0, applySeconds: 0 };
+  return { startSeconds, embedSeconds: medianAfterFirst(timings) / batchSize, ...step, framings };
+}
+
+async function timeStep(
+  trainer: Trainer,
+  images: Uint8Array,
+  batchSize: number,
+): Promise<Pick<TrialResult, 'gradientSeconds' | 'applySeconds'>> {
+  const items = Int32Array.from({ length: batchSize }, (_, at) => at);
+  const batch = { images, items, labels: items.map((at) => at >> 1) };
+  const [gradients, applies]: [number[], number[]] = [[], []];
+  while (gradients.length <= MIN_TIMINGS) {
+    const [pending, seconds] = await timed(() => trainer.gradients([batch]));
+    gradients.push(seconds);
+    applies.push((await timed(() => trainer.apply(pending)))[1]);
+  }
+  return { gradientSeconds: medianAfterFirst(gradients) / batchSize, applySeconds: medianAfterFirst(applies) };
+}
+
+async function compareFramings(
+  [whole, crop]: readonly (readonly number[])[],
+  labels: readonly number[],
+  dimension: number,
+): Promise<TrialResult['framings']> {
+  if (whole === undefined || crop === undefined) return null;
+  using similarityBlock = engineSimilarity();
+  const score = (values: readonly number[]) => {
+    const embeddings = Float32Array.from(values.slice(0, labels.length * dimension));
+    return evaluateRetrieval({ embeddings, dimension, labels: Int32Array.from(labels), similarityBlock });
+  };
+  try {
+    const [ofWhole, ofCrop] = [await score(whole), await score(crop)];
+    return { whole: ofWhole.mapAtR, crop: ofCrop.mapAtR, margin: scoreDifference(ofCrop, ofWhole, 'mapAtR').margin };
+  } catch (error) {
+    // The few images that there was time for may have no positive pair.
+    if (error instanceof EvaluationError) return null;
+    throw error;
+  }
+}
+
+async function timed<T>(work: () => Promise<T>): Promise<readonly [result: T, seconds: number]> {
+  const begin = performance.now();
+  return [await work(), (performance.now() - begin) / 1000];
+}
+
+/** The first run of a graph compiles it, so it does not count. */
+function medianAfterFirst(timings: readonly number[]): number {
+  const sorted = timings.slice(1).sort((a, b) => a - b);
+  return sorted[sorted.length >> 1] as number;
+}

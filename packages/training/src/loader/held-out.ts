@@ -1,0 +1,78 @@
+import { type ImageDataset, type ImageLoader, imageLoader, sampleClasses } from '@circlet/data';
+import { type DecodingOptions, type DistinctImages, distinctImages, type Images } from '@circlet/data/copies';
+import type { Recipe } from '@circlet/recipe';
+import type { TrainingBatch } from '../trainer.ts';
+import type { FeatureCaches } from './feature-caches.ts';
+import { shapeOf } from './recipe-options.ts';
+
+/** A split whose images are embedded without augmentation. */
+export interface HeldOut {
+  readonly name: 'train' | 'validation' | 'test';
+  readonly dataset: ImageDataset;
+  /** The indices of the images to embed. They are a sample if `validation.maxImages` limits them. */
+  readonly items: Int32Array;
+  /** Returns what `Trainer.embed` takes: the pixels, or the cached features of a linear probe. */
+  load(items: Int32Array): Promise<TrainingBatch>;
+  /** Finds the copies that must not be scored. The first call decodes these images and the training images once. */
+  distinct(options?: DecodingOptions): Promise<DistinctImages>;
+  /** Returns the same images, prepared as the model of another recipe takes them. */
+  preparedFor(recipe: Recipe): HeldOut;
+}
+
+/** The loaders of a run's evaluations, each of which starts at its first use. */
+export interface EvaluationImages extends AsyncDisposable {
+  readonly loaders: readonly ImageLoader[];
+  loaderOf(images: ImageDataset): ImageLoader;
+  /** @param trained - Returns the images whose copies are not scored. */
+  split(name: HeldOut['name'], images: ImageDataset, trained: () => readonly Images[]): HeldOut;
+}
+
+/** More images than this hardly change a covariance. */
+const MAX_WHITENING_IMAGES = 20_000;
+
+export function evaluationImages(recipe: Recipe, decoders: number, caches: FeatureCaches): EvaluationImages {
+  const opened: { readonly images: ImageDataset; readonly input: Recipe; readonly loader: ImageLoader }[] = [];
+  const loaderOf = (images: ImageDataset, input = recipe): ImageLoader => {
+    const found = opened.find((each) => each.images === images && each.input === input);
+    if (found !== undefined) return found.loader;
+    const { resize, maxBroken } = input.data;
+    const options = { shape: shapeOf(input), seed: input.seed, resize, processes: decoders, prefetch: 0, maxBroken };
+    const loader = imageLoader(images, options);
+    opened.push({ images, input, loader });
+    return loader;
+  };
+  return {
+    get loaders() {
+      return opened.map(({ loader }) => loader);
+    },
+    loaderOf,
+    split(name, dataset, trained) {
+      const maxImages = recipe.validation.maxImages?.[name] ?? (name === 'train' ? MAX_WHITENING_IMAGES : Infinity);
+      let sample: Int32Array | undefined;
+      let distinct: DistinctImages | undefined;
+      const itemsOf = (): Int32Array => (sample ??= sampleClasses(dataset, maxImages, recipe.seed));
+      const preparedFor = (input: Recipe): HeldOut => ({
+        name,
+        dataset,
+        get items() {
+          return itemsOf();
+        },
+        load: (items) =>
+          (input === recipe ? caches.get(dataset) : undefined)?.load(items) ??
+          loaderOf(dataset, input).load({ items, augment: null }),
+        distinct: async (options) =>
+          (distinct ??= await distinctImages(dataset, {
+            ...options,
+            processes: decoders,
+            items: itemsOf(),
+            trained: trained(),
+          })),
+        preparedFor,
+      });
+      return preparedFor(recipe);
+    },
+    async [Symbol.asyncDispose]() {
+      for (const { loader } of opened) await loader[Symbol.asyncDispose]();
+    },
+  };
+}
