@@ -129,6 +129,11 @@ export function isCurrent(stored: EmbeddingSettings, wanted: EmbeddingSettings):
   return whyNoRowFits(stored, wanted) === null && keys.every((key) => stored.data[key] === wanted.data[key]);
 }
 
+/** Whether a finished file needs no work. Unreadable images are tried again, because a decoder may have been installed. */
+export function isComplete(about: EmbeddingsAbout, wanted: EmbeddingSettings): boolean {
+  return isCurrent(about, wanted) && (about.broken === 0 || wanted.data.content === undefined);
+}
+
 export function isSettings(value: unknown): value is EmbeddingSettings {
   const { layout, dimension, unitLength, mirrored, precision, model, data } = fieldsOf(value);
   const [ofModel, ofData] = [fieldsOf(model), fieldsOf(data)];

@@ -11,6 +11,7 @@ import {
   type EmbeddingsAbout,
   type EmbeddingSettings,
   fieldsOf,
+  isComplete,
   isCurrent,
   whyNoRowFits,
 } from './about.ts';
@@ -57,13 +58,14 @@ export async function earlierRows(
       `--output: ${[files.embeddings, files.items ?? []].flat().join(' or ')} was changed by another program; choose another path, or remove ${files.embeddings}`,
     );
   }
-  const outdated = about === null || isCurrent(about, settings) ? null : about;
+  const outdated = about === null || isComplete(about, settings) ? null : about;
   const whyNotReused = outdated && whyNoRowFits(outdated, settings);
   const sources = setAsideRows(files, settings);
   if (outdated !== null && whyNotReused === null) sources.push({ ...files, rows: outdated.rows });
   const numIndexed = outdated === null && sources.length === 0 ? 0 : images.dataset.items.length;
   const firstWithDigest = indexBy(numIndexed, images.digestAt);
-  const changes = outdated?.checksums === undefined ? null : await changesSince(files, images, firstWithDigest);
+  const isChanged = outdated?.checksums !== undefined && !isCurrent(outdated, settings);
+  const changes = isChanged ? await changesSince(files, images, firstWithDigest) : null;
   if (outdated !== null) assertSameImages(files, outdated, settings, changes);
   const rows = await locateRows(sources, settings, numIndexed, firstWithDigest);
   const firstCopyOf = (item: number): number => firstWithDigest(images.digestAt(item));

@@ -120,6 +120,7 @@ export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependen
   // An earlier call has processed this many images. `output.finished` is null unless it completed the file.
   const before = output.next;
   const items = Int32Array.from(dataset.items.keys()).filter((item) => item >= before && !earlier.has(item));
+  const brokenBefore = output.broken;
   let [seconds, numZero] = [0, 0];
   if (output.finished === null) {
     if (before > 0) print(`resuming after ${formatCount(before)} images`);
@@ -138,9 +139,10 @@ export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependen
     seconds = (performance.now() - startMs) / 1000;
   }
   const about = await output.finish();
-  const done = items.length;
+  const isPartial = items.length < numImages - before;
+  // An update tries the unreadable images again, which is no work worth reporting.
+  const done = items.length - (isPartial ? about.broken - brokenBefore : 0);
   const rate = done === 0 ? null : done / Math.max(1e-3, seconds);
-  const isPartial = done < numImages - before;
   const computed = isPartial ? `, ${formatCount(done)} computed and the others reused` : '';
   const speed = rate === null ? ', all from an earlier run' : `${computed}, ${rateText(rate)} images/s`;
   print(`${formatCount(about.rows)} embeddings of ${about.dimension} dimensions in ${flags.output}${speed}`);

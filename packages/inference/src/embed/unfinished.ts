@@ -9,7 +9,7 @@ import {
   type EmbeddingFiles,
   type EmbeddingsAbout,
   type EmbeddingSettings,
-  isCurrent,
+  isComplete,
   metadataOf,
   readAbout,
 } from './about.ts';
@@ -58,7 +58,7 @@ export async function openEmbeddings(
   const files = embeddingFiles(output);
   return await guarded(output, async () => {
     const finished = await settleOutput(files, settings, formerHash);
-    if (finished !== null && isCurrent(finished, settings)) {
+    if (finished !== null && isComplete(finished, settings)) {
       await rm(files.unfinished, { recursive: true, force: true }); // A call that was killed at its very end leaves it.
       return finishedEmbeddings(finished);
     }

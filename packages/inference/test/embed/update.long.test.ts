@@ -101,6 +101,13 @@ it.each(['e.npy', 'e.safetensors', 'e.jsonl', 'photos/e.jsonl', 'photos/e.npy'])
   },
 );
 
+it('tries unreadable images again', async () => {
+  writeFileSync(at('photos/a/broken.pgm'), 'no image');
+  await embed('e.npy');
+  writeFileSync(at('e.npy.broken.jsonl'), '{"item":2,"id":"a/broken.pgm","reason":"a decoder is not installed"}\n');
+  expect((await embed('e.npy')).said).toMatch(/broken\.pgm: expected/);
+});
+
 it('follows a table’s labels and boxes', async () => {
   const flags = { images: at('photos/list.csv') };
   const table = (label: string, right: number): void =>
