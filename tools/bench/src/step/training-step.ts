@@ -26,7 +26,7 @@ export interface StepOutcome extends Pick<PendingStep, 'loss' | 'gradientNorm' |
 const VIT = `
 name: vit
 model: { backbone: vit, inputShape: [224, 224, 3], embeddingDimension: 384 }
-losses: [{ kind: pair-circle }]
+losses: [{ kind: pair-circle, gamma: 128, margin: 0.25 }]
 data: { sampler: { P: 8, K: 4 }, normalization: { mean: [127.5, 127.5, 127.5], deviation: [127.5, 127.5, 127.5] } }
 batch: { global: 32 }
 optimizer: { kind: adamw, learningRate: 1.0e-5 }
