@@ -104,12 +104,19 @@ export async function buildWorker(
   const page = await serveMetrics(metrics, options.metrics);
   setPhase(0, 'opening the data');
   const source = options.data ?? recipe.data.source ?? '';
-  const data = await openTrainingData(recipe, source, welcome.numShards, setShareDone, decoders).catch(
-    async (error: unknown) => {
-      await page[Symbol.asyncDispose]();
-      throw error;
-    },
-  );
+  const data = await openTrainingData(
+    recipe,
+    source,
+    welcome.numShards,
+    setShareDone,
+    decoders,
+    welcome.runDirectory,
+  ).catch(async (error: unknown) => {
+    await page[Symbol.asyncDispose]();
+    throw error;
+  });
+  // Rank 0 reads the images for the training record now, while no rank waits for it. Saving the record reports a failure.
+  if (welcome.rank === 0) await data.trainingRecord().catch(() => undefined);
   // Unless the recipe says whether the head (the class weights) is sharded, the number of classes decides.
   const isHeadOpen = isHeadLayoutOpen(parseWrittenRecipe(welcome.recipe));
   if (isHeadOpen) recipe = shardedIfLarge(recipe, data.split.train.classes.length);

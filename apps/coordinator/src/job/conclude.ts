@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { writeModelThreshold } from '@circlet/checkpoint';
+import { writeModelMetadata } from '@circlet/checkpoint';
 import { commandLine, EXIT, UsageError } from '@circlet/common';
-import { parseThreshold, type Threshold } from '@circlet/common/threshold';
+import { parseThreshold, type Threshold, thresholdMetadata } from '@circlet/common/threshold';
 import { formatRecipe, parseStoredRecipe, withPretrainedInput } from '@circlet/recipe';
 import { StorageError } from '@circlet/storage';
 import { RunFailedError } from '../errors.ts';
@@ -62,7 +62,7 @@ export async function conclude(
         pretrained: observer.pretrained,
         trained: observer.trained,
         rawPixels: observer.rawPixels,
-        threshold: outcome.finished.complete ? await storeThreshold(job) : null,
+        threshold: outcome.finished.complete ? await storeMetadata(job) : null,
         replicaDifferences: observer.replicaDifferences,
         stragglers: stragglers.seen,
         checkpoints: observer.checkpoints,
@@ -132,18 +132,22 @@ function writeTimeline({ timeline, directory, membership, reporter }: Job): void
 }
 
 /**
- * Stores in the run's model the cosine from which two images count as the same class, as the final evaluation
- * calibrated it. Rank 0 saves the model before it evaluates, so the weights are safe and a failure only warns.
+ * Stores in the run's model what it was trained on, and the cosine from which two images count as the same class, as
+ * the final evaluation calibrated it. Rank 0 saves the model before it evaluates, so the weights are safe and a failure only warns.
  */
-async function storeThreshold({ observer, directory, mirror, reporter }: Job): Promise<Threshold | null> {
+async function storeMetadata({ observer, directory, mirror, reporter }: Job): Promise<Threshold | null> {
   const json = observer.heldOut?.threshold?.json;
-  if (json === undefined) return null;
   let threshold: Threshold | null = null;
   try {
-    threshold = parseThreshold(json);
-    await writeModelThreshold(join(directory.path, MODEL), threshold);
+    threshold = json === undefined ? null : parseThreshold(json);
+    const { recordInFolder, recordMetadata } = await import('@circlet/training/record');
+    const entries = { ...thresholdMetadata(threshold), ...recordMetadata(recordInFolder(directory.path)) };
+    if (Object.keys(entries).length === 0) return null;
+    await writeModelMetadata(join(directory.path, MODEL), entries);
     await mirror?.saveFile(MODEL);
   } catch (error) {
+    // The run's folder has the training record too.
+    if (json === undefined) return null;
     reporter.warn(
       `The threshold was not stored in the model: ${(error as Error).message}. ` +
         `Add it with: ${commandLine('evaluate')} --model=${directory.path} --save-threshold`,

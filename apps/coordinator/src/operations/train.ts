@@ -9,8 +9,11 @@ import {
   sampleValueRange,
   typicalImageSize,
 } from '@circlet/data';
+import { findOverlap } from '@circlet/data/record';
 import { usePlugins } from '@circlet/plugins';
 import { chooseGpus } from '@circlet/tensorflow/hardware';
+import { rememberedLabels } from '@circlet/training/loader';
+import { trainingRecordOf } from '@circlet/training/record';
 import { chooseRecipe, type RecipeChoice } from '../auto-recipe/choose-recipe.ts';
 import { chooseSplit } from '../auto-recipe/choose-split.ts';
 import { type Mode, MODES, type Situation } from '../auto-recipe/situation.ts';
@@ -43,7 +46,8 @@ export const DEFAULT_MODEL = 'hf://facebook/dinov2-small';
 export const DEFAULT_MINUTES = 12;
 
 /** Implements `circlet train`: chooses a training config (recipe), trains with it, and returns the exit code. */
-export async function train(flags: TrainOptions, caller?: Caller): Promise<number> {
+export async function train(given: TrainOptions, caller?: Caller): Promise<number> {
+  const flags = withRememberedLabels(given);
   const { data } = flags;
   if (data === undefined) throw new UsageError(`Name the photos to train on, as in: ${commandLine('train')} photos`);
   if (flags.check !== true && (resolveTask(process.env, flags)?.size ?? 1) > 1) {
@@ -94,15 +98,18 @@ async function choose(
   // The data is read before a recipe exists, so the overrides that choose a plugin's data set are resolved against a preset.
   const { data } = writtenRecipe(DEFAULT_RECIPE, {
     plugin,
-    set: set.filter((setting) => /^data\.(kind|options)\b/.test(setting)),
+    set: set.filter((setting) => /^data\.(kind|options|classLevel|unknownLabels)\b/.test(setting)),
   });
   await using dataset = await openDataset(source, {
     ...labelOptionsOf(flags),
+    ...rememberedLabels(data),
     outsideLinks,
     kind: data.kind,
     pluginOptions: data.options,
   });
-  const split = chooseSplit(dataset, holdOutRuleOf(overrides));
+  const record = await trainingRecordOf(expandHome(flags.pretrained ?? DEFAULT_MODEL), source);
+  const inherited = record === null ? undefined : await findOverlap(record, dataset);
+  const split = chooseSplit(dataset, holdOutRuleOf(overrides), inherited);
   const imageSize = await typicalImageSize(dataset);
   if (imageSize === null) {
     throw new UsageError(
@@ -210,6 +217,14 @@ function positive(override: unknown): number | undefined {
 /** Tells whether a path is the folder of a run, or the model file in it. */
 function isRun(path: string): boolean {
   return existsSync(join(basename(path) === 'model.safetensors' ? dirname(path) : path, 'recipe.yaml'));
+}
+
+/** A run that goes on from another reads nested folders and unknown labels as that one did, unless flags say otherwise. */
+function withRememberedLabels(flags: TrainOptions): TrainOptions {
+  const start = expandHome(flags.pretrained ?? DEFAULT_MODEL);
+  if (!isRun(start)) return flags;
+  const { classLevel, unknownLabels } = rememberedLabels(storedModel(start, '--pretrained').recipe.data);
+  return { ...flags, classLevel: flags.classLevel ?? classLevel, unknownLabels: flags.unknownLabels ?? unknownLabels };
 }
 
 function sectionsOfRun(path: string): PretrainedSections {

@@ -180,7 +180,8 @@ export function scoresMessage(
 ): ControlBodies['evaluation'] {
   const numClasses = split.unseen?.classes.length ?? 0;
   const numTrained = countTrainedClasses(split);
-  const trained = `${numTrained} of the ${numClasses} evaluated classes were also trained, on other images`;
+  const where = (split.trainedBefore?.size ?? 0) > 0 ? 'by the starting model' : 'on other images';
+  const trained = `${numTrained} of the ${numClasses} evaluated classes were also trained, ${where}`;
   const conventions = { ...(numTrained > 0 && { [TRAINED_CLASSES]: trained }), ...scores.conventions };
   return {
     step,

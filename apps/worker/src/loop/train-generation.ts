@@ -22,6 +22,7 @@ import { type StepObservers, stepReporting } from '../telemetry/step-reports.ts'
 import { type EvaluationMemory, evaluateStep, forgetSteps, type HeldOutScores } from './evaluation.ts';
 import { finishTraining } from './finish.ts';
 import { stepPhases } from './phases.ts';
+import { saveTrainingRecord } from './save-record.ts';
 import { train } from './train.ts';
 import { periodicValidation } from './validation.ts';
 
@@ -126,6 +127,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
     saves,
     flushLedger,
   });
+  if (rank === 0) await saveTrainingRecord(data, runFolder, { step: trainer.step, signal, warn });
   if (recipe.model.linearProbe === true) {
     // The backbone is frozen, so its features are computed once. `position` is the index of the next batch.
     link.setPhase(trainer.step, COMPUTING_FEATURES);

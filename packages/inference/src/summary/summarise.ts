@@ -1,6 +1,6 @@
 import { dirname } from 'node:path';
 import { WorkerUsageError } from '@circlet/common';
-import { type ImageDataset, imageLoader, openDataset, splitDataset } from '@circlet/data';
+import { evaluatedParts, type ImageDataset, imageLoader, openDataset, splitDataset } from '@circlet/data';
 import { distinctImages } from '@circlet/data/copies';
 import type { Recipe } from '@circlet/recipe';
 import { locateTensorflow, startTensorflow } from '@circlet/tensorflow';
@@ -8,6 +8,7 @@ import type { Trainer } from '@circlet/training';
 import { datasetOptionsOf, featureCache, shapeOf } from '@circlet/training/loader';
 import { type Embedded, embedItems, labelsOf } from '../embed/embed-items.ts';
 import { progressLine } from '../embed/progress-line.ts';
+import { selectImages } from '../evaluate/evaluation-data.ts';
 import { measuredItems } from '../evaluate/measured-items.ts';
 import { replaceOutput } from '../evaluate/output-file.ts';
 import { pixelKeeper } from '../evaluate/raw-pixels.ts';
@@ -68,13 +69,18 @@ export async function summarise({ model: given, out, threads, isAfterRun, print 
   const tensors = await readEmbeddingTensors(model.path);
   const { directory } = locateTensorflow();
   await using fullDataset = await openDataset(data.source ?? '', datasetOptionsOf(data));
-  const { train, unseen: dataset } = splitDataset(fullDataset, data);
-  if (dataset === null) {
+  const { train, unseen } = splitDataset(fullDataset, data);
+  if (unseen === null) {
     throw new WorkerUsageError(
       'the model was trained on all classes of its data, so there are no held-out classes to evaluate',
     );
   }
+  // The data may have changed since the run, so the model's record decides what is held out. A run reports on `val`.
+  const split = evaluatedParts(fullDataset, 'validation').join() === 'validation' ? 'val' : undefined;
+  const selected = isAfterRun ? null : await selectImages(fullDataset, data.source ?? '', model, { split, labels: {} });
+  const dataset = selected?.dataset ?? unseen;
   const measured = measuredItems(dataset);
+  const warning = (await selected?.statusOf(measured))?.warning ?? null;
   const kept = isAfterRun ? await readKeptEmbeddings(dirname(model.path)) : null;
   const shape = shapeOf(recipe);
   const maxImages = Math.min(
@@ -84,7 +90,7 @@ export async function summarise({ model: given, out, threads, isAfterRun, print 
   // A linear probe trains on cached outputs of a frozen backbone, so its epochs cost next to nothing.
   const numTrained = isProbe ? 0 : recipe.epochs * train.items.length;
   const affordable = Math.max(MIN_IMAGES_IF_SHORT, Math.floor(FRACTION_OF_TRAINING * numTrained));
-  const all = await distinctItems(dataset, train, measured, kept);
+  const all = await distinctItems(dataset, selected === null ? [train] : [], measured, kept);
   const items = itemsOfWholeClasses(dataset, all, Math.min(maxImages, affordable));
   const { resize, maxBroken } = data;
   await using loader = imageLoader(dataset, { shape, seed, resize, prefetch: 0, maxBroken });
@@ -115,6 +121,7 @@ export async function summarise({ model: given, out, threads, isAfterRun, print 
   await pixels?.load(items);
   const labels = labelsOf(dataset, embedded.items_N);
   const source = { embedded, dimension, dataset, data: { evaluation: load, shape }, seed };
+  const scores = await scoresOf(embedded);
   const summary: ModelSummary = {
     format: 1,
     model: modelHash(recipe, tensors),
@@ -122,7 +129,10 @@ export async function summarise({ model: given, out, threads, isAfterRun, print 
     images: embedded.items_N.length,
     ofImages: measured.length,
     classes: new Set(labels).size,
-    scores: await scoresOf(embedded),
+    scores: {
+      ...scores,
+      conventions: [...(warning === null ? [] : [`trainedClasses: ${warning}`]), ...scores.conventions],
+    },
     untrained,
     rawPixels: pixels === null ? null : await scoresOf(pixels.embedded(), numPixels),
     map: await imageMap(source),
@@ -138,7 +148,7 @@ export async function summarise({ model: given, out, threads, isAfterRun, print 
 /** Returns the measured images without the copies among them, which a run's final evaluation has left out already. */
 async function distinctItems(
   dataset: ImageDataset,
-  train: ImageDataset,
+  trained: readonly ImageDataset[],
   measured: Int32Array,
   kept: KeptEmbeddings | null,
 ): Promise<Int32Array> {
@@ -146,7 +156,7 @@ async function distinctItems(
     const wanted = new Set(measured);
     return kept.final.items_N.filter((item) => wanted.has(item));
   }
-  const { leftOut } = await distinctImages(dataset, { trained: [train] });
+  const { leftOut } = await distinctImages(dataset, { trained });
   return measured.filter((item) => !leftOut.has(item));
 }
 

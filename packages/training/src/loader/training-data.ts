@@ -19,6 +19,7 @@ import { featureCaches, type FillOptions } from './feature-caches.ts';
 import { evaluationImages, type HeldOut } from './held-out.ts';
 import { AHEAD, type RankBatches, rankBatches } from './rank-batches.ts';
 import { augmentOptions, datasetOptionsOf, shapeOf } from './recipe-options.ts';
+import { type RunRecord, runRecord } from '../record/run-record.ts';
 import { splitForTraining } from './split-for-training.ts';
 
 interface CacheOptions extends FillOptions {
@@ -27,7 +28,7 @@ interface CacheOptions extends FillOptions {
 }
 
 /** One rank's access to the data of a run: its training batches, and the held-out splits. */
-export interface TrainingData extends RankBatches, AsyncDisposable {
+export interface TrainingData extends RankBatches, Pick<RunRecord, 'trainingRecord'>, AsyncDisposable {
   /** The training images (`train`) and the held-out test images (`unseen`). */
   readonly split: DatasetSplit;
   /** These are shown before the first step, for example if the run cannot be evaluated. */
@@ -78,6 +79,7 @@ async function contentOf(dataset: ImageDataset, onShare: (share: number) => void
  * @param numShards The number of micro-batches in a global batch.
  * @param onShare Receives the progress of indexing, from 0 to 1.
  * @param decoders The number of decoder processes. The batches do not depend on it.
+ * @param runFolder The run's folder, if this host sees it.
  * @throws DataError for any problem with the data
  */
 export async function openTrainingData(
@@ -86,6 +88,7 @@ export async function openTrainingData(
   numShards: number,
   onShare: (share: number) => void = () => undefined,
   decoders = 1,
+  runFolder?: string,
 ): Promise<TrainingData> {
   const dataset = await openDataset(source, {
     ...datasetOptionsOf(recipe.data),
@@ -93,6 +96,7 @@ export async function openTrainingData(
   });
   const { sampler, split, validation, warnings } = splitForTraining(dataset, recipe, numShards);
   const content = await contentOf(dataset, onShare);
+  const { trainedBefore, trainingRecord, ...lineage } = await runRecord(dataset, split, { source, recipe, runFolder });
   const { augmentation, maxBroken, resize } = recipe.data;
   const shape = shapeOf(recipe);
   const extraShards = Math.ceil(((decoders - 1) * IMAGES_PER_DECODER) / sampler.shardSize);
@@ -132,8 +136,9 @@ export async function openTrainingData(
   };
   return {
     ...rankLoader,
-    split,
-    warnings,
+    split: { ...split, trainedBefore },
+    warnings: [...warnings, ...lineage.warnings],
+    trainingRecord,
     fingerprint: dataset.fingerprint,
     content,
     sampler,

@@ -63,9 +63,14 @@ export async function trainingRecordOf(
   return mergeRecords([await deriveRecord(run, recipe, source), ...(ancestors === null ? [] : [ancestors])]);
 }
 
+/** An index asks at every calibration, and deriving a record reads the training data. */
+const recordsOfLoadedModels = new Map<string, Promise<TrainingRecord | null>>();
+
 /** Returns those labels of some items that a model was trained on, judged by their names and the digests of their images. */
 export async function trainedLabels(weights: string, items: readonly Sighting[]): Promise<string[]> {
-  const record = (await trainingRecordOf(weights)) ?? UNKNOWN_TRAINING;
+  const reading = recordsOfLoadedModels.get(weights) ?? trainingRecordOf(weights);
+  recordsOfLoadedModels.set(weights, reading);
+  const record = (await reading) ?? UNKNOWN_TRAINING;
   return [...overlapOf(record, [...new Set(items.map(({ label }) => label))], items).trained];
 }
 
