@@ -2,7 +2,14 @@ import { existsSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { CIRCLET_VERSION, UsageError } from '@circlet/common';
 import { tcpAddress } from '@circlet/protocol';
-import { isHeadLayoutOpen, memoryPlans, missingWeights, type Recipe } from '@circlet/recipe';
+import {
+  isHeadLayoutOpen,
+  memoryPlans,
+  missingWeights,
+  parseWrittenRecipe,
+  type Recipe,
+  type WrittenRecipe,
+} from '@circlet/recipe';
 import { pageAccess, pageWarning } from '@circlet/security';
 import { chooseGpus, type Gpu, hasNativeBf16 } from '@circlet/tensorflow/hardware';
 import type { Caller } from '../caller.ts';
@@ -93,7 +100,7 @@ export async function coordinate(
   scheduled: ScheduledJob | undefined,
 ): Promise<number> {
   using _lock = scheduled === undefined ? null : await lockRun(given);
-  const flags = await withLocalRuns(given, (text) => reporter.warn(text));
+  const flags = await withLocalRuns(given, (line) => reporter.warn(line));
   // Everything that can be wrong is found out before anything is started or written.
   if (flags.resume !== undefined && flags.pretrained !== undefined) {
     throw new UsageError(
@@ -110,18 +117,16 @@ export async function coordinate(
   // A restarted job may have other nodes than its earlier attempt.
   const usualWorkers = group?.numWorkers ?? numWorkersOf(flags.workers, earlier === null ? resume : null, gpus).value;
   const { value: auto } = autoPrecision(resume, gpus.slice(0, usualWorkers));
-  const unresolved = await recipeWithPretrained(
+  const text =
     flags.recipeText ??
-      recipeText(flags.recipe ?? (flags.resume === undefined ? undefined : resume?.recipe) ?? DEFAULT_RECIPE),
-    flags,
-    {
-      resumed: resume?.recipe ?? (earlier?.finished == null ? undefined : join(earlier.folder, 'recipe.yaml')),
-      // Rank 0 loads the weights, and downloads them itself if it runs on another host.
-      withWeights: command === 'launch' && flags.check !== true,
-      // With --check, the standard output holds nothing but the recipe.
-      log: (level, text) => (flags.check === true ? process.stderr.write(`${text}\n`) : reporter[level](text)),
-    },
-  );
+    recipeText(flags.recipe ?? (flags.resume === undefined ? undefined : resume?.recipe) ?? DEFAULT_RECIPE);
+  const unresolved = await recipeWithPretrained(text, flags, {
+    resumed: resume?.recipe ?? (earlier?.finished == null ? undefined : join(earlier.folder, 'recipe.yaml')),
+    // Rank 0 loads the weights, and downloads them itself if it runs on another host.
+    withWeights: command === 'launch' && flags.check !== true,
+    // With --check, the standard output holds nothing but the recipe.
+    log: (level, line) => (flags.check === true ? process.stderr.write(`${line}\n`) : reporter[level](line)),
+  });
   const written = await withPlugins(unresolved, flags);
   // Every worker of a linear probe would compute all features for itself.
   const isLoneProbe = written.model.linearProbe === true && flags.workers === undefined && (group ?? resume) === null;
@@ -174,6 +179,7 @@ export async function coordinate(
   }
   await ensureTensorflow(device, caller);
   introduce(options, reporter);
+  if (flags.batchSize !== undefined) noteUnscaledRate(parseWrittenRecipe(text, flags.plugin), recipe, reporter);
   if (resume?.shards != null && resume.shards !== numShards) {
     reporter.note(
       `The resumed run had ${resume.shards} micro-batches per step. ` +
@@ -191,8 +197,13 @@ export async function coordinate(
     reporter.warn('The plugins differ from those of the resumed run. Training continues with the new ones.');
   }
   const ofWeights = resume === null ? missingWeights(recipe) : null;
-  for (const text of [problem, ofWeights, accessWarning(options.access, options.bind), pageWarning(options.metrics)]) {
-    if (text !== null) reporter.warn(text);
+  for (const warning of [
+    problem,
+    ofWeights,
+    accessWarning(options.access, options.bind),
+    pageWarning(options.metrics),
+  ]) {
+    if (warning !== null) reporter.warn(warning);
   }
   if (options.local !== null && recipe.precision === 'bf16' && !hasNativeBf16(gpus.slice(0, numWorkers)))
     reporter.warn(EMULATED);
@@ -264,6 +275,17 @@ function traceOptions({ trace, traceSteps: numSteps }: LaunchFlags): TraceOption
     throw new UsageError(`--trace: expected a file in a folder that exists, got '${trace}'`);
   }
   return { path, numSteps };
+}
+
+/** A recipe's rate suits its own batch size. SGD's best rate grows with the batch size, and Adam's with its square root. */
+function noteUnscaledRate(written: WrittenRecipe, { batch, optimizer }: Recipe, reporter: Reporter): void {
+  const ratio = batch.global / written.batch.global;
+  if (optimizer.learningRate !== written.optimizer.learningRate || (ratio > 0.5 && ratio < 2)) return;
+  const scaled = optimizer.learningRate * (optimizer.kind === 'sgd' ? ratio : Math.sqrt(ratio));
+  reporter.note(
+    `--batch-size keeps the learning rate ${optimizer.learningRate}, which the recipe sets for ${written.batch.global} images. ` +
+      `For ${batch.global}, try --lr=${Number(scaled.toPrecision(2))}.`,
+  );
 }
 
 function introduce(options: JobOptions, reporter: Reporter): void {
