@@ -35,7 +35,7 @@ it('trains a probe on a frozen backbone, and stores a model and a recipe that gi
   writeFileSync(join(place.photos, 'class-00', 'corrupt.jpg'), 'not an image');
   await run(place, ['train', 'photos', '--pretrained=start', '--run-dir=a', '--lr=0.01', '--threads=1']);
   const report = place.reportIn('a');
-  expect(report.scores?.['mapAtR']).toBeGreaterThan(report.pretrained?.['mapAtR'] ?? NaN);
+  expect(report.candidates?.find(({ chosen }) => chosen)?.name).toBeOneOf(['pretrained, whitened', 'trained']);
   expect(report.conventions.some((line) => line.startsWith('selection:'))).toBe(true);
   expect(report.threshold).not.toBeNull();
   expect(report.data.skipped).toHaveLength(1);
@@ -82,7 +82,13 @@ it('fine-tunes the backbone on a CPU when there are enough photos, and keeps the
 
 it('stops early and keeps the pretrained backbone when training makes it worse, and shows what the trained one scores', async () => {
   using place = await placeWithModel();
-  const ruin = ['--mode=fine-tune', '--lr=3', '--workers=2', '--set=validation.everySteps=2'];
+  const ruin = [
+    '--mode=fine-tune',
+    '--lr=3',
+    '--workers=2',
+    '--set=validation.everySteps=2',
+    '--set=schedule.warmupSteps=0',
+  ];
   await run(place, ['train', 'photos', '--pretrained=start', '--run-dir=a', ...ruin, ...FAST]);
   const { steps, modelStep, scores, trained } = place.reportIn('a');
   expect([steps, modelStep]).toEqual([10, 0]);

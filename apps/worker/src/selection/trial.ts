@@ -34,7 +34,7 @@ export interface TrialResult {
   readonly framings: { readonly whole: number; readonly crop: number; readonly margin: number } | null;
 }
 
-/** Each speed is the median of at least this many measurements. */
+/** Each speed comes from at least this many measurements. */
 const MIN_TIMINGS = 3;
 
 export async function runTrial(options: TrialOptions): Promise<TrialResult> {
@@ -73,7 +73,7 @@ export async function runTrial(options: TrialOptions): Promise<TrialResult> {
   const step = options.timesTraining
     ? await timeStep(trainer, batchAt(0), batchSize)
     : { gradientSeconds: 0, applySeconds: 0 };
-  return { startSeconds, embedSeconds: medianAfterFirst(timings) / batchSize, ...step, framings };
+  return { startSeconds, embedSeconds: typicalTime(timings) / batchSize, ...step, framings };
 }
 
 async function timeStep(
@@ -89,7 +89,7 @@ async function timeStep(
     gradients.push(seconds);
     applies.push((await timed(() => trainer.apply(pending)))[1]);
   }
-  return { gradientSeconds: medianAfterFirst(gradients) / batchSize, applySeconds: medianAfterFirst(applies) };
+  return { gradientSeconds: typicalTime(gradients) / batchSize, applySeconds: typicalTime(applies) };
 }
 
 async function compareFramings(
@@ -118,8 +118,8 @@ async function timed<T>(work: () => Promise<T>): Promise<readonly [result: T, se
   return [await work(), (performance.now() - begin) / 1000];
 }
 
-/** The first run of a graph compiles it, so it does not count. */
-function medianAfterFirst(timings: readonly number[]): number {
+/** Returns the lower quartile, which other programs' short bursts do not move. The first run compiles, and is left out. */
+function typicalTime(timings: readonly number[]): number {
   const sorted = timings.slice(1).sort((a, b) => a - b);
-  return sorted[sorted.length >> 1] as number;
+  return sorted[sorted.length >> 2] as number;
 }

@@ -3,7 +3,7 @@ import { WorkerUsageError } from '@circlet/common';
 import { evaluatedParts, type ImageDataset, imageLoader, openDataset, splitDataset } from '@circlet/data';
 import { distinctImages } from '@circlet/data/copies';
 import type { Recipe } from '@circlet/recipe';
-import { locateTensorflow, startTensorflow } from '@circlet/tensorflow';
+import { locateTensorflow, startTensorflow, tensorflowEngine } from '@circlet/tensorflow';
 import type { Trainer } from '@circlet/training';
 import { datasetOptionsOf, featureCache, shapeOf } from '@circlet/training/loader';
 import { type Embedded, embedItems, labelsOf } from '../embed/embed-items.ts';
@@ -98,7 +98,8 @@ export async function summarise({ model: given, out, threads, isAfterRun, print 
   const load = (wanted: Int32Array) => loader.load({ items: wanted, augment: null });
   const numPixels = shape.height * shape.width * shape.channels;
   const pixels = pixelKeeper(load, items.length, numPixels);
-  startTensorflow({ directory, threads });
+  // The similarities need the engine's tfjs backend, even if no image is embedded.
+  tensorflowEngine(startTensorflow({ directory, threads }));
   using similarityBlock = engineSimilarity();
   const scoresOf = ({ embeddings_ND, items_N }: Embedded, length = dimension): Promise<PairScores> =>
     pairScores(embeddings_ND, length, labelsOf(dataset, items_N), similarityBlock);
