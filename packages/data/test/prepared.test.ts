@@ -92,7 +92,7 @@ describe('prepareDataset', () => {
       await truncate(join(halfway, kept.at(-1)?.[0] ?? ''), Math.min(cut, size));
       await writeFile(
         join(halfway, 'broken.jsonl'),
-        '{"place":3,"image":"b/0.png","reason":"expected a PNG, JPEG, WebP, GIF, TIFF, AVIF, BMP, PGM or PPM image, got something else"}\n{"pla',
+        '{"place":3,"image":"b/0.png","reason":"expected a PNG, JPEG, HEIC, WebP, GIF, TIFF, AVIF, BMP, PGM or PPM image, got something else"}\n{"pla',
       );
       await prepareDataset(dataset, { folder: halfway, shardBytes: 200 });
       expect(await contents(halfway), `cut at ${cut}`).toEqual(expected);
