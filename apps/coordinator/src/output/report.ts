@@ -203,7 +203,7 @@ export function formatReport(report: Report, directory: string, style: Style, pa
   if (numSkipped > 0) {
     lines.push(
       '',
-      `${numSkipped} corrupt image${numSkipped === 1 ? ' was' : 's were'} skipped; report.json lists them.`,
+      `${numSkipped} unreadable image${numSkipped === 1 ? ' was' : 's were'} skipped; report.json lists them.`,
     );
   }
   lines.push(...warningLines(report, style));

@@ -11,6 +11,8 @@ export interface RangeOptions {
    * `auto`.
    */
   readonly valueRange?: ValueRange | undefined;
+  /** Reads as with `auto` and without notes, for thumbnails and fingerprints, which no model sees. */
+  readonly isPreview?: boolean;
   /** Receives a sentence for the user if a range was chosen for an image, or does not suit it. */
   readonly onRangeNote?: (note: string) => void;
 }
@@ -71,7 +73,8 @@ export function hasContrast([black, white]: Range, [min, max]: Range): boolean {
  *
  * @returns null if the options state no range and the image is to be read as viewers read it.
  */
-export function rangeFor(image: DeepImage, { valueRange, onRangeNote }: RangeOptions): Range | null {
+export function rangeFor(image: DeepImage, options: RangeOptions): Range | null {
+  const { valueRange, onRangeNote }: RangeOptions = options.isPreview === true ? { valueRange: 'auto' } : options;
   const { type, isFloat, nominalRange, values } = image;
   const extent = extentOf(image);
   const suits = (range: Range): boolean => holds(range, extent, isFloat) && hasContrast(range, extent);

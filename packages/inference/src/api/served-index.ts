@@ -75,7 +75,7 @@ function withThumbnails(index: ImageIndex): EditableIndex {
     async thumbnail(id) {
       const bytes = await index.image(id);
       if (bytes === null) return null;
-      decoder ??= bytesDecoder({ shape: THUMBNAIL, resize: { fit: 'cover' }, processes: 1 });
+      decoder ??= bytesDecoder({ shape: THUMBNAIL, resize: { fit: 'cover', isPreview: true }, processes: 1 });
       const pixels = await decoder.decode(bytes, `Item ${id}`);
       return (await pictureSheet(pixels, THUMBNAIL, { pictures: [0], columns: 1, mostPixels: THUMBNAIL.width })).jpeg;
     },

@@ -15,7 +15,7 @@ export async function thumbnails(dataset: ImageDataset, items: Iterable<number>)
   await using loader = imageLoader(dataset, {
     shape,
     seed: 0,
-    resize: { fit: 'cover', valueRange: 'auto' },
+    resize: { fit: 'cover', isPreview: true },
     prefetch: 0,
     maxBroken,
   });
