@@ -126,6 +126,15 @@ describe('textReporter', () => {
     expect(lines[1]).toBe('Training has not started yet: 1 worker opening the data, 1 worker building the model');
   });
 
+  it.each([false, true])("shows an evaluation's progress, in a narrow terminal or a log (%s)", (isTTY) => {
+    const stream = streamOf(isTTY, 60);
+    let now = 0;
+    const reporter = textReporter({ stream, style: plain, quiet: false, nowMs: () => now });
+    reporter.progress(progressAt(99), run);
+    for (; now < 40_000; now += 1_000) reporter.workers([worker({ phase: 'evaluation', shareDone: now / 50_000 })]);
+    expect(stream.text).toMatch(/evaluating .* 30 %[^]*evaluating .* 60 %/);
+  });
+
   it('redraws one progress line in a terminal, and clears it for other output', () => {
     const stream = streamOf(true);
     let now = 0;
@@ -244,7 +253,7 @@ describe('the lines of workers', () => {
       '  rank 1  gpu-01  evaluating  ██████████ 100 %  step 39  612 MB',
     ]);
     expect(phaseSummary(evaluating.slice(0, 1))).toBe('1 worker evaluating  ███░░░░░░░ 25 %');
-    expect(phaseSummary(evaluating)).toBe('2 workers evaluating');
+    expect(phaseSummary(evaluating)).toBe('2 workers evaluating  ███░░░░░░░ 25 %');
   });
 
   it('are limited to eight, with lost workers first', () => {
@@ -347,6 +356,15 @@ describe('buildReport', () => {
     expect(report.epochs).toBe(10);
     expect(report.scores).toEqual({ recallAt1: 0.75 });
     expect(report.rawPixels).toEqual({ recallAt1: 0.25 });
+  });
+
+  it('shows margins, the copies that were left out, and a speed below one image a second', () => {
+    const scores = [{ name: 'recallAt1', value: 0.3123, margin: 0.052 }];
+    const unseen = { ...evaluationOf('unseen', 0), scores, conventions: ['copies: Copies were left out'] };
+    const report = { ...buildReport({ ...facts, unseen }), imagesPerSecond: 0.321 };
+    expect(report.margins?.scores).toEqual({ recallAt1: 0.052 });
+    const text = formatReport(report, 'runs/1', styleFor({}, {}));
+    for (const part of ['0.31 ± 0.05', 'Copies were left out.', ' 0.32 images/s']) expect(text).toContain(part);
   });
 
   it("shows the metrics beside raw pixels, and the model's path", () => {

@@ -1,4 +1,5 @@
 import { stripVTControlCharacters } from 'node:util';
+import { duration } from './format.ts';
 
 /** A stream such as `process.stdout`, which may be a terminal. */
 export interface ProgressStream {
@@ -73,4 +74,26 @@ export function progressDisplay(stream: ProgressStream, nowMs = (): number => pe
 export function progressBar(fraction: number, cells: number): string {
   const filled = Math.round(Math.min(1, fraction) * cells);
   return `${'█'.repeat(filled)}${'░'.repeat(cells - filled)}`;
+}
+
+/**
+ * Shows the progress of a phase, such as `Looking for copies: 40%, 1 min 5 s left`. A short phase shows nothing, and
+ * disposing of it erases the line in a terminal.
+ */
+export function phaseProgress(
+  stream: ProgressStream,
+  title: string,
+  nowMs = (): number => performance.now(),
+): Disposable & { readonly onShare: (share: number) => void } {
+  const display = progressDisplay(stream, nowMs);
+  const startMs = nowMs();
+  display.isDue(0);
+  return {
+    onShare(share) {
+      if (share <= 0 || !display.isDue(display.isTerminal ? 500 : 10_000)) return;
+      const left = duration(((nowMs() - startMs) * (1 - share)) / share / 1000);
+      display.show(`${title}: ${Math.floor(100 * share)}%, ${left} left`.slice(0, display.width));
+    },
+    [Symbol.dispose]: display[Symbol.dispose],
+  };
 }

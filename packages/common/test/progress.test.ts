@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { progressDisplay } from '../src/progress.ts';
+import { phaseProgress, progressDisplay } from '../src/progress.ts';
 
 it('redraws only changed lines, and moves up over the rows that they take in a narrower terminal', () => {
   const written: string[] = [];
@@ -12,4 +12,12 @@ it('redraws only changed lines, and moves up over the rows that they take in a n
   display[Symbol.dispose]();
   display[Symbol.dispose]();
   expect(written.slice(1)).toEqual(['\x1b[?2026h\r\x1b[2Ac\x1b[K\x1b[J\x1b[?2026l', '\r\x1b[J']);
+});
+
+it("logs a phase's progress every ten seconds, and nothing of a short phase", () => {
+  const written: string[] = [];
+  let nowMs = 0;
+  using progress = phaseProgress({ write: (text: string) => written.push(text) }, 'Comparing', () => nowMs);
+  for (; nowMs <= 25_000; nowMs += 1_000) progress.onShare(nowMs / 40_000);
+  expect(written).toEqual(['Comparing: 25%, 30 s left\n', 'Comparing: 50%, 20 s left\n']);
 });

@@ -1,8 +1,6 @@
-import { createHash } from 'node:crypto';
-import { statSync } from 'node:fs';
 import type { ImageShape, Item } from './contract.ts';
-import { systemPath } from './core/file-names.ts';
-import type { ImageDataset, ImageLocation } from './core/image-dataset.ts';
+import { copyGroups } from './copies/find-copies.ts';
+import type { ImageDataset } from './core/image-dataset.ts';
 import { pickEvenly } from './core/pick-evenly.ts';
 import { decodePixels } from './image/decode.ts';
 import { pictureSheet } from './image/picture-sheet.ts';
@@ -62,30 +60,16 @@ export function summarizeSplits(dataset: ImageDataset, splitOf: SplitOf): SplitS
   });
 }
 
-/** Finds groups of byte-identical images that span several splits. An image is read only if another split has one of its size. */
+/** Finds the groups of copies that span several splits. */
 export async function findDuplicatesAcrossSplits(dataset: ImageDataset, splitOf: SplitOf): Promise<DuplicateImage[][]> {
-  const splits = dataset.items.map(splitOf);
-  const spansSplits = (group: readonly number[]): boolean =>
-    group.some((index) => splits[index] !== splits[group[0] ?? 0]);
-  const bySize = new Map<string, number[]>();
-  splits.forEach((split, index) => {
-    if (split !== undefined) append(bySize, sizeKeyOf(dataset.locate(index)), index);
-  });
-  using reader = imageReader({});
-  const duplicates: DuplicateImage[][] = [];
-  for (const candidates of [...bySize.values()].filter(spansSplits)) {
-    const byHash = new Map<string, number[]>();
-    for (const index of candidates) {
-      // An image that cannot be read equals no other.
-      const stored = await reader.stored(dataset.locate(index)).catch(() => null);
-      const bytes = stored?.kind === 'pixels' ? stored.pixels.values : stored?.bytes;
-      if (bytes !== undefined) append(byHash, createHash('sha256').update(bytes).digest('base64'), index);
-    }
-    for (const group of [...byHash.values()].filter(spansSplits)) {
-      duplicates.push(group.map((index) => ({ id: dataset.items.at(index)?.id ?? '', split: splits[index] ?? '' })));
-    }
-  }
-  return duplicates;
+  const imagesOf = (index: number): DuplicateImage[] => {
+    const item = dataset.items.at(index) as Item;
+    const split = splitOf(item);
+    return split === undefined ? [] : [{ id: item.id, split }];
+  };
+  return (await copyGroups(dataset))
+    .map((group) => group.flatMap(imagesOf))
+    .filter((group) => group.some(({ split }) => split !== group[0]?.split));
 }
 
 /** Draws a row of images for each of some classes of every split, cropped and aligned as training sees them. */
@@ -154,15 +138,6 @@ function itemsBySplit(dataset: ImageDataset, splitOf: SplitOf): Map<string, Map<
     append(byClass, item.classIndex, index);
   });
   return new Map([...splits].sort(([a], [b]) => SPLIT_ORDER.indexOf(a) - SPLIT_ORDER.indexOf(b)));
-}
-
-/** Returns a key that identical images share and that needs no reading. Different regions of one file are different images. */
-function sizeKeyOf(location: ImageLocation): string {
-  if (location.kind === 'zip') return `${location.bytes} ${location.crc32}`;
-  if (location.kind === 'bytes') return String(location.bytes);
-  if (location.kind !== 'file') return '';
-  const size = statSync(systemPath(location.path), { throwIfNoEntry: false })?.size;
-  return `${size} ${(location.landmarks ?? location.box)?.join() ?? ''}`;
 }
 
 function append<Key>(groups: Map<Key, number[]>, key: Key, index: number): void {

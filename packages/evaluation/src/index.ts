@@ -77,3 +77,4 @@ export {
   type TemplateVerificationScores,
 } from './template-verification.ts';
 export { calibrateThreshold, calibrateThresholdOnPairs } from './threshold/calibrate-threshold.ts';
+export { type DoubtfulLabel, findWrongLabels } from './wrong-labels.ts';

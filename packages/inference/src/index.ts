@@ -15,3 +15,4 @@ export { openIndex } from './search/embedding-index.ts';
 export { resultLines } from './search/result-lines.ts';
 export { putInitialWeights } from './load-pretrained.ts';
 export { keepForSummary } from './summary/kept-embeddings.ts';
+export { checkLabels, type LabelCheck, type LabelCheckOptions } from './evaluate/check-labels.ts';

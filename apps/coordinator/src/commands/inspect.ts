@@ -1,12 +1,13 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { EXIT, UsageError } from '@circlet/common';
+import { UsageError } from '@circlet/common';
+import { phaseProgress } from '@circlet/common/progress';
 import {
   contactSheet,
   countTrainedClasses,
   defaultCacheDir,
-  findDuplicatesAcrossSplits,
   type ImageDataset,
+  type Item,
   type LabelFlags,
   labelOptionsOf,
   openDataset,
@@ -15,11 +16,15 @@ import {
   type SplitOf,
   summarizeSplits,
 } from '@circlet/data';
+import { copyGroups } from '@circlet/data/copies';
 import { DATA_KINDS } from '@circlet/recipe';
+import { TASK_THREADS } from '@circlet/worker/tasks';
 import type { Command } from '../cli/command.ts';
 import { oneOf, wholeNumber } from '../settings/parse-values.ts';
-import { KIND, LABEL_FLAGS, OUTSIDE_LINKS } from '../cli/shared-flags.ts';
-import { type Inspection, inspectionLines } from '../output/inspect-text.ts';
+import { DEVICE, KIND, LABEL_FLAGS, OUTSIDE_LINKS, PLUGIN } from '../cli/shared-flags.ts';
+import { taskCommand } from '../cli/task-command.ts';
+import { runTask } from '../operations/use-model.ts';
+import { differ, type Inspection, inspectionLines, wrongLabelLines } from '../output/inspect-text.ts';
 
 interface InspectFlags extends LabelFlags {
   readonly data?: string;
@@ -29,13 +34,18 @@ interface InspectFlags extends LabelFlags {
   readonly sheet?: string;
   readonly skipDuplicates?: boolean;
   readonly json?: boolean;
+  readonly model?: string;
+  readonly gallery?: string;
+  readonly plugin?: readonly string[];
+  readonly threads?: number;
+  readonly device?: string;
 }
 
 export const command: Command<InspectFlags> = {
   group: 'Prepare and examine',
   summary: 'Show how a data set is understood',
   description:
-    'Shows how a data set is understood, without training: its layout, splits and class sizes, the skipped files, the images that are in several splits, and a contact sheet.',
+    'Shows how a data set is understood, without training: its layout, splits and class sizes, the skipped files, the copies of images, and a contact sheet. With --model it also lists the images whose label is most likely wrong.',
   arguments: '[data]',
   flags: [
     { name: 'data', value: 'PATH', help: 'Data set to inspect, if it is not given as the argument' },
@@ -48,17 +58,36 @@ export const command: Command<InspectFlags> = {
       default: '2',
     },
     { name: 'sheet', value: 'FILE', help: 'JPEG file that receives the contact sheet; default: one in the cache' },
-    { name: 'skip-duplicates', help: 'Do not look for duplicates, which may read every image' },
+    { name: 'skip-duplicates', help: 'Do not look for copies, which decodes every image' },
+    { name: 'model', value: 'FILE', help: 'Model file or run with which to look for wrong labels' },
+    {
+      name: 'gallery',
+      value: 'FILE',
+      help: 'HTML file that receives the pictures of the wrong labels; default: one beside the contact sheet',
+    },
     { name: 'json', help: 'Print everything, with the size of each class, as one JSON object on the last line' },
+    PLUGIN,
+    TASK_THREADS,
+    DEVICE,
     ...LABEL_FLAGS,
   ],
-  examples: ['inspect photos', 'inspect products.csv --columns=label=sku --sheet=products.jpg'],
+  examples: [
+    'inspect photos',
+    'inspect photos --model=runs/latest',
+    'inspect products.csv --columns=label=sku --sheet=products.jpg',
+  ],
   run: inspect,
 };
 
 /** Runs `circlet inspect`. A contact sheet is a grid of sample images. @throws UsageError, DataError */
 async function inspect(flags: InspectFlags, [source = flags.data]: readonly string[]): Promise<number> {
   if (source === undefined) throw new UsageError('Name the data set to inspect, as in: circlet inspect photos');
+  const { model, gallery, plugin, threads, device } = flags;
+  if (gallery !== undefined && model === undefined) {
+    throw new UsageError(
+      '--gallery shows wrong labels, which takes a model. Add --model=runs/latest, or leave it out.',
+    );
+  }
   const kind = oneOf('--kind', flags.kind, DATA_KINDS);
   const unseenEvery = wholeNumber('--unseen-every', flags.unseenEvery, 0);
   const outsideLinks = flags.outsideLinks === true;
@@ -67,6 +96,13 @@ async function inspect(flags: InspectFlags, [source = flags.data]: readonly stri
   const { jpeg, ...sheet } = await contactSheet(dataset, splitOf);
   const sheetPath = resolve(flags.sheet ?? join(defaultCacheDir(), 'contact-sheets', `${dataset.fingerprint}.jpg`));
   writeSheet(sheetPath, jpeg);
+  const groups = flags.skipDuplicates === true ? null : await findGroups(dataset);
+  const copies = groups?.map((group) =>
+    group.map((index) => {
+      const item = dataset.items.at(index) as Item;
+      return { id: item.id, split: splitOf(item) ?? '', class: dataset.classes[item.classIndex] as string };
+    }),
+  );
   const inspection: Inspection = {
     name: dataset.name,
     layout: dataset.layout ?? null,
@@ -77,12 +113,30 @@ async function inspect(flags: InspectFlags, [source = flags.data]: readonly stri
     trainedClasses,
     skipped: dataset.skipped ?? [],
     caveats: dataset.caveats,
-    duplicates: flags.skipDuplicates === true ? null : await findDuplicatesAcrossSplits(dataset, splitOf),
+    duplicates: copies?.filter((group) => differ(group, 'split')) ?? null,
+    copies: copies ?? null,
     sheet: { path: sheetPath, ...sheet },
   };
   process.stdout.write(`${inspectionLines(inspection).join('\n')}\n`);
-  if (flags.json === true) process.stdout.write(`${JSON.stringify(inspection)}\n`);
-  return EXIT.OK;
+  return await taskCommand(async (context) => {
+    let wrongLabels = null;
+    if (model !== undefined) {
+      const classOf = (index = -1): number | undefined => dataset.items.at(index)?.classIndex;
+      const skipped = (groups ?? []).flatMap(([first, ...rest]) =>
+        rest.filter((copy) => classOf(copy) === classOf(first)),
+      );
+      const page = resolve(gallery ?? `${sheetPath.replace(/\.jpe?g$/i, '')}-labels.html`);
+      const data = { data: source, kind, outsideLinks, labels: flags, skipped };
+      wrongLabels = await runTask('check-labels', { ...data, model, page, plugin, threads, device }, context);
+      process.stdout.write(`\n${wrongLabelLines(wrongLabels).join('\n')}\n`);
+    }
+    if (flags.json === true) process.stdout.write(`${JSON.stringify({ ...inspection, wrongLabels })}\n`);
+  });
+}
+
+async function findGroups(dataset: ImageDataset): Promise<number[][]> {
+  using progress = phaseProgress(process.stderr, 'Looking for copies');
+  return await copyGroups(dataset, progress);
 }
 
 /**

@@ -1,5 +1,8 @@
-import { readable } from '@circlet/common';
+import { formatCount, readable } from '@circlet/common';
 import type { ContactSheet, DuplicateImage, SkippedFiles, SplitSummary } from '@circlet/data';
+import type { TaskResult } from '@circlet/worker/tasks';
+
+type Copy = DuplicateImage & { readonly class: string };
 
 /** What `circlet inspect` found out, which is also what `--json` prints. */
 export interface Inspection {
@@ -15,16 +18,19 @@ export interface Inspection {
   readonly skipped: readonly SkippedFiles[];
   /** Warnings that qualify any metric on the data, for example that images were skipped. */
   readonly caveats: readonly string[];
-  /** Groups of identical images in several splits, or null if they were not looked for. */
+  /** The groups of images that show one picture, or null if they were not looked for. */
+  readonly copies: readonly (readonly Copy[])[] | null;
+  /** Those of the groups that span several splits. */
   readonly duplicates: readonly (readonly DuplicateImage[])[] | null;
   /** The contact sheet: an image file with a row of sample images for each of some classes. */
   readonly sheet: Omit<ContactSheet, 'jpeg'> & { readonly path: string };
 }
 
 const MAX_EXAMPLES = 5;
+const MAX_WRONG_LABELS = 10;
 
 export function inspectionLines(inspection: Inspection): string[] {
-  const { name, layout, images, classes, cameras, splits, trainedClasses, caveats, duplicates, sheet } = inspection;
+  const { name, layout, images, classes, cameras, splits, trainedClasses, caveats, copies, sheet } = inspection;
   const warnings = [
     ...(classes < 2 ? ['There is only one class, so the data can be embedded but not trained or evaluated.'] : []),
     ...(trainedClasses > 0 ? [`${trainedClasses} evaluated classes are also trained, so they are not held out.`] : []),
@@ -44,7 +50,7 @@ export function inspectionLines(inspection: Inspection): string[] {
     ...splits.map(({ name: split, classSizes }) => `Smallest classes of ${split}: ${smallestOf(classSizes)}`),
     '',
     ...(warnings.length === 0 ? ['No file was skipped.'] : warnings),
-    ...(duplicates === null ? [] : duplicateLines(duplicates)),
+    ...(copies === null ? [] : copyLines(copies)),
     '',
     `Contact sheet: ${sheet.path}`,
     ...splits.map(({ name: split }) => {
@@ -54,11 +60,44 @@ export function inspectionLines(inspection: Inspection): string[] {
   ];
 }
 
-function duplicateLines(groups: readonly (readonly DuplicateImage[])[]): string[] {
-  if (groups.length === 0) return ['No image is a duplicate of one in another split.'];
+/** Returns whether the images of a group are in several splits or classes. */
+export function differ(group: readonly Copy[], key: 'split' | 'class'): boolean {
+  return group.some((image) => image[key] !== group[0]?.[key]);
+}
+
+function copyLines(groups: readonly (readonly Copy[])[]): string[] {
+  if (groups.length === 0) return ['No image is a copy of another.'];
+  const numCopies = groups.reduce((sum, { length }) => sum + length - 1, 0);
+  const kinds = [
+    ['in several splits', groups.filter((group) => differ(group, 'split'))],
+    ['in several classes, so a label may be wrong', groups.filter((group) => differ(group, 'class'))],
+    ['within one class and split', groups.filter((group) => !differ(group, 'split') && !differ(group, 'class'))],
+  ] as const;
   return [
-    `Images with a duplicate in another split, which can inflate the metrics: ${groups.length}`,
-    ...groups.slice(0, MAX_EXAMPLES).map((group) => `  ${someOf(group.map(({ id, split }) => `${id} (${split})`))}`),
+    `Exact, resized or re-encoded copies of other images: ${formatCount(numCopies)}. --json lists them all.`,
+    ...kinds
+      .filter(([, { length }]) => length > 0)
+      .flatMap(([where, some]) => [
+        `  Pictures with copies ${where}: ${formatCount(some.length)}`,
+        ...some
+          .slice(0, MAX_EXAMPLES)
+          .map((group) => `    ${someOf(group.map(({ id, split }) => `${id} (${split})`))}`),
+      ]),
+  ];
+}
+
+/** Lists the first of the images that look more like another class than like their own. */
+export function wrongLabelLines({ checked, images, page }: TaskResult<'check-labels'>): string[] {
+  if (images.length === 0)
+    return [`None of the ${formatCount(checked)} images looks more like another class than like its own.`];
+  return [
+    `${formatCount(images.length)} of ${formatCount(checked)} images look more like another class than like their own. Most likely wrong:`,
+    ...images.slice(0, MAX_WRONG_LABELS).map((image) => {
+      const own = `${image.class} (similarity ${image.ownSimilarity.toFixed(2)})`;
+      const suggested = `${image.suggestedClass} (${image.suggestedSimilarity.toFixed(2)})`;
+      return `  ${readable(`${image.id}: labelled ${own}, looks like ${suggested}`, 400)}`;
+    }),
+    `Pictures: ${page}`,
   ];
 }
 

@@ -87,7 +87,7 @@ export function textReporter(options: TextReporterOptions): Reporter {
       workers = current;
       if (isLive) {
         if (display.isDue(LIVE_INTERVAL_MS)) draw();
-      } else if (workers.length > 0) {
+      } else if (latest === null ? workers.length > 0 : workers.some(isInLongPhase)) {
         logSlowPhase();
       }
     },

@@ -35,7 +35,9 @@ export function workerLines(
 
 /** Counts the workers by activity, the most common first, with the progress of the slowest one that reports any. */
 export function phaseSummary(workers: readonly WorkerFacts[]): string {
-  const [slowest] = workers.filter(isInLongPhase).sort((a, b) => a.shareDone - b.shareDone);
+  const [slowest] = workers
+    .filter((worker) => worker.shareDone > 0 && !isLost(worker))
+    .sort((a, b) => a.shareDone - b.shareDone);
   const counts = new Map<string, number>();
   for (const worker of workers) counts.set(phaseOf(worker), (counts.get(phaseOf(worker)) ?? 0) + 1);
   return [...counts]
@@ -45,9 +47,9 @@ export function phaseSummary(workers: readonly WorkerFacts[]): string {
     .concat(slowest === undefined ? '' : phaseProgress(slowest));
 }
 
-/** Only phases that may take minutes, such as an evaluation, report how much of them is done. */
+/** An evaluation may take minutes, and so may any phase that reports how much of it is done. */
 export function isInLongPhase(worker: WorkerFacts): boolean {
-  return worker.shareDone > 0 && !isLost(worker);
+  return (worker.shareDone > 0 || worker.phase === 'evaluation') && !isLost(worker);
 }
 
 function cellsOf(worker: WorkerFacts): string[] {

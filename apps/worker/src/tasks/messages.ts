@@ -2,6 +2,7 @@
 // and gets progress events and then a result or an error back. Lines for people go to the standard output.
 import type { Threshold } from '@circlet/common/threshold';
 import type { LabelFlags } from '@circlet/data';
+import type { LabelCheck, LabelCheckOptions } from '@circlet/inference';
 import type { ApiOptions } from '@circlet/inference/api';
 import type { CompareFlags, Comparison } from '@circlet/inference/compare';
 import type { EmbedFlags, EmbedProgress, EmbedResult } from '@circlet/inference/embed';
@@ -45,6 +46,7 @@ interface Tasks {
   /** Keeps a model loaded, and answers each {@link ModelMessage} with a {@link ModelReply}. */
   model: { options: Omit<ResidentModelOptions, 'onBatch'>; result: void };
   trial: { options: TrialOptions; result: TrialResult };
+  'check-labels': { options: LabelCheckOptions; result: LabelCheck };
   summarise: { options: Omit<SummariseOptions, 'print'>; result: void };
   'gradient-maps': { options: Omit<GradientMapOptions, 'print'>; result: void };
 }

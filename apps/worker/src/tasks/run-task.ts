@@ -27,6 +27,7 @@ const TASKS: { [Name in TaskName]: Task<Name> } = {
   api: async (options) => (await import('@circlet/inference/api')).serveApi(options, { print, stream }),
   model: async (options) => (await import('./answer-calls.ts')).answerCalls(options),
   trial: async (options) => (await import('../selection/trial.ts')).runTrial(options),
+  'check-labels': async (options) => (await import('@circlet/inference')).checkLabels(options, stream),
   summarise: async (options) => (await import('@circlet/inference/summary')).summarise({ ...options, print }),
   'gradient-maps': async (options) =>
     (await import('@circlet/inference/gradient-maps')).gradientMaps({ ...options, print }),

@@ -19,6 +19,8 @@ export interface DistinctImages {
   readonly leftOut: ReadonlySet<number>;
   /** This is null for a published benchmark, which is scored as its protocol says. */
   readonly copies: CopyCounts | null;
+  /** Whether copies of training images are scored, because too few other images are left. */
+  readonly hasTrainedImages: boolean;
   /** This says what was left out, as a sentence without its period. It is null if there are no copies. */
   readonly note: string | null;
 }
@@ -35,7 +37,7 @@ export interface DistinctOptions extends DecodingOptions {
  * keeps the first image, or the query if there is one. It keeps none of a picture that the model was trained on.
  */
 export async function distinctImages(dataset: ImageDataset, options: DistinctOptions = {}): Promise<DistinctImages> {
-  if (isBenchmark(dataset)) return { leftOut: new Set(), copies: null, note: null };
+  if (isBenchmark(dataset)) return { leftOut: new Set(), copies: null, hasTrainedImages: false, note: null };
   const items = options.items ?? Int32Array.from(dataset.items.keys());
   const images =
     items.length === dataset.items.length
@@ -63,7 +65,8 @@ export async function distinctImages(dataset: ImageDataset, options: DistinctOpt
     if (kept !== at || (original < 0 && canLeaveOutTrained)) leftOut.add(items[at] as number);
   });
   const copies = { ...counts, leftOut: leftOut.size };
-  return { leftOut, copies, note: noteOf(copies, items.length, canLeaveOutTrained) };
+  const hasTrainedImages = counts.ofTrainingImages > 0 && !canLeaveOutTrained;
+  return { leftOut, copies, hasTrainedImages, note: noteOf(copies, items.length, hasTrainedImages) };
 }
 
 /** A prepared set does not record its source's format, but it decodes a benchmark's images as the reference code does. */
@@ -71,10 +74,10 @@ function isBenchmark(dataset: ImageDataset): boolean {
   return dataset.isBenchmark === true || (dataset.items.length > 0 && dataset.locate(0).decoding === 'reference');
 }
 
-function noteOf(copies: CopyCounts, numImages: number, canLeaveOutTrained: boolean): string | null {
+function noteOf(copies: CopyCounts, numImages: number, hasTrainedImages: boolean): string | null {
   const { withinClass, acrossClasses, ofTrainingImages, leftOut } = copies;
   const ofAll = (count: number): string => `${formatCount(count)} of the ${formatCount(numImages)} evaluated images`;
-  if (ofTrainingImages > 0 && !canLeaveOutTrained) {
+  if (hasTrainedImages) {
     return `${ofAll(ofTrainingImages)} are copies of training images, and too few others are left to score, so these scores are inflated. Evaluate on new images`;
   }
   if (leftOut === 0) return null;

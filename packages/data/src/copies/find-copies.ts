@@ -76,6 +76,17 @@ export async function findCopies(images: Images, options: CopyOptions = {}): Pro
     .map((original) => original - numEarlier);
 }
 
+/** Returns the groups of images that show one picture, by their indices. */
+export async function copyGroups(images: Images, options?: DecodingOptions): Promise<number[][]> {
+  const groups = new Map<number, number[]>();
+  (await findCopies(images, options)).forEach((original, index) => {
+    if (original === index) return;
+    if (!groups.has(original)) groups.set(original, [original]);
+    groups.get(original)?.push(index);
+  });
+  return [...groups.values()];
+}
+
 /**
  * Returns whether some 2×2 pixels of `square` lie outside the range of the nearby pixels of `other` by more than `limit`
  * on average. Blurring and small shifts stay inside that range, but another letter or other eyes do not.

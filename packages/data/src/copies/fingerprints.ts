@@ -14,6 +14,7 @@ const RESIZE = { averagesAreas: true, isPreview: true };
 export const GREY_BYTES = 256;
 export const CHECKSUM_OFFSET = 304;
 export const FINGERPRINT_BYTES = 308;
+const LUMA = [0.299, 0.587, 0.114];
 
 /** This many images are decoded at a time. */
 const BLOCK = 128;
@@ -94,17 +95,16 @@ export async function forEachSquare(
 
 function fingerprintOf(square: Uint8Array): Uint8Array {
   const means = new Float32Array(CHECKSUM_OFFSET);
-  const add = (at: number, value: number): void => void (means[at] = (means[at] as number) + value);
-  for (let y = 0, at = 0; y < SIDE; y++) {
-    for (let x = 0; x < SIDE; x++) {
-      const red = square[at++] as number;
-      const green = square[at++] as number;
-      const blue = square[at++] as number;
-      add(16 * (y >> 2) + (x >> 2), (0.299 * red + 0.587 * green + 0.114 * blue) / 16);
-      const cell = GREY_BYTES + 3 * (4 * (y >> 4) + (x >> 4));
-      add(cell, red / 256);
-      add(cell + 1, green / 256);
-      add(cell + 2, blue / 256);
+  for (let cell = 0; cell < GREY_BYTES; cell++) {
+    const [row, column] = [cell >> 4, cell & 15];
+    for (let channel = 0; channel < 3; channel++) {
+      let sum = 0;
+      for (let y = 4 * row; y < 4 * row + 4; y++) {
+        for (let x = 4 * column; x < 4 * column + 4; x++) sum += square[3 * (y * SIDE + x) + channel] as number;
+      }
+      const coarse = GREY_BYTES + 3 * (4 * (row >> 2) + (column >> 2)) + channel;
+      means[cell] = (means[cell] as number) + ((LUMA[channel] as number) * sum) / 16;
+      means[coarse] = (means[coarse] as number) + sum / 256;
     }
   }
   const fingerprint = Buffer.alloc(FINGERPRINT_BYTES);

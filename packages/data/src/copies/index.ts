@@ -1,6 +1,6 @@
 // These functions find exact, resized and re-encoded copies of images, without a model.
 export { type CopyCounts, type DistinctImages, distinctImages } from './distinct-images.ts';
-export { findCopies } from './find-copies.ts';
+export { copyGroups, findCopies } from './find-copies.ts';
 export {
   type DecodingOptions,
   FINGERPRINT_BYTES,

@@ -1,7 +1,9 @@
 import { resolve } from 'node:path';
 import type { ProgressStream } from '@circlet/common';
-import { thresholdLines } from '@circlet/common/threshold';
+import { phaseProgress } from '@circlet/common/progress';
+import { thresholdLines, unfitWarning } from '@circlet/common/threshold';
 import { imageLoader } from '@circlet/data';
+import { type CopyCounts, distinctImages } from '@circlet/data/copies';
 import type { ReRanking, RocCurve } from '@circlet/evaluation';
 import { locateTensorflow } from '@circlet/tensorflow';
 import { shapeOf } from '@circlet/training/loader';
@@ -38,7 +40,7 @@ export interface EvaluateOptions extends DataSelection, DistractorOptions, Preci
   readonly json?: boolean;
   readonly threads?: number | undefined;
   readonly print: (line: string) => void;
-  /** Shows the progress if it is a terminal. */
+  /** Shows the progress: as one line in a terminal, and as a line every ten seconds elsewhere. */
   readonly terminal: ProgressStream;
   readonly onProgress: (progress: EmbedProgress) => void;
 }
@@ -53,6 +55,8 @@ export interface Evaluation {
   readonly trainedClasses: number;
   /** The number of corrupt images that were skipped. */
   readonly skipped: number;
+  /** The numbers of copies among the images. It is null for published benchmarks and listed pairs, which score them. */
+  readonly copies: CopyCounts | null;
   readonly [metric: string]: unknown;
 }
 
@@ -76,16 +80,26 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
   });
   const { directory } = locateTensorflow();
   await using fullDataset = await openEvaluationData(source, recipe, options);
-  const { dataset, notes, statusOf } = await selectImages(fullDataset, source, model, options);
+  const { dataset, notes, statusOf, trainedImages } = await selectImages(fullDataset, source, model, options);
   // The protocol gives the images to embed first (`items`), how many more `score` embeds itself (`numFurther`), and the
   // pairs that a threshold can be calibrated on (`calibration`). Shapes: N = images, D = embedding dimension.
-  const { items, numFurther = 0, calibration, score } = protocol(dataset);
-  const status = await statusOf(items);
+  const { items: listed, numFurther = 0, calibration, score } = protocol(dataset);
+  const status = await statusOf(listed);
   const calibrates = options.saveThreshold === true;
   if (calibrates)
     assertCalibratable(model.path, { flip, isOfImages: calibration !== undefined, status, includeTrained });
   // An unwritable file is reported now, before hours of embedding.
   if (options.curve !== undefined) writeCurve(options.curve, undefined);
+  const distinct =
+    calibration === 'labels'
+      ? await inPhase(options.terminal, 'Looking for copies', async (onShare) =>
+          distinctImages(dataset, { items: listed, trained: includeTrained ? [] : await trainedImages(), onShare }),
+        )
+      : null;
+  if (distinct?.note != null) print(`${distinct.note}.`);
+  const copies = distinct?.copies ?? null;
+  const heldOut = distinct?.hasTrainedImages === true ? false : status.heldOut;
+  const items = listed.filter((item) => distinct?.leftOut.has(item) !== true);
   const tensors = await readEmbeddingTensors(model.path);
   await using trainer = await loadModel(model, tensors, { directory, threads });
   const shape = shapeOf(recipe);
@@ -108,7 +122,7 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
           const numDone = numEmbedded + Math.round(share * wanted.length);
           const done = { numDone, numImages, numBefore: 0, numBroken: loader.skipped.length };
           options.onProgress(done);
-          if (options.terminal.isTTY) progress.update(done);
+          progress.update(done);
         },
       },
     );
@@ -117,29 +131,34 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
     return embedded;
   };
   const { embeddings_ND, items_N } = await embed(items);
-  const scored = await score({
-    ...{ embeddings_ND, items_N, dimension, dataset, embed },
-    // This is a getter because hashing all weights takes a second, and few protocols need the hash.
-    get model() {
-      return `${modelHash(recipe, tensors)}${flip ? ' with mirror images' : ''}`;
-    },
-  });
+  const scored = await inPhase(options.terminal, 'Comparing the embeddings', (onShare) =>
+    score({
+      ...{ embeddings_ND, items_N, dimension, dataset, embed, onShare },
+      // This is a getter because hashing all weights takes a second, and few protocols need the hash.
+      get model() {
+        return `${modelHash(recipe, tensors)}${flip ? ' with mirror images' : ''}`;
+      },
+    }),
+  );
   // `numBrokenElsewhere` counts the corrupt images that other processes skipped in a distributed evaluation.
   const { curve, perClass: _perClass, numBrokenElsewhere = 0, ...scores } = scored;
   const embedding = flip ? 'of the image plus that of its mirror image' : 'of the image alone';
-  const named = { ...scores, conventions: { ...scores.conventions, embedding } };
+  const copyRule =
+    copies === null ? "scored like other images, as the benchmark's or list's protocol says" : 'left out';
+  const named = { ...scores, conventions: { ...scores.conventions, embedding, copies: copyRule } };
   if (options.curve !== undefined) writeCurve(options.curve, curve as RocCurve | undefined);
   const subject = {
     model: resolve(model.path),
     data: dataset.name,
     images: items_N.length,
     classes: new Set(labelsOf(dataset, items)).size,
-    heldOut: status.heldOut,
+    heldOut,
     trainedClasses: status.trainedClasses,
     skipped: loader.skipped.length + (numBrokenElsewhere as number),
+    copies,
   };
   print(
-    `${subject.images} images of ${subject.classes}${status.heldOut === true && status.isOwnData ? ' held-out' : ''} classes in ${fullDataset.name}`,
+    `${subject.images} images of ${subject.classes}${heldOut === true && status.isOwnData ? ' held-out' : ''} classes in ${fullDataset.name}`,
   );
   notes.forEach((note) => print(note));
   if (status.warning !== null) print(status.warning);
@@ -147,12 +166,24 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
   if (subject.skipped > 0) print(`${subject.skipped} corrupt images were skipped`);
   scoreLines({ ...scored, conventions: named.conventions }).forEach((line) => print(line));
   const pairs = calibration === 'labels' ? undefined : calibration;
-  const evaluated = { dataset, embeddings_ND, items_N, dimension, pairs, status };
+  const evaluated = { dataset, embeddings_ND, items_N, dimension, pairs, status: { ...status, heldOut } };
   const savedThreshold = calibrates ? await saveThreshold(model.path, evaluated) : undefined;
   if (savedThreshold !== undefined) {
     [...thresholdLines(savedThreshold), `The threshold is stored in ${model.path}`].forEach((line) => print(line));
   }
-  const evaluation = { ...subject, ...named, savedThreshold };
+  const rate = savedThreshold === undefined && 'equalErrorRate' in scored ? (scored.equalErrorRate as number) : 0;
+  const warning = unfitWarning({ falseAcceptRate: rate, falseRejectRate: rate });
+  if (warning !== null) print(warning);
+  const evaluation = { ...subject, ...named, savedThreshold, ...(warning !== null && { warning }) };
   if (options.json === true) print(JSON.stringify(evaluation));
   return evaluation;
+}
+
+async function inPhase<T>(
+  terminal: ProgressStream,
+  title: string,
+  run: (onShare: (share: number) => void) => Promise<T>,
+): Promise<T> {
+  using progress = phaseProgress(terminal, title);
+  return await run(progress.onShare);
 }

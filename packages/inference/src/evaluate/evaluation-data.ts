@@ -23,6 +23,7 @@ import { trainingRecordOf } from '@circlet/training/record';
 import { dataKind } from '../embed/open-images.ts';
 import type { FoundModel } from '../open-model.ts';
 import { type HeldOutStatus, heldOutStatus } from './held-out-status.ts';
+import { trainedImagesAtHand } from './trained-images.ts';
 
 /** The flags that decide which images are evaluated, and with which labels. */
 export interface DataSelection {
@@ -46,6 +47,8 @@ export interface SelectedImages {
   readonly notes: readonly string[];
   /** Says whether those of its images that a protocol scores are held out. */
   readonly statusOf: (items: Int32Array) => Promise<HeldOutStatus>;
+  /** Finds the training images that can still be read. */
+  readonly trainedImages: () => Promise<ImageDataset[]>;
 }
 
 const LABEL_KEYS = ['layout', 'classLevel', 'unknownLabels', 'namePattern', 'columns'] as const;
@@ -93,6 +96,7 @@ export async function selectImages(
     dataset,
     notes,
     statusOf: (items) => heldOutStatus(dataset, items, { record, overlap, isTrainingSource }),
+    trainedImages: () => trainedImagesAtHand(record, model.recipe, whole, isTrainingSource),
   });
   if (parts.length > 0) {
     const isEvaluated = ({ part }: Item): boolean => part !== undefined && parts.includes(part);

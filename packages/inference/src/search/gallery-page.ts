@@ -3,6 +3,7 @@ import type { Neighbour, SearchResult } from './search-queries.ts';
 import { THUMBNAIL_PIXELS } from './thumbnails.ts';
 
 export interface GalleryPage {
+  readonly title?: string;
   readonly results: readonly SearchResult[];
   /** The thumbnails as data URLs, by their images' indices in the data sets. */
   readonly queryPictures: ReadonlyMap<number, string>;
@@ -12,7 +13,8 @@ export interface GalleryPage {
 }
 
 /** Returns a self-contained HTML page of the results. It makes no requests and escapes every name. */
-export function galleryPage({ results, queryPictures, indexPictures, facts }: GalleryPage): string {
+export function galleryPage(page: GalleryPage): string {
+  const { title = 'Nearest neighbours', results, queryPictures, indexPictures, facts } = page;
   const sections = results.map(({ query, neighbours }, position) => {
     const rows = neighbours.map((neighbour) => `<li>${neighbourFigure(neighbour, indexPictures)}</li>`);
     return `<section aria-labelledby="q${position}">
@@ -30,12 +32,12 @@ export function galleryPage({ results, queryPictures, indexPictures, facts }: Ga
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <meta name="color-scheme" content="light dark">
 <meta http-equiv="Content-Security-Policy" content="default-src 'none'; img-src data:; style-src 'unsafe-inline'">
-<title>Nearest neighbours</title>
+<title>${escaped(title)}</title>
 <style>${STYLE}</style>
 </head>
 <body>
 <header>
-<h1>Nearest neighbours</h1>
+<h1>${escaped(title)}</h1>
 ${facts.map((fact) => `<p>${escaped(fact)}</p>`).join('\n')}
 </header>
 <main>

@@ -34,7 +34,10 @@ export function scoresSection(runs: readonly RunFacts[]): Markup {
         ? []
         : { name: runs.length === 1 ? 'pretrained' : `${name}, pretrained`, scores, margins: margins?.pretrained },
     ),
-    ...rawPixelsOf(runs),
+    ...rawPixelsOf(runs).map((column) => ({
+      ...column,
+      margins: runs.find(({ rawPixels }) => rawPixels === column.scores)?.margins?.rawPixels,
+    })),
   ];
   const keys = [...new Set(columns.flatMap(({ scores }) => Object.keys(scores ?? {})))];
   if (keys.length === 0) {

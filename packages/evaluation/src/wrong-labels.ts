@@ -1,0 +1,55 @@
+import { assertOnePerEmbedding, type LabelledEmbeddings, positionsByLabel, unitEmbeddings } from './embeddings.ts';
+import { type BlockOptions, forEachQuery } from './similarity.ts';
+
+// Shapes: C = classes, D = dimensions.
+
+/** An embedding that is nearer to another class than to its own. */
+export interface DoubtfulLabel {
+  readonly row: number;
+  /** The label of the nearest other class. */
+  readonly suggestedLabel: number;
+  /** The cosine to the centroid of the other embeddings of its own class. */
+  readonly ownSimilarity: number;
+  /** The cosine to the centroid of the suggested class. */
+  readonly suggestedSimilarity: number;
+}
+
+/**
+ * Finds the embeddings whose label is most likely wrong, the most doubtful first. It compares each with every class's
+ * centroid, so its time grows with embeddings × classes. An embedding that is alone in its class is not judged.
+ *
+ * @example
+ * await findWrongLabels({ embeddings, dimension, labels }); // => []
+ */
+export async function findWrongLabels(options: LabelledEmbeddings & BlockOptions): Promise<DoubtfulLabel[]> {
+  const { dimension, labels } = options;
+  const unit = unitEmbeddings(options.embeddings, dimension);
+  assertOnePerEmbedding(labels, unit.count, 'labels');
+  const classes = [...positionsByLabel(labels)];
+  const sums_CD = new Float32Array(classes.length * dimension);
+  const classOfRow = new Int32Array(unit.count);
+  const lengths_C = classes.map(([, rows], index) => {
+    const sum_D = sums_CD.subarray(index * dimension, (index + 1) * dimension);
+    for (const row of rows) {
+      classOfRow[row] = index;
+      sum_D.forEach((sum, d) => (sum_D[d] = sum + (unit.values[row * dimension + d] as number)));
+    }
+    return Math.hypot(...sum_D);
+  });
+  const doubtful: DoubtfulLabel[] = [];
+  await forEachQuery(unit, unitEmbeddings(sums_CD, dimension), options, (row, cosines_C) => {
+    const own = classOfRow[row] as number;
+    if (classes[own]?.[1].length === 1) return;
+    // With the class's sum s, the centroid without the unit vector x points along s − x.
+    const length = lengths_C[own] as number;
+    const product = (cosines_C[own] as number) * length;
+    const ownSimilarity = (product - 1) / Math.sqrt(length ** 2 - 2 * product + 1);
+    let [nearest, suggestedSimilarity] = [own, ownSimilarity];
+    cosines_C.forEach((cosine, index) => {
+      if (index !== own && cosine > suggestedSimilarity) [nearest, suggestedSimilarity] = [index, cosine];
+    });
+    if (nearest === own) return;
+    doubtful.push({ row, suggestedLabel: classes[nearest]?.[0] as number, ownSimilarity, suggestedSimilarity });
+  });
+  return doubtful.sort((a, b) => b.suggestedSimilarity - b.ownSimilarity - (a.suggestedSimilarity - a.ownSimilarity));
+}
