@@ -65,6 +65,11 @@ describe('findCopies', () => {
     expect(await copyGroups(dataset)).toEqual([[0, 1, 2, 3, 4, 5]]);
   });
 
+  it('finds no copies where every image is unreadable', async () => {
+    await using folder = await tree(['a/1.png', 'a/2.png', 'b/1.png']);
+    expect(await copyGroups(await openDataset(folder.path))).toEqual([]);
+  });
+
   it('recognizes copies by stored fingerprints alone', async () => {
     const files = { 'old/a/1.ppm': blocks(1), 'new/b/1.ppm': blocks(2), 'new/b/2.ppm': blocks(1, 0, 48) };
     await using folder = await tree([], files);

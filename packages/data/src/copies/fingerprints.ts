@@ -2,7 +2,7 @@
 import { crc32 } from 'node:zlib';
 import type { Item } from '../contract.ts';
 import { type ImageDataset, imageDataset } from '../core/image-dataset.ts';
-import { itemTable } from '../core/item-table.ts';
+import { itemTable, lazyItem } from '../core/item-table.ts';
 import { decodeImage } from '../image/decode.ts';
 import { imageLoader } from '../loader/image-loader.ts';
 
@@ -28,6 +28,11 @@ export interface DecodingOptions {
 }
 
 export type Images = Pick<ImageDataset, 'items' | 'locate'>;
+
+const BLANK: Images = {
+  items: [{ id: 'blank', classIndex: 0 }],
+  locate: () => ({ kind: 'memory', path: 'blank', contents: Buffer.from('P5 1 1 255\n\0') }),
+};
 
 const remembered = new WeakMap<Images, Uint8Array>();
 
@@ -65,9 +70,10 @@ export async function forEachSquare(
 ): Promise<void> {
   const { length } = images.items;
   if (length === 0) return;
-  // The loader draws a substitute for an unreadable image from its class, and here all images are of one class.
-  const items = itemTable(length, (index) => ({ id: (images.items.at(index) as Item).id, classIndex: 0 }));
-  const dataset = imageDataset({ name: '', classes: [''], notes: [], fingerprint: '', items, locate: images.locate });
+  // The loader draws a substitute for an unreadable image, so blank images are appended, of which it always finds one.
+  const padded = gatherImages(2 * length, (index) => (index < length ? [images, index] : [BLANK, 0]));
+  const items = itemTable(2 * length, (index) => lazyItem(() => padded.items.at(index)?.id ?? '', { classIndex: 0 }));
+  const dataset = imageDataset({ ...padded, name: '', classes: [''], notes: [], fingerprint: '', items });
   await using loader = imageLoader(dataset, {
     shape: SQUARE,
     resize: RESIZE,

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { DataError, type ImageDataset, openDataset, subset } from '@circlet/data';
 import { findTrainedImages, type TrainingRecord } from '@circlet/data/record';
-import { PluginError } from '@circlet/plugins';
+import { isPluginError } from '@circlet/plugins';
 import type { Recipe } from '@circlet/recipe';
 import { datasetOptionsOf } from '@circlet/training/loader';
 
@@ -23,7 +23,7 @@ export async function trainedImagesAtHand(
       datasets.push(await openDataset(data.source, datasetOptionsOf(data)));
     } catch (error) {
       // The folder may hold something else by now.
-      if (!(error instanceof DataError || error instanceof PluginError)) throw error;
+      if (!(error instanceof DataError || isPluginError(error))) throw error;
     }
   }
   const trainedOf = async (images: ImageDataset): Promise<ImageDataset> => {
