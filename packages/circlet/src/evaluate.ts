@@ -17,6 +17,8 @@ export interface EvaluateOptions extends ModelOptions {
   readonly saveThreshold?: boolean;
   /** Also scores the classes that the model was trained on, and lets their threshold replace a stored one. */
   readonly includeTrained?: boolean;
+  /** Scores copies of images too, as the protocols of published benchmarks do. */
+  readonly keepCopies?: boolean;
 }
 
 /** The object that `circlet evaluate --json` prints. Its metrics depend on the protocol, and are fractions. */

@@ -27,7 +27,7 @@ beforeAll(async () => {
   writeFileSync(at('dirty/class-07/of-class-5.pgm'), enlarged(5, 1));
   writeFileSync(at('dirty/class-09/trained.pgm'), enlarged(2, 3));
   const flags = [`--recipe=${place.recipe({ steps: 2 })}`, '--data=dirty', '--run-dir=run', '--workers=1'];
-  ({ stdout: summary } = await run(place, ['launch', ...flags, '--threads=1']));
+  summary = await run(place, ['launch', ...flags, '--threads=1']);
 });
 afterAll(() => place[Symbol.dispose]());
 

@@ -201,6 +201,7 @@ export const EVALUATE_FLAGS: readonly Flag[] = [
     name: 'save-threshold',
     help: 'Calibrate the threshold for “same or different” on these images or pairs, and store it in the model file',
   },
+  { name: 'keep-copies', help: 'Score copies of images too, as the protocols of published benchmarks do' },
   {
     name: 'include-trained',
     help: 'Also score the classes that the model was trained on, and let their threshold replace a stored one',

@@ -36,6 +36,8 @@ export interface EvaluateOptions extends DataSelection, DistractorOptions, Preci
   readonly curve?: string | undefined;
   /** Calibrates the similarity above which two images count as a match, and stores it in the model. */
   readonly saveThreshold?: boolean;
+  /** Scores copies of images too. */
+  readonly keepCopies?: boolean;
   /** Prints the result as JSON on the last line. */
   readonly json?: boolean;
   readonly threads?: number | undefined;
@@ -55,7 +57,7 @@ export interface Evaluation {
   readonly trainedClasses: number;
   /** The number of corrupt images that were skipped. */
   readonly skipped: number;
-  /** The numbers of copies among the images. It is null for published benchmarks and listed pairs, which score them. */
+  /** The numbers of copies among the images. It is null where they are scored, as in published benchmarks. */
   readonly copies: CopyCounts | null;
   readonly [metric: string]: unknown;
 }
@@ -91,7 +93,7 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
   // An unwritable file is reported now, before hours of embedding.
   if (options.curve !== undefined) writeCurve(options.curve, undefined);
   const distinct =
-    calibration === 'labels'
+    calibration === 'labels' && options.keepCopies !== true
       ? await inPhase(options.terminal, 'Looking for copies', async (onShare) =>
           distinctImages(dataset, { items: listed, trained: includeTrained ? [] : await trainedImages(), onShare }),
         )
@@ -143,8 +145,7 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
   // `numBrokenElsewhere` counts the corrupt images that other processes skipped in a distributed evaluation.
   const { curve, perClass: _perClass, numBrokenElsewhere = 0, ...scores } = scored;
   const embedding = flip ? 'of the image plus that of its mirror image' : 'of the image alone';
-  const copyRule =
-    copies === null ? "scored like other images, as the benchmark's or list's protocol says" : 'left out';
+  const copyRule = copies === null ? 'not looked for, and scored like other images' : 'left out';
   const named = { ...scores, conventions: { ...scores.conventions, embedding, copies: copyRule } };
   if (options.curve !== undefined) writeCurve(options.curve, curve as RocCurve | undefined);
   const subject = {
