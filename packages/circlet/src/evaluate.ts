@@ -31,6 +31,10 @@ export interface EvaluateResult {
   readonly trainedClasses: number;
   /** The number of corrupt images that were skipped. */
   readonly skipped: number;
+  /** The numbers of copies among the images. It is null where they are scored, as in published benchmarks. */
+  readonly copies: Readonly<Record<'withinClass' | 'acrossClasses' | 'ofTrainingImages' | 'leftOut', number>> | null;
+  /** The half-width of each metric's 95% confidence interval over classes, by the metric's name. */
+  readonly margins?: Readonly<Record<string, number>>;
   readonly recallAt1?: number;
   readonly map?: number;
   readonly mapAtR?: number;

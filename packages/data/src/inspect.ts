@@ -87,7 +87,7 @@ export async function contactSheet(dataset: ImageDataset, splitOf: SplitOf): Pro
   const tileBytes = TILE.height * TILE.width * TILE.channels;
   const tiles = new Uint8Array(rows.length * columns * tileBytes).fill(255);
   const corrupt: { id: string; reason: string }[] = [];
-  using reader = imageReader({});
+  using reader = imageReader({ isPreview: true });
   for (const [row, { items }] of rows.entries()) {
     for (const [column, index] of items.entries()) {
       try {

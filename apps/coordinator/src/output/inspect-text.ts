@@ -35,7 +35,7 @@ export function inspectionLines(inspection: Inspection): string[] {
     ...(classes < 2 ? ['There is only one class, so the data can be embedded but not trained or evaluated.'] : []),
     ...(trainedClasses > 0 ? [`${trainedClasses} evaluated classes are also trained, so they are not held out.`] : []),
     ...caveats,
-    ...sheet.corrupt.slice(0, MAX_EXAMPLES).map(({ id, reason }) => readable(`corrupt image ${id}: ${reason}`, 300)),
+    ...sheet.corrupt.slice(0, MAX_EXAMPLES).map(({ id, reason }) => readable(`unreadable image ${id}: ${reason}`, 300)),
   ];
   return [
     `${readable(name, 200)}: ${images} images of ${classes} classes`,

@@ -40,7 +40,7 @@ export async function distinctImages(dataset: ImageDataset, options: DistinctOpt
   if (isBenchmark(dataset)) return { leftOut: new Set(), copies: null, hasTrainedImages: false, note: null };
   const items = options.items ?? Int32Array.from(dataset.items.keys());
   const images =
-    items.length === dataset.items.length
+    items.length === dataset.items.length && items.every((item, at) => item === at)
       ? dataset
       : gatherImages(items.length, (at) => [dataset, items[at] as number]);
   const originals = await findCopies(images, { ...options, earlier: options.trained });

@@ -1,4 +1,5 @@
-// A fingerprint is a tiny thumbnail that resizing and re-encoding barely change. Shapes: N = images, F = its bytes.
+// A fingerprint is a tiny thumbnail that resizing and re-encoding barely change. Training records and indexes store
+// fingerprints, so their form must not change. Shapes: N = images, F = bytes of a fingerprint.
 import { crc32 } from 'node:zlib';
 import type { Item } from '../contract.ts';
 import { type ImageDataset, imageDataset } from '../core/image-dataset.ts';

@@ -55,7 +55,7 @@ export interface Evaluation {
   /** Whether the model was trained on none of these classes. It is null if that is unknown. */
   readonly heldOut: boolean | null;
   readonly trainedClasses: number;
-  /** The number of corrupt images that were skipped. */
+  /** The number of unreadable images that were skipped. */
   readonly skipped: number;
   /** The numbers of copies among the images. It is null where they are scored, as in published benchmarks. */
   readonly copies: CopyCounts | null;
@@ -142,7 +142,7 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
       },
     }),
   );
-  // `numBrokenElsewhere` counts the corrupt images that other processes skipped in a distributed evaluation.
+  // `numBrokenElsewhere` counts the unreadable images that other processes skipped in a distributed evaluation.
   const { curve, perClass: _perClass, numBrokenElsewhere = 0, ...scores } = scored;
   const embedding = flip ? 'of the image plus that of its mirror image' : 'of the image alone';
   const copyRule = copies === null ? 'not looked for, and scored like other images' : 'left out';
@@ -164,7 +164,7 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
   notes.forEach((note) => print(note));
   if (status.warning !== null) print(status.warning);
   fullDataset.caveats.forEach((caveat) => print(caveat));
-  if (subject.skipped > 0) print(`${subject.skipped} corrupt images were skipped`);
+  if (subject.skipped > 0) print(`${subject.skipped} unreadable images were skipped`);
   scoreLines({ ...scored, conventions: named.conventions }).forEach((line) => print(line));
   const pairs = calibration === 'labels' ? undefined : calibration;
   const evaluated = { dataset, embeddings_ND, items_N, dimension, pairs, status: { ...status, heldOut } };
