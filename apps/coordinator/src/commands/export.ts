@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { missingThresholdHint, readModelThreshold } from '@circlet/checkpoint';
 import { CIRCLET_VERSION, EXIT, UsageError } from '@circlet/common';
-import { thresholdMetadata } from '@circlet/common/threshold';
+import { thresholdMetadata, unfitWarning } from '@circlet/common/threshold';
 import { colourFile } from '@circlet/dashboard';
 import { usePlugins } from '@circlet/plugins';
 import { formatRecipe, isBuiltIn, mustBeDefined } from '@circlet/recipe';
@@ -99,6 +99,8 @@ export async function exportModel({ model, format, out, fold, page, names, plugi
       ? `${missingThresholdHint(model)}\n`
       : `The threshold ${threshold.value} is in the export's metadata, as circlet.threshold\n`,
   );
+  const unfit = threshold === null ? null : unfitWarning(threshold);
+  if (unfit !== null) process.stdout.write(`${unfit}\n`);
   if (format === 'safetensors' && chosen !== 'circlet' && network.projection !== undefined) {
     process.stdout.write(
       'The last layer is in probe.weight and probe.bias, which other libraries do not load with the backbone. ' +
