@@ -27,7 +27,7 @@ export interface Model extends AsyncDisposable {
   readonly inputShape: readonly number[];
   /** The calibrated threshold of `compare`, if the model has one. */
   readonly threshold: Threshold | null;
-  /** Returns the embedding of an image. It has length 1, so the dot product of two is their cosine similarity. */
+  /** Returns the L2-normalised embedding of an image, so the dot product of two is their cosine similarity. */
   embed(image: ImageInput, options?: Pick<CallOptions, 'signal'>): Promise<Float32Array>;
   /** Returns the embeddings of any number of images, in their order. */
   embed(images: readonly ImageInput[], options?: Pick<CallOptions, 'signal'>): Promise<Float32Array[]>;

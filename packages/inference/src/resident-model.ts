@@ -66,7 +66,7 @@ export interface ResidentModel extends AsyncDisposable {
   readonly tensors: EmbeddingTensors;
   readonly trainer: Pick<Trainer, 'embed'>;
   /**
-   * Returns an embedding of length 1 for each image, which is the bytes or the path of a file. Concurrent calls share
+   * Returns an L2-normalised embedding for each image, which is the bytes or the path of a file. Concurrent calls share
    * batches, and a bad image fails only its own call. @throws CorruptImageError, WorkerUsageError, DecoderStartError
    */
   embed(images: readonly (Uint8Array | string)[], options?: EmbedOptions): Promise<Float32Array[]>;

@@ -36,7 +36,7 @@ export function modelEndpoints(model: Pick<ResidentModel, 'info' | 'embed'>): En
       method: 'post',
       path: '/embed',
       name: 'embed',
-      summary: 'Returns an embedding of length 1 for each image.',
+      summary: 'Returns an L2-normalised embedding for each image.',
       options: z.object({}),
       response: z.object({ dimension: z.int(), embeddings: z.array(z.array(z.number()).length(dimension)) }),
       answer: async ({ images }, signal) => ({
