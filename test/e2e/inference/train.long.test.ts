@@ -46,6 +46,9 @@ it('trains a probe on a frozen backbone, and stores a model and a recipe that gi
   expect(after.get('probe.weight')?.values.some((value) => value !== 0)).toBe(true);
 
   expect(await evaluated(place)).toBeCloseTo(report.scores?.['mapAtR'] ?? NaN, 4);
+  // Further training starts from the whole model, its linear layer included.
+  await run(place, ['train', 'photos', '--pretrained=a', '--run-dir=c', '--mode=quick', '--steps=2', ...FAST]);
+  expect(place.reportIn('c').pretrained?.['mapAtR']).toBeCloseTo(report.scores?.['mapAtR'] ?? NaN, 4);
   await run(place, ['launch', '--recipe=a/recipe.yaml', '--run-dir=b', ...FAST]);
   expect(place.reportIn('b')).toMatchObject({ workers: 1, scores: report.scores, pretrained: report.pretrained });
 });

@@ -195,7 +195,7 @@ function describeTime({ speed, budgetSeconds }: Situation, { seconds, validation
   const sampled = validation.maxImages === undefined ? '' : ' It embeds samples of the larger splits.';
   const advice =
     seconds > 1.1 * budgetSeconds
-      ? 'That is more than --minutes allows, but it cannot be shortened further.'
-      : 'More --minutes train longer.';
+      ? 'That exceeds --minutes, because your flags or the smallest useful run need more.'
+      : 'More --minutes can give a better model.';
   return `This machine embeds ${rate}, so the rest takes about ${duration(10 * Math.ceil(seconds / 10))}.${sampled} ${advice}`;
 }

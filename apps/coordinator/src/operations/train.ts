@@ -127,12 +127,6 @@ async function choose(
     ...(range && { valueRange: range.valueRange }),
   };
   const pretrained = { ...described, data: { ...described.data, resize } };
-  const isProbed = run?.model.linearProbe === true;
-  if (isProbed && (mode ?? 'probe') !== 'probe') {
-    throw new UsageError(
-      `${start} holds a linear probe, which cannot be fine-tuned. Pass --pretrained with its backbone, or leave it out.`,
-    );
-  }
   const downloadBegun = performance.now();
   await ensureTensorflow(deviceChoice(flags.device), caller);
   if (run === null) await pretrainedSections(start, { log });
@@ -143,7 +137,7 @@ async function choose(
   const situation = {
     ...{ split, imageSize, pretrained, numGpus: gpus.length, budgetSeconds: secondsLeft() },
     fixed: {
-      ...{ mode: isProbed ? 'probe' : mode, workers, batchSize, epochs, steps },
+      ...{ mode, workers, batchSize, epochs, steps },
       inputShape: size ? ([...size, pretrained.model.inputShape[2]] as const) : run?.model.inputShape,
       framing: isSet(/^data\.resize\.(fit|cropFraction)$/) ? framingOf(overrides) : undefined,
       whitening: overrides['model.whitening'] === 'false' ? false : undefined,
@@ -230,7 +224,12 @@ function withRememberedLabels(flags: TrainOptions): TrainOptions {
 function sectionsOfRun(path: string): PretrainedSections {
   const { model, data } = storedModel(path, '--pretrained').recipe;
   return {
-    model: { ...model, initialWeights: resolve(path) },
+    // A probe's layer has the place of the whitening, so the backbone beneath it can be fine-tuned.
+    model: {
+      ...model,
+      ...(model.linearProbe === true && { linearProbe: false, whitening: true }),
+      initialWeights: resolve(path),
+    },
     data: { resize: data.resize, normalization: data.normalization },
   };
 }
