@@ -29,7 +29,7 @@ const CONCURRENT_WRITES = 16;
 export async function parquetTable(path: string, options: ReadOptions): Promise<Table> {
   const { readerVersion = READER_VERSION, cacheDir = defaultCacheDir() } = options;
   const [parquet, { compressors }] = await Promise.all([import('hyparquet'), import('hyparquet-compressors')]);
-  const guarded = async <T>(read: () => Promise<T>): Promise<T> => {
+  const guarded = async <T>(read: () => T | Promise<T>): Promise<T> => {
     try {
       return await read();
     } catch (cause) {
@@ -42,7 +42,7 @@ export async function parquetTable(path: string, options: ReadOptions): Promise<
   };
   const file = await guarded(() => parquet.asyncBufferFromFile(path));
   const metadata = await guarded(() => parquet.parquetMetadataAsync(file));
-  const { children } = await guarded(() => Promise.resolve(parquet.parquetSchema(metadata)));
+  const { children } = await guarded(() => parquet.parquetSchema(metadata));
   const header = children.map(({ element }) => element.name);
   async function* rowGroups(columns: string[], utf8: boolean): AsyncGenerator<Row[]> {
     let rowStart = 0;
@@ -51,7 +51,7 @@ export async function parquetTable(path: string, options: ReadOptions): Promise<
       yield await guarded(() => parquet.parquetReadObjects({ file, metadata, compressors, columns, utf8, ...rows }));
     }
   }
-  const classNames = readerVersion >= 3 ? classNamesOf(metadata) : new Map<string, string[]>();
+  const classNames = readerVersion >= 3 ? await guarded(() => classNamesOf(metadata)) : new Map<string, string[]>();
   const structs = children.filter(isImageStruct).map(({ element }) => element.name);
   const imageColumn = structs.length === 1 ? structs[0] : structs.find((name) => /^(?:image|img)$/i.test(name));
   let images: { readonly folder: string; readonly rows: Extracted } | undefined;
