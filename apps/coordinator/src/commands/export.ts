@@ -80,7 +80,9 @@ export async function exportModel({ model, format, out, fold, page, names, plugi
   if (page === true) mustHavePage();
   const usage = { ...preprocessingMetadata(recipe.data), ...thresholdMetadata(threshold) };
   if (format !== 'safetensors') {
-    const metadata = { ...usage, 'circlet.recipe': formatRecipe(recipe) };
+    // The names of classes may be those of people, and do not leave with the model.
+    const shared = { ...recipe, data: { ...recipe.data, classSides: undefined } };
+    const metadata = { ...usage, 'circlet.recipe': formatRecipe(shared) };
     await exportNetwork(path, network, tensors, { format, fold: fold === true, version: CIRCLET_VERSION, metadata });
     if (page === true) {
       const colours = readFileSync(colourFile, 'utf8');

@@ -1,7 +1,15 @@
 import { commandLine, duration, type Style } from '@circlet/common';
 import { formatScore, formatSpeed } from '@circlet/common/format';
 import { type Threshold, thresholdLines } from '@circlet/common/threshold';
-import { type ControlBodies, COPIES, hasTrainedClasses, REFUSED_FILE, SAMPLE, SELECTION } from '@circlet/protocol';
+import {
+  type ControlBodies,
+  COPIES,
+  hasTrainedClasses,
+  REFUSED_FILE,
+  SAMPLE,
+  SELECTION,
+  TRAINED_CLASSES,
+} from '@circlet/protocol';
 import { describeDevices, type WorkerDevice } from '../run-folder/worker-devices.ts';
 
 /** The content of report.json. Metrics are fractions from 0 to 1. */
@@ -168,7 +176,7 @@ export function formatReport(report: Report, directory: string, style: Style, pa
   lines.push(...candidateLines(report, style));
   if (scores !== null) {
     const title = hasTrainedClasses(report.conventions)
-      ? 'Results on held-out images, with classes that were also trained'
+      ? 'Results on classes that do not count as held out'
       : 'Results on held-out classes';
     lines.push('', style.bold(title), '');
     const headings = COLUMNS.map(([, heading]) => heading);
@@ -177,7 +185,7 @@ export function formatReport(report: Report, directory: string, style: Style, pa
     if (trained !== null) lines.push(row('  trained', metricCells(trained, margins?.trained)));
     if (pretrained !== null) lines.push(row('  pretrained', metricCells(pretrained, margins?.pretrained)));
     if (rawPixels !== null) lines.push(row('  raw pixels', metricCells(rawPixels, margins?.rawPixels)));
-    for (const name of ['margins', SAMPLE, COPIES, SELECTION]) {
+    for (const name of [TRAINED_CLASSES, 'margins', SAMPLE, COPIES, SELECTION]) {
       const note = report.conventions.find((line) => line.startsWith(`${name}: `));
       if (note !== undefined) lines.push('', `${note.slice(name.length + 2)}.`);
     }

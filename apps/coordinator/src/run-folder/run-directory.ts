@@ -11,6 +11,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { TRAINING_RECORD_FILE } from '@circlet/checkpoint';
 import { replaceFileSync, UsageError } from '@circlet/common';
 import { LEDGER_FILE } from '@circlet/ledger';
 import {
@@ -152,6 +153,7 @@ function holdsResults(directory: string, ending: 'ended' | 'stopped'): boolean {
     (entry) =>
       entry.isFile() &&
       !bookkeeping.includes(entry.name) &&
+      entry.name !== TRAINING_RECORD_FILE &&
       !JOB_FILES.includes(entry.name) &&
       !STATE_FILE_NAME.test(entry.name) &&
       !EVENT_FILE_NAME.test(entry.name) &&

@@ -181,8 +181,12 @@ export function scoresMessage(
   const numClasses = split.unseen?.classes.length ?? 0;
   const numTrained = countTrainedClasses(split);
   const where = (split.trainedBefore?.size ?? 0) > 0 ? 'by the starting model' : 'on other images';
-  const trained = `${numTrained} of the ${numClasses} evaluated classes were also trained, ${where}`;
-  const conventions = { ...(numTrained > 0 && { [TRAINED_CLASSES]: trained }), ...scores.conventions };
+  const trained =
+    numTrained > 0
+      ? `${numTrained} of the ${numClasses} evaluated classes were also trained, ${where}`
+      : 'It is unknown whether the starting model was trained on the evaluated classes';
+  const isMarked = numTrained > 0 || split.hasUnknownAncestor === true;
+  const conventions = { ...(isMarked && { [TRAINED_CLASSES]: trained }), ...scores.conventions };
   return {
     step,
     what,

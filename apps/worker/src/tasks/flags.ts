@@ -323,6 +323,7 @@ export const API_FLAGS: readonly Flag[] = [
     help: 'Index to enrol in and identify with: a new folder, one that index add filled, or a postgres:// URL. An embeddings file or a folder of images can only be searched',
   },
   OUTSIDE_LINKS,
+  CLASS_LEVEL,
   PLUGIN,
   TASK_THREADS,
   DEVICE,

@@ -33,6 +33,8 @@ export interface DatasetSplit {
   readonly unseen: ImageDataset | null;
   /** These classes of `unseen` were trained by the model that training starts from. */
   readonly trainedBefore?: ReadonlySet<string>;
+  /** Whether that model may have been trained on further classes, of which it has no record. */
+  readonly hasUnknownAncestor?: boolean;
 }
 
 /**

@@ -22,6 +22,8 @@ export interface ApiOptions extends PrecisionFlag {
   readonly index?: string;
   /** Whether symbolic links in the index's folder of images may lead out of it. */
   readonly outsideLinks?: boolean;
+  /** The level of that folder's subfolders that is the class. */
+  readonly classLevel?: string;
   readonly host: string;
   readonly port: number;
   readonly tokenFile?: string;
@@ -65,7 +67,7 @@ export async function serveApi(options: ApiOptions, { print, stream }: EmbedDepe
   model.found.caveats.forEach(warn);
   const { name, sha256, inputShape, dimension, threshold } = model.info;
   if (threshold === null) print(model.thresholdHint);
-  const indexOptions = { print, stream, outsideLinks: options.outsideLinks === true };
+  const indexOptions = { print, stream, outsideLinks: options.outsideLinks === true, classLevel: options.classLevel };
   await using index = options.index === undefined ? null : await openServedIndex(options.index, model, indexOptions);
   // All graphs are compiled now, so that no request waits for that.
   await model.warmUp(maxBatch);

@@ -1,6 +1,7 @@
 import { READER_VERSION, type ReaderVersion } from '@circlet/data';
 import { unitEmbeddings } from '@circlet/evaluation';
 import { flatSearch, type Hit } from '@circlet/index';
+import { rememberedLabels } from '@circlet/training/loader';
 import { type EmbeddedItem, maybeLayoutOf } from '../embed/layout.ts';
 import { type LinkFlags, openImages } from '../embed/open-images.ts';
 import { type EmbeddingIndex, openIndex } from './embedding-index.ts';
@@ -58,7 +59,8 @@ export async function loadResidentIndex(path: string, options: IndexOptions & Li
 }
 
 async function embedFolder(path: string, options: IndexOptions & LinkFlags): Promise<EmbeddingIndex> {
-  await using dataset = await openImages(path, 'auto', { outsideLinks: options.outsideLinks === true });
+  const { outsideLinks = false, classLevel = rememberedLabels(options.model.recipe.data).classLevel } = options;
+  await using dataset = await openImages(path, 'auto', { outsideLinks, classLevel });
   dataset.caveats.forEach((caveat) => options.print(`${dataset.name}: ${caveat}`));
   return await embedIndex(path, dataset, options);
 }

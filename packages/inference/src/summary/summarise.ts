@@ -90,7 +90,7 @@ export async function summarise({ model: given, out, threads, isAfterRun, print 
   // A linear probe trains on cached outputs of a frozen backbone, so its epochs cost next to nothing.
   const numTrained = isProbe ? 0 : recipe.epochs * train.items.length;
   const affordable = Math.max(MIN_IMAGES_IF_SHORT, Math.floor(FRACTION_OF_TRAINING * numTrained));
-  const all = await distinctItems(dataset, selected === null ? [train] : [], measured, kept);
+  const all = await distinctItems(dataset, (await selected?.trainedImages()) ?? [train], measured, kept);
   const items = itemsOfWholeClasses(dataset, all, Math.min(maxImages, affordable));
   const { resize, maxBroken } = data;
   await using loader = imageLoader(dataset, { shape, seed, resize, prefetch: 0, maxBroken });

@@ -96,7 +96,7 @@ export async function openTrainingData(
   });
   const { sampler, split, validation, warnings } = splitForTraining(dataset, recipe, numShards);
   const content = await contentOf(dataset, onShare);
-  const { trainedBefore, trainingRecord, ...lineage } = await runRecord(dataset, split, { source, recipe, runFolder });
+  const lineage = await runRecord(dataset, split, { source, recipe, runFolder });
   const { augmentation, maxBroken, resize } = recipe.data;
   const shape = shapeOf(recipe);
   const extraShards = Math.ceil(((decoders - 1) * IMAGES_PER_DECODER) / sampler.shardSize);
@@ -136,9 +136,9 @@ export async function openTrainingData(
   };
   return {
     ...rankLoader,
-    split: { ...split, trainedBefore },
+    split: lineage.split,
     warnings: [...warnings, ...lineage.warnings],
-    trainingRecord,
+    trainingRecord: lineage.trainingRecord,
     fingerprint: dataset.fingerprint,
     content,
     sampler,

@@ -9,9 +9,9 @@ import {
   datasetsAsOf,
   mergeRecords,
   overlapOf,
-  type Sighting,
   parseTrainingRecord,
   recordTraining,
+  type Sighting,
   type TrainingRecord,
   UNKNOWN_TRAINING,
   withoutThumbnails,
@@ -68,8 +68,9 @@ const recordsOfLoadedModels = new Map<string, Promise<TrainingRecord | null>>();
 
 /** Returns those labels of some items that a model was trained on, judged by their names and the digests of their images. */
 export async function trainedLabels(weights: string, items: readonly Sighting[]): Promise<string[]> {
-  const reading = recordsOfLoadedModels.get(weights) ?? trainingRecordOf(weights);
-  recordsOfLoadedModels.set(weights, reading);
+  const key = `${statSync(weights, { throwIfNoEntry: false })?.mtimeMs} ${weights}`;
+  const reading = recordsOfLoadedModels.get(key) ?? trainingRecordOf(weights);
+  recordsOfLoadedModels.set(key, reading);
   const record = (await reading) ?? UNKNOWN_TRAINING;
   return [...overlapOf(record, [...new Set(items.map(({ label }) => label))], items).trained];
 }

@@ -8,8 +8,8 @@ const SAMPLED_CLASSES = 100;
 
 /** What a run inherits from the model that it starts from, and what it passes on. */
 export interface RunRecord {
-  /** These evaluated classes were trained by an ancestor. */
-  readonly trainedBefore: ReadonlySet<string>;
+  /** This is the run's split, with what its ancestors have seen of the evaluated classes. */
+  readonly split: DatasetSplit;
   readonly warnings: readonly string[];
   /** Returns the record of this run and its ancestors. The first call reads the images that it samples. */
   readonly trainingRecord: () => Promise<TrainingRecord>;
@@ -18,13 +18,14 @@ export interface RunRecord {
 /** @param runFolder - A resumed run finds its ancestors there, if the initial weights are gone. */
 export async function runRecord(
   dataset: ImageDataset,
-  { unseen }: DatasetSplit,
+  split: DatasetSplit,
   {
     source,
     recipe,
     runFolder,
   }: { readonly source: string; readonly recipe: Recipe; readonly runFolder?: string | undefined },
 ): Promise<RunRecord> {
+  const { unseen } = split;
   const { initialWeights } = recipe.model;
   const resumed = initialWeights === null || runFolder === undefined ? null : recordInFolder(runFolder);
   const ancestors =
@@ -51,5 +52,10 @@ export async function runRecord(
     const own = await recordTraining(splitDataset(dataset, recipe.data));
     return ancestors === null ? own : mergeRecords([own, ancestors]);
   };
-  return { trainedBefore, warnings, trainingRecord: () => (record ??= makeRecord()) };
+  const hasUnknownAncestor = ancestors?.isComplete === false;
+  return {
+    split: { ...split, trainedBefore, hasUnknownAncestor },
+    warnings,
+    trainingRecord: () => (record ??= makeRecord()),
+  };
 }
