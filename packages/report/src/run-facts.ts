@@ -24,8 +24,11 @@ export interface RunFacts {
   readonly rawPixels: Scores | null;
   /** The same metrics for the pretrained weights before any training, if the run evaluated them. */
   readonly pretrained?: Scores | null;
+  /** The same metrics for the trained weights, if the run kept the pretrained backbone instead. */
+  readonly trained?: Scores | null;
   /** The half-widths of these metrics' 95% confidence intervals over classes. */
-  readonly margins?: Readonly<Record<'scores' | 'pretrained' | 'rawPixels', Scores | null>> | undefined;
+  readonly margins?:
+    Readonly<Record<'scores' | 'pretrained' | 'rawPixels', Scores | null> & { trained?: Scores | null }> | undefined;
   /** The calibrated cosine similarity from which two images count as the same. */
   readonly threshold?: Threshold | null;
   /** Sentences that say how the metrics were computed. */

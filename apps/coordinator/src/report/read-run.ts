@@ -62,6 +62,7 @@ export function readRun(run: string): RunFacts {
     scores: report?.scores ?? null,
     margins: report?.margins,
     pretrained: report?.pretrained ?? null,
+    trained: report?.trained ?? null,
     rawPixels: report?.rawPixels ?? null,
     threshold: thresholdOfModel(file('model.safetensors')) ?? report?.threshold ?? null,
     conventions: report?.conventions ?? [],

@@ -25,6 +25,7 @@ export type StoredReport = Pick<
   | 'imagesPerSecond'
   | 'scores'
   | 'pretrained'
+  | 'trained'
   | 'rawPixels'
   | 'margins'
   | 'threshold'
@@ -57,8 +58,8 @@ const report: z.ZodType<StoredReport> = z.object({
   ...{ steps: number, epochs: number, workers: number, trainSeconds: number, imagesPerSecond: number },
   ...{ threadsPerWorker: number.nullable().default(null), modelStep: number.nullable().default(null) },
   ...{ precision: z.string(), engine: z.string(), parameters: number },
-  ...{ scores, pretrained: scores, rawPixels: scores, conventions: texts.default([]) },
-  margins: z.object({ scores, pretrained: scores, rawPixels: scores }).optional(),
+  ...{ scores, pretrained: scores, trained: scores, rawPixels: scores, conventions: texts.default([]) },
+  margins: z.object({ scores, pretrained: scores, trained: scores, rawPixels: scores }).optional(),
   threshold: z.custom<Threshold>(isThreshold).nullable().default(null),
   versions: z.object({ circlet: z.string(), node: z.string() }),
   data: z.object({ classes: number, images: number, notes: texts, skipped: texts }),

@@ -122,10 +122,11 @@ async function whitener(
     Array.from(items_N, (item) => dataset.classes[(dataset.items.at(item) as Item).classIndex] as string),
   );
   const features_ND = new Float32Array(parts.reduce((sum, [, { embeddings_ND }]) => sum + embeddings_ND.length, 0));
-  parts.reduce(
-    (offset, [, { embeddings_ND }]) => (features_ND.set(embeddings_ND, offset), offset + embeddings_ND.length),
-    0,
-  );
+  let offset = 0;
+  for (const [, { embeddings_ND }] of parts) {
+    features_ND.set(embeddings_ND, offset);
+    offset += embeddings_ND.length;
+  }
   using multiply = engineSimilarity();
   const scatter = await classScatter(features_ND, labels, multiply);
   return async (shrinkage) => {

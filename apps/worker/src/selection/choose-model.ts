@@ -99,9 +99,9 @@ export async function chooseModel(context: EvaluationContext): Promise<Choice> {
     return await scoreFeatures(context, data.test, features);
   };
   const projectionOf = (name: string): Weights | undefined => candidates.find((each) => each.name === name)?.projection;
-  const lost = isUntrained ? await evaluate(trained, projectionOf(TRAINED)) : null;
+  const rejected = isUntrained ? await evaluate(trained, projectionOf(TRAINED)) : null;
   return {
-    ...{ candidates, winner, step: isUntrained ? 0 : step, trained: lost && { ...lost, step } },
+    ...{ candidates, winner, step: isUntrained ? 0 : step, trained: rejected && { ...rejected, step } },
     chosen: await evaluate(chosen, chosenProjection),
     pretrained: hasPretrained
       ? await evaluate(chosen === OWN_INPUT ? chosen : PRETRAINED, projectionOf(PRETRAINED))

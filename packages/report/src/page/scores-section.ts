@@ -29,10 +29,12 @@ export function scoresSection(runs: readonly RunFacts[]): Markup {
       scores,
       margins: margins?.scores,
     })),
-    ...runs.flatMap(({ name, pretrained: scores = null, margins }) =>
-      scores === null
-        ? []
-        : { name: runs.length === 1 ? 'pretrained' : `${name}, pretrained`, scores, margins: margins?.pretrained },
+    ...(['trained', 'pretrained'] as const).flatMap((kind) =>
+      runs.flatMap(({ name, [kind]: scores = null, margins }) =>
+        scores === null
+          ? []
+          : { name: runs.length === 1 ? kind : `${name}, ${kind}`, scores, margins: margins?.[kind] },
+      ),
     ),
     ...rawPixelsOf(runs).map((column) => ({
       ...column,
