@@ -51,7 +51,7 @@ export interface BackboneFeatures {
 export async function backboneFeatures(
   context: EvaluationContext,
   backbone: string,
-  { withTrain = context.recipe.model.whitening === true } = {},
+  withTrain: boolean = context.recipe.model.whitening === true,
 ): Promise<BackboneFeatures> {
   return {
     validation: await featuresOf(context, validationImages(context) as HeldOut, backbone),

@@ -49,7 +49,7 @@ export async function chooseModel(context: EvaluationContext): Promise<Choice> {
     (recipe.validation.keepPretrained !== true ||
       whitensAgain(step * recipe.batch.global, data.trainSample.items.length));
   const projection = await readWeightsOf(trainer, 'projection');
-  const trainedFeatures = await backboneFeatures(context, trained, { withTrain });
+  const trainedFeatures = await backboneFeatures(context, trained, withTrain);
   const candidates = await candidatesOf(context, TRAINED, trained, projection, trainedFeatures);
 
   const hasPretrained = recipe.validation.keepPretrained === true && (await loadPretrained(context));
