@@ -15,12 +15,12 @@ const UNFROZEN_COST = 2;
 /** One pass over a split gets at most this fraction of the time. A linear probe needs fewer passes. */
 const SHARES = {
   probe: { train: 0.5, validation: 0.08, test: 0.2 },
-  trained: { train: 0.16, validation: 0.025, test: 0.12 },
+  trained: { train: 0.15, validation: 0.025, test: 0.08 },
 };
 /** Fewer images of a split would say too little, so these are embedded however short the time is. */
 const MIN_IMAGES = 120;
 /** Starting processes, saving and drawing the report take about this many times as long as the trial took to start. */
-const STARTS_PER_RUN = 7;
+const STARTS_PER_RUN = 4;
 /** All whitenings of a run together take this many seconds times the cube of the dimension. */
 const WHITENING_SECONDS = 7e-9;
 
