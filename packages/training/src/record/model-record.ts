@@ -18,7 +18,6 @@ import {
 } from '@circlet/data/record';
 import { MAX_RECIPE_BYTES, parseStoredRecipe, type Recipe } from '@circlet/recipe';
 import { datasetOptionsOf } from '../loader/recipe-options.ts';
-import { splitForTraining } from '../loader/split-for-training.ts';
 
 const METADATA_KEY = 'circlet.trainedOn';
 /** A longer record, of some 100,000 classes, would crowd the model's header and stays in the run folder only. */
@@ -96,7 +95,7 @@ function metadataOf(file: string): Readonly<Record<string, string>> {
   }
 }
 
-/** Finds the data whose training split has the fingerprint that the run's ledger begins with, and records it. */
+/** Finds the data that has the fingerprint that the run's ledger begins with, and records it. */
 async function deriveRecord(run: string, recipe: Recipe, source: string | undefined): Promise<TrainingRecord> {
   const startOf = (name: string): Promise<string> =>
     text(createReadStream(join(run, name), { end: 2 ** 14 })).catch(() => '');
@@ -104,13 +103,7 @@ async function deriveRecord(run: string, recipe: Recipe, source: string | undefi
     /"dataFingerprint":"(\w+)","numImages":(\d+)/.exec(await startOf('ledger.jsonl')) ?? [];
   if (fingerprint === undefined) return UNKNOWN_TRAINING;
   const startedMs = Date.parse(/"startedAt": "([^"]+)"/.exec(await startOf('run.json'))?.[1] ?? '');
-  const isTrainingData = (dataset: ImageDataset): boolean => {
-    try {
-      return splitForTraining(dataset, recipe, 1).split.train.fingerprint === fingerprint;
-    } catch {
-      return false;
-    }
-  };
+  const isTrainingData = (dataset: ImageDataset): boolean => dataset.fingerprint === fingerprint;
   const own = recipe.data.source;
   const canReopen = own !== null && existsSync(own) && Number(numImages) <= MAX_IMAGES_TO_REOPEN;
   for (const path of new Set([...(canReopen ? [own] : []), ...(source === undefined ? [] : [source])])) {
