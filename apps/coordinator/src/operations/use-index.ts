@@ -20,7 +20,9 @@ import {
 } from '@circlet/index';
 import type { TaskOptions } from '@circlet/worker/tasks';
 import type { TaskContext } from '../processes/worker-program.ts';
+import { storedModel } from '../settings/stored-model.ts';
 import { type LoadedModel, loadModel } from './load-model.ts';
+import { withDownloads } from './use-model.ts';
 
 /** The location of an index, and how its model is loaded. By default that is the model which made the index. */
 export type IndexFlags = Pick<TaskOptions<'model'>, 'plugin' | 'threads' | 'device' | 'precision'> & {
@@ -52,20 +54,24 @@ export interface Enrolment {
 const IMAGES_PER_BATCH = 64;
 const ITEMS_PER_PAGE = 10_000;
 
+/** Returns the model that the flags mean. A wrong location shows here, before the model takes seconds to load. */
+async function modelSource({ index: location, model }: IndexFlags, mayBeNew: boolean): Promise<string> {
+  await using existing = await openIndex(location).catch((error: unknown) => {
+    if (mayBeNew && error instanceof IndexError && error.code === 'CIRCLET_INDEX_FORMAT') return null;
+    throw error;
+  });
+  return model ?? existing?.model.source ?? 'runs/latest';
+}
+
 /** Opens an index with its model. Disposing of the result closes both. */
 export async function openWithModel(
   flags: IndexFlags,
-  { signal }: TaskContext,
+  context: TaskContext,
   options: Omit<OpenIndexOptions, 'model'> = { create: false },
 ): Promise<AsyncDisposable & { readonly index: ImageIndex; readonly model: LoadedModel }> {
   const { index: location, plugin, threads, device, precision } = flags;
-  // A wrong location shows here, before the model takes seconds to load.
-  await using existing = await openIndex(location).catch((error: unknown) => {
-    if (options.create === true && error instanceof IndexError && error.code === 'CIRCLET_INDEX_FORMAT') return null;
-    throw error;
-  });
-  const source = flags.model ?? existing?.model.source ?? 'runs/latest';
-  const model = await loadModel({ model: source, plugin, threads, device, precision, maxBatch: 16 }, { signal });
+  const source = await modelSource(flags, options.create === true);
+  const model = await loadModel({ model: source, plugin, threads, device, precision, maxBatch: 16 }, context);
   try {
     const index = await openIndex(location, { ...options, model });
     return { index, model, [Symbol.asyncDispose]: () => index.close().finally(() => model.close()) };
@@ -78,7 +84,12 @@ export async function openWithModel(
 /** Adds the images that the index lacks, so that repeating an interrupted call completes it. */
 export async function enrol(sources: readonly string[], flags: EnrolFlags, context: TaskContext): Promise<Enrolment> {
   const { label, metadata, keepImages } = flags;
-  await using images = await openImages(sources, flags, context, label === undefined);
+  // Folders are read as the model's run read its own, unless the flags say otherwise.
+  const local = await withDownloads({ model: await modelSource(flags, true), device: flags.device }, context);
+  const { data } = storedModel(local.model).recipe;
+  const { classLevel = data.classLevel, unknownLabels = data.unknownLabels } = flags;
+  const labelFlags = label === undefined ? { ...flags, classLevel, unknownLabels } : flags;
+  await using images = await openImages(sources, labelFlags, context, label === undefined);
   await using opened = await openWithModel(flags, context, { create: true });
   const { index, model } = opened;
   const keyOf = (digest: string | null, name: string): string => `${digest} ${name.normalize('NFC')}`;
@@ -162,13 +173,16 @@ async function openImages(
   const datasets: ImageDataset[] = [];
   for (const source of sources) {
     const options = { ...labelOptionsOf(flags), kind, outsideLinks, allowEmptyClasses: true };
-    const dataset = await openDataset(source, { ...options, allowLooseImages: !needsLabels }).catch(
-      (cause: unknown) => {
-        if (needsLabels && cause instanceof Error)
-          cause.message += '\nTo enrol images without class folders or a table, give them a --label=NAME.';
-        throw cause;
-      },
-    );
+    const open = (allowLooseImages: boolean): Promise<ImageDataset> =>
+      openDataset(source, { ...options, allowLooseImages });
+    const dataset = await open(!needsLabels).catch(async (cause: unknown) => {
+      const { code = '' } = cause as NodeJS.ErrnoException;
+      const mayLackLabels = needsLabels && ['CIRCLET_DATA_KIND', 'CIRCLET_DATA_NO_IMAGES'].includes(code);
+      await using loose = mayLackLabels ? await open(true).catch(() => null) : null;
+      if (loose === null) throw cause;
+      const remedy = 'Give a --label=NAME, or put the images of each label in a folder of its own';
+      throw new UsageError(`${readable(source, 500)} has no labeled images. ${remedy} (docs/data.md).`, { cause });
+    });
     dataset.caveats.forEach((caveat) => onLine?.(`${dataset.name}: ${caveat}`));
     datasets.push(dataset);
   }
