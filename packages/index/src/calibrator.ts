@@ -2,7 +2,7 @@
 // has changed, so their cost for each added item stays that of a few searches.
 import { calibrationAt, chooseThreshold } from './choose-threshold.ts';
 import type { Calibration, IdentifyOptions, IndexModel } from './contract.ts';
-import { IndexError } from './errors.ts';
+import { IndexError, IndexInputError } from './errors.ts';
 import { checkedRate, checkedThreshold } from './inputs.ts';
 import { measureScores, type Scores } from './measure-scores.ts';
 import type { Store, StoreState } from './store.ts';
@@ -81,7 +81,7 @@ export function calibrator(store: Store, model: IndexModel): Calibrator {
   return {
     async current({ threshold, falseIdentificationRate: rate }) {
       if (threshold !== undefined && rate !== undefined) {
-        throw new IndexError('INPUT', 'Both a threshold and a false identification rate were given. Give one of them.');
+        throw new IndexInputError('Both a threshold and a false identification rate were given. Give one of them.');
       }
       if (threshold !== undefined) checkedThreshold(threshold);
       if (rate !== undefined) checkedRate(rate);

@@ -15,7 +15,7 @@ import {
   wasm,
   WASM_PAGE_BYTES,
 } from '@circlet/common/wasm';
-import { IndexError } from './errors.ts';
+import { IndexUnavailableError } from './errors.ts';
 
 /** Memory grows by blocks of this size. The system commits a block's pages only as rows fill them. */
 const BLOCK_BYTES = 2 ** 26;
@@ -44,8 +44,7 @@ interface Block {
 }
 
 export function flatSearch(dimension: number, blockBytes: number = BLOCK_BYTES): FlatSearch {
-  if (wasm === undefined)
-    throw new IndexError('UNAVAILABLE', 'Searching needs WebAssembly. Run Node without --jitless.');
+  if (wasm === undefined) throw new IndexUnavailableError('Searching needs WebAssembly. Run Node without --jitless.');
   const { Module, Instance } = wasm;
   const width = STEP * Math.ceil(dimension / STEP);
   const rowsPerBlock = Math.ceil(blockBytes / (4 * width));

@@ -5,7 +5,7 @@
  */
 
 export type * from './contract.ts';
-export { IndexError } from './errors.ts';
-export { type FlatSearch, flatSearch, type Hit } from './flat-search.ts';
+export * from './errors.ts';
+export { flatSearch, type Hit } from './flat-search.ts';
 export { markEmbedding } from './inputs.ts';
 export { isIndex, openIndex, type OpenIndexOptions } from './open-index.ts';

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { formatBytes, formatCount, isRecord, messageOf, readable } from '@circlet/common';
 import { MAX_IMAGE_BYTES } from '@circlet/data';
 import type { ImageSource, Query } from './contract.ts';
-import { IndexError } from './errors.ts';
+import { type IndexError, IndexInputError, IndexModelError } from './errors.ts';
 import type { StoredModel } from './store.ts';
 
 const MAX_LABEL_CHARACTERS = 500;
@@ -28,8 +28,7 @@ export function unitVector(vector: Float32Array | readonly number[], { sha256, d
   const maker = modelOfEmbedding.get(vector) ?? sha256;
   if (maker !== sha256 || vector.length !== dimension) {
     const given = maker === sha256 ? `of ${vector.length} numbers` : `of model ${maker.slice(0, 12)}`;
-    throw new IndexError(
-      maker === sha256 ? 'INPUT' : 'MODEL',
+    throw new (maker === sha256 ? IndexInputError : IndexModelError)(
       `Expected an embedding of ${dimension} numbers by model ${sha256.slice(0, 12)}, got one ${given}. Embed the image with the index's model.`,
     );
   }
@@ -39,7 +38,7 @@ export function unitVector(vector: Float32Array | readonly number[], { sha256, d
     squares += typeof value === 'number' ? value * value : NaN;
   }
   if (!(squares > 0 && squares < Infinity)) {
-    throw new IndexError('INPUT', 'Expected an embedding of finite numbers that are not all 0.');
+    throw new IndexInputError('Expected an embedding of finite numbers that are not all 0.');
   }
   const [unit, length] = [new Float32Array(dimension), Math.sqrt(squares)];
   for (let at = 0; at < dimension; at++) unit[at] = (vector[at] as number) / length;
@@ -62,7 +61,7 @@ export async function imageBytes(image: ImageSource): Promise<Buffer> {
     if ((await stat(path)).size > MAX_IMAGE_BYTES) throw new Error(`it is larger than ${formatBytes(MAX_IMAGE_BYTES)}`);
     return await readFile(path);
   } catch (cause) {
-    throw new IndexError('INPUT', `Cannot read the image ${readable(path, 500)}: ${messageOf(cause)}`, { cause });
+    throw new IndexInputError(`Cannot read the image ${readable(path, 500)}: ${messageOf(cause)}`, { cause });
   }
 }
 
@@ -113,5 +112,5 @@ function invalid(expected: string, value: unknown): IndexError {
       : typeof value === 'object' && value !== null
         ? Object.prototype.toString.call(value)
         : String(value);
-  return new IndexError('INPUT', `Expected ${expected}, got ${readable(text, 60)}.`);
+  return new IndexInputError(`Expected ${expected}, got ${readable(text, 60)}.`);
 }

@@ -5,7 +5,7 @@ import { imageDigest } from '@circlet/data';
 import { fingerprintOfFile } from '@circlet/data/copies';
 import { calibrator } from './calibrator.ts';
 import type { ImageIndex, IndexItem, IndexModel, Match, NewItem, Query } from './contract.ts';
-import { IndexError } from './errors.ts';
+import { type IndexError, IndexImagesError, IndexInputError } from './errors.ts';
 import {
   checkedInteger,
   checkedLabel,
@@ -49,10 +49,10 @@ export async function openIndex(location: string, options: OpenIndexOptions = {}
     model !== undefined &&
     !(isRecord(model) && typeof model.sha256 === 'string' && Number.isInteger(model.dimension))
   ) {
-    throw new IndexError('INPUT', "Expected a loaded model, as in: { model: await loadModel('runs/latest') }");
+    throw new IndexInputError("Expected a loaded model, as in: { model: await loadModel('runs/latest') }");
   }
   if (typeof location !== 'string' || location === '' || (/^[\w+]+:\/\//.test(location) && !isPostgresUrl(location))) {
-    throw new IndexError('INPUT', 'Expected the location of an index to be a local folder or a postgres:// URL.');
+    throw new IndexInputError('Expected the location of an index to be a local folder or a postgres:// URL.');
   }
   const openStore = isPostgresUrl(location) ? openPostgresStore : openSqliteStore;
   const store = await openStore(location, create ? (model ?? null) : null);
@@ -69,7 +69,7 @@ export async function openIndex(location: string, options: OpenIndexOptions = {}
 }
 
 function refuseImages(): never {
-  throw new IndexError('INPUT', 'An index needs a model to embed images. Open it with: openIndex(location, { model })');
+  throw new IndexInputError('An index needs a model to embed images. Open it with: openIndex(location, { model })');
 }
 
 function indexOn(store: Store, model: IndexModel): ImageIndex {
@@ -80,7 +80,7 @@ function indexOn(store: Store, model: IndexModel): ImageIndex {
   const tracked =
     <Args extends unknown[], Result>(method: (...args: Args) => Promise<Result>) =>
     async (...args: Args): Promise<Result> => {
-      if (closing !== null) throw new IndexError('INPUT', `${store.location} is closed. Open it again with openIndex.`);
+      if (closing !== null) throw new IndexInputError(`${store.location} is closed. Open it again with openIndex.`);
       const call = method(...args);
       calls.add(call);
       return await call.finally(() => calls.delete(call));
@@ -217,8 +217,7 @@ function lostImagesError(location: string, items: readonly IndexItem[]): IndexEr
     .map(({ id, label, path }) => `  ${id} ${label}: ${path === null ? 'no image was kept' : readable(path, 500)}`);
   const ids = items.slice(0, MAX_REMOVED_IDS).map(({ id }) => id);
   if (items.length > lines.length) lines.push(`  and ${formatCount(items.length - lines.length)} more`);
-  return new IndexError(
-    'IMAGES',
+  return new IndexImagesError(
     `${location} is unchanged, because the images of these items have gone or changed:\n${lines.join('\n')}\nRestore the files, or erase the items with: circlet index remove --index=${location} ${ids.join(' ')}`,
   );
 }

@@ -2,7 +2,7 @@
 import { messageOf } from '@circlet/common';
 import type { PoolClient } from 'pg';
 import type { Match } from './contract.ts';
-import { IndexError } from './errors.ts';
+import { IndexBusyError, IndexError, IndexInputError, IndexStorageError, IndexUnavailableError } from './errors.ts';
 import {
   assertSameModel,
   FORMAT_VERSION,
@@ -38,12 +38,12 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
   const location = url.replace(/(?<=[?&]\w*password=)[^&]*/gi, '***').replace(/(?<=^\w+:\/\/[^:/]*):.*@/s, '@');
   const name = /[?&]index=([^&]*)/.exec(location)?.[1] ?? 'default';
   if (!/^[a-z0-9_]{1,32}$/.test(name)) {
-    throw new IndexError('INPUT', `Expected up to 32 of a-z, 0-9 and _ after index= in ${location}.`);
+    throw new IndexInputError(`Expected up to 32 of a-z, 0-9 and _ after index= in ${location}.`);
   }
   const [items, stateTable] = [`circlet_${name}_items`, `circlet_${name}_state`];
   const { default: pg } = await import('pg').catch((cause: unknown) => {
     const message = 'postgres:// URLs need an optional dependency. Install it with: npm install pg';
-    throw new IndexError('UNAVAILABLE', message, { cause });
+    throw new IndexUnavailableError(message, { cause });
   });
   const pool = new pg.Pool({ connectionString: url, connectionTimeoutMillis: LOCK_TIMEOUT_MS, allowExitOnIdle: true });
   // A lost connection fails the query that uses it. Without listeners it would also end the process.
@@ -221,11 +221,10 @@ function vectorText(vector: Float32Array): string {
 function postgresError(location: string, error: unknown): IndexError {
   const { code = '' } = error as { code?: string };
   const start = `Cannot use ${location}: ${messageOf(error) || code}.`;
-  if (code === '55P03' || code === '40P01') return new IndexError('BUSY', `${start} Try again.`);
-  if (code === '53100')
-    return new IndexError('STORAGE', `${start} Nothing was changed. Free some space on the server.`);
+  if (code === '55P03' || code === '40P01') return new IndexBusyError(`${start} Try again.`);
+  if (code === '53100') return new IndexStorageError(`${start} Nothing was changed. Free some space on the server.`);
   const remedy = /extension "vector"/.test(start)
     ? 'Install pgvector on the server, and have a superuser run CREATE EXTENSION vector in this database.'
     : 'Check the server, the login and the URL, in which special characters must be percent-encoded.';
-  return new IndexError('UNAVAILABLE', `${start} ${remedy}`);
+  return new IndexUnavailableError(`${start} ${remedy}`);
 }

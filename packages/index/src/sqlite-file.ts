@@ -4,7 +4,7 @@ import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { messageOf } from '@circlet/common';
 import type Database from 'libsql';
-import { IndexError } from './errors.ts';
+import { IndexBusyError, IndexError, IndexFormatError, IndexStorageError } from './errors.ts';
 import { LOCK_TIMEOUT_MS } from './store.ts';
 
 export type Row = Readonly<Record<string, unknown>>;
@@ -52,7 +52,7 @@ export async function openSqliteFile(path: string): Promise<SqliteFile> {
         if (cause instanceof IndexError) throw cause;
         if (primaryCode(cause) !== SQLITE_BUSY) throw storageError(path, cause);
         if (performance.now() > deadlineMs) {
-          throw new IndexError('BUSY', `Another process keeps ${path} locked. Try again when it has finished.`);
+          throw new IndexBusyError(`Another process keeps ${path} locked. Try again when it has finished.`);
         }
       }
       await sleep(BLOCKING_WAIT_MS);
@@ -94,8 +94,8 @@ function primaryCode(error: unknown): number {
 }
 
 function storageError(path: string, cause: unknown): IndexError {
-  const [fault, remedy] = [SQLITE_CORRUPT, SQLITE_NOTADB].includes(primaryCode(cause))
-    ? (['FORMAT', 'Restore it from a backup, or choose another folder'] as const)
-    : (['STORAGE', 'Nothing was changed. Check the free space and the permissions'] as const);
-  return new IndexError(fault, `Cannot use ${path}: ${messageOf(cause)}. ${remedy}.`, { cause });
+  const start = `Cannot use ${path}: ${messageOf(cause)}.`;
+  return [SQLITE_CORRUPT, SQLITE_NOTADB].includes(primaryCode(cause))
+    ? new IndexFormatError(`${start} Restore it from a backup, or choose another folder.`, { cause })
+    : new IndexStorageError(`${start} Nothing was changed. Check the free space and the permissions.`, { cause });
 }

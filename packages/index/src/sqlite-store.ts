@@ -7,7 +7,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { IndexItem, Match } from './contract.ts';
-import { IndexError } from './errors.ts';
+import { IndexFormatError } from './errors.ts';
 import { type FlatSearch, flatSearch } from './flat-search.ts';
 import { openSqliteFile, type Row } from './sqlite-file.ts';
 import {
@@ -245,7 +245,7 @@ function assertUnused(location: string): void {
   } catch (error) {
     isUnused = (error as NodeJS.ErrnoException).code !== 'ENOTDIR';
   }
-  if (!isUnused) throw new IndexError('FORMAT', `${location} exists and is not an index. Name a new or empty folder.`);
+  if (!isUnused) throw new IndexFormatError(`${location} exists and is not an index. Name a new or empty folder.`);
 }
 
 function bytesOf({ buffer, byteOffset, byteLength }: Float32Array): Buffer {

@@ -1,5 +1,5 @@
 import type { IndexItem, IndexModel, ListOptions, Match } from './contract.ts';
-import { IndexError } from './errors.ts';
+import { type IndexError, IndexFormatError, IndexModelError } from './errors.ts';
 
 /** The version of the tables. A change to them needs a migration. */
 export const FORMAT_VERSION = 1;
@@ -78,8 +78,7 @@ export function sampleSql(table: string, size: number): string {
 /** Parses the single row of a store's `state` table. @throws IndexError if a newer release wrote it */
 export function parseState(location: string, row: Readonly<Record<string, unknown>>): StoreState {
   if (row['version'] !== FORMAT_VERSION) {
-    throw new IndexError(
-      'FORMAT',
+    throw new IndexFormatError(
       `${location} has format ${String(row['version'])}, and this release reads format ${FORMAT_VERSION}. Upgrade Circlet.`,
     );
   }
@@ -113,12 +112,11 @@ export function parseItem({ id, label, metadata, path, digest }: Readonly<Record
 export function assertSameModel(location: string, stored: StoredModel, given: StoredModel): void {
   if (stored.sha256 === given.sha256) return;
   const name = ({ sha256, source }: StoredModel): string => sha256.slice(0, 12) + (source ? ` (${source})` : '');
-  throw new IndexError(
-    'MODEL',
+  throw new IndexModelError(
     `${location} holds embeddings of model ${name(stored)}, not of model ${name(given)}. Use the first, or switch to the second with: circlet index reembed --index=${location} --model=${given.source ?? 'MODEL'}`,
   );
 }
 
 export function noIndexError(location: string): IndexError {
-  return new IndexError('FORMAT', `There is no index at ${location}. Start one with: circlet index add`);
+  return new IndexFormatError(`There is no index at ${location}. Start one with: circlet index add`);
 }

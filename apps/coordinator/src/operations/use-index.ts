@@ -12,7 +12,7 @@ import {
 import {
   type Calibration,
   type ImageIndex,
-  IndexError,
+  IndexFormatError,
   type IndexItem,
   type NewItem,
   openIndex,
@@ -57,7 +57,7 @@ const ITEMS_PER_PAGE = 10_000;
 /** Returns the model that the flags mean. A wrong location shows here, before the model takes seconds to load. */
 async function modelSource({ index: location, model }: IndexFlags, mayBeNew: boolean): Promise<string> {
   await using existing = await openIndex(location).catch((error: unknown) => {
-    if (mayBeNew && error instanceof IndexError && error.code === 'CIRCLET_INDEX_FORMAT') return null;
+    if (mayBeNew && error instanceof IndexFormatError) return null;
     throw error;
   });
   return model ?? existing?.model.source ?? 'runs/latest';

@@ -1,6 +1,6 @@
 // Adds batches of three items to the index in a folder, and prints the ids of each that is acknowledged, or an error's code.
 import { writeSync } from 'node:fs';
-import { openIndex } from '../../dist/index.js';
+import { openIndex } from '@circlet/index';
 
 // A write past the limit on file sizes then fails, as on a full disk.
 process.on('SIGXFSZ', () => undefined);
