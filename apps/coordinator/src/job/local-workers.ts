@@ -50,6 +50,7 @@ export function startLocalWorkers(
   const run = { threads: recipe.threads, hasTrained: () => membership.state.hasTrained };
   const start: typeof startWorkers =
     group === null ? startWorkers : (...args) => group.startWorkers(...args, { ...run, token: memberToken() || null });
+  const shownRangeNotes = new Set<string>();
   return start(
     { numWorkers, ...connection, ...workerOptions, ...(adopted === undefined ? {} : { adopted }) },
     {
@@ -64,6 +65,11 @@ export function startLocalWorkers(
       },
       line: (slot, text) => {
         if (verbose) reporter.note(`worker ${slot}: ${text}`);
+        // A worker's decoders state the range of images of more than 8 bits, which concerns the user.
+        else if (text.includes('data.resize.valueRange sets') && !shownRangeNotes.has(text)) {
+          shownRangeNotes.add(text);
+          reporter.note(text);
+        }
       },
     },
   );
