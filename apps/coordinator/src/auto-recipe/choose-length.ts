@@ -9,7 +9,7 @@ const PROBE_STEPS = 400;
 const FINE_TUNING_EPOCHS = 10;
 const MIN_FINE_TUNING_STEPS = 200;
 /** Most of fine-tuning's gain comes from the first images, so the input shrinks only until this many can be trained. */
-const WANTED_IMAGES = 1280;
+const WANTED_IMAGES = 640;
 /** A step costs about this many times as much when the lower layers are trained too. */
 const UNFROZEN_COST = 2;
 /** One pass over a split gets at most this fraction of the time. A linear probe needs fewer passes. */
@@ -19,8 +19,10 @@ const SHARES = {
 };
 /** Fewer images of a split would say too little, so these are embedded however short the time is. */
 const MIN_IMAGES = 120;
-/** Starting processes, saving and drawing the report take about this many times as long as the trial took to start. */
-const STARTS_PER_RUN = 4;
+/** Starting processes and saving take about this many times as long as the trial took to start. */
+const STARTS_PER_RUN = 3;
+/** The report's plots are drawn on one core, in about this time. */
+const REPORT_SECONDS = 35;
 /** All whitenings of a run together take this many seconds times the cube of the dimension. */
 const WHITENING_SECONDS = 7e-9;
 
@@ -66,7 +68,7 @@ function planAt(
   const secondsOf = (seconds: number, shape = inputShape): number =>
     (seconds * relativeCost(pretrained.model, shape, speed.inputShape) + speed.decodeSeconds) / devices;
   const passSeconds = secondsOf(speed.embedSeconds);
-  const overhead = STARTS_PER_RUN * speed.startSeconds + WHITENING_SECONDS * dimension ** 3;
+  const overhead = STARTS_PER_RUN * speed.startSeconds + REPORT_SECONDS + WHITENING_SECONDS * dimension ** 3;
   const available = budgetSeconds - overhead;
 
   const limitOf = (share: number, size: number): number =>

@@ -60,7 +60,7 @@ function choose(sizes: readonly number[], situation: Partial<Situation> = {}) {
 
 describe.each<[string, Partial<Situation>, number, number]>([
   ['for a linear probe', { fixed: { mode: 'probe' }, budgetSeconds: Infinity }, 400, 10],
-  ['for a quick run', { fixed: { mode: 'quick' } }, 40, 4],
+  ['for a quick run', { fixed: { mode: 'quick' } }, 20, 4],
   ['on 3 GPUs', { numGpus: 3, fixed: { mode: 'fine-tune' } }, 200, 10],
 ])('a recipe that is chosen %s', (_, situation, minSteps, numValidations) => {
   it.each([
@@ -172,7 +172,7 @@ it('follows the size and the shape of the images, and the time that a CPU needs'
   expect(shapeOf(even(20, 10))).toEqual([224, 224, 3]);
   expect(shapeOf(even(20, 10), { imageSize: { height: 32, width: 32 } })).toEqual([112, 112, 3]);
   expect(shapeOf(even(20, 10), { imageSize: { height: 128, width: 64 } })).toEqual([252, 126, 3]);
-  expect(shapeOf(even(50, 400), { budgetSeconds: 240 })[0]).toBeLessThan(168);
+  expect(shapeOf(even(50, 400), { budgetSeconds: 240 })[0]).toBeLessThan(224);
   expect(shapeOf(even(50, 400), { budgetSeconds: 240, speed: speedOf(16) })).toEqual([224, 224, 3]);
 });
 
