@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type NamedTensor, readSafetensors, writeSafetensors } from '@circlet/checkpoint';
-import { parseRecipe } from '@circlet/recipe';
+import { applyOverrides, parseRecipe } from '@circlet/recipe';
 import { buildNetwork } from '@circlet/training/network';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { failure, usageError } from '../../../vitest.matchers.ts';
@@ -46,7 +46,9 @@ const flags = { weights, recipe: recipeFile, names: 'auto' };
 describe('import and export', () => {
   it('round-trip the weights', async () => {
     expect(await importWeights({ ...flags, out: place('model') })).toBe(0);
-    expect(parseRecipe(readFileSync(place('model/recipe.yaml'), 'utf8'))).toEqual(parseRecipe(RECIPE));
+    expect(parseRecipe(readFileSync(place('model/recipe.yaml'), 'utf8'))).toEqual(
+      applyOverrides(parseRecipe(RECIPE), { 'data.resize.valueRange': 'auto' }),
+    );
     const out = place('again.safetensors');
     expect(await exportModel({ model: place('model'), format: 'safetensors', out })).toBe(0);
     const [theirs, again] = [await readSafetensors(weights), await readSafetensors(out)];
