@@ -89,12 +89,12 @@ it('stops early and keeps the pretrained backbone when training makes it worse, 
     '--mode=fine-tune',
     '--lr=3',
     '--workers=2',
-    '--set=validation.everySteps=2',
+    '--set=validation.everySteps=1',
     '--set=schedule.warmupSteps=0',
   ];
   await run(place, ['train', 'photos', '--pretrained=start', '--run-dir=a', ...ruin, ...FAST]);
   const { steps, modelStep, scores, trained } = place.reportIn('a');
-  expect([steps, modelStep]).toEqual([10, 0]);
+  expect([steps, modelStep]).toEqual([5, 0]);
   expect(trained?.['mapAtR']).toBeLessThan(scores?.['mapAtR'] ?? NaN);
   const kept = await place.tensorsIn('a');
   for (const [name, tensor] of await place.tensorsIn('start')) expect(kept.get(name), name).toEqual(tensor);
