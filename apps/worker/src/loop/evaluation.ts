@@ -136,7 +136,7 @@ export async function scoreFeatures(
     skipEvaluation(({ message }) => warnOfSkip(context, note === null ? message : `${message}. ${note}`)),
   );
   if (scores === null) return null;
-  const sample = `To save time, ${items.length} of the ${dataset.items.length} images were scored. \`circlet evaluate\` scores all`;
+  const sample = `To save time, ${items.length} of the ${dataset.items.length} images were scored, and a sample with fewer classes scores higher. \`circlet evaluate\` scores all`;
   const conventions = {
     ...scores.conventions,
     ...(note !== null && { [COPIES]: note }),
@@ -193,7 +193,7 @@ export function scoresMessage(
     scores: scoreList(scores),
     conventions: Object.entries(conventions).map(([name, text]) => `${name}: ${text}`),
     numImages: scores.numQueries,
-    numClasses,
+    numClasses: SAMPLE in scores.conventions ? scores.perClass.mapAtR.counts.filter(Boolean).length : numClasses,
   };
 }
 
