@@ -11,7 +11,9 @@ const shared = {
           .string()
           .min(1)
           .describe('Prefix of the parameter names, such as fc or layer4.2. Use head for the class weights.'),
-        factor: nonNegative.describe('Multiplier of the learning rate. 0 freezes these parameters.'),
+        factor: nonNegative.describe(
+          'Multiplier of the learning rate. 0 freezes these parameters: they get no gradient, optimizer state or all-reduce.',
+        ),
       }),
     )
     .default([])
