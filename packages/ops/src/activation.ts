@@ -1,5 +1,5 @@
 import * as tf from '@tensorflow/tfjs-core';
-import { fusedLayer, fusible } from './fusible.ts';
+import { compiledLayer, fusedLayer, fusible } from './fusible.ts';
 import { firstGradient, type KernelDefinition, runKernel } from './kernel.ts';
 
 // Each `KernelDefinition` is like a `torch.autograd.Function`. `composed` is its forward pass from tfjs ops, unless the
@@ -15,15 +15,19 @@ export function prelu<X extends tf.Tensor>(x: X, alpha_C: tf.Tensor1D): X {
   return runKernel(PRELU, { x, alpha: alpha_C })[0] as X;
 }
 
+function preluForward(x: tf.Tensor, alpha_C: tf.Tensor): tf.Tensor[] {
+  const zero = tf.scalar(0);
+  return [tf.add(tf.maximum(x, zero), tf.mul(alpha_C, tf.minimum(x, zero)))];
+}
+
 const PRELU: KernelDefinition<'x' | 'alpha'> = {
   name: 'CircletPrelu',
-  composed: ({ x, alpha }) => {
-    const zero = tf.scalar(0);
-    return [fusible(() => tf.add(tf.maximum(x, zero), tf.mul(alpha, tf.minimum(x, zero))))];
-  },
+  composed: ({ x, alpha }) =>
+    compiledLayer({ name: 'prelu', inputs: [x, alpha], feedsProducts: true, body: preluForward }) ??
+    fusible(() => preluForward(x, alpha)),
   gradient: {
     inputsToSave: ['x', 'alpha'],
-    // This takes three passes over memory, where tfjs's own gradient takes seven.
+    // This takes three passes over memory, where tfjs's own gradient takes seven. XLA's CPU kernel for it is slower.
     gradFunc: (dys, saved) => {
       const [x, alpha] = saved as [tf.Tensor, tf.Tensor];
       const dy = firstGradient(dys);

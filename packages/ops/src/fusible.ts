@@ -13,7 +13,7 @@ export interface FusedLayer {
   readonly name: string;
   readonly epsilon?: number;
   readonly inputs: readonly tf.Tensor[];
-  /** Whether matrix products read the first output, so that mixed precision may store it in 16 bits. */
+  /** Whether matrix products read the first output, so that it may have 16 bits if the first input does. */
   readonly feedsProducts: boolean;
   body(this: void, ...inputs: tf.Tensor[]): tf.Tensor[];
 }

@@ -22,7 +22,7 @@ function blockResults(...inputs: tf.Tensor[]): tf.Tensor[] {
   const block = (...tensors: tf.Tensor[]): tf.Tensor => {
     const [x, scale, offset, weight, bias] = tensors as [tf.Tensor2D, tf.Tensor1D, tf.Tensor1D, tf.Tensor2D, tf.Tensor1D]; // prettier-ignore
     const hidden = ops.recomputed(() => ops.gelu(ops.linear(ops.layerNorm(x, scale, offset, 1e-3), weight, bias)));
-    return tf.sum(tf.square(ops.attention(hidden, x, hidden, { batch: 2, numHeads: 2 })));
+    return tf.sum(tf.square(ops.attention(hidden, x, ops.prelu(hidden, scale), { batch: 2, numHeads: 2 })));
   };
   const { value, grads } = tf.valueAndGrads(block)(inputs);
   return [value, ...grads];
@@ -56,7 +56,7 @@ it.each([
   }
 });
 
-it('a CPU graph calls one function for GELU and for each gradient, on bf16 activations', () => {
+it('a CPU graph calls one function for each activation and gradient, on bf16 activations', () => {
   using calls = vi.spyOn(Trace.prototype, 'callFused');
   compileBlock('bf16', false)[Symbol.dispose]();
   const types = calls.mock.calls.map(([{ name, outputs }, inputs]) => [
@@ -65,6 +65,7 @@ it('a CPU graph calls one function for GELU and for each gradient, on bf16 activ
   ]);
   expect(types).toEqual([
     ['gelu', 'bf16', 'bf16'],
+    ['prelu', 'bf16', 'bf16'],
     ['softmax_gradient', 'bf16', 'bf16'],
     ['gelu_gradient', 'bf16', 'bf16'],
     ['bias_gradient', 'bf16', 'fp32'],

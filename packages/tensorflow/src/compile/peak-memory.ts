@@ -20,6 +20,8 @@ interface Allocation {
 export class PeakMemory {
   readonly #outputsOf = new Map<Pointer, readonly (Allocation | undefined)[]>();
   readonly #allocations: Allocation[] = [];
+  /** The size of a call's result is known only from the Reshape that follows it. */
+  readonly #calls = new Set<Pointer | undefined>();
   #numOps = 0;
 
   record(type: string, inputs: readonly SymbolicTensor[], outputs: readonly SymbolicTensor[]): void {
@@ -27,12 +29,13 @@ export class PeakMemory {
     const read = inputs.map(({ output }) => this.#outputsOf.get(output.oper)?.[output.index]);
     for (const allocation of read) if (allocation !== undefined) allocation.lastOp = position;
     const allocate = ({ isStatic, shape, dtype }: SymbolicTensor): Allocation | undefined => {
-      if (VIEW_OPS.has(type)) return read[0];
+      if (VIEW_OPS.has(type) && !this.#calls.has(inputs[0]?.output.oper)) return read[0];
       if (!isStatic || shape.length === 0) return undefined;
       const allocation = { bytes: numElements(shape) * bytesPerElement(dtype), firstOp: position, lastOp: position };
       this.#allocations.push(allocation);
       return allocation;
     };
+    if (type === 'PartitionedCall') this.#calls.add(outputs[0]?.output.oper);
     if (outputs[0] !== undefined) this.#outputsOf.set(outputs[0].output.oper, outputs.map(allocate));
   }
 
@@ -44,6 +47,7 @@ export class PeakMemory {
       (changes[lastOp + 1] as number) -= bytes;
     }
     this.#outputsOf.clear();
+    this.#calls.clear();
     let live = 0;
     return changes.reduce((peak, change) => Math.max(peak, (live += change)), 0);
   }

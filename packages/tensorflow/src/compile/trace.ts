@@ -271,7 +271,7 @@ export class Trace implements TensorBinding {
 
   /** The type in which a matrix product that is added now would read its operands. */
   get productType(): number {
-    return this.#emulatesBf16 || this.#fp32Scopes > 0 ? DT.FLOAT : (this.#lowType ?? DT.FLOAT);
+    return this.#fp32Scopes > 0 ? DT.FLOAT : (this.#lowType ?? DT.FLOAT);
   }
 
   /** Casts an op's operands as the rules of mixed precision demand. */

@@ -47,7 +47,7 @@ export function addFusedLayer(
     const usesOneDnn = process.arch === 'x64' && process.env['TF_ENABLE_ONEDNN_OPTS'] === '1';
     return usesOneDnn ? (oneDnnLayer(trace, inputs, layer)?.map(tensorOf) ?? null) : null;
   }
-  const firstOutputType = feedsProducts ? trace.productType : DT.FLOAT;
+  const firstOutputType = feedsProducts && inputs[0]?.dtype === trace.productType ? trace.productType : DT.FLOAT;
   return trace
     .callFused(functions.get({ name: `${name}${epsilon}`, inputs, firstOutputType, body }), inputs)
     .map(tensorOf);
