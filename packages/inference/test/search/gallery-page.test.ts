@@ -60,8 +60,8 @@ describe('the gallery page', () => {
 
 it('prints each query with its neighbours below it', () => {
   const lines = resultLines(results);
-  expect(lines).toHaveLength(4);
+  expect(lines).toHaveLength(5);
   expect(lines.join('')).not.toContain('\u202e');
   expect(lines[2]).toBe('     2  -0.5000  b/3.png');
-  expect(lines[3]).toBe('q.png');
+  expect(lines.slice(3)).toEqual(['q.png', '     no match']);
 });
