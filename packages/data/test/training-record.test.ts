@@ -10,11 +10,13 @@ import {
 } from '../src/record/index.ts';
 import { tree } from './support/trees.ts';
 
-/** Returns a picture of 4×4 random blocks, in a PGM file that has the same size as all others. */
+/** Returns a picture of three random waves, in a PGM file that has the same size as all others. */
 function picture(thing: number, shot: number): Buffer {
   const random = keyedRandom(1000 * thing + shot);
-  const blocks = Array.from({ length: 16 }, () => random.below(256));
-  const pixels = Array.from({ length: 128 * 128 }, (_, at) => blocks[4 * (at >> 12) + ((at % 128) >> 5)] as number);
+  const waves = Array.from({ length: 3 }, () => [-0.1, -0.1, -3].map((low) => random.between(low, -low)));
+  const pixels = Array.from({ length: 128 * 128 }, (_, at) =>
+    waves.reduce((sum, [x = 0, y = 0, phase = 0]) => sum + 40 * Math.sin(x * (at % 128) + y * (at >> 7) + phase), 128),
+  );
   return Buffer.concat([Buffer.from('P5\n128 128\n255\n'), Buffer.from(pixels)]);
 }
 
