@@ -14,7 +14,7 @@ import type { EmbeddedItem } from './layout.ts';
 const PREFETCH_BLOCKS = 2;
 
 const MAX_BLOCK_IMAGES = 256;
-/** The batch size of one forward pass. */
+/** The largest batch size of one forward pass. */
 const FORWARD_BATCH = 32;
 /** A block has at most 64 MiB of pixels, unless one forward pass needs more. */
 const MAX_BLOCK_BYTES = 2 ** 26;
@@ -109,7 +109,8 @@ export async function* embeddedBlocks(options: EmbedImagesOptions): AsyncGenerat
     }
     const wanted = request(begin);
     const batch = await loader.load(wanted);
-    const all = await trainer.embed(batch.images, wanted.items.length);
+    const count = wanted.items.length;
+    const all = await trainer.embed(batch.images, count, Math.min(count, FORWARD_BATCH));
     // The loader replaces a corrupt image with another one, whose embedding is dropped.
     const isIntact = (index: number): boolean => batch.items[index] === wanted.items[index];
     const kept = [...wanted.items.keys()].filter(isIntact);

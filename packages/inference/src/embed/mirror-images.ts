@@ -4,11 +4,11 @@ import type { Trainer } from '@circlet/training';
 /** Wraps a model so that it returns the sum of the unnormalized embeddings of an image and of its horizontal flip. */
 export function withMirrorImages(trainer: Pick<Trainer, 'embed'>, shape: ImageShape): Pick<Trainer, 'embed'> {
   return {
-    async embed(images, count) {
+    async embed(images, count, batchSize) {
       // Float input is not pixels, but the cached output of a frozen backbone, which a linear probe trains on.
       if (images instanceof Float32Array) throw new TypeError('Cached features cannot be mirrored; pass the pixels.');
-      const original = await trainer.embed(images, count);
-      const mirrored = await trainer.embed(mirrorImages(images, shape), count);
+      const original = await trainer.embed(images, count, batchSize);
+      const mirrored = await trainer.embed(mirrorImages(images, shape), count, batchSize);
       return original.map((value, position) => value + (mirrored[position] as number));
     },
   };

@@ -2,6 +2,7 @@ import type { ImageDataset, LoadRequest } from '@circlet/data';
 import { describe, expect, it } from 'vitest';
 import { failure } from '../../../../vitest.matchers.ts';
 import { blockImagesOf, type EmbeddedBlock, embeddedBlocks } from '../../src/embed/embed-images.ts';
+import { withMirrorImages } from '../../src/embed/mirror-images.ts';
 
 const BLOCK = 4;
 const NUM_IMAGES = 11;
@@ -49,6 +50,17 @@ describe('embedding a data set', () => {
       BROKEN.map((item) => ({ item, id: `i${item}`, reason: 'cut off' })),
     );
     expect(all.map(({ next }) => next)).toEqual([4, 8, 11]);
+  });
+
+  it('does not pad a few images, or their mirror images, to a whole batch', async () => {
+    const batchSizes: (number | undefined)[] = [];
+    const embed = (images: Uint8Array | Float32Array, _count: number, batchSize?: number): Promise<Float32Array> => {
+      batchSizes.push(batchSize);
+      return trainer.embed(images as Uint8Array);
+    };
+    const mirrored = withMirrorImages({ embed }, { height: 1, width: 1, channels: 1 });
+    await blocks({ trainer: mirrored, items: Int32Array.of(1, 7) });
+    expect(batchSizes).toEqual([2, 2]);
   });
 
   it('normalizes the rows, and counts the all-zero ones', async () => {
