@@ -74,19 +74,19 @@ describe('prepareDataset', () => {
   it('resumes after an interruption at any byte, and gives the same files as an uninterrupted run', async () => {
     await using folder = await tempFolder();
     const dataset = await source(folder);
-    const content = (await prepare(dataset, folder, { shardBytes: 200 }))?.from.content;
+    await prepare(dataset, folder, { shardBytes: 200 });
     const whole = join(folder.path, 'prepared');
     const expected = await contents(whole);
     const shards = expected.filter(([name]) => name.endsWith('.crec'));
     expect(shards.length).toBeGreaterThan(2);
     for (const cut of [0, 1, 39, 40, 104, 150, 207]) {
-      // As if killed within the last but one shard.
+      // As if a version that stores no digest of the images was killed within the last but one shard.
       const halfway = join(folder.path, `cut-${cut}`);
       const kept = shards.slice(0, -1);
       const { size } = await stat(join(whole, kept.at(-1)?.[0] ?? ''));
       await folder.write(
         `cut-${cut}/preparing.json`,
-        JSON.stringify({ fingerprint: dataset.fingerprint, content, pixels: 'as encoded', shardBytes: 200 }),
+        JSON.stringify({ fingerprint: dataset.fingerprint, pixels: 'as encoded', shardBytes: 200 }),
       );
       for (const [name, hex] of kept) await writeFile(join(halfway, name), Buffer.from(hex, 'hex'));
       await truncate(join(halfway, kept.at(-1)?.[0] ?? ''), Math.min(cut, size));
@@ -139,21 +139,29 @@ describe('prepareDataset', () => {
     expect(manifest?.images).toBe(150);
   });
 
-  it.each(['finished', 'finished without a digest', 'interrupted'])(
+  it.each(['finished', 'finished without a digest', 'interrupted', 'interrupted without a digest'])(
     'refuses a set that was %s before a picture was replaced by one of the same size',
     async (state) => {
       await using folder = await tempFolder();
       const dataset = await manyImages(folder);
       const stop = new AbortController();
-      const onProgress = (): void => (state === 'interrupted' ? stop.abort() : undefined);
+      const onProgress = ({ numDone }: { numDone: number }): void => {
+        if (state.startsWith('interrupted') && numDone > 0) stop.abort();
+      };
       const manifest = await prepare(dataset, folder, { signal: stop.signal, onProgress });
       if (manifest !== null && state !== 'finished') {
         const from = { ...manifest.from, content: undefined };
         await folder.write('prepared/prepared.json', JSON.stringify({ ...manifest, from }));
         expect(await prepare(dataset, folder)).toMatchObject({ images: 150 });
       }
+      if (state === 'interrupted without a digest') {
+        const begun = await readFile(join(folder.path, 'prepared/preparing.json'), 'utf8');
+        await folder.write('prepared/preparing.json', begun.replace(/"content": "\w+",/, ''));
+      }
       await folder.write('set/a/001.pgm', await readFile(join(folder.path, 'set/a/002.pgm')));
-      await expect(prepare(dataset, folder)).rejects.toMatchObject({ code: 'CIRCLET_DATA_PREPARE' });
+      // The first refusal must not record the new picture's digest.
+      for (const attempt of ['first', 'second'])
+        await expect(prepare(dataset, folder), attempt).rejects.toMatchObject({ code: 'CIRCLET_DATA_PREPARE' });
     },
   );
 

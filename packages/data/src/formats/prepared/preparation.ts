@@ -48,20 +48,25 @@ export interface Preparation extends AsyncDisposable {
 /**
  * Starts a prepared set in a folder, or resumes one that was started there with the same data and options.
  * @param content The data set's `contentDigest`.
+ * @param assertSameRecords Checks the folder's records against the data set, if the folder does not store that digest.
  * @throws PrepareError, PrepareWriteError
  */
 export async function openPreparation(
   dataset: ImageDataset,
   content: string,
   options: PrepareOptions,
+  assertSameRecords: () => Promise<void>,
 ): Promise<Preparation> {
   const folder = resolve(options.folder);
   const opened: AsyncDisposable[] = [];
   try {
     await mkdir(folder, { recursive: true });
     const settings = { ...settingsOf(dataset, options), content };
-    if (existsSync(join(folder, MANIFEST))) return await finishedPreparation(folder, dataset, settings);
-    await assertResumable(folder, settings);
+    const finished = existsSync(join(folder, MANIFEST)) ? await finishedPreparation(folder, dataset, settings) : null;
+    const storedContent = finished ? finished.finished?.from.content : await contentToResume(folder, settings);
+    if (storedContent === undefined) await assertSameRecords();
+    else if (storedContent !== content) throw changedSincePrepared(folder, 'an image or a crop');
+    if (finished !== null) return finished;
     const owner = { host: hostname(), process: process.pid };
     const text = `${JSON.stringify({ ...settings, owner }, null, 2)}\n`;
     await writeFile(join(folder, IN_PROGRESS_FILE), text, { flush: true });
@@ -115,8 +120,6 @@ async function finishedPreparation(folder: string, dataset: ImageDataset, settin
   if (manifest.from.fingerprint !== settings.fingerprint || manifest.from.stored !== settings.pixels) {
     throw new PrepareError(folder, 'another set was prepared there');
   }
-  if ((manifest.from.content ?? settings.content) !== settings.content)
-    throw changedSincePrepared(folder, 'an image or a crop');
   for (const { name, path } of dataset.lists) {
     const copy = manifest.lists?.find(({ file }) => file === name);
     if (copy !== undefined && copy.sha256 !== (await sha256OfFile(path))) throw changedSincePrepared(folder, name);
@@ -138,17 +141,20 @@ export function changedSincePrepared(folder: string, what: string): PrepareError
   return new PrepareError(folder, `${what} has changed since the set there was prepared`);
 }
 
-/** Throws PrepareError unless the folder is empty, or holds an interrupted preparation with the same settings. */
-async function assertResumable(folder: string, settings: Settings): Promise<void> {
+/**
+ * Returns the `contentDigest` that an interrupted preparation was begun with, if it stores one.
+ * @throws PrepareError unless the folder is empty, or holds such a preparation with the same options
+ */
+async function contentToResume(folder: string, settings: Settings): Promise<string | undefined> {
   const names = await readdir(folder);
-  if (names.length === 0) return;
+  if (names.length === 0) return undefined;
   if (!names.includes(IN_PROGRESS_FILE)) throw new PrepareError(folder, `it has files already, ${names[0]} among them`);
   const text = await readFile(join(folder, IN_PROGRESS_FILE), 'utf8');
   let begun: Partial<Settings> & { owner?: { host?: string; process?: number } };
   try {
     begun = (JSON.parse(text) ?? {}) as typeof begun;
   } catch {
-    return; // The process was killed while writing its first file, so nothing else is there.
+    return undefined; // The process was killed while writing its first file, so nothing else is there.
   }
   for (const key of ['fingerprint', 'pixels', 'shardBytes'] as const) {
     const found: unknown = begun[key];
@@ -157,16 +163,11 @@ async function assertResumable(folder: string, settings: Settings): Promise<void
     const problem = `a preparation with another ${key} was begun there (${previous} instead of ${settings[key]})`;
     throw new PrepareError(folder, problem);
   }
-  if (begun.content !== settings.content) {
-    throw new PrepareError(
-      folder,
-      'a preparation was begun there from other images or crops, or by an earlier version',
-    );
-  }
   const owner = begun.owner?.process ?? process.pid;
   if (begun.owner?.host === hostname() && owner !== process.pid && isAlive(owner)) {
     throw new PrepareError(folder, `process ${owner} is preparing it`);
   }
+  return begun.content;
 }
 
 async function closeAll(opened: readonly AsyncDisposable[]): Promise<void> {

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Item } from '../../contract.ts';
 import type { ImageDataset, ImageLocation } from '../../core/image-dataset.ts';
@@ -11,6 +12,7 @@ import { asDataError } from '../folder.ts';
 import type { Manifest } from './manifest.ts';
 import { changedSincePrepared, openPreparation, type Preparation, type PrepareOptions } from './preparation.ts';
 import { encodeRecord, NO_SOURCE, type StoredImage } from './record.ts';
+import { shardFile } from './shard-writer.ts';
 import { walkShard } from './walk-shard.ts';
 
 /** The abort signal is checked after each batch of this many images. */
@@ -29,18 +31,15 @@ const BATCH_SIZE = 64;
 export async function prepareDataset(dataset: ImageDataset, options: PrepareOptions): Promise<Manifest | null> {
   validateOptions(dataset, options);
   const { resize = {}, atOnce = 8, signal, onProgress = () => undefined } = options;
-  const content = await contentDigest(dataset, { signal }).catch((error: unknown) => {
-    if (signal?.aborted === true) return null;
-    throw error;
-  });
-  if (content === null) return null;
-  await using preparation = await openPreparation(dataset, content, options);
   using reader = imageReader(resize);
-  const { finished } = preparation;
-  if (finished !== null) {
-    if (finished.from.content === undefined) await assertSameRecords(dataset, finished, reader, options);
-    return finished;
-  }
+  await using preparation = await contentDigest(dataset, { signal })
+    .then((content) => openPreparation(dataset, content, options, () => assertSameRecords(dataset, reader, options)))
+    .catch((error: unknown) => {
+      if (signal?.aborted === true) return null;
+      throw error;
+    });
+  if (preparation === null) return null;
+  if (preparation.finished !== null) return preparation.finished;
   const numItems = dataset.items.length;
   const numBefore = preparation.nextItemIndex;
   const read = async (itemIndex: number): Promise<StoredImage> =>
@@ -61,15 +60,12 @@ export async function prepareDataset(dataset: ImageDataset, options: PrepareOpti
   return await preparation.finish();
 }
 
-/** Compares each record of a set whose manifest has no digest of its source with what would be stored for it today. */
-async function assertSameRecords(
-  dataset: ImageDataset,
-  { shards }: Manifest,
-  reader: ImageReader,
-  options: PrepareOptions,
-): Promise<void> {
-  for (const { file } of shards) {
-    for await (const { place, isPixels, contentHash } of walkShard(join(options.folder, file))) {
+/** Compares each record in the folder with what would be stored for it today. */
+async function assertSameRecords(dataset: ImageDataset, reader: ImageReader, options: PrepareOptions): Promise<void> {
+  const pathOf = (shard: number): string => join(options.folder, shardFile(shard));
+  for (let shard = 0; existsSync(pathOf(shard)); shard++) {
+    for await (const { place, isPixels, contentHash } of walkShard(pathOf(shard))) {
+      options.signal?.throwIfAborted();
       const location = dataset.locate(place);
       const image = await (isPixels ? imageToStore(reader, location, options) : reader.stored(location)).catch(
         () => null,
