@@ -4,7 +4,7 @@ import sharp from 'sharp';
 import { describe, expect, it } from 'vitest';
 import { decodeCrop, decodeImage, decodePixels } from '../src/image/decode.ts';
 import type { RangeOptions } from '../src/image/value-range.ts';
-import { openDataset, sampleValueRange } from '../src/index.ts';
+import { imageFile, openDataset, sampleValueRange } from '../src/index.ts';
 import { cropRegion } from '../src/transforms/crop-region.ts';
 import { tree } from './support/trees.ts';
 
@@ -41,6 +41,14 @@ describe('an image of more than 8 bits', () => {
       grey: [0, 100, 255],
       notes: [expect.stringContaining('100 to 1120')],
     });
+  });
+
+  it('is cropped to a file of its own in the given range', async () => {
+    const table = 'path,label,xmin,ymin,xmax,ymax\n1.pgm,x,0,0,2,1\n';
+    await using folder = await tree([], { '1.pgm': pgm(100, 500, 900), 't.csv': table });
+    const dataset = await openDataset(`${folder.path}/t.csv`);
+    const { bytes } = await imageFile(dataset.locate(0), { valueRange: [100, 1120] });
+    expect((await read(Buffer.from(bytes), {})).grey).toEqual([0, 100]);
   });
 
   it('keeps all 16 bits for a model without a range, which still sees floats', async () => {

@@ -3,9 +3,11 @@ import { fileURLToPath } from 'node:url';
 import { types } from 'node:util';
 import { readable, UsageError } from '@circlet/common';
 import { markEmbedding } from '@circlet/index';
+import type { Recipe } from '@circlet/recipe';
 import type { ModelCall, ModelInfo, TaskOptions, TaskResult, ThresholdChoice } from '@circlet/worker/tasks';
 import { ModelChangedError, ModelClosedError, ModelCrashedError } from '../errors.ts';
 import { type ModelProcess, startModelProcess } from '../processes/model-process.ts';
+import { storedModel } from '../settings/stored-model.ts';
 import { withDownloads } from './use-model.ts';
 
 /** The contents of an image file, or its path. */
@@ -18,6 +20,7 @@ export interface LoadedModel extends ModelInfo, AsyncDisposable {
   compare(first: ImageInput, second: ImageInput, choice?: ThresholdChoice): Promise<TaskResult<'compare'>>;
   /** Returns those labels of an index's items that the model was trained on. */
   trainedLabels(items: readonly { readonly label: string; readonly digest: string | null }[]): Promise<string[]>;
+  readRecipe(): Recipe;
   close(): Promise<void>;
 }
 
@@ -96,6 +99,7 @@ export async function loadModel(
         return result as TaskResult<'compare'>;
       }),
     trainedLabels: async (items) => (await import('@circlet/training/record')).trainedLabels(options.model, items),
+    readRecipe: () => storedModel(options.model).recipe,
     close,
     [Symbol.asyncDispose]: close,
   };

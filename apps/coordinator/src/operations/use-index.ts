@@ -202,6 +202,7 @@ async function* embedBatches(
   { signal, onLine, onProgress }: TaskContext,
   isWanted: (image: Image) => boolean = () => true,
 ): AsyncGenerator<EmbeddedImage[]> {
+  const { resize } = model.readRecipe().data;
   let numBroken = 0;
   const skip = (name: string, error: unknown): [] => {
     onLine?.(`Skipped ${readable(name, 500)}: ${messageOf(error)}`);
@@ -210,7 +211,7 @@ async function* embedBatches(
   };
   async function embed([dataset, item]: readonly [ImageDataset, number]): Promise<EmbeddedImage[]> {
     const { id: name, classIndex } = dataset.items.at(item) as Item;
-    const file = await imageFile(dataset.locate(item)).catch((error: unknown) => skip(name, error));
+    const file = await imageFile(dataset.locate(item), resize).catch((error: unknown) => skip(name, error));
     if (Array.isArray(file)) return file;
     const image = { ...file, item, name, className: dataset.classes[classIndex] as string };
     if (!isWanted(image)) return [];
