@@ -5,6 +5,7 @@ type Metadata = Readonly<Record<string, string>>;
 
 const CROP_FRACTION = 'circlet.cropFraction';
 const VALUE_RANGE = 'circlet.valueRange';
+const SHRINK_ON_LOAD = 'circlet.shrinkOnLoad';
 
 /** Returns the metadata entries that tell the user of an export how to prepare images. */
 export function preprocessingMetadata({ normalization, resize }: Recipe['data']): Metadata {
@@ -14,8 +15,16 @@ export function preprocessingMetadata({ normalization, resize }: Recipe['data'])
     'circlet.kernel': resize.kernel,
     'circlet.fit': resize.fit,
     ...(resize.cropFraction !== undefined && { [CROP_FRACTION]: String(resize.cropFraction) }),
-    ...(typeof resize.valueRange === 'object' && { [VALUE_RANGE]: resize.valueRange.join(',') }),
+    ...(resize.valueRange !== undefined && { [VALUE_RANGE]: String(resize.valueRange) }),
+    ...(resize.shrinkOnLoad === true && { [SHRINK_ON_LOAD]: 'true' }),
   };
+}
+
+/** Leaves out the settings that new models get by default, which change ordinary photos by a few grey levels at most. */
+function essentialsOf(metadata: Metadata): Metadata {
+  const isDefault = ([key, value]: [string, string]): boolean =>
+    key === SHRINK_ON_LOAD || (key === VALUE_RANGE && value === 'auto');
+  return Object.fromEntries(Object.entries(metadata).filter((entry) => !isDefault(entry)));
 }
 
 /**
@@ -41,11 +50,11 @@ export function importedThreshold(
   }
   if (threshold === null) return { threshold, note: '' };
   if (hasNewTensors) return dropped('the network has new layers');
-  const own = preprocessingMetadata(data);
+  const [own, stated] = [essentialsOf(preprocessingMetadata(data)), essentialsOf(metadata)];
   // An export states its preprocessing, and a run's own model does not.
   if (
     'circlet.mean' in metadata &&
-    [...Object.keys(own), CROP_FRACTION, VALUE_RANGE].some((key) => metadata[key] !== own[key])
+    [...Object.keys(own), CROP_FRACTION, VALUE_RANGE].some((key) => stated[key] !== own[key])
   ) {
     return dropped('the recipe prepares images differently');
   }
