@@ -1,7 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { gzipSync } from 'node:zlib';
+import { gunzipSync, gzipSync } from 'node:zlib';
 import type { ImageDataset } from '@circlet/data';
 import { tensorflowEngine } from '@circlet/tensorflow';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -39,9 +39,9 @@ const embed = (items: Int32Array): Promise<Embedded> => {
   return Promise.resolve({ embeddings_ND, items_N });
 };
 
-async function run(share: DistractorShare | undefined, { of = dataset, model = 'm1' } = {}) {
+async function run(share: DistractorShare | undefined, { of = dataset, model = 'm1', formerModel = '' } = {}) {
   const { items, score } = distractorsProtocol(share)(of);
-  return score({ ...(await embed(items)), dimension: 3, dataset: of, embed, model });
+  return score({ ...(await embed(items)), dimension: 3, dataset: of, embed, model, formerModel });
 }
 
 const folder = mkdtempSync(join(tmpdir(), 'circlet-counts-'));
@@ -95,6 +95,19 @@ describe('MegaFace in several processes', () => {
     const replaced = { ...dataset, locate: (item: number) => dataset.locate(item === NUM_PROBES + 4096 ? 0 : item) };
     await expect(run(share, { of: replaced })).rejects.toThrow(workerUsageError('--merge', files[1], dataset.name));
     await expect(run(share, { model: 'm2' })).rejects.toThrow(workerUsageError('--merge', files[0], '--flip'));
+  });
+
+  it('merges counts that do not record the contents of their images, with a warning', async () => {
+    // A release without image digests wrote this third part. It is compressed once more, since it is mostly zeros.
+    const older = join(folder, 'older.counts');
+    writeFileSync(older, gunzipSync(readFileSync(new URL('golden/without-contents.counts.gz', import.meta.url))));
+    const whole = await merge(...files);
+    const conventions = { ...whole.conventions, warning: expect.stringContaining('earlier version') as string };
+    expect(await merge(files[0], files[1], older)).toEqual({ ...whole, conventions });
+    const share: DistractorShare = { kind: 'merge', files: [older, files[0], files[1]] };
+    await expect(run(share, { model: 'm2' })).rejects.toThrow(workerUsageError('--merge', older, '--flip'));
+    // Only the older file may name the model by its hash without the plugin.
+    await expect(run(share, { model: 'm2', formerModel: 'm1' })).rejects.toThrow(workerUsageError('--merge', files[0]));
   });
 
   it('refuses a damaged counts file in one sentence', async () => {

@@ -13,7 +13,7 @@ import { writeOutput } from './output-file.ts';
 export interface CountsOrigin {
   /** The model's hash, and whether mirror images were added. */
   readonly model: string;
-  /** The data set's fingerprint, and the `contentDigest` of the probes and of this part's distractors. */
+  /** The data set's fingerprint, and the `contentDigest` of the probes and of this part's distractors, which older files lack. */
   readonly data: string;
 }
 

@@ -30,6 +30,9 @@ const BLOCK = 4096;
  */
 const NOISY = 'left out; the reference program puts the clean centre of the person in the place of a noisy probe';
 
+const UNCHECKED =
+  'an earlier version wrote some of the counts, without recording the contents of their images; count those parts again if a picture was replaced since';
+
 /**
  * Returns the evaluation of MegaFace's challenge 1: each probe (a `query` image) must find the other probes of its
  * person among distractors, the first million `gallery` images, which show other people. One block of them is in memory
@@ -106,7 +109,7 @@ function mergeCounts(
   let counts: DistractorCounts | undefined;
   for (const file of files) {
     const read = readCounts(file);
-    if (!read.origin.data.startsWith(`${dataset.fingerprint} `)) throw otherData(file);
+    if (read.origin.data.split(' ')[0] !== dataset.fingerprint) throw otherData(file);
     origins.set(file, { ...read.origin, ranges: read.counts.ranges });
     // The parts are merged one at a time, so that only two are in memory.
     counts = mergeDistractorCounts(counts === undefined ? [read.counts] : [counts, read.counts]);
@@ -114,15 +117,18 @@ function mergeCounts(
   const all = counts as DistractorCounts;
   mustCountAll(all.ranges, numDistractors);
   return async (input) => {
+    const lacksContent = (data: string): boolean => data === dataset.fingerprint;
     for (const [file, { model, data, ranges }] of origins) {
-      if (data !== (await dataOfPart(dataset, distractors, ranges))) throw otherData(file);
-      if (model === input.model) continue;
+      if (!lacksContent(data) && data !== (await dataOfPart(dataset, distractors, ranges))) throw otherData(file);
+      if (model === input.model || (lacksContent(data) && model === input.formerModel)) continue;
       throw new WorkerUsageError(
         `--merge: the counts in ${file} come from another model or --flip setting; count that part again with the same model and flags`,
       );
     }
     const scores = scoresOf(input, all);
-    return { ...scores, numBrokenElsewhere: numDistractors - scores.numDistractors };
+    const isUnchecked = [...origins.values()].some(({ data }) => lacksContent(data));
+    const conventions = { ...scores.conventions, ...(isUnchecked && { warning: UNCHECKED }) };
+    return { ...scores, conventions, numBrokenElsewhere: numDistractors - scores.numDistractors };
   };
 }
 

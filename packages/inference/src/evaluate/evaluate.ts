@@ -10,7 +10,14 @@ import { shapeOf } from '@circlet/training/loader';
 import { type Embedded, embedItems, labelsOf } from '../embed/embed-items.ts';
 import { withMirrorImages } from '../embed/mirror-images.ts';
 import { type EmbedProgress, progressLine } from '../embed/progress-line.ts';
-import { findModel, loadModel, modelHash, type PrecisionFlag, readEmbeddingTensors } from '../open-model.ts';
+import {
+  findModel,
+  hashWithoutPlugin,
+  loadModel,
+  modelHash,
+  type PrecisionFlag,
+  readEmbeddingTensors,
+} from '../open-model.ts';
 import { assertCalibratable, saveThreshold } from './calibrate.ts';
 import { writeCurve } from './curve-file.ts';
 import { type DataSelection, openEvaluationData, selectImages } from './evaluation-data.ts';
@@ -133,12 +140,16 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
     return embedded;
   };
   const { embeddings_ND, items_N } = await embed(items);
+  const flipSuffix = flip ? ' with mirror images' : '';
   const scored = await inPhase(options.terminal, 'Comparing the embeddings', (onShare) =>
     score({
       ...{ embeddings_ND, items_N, dimension, dataset, embed, onShare },
-      // This is a getter because hashing all weights takes a second, and few protocols need the hash.
+      // These are getters because hashing all weights takes a second, and few protocols need the hash.
       get model() {
-        return `${modelHash(recipe, tensors)}${flip ? ' with mirror images' : ''}`;
+        return modelHash(recipe, tensors) + flipSuffix;
+      },
+      get formerModel() {
+        return hashWithoutPlugin(recipe, tensors) + flipSuffix;
       },
     }),
   );

@@ -30,6 +30,8 @@ export interface ProtocolInput extends Embedded {
   readonly onShare?: (share: number) => void;
   /** Identifies the model. Embeddings are comparable only if this is equal. */
   readonly model: string;
+  /** The same without the source of a backbone's plugin, as older files have it. The default is `model`. */
+  readonly formerModel?: string;
 }
 
 export type AnyScores =
