@@ -17,6 +17,9 @@ interface Encoding {
 
 const ASCII_BITS = 5;
 const UNUSUAL_BYTE_BITS = 14;
+const COMMONEST_LETTER_BITS = 3.3;
+const BITS_PER_RANK = 0.15;
+const CAPITAL_BITS = 1.6;
 /** An East Asian character seldom follows a small Latin letter. */
 const SCRIPT_CHANGE_BITS = 4;
 /** Another encoding must save this much over Windows-1252, which is the most common one. */
@@ -30,31 +33,34 @@ const PUNCTUATION = [
   8,
 ] as const;
 
+/** These encodings have one byte for each letter. Each string holds a language's letters beyond ASCII, the most frequent first. */
+const ALPHABETS: Readonly<Record<string, readonly string[]>> = {
+  // The first one is for names from all of western Europe.
+  'Windows-1252': [
+    'éáíèóüöñçøäãåúàëôêâïìòù',
+    'éèàçêîôâûïëùœ',
+    'üäöß',
+    'íáóéñúü',
+    'ãáçéíêóõúâôà',
+    'åøæäöé',
+    'àèòùìé',
+    'ðáíóþæúöýé',
+  ],
+  'Windows-1250': ['íáéěýčřžšůúňťďó', 'áíýčžšéúľťôóňäď', 'łęóążśćńź', 'áéöóőüíúű', 'čšžćđ', 'ăţşîâ'],
+  'ISO-8859-2': ['íáéěýčřžšůúňťďó', 'łęóążśćńź'],
+  'Windows-1254': ['ıİüşçğöâ'],
+  'Windows-1257': ['šėųįžūąčę', 'āēīšūņļžķčģ'],
+  'Windows-1251': ['оаеинтрслквпмдуяыбгьзчйхжшіюцфщэъёїєјґњљћџђў'],
+  'KOI8-R': ['оаеинтрслквпмдуяыбгьзчйхжшюцфщэъё'],
+  'Windows-1253': ['αοιτενρκςπλμάσίηυόέγήδύωχθφβώξζψϊΐϋ'],
+  'Windows-1255': ['יוהלרתאמבנשקדפסעחםטגכןצזךףץ'],
+  'Windows-1256': ['اليمونرةبتدسعفكهقحأجشطصخزإىغضثذئءپچگکژآظؤ'],
+};
+
 const ENCODINGS: readonly Encoding[] = [
   {
     name: 'Windows-1252',
     costs: [[besideAsciiLetter(WESTERN_LETTERS), 5], [new RegExp(`[${WESTERN_LETTERS}]`), 9], PUNCTUATION],
-  },
-  {
-    name: 'Windows-1250',
-    costs: [
-      [
-        /[\x8a\x8c-\x8f\x9a\x9c-\x9f\xa3\xa5\xaf\xb3\xb9\xbe\xbf\xc0-\xfe](?=[\x80-\xff]{0,2}[a-z])|(?<=[a-z][\x80-\xff]{0,2})[\x9a-\x9f\xb3\xb9\xbe\xbf\xe0-\xfe]/,
-        5.5,
-      ],
-      PUNCTUATION,
-    ],
-  },
-  {
-    name: 'Windows-1251',
-    costs: [
-      // These are letters beside a Latin one, small letters, and capitals that do not follow a small letter.
-      [besideAsciiLetter('\\xc0-\\xff'), UNUSUAL_BYTE_BITS],
-      [/[\xe0-\xff]/, 4.7],
-      [/(?<![\xe0-\xff])[\xc0-\xdf]/, 6.3],
-      [/[\xa8\xaa\xaf\xb2\xb3\xb8-\xba\xbf]/, 9],
-      PUNCTUATION,
-    ],
   },
   {
     name: 'Shift_JIS',
@@ -128,14 +134,15 @@ export function decodeTable(
   }
   assertOneEncoding(path, lines, [...words]);
   const sample = [...words].join(' ');
-  const ranked = ENCODINGS.map((encoding) => ({ ...encoding, bits: bitsOf(sample, encoding) }));
+  const alphabets = Object.entries(ALPHABETS).flatMap(([name, all]) => all.map((letters) => alphabet(name, letters)));
+  const ranked = [...ENCODINGS, ...alphabets].map((encoding) => ({ ...encoding, bits: bitsOf(sample, encoding) }));
   for (const { name } of ranked.sort((a, b) => a.bits - b.bits)) {
     const text = maybeDecode(bytes, name);
     if (text === null) continue;
     const examples = readable(maybeDecode(Buffer.from([...words].slice(0, 3).join(', '), 'latin1'), name) ?? '', 100);
     const encodingWarning =
-      `${basename(path)} is not UTF-8, and is read as ${name}, which gives ${examples}. If that is garbled, save the ` +
-      'table as UTF-8 ("CSV UTF-8" in Excel, or iconv -f ITS_ENCODING -t UTF-8).';
+      `${basename(path)} is not UTF-8. Its encoding is guessed to be ${name}, which gives ${examples}. If that is ` +
+      'garbled, save the table as UTF-8 ("CSV UTF-8" in Excel, or iconv -f ITS_ENCODING -t UTF-8 old.csv > new.csv).';
     return { text, encodingWarning };
   }
   throw new Error('Windows-1252 decodes any bytes');
@@ -151,6 +158,31 @@ function assertOneEncoding(path: string, lines: readonly string[], words: readon
   if (utf8Words.filter(isEvidence).length < words.length / 4) return;
   const line = lines.findIndex((text) => !isUtf8Text(text)) + 1;
   throw new DataTableError(path, `It is UTF-8 in part, but line ${line} is not. Save all of its lines as UTF-8.`);
+}
+
+/** Describes one language in a single-byte encoding. A letter costs more the rarer it is, and a capital more than a small one. */
+function alphabet(name: string, letters: string): Encoding {
+  const upperHalf = Buffer.from(Array.from({ length: 128 }, (_, index) => 128 + index));
+  const characters = name === 'Windows-1252' ? decodeText(upperHalf) : new TextDecoder(name).decode(upperHalf);
+  const bytesOf = (text: string): string =>
+    Array.from(text, (letter) =>
+      characters.includes(letter) ? String.fromCharCode(128 + characters.indexOf(letter)) : '',
+    ).join('');
+  const isLatin = /\p{Script=Latin}/u.test(letters);
+  // Accented Latin letters stand near ASCII letters, and the letters of other scripts never stand beside one.
+  const inContext = (byte: string): string =>
+    isLatin
+      ? `${byte}(?:(?=[\\x80-\\xff]{0,2}[A-Za-z])|(?<=[A-Za-z][\\x80-\\xff]{1,3}))`
+      : `(?<![A-Za-z])${byte}(?![A-Za-z])`;
+  const notAfterSmall = `(?<![a-z${bytesOf(letters)}])`;
+  const costs = Array.from(letters).flatMap((letter, rank): Encoding['costs'] => {
+    const bits = COMMONEST_LETTER_BITS + rank * BITS_PER_RANK;
+    return [
+      [new RegExp(inContext(`[${bytesOf(letter)}]`)), bits],
+      [new RegExp(notAfterSmall + inContext(`[${bytesOf(letter.toUpperCase())}]`)), bits + CAPITAL_BITS],
+    ];
+  });
+  return { name, costs: [...costs, PUNCTUATION] };
 }
 
 function bitsOf(sample: string, { name, costs }: Encoding): number {
