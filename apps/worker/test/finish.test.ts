@@ -19,15 +19,13 @@ function finishing(runDirectory: string, log: FinishContext['log'], wantsToStop:
     trainer: { step: 12, hold: () => held },
     group: { rank: 0, size: 1, broadcast: () => Promise.resolve() },
     data: { validation: null, test: null },
-    ...{
-      link,
-      runFolder: sharedRunFolder(runDirectory),
-      log,
-      complete: true,
-      recipe: { model: {}, validation: { bestCheckpoint: false } },
-      memory: { features: new Map() },
-      signal: new AbortController().signal,
-    },
+    link,
+    runFolder: sharedRunFolder(runDirectory),
+    log,
+    complete: true,
+    recipe: { model: {}, validation: { bestCheckpoint: false } },
+    memory: { features: new Map() },
+    signal: new AbortController().signal,
   } as unknown as FinishContext;
 }
 
@@ -56,6 +54,25 @@ describe('a model that cannot be written', () => {
     await expect(finishTraining(finish)).rejects.toMatchObject({ code: 'CIRCLET_CHECKPOINT_WRITE' });
     expect(logged.at(-1)).toEqual(naming('step 12'));
   });
+});
+
+it.each([
+  ['keeps the first model until a validation beats it', null, []],
+  ['saves its weights once a validation has beaten the first model', { step: 8, score: 0.6 }, ['model.safetensors']],
+])('a run that is stopped %s', async (_, best, written) => {
+  const finish = {
+    ...finishing(
+      root,
+      () => undefined,
+      () => true,
+    ),
+    complete: false,
+    recipe: { model: { whitening: true }, validation: { keepPretrained: true } },
+    memory: { features: new Map(), firstModelScore: 0.5 },
+    progress: { best },
+  } as unknown as FinishContext;
+  await finishTraining(finish);
+  expect(readdirSync(root)).toEqual(written);
 });
 
 it('has written the model when the closing evaluation fails', async () => {

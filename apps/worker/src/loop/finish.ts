@@ -39,16 +39,16 @@ export interface FinishContext extends EvaluationContext {
  * @throws CheckpointWriteError on rank 0, if the run is stopped before the model could be written.
  */
 export async function finishTraining(finish: FinishContext): Promise<string> {
-  const { trainer, data, group, recipe, memory, runFolder, log } = finish;
+  const { trainer, data, group, recipe, progress, memory, runFolder, log } = finish;
   const hasCandidates = recipe.model.whitening === true || recipe.validation.keepPretrained === true;
-  // A model that was validated before the first step stays until a better one is known. A checkpoint has the training.
-  const hasFirstModel =
-    hasCandidates && (await broadcastScalar(group, 'first model', Number(memory.firstModelScore !== undefined))) === 1;
-  const model = hasFirstModel ? join(runFolder.path, MODEL_FILE) : await writeModel(finish);
-  if (hasFirstModel && !finish.complete && group.rank === 0)
-    log('note', 'The model is the one that was saved before training. The checkpoint has the steps so far.');
+  // A model that was saved before the first step stays unless a validation has beaten it. Only rank 0 knows of it.
+  const isUnbeaten = memory.firstModelScore !== undefined && progress.best === null;
+  const keepsFirstModel = hasCandidates && (await broadcastScalar(group, 'first model', Number(isUnbeaten))) === 1;
+  const model = keepsFirstModel ? join(runFolder.path, MODEL_FILE) : await writeModel(finish);
+  if (keepsFirstModel && !finish.complete && group.rank === 0)
+    log('note', 'No validation has beaten the first model yet, so it is kept. The checkpoint has the steps so far.');
   if (!finish.complete || validationImages(finish) === null) return model;
-  if ((await restoreBest(finish)) && !hasFirstModel) await writeModel(finish);
+  if (await restoreBest(finish)) await writeModel(finish);
   if (hasCandidates) finish.onRestore();
   const choice: Choice = hasCandidates
     ? await chooseModel(finish)
