@@ -64,6 +64,8 @@ it('fine-tunes the backbone on a CPU when there are enough photos, and keeps the
     '--device=cpu',
     '--lr=0.003',
     '--steps=100',
+    // With this much time, the trial's speed changes neither the schedule nor the images that are scored.
+    '--minutes=1000000',
     '--threads=1',
   ]);
   const { scores, pretrained, candidates = [], data } = place.reportIn('a');
@@ -112,10 +114,12 @@ it('leaves the whitened model when it is stopped at its first step', async () =>
   expect(kept.get('probe.weight')?.values.some((value) => value !== 0)).toBe(true);
 });
 
-it('prints nothing but a recipe with --check', async () => {
+it('prints nothing but a recipe with --check, which times nothing', async () => {
   using place = await placeWithModel();
   await using program = circlet(['train', 'photos', '--pretrained=start', '--check'], { cwd: place.path });
-  expect(parseRecipe((await program.ended).stdout).data.source).toBe(place.photos);
+  const { stdout, stderr } = await program.ended;
+  expect(parseRecipe(stdout).data.source).toBe(place.photos);
+  expect(stderr).toContain('With --minutes, this machine is timed');
 });
 
 it('is what the library runs for the recipe "auto", also as the only task of a Slurm job', async () => {

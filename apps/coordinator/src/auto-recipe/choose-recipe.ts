@@ -69,8 +69,12 @@ function planRun(situation: Situation, mode: Mode): RunPlan {
   const batch = chooseBatch(situation, trainSizes, mode);
   const model = validation === null ? situation.pretrained.model : withWhitening(situation);
   const length = chooseLength(situation, {
-    ...{ mode, numImages: countImages(trainSizes), numSpared: validation?.numSpared ?? 0 },
-    ...{ batchSize: batch.P * batch.K, numWorkers: batch.numWorkers, dimension: model.embeddingDimension ?? 0 },
+    mode,
+    numImages: countImages(trainSizes),
+    numSpared: validation?.numSpared ?? 0,
+    batchSize: batch.P * batch.K,
+    numWorkers: batch.numWorkers,
+    dimension: model.embeddingDimension ?? 0,
   });
   return { mode, model: { ...model, inputShape: length.inputShape }, validation, batch, length };
 }
@@ -110,6 +114,14 @@ function describeRun(
     ...(isProbe ? [] : ['the mean of their weights']),
   ];
   const whitened = model.whitening === true ? ', with and without whitening' : '';
+  // A run has at least one step, even if the budget has no room for it.
+  const isWhiteningOnly =
+    isProbe && steps === 1 && model.whitening === true && (fixed.epochs ?? fixed.steps) === undefined;
+  const training = [
+    ['Batches', batch.reason],
+    ['Loss', 'Pair-level Circle loss has no class weights to learn first, so it works with any number of classes.'],
+    ['Length', `AdamW runs ${describeLength(situation, length)} at ${learningRate} with cosine decay.`],
+  ] as const;
   return {
     numWorkers,
     recipe: {
@@ -133,21 +145,25 @@ function describeRun(
       validation: {
         ...length.validation,
         ...(validation === null && { earlyStop: null }),
-        ...{ metric: 'mapAtR', classEvery: validation?.classEvery, by: validation?.by },
-        ...{ keepPretrained: true, pretrainedInput, interpolate: !isProbe },
+        metric: 'mapAtR',
+        classEvery: validation?.classEvery,
+        by: validation?.by,
+        keepPretrained: true,
+        pretrainedInput,
+        interpolate: !isProbe,
       },
       checkpoints: { everySteps: isProbe ? steps : length.validation.everySteps, keep: 1 },
     },
     reasons: [
       ['Split', validation === null ? split.reason : `${split.reason} ${validation.reason}`],
-      ['Mode', trained + whyMode],
-      ['Resolution', `${describeSize(situation, length)} ${whyFraming}`],
-      ['Batches', batch.reason],
-      ['Loss', 'Pair-level Circle loss has no class weights to learn first, so it works with any number of classes.'],
       [
-        'Length',
-        `AdamW runs ${length.validation.earlyStop === null ? '' : 'up to '}${Math.min(steps, fixed.steps ?? steps)} steps (${Number(epochs.toPrecision(2))} epochs) at ${learningRate} with cosine decay.`,
+        'Mode',
+        isWhiteningOnly
+          ? 'The time suffices only to whiten the pretrained embeddings, so training ends after one step.'
+          : trained + whyMode,
       ],
+      ['Resolution', `${describeSize(situation, length)} ${whyFraming}`],
+      ...(isWhiteningOnly ? [] : training),
       ...(validation === null
         ? []
         : [['Choice', `The best of these is kept${whitened}: ${candidates.join(', ')}.`] as const]),
@@ -190,12 +206,23 @@ function describeSize({ pretrained, imageSize, fixed }: Situation, { inputShape:
   return `Typical images have ${imageSize.height}×${imageSize.width} pixels (height × width) and are resized to ${height}×${width}${isShrunk ? ', to fit the time' : ''}.`;
 }
 
+function describeLength({ split, fixed }: Situation, { steps, epochs, validation }: Length): string {
+  const stepsRun = Math.min(steps, fixed.steps ?? steps);
+  if (stepsRun === 1) return 'one step';
+  const epochsRun = Number(((epochs * stepsRun) / steps).toPrecision(2));
+  const stopsEarly = validation.earlyStop !== null && split.numHeldOut > 0;
+  return `${stopsEarly ? 'up to ' : ''}${stepsRun} steps (${epochsRun} epoch${epochsRun === 1 ? '' : 's'})`;
+}
+
 function describeTime({ speed, budgetSeconds }: Situation, { seconds, validation }: Length): string {
+  if (speed.isAssumed === true) {
+    return `The recipe is sized for ${duration(budgetSeconds)} at the speed of DINOv2-S on a typical CPU. With --minutes, this machine is timed.`;
+  }
   const rate = `${formatSpeed(1 / speed.embedSeconds)} images/s at ${speed.inputShape.slice(0, 2).join('×')}`;
   const sampled = validation.maxImages === undefined ? '' : ' It embeds samples of the larger splits.';
   const advice =
     seconds > 1.1 * budgetSeconds
-      ? 'That exceeds --minutes, because your flags or the smallest useful run need more.'
+      ? 'That exceeds the budget (--minutes), because your flags or the smallest useful run need more.'
       : 'More --minutes can give a better model.';
   return `This machine embeds ${rate}, so the rest takes about ${duration(10 * Math.ceil(seconds / 10))}.${sampled} ${advice}`;
 }

@@ -176,7 +176,9 @@ function ruleByName(
     .map(({ name }) => name)
     .sort();
   const classSides = {
-    ...{ train: exceptions.filter((name) => !chosen.has(name)), validation: [], test: [] },
+    train: exceptions.filter((name) => !chosen.has(name)),
+    validation: [],
+    test: [],
     [side]: exceptions.filter((name) => chosen.has(name)),
   };
   return { unseenEvery: every, unseenBy: 'name', ...(exceptions.length > 0 && { classSides }) };

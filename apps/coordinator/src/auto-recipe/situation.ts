@@ -19,6 +19,8 @@ export interface Situation {
   readonly speed: Omit<Trial, 'framings'> & {
     readonly inputShape: ModelRecipe['inputShape'];
     readonly decodeSeconds: number;
+    /** Whether no trial has run, so that these are the speeds of a typical CPU. */
+    readonly isAssumed?: boolean;
   };
   readonly framings: Trial['framings'];
   /** The values that the user has set with flags, which the chosen recipe keeps. */

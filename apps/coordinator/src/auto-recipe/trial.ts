@@ -26,12 +26,35 @@ export interface TrialSettings {
   readonly signal: AbortSignal;
 }
 
+type Untried = Omit<Situation, 'speed' | 'framings'>;
+
+/** Tells whether a trial can change the recipe. Without a budget, it only compares the framings. */
+export function needsTrial(situation: Untried): boolean {
+  return situation.budgetSeconds < Infinity || comparesFramings(situation);
+}
+
+/** Stands in for a trial, with about the speed of DINOv2-S on this many AVX2 cores. */
+export function withoutTrial(numCores: number): Pick<Situation, 'speed' | 'framings'> {
+  return {
+    speed: {
+      isAssumed: true,
+      inputShape: [140, 140, 3],
+      startSeconds: 3,
+      decodeSeconds: 0.002,
+      embedSeconds: 0.06 / numCores,
+      gradientSeconds: 0.1 / numCores,
+      applySeconds: 0.05,
+    },
+    framings: null,
+  };
+}
+
 /**
  * Runs the pretrained model on some training images in a worker process. It measures how fast this machine decodes,
  * embeds and trains, and whether the model's own crop scores better than the whole picture.
  */
 export async function runTrial(
-  situation: Omit<Situation, 'speed' | 'framings'>,
+  situation: Untried,
   { precision, threads, gpu, plugins, signal }: TrialSettings,
 ): Promise<Pick<Situation, 'speed' | 'framings'>> {
   const { split, pretrained, imageSize, budgetSeconds, fixed } = situation;
@@ -53,7 +76,7 @@ export async function runTrial(
     return { ...batch, seconds: (performance.now() - begin) / 1000 };
   };
   const whole = await decode(wholePicture(data.resize));
-  const crop = keepsWholePicture(data.resize) || fixed.framing !== undefined ? [] : [await decode(data.resize)];
+  const crop = comparesFramings(situation) ? [await decode(data.resize)] : [];
 
   const { mode } = chooseMode(situation);
   // A batch must be large enough to keep the device busy, and small enough to take a slow one only seconds.
@@ -74,14 +97,14 @@ export async function runTrial(
     const { framings, ...speed } = await runInWorker(
       'trial',
       {
-        ...{
-          recipe: JSON.stringify(recipe),
-          precision,
-          threads,
-          plugin: plugins,
-          device: gpu === undefined ? 'cpu' : 'gpu',
-        },
-        ...{ pixels, labels: [...whole.labels], maxSeconds: Math.min(60, SHARE_OF_BUDGET * budgetSeconds) },
+        recipe: JSON.stringify(recipe),
+        precision,
+        threads,
+        plugin: plugins,
+        device: gpu === undefined ? 'cpu' : 'gpu',
+        pixels,
+        labels: [...whole.labels],
+        maxSeconds: Math.min(60, SHARE_OF_BUDGET * budgetSeconds),
         timesTraining: mode !== 'probe' && budgetSeconds < Infinity,
       },
       { signal },
@@ -91,4 +114,8 @@ export async function runTrial(
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
+}
+
+function comparesFramings({ pretrained, fixed }: Untried): boolean {
+  return !keepsWholePicture(pretrained.data.resize) && fixed.framing === undefined;
 }

@@ -34,7 +34,7 @@ Afterwards runs/latest holds the model, its report and recipe.yaml, which you ca
     {
       name: 'minutes',
       value: 'N',
-      help: `Time for the whole command, at the speed measured on this machine; default: ${DEFAULT_MINUTES}, or no limit with fine-tune`,
+      help: `Time for the whole command, at the speed measured on this machine; default: ${DEFAULT_MINUTES}, or no limit with fine-tune or with both --epochs and --image-size`,
       parse(flag, value) {
         const minutes = Number(value);
         if (minutes > 0 && minutes < Infinity) return minutes;
@@ -48,7 +48,7 @@ Afterwards runs/latest holds the model, its report and recipe.yaml, which you ca
       parse: integer(1, MAX_WORKERS),
     },
     OUTSIDE_LINKS,
-    { name: 'check', help: 'Print the chosen recipe, without training' },
+    { name: 'check', help: 'Print the chosen recipe, without training; it times this machine only with --minutes' },
     ...launch.flags.filter(({ name }) => FLAGS_OF_LAUNCH.includes(name)),
   ],
   examples: [

@@ -17,7 +17,7 @@ import { trainingRecordOf } from '@circlet/training/record';
 import { chooseRecipe, type RecipeChoice } from '../auto-recipe/choose-recipe.ts';
 import { chooseSplit } from '../auto-recipe/choose-split.ts';
 import { type Mode, MODES, type Situation } from '../auto-recipe/situation.ts';
-import { runTrial } from '../auto-recipe/trial.ts';
+import { needsTrial, runTrial, withoutTrial } from '../auto-recipe/trial.ts';
 import type { Caller } from '../caller.ts';
 import { coordinate, DEFAULT_RECIPE, LAUNCH_DEFAULTS, type LaunchFlags } from './coordinate.ts';
 import { ensureTensorflow } from '../processes/ensure-tensorflow.ts';
@@ -127,34 +127,43 @@ async function choose(
     ...(range && { valueRange: range.valueRange }),
   };
   const pretrained = { ...described, data: { ...described.data, resize } };
-  const downloadBegun = performance.now();
-  await ensureTensorflow(deviceChoice(flags.device), caller);
-  if (run === null) await pretrainedSections(start, { log });
-  // The first download of the model and of TensorFlow does not count against the budget.
-  const deadline = begun + (performance.now() - downloadBegun) + 60_000 * minutesOf(flags, mode, gpus.length);
-  const secondsLeft = (): number => Math.max(1, (deadline - performance.now()) / 1000);
   const isSet = (pattern: RegExp): boolean => Object.keys(overrides).some((key) => pattern.test(key));
-  const situation = {
-    ...{ split, imageSize, pretrained, numGpus: gpus.length, budgetSeconds: secondsLeft() },
-    fixed: {
-      ...{ mode, workers, batchSize, epochs, steps },
-      inputShape: size ? ([...size, pretrained.model.inputShape[2]] as const) : run?.model.inputShape,
-      framing: isSet(/^data\.resize\.(fit|cropFraction)$/) ? framingOf(overrides) : undefined,
-      whitening: overrides['model.whitening'] === 'false' ? false : undefined,
-      pooling: run !== null || isSet(/^model\.(vit|embeddingDimension)\b/),
-    },
+  const fixed: Situation['fixed'] = {
+    mode,
+    workers,
+    batchSize,
+    epochs,
+    steps,
+    inputShape: size ? [...size, pretrained.model.inputShape[2]] : run?.model.inputShape,
+    framing: isSet(/^data\.resize\.(fit|cropFraction)$/) ? framingOf(overrides) : undefined,
+    whitening: overrides['model.whitening'] === 'false' ? false : undefined,
+    pooling: run !== null || isSet(/^model\.(vit|embeddingDimension)\b/),
   };
-  const threads = flags.threads === undefined ? null : wholeNumber('--threads', flags.threads, 1);
-  const precision = (['fp32', 'bf16', 'fp16'] as const).find((name) => name === overrides['precision']);
-  log('note', 'Timing the pretrained model on some of the images.');
-  const trial = await runTrial(situation, {
-    precision: precision ?? autoPrecision(null, gpus).value,
-    threads: threadsOf(threads, flags.threads, 1).value,
-    gpu: gpus[0]?.id,
-    plugins: namedPlugins(flags),
-    signal: caller?.signal ?? new AbortController().signal,
-  });
-  const choice = chooseRecipe({ ...situation, ...trial, budgetSeconds: secondsLeft() });
+  const budgetSeconds = 60 * (flags.minutes ?? defaultMinutes(fixed, gpus.length));
+  const situation = { split, imageSize, pretrained, numGpus: gpus.length, budgetSeconds, fixed };
+  const givenThreads = flags.threads === undefined ? null : wholeNumber('--threads', flags.threads, 1);
+  const threads = threadsOf(givenThreads, flags.threads, 1).value;
+  let trial = withoutTrial(threads);
+  let downloadMs = 0;
+  // --check often writes a recipe for another machine, so it needs TensorFlow and the weights only with --minutes.
+  if (needsTrial(situation) && (flags.check !== true || flags.minutes !== undefined)) {
+    const downloadBegun = performance.now();
+    await ensureTensorflow(deviceChoice(flags.device), caller);
+    if (run === null) await pretrainedSections(start, { log });
+    downloadMs = performance.now() - downloadBegun;
+    const precision = (['fp32', 'bf16', 'fp16'] as const).find((name) => name === overrides['precision']);
+    log('note', 'Trying the pretrained model on some of the images.');
+    trial = await runTrial(situation, {
+      precision: precision ?? autoPrecision(null, gpus).value,
+      threads,
+      gpu: gpus[0]?.id,
+      plugins: namedPlugins(flags),
+      signal: caller?.signal ?? new AbortController().signal,
+    });
+  }
+  // The first download of the model and of TensorFlow does not count against the budget.
+  const spentSeconds = trial.speed.isAssumed === true ? 0 : (performance.now() - begun - downloadMs) / 1000;
+  const choice = chooseRecipe({ ...situation, ...trial, budgetSeconds: Math.max(1, budgetSeconds - spentSeconds) });
   const sizes = classSizes(dataset).sort();
   const found = `${dataset.name} has ${dataset.items.length} images in ${sizes.length} classes of ${[...new Set([sizes[0], sizes.at(-1)])].join(' to ')} images each.`;
   const why =
@@ -182,9 +191,10 @@ function modeOf({ mode }: TrainOptions, overrides: Overrides): Mode | undefined 
   return isProbe === 'true' ? 'probe' : isProbe === 'false' && named !== 'quick' ? 'fine-tune' : named;
 }
 
-/** Full fine-tuning, which is the default on a GPU, has a budget only if the user sets one. */
-function minutesOf({ minutes }: TrainOptions, mode: Mode | undefined, numGpus: number): number {
-  return minutes ?? (mode === 'fine-tune' || (numGpus > 0 && mode !== 'quick') ? Infinity : DEFAULT_MINUTES);
+/** There is no limit for full fine-tuning, which is the default on a GPU, nor if the epochs and the size are given. */
+function defaultMinutes({ mode, epochs, inputShape }: Situation['fixed'], numGpus: number): number {
+  const isFull = mode === 'fine-tune' || (numGpus > 0 && mode !== 'quick');
+  return isFull || (epochs !== undefined && inputShape !== undefined) ? Infinity : DEFAULT_MINUTES;
 }
 
 function framingOf(overrides: Overrides): Situation['fixed']['framing'] {

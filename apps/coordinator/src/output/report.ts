@@ -132,8 +132,10 @@ export function buildReport(inputs: ReportInputs): Report {
     ...(inputs.trained == null ? {} : { trained: scoresOf(inputs.trained) }),
     ...(unseen?.choice !== undefined && {
       candidates: unseen.choice.candidates.map((each) => ({
-        ...{ name: each.name, chosen: each.isChosen },
-        ...{ scores: scoresOf(each), margins: scoresOf(each, 'margin') },
+        name: each.name,
+        chosen: each.isChosen,
+        scores: scoresOf(each),
+        margins: scoresOf(each, 'margin'),
       })),
     }),
     rawPixels: scoresOf(rawPixels),
@@ -168,7 +170,7 @@ export function formatReport(report: Report, directory: string, style: Style, pa
   const { scores, pretrained = null, trained = null, rawPixels, margins, devices = [] } = report;
   const lines = [
     '',
-    `${style.bold(report.complete ? 'Trained' : 'Stopped after')} ${report.steps} steps (${Number(report.epochs.toFixed(1))} epochs) ` +
+    `${style.bold(report.complete ? 'Trained' : 'Stopped after')} ${report.steps} step${report.steps === 1 ? '' : 's'} (${Number(report.epochs.toFixed(1))} epochs) ` +
       `in ${duration(report.trainSeconds)} with ${report.workers} worker${report.workers === 1 ? '' : 's'}, ` +
       `${report.precision}, ${formatSpeed(report.imagesPerSecond)} images/s`,
   ];

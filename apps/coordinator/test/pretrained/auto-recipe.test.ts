@@ -35,8 +35,12 @@ const even = (numClasses: number, size: number) => Array.from({ length: numClass
 
 /** The speed of about two AVX2 cores with DINOv2-S, times a factor. */
 const speedOf = (factor: number): Situation['speed'] => ({
-  ...{ inputShape: [140, 140, 3], startSeconds: 3, decodeSeconds: 0.002 / factor },
-  ...{ embedSeconds: 0.03 / factor, gradientSeconds: 0.05 / factor, applySeconds: 0.05 / factor },
+  inputShape: [140, 140, 3],
+  startSeconds: 3,
+  decodeSeconds: 0.002 / factor,
+  embedSeconds: 0.03 / factor,
+  gradientSeconds: 0.05 / factor,
+  applySeconds: 0.05 / factor,
 });
 
 function choose(sizes: readonly number[], situation: Partial<Situation> = {}) {
@@ -136,6 +140,12 @@ describe('a quick run', () => {
     expect(choose(even(80, 70), { budgetSeconds: 60 }).recipe).toMatchObject({
       model: { linearProbe: true, whitening: true },
     });
+  });
+
+  it('does not claim to train if there is no time for it', () => {
+    const reasons = new Map(choose(even(80, 70), { budgetSeconds: 10 }).reasons);
+    expect(reasons.get('Mode')).toContain('only to whiten');
+    expect(reasons.has('Length')).toBe(false);
   });
 
   it('freezes the lower blocks when the time is short', () => {

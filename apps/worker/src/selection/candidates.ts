@@ -77,13 +77,13 @@ export async function candidatesOf(
   const plain = projection === null ? [] : await score({ name, backbone, projection });
   if (train === null) return plain;
 
-  const fit = await whitener([[data.trainSample, train]]);
+  const fit = await whitener([data.trainSample, train]);
   const whitened: Candidate[] = [];
   for (const shrinkage of SHRINKAGES) {
     const weights = await fit(shrinkage);
     if (weights === null) continue;
     const refit = async (): Promise<Weights | null> =>
-      data.validation && (await whitener([[data.trainSample, train], [data.validation, validation]]))(shrinkage); // prettier-ignore
+      data.validation && (await whitener([data.trainSample, train], [data.validation, validation]))(shrinkage);
     whitened.push(...(await score({ name: `${name}, whitened`, backbone, projection: weights, refit })));
   }
   const best = highest(context, whitened);
@@ -116,7 +116,7 @@ function highest({ recipe }: EvaluationContext, candidates: readonly Candidate[]
 
 /** Returns a function that computes the whitening of these images' features for a shrinkage. */
 async function whitener(
-  parts: readonly (readonly [HeldOut, Embedded])[],
+  ...parts: readonly (readonly [HeldOut, Embedded])[]
 ): Promise<(shrinkage: number) => Promise<Weights | null>> {
   const labels = parts.flatMap(([{ dataset }, { items_N }]) =>
     Array.from(items_N, (item) => dataset.classes[(dataset.items.at(item) as Item).classIndex] as string),

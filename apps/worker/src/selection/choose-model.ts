@@ -1,6 +1,6 @@
 import { type Embedded, putInitialWeights } from '@circlet/inference';
 import { whitensAgain, withPretrainedInput } from '@circlet/recipe';
-import { broadcastJson, copyState, readWeightsOf, type Trainer, type Weights } from '@circlet/training';
+import { broadcastJson, copyState, readWeightsOf, type Weights } from '@circlet/training';
 import type { HeldOut } from '@circlet/training/loader';
 import { broadcastScalar } from '../loop/broadcast-scalar.ts';
 import { type EvaluationContext, featuresOf, type HeldOutScores, scoreFeatures, stepKey } from '../loop/evaluation.ts';
@@ -56,8 +56,8 @@ export async function chooseModel(context: EvaluationContext): Promise<Choice> {
   const ownRecipe = hasPretrained ? withPretrainedInput(recipe) : null;
   await using ownTrainer = ownRecipe && context.createEmbedder(ownRecipe);
   const embed = (images: HeldOut, backbone: string): Promise<Embedded | null> => {
-    const isOwn = backbone === OWN_INPUT && ownRecipe !== null;
-    const embedder = isOwn ? (ownTrainer as Trainer) : trainer;
+    const isOwn = backbone === OWN_INPUT && ownRecipe !== null && ownTrainer !== null;
+    const embedder = isOwn ? ownTrainer : trainer;
     embedder.loadWeights(backbones.get(backbone) as Weights);
     return featuresOf(context, isOwn ? images.preparedFor(ownRecipe) : images, backbone, embedder);
   };
@@ -101,7 +101,10 @@ export async function chooseModel(context: EvaluationContext): Promise<Choice> {
   const projectionOf = (name: string): Weights | undefined => candidates.find((each) => each.name === name)?.projection;
   const rejected = isUntrained ? await evaluate(trained, projectionOf(TRAINED)) : null;
   return {
-    ...{ candidates, winner, step: isUntrained ? 0 : step, trained: rejected && { ...rejected, step } },
+    candidates,
+    winner,
+    step: isUntrained ? 0 : step,
+    trained: rejected && { ...rejected, step },
     chosen: await evaluate(chosen, chosenProjection),
     pretrained: hasPretrained
       ? await evaluate(chosen === OWN_INPUT ? chosen : PRETRAINED, projectionOf(PRETRAINED))

@@ -41,7 +41,8 @@ export async function runTrial(options: TrialOptions): Promise<TrialResult> {
   const { labels, maxSeconds, threads } = options;
   const recipe = applyOverrides(parseWrittenRecipe(options.recipe, options.plugin), {}, options.precision);
   const engine = tensorflowEngine(startTensorflow({ directory: locateTensorflow().directory, threads }));
-  await using trainer = createTrainer({ engine, recipe, group: null, numClasses: 1, numShards: 1, totalSteps: 1, stepsPerEpoch: 1 }); // prettier-ignore
+  const placeholders = { group: null, numClasses: 1, numShards: 1, totalSteps: 1, stepsPerEpoch: 1 };
+  await using trainer = createTrainer({ engine, recipe, ...placeholders });
   await putInitialWeights(trainer, recipe, () => undefined);
 
   const { global: batchSize } = recipe.batch;
