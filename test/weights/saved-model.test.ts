@@ -11,6 +11,7 @@ import {
   resnet18,
   resnet50,
   vit,
+  withProjection,
 } from '@circlet/backbone';
 import { locateRuntime, registerTfjsBackend, startRuntime } from '@circlet/tensorflow';
 import { exportNetwork } from '@circlet/weights';
@@ -49,6 +50,21 @@ const networks: readonly (readonly [string, Network, fold: boolean])[] = [
   [
     'vit',
     vit({ size: 'tiny', widthMultiplier: 0.0625, patchSize: 4, inputShape: [12, 8, 3], pretrainedImageSize: 20 }),
+    true,
+  ],
+  [
+    'whitened vit',
+    withProjection(
+      vit({
+        size: 'tiny',
+        widthMultiplier: 0.0625,
+        patchSize: 4,
+        inputShape: [12, 8, 3],
+        pretrainedImageSize: 20,
+        pooling: 'class-and-middle',
+      }),
+      { trainable: false },
+    ),
     true,
   ],
 ];

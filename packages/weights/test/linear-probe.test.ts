@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { iresnet, withLinearProbe } from '@circlet/backbone';
+import { iresnet, vit, withLinearProbe, withProjection } from '@circlet/backbone';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { matchWeights, readWeights, writeWeights } from '../src/index.ts';
 import { plausibleTensors } from './support/values.ts';
@@ -25,6 +25,24 @@ it('writes a probe as the weight of a torch.nn.Linear, and reads it back', async
   expect(file.tensors.get('probe.weight')?.values).toEqual(transposed);
   expect((await matchWeights(file, network)).tensors.get('probe.weight')).toEqual(weight);
 });
+
+it.each(['transformers', 'timm', 'dinov2'] as const)(
+  'reads a whitened ViT back from the names of %s',
+  async (names) => {
+    const tiny = {
+      size: 'tiny',
+      widthMultiplier: 0.0625,
+      patchSize: 4,
+      inputShape: [12, 8, 3],
+      pretrainedImageSize: 20,
+    } as const;
+    const whitened = withProjection(vit({ ...tiny, pooling: 'class-and-middle' }), { trainable: false });
+    const tensors = plausibleTensors(whitened);
+    const file = join(folder, `${names}.safetensors`);
+    await writeWeights(file, whitened, tensors, names);
+    expect((await matchWeights(await readWeights(file), whitened)).tensors).toEqual(tensors);
+  },
+);
 
 it('names the key that a recipe needs to load a probe', async () => {
   await expect(matchWeights(await readWeights(path), backbone)).rejects.toThrow('model.linearProbe');
