@@ -35,7 +35,7 @@ export function chooseBatch(
   const { P, K } = fixed.batchSize === undefined ? usual : batchOfExactly(fixed.batchSize, sizes.length, median, minK);
   const numSingle = trainSizes.length - sizes.length;
   const singles =
-    numSingle === 0 ? '' : ` ${numSingle} classes have one image and so no positive pair; they are not trained.`;
+    numSingle === 0 ? '' : ` Classes of one image (${numSingle}) have no positive pair, and are not trained.`;
   const reason = `Each batch has ${K} images of each of ${P} classes, and small classes are drawn as often as large ones.${singles}`;
   return { P, K, usualSize: usual.P * usual.K, numWorkers, reason };
 }

@@ -42,7 +42,7 @@ export const command: Command<ExportFlags> = {
     {
       name: 'names',
       value: 'NAME',
-      help: 'Naming scheme for safetensors: insightface, torchvision, timm or fast-reid; default: that of the network’s origin',
+      help: 'Naming scheme for safetensors: insightface, torchvision, timm, fast-reid, transformers or dinov2; default: that of the network’s origin',
     },
   ],
   examples: [
