@@ -37,6 +37,7 @@ export {
   type SplitRule,
 } from './core/split.ts';
 export { type ClassSides, type HeldOutSide, nameRank } from './core/class-sides.ts';
+export { unusedLevelWarnings } from './core/class-level.ts';
 export { classSizes, countPaired } from './core/class-index.ts';
 export { withQuarterTurns } from './core/quarter-turns.ts';
 export { READER_VERSION, type ReaderVersion } from './core/reader-version.ts';

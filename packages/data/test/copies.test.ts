@@ -124,8 +124,10 @@ describe('distinctImages', () => {
     expect(note).toContain('3 of the 6');
   });
 
-  it("keeps a benchmark's protocol", async () => {
-    expect(await distinctOf(things, true)).toMatchObject({ leftOut: [], copies: null, note: null });
+  it("keeps a benchmark's protocol, and says so", async () => {
+    const distinct = await distinctOf(things, true);
+    expect(distinct).toMatchObject({ leftOut: [], copies: null });
+    expect(distinct.note).toContain('copies of images are scored');
   });
 
   it('keeps a query, and leaves out its copy in the gallery', async () => {

@@ -82,6 +82,16 @@ describe('a training record', () => {
   });
 });
 
+it('keeps a class held out whose copies of trained images the run already had', async () => {
+  await using folder = await tree([], {
+    ...Object.fromEntries([0, 1].map((shot) => [`ann/${shot}.pgm`, picture(0, shot)])),
+    ...Object.fromEntries([0, 1, 2].map((shot) => [`bob/${shot}.pgm`, picture(Number(shot === 2), shot)])),
+  });
+  const dataset = await openDataset(folder.path);
+  const record = await recordTraining(splitClasses(dataset, { kind: 'every-nth', every: 2, by: 'class' }));
+  expect(await findOverlap(record, dataset)).toMatchObject({ trained: new Set(['ann']), heldOut: new Set(['bob']) });
+});
+
 it('ranks names as stored recipes expect', () => {
   // Python: (int(sha256(b'test\0c\0').hexdigest()[:8], 16) / 2**32 + 7 * (5**.5 - 1) / 2) % 1
   expect(nameRank('c007', 'test')).toBeCloseTo(0.13929233548245712, 12);

@@ -1,7 +1,9 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createHash } from 'node:crypto';
+import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { openDataset, splitDataset } from '@circlet/data';
+import { distinctImages } from '@circlet/data/copies';
 import { recordTraining } from '@circlet/data/record';
 import { applyOverrides, parseRecipe, presetText, type Recipe } from '@circlet/recipe';
 import { datasetOptionsOf } from '@circlet/training/loader';
@@ -72,6 +74,33 @@ describe('evaluate', () => {
       expect((await statusOf(measuredItems(selected))).heldOut).toBe(false);
     }
   });
+
+  it.each([true, false])(
+    'leaves out only the copy of a trained image whose data is gone (all recorded: %s)',
+    async (hasAllImages) => {
+      const base = mkdtempSync(join(root, '.gone-'));
+      const [gone, kept] = [join(base, 'gone'), join(base, 'kept')];
+      for (const name of ['ann', 'bob', 'cy', 'dee']) {
+        mkdirSync(join(gone, name), { recursive: true });
+        for (const shot of [1, 2, 3]) {
+          const pixels = createHash('sha512').update(`${name}${shot}`).digest();
+          writeFileSync(join(gone, name, `${shot}.pgm`), Buffer.concat([Buffer.from('P5 8 8 255\n'), pixels]));
+        }
+      }
+      const recipe = applyOverrides(parseRecipe(presetText('emoji-quickstart')), { 'data.source': gone });
+      const record = await recordTraining(splitDataset(await openDataset(gone), { unseenEvery: 2, unseenBy: 'class' }));
+      const model = await modelOf(recipe);
+      const runs = record.runs.map((run) => ({ ...run, hasAllImages }));
+      writeFileSync(join(model.path, 'trained-on.json'), JSON.stringify({ ...record, runs }));
+      for (const name of ['bob', 'dee']) cpSync(join(gone, name), join(kept, name), { recursive: true });
+      cpSync(join(gone, 'ann/2.pgm'), join(kept, 'bob/stray.pgm'));
+      rmSync(gone, { recursive: true });
+
+      const { dataset, trainedImages } = await selectImages(await openDataset(kept), kept, model, { labels: {} });
+      const { leftOut } = await distinctImages(dataset, { trained: await trainedImages() });
+      expect([...leftOut].map((item) => dataset.items.at(item)?.id)).toEqual(['bob/stray.pgm']);
+    },
+  );
 
   it('refuses a split that is not there, and a single class', async () => {
     await expect(evaluated(join(root, 'train'), 'emoji', 'test')).rejects.toThrow('--split');

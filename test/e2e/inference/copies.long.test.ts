@@ -58,7 +58,7 @@ it('lists the copies and the wrong labels in `inspect`, with pictures', async ()
     copies: unknown[];
     duplicates: { id: string }[][];
     wrongLabels: { checked: number; images: { id: string }[] };
-  }>(await run(place, ['inspect', 'moved', ...flags]));
+  }>(await run(place, ['inspect', 'moved', '--unseen-every=2', ...flags]));
   expect(copies).toHaveLength(4);
   expect(duplicates.flat().map(({ id }) => id)).toEqual(['class-02/3.pgm', 'class-09/trained.pgm']);
   expect(wrongLabels.checked).toBe(50);

@@ -6,23 +6,27 @@ import {
   contactSheet,
   countTrainedClasses,
   defaultCacheDir,
+  holdOut,
+  type HoldOutRule,
   type ImageDataset,
   type Item,
   type LabelFlags,
   labelOptionsOf,
   openDataset,
   splitByParts,
-  splitClasses,
   type SplitOf,
   summarizeSplits,
+  unusedLevelWarnings,
 } from '@circlet/data';
 import { copyGroups } from '@circlet/data/copies';
 import { DATA_KINDS } from '@circlet/recipe';
 import { TASK_THREADS } from '@circlet/worker/tasks';
+import { chooseSplit } from '../auto-recipe/choose-split.ts';
 import type { Command } from '../cli/command.ts';
 import { oneOf, wholeNumber } from '../settings/parse-values.ts';
 import { DEVICE, KIND, LABEL_FLAGS, OUTSIDE_LINKS, PLUGIN } from '../cli/shared-flags.ts';
 import { taskCommand } from '../cli/task-command.ts';
+import { NothingToLearnError } from '../errors.ts';
 import { runTask } from '../operations/use-model.ts';
 import { differ, type Inspection, inspectionLines, wrongLabelLines } from '../output/inspect-text.ts';
 
@@ -30,7 +34,7 @@ interface InspectFlags extends LabelFlags {
   readonly data?: string;
   readonly kind: string;
   readonly outsideLinks?: boolean;
-  readonly unseenEvery: string;
+  readonly unseenEvery?: string;
   readonly sheet?: string;
   readonly skipDuplicates?: boolean;
   readonly json?: boolean;
@@ -54,8 +58,7 @@ export const command: Command<InspectFlags> = {
     {
       name: 'unseen-every',
       value: 'N',
-      help: 'Hold out every N-th class of data without splits, as data.unseenEvery does; 0 holds out none',
-      default: '2',
+      help: 'Hold out every N-th class of data without splits, as launch does with data.unseenEvery; 0 holds out none; default: the split of train',
     },
     { name: 'sheet', value: 'FILE', help: 'JPEG file that receives the contact sheet; default: one in the cache' },
     { name: 'skip-duplicates', help: 'Do not look for copies, which decodes every image' },
@@ -89,10 +92,10 @@ async function inspect(flags: InspectFlags, [source = flags.data]: readonly stri
     );
   }
   const kind = oneOf('--kind', flags.kind, DATA_KINDS);
-  const unseenEvery = wholeNumber('--unseen-every', flags.unseenEvery, 0);
+  const unseenEvery = flags.unseenEvery === undefined ? undefined : wholeNumber('--unseen-every', flags.unseenEvery, 0);
   const outsideLinks = flags.outsideLinks === true;
   await using dataset = await openDataset(source, { ...labelOptionsOf(flags), kind, outsideLinks });
-  const { splitOf, trainedClasses } = splitsOf(dataset, unseenEvery);
+  const { splitOf, trainedClasses, splitNote } = splitsOf(dataset, unseenEvery);
   const { jpeg, ...sheet } = await contactSheet(dataset, splitOf);
   const sheetPath = resolve(flags.sheet ?? join(defaultCacheDir(), 'contact-sheets', `${dataset.fingerprint}.jpg`));
   writeSheet(sheetPath, jpeg);
@@ -110,9 +113,10 @@ async function inspect(flags: InspectFlags, [source = flags.data]: readonly stri
     classes: dataset.classes.length,
     cameras: dataset.sources,
     splits: summarizeSplits(dataset, splitOf),
+    splitNote,
     trainedClasses,
     skipped: dataset.skipped ?? [],
-    caveats: dataset.caveats,
+    caveats: [...dataset.caveats, ...unusedLevelWarnings(dataset, flags.classLevel)],
     duplicates: copies?.filter((group) => differ(group, 'split')) ?? null,
     copies: copies ?? null,
     sheet: { path: sheetPath, ...sheet },
@@ -139,23 +143,40 @@ async function findGroups(dataset: ImageDataset): Promise<number[][]> {
   return await copyGroups(dataset, progress);
 }
 
-/**
- * Splits the data as training would: by each image's predefined split (`part`), or else by holding out every n-th class
- * (`unseen`). `trainedClasses` counts the classes that occur in both the training and the evaluation images.
- */
-function splitsOf(dataset: ImageDataset, every: number): { splitOf: SplitOf; trainedClasses: number } {
+interface Splits extends Pick<Inspection, 'splitNote' | 'trainedClasses'> {
+  readonly splitOf: SplitOf;
+}
+
+/** Splits the data by each image's predefined split (`part`), or else as `train` would, or given `every` as `launch` would. */
+function splitsOf(dataset: ImageDataset, every: number | undefined): Splits {
   const parts = new Set(dataset.items.map(({ part }) => part));
   if (!parts.has(undefined)) {
     const split = parts.has('train') ? splitByParts(dataset) : null;
-    return { splitOf: ({ part }) => part, trainedClasses: split === null ? 0 : countTrainedClasses(split) };
+    const trainedClasses = split === null ? 0 : countTrainedClasses(split);
+    return { splitOf: ({ part }) => part, trainedClasses, splitNote: null };
   }
-  if (every < 2 || dataset.classes.length < every) return { splitOf: () => 'train', trainedClasses: 0 };
-  const split = splitClasses(dataset, { kind: 'every-nth', every, by: 'class' });
-  const heldOut = new Set(split.unseen?.classes);
-  return {
-    splitOf: ({ classIndex }) => (heldOut.has(dataset.classes[classIndex] as string) ? 'held-out' : 'train'),
-    trainedClasses: countTrainedClasses(split),
+  const splitBy = (rule: Partial<HoldOutRule>, splitNote: string): Splits => {
+    const split = holdOut(dataset, { unseenEvery: 0, unseenBy: 'class', ...rule }, 'test');
+    const heldOut = new Set(split.unseen?.items.map(({ id }) => id));
+    const splitOf: SplitOf = ({ id }) => (heldOut.has(id) ? 'held-out' : 'train');
+    return { splitOf, trainedClasses: countTrainedClasses(split), splitNote };
   };
+  if (every !== undefined) {
+    const canSplit = every >= 2 && dataset.classes.length >= every;
+    return splitBy(
+      canSplit ? { unseenEvery: every } : {},
+      `This is the split of launch with data.unseenEvery: ${every}.`,
+    );
+  }
+  try {
+    return splitBy(
+      chooseSplit(dataset).rule,
+      'This is the split of train, which may also spare some training images for validation. --unseen-every=2 shows the default of launch.',
+    );
+  } catch (error) {
+    if (!(error instanceof NothingToLearnError)) throw error;
+    return splitBy({}, 'Too few classes have several images for train to hold any out.');
+  }
 }
 
 function writeSheet(path: string, jpeg: Buffer): void {

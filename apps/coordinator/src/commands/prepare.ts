@@ -67,7 +67,8 @@ export const command: Command<PrepareFlags> = {
 export async function prepare(flags: PrepareFlags): Promise<number> {
   const options = optionsOf(flags, await usePlugins(flags.plugin));
   // The image decoders are imported here, so that other commands start without them.
-  const { fingerprintOfPrepared, labelOptionsOf, openDataset, readerVersionOfPrepared } = await import('@circlet/data');
+  const { fingerprintOfPrepared, labelOptionsOf, openDataset, readerVersionOfPrepared, unusedLevelWarnings } =
+    await import('@circlet/data');
   // An interrupted `prepare` resumes with the same version of the rules for listing and decoding images.
   const readerVersion = readerVersionOfPrepared(flags.out);
   await using dataset = await openDataset(flags.data, {
@@ -76,7 +77,9 @@ export async function prepare(flags: PrepareFlags): Promise<number> {
     kind: options.kind,
     outsideLinks: flags.outsideLinks === true,
   });
-  [...dataset.notes, ...dataset.caveats].forEach((note) => process.stdout.write(`${note}\n`));
+  [...dataset.notes, ...dataset.caveats, ...unusedLevelWarnings(dataset, flags.classLevel)].forEach((note) =>
+    process.stdout.write(`${note}\n`),
+  );
   const stop = new AbortController();
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => stop.abort());
   const manifest = await prepareWithProgress(dataset, { ...options, folder: flags.out, signal: stop.signal });

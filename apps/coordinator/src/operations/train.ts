@@ -60,7 +60,7 @@ export async function train(given: TrainOptions, caller?: Caller): Promise<numbe
   const log: PretrainedOptions['log'] = (level, text) =>
     flags.check === true ? void process.stderr.write(`${text}\n`) : reporter[level](text);
   const source = expandHome(data);
-  const { recipe, numWorkers, reasons } = await choose(source, flags, log, caller);
+  const { recipe, numWorkers, reasons, isByFolders } = await choose(source, flags, log, caller);
   for (const [topic, text] of reasons) log('note', `${topic.padEnd(12)}${text}`);
   const overridden = (['lr', 'steps', 'set'] as const).some((flag) => flags[flag] !== undefined);
   if (overridden) log('note', 'Your flags override these choices; recipe.yaml holds the result.');
@@ -68,6 +68,8 @@ export async function train(given: TrainOptions, caller?: Caller): Promise<numbe
   const launchFlags: LaunchFlags = {
     ...LAUNCH_DEFAULTS,
     ...flags,
+    // A level that is only remembered is dropped where it cannot apply, so that the run does not warn of it.
+    classLevel: isByFolders ? flags.classLevel : given.classLevel,
     recipeText: JSON.stringify(recipe),
     data: source,
     workers: numWorkers,
@@ -83,7 +85,7 @@ async function choose(
   flags: TrainOptions,
   log: PretrainedOptions['log'],
   caller?: Caller,
-): Promise<RecipeChoice> {
+): Promise<RecipeChoice & { readonly isByFolders: boolean }> {
   const begun = performance.now();
   // An invalid override counts as absent here, and the recipe's schema reports it afterwards.
   const overrides = overridesOf(flags);
@@ -176,7 +178,7 @@ async function choose(
     ['Backbone', `Training starts from ${start}${why}.`],
     ...choice.reasons,
   ] as const;
-  return { ...choice, reasons };
+  return { ...choice, reasons, isByFolders: dataset.isByFolders === true };
 }
 
 type Overrides = ReturnType<typeof overridesOf>;
@@ -206,7 +208,7 @@ function framingOf(overrides: Overrides): Situation['fixed']['framing'] {
 /** Returns the overrides of the validation split: every `unseenEvery`-th class, folder or image is held out. */
 function holdOutRuleOf(overrides: Overrides): Partial<HoldOutRule> {
   const unseenEvery = Number(overrides['data.unseenEvery']);
-  const unseenBy = (['class', 'folder', 'image'] as const).find((name) => name === overrides['data.unseenBy']);
+  const unseenBy = (['class', 'name', 'folder', 'image'] as const).find((name) => name === overrides['data.unseenBy']);
   return {
     ...(Number.isInteger(unseenEvery) && (unseenEvery === 0 || unseenEvery >= 2) && { unseenEvery }),
     ...(unseenBy !== undefined && { unseenBy }),

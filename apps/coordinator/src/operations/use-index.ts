@@ -8,6 +8,7 @@ import {
   type LabelFlags,
   labelOptionsOf,
   openDataset,
+  unusedLevelWarnings,
 } from '@circlet/data';
 import {
   type Calibration,
@@ -90,6 +91,9 @@ export async function enrol(sources: readonly string[], flags: EnrolFlags, conte
   const { classLevel = data.classLevel, unknownLabels = data.unknownLabels } = flags;
   const labelFlags = label === undefined ? { ...flags, classLevel, unknownLabels } : flags;
   await using images = await openImages(sources, labelFlags, context, label === undefined);
+  for (const dataset of images.datasets) {
+    unusedLevelWarnings(dataset, flags.classLevel).forEach((warning) => context.onLine?.(warning));
+  }
   await using opened = await openWithModel(flags, context, { create: true });
   const { index, model } = opened;
   const keyOf = (digest: string | null, name: string): string => `${digest} ${name.normalize('NFC')}`;

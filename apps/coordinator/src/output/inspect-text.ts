@@ -13,6 +13,8 @@ export interface Inspection {
   readonly classes: number;
   readonly cameras: readonly string[];
   readonly splits: readonly SplitSummary[];
+  /** This says whose split is shown. It is null if the data has splits of its own. */
+  readonly splitNote: string | null;
   /** The number of classes that a run would both train and evaluate. */
   readonly trainedClasses: number;
   readonly skipped: readonly SkippedFiles[];
@@ -30,7 +32,8 @@ const MAX_EXAMPLES = 5;
 const MAX_WRONG_LABELS = 10;
 
 export function inspectionLines(inspection: Inspection): string[] {
-  const { name, layout, images, classes, cameras, splits, trainedClasses, caveats, copies, sheet } = inspection;
+  const { name, layout, images, classes, cameras, splits, splitNote, trainedClasses, caveats, copies, sheet } =
+    inspection;
   const warnings = [
     ...(classes < 2 ? ['There is only one class, so the data can be embedded but not trained or evaluated.'] : []),
     ...(trainedClasses > 0 ? [`${trainedClasses} evaluated classes are also trained, so they are not held out.`] : []),
@@ -46,6 +49,7 @@ export function inspectionLines(inspection: Inspection): string[] {
     ...splits.map((split) =>
       row([split.name, split.images, split.classes, split.minClassSize, split.medianClassSize, split.maxClassSize]),
     ),
+    ...(splitNote === null ? [] : [splitNote]),
     '',
     ...splits.map(({ name: split, classSizes }) => `Smallest classes of ${split}: ${smallestOf(classSizes)}`),
     '',

@@ -21,7 +21,7 @@ export interface DistinctImages {
   readonly copies: CopyCounts | null;
   /** Whether copies of training images are scored, because too few other images are left. */
   readonly hasTrainedImages: boolean;
-  /** This says what was left out, as a sentence without its period. It is null if there are no copies. */
+  /** This says what was left out, as a sentence without its period. It is null if none were found. */
   readonly note: string | null;
 }
 
@@ -32,12 +32,15 @@ export interface DistinctOptions extends DecodingOptions {
   readonly trained?: readonly (Images | Uint8Array)[] | undefined;
 }
 
+const BENCHMARK_NOTE =
+  "The data has a published benchmark's format, so copies of images are scored like any others. If it is your own, `circlet inspect` lists them";
+
 /**
  * Decides which images an evaluation leaves out, so that copies inflate neither scores nor thresholds. Of each picture it
  * keeps the first image, or the query if there is one. It keeps none of a picture that the model was trained on.
  */
 export async function distinctImages(dataset: ImageDataset, options: DistinctOptions = {}): Promise<DistinctImages> {
-  if (isBenchmark(dataset)) return { leftOut: new Set(), copies: null, hasTrainedImages: false, note: null };
+  if (isBenchmark(dataset)) return { leftOut: new Set(), copies: null, hasTrainedImages: false, note: BENCHMARK_NOTE };
   const items = options.items ?? Int32Array.from(dataset.items.keys());
   const images =
     items.length === dataset.items.length && items.every((item, at) => item === at)

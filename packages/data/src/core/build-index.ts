@@ -78,7 +78,7 @@ export function buildIndex<File extends FoundFile>(listing: Listing<File>, optio
   const { root, name, skipLog, locate } = listing;
   const { readerVersion = READER_VERSION, sourcePattern } = options;
   const images = selectImages(listing, readerVersion);
-  const { labels, layout, notes, caveats } = labelImages(root, images, options, skipLog);
+  const { labels, layout, isByFolders, notes, caveats } = labelImages(root, images, options, skipLog);
   const readCamera = sourcePattern === undefined ? null : patternReader('--camera-pattern', sourcePattern);
   const byClass = new Map<string, { readonly file: File; readonly label: ImageLabel }[]>();
   const cameras = new Set<string | undefined>();
@@ -128,6 +128,7 @@ export function buildIndex<File extends FoundFile>(listing: Listing<File>, optio
     ignored,
     skipped,
     layout,
+    isByFolders,
     notes: [`${name}: ${size}; ignored: ${describeIgnored(ignored)}`, ...notes],
     caveats: [...lines, ...caveats, ...(listing.caveats ?? []), ...cameraWarnings, ...similarClassWarnings(classes)],
     fingerprint: fingerprintOf(classes, items, (index) => (files[index] as File).bytes),
@@ -158,6 +159,7 @@ interface LabeledImages extends Pick<ImageDataset, 'notes' | 'caveats'> {
   /** An image that is left out has no label. */
   readonly labels: readonly (ImageLabel | undefined)[];
   readonly layout: string;
+  readonly isByFolders: boolean;
 }
 
 /** Gives each image its label, and logs those that have none or that are not identified. */
@@ -196,6 +198,7 @@ function labelImages(
       ? identified.map((label) => label && { ...label, part: label.part && resolveSplit(label.part) })
       : identified,
     layout: [labeling.description, ...(isGuess ? [] : said)].join('; '),
+    isByFolders: labeling.isByFolders,
     notes: isGuess ? [] : said,
     caveats: isGuess ? said : [],
   };

@@ -1,6 +1,7 @@
 import { readable } from '@circlet/common';
 import { DataOptionsError } from '../errors.ts';
 import { fileNameOf, parentOf } from './file-names.ts';
+import type { ImageDataset } from './image-dataset.ts';
 
 /**
  * Which of several levels of folders is the class. Levels count from 1, below split folders and folders that wrap
@@ -35,6 +36,18 @@ export function classLevelOf(text: string | number): ClassLevel {
   if (text === 'auto' || text === 'last' || text === 'name') return text;
   if (/^[1-9]\d?$/.test(String(text))) return Number(text);
   throw new DataOptionsError([`--class-level must be auto, last, name or a level from 1, got '${text}'`]);
+}
+
+/** Warns if the level that the user gave cannot apply to a data set. Do not pass one that a model merely remembers. */
+export function unusedLevelWarnings(dataset: ImageDataset, given: string | number = 'auto'): string[] {
+  if (given === 'auto' || dataset.isByFolders === true) return [];
+  const remedy =
+    dataset.items.length > 0 && dataset.locate(0).kind === 'prepared'
+      ? 'Prepare the folders again with that flag'
+      : 'Give the folder of the images, with --layout=classes or splits, to use its subfolders';
+  return [
+    `--class-level=${given} has no effect, because the labels of ${readable(dataset.name, 200)} are not read from folders. ${remedy}`,
+  ];
 }
 
 /** Decides which folders are one class. `folders` are those that hold images, as paths below their split. */

@@ -102,6 +102,8 @@ export interface ImageDataset extends Dataset {
   readonly skipped?: readonly SkippedFiles[];
   /** For folders, archives and tables, this describes where the labels came from. */
   readonly layout?: string;
+  /** Whether the classes are folders, so that `classLevel` applies. */
+  readonly isByFolders?: boolean;
   /** `Item.sourceIndex` indexes these names of cameras or emoji vendors. The list may be empty. */
   readonly sources: readonly string[];
   /** Whether the data is in a published benchmark's format. Its protocol then scores copies like any other image. */

@@ -89,7 +89,11 @@ const BUILT_IN = Object.entries(READERS).map(([name, open]) =>
  */
 export async function openDataset(source: string, options: OpenDatasetOptions = {}): Promise<ImageDataset> {
   const { kind = 'auto', allowLooseImages = false, readerVersion = READER_VERSION } = options;
-  if (isS3Url(source) && (kind === 'auto' || kind in READERS)) return await openRemotePrepared(source);
+  // `prepare` has judged the usual unknown labels, so a prepared set loses only those that the options list.
+  const ofPrepared = { ...options, readerVersion: 2 } as const;
+  if (isS3Url(source) && (kind === 'auto' || kind in READERS)) {
+    return withoutUnknownClasses(await openRemotePrepared(source), ofPrepared);
+  }
   if (allowLooseImages && kind === 'auto' && isImageName(source, readerVersion) && isFile(source)) {
     return withDecoding(await openImageFile(source, options), decodingOf('folder', readerVersion));
   }
@@ -101,7 +105,7 @@ export async function openDataset(source: string, options: OpenDatasetOptions = 
   }
   const dataset = (await definition.open({ source, options })) as ImageDataset;
   // A prepared set (the shard files that `circlet prepare` writes) records how its images are decoded.
-  if (found === 'prepared') return dataset;
+  if (found === 'prepared') return withoutUnknownClasses(dataset, ofPrepared);
   const isBenchmark = BENCHMARK_KINDS.includes(found as DatasetKind);
   return withDecoding(
     isBenchmark ? { ...dataset, isBenchmark } : dataset,

@@ -1,10 +1,10 @@
 // This file compares a data set with a training record. Content decides first, because folders get renamed and
 // renumbered, and names decide for the classes of which no recorded image is left.
-import { FINGERPRINT_BYTES, gatherImages } from '../copies/fingerprints.ts';
+import { type DecodingOptions, FINGERPRINT_BYTES, gatherImages } from '../copies/fingerprints.ts';
 import { matchFingerprints } from '../copies/match-fingerprints.ts';
 import { indexByClass, itemsOfClass } from '../core/class-index.ts';
 import type { ImageDataset } from '../core/image-dataset.ts';
-import { type DigestOptions, imageDigests } from '../image/digest.ts';
+import { imageDigests } from '../image/digest.ts';
 import {
   HASH_DIGITS,
   hashOfName,
@@ -37,7 +37,7 @@ const MAX_DECODED = 10_000;
 export async function findOverlap(
   record: TrainingRecord,
   dataset: ImageDataset,
-  options: DigestOptions = {},
+  options: DecodingOptions = {},
 ): Promise<Overlap> {
   const { classes, items } = dataset;
   if (record.runs.length === 0) return overlapOf(record, [], []);
@@ -45,11 +45,14 @@ export async function findOverlap(
   const labelOf = (item: number): string => classes[items.at(item)?.classIndex as number] as string;
   const recorded = record.runs.flatMap(({ trained, heldOut }) => [...trained, ...heldOut]);
   const known = new Set(recorded.flatMap(digestsOf));
-  const sightIn = async (wanted: readonly number[]): Promise<Sighting[]> =>
-    (await imageDigests(dataset, { ...options, items: wanted })).flatMap((full, at) => {
-      const digest = full?.slice(0, HASH_DIGITS) ?? '';
-      return known.has(digest) ? [{ label: labelOf(wanted[at] as number), digest }] : [];
-    });
+  const within = (begin: number, end: number): DecodingOptions => ({
+    ...options,
+    onShare: (share) => options.onShare?.(begin + share * (end - begin)),
+  });
+  const sightIn = async (wanted: readonly number[], stage: DecodingOptions): Promise<Sighting[]> =>
+    (await shortDigests(dataset, wanted, stage)).flatMap((digest, at) =>
+      known.has(digest) ? [{ label: labelOf(wanted[at] as number), digest }] : [],
+    );
   const itemsWhere = (isWanted: (index: number) => boolean, begin = 0, end?: number): number[] =>
     classes.flatMap((_, index) => (isWanted(index) ? [...itemsOfClass(byClass, index).subarray(begin, end)] : []));
 
@@ -60,13 +63,21 @@ export async function findOverlap(
       trained.flatMap((each) => digestsOf(each).map((digest) => each.name + digest)),
     ),
   );
-  const firsts = await sightIn(itemsWhere(() => true, 0, 1));
+  const firsts = await sightIn(
+    itemsWhere(() => true, 0, 1),
+    within(0, 0.1),
+  );
   const settled = new Set(
     firsts
       .filter(({ label, digest }) => trainedImages.has(`${hashOfLabel.get(label)}${digest}`))
       .map(({ label }) => label),
   );
-  const sightings = firsts.concat(await sightIn(itemsWhere((index) => !settled.has(classes[index] as string), 1)));
+  const sightings = firsts.concat(
+    await sightIn(
+      itemsWhere((index) => !settled.has(classes[index] as string), 1),
+      within(0.1, 0.6),
+    ),
+  );
 
   // Classes without a known file may have been resized or re-encoded.
   const sighted = new Set(sightings.map(({ label }) => label));
@@ -89,7 +100,7 @@ export async function findOverlap(
       ...missing.map(({ thumbnail }) => Buffer.concat([Buffer.from(thumbnail as string, 'base64')], FINGERPRINT_BYTES)),
       await thumbnailsOf(
         gatherImages(candidates.length, (at) => [dataset, candidates[at] as number]),
-        options,
+        within(0.6, 1),
       ),
     ]),
   );
@@ -108,9 +119,10 @@ export function overlapOf(record: TrainingRecord, classes: readonly string[], si
     // Unrelated data sets share names such as `0`, `c01` and `a`, but hardly a word.
     return { label, name: hashOfName(key), isWord: key.length > 2 && !/\d/.test(key) };
   });
+  const nameOfLabel = new Map(named.map(({ label, name }) => [label, name]));
   const [trained, heldOut, namesakes] = [new Set<string>(), new Set<string>(), new Set<string>()];
   for (const run of record.runs) {
-    const votes = votesOf(run, sightings);
+    const votes = votesOf(run, sightings, nameOfLabel);
     const numConfirmed = named.filter(({ label, name }) => votes.get(label)?.names.has(name) === true).length;
     const keepsNames = numConfirmed > 0 && 2 * numConfirmed >= votes.size;
     const [trainedNames, heldOutNames] = [run.trained, run.heldOut].map(
@@ -135,12 +147,22 @@ export function overlapOf(record: TrainingRecord, classes: readonly string[], si
 export async function findTrainedImages(
   record: TrainingRecord,
   dataset: ImageDataset,
-  items: ArrayLike<number> = Int32Array.from(dataset.items.keys()),
+  { items = Int32Array.from(dataset.items.keys()), ...options }: DecodingOptions & { readonly items?: Int32Array } = {},
 ): Promise<Set<number>> {
   const known = new Set(record.runs.flatMap(({ trained }) => trained.flatMap(digestsOf)));
-  const digests = known.size === 0 ? [] : await imageDigests(dataset, { items });
-  return new Set(
-    digests.flatMap((digest, at) => (known.has(digest?.slice(0, HASH_DIGITS) ?? '') ? (items[at] as number) : [])),
+  const digests = known.size === 0 ? [] : await shortDigests(dataset, items, options);
+  return new Set(digests.flatMap((digest, at) => (known.has(digest) ? (items[at] as number) : [])));
+}
+
+/** Returns digests as a record has them, and '' for an unreadable image. */
+async function shortDigests(
+  dataset: ImageDataset,
+  items: ArrayLike<number>,
+  { signal, onShare }: DecodingOptions,
+): Promise<string[]> {
+  const onProgress = (numDone: number): void => onShare?.(numDone / items.length);
+  return (await imageDigests(dataset, { items, signal, onProgress })).map(
+    (digest) => digest?.slice(0, HASH_DIGITS) ?? '',
   );
 }
 
@@ -151,13 +173,23 @@ interface Vote {
   readonly names: Set<string>;
 }
 
-function votesOf(run: RecordedRun, sightings: readonly Sighting[]): Map<string, Vote> {
+function votesOf(
+  run: RecordedRun,
+  sightings: readonly Sighting[],
+  nameOfLabel: ReadonlyMap<string, string>,
+): Map<string, Vote> {
+  const namesOn = (side: readonly RecordedClass[]): Map<string, string> =>
+    new Map(side.flatMap((each) => digestsOf(each).map((digest) => [digest, each.name])));
+  const nameOfImage = { trained: namesOn(run.trained), heldOut: namesOn(run.heldOut) };
   const votes = new Map<string, Vote>();
-  for (const side of ['trained', 'heldOut'] as const) {
-    const nameOfImage = new Map(run[side].flatMap((each) => digestsOf(each).map((digest) => [digest, each.name])));
-    for (const { label, digest } of sightings) {
-      const name = nameOfImage.get(digest?.slice(0, HASH_DIGITS) ?? '');
-      if (name === undefined) continue;
+  for (const { label, digest } of sightings) {
+    const found = (['trained', 'heldOut'] as const).flatMap((side) => {
+      const name = nameOfImage[side].get(digest?.slice(0, HASH_DIGITS) ?? '');
+      return name === undefined ? [] : [{ side, name }];
+    });
+    // An image that the run had on both sides counts for the side on which its class had this name.
+    const own = found.filter(({ name }) => name === nameOfLabel.get(label));
+    for (const { side, name } of own.length > 0 ? own : found) {
       const vote = votes.get(label) ?? { trained: 0, heldOut: 0, names: new Set() };
       votes.set(label, vote);
       vote[side]++;

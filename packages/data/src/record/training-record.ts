@@ -2,7 +2,13 @@
 // depends on no path or position (docs/file-formats.md).
 import { createHash } from 'node:crypto';
 import { isRecord } from '@circlet/common';
-import { FINGERPRINT_BYTES, gatherImages, imageFingerprints, type Images } from '../copies/fingerprints.ts';
+import {
+  type DecodingOptions,
+  FINGERPRINT_BYTES,
+  gatherImages,
+  imageFingerprints,
+  type Images,
+} from '../copies/fingerprints.ts';
 import { indexByClass, itemsOfClass } from '../core/class-index.ts';
 import { wrapperDepth } from '../core/class-level.ts';
 import { looseClassKey } from '../core/describe.ts';
@@ -68,7 +74,7 @@ export async function recordTraining(
 }
 
 /** Returns the images' perceptual fingerprints, which are blank if hardly any image can be decoded. */
-export async function thumbnailsOf(images: Images, options: DigestOptions): Promise<Buffer> {
+export async function thumbnailsOf(images: Images, options: DecodingOptions): Promise<Buffer> {
   try {
     return Buffer.from(await imageFingerprints(images, options));
   } catch (error) {
@@ -110,13 +116,14 @@ async function recordClasses(
 /** Returns class names without what differs between copies of a data set: outer and split folders, case and leading zeros. */
 export function nameKeys(classes: readonly string[]): string[] {
   const wrappers = classes.length > 1 ? wrapperDepth(classes) : 0;
+  const withoutZeros = (name: string): string => looseClassKey(name).replace(/^0+(?=\d+$)/, '');
   return classes.map((name) => {
-    if (!name.includes('/')) return looseClassKey(name).replace(/^0+(?=\d+$)/, '');
+    if (!name.includes('/')) return withoutZeros(name);
     const folders = name
       .split('/')
       .slice(wrappers)
       .filter((folder, at, all) => at === all.length - 1 || partOfName(folder) === undefined);
-    return looseClassKey(folders.join('/')).replace(/^0+(?=\d+$)/, '');
+    return withoutZeros(folders.join('/'));
   });
 }
 

@@ -1,6 +1,13 @@
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { isUnknownLabel, labelOptionsOf, openDataset, type OpenDatasetOptions } from '../../src/index.ts';
+import {
+  isUnknownLabel,
+  labelOptionsOf,
+  openDataset,
+  type OpenDatasetOptions,
+  prepareDataset,
+  unusedLevelWarnings,
+} from '../../src/index.ts';
 import { labelsOf, skipCounts, tree } from '../support/trees.ts';
 
 const PEOPLE = ['ann', 'bob', 'cy', 'dee', 'eve', 'flo'];
@@ -59,6 +66,23 @@ describe('several levels of folders', () => {
     expect((await open(['set/a/1.png', 'set/b/1.png'])).caveats).toEqual([]);
     expect(() => labelOptionsOf({ classLevel: '0' })).toThrow('--class-level');
   });
+});
+
+it('says that a class level has no effect on a table or a prepared set, which does lose the listed labels', async () => {
+  const paths = ['ann/day1/1.pgm', 'bob/day1/1.pgm', 'stray/day1/1.pgm'];
+  const table = `path,label\n${paths.map((path) => `images/${path},${path.slice(0, 3)}\n`).join('')}`;
+  const images = paths.map((path, at) => [`images/${path}`, `P5 1 1 255\n${at}`] as const);
+  await using folder = await tree([], { ...Object.fromEntries(images), 'labels.csv': table });
+  const openAt = (name: string, options?: OpenDatasetOptions) => openDataset(join(folder.path, name), options);
+  await prepareDataset(await openAt('images'), { folder: join(folder.path, '.prepared') });
+  expect(unusedLevelWarnings(await openAt('images'), 1)).toEqual([]);
+  for (const source of ['labels.csv', '.prepared']) {
+    const dataset = await openAt(source, { classLevel: 1 });
+    expect(dataset.caveats.join()).not.toContain('no effect');
+    expect(unusedLevelWarnings(dataset)).toEqual([]);
+    expect(unusedLevelWarnings(dataset, 1).join()).toContain('--class-level=1 has no effect');
+  }
+  expect((await openAt('.prepared', { unknownLabels: 'stray' })).classes).toEqual(['ann', 'bob']);
 });
 
 describe('a label that means "not identified"', () => {

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { formatCount, type ProgressStream, readable } from '@circlet/common';
-import type { LabelFlags } from '@circlet/data';
+import { type LabelFlags, unusedLevelWarnings } from '@circlet/data';
 import type { Recipe } from '@circlet/recipe';
 import { locateTensorflow } from '@circlet/tensorflow';
 import { pluginOptionsOf, rememberedLabels } from '@circlet/training/loader';
@@ -96,7 +96,9 @@ export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependen
     pluginOptionsOf(recipe.data, kind),
   );
   const { name, fingerprint } = dataset;
-  [...model.caveats, ...dataset.caveats].forEach((caveat) => print(caveat));
+  [...model.caveats, ...dataset.caveats, ...unusedLevelWarnings(dataset, flags.classLevel)].forEach((caveat) =>
+    print(caveat),
+  );
   const numImages = dataset.items.length;
   const tensors = await readEmbeddingTensors(model.path);
   const images = await readDigests(dataset, stream);

@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import type { ProgressStream } from '@circlet/common';
 import { phaseProgress } from '@circlet/common/progress';
 import { thresholdLines, unfitWarning } from '@circlet/common/threshold';
-import { imageLoader } from '@circlet/data';
+import { imageLoader, unusedLevelWarnings } from '@circlet/data';
 import { type CopyCounts, distinctImages } from '@circlet/data/copies';
 import type { ReRanking, RocCurve } from '@circlet/evaluation';
 import { locateTensorflow } from '@circlet/tensorflow';
@@ -89,25 +89,35 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
   });
   const { directory } = locateTensorflow();
   await using fullDataset = await openEvaluationData(source, recipe, options);
-  const { dataset, notes, statusOf, trainedImages } = await selectImages(fullDataset, source, model, options);
+  const { dataset, notes, statusOf, trainedImages } = await inPhase(
+    options.terminal,
+    'Looking for trained classes',
+    (onShare) => selectImages(fullDataset, source, model, options, onShare),
+  );
   // The protocol gives the images to embed first (`items`), how many more `score` embeds itself (`numFurther`), and the
   // pairs that a threshold can be calibrated on (`calibration`). Shapes: N = images, D = embedding dimension.
   const { items: listed, numFurther = 0, calibration, score } = protocol(dataset);
   const status = await statusOf(listed);
   const calibrates = options.saveThreshold === true;
-  if (calibrates)
-    assertCalibratable(model.path, { flip, isOfImages: calibration !== undefined, status, includeTrained });
+  const calibrationFlags = { flip, isOfImages: calibration !== undefined, includeTrained };
+  if (calibrates) assertCalibratable(model.path, { ...calibrationFlags, status });
   // An unwritable file is reported now, before hours of embedding.
   if (options.curve !== undefined) writeCurve(options.curve, undefined);
-  const distinct =
-    calibration === 'labels' && options.keepCopies !== true
-      ? await inPhase(options.terminal, 'Looking for copies', async (onShare) =>
-          distinctImages(dataset, { items: listed, trained: includeTrained ? [] : await trainedImages(), onShare }),
-        )
-      : null;
+  const seeksCopies = calibration === 'labels' && options.keepCopies !== true;
+  const trained =
+    seeksCopies && !includeTrained ? await inPhase(options.terminal, 'Looking for training images', trainedImages) : [];
+  const distinct = seeksCopies
+    ? await inPhase(options.terminal, 'Looking for copies', (onShare) =>
+        distinctImages(dataset, { items: listed, trained, onShare }),
+      )
+    : null;
   if (distinct?.note != null) print(`${distinct.note}.`);
   const copies = distinct?.copies ?? null;
   const heldOut = distinct?.hasTrainedImages === true ? false : status.heldOut;
+  if (calibrates && heldOut !== status.heldOut) {
+    const warning = 'the images are copies of training images';
+    assertCalibratable(model.path, { ...calibrationFlags, status: { ...status, heldOut, warning } });
+  }
   const items = listed.filter((item) => distinct?.leftOut.has(item) !== true);
   const tensors = await readEmbeddingTensors(model.path);
   await using trainer = await loadModel(model, tensors, { directory, threads });
@@ -174,7 +184,9 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
   );
   notes.forEach((note) => print(note));
   if (status.warning !== null) print(status.warning);
-  fullDataset.caveats.forEach((caveat) => print(caveat));
+  [...fullDataset.caveats, ...unusedLevelWarnings(fullDataset, options.labels.classLevel)].forEach((caveat) =>
+    print(caveat),
+  );
   if (subject.skipped > 0) print(`${subject.skipped} unreadable images were skipped`);
   scoreLines({ ...scored, conventions: named.conventions }).forEach((line) => print(line));
   const pairs = calibration === 'labels' ? undefined : calibration;

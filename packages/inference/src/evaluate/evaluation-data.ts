@@ -48,7 +48,7 @@ export interface SelectedImages {
   /** Says whether those of its images that a protocol scores are held out. */
   readonly statusOf: (items: Int32Array) => Promise<HeldOutStatus>;
   /** Finds the training images that can still be read. */
-  readonly trainedImages: () => Promise<ImageDataset[]>;
+  readonly trainedImages: (onShare?: (share: number) => void) => Promise<ImageDataset[]>;
 }
 
 const LABEL_KEYS = ['layout', 'classLevel', 'unknownLabels', 'namePattern', 'columns'] as const;
@@ -79,6 +79,7 @@ export async function selectImages(
   source: string,
   model: Pick<FoundModel, 'path' | 'recipe'>,
   selection: DataSelection,
+  onShare?: (share: number) => void,
 ): Promise<SelectedImages> {
   const { data } = model.recipe;
   const hasPairs = selection.pairs !== undefined || whole.pairs !== undefined;
@@ -91,12 +92,13 @@ export async function selectImages(
     LABEL_KEYS.some((key) => (Number(selection.labels[key]) || (selection.labels[key] ?? data[key])) !== data[key]);
   const byRecipe = (): ImageDataset =>
     (isTrainingSource && !isRelabeled ? splitDataset(whole, data).unseen : null) ?? whole;
-  const overlap = await findOverlap(record, whole);
+  const overlap = await findOverlap(record, whole, { onShare });
+  const evidence = { record, overlap, isTrainingSource };
   const selected = (dataset: ImageDataset, ...notes: string[]): SelectedImages => ({
     dataset,
     notes,
-    statusOf: (items) => heldOutStatus(dataset, items, { record, overlap, isTrainingSource }),
-    trainedImages: () => trainedImagesAtHand(record, model.recipe, whole, isTrainingSource),
+    statusOf: (items) => heldOutStatus(dataset, items, evidence),
+    trainedImages: (onFound) => trainedImagesAtHand(evidence, model.recipe, whole, onFound),
   });
   if (parts.length > 0) {
     const isEvaluated = ({ part }: Item): boolean => part !== undefined && parts.includes(part);

@@ -13,7 +13,8 @@ export interface HeldOutStatus {
   readonly warning: string | null;
 }
 
-interface Evidence {
+/** What is known about a model's training, and about the data at hand. */
+export interface Evidence {
   readonly record: TrainingRecord;
   readonly overlap: Overlap;
   /** Whether the data lies where the model's training data lay. */
@@ -44,11 +45,7 @@ export async function heldOutStatus(
     );
   }
   // The images of a list of pairs may have no class.
-  const { size } = await findTrainedImages(
-    record,
-    dataset,
-    items.filter((item) => labelOf(item) === ''),
-  );
+  const { size } = await findTrainedImages(record, dataset, { items: items.filter((item) => labelOf(item) === '') });
   if (size > 0) return status(false, `the model was trained on ${size} of these images, so they are not held out`);
   if (!record.isComplete) {
     const why = isTrainingSource

@@ -1,19 +1,20 @@
 import { existsSync } from 'node:fs';
-import { DataError, type ImageDataset, openDataset, subset } from '@circlet/data';
-import { findTrainedImages, type TrainingRecord } from '@circlet/data/record';
+import { DataError, type ImageDataset, type Item, openDataset, subset } from '@circlet/data';
+import { findTrainedImages } from '@circlet/data/record';
 import { isPluginError } from '@circlet/plugins';
 import type { Recipe } from '@circlet/recipe';
 import { datasetOptionsOf } from '@circlet/training/loader';
+import type { Evidence } from './held-out-status.ts';
 
 /**
  * Returns those training images that can still be found, so that their copies are not scored. It looks in the data at
  * hand, and in the model's own data if that lies elsewhere and is small enough for the record to list every image.
  */
 export async function trainedImagesAtHand(
-  record: TrainingRecord,
+  { record, overlap, isTrainingSource }: Evidence,
   { data }: Recipe,
   dataset: ImageDataset,
-  isTrainingSource: boolean,
+  onShare?: (share: number) => void,
 ): Promise<ImageDataset[]> {
   if (dataset.isBenchmark === true || record.runs.length === 0) return [];
   const hasAllImages = record.runs.every((run) => run.hasAllImages);
@@ -26,20 +27,17 @@ export async function trainedImagesAtHand(
       if (!(error instanceof DataError || isPluginError(error))) throw error;
     }
   }
-  const trainedOf = async (images: ImageDataset): Promise<ImageDataset> => {
-    const listed = await findTrainedImages(record, images);
+  const trainedOf = async (images: ImageDataset, at: number): Promise<ImageDataset> => {
+    const listed = await findTrainedImages(record, images, {
+      onShare: (share) => onShare?.((at + share) / datasets.length),
+    });
     // The record of a large set lists a sample of each class, which then stands for the class's training split.
-    const sampled = hasAllImages || data.unseenBy === 'image' ? [] : [...listed];
-    const classes = new Set(sampled.map((item) => images.items.at(item)?.classIndex));
-    return subset(
-      images,
-      [...images.classes.keys()],
-      images.name,
-      'trained',
-      ({ classIndex, part = 'train' }, item) => {
-        return listed.has(item) || (classes.has(classIndex) && part === 'train');
-      },
-    );
+    const isSample = !hasAllImages && data.unseenBy !== 'image';
+    const isTrained = ({ classIndex, part = 'train' }: Item, item: number): boolean =>
+      listed.has(item) || (isSample && part === 'train' && overlap.trained.has(images.classes[classIndex] as string));
+    return subset(images, [...images.classes.keys()], images.name, 'trained', isTrained);
   };
-  return await Promise.all(datasets.map(trainedOf));
+  const found: ImageDataset[] = [];
+  for (const [at, images] of datasets.entries()) found.push(await trainedOf(images, at));
+  return found;
 }

@@ -11,15 +11,16 @@ import {
   type PlannedSampler,
   resumeSampler,
   type SamplerState,
+  unusedLevelWarnings,
 } from '@circlet/data';
 import { gatherImages, type Images } from '@circlet/data/copies';
 import { type Recipe, totalSteps } from '@circlet/recipe';
+import { type RunRecord, runRecord } from '../record/run-record.ts';
 import type { Trainer } from '../trainer.ts';
 import { featureCaches, type FillOptions } from './feature-caches.ts';
 import { evaluationImages, type HeldOut } from './held-out.ts';
 import { AHEAD, type RankBatches, rankBatches } from './rank-batches.ts';
 import { augmentOptions, datasetOptionsOf, shapeOf } from './recipe-options.ts';
-import { type RunRecord, runRecord } from '../record/run-record.ts';
 import { splitForTraining } from './split-for-training.ts';
 
 interface CacheOptions extends FillOptions {
@@ -137,7 +138,7 @@ export async function openTrainingData(
   return {
     ...rankLoader,
     split: lineage.split,
-    warnings: [...warnings, ...lineage.warnings],
+    warnings: [...unusedLevelWarnings(dataset, recipe.data.classLevel), ...warnings, ...lineage.warnings],
     trainingRecord: lineage.trainingRecord,
     fingerprint: dataset.fingerprint,
     content,
