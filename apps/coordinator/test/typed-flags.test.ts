@@ -101,7 +101,7 @@ describe('the options of a program', () => {
   it('get the same types and defaults as flags', async () => {
     const typed = { model: 'm', threads: 2, ks: [1, 5], flip: true, plugin: ['a.mjs', 'b.mjs'] };
     const flags = ['--model=m', '--threads=2', '--ks=1,5', '--flip', '--plugin=a.mjs', '--plugin=b.mjs'];
-    const expected = { ...typed, workers: 1, device: 'auto' };
+    const expected = { ...typed, workers: 1, device: 'auto', precision: 'fp32' };
     expect(await resolveOptions('evaluate', typed)).toEqual(expected);
     expect(await resolveOptions('evaluate', {}, flags)).toEqual(expected);
   });

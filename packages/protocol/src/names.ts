@@ -33,8 +33,5 @@ export const COPIES = 'copies';
 /** This convention says that only a sample of the images was scored. */
 export const SAMPLE = 'sample';
 
-/** Rank 0 leaves the final evaluation's embeddings in this file of the run's folder, until the report is drawn. */
-export const EMBEDDINGS_FILE = 'held-out.safetensors';
-
 /** Workers report the similarities of pairs at these quantiles. */
 export const SIMILARITY_QUANTILES: readonly number[] = [0.05, 0.25, 0.5, 0.75, 0.95];

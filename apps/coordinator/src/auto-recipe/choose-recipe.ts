@@ -1,7 +1,7 @@
 import { duration } from '@circlet/common';
 import { formatScore, formatSpeed } from '@circlet/common/format';
 import { type DataRecipe, type ValidationRecipe, vitFeatures } from '@circlet/recipe';
-import { describeFraming, keepsWholePicture, wholePicture } from '../pretrained/framing.ts';
+import { describeFraming, keepsWholePicture, wholePicture } from '../settings/framing.ts';
 import { chooseBatch } from './choose-batch.ts';
 import { chooseLength, type Length } from './choose-length.ts';
 import { chooseRates } from './choose-rates.ts';

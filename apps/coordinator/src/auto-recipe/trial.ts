@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { imageLoader, type Item, sampleClasses } from '@circlet/data';
 import type { DataRecipe, Recipe } from '@circlet/recipe';
 import { gpuEnvironment } from '@circlet/tensorflow/hardware';
-import { keepsWholePicture, wholePicture } from '../pretrained/framing.ts';
+import { keepsWholePicture, wholePicture } from '../settings/framing.ts';
 import { runInWorker } from '../processes/worker-program.ts';
 import { chooseRates } from './choose-rates.ts';
 import { chooseMode } from './choose-recipe.ts';

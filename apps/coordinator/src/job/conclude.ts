@@ -8,7 +8,7 @@ import { StorageError } from '@circlet/storage';
 import { RunFailedError } from '../errors.ts';
 import type { Outcome } from '../membership/state.ts';
 import { buildReport } from '../output/report.ts';
-import { describeFraming } from '../pretrained/framing.ts';
+import { describeFraming } from '../settings/framing.ts';
 import { MODEL } from '../storage/bucket-layout.ts';
 import { writeFinalReport, type FinalReportOptions } from './final-report.ts';
 import type { Job } from './job.ts';

@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { duration } from '@circlet/common';
-import { EMBEDDINGS_FILE } from '@circlet/protocol';
+import { EMBEDDINGS_FILE } from '@circlet/checkpoint';
 import { gpuEnvironment } from '@circlet/tensorflow/hardware';
 import type { Report } from '../output/report.ts';
 import type { Reporter } from '../output/reporter.ts';

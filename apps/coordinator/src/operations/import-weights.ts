@@ -17,7 +17,7 @@ import { importedThreshold } from '../settings/model-metadata.ts';
 import { withPlugins } from '../settings/recipe-plugins.ts';
 import { oneOf } from '../settings/parse-values.ts';
 import { recipeWithPretrained } from '../pretrained/fill-recipe.ts';
-import { cropNote } from '../pretrained/framing.ts';
+import { cropNote } from '../settings/framing.ts';
 import { isDescribed, pretrainedSections } from '../pretrained/pretrained-model.ts';
 
 /** Flags of `import`, as text. */

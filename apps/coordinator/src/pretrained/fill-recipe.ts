@@ -12,7 +12,7 @@ import {
 } from '@circlet/recipe';
 import { hubUrlOf, isHubUrl, parseHubUrl } from '@circlet/storage';
 import { overridesOf, readStoredRecipe, type RecipeFlags, writtenRecipeOf } from '../settings/effective-recipe.ts';
-import { cropNote, keepsWholePicture } from './framing.ts';
+import { cropNote, keepsWholePicture } from '../settings/framing.ts';
 import type { Preprocessing } from './preprocessing.ts';
 import { isDescribed, openPretrained, type PretrainedModel, type PretrainedOptions } from './pretrained-model.ts';
 

@@ -66,6 +66,9 @@ export interface FileAnswer {
 /** This file of a run's folder records what the run and its ancestors were trained on. */
 export const TRAINING_RECORD_FILE = 'trained-on.json';
 
+/** Rank 0 leaves the final evaluation's embeddings in this file of the run's folder, until the report is drawn. */
+export const EMBEDDINGS_FILE = 'held-out.safetensors';
+
 export const CHECKPOINT_FILES: readonly string[] = ['model.safetensors', 'optimizer.safetensors', 'state.json'];
 
 /**

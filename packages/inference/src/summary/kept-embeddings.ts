@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { EMBEDDINGS_FILE } from '@circlet/checkpoint';
 import type { ImageDataset } from '@circlet/data';
-import { EMBEDDINGS_FILE } from '@circlet/protocol';
 import { readSafetensors, writeSafetensors } from '@circlet/training';
 import type { Embedded } from '../embed/embed-items.ts';
 import { rowsAt } from '../embed/rows-at.ts';
