@@ -25,6 +25,11 @@ export function isVector(query: Query): query is Float32Array | readonly number[
 /** Returns a copy of length 1. @throws IndexError unless the model could have made the vector */
 export function unitVector(vector: Float32Array | readonly number[], { sha256, dimension }: StoredModel): Float32Array {
   if (!isVector(vector)) throw invalid('a vector of numbers', vector);
+  if (vector.length > 0 && typeof vector[0] !== 'number') {
+    throw new IndexInputError(
+      'Expected one image or one vector of numbers, got a list of other things. Pass each by itself, or add many with addAll.',
+    );
+  }
   const maker = modelOfEmbedding.get(vector) ?? sha256;
   if (maker !== sha256 || vector.length !== dimension) {
     const given = maker === sha256 ? `of ${vector.length} numbers` : `of model ${maker.slice(0, 12)}`;
@@ -58,7 +63,9 @@ export async function imageBytes(image: ImageSource): Promise<Buffer> {
   const path = pathOf(image);
   if (path === null) throw invalid('an image as a path or bytes, or a vector', image);
   try {
-    if ((await stat(path)).size > MAX_IMAGE_BYTES) throw new Error(`it is larger than ${formatBytes(MAX_IMAGE_BYTES)}`);
+    const stats = await stat(path);
+    if (!stats.isFile()) throw new Error('it is not a file');
+    if (stats.size > MAX_IMAGE_BYTES) throw new Error(`it is larger than ${formatBytes(MAX_IMAGE_BYTES)}`);
     return await readFile(path);
   } catch (cause) {
     throw new IndexInputError(`Cannot read the image ${readable(path, 500)}: ${messageOf(cause)}`, { cause });
@@ -85,6 +92,15 @@ export function checkedMetadata(metadata: unknown = {}): Record<string, unknown>
   const copy: unknown = isPlain && Buffer.byteLength(json) <= MAX_METADATA_BYTES ? JSON.parse(json) : null;
   if (isRecord(copy)) return copy;
   throw invalid(expected, metadata);
+}
+
+/** Refuses other keys, since ignoring one would lose a field, or pass a misspelt threshold over. @throws IndexError */
+export function checkedKeys<Options extends object>(options: Options, ...keys: (keyof Options & string)[]): Options {
+  const expected = `an object with only ${keys.join(', ')}`;
+  if (!isRecord(options)) throw invalid(expected, options);
+  const other = Object.keys(options).find((key) => !(keys as string[]).includes(key));
+  if (other !== undefined) throw invalid(expected, other);
+  return options;
 }
 
 /** @throws IndexError */

@@ -1,5 +1,4 @@
 // Measures how an index would answer, by using its own items as queries (probes).
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { matchFingerprints } from '@circlet/data/copies';
 import type { IndexModel, Match } from './contract.ts';
 import type { SampledItem, Store } from './store.ts';
@@ -39,8 +38,10 @@ export async function measureScores(
   numProbes: number,
   signal?: AbortSignal,
 ): Promise<Scores> {
-  const { count, changes } = await store.state();
+  const { count: countBefore, changes } = await store.state();
   const sample = await store.sample(numProbes);
+  // Items may have been added between the two calls, even to an empty index.
+  const count = Math.max(countBefore, sample.length);
   const groups = new Map([...new Set(sample.map(({ label }) => label))].map((label, group) => [label, group]));
   const probes: Probe[] = [];
   let conflict: number[] | null = null;
@@ -67,7 +68,6 @@ export async function measureScores(
       const mislabelled = copies.find((match) => !isOwn(match));
       if (mislabelled !== undefined) conflict ??= [probe.id, mislabelled.id];
     }
-    await nextTurn();
     signal?.throwIfAborted();
   }
   const trained = (await model.trainedLabels?.(sample.map(({ label, digest }) => ({ label, digest })))) ?? [];

@@ -8,6 +8,7 @@ import type { ImageIndex, IndexItem, IndexModel, Match, NewItem, Query } from '.
 import { type IndexError, IndexImagesError, IndexInputError } from './errors.ts';
 import {
   checkedInteger,
+  checkedKeys,
   checkedLabel,
   checkedMetadata,
   checkedThreshold,
@@ -44,7 +45,7 @@ export function isIndex(location: string): boolean {
 
 /** Opens or creates an index in a folder or at a `postgres://` URL. @throws IndexError */
 export async function openIndex(location: string, options: OpenIndexOptions = {}): Promise<ImageIndex> {
-  const { model, create = true } = options;
+  const { model, create = true } = checkedKeys(options, 'model', 'create', 'reembed', 'onProgress');
   if (
     model !== undefined &&
     !(isRecord(model) && typeof model.sha256 === 'string' && Number.isInteger(model.dimension))
@@ -91,6 +92,9 @@ function indexOn(store: Store, model: IndexModel): ImageIndex {
       .then(() => store.close()));
 
   async function addAll(items: readonly NewItem[]): Promise<number[]> {
+    if (!Array.isArray(items as unknown)) {
+      throw new IndexInputError("Expected an array of items, as in: addAll([{ image: 'a.jpg', label: 'blue-mug' }])");
+    }
     const rows: NewRow[] = [];
     for (let first = 0; first < items.length; first += IMAGES_PER_BATCH) {
       rows.push(...(await Promise.all(items.slice(first, first + IMAGES_PER_BATCH).map((item) => rowOf(item, model)))));
@@ -115,40 +119,46 @@ function indexOn(store: Store, model: IndexModel): ImageIndex {
     model: { sha256: model.sha256, dimension: model.dimension, source: model.source },
     addAll: tracked(addAll),
     add: tracked(async (item, options) => {
+      checkedKeys(options, 'label', 'metadata', 'keepImage');
       const [id] = await addAll([{ ...options, ...(isVector(item) ? { vector: item } : { image: item }) }]);
       return id as number;
     }),
-    remove: tracked((which) =>
-      store.remove(
-        isRecord(which)
-          ? { label: checkedLabel(which['label']) }
-          : [which].flat().map((id) => checkedInteger('an id', id, 1)),
-      ),
-    ),
-    list: tracked(({ label, after, limit } = {}) =>
-      store.list({
+    remove: tracked((which) => {
+      if (!isRecord(which)) return store.remove([which].flat().map((id) => checkedInteger('an id', id, 1)));
+      // An item of `list` or `search` has a label too, and must not take the label's other items with it.
+      if ('id' in which)
+        throw new IndexInputError('Expected an id or a label, got an item. Erase it with: remove(item.id)');
+      return store.remove({ label: checkedLabel(checkedKeys(which, 'label').label) });
+    }),
+    list: tracked((options = {}) => {
+      const { label, after, limit } = checkedKeys(options, 'label', 'after', 'limit');
+      return store.list({
         label: label === undefined ? label : checkedLabel(label),
         after: checkedInteger('after', after ?? 0, 0),
         limit: limit === undefined ? limit : checkedInteger('limit', limit, 1),
-      }),
-    ),
+      });
+    }),
     count: tracked(async () => (await store.state()).count),
     image: tracked(async (id) => {
       const [item] = await store.list({ after: checkedInteger('an id', id, 1) - 1, limit: 1 });
       return item?.id === id ? await imageOf(store, item) : null;
     }),
-    search: tracked(async (query, { k, threshold = -1 } = {}) => {
+    search: tracked(async (query, options = {}) => {
+      const { k, threshold = -1 } = checkedKeys(options, 'k', 'threshold');
       checkedThreshold(threshold);
       return (await nearest(query, k)).filter(({ similarity }) => similarity >= threshold);
     }),
     identify: tracked(async (query, options = {}) => {
-      const neighbours = await nearest(query, options.k);
+      const { k } = checkedKeys(options, 'k', 'threshold', 'falseIdentificationRate');
+      const neighbours = await nearest(query, k);
       const calibration = await thresholds.current(options);
       const [best] = neighbours;
       const label = best !== undefined && best.similarity >= calibration.threshold ? best.label : null;
       return { label, similarity: best?.similarity ?? null, neighbours, ...calibration };
     }),
-    calibrate: tracked((options = {}) => thresholds.recalibrate(options.falseIdentificationRate)),
+    calibrate: tracked((options = {}) =>
+      thresholds.recalibrate(checkedKeys(options, 'falseIdentificationRate').falseIdentificationRate),
+    ),
     close,
     [Symbol.asyncDispose]: close,
   };
@@ -159,7 +169,9 @@ async function embed(model: IndexModel, image: Uint8Array | string): Promise<Flo
   return unitVector((await model.embed([image]))[0] as Float32Array, model);
 }
 
-async function rowOf({ image, vector, label, metadata, keepImage }: NewItem, model: IndexModel): Promise<NewRow> {
+async function rowOf(item: NewItem, model: IndexModel): Promise<NewRow> {
+  checkedKeys(item, 'image', 'vector', 'label', 'metadata', 'keepImage');
+  const { image, vector, label, metadata, keepImage } = item;
   const fields = { label: checkedLabel(label), metadata: checkedMetadata(metadata) };
   if (image === undefined) {
     return {

@@ -1,10 +1,10 @@
 // The connection to an index's SQLite file: its settings, transactions and errors.
 import { mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { messageOf } from '@circlet/common';
 import type Database from 'libsql';
-import { IndexBusyError, IndexError, IndexFormatError, IndexStorageError } from './errors.ts';
+import { IndexBusyError, IndexError, IndexFormatError, IndexStorageError, IndexUnavailableError } from './errors.ts';
 import { LOCK_TIMEOUT_MS } from './store.ts';
 
 export type Row = Readonly<Record<string, unknown>>;
@@ -32,30 +32,44 @@ const BLOCKING_WAIT_MS = 20;
 const [SQLITE_BUSY, SQLITE_CORRUPT, SQLITE_NOTADB] = [5, 11, 26];
 
 export async function openSqliteFile(path: string): Promise<SqliteFile> {
+  const { default: Connection } = await import('libsql').catch((cause: unknown) => {
+    throw new IndexUnavailableError(
+      `An index in a folder needs libsql's build for ${process.platform} on ${process.arch}, which cannot be loaded. Install Circlet again without --omit=optional, or use a postgres:// URL.`,
+      { cause },
+    );
+  });
   let database: Database.Database;
   try {
     // The files may hold people's faces, so only their owner can enter a new folder.
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
-    database = new (await import('libsql')).default(path);
+    database = new Connection(path);
     database.exec(`PRAGMA busy_timeout = ${BLOCKING_WAIT_MS}`);
   } catch (cause) {
     throw storageError(path, cause);
   }
   const statements = new Map<string, Database.Statement>();
 
-  async function whenUnlocked<Result>(attempt: () => Result): Promise<Result> {
+  let lastInLine: Promise<unknown> = Promise.resolve();
+  /** Calls wait in line, so that they keep their order, and only the first blocks the event loop with its attempts. */
+  function whenUnlocked<Result>(attempt: () => Result): Promise<Result> {
     const deadlineMs = performance.now() + LOCK_TIMEOUT_MS;
+    const result = lastInLine.then(() => repeatWhileLocked(attempt, deadlineMs));
+    // Other work gets a turn between two calls. So do libsql's finalisers, which free the memory of each query.
+    lastInLine = Promise.allSettled([result]).then(() => nextTurn());
+    return result;
+  }
+  async function repeatWhileLocked<Result>(attempt: () => Result, deadlineMs: number): Promise<Result> {
     for (;;) {
       try {
         return attempt();
       } catch (cause) {
         if (cause instanceof IndexError) throw cause;
         if (primaryCode(cause) !== SQLITE_BUSY) throw storageError(path, cause);
-        if (performance.now() > deadlineMs) {
-          throw new IndexBusyError(`Another process keeps ${path} locked. Try again when it has finished.`);
-        }
       }
       await sleep(BLOCKING_WAIT_MS);
+      if (performance.now() > deadlineMs) {
+        throw new IndexBusyError(`Another process keeps ${path} locked. Try again when it has finished.`);
+      }
     }
   }
   function transaction<Result>(begin: string, work: () => Result): Result {

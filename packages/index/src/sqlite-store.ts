@@ -5,7 +5,6 @@
 // shrinks them to NULLs in place, and no column has an SQL index. VACUUM reclaims the space from time to time.
 import { existsSync, readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { IndexItem, Match } from './contract.ts';
 import { IndexFormatError } from './errors.ts';
 import { type FlatSearch, flatSearch } from './flat-search.ts';
@@ -183,7 +182,6 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
           return search && findNearest(search, queries, k);
         });
         if (found !== null) return found;
-        await nextTurn();
       }
     },
     image: (id) =>

@@ -1,9 +1,10 @@
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { keyedRandom } from '@circlet/data';
 import Database from 'libsql';
-import { afterAll, expect, it } from 'vitest';
+import { afterAll, expect, it, vi } from 'vitest';
 import { failure } from '../../../vitest.matchers.ts';
 import { flatSearch } from '../src/flat-search.ts';
 import { isIndex, openIndex } from '../src/index.ts';
@@ -68,6 +69,21 @@ it('waits for another writer without blocking the event loop', async () => {
   other.exec('COMMIT');
   other.close();
   expect(await calls).toEqual([1, []]);
+});
+
+it('tries a lock for only the first of many waiting calls, and keeps their order', async () => {
+  const location = newLocation();
+  await using index = await openIndex(location, { model: vectorModel(4) });
+  const other = new Database(join(location, 'index.sqlite'));
+  other.exec('BEGIN EXCLUSIVE');
+  const exec = vi.spyOn(Database.prototype, 'exec');
+  const ids = Promise.all(range(0, 20).map(() => index.add([1, 0, 0, 0], { label: 'a' })));
+  while (exec.mock.calls.length === 0) await nextTurn();
+  expect(exec.mock.calls).toHaveLength(1);
+  exec.mockRestore();
+  other.exec('COMMIT');
+  other.close();
+  expect(await ids).toEqual(range(1, 21));
 });
 
 it('refuses a folder of other files, a damaged file and a newer format', async () => {

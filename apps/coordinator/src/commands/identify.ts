@@ -36,8 +36,9 @@ export const command: Command<IndexFlags & ImageFlags & IdentifyOptions & { read
       async (context) => {
         if (images.length === 0)
           throw new UsageError(`Name the images, as in: ${commandLine('identify')} photo.jpg --index=products`);
+        const { k, threshold, falseIdentificationRate } = flags;
         const found = await queryIndex(images, flags, context, async (index, { name, vector }) => {
-          const answer = await index.identify(vector, flags);
+          const answer = await index.identify(vector, { k, threshold, falseIdentificationRate });
           const [nearest] = answer.neighbours;
           const reason =
             nearest === undefined

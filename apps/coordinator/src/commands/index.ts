@@ -133,7 +133,7 @@ async function list(
 
 async function calibrate(flags: Flags, _args: unknown, context: IndexContext): Promise<object> {
   await using opened = await openWithModel(flags, context);
-  const calibration = await opened.index.calibrate(flags);
+  const calibration = await opened.index.calibrate({ falseIdentificationRate: flags.falseIdentificationRate });
   calibrationLines(calibration).forEach((line) => context.onLine(line));
   return calibration;
 }

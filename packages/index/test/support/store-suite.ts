@@ -6,7 +6,7 @@ import sharp from 'sharp';
 import { expect, it } from 'vitest';
 import { temporaryFolder } from '../../../../vitest.folders.ts';
 import { failure, naming } from '../../../../vitest.matchers.ts';
-import { isIndex, openIndex } from '../../src/index.ts';
+import { type IndexItem, isIndex, openIndex } from '../../src/index.ts';
 import { photo, pixelModel, randomVector, range, vectorModel, view, views } from './inputs.ts';
 
 const model = pixelModel(8);
@@ -86,6 +86,7 @@ export function storeSuite(newLocation: () => string): void {
       ...[[1], 'text', { big: 1n }, new Map([[1, 2]]), { long: 'x'.repeat(70_000) }].map((metadata) => ({ metadata })),
       ...[new Float32Array(64), vector.map(() => NaN), [1, 2], undefined].map((bad) => ({ vector: bad })),
       { image: 'no-such-file.jpg' },
+      { price: 4 },
     ];
     for (const fault of faults) {
       const items = [
@@ -96,6 +97,7 @@ export function storeSuite(newLocation: () => string): void {
     }
     for (const options of [
       { k: 0 },
+      { treshold: 0.9 } as never,
       { threshold: 2 },
       { falseIdentificationRate: 5 },
       { threshold: 0, falseIdentificationRate: 0.1 },
@@ -103,7 +105,20 @@ export function storeSuite(newLocation: () => string): void {
       await expect(index.identify(vector, options)).rejects.toThrow(failure('CIRCLET_INDEX_INPUT'));
     }
     await expect(index.remove({} as never)).rejects.toThrow(failure('CIRCLET_INDEX_INPUT'));
+    const good = { vector, label: 'good' };
+    await expect(index.addAll(good as never)).rejects.toThrow(failure('CIRCLET_INDEX_INPUT', 'array'));
+    await expect(index.add(['a.jpg'] as never, { label: 'a' })).rejects.toThrow(
+      failure('CIRCLET_INDEX_INPUT', 'addAll'),
+    );
+    await expect(index.search(vector, { label: 'a' } as never)).rejects.toThrow(
+      failure('CIRCLET_INDEX_INPUT', 'label'),
+    );
+    await expect(index.list('a' as never)).rejects.toThrow(failure('CIRCLET_INDEX_INPUT'));
     expect(await index.count()).toBe(0);
+    await index.addAll([good, good]);
+    const [item] = (await index.list()) as [IndexItem];
+    await expect(index.remove(item)).rejects.toThrow(failure('CIRCLET_INDEX_INPUT', 'item.id'));
+    expect(await index.count()).toBe(2);
     await expect(openIndex(newLocation(), { model, create: false })).rejects.toThrow(failure('CIRCLET_INDEX_FORMAT'));
   });
 
@@ -146,6 +161,16 @@ export function storeSuite(newLocation: () => string): void {
     }
     await expect(old.search(await photo(1))).rejects.toThrow(failure('CIRCLET_INDEX_MODEL'));
     await expect(old.add(await photo(1), { label: 'one' })).rejects.toThrow(failure('CIRCLET_INDEX_MODEL'));
+  });
+
+  it('states a threshold while the first items arrive, and finishes its calls before it closes', async () => {
+    const index = await openIndex(newLocation(), { model: vectorModel(16) });
+    const before = index.identify(view(16, 0, 9));
+    const calls = Promise.all([before, index.addAll(views(16, range(0, 10), 4)), index.identify(view(16, 1, 9))]);
+    await index.close();
+    const [first, ids, second] = await calls;
+    expect(ids).toHaveLength(40);
+    expect([first, second].map(({ threshold }) => threshold > 0 && threshold <= 1)).toEqual([true, true]);
   });
 
   it('says unknown for strangers at the stated rate, and shares its target', async () => {
