@@ -56,7 +56,7 @@ const IMAGES_PER_BATCH = 64;
 const ITEMS_PER_PAGE = 10_000;
 
 /** Returns the model that the flags mean. A wrong location shows here, before the model takes seconds to load. */
-async function modelSource({ index: location, model }: IndexFlags, mayBeNew: boolean): Promise<string> {
+export async function modelSource({ index: location, model }: IndexFlags, mayBeNew: boolean): Promise<string> {
   await using existing = await openIndex(location).catch((error: unknown) => {
     if (mayBeNew && error instanceof IndexFormatError) return null;
     throw error;
