@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import type { ResidentModel } from '../resident-model.ts';
+import { ROUNDING } from '../search/search.ts';
 import { type Endpoint, endpoint } from './endpoints.ts';
 import { MAX_LISTED_ITEMS, MAX_NEIGHBOURS } from './limits.ts';
 import type { ApiRequest } from './parse-request.ts';
@@ -61,13 +62,13 @@ export function indexEndpoints(model: Pick<ResidentModel, 'info' | 'embed'>, ser
       }),
       async answer(request, signal) {
         if (served === null) throw new ApiError(404, 'This server has nothing to search. Start it with --index=PATH.');
-        const { k, threshold = -Infinity } = request.options;
+        const { k, threshold = -1 } = request.options;
         const found = (await vectorsOf(request, signal)).map(async (vector) => {
           const nearest =
             served.kind === 'fixed'
               ? await served.nearest({ vector, k }, signal)
               : Matches.parse(await served.search(vector, { k }));
-          return { neighbours: nearest.filter(({ similarity }) => similarity >= threshold) };
+          return { neighbours: nearest.filter(({ similarity }) => similarity >= threshold - ROUNDING) };
         });
         return { k, results: await Promise.all(found) };
       },

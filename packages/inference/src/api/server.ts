@@ -49,10 +49,14 @@ const STATUS_BY_CODE: Readonly<Record<string, number>> = {
   CIRCLET_DATA_IMAGE_CORRUPT: 422,
   CIRCLET_WORKER_USAGE: 400,
   CIRCLET_INDEX_INPUT: 400,
-  CIRCLET_INDEX_MODEL: 409,
-  CIRCLET_INDEX_BUSY: 503,
-  CIRCLET_INDEX_UNAVAILABLE: 503,
-  CIRCLET_INDEX_STORAGE: 507,
+};
+
+/** The messages of these errors name the server's files or its database, so they go to the log, and clients get these. */
+const INDEX_FAILURES: Readonly<Record<string, Pick<ApiError, 'status' | 'message'>>> = {
+  CIRCLET_INDEX_MODEL: { status: 409, message: 'The index has changed its model. Restart the server with that one.' },
+  CIRCLET_INDEX_BUSY: { status: 503, message: 'Another process keeps the index locked. Try again in a moment.' },
+  CIRCLET_INDEX_UNAVAILABLE: { status: 503, message: "The index is unavailable. The server's log says why." },
+  CIRCLET_INDEX_STORAGE: { status: 507, message: "The index's disk is full or has failed. Nothing was changed." },
 };
 
 /** Serves the endpoints, `/`, `/health`, `/metrics` and `/openapi.json`. @throws PortInUseError, PageOptionsError */
@@ -113,6 +117,8 @@ export async function startApiServer(endpoints: readonly Endpoint[], options: Ap
     const status = STATUS_BY_CODE[code];
     if (status !== undefined) return { status, code, message };
     options.onFailure(error);
+    const indexFailure = INDEX_FAILURES[code];
+    if (indexFailure !== undefined) return { ...indexFailure, code };
     return { status: 500, code: 'CIRCLET_API_FAILED', message: "The request failed. The server's log says why." };
   }
 

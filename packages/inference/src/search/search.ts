@@ -58,7 +58,7 @@ export interface SearchResults {
 }
 
 /** An image must match itself at a threshold of 1, although float32 sums may fall this much short. */
-const ROUNDING = 1e-6;
+export const ROUNDING = 1e-6;
 
 /** A search whose options have been checked. */
 interface Search extends EmbedDependencies {

@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { type ClientRequest, type IncomingMessage, type OutgoingHttpHeaders, request } from 'node:http';
+import { IndexUnavailableError } from '@circlet/index';
 import { allowedOrigins } from '@circlet/security';
 import { expect, it } from 'vitest';
 import * as z from 'zod';
@@ -59,6 +60,20 @@ it('reads a raw body, a form and JSON', async () => {
   expect(await (await post(server, 'one')).json()).toEqual({ images: ['one'] });
   for (const body of [form, json])
     expect(await (await post(server, body)).json()).toEqual({ images: ['one\r\n--', 'two'], k: 2 });
+});
+
+it('logs why the index fails, and does not tell the client where that is', async () => {
+  const failure = new IndexUnavailableError('Cannot use postgres://shop@db.internal');
+  const logged: unknown[] = [];
+  await using server = await startEcho({
+    describe: () => Promise.reject(failure),
+    onFailure: (error) => logged.push(error),
+  });
+  const response = await fetch(server.origin);
+  expect([response.status, logged]).toEqual([503, [failure]]);
+  expect(await response.json()).toEqual({
+    error: { code: failure.code, message: expect.not.stringContaining('db.internal') as string },
+  });
 });
 
 it('scales vectors to length 1, and reads text as the type that an option has', async () => {
