@@ -27,7 +27,7 @@ export async function downloadPinnedWheel(
   { directory, onBytes, signal }: Pick<PipRequest, 'directory' | 'onBytes' | 'signal'>,
 ): Promise<string> {
   const { env } = process;
-  const index = indexOf(env);
+  const index = packageIndex(env);
   // Node's own fetch ignores the proxy variables. The import is late because most commands never download.
   const { EnvHttpProxyAgent, interceptors, request } = (await import('undici')).default;
   let agent: Dispatcher | undefined;
@@ -66,7 +66,7 @@ export async function downloadPinnedWheel(
 }
 
 /** Returns the index's URL without its credentials, which go into a header. */
-function indexOf(env: NodeJS.ProcessEnv): { readonly url: URL; readonly headers: Record<string, string> } {
+export function packageIndex(env: NodeJS.ProcessEnv): { readonly url: URL; readonly headers: Record<string, string> } {
   const named = env['PIP_INDEX_URL'] || DEFAULT_INDEX;
   const isForbidden = /^(?:1|y|yes|t|true|on)$/i.test(env['PIP_NO_INDEX'] ?? '');
   if (isForbidden || !/^https?:\/\//i.test(named) || !URL.canParse(named)) {

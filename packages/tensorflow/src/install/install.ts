@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync,
 import { basename, dirname, join } from 'node:path';
 import { InstallError } from '../errors.ts';
 import { checkSpace, diskFull, isFull, makeWritable, NEEDED_BYTES } from './disk.ts';
-import { downloadPinnedWheel } from './download.ts';
+import { downloadPinnedWheel, packageIndex } from './download.ts';
 import {
   cacheDirectory,
   COMPLETE_MARK,
@@ -53,6 +53,8 @@ export async function installTensorflow(options: InstallOptions): Promise<string
     return libraryDirectory(installation);
   }
   const python = await findPython();
+  // Settings that forbid a download are refused before anything is created.
+  if (python === null) packageIndex(process.env);
   const parent = dirname(installation);
   makeWritable(parent);
   return withLock(
