@@ -1,5 +1,6 @@
 import { existsSync, readFileSync, readlinkSync } from 'node:fs';
 import { join } from 'node:path';
+import { formatScore } from '@circlet/common/format';
 import { readSafetensors } from '@circlet/training/checkpoint';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { temporaryPlace } from './support/place.ts';
@@ -46,8 +47,9 @@ describe('a run of two workers', () => {
     expect(report.rawPixels.recallAt1).toBeCloseTo(20 / NUM_IMAGES, 6);
     expect(existsSync(join(folder, 'recipe.yaml'))).toBe(true);
     expect(printed).toContain(join(folder, 'report/index.html'));
-    expect(printed).toContain(report.scores.recallAt1.toFixed(3));
-    expect(read('report/index.html')).toContain(report.scores.recallAt1.toFixed(3));
+    const score = formatScore(report.scores.recallAt1, report.margins.recallAt1);
+    expect(printed).toContain(score);
+    expect(read('report/index.html')).toContain(score);
     // Nobody asked for a trace.
     expect(place.files().filter((file) => file.includes('trace'))).toEqual([]);
   });
