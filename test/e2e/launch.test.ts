@@ -19,7 +19,7 @@ describe('a run of two workers', () => {
   const place = temporaryPlace();
   let folder: string;
   let printed: string;
-  let report: { readonly scores: { readonly recallAt1: number }; readonly rawPixels: { readonly recallAt1: number } };
+  let report: Record<'scores' | 'rawPixels', { recallAt1: number }> & { margins: { scores: { recallAt1: number } } };
   const read = (name: string): string => readFileSync(join(folder, name), 'utf8');
 
   beforeAll(async () => {
@@ -47,7 +47,7 @@ describe('a run of two workers', () => {
     expect(report.rawPixels.recallAt1).toBeCloseTo(20 / NUM_IMAGES, 6);
     expect(existsSync(join(folder, 'recipe.yaml'))).toBe(true);
     expect(printed).toContain(join(folder, 'report/index.html'));
-    const score = formatScore(report.scores.recallAt1, report.margins.recallAt1);
+    const score = formatScore(report.scores.recallAt1, report.margins.scores.recallAt1);
     expect(printed).toContain(score);
     expect(read('report/index.html')).toContain(score);
     // Nobody asked for a trace.
