@@ -51,7 +51,7 @@ describe.concurrent('the report at the end of a run', () => {
 
 it('the untrained baseline is the same network with its initial weights', async () => {
   using place = temporaryPlace();
-  const summaryOf = async (run: string): Promise<{ readonly scores: unknown; readonly untrained: unknown }> => {
+  const summaryOf = async (run: string): Promise<Record<'scores' | 'untrained', { conventions: string[] }>> => {
     const args = ['summarise', `--model=${run}`, '--out=summary.json', '--threads=1'];
     await using program = worker(args, { cwd: place.path });
     expect(await program.ended).toMatchObject({ code: 0, stderr: '' });
@@ -62,8 +62,11 @@ it('the untrained baseline is the same network with its initial weights', async 
   await writeModel(ofSeed, place.recipe({ steps: 1, more: 'seed: 5' }), 5);
   await writeModel(another, place.recipe({ steps: 1, more: 'seed: 5' }), 6);
   const own = await summaryOf('of-seed');
-  expect(own.untrained).toEqual(own.scores);
+  // These models have no training record, and the first convention of their scores says so.
+  const [warning, ...conventions] = own.scores.conventions;
+  expect(warning).toMatch(/^trainedClasses: it is unknown/);
+  expect(own.untrained).toEqual({ ...own.scores, conventions });
   const other = await summaryOf('another');
-  expect(other.untrained).toEqual(own.scores);
+  expect(other.untrained).toEqual(own.untrained);
   expect(other.scores).not.toEqual(own.scores);
 });

@@ -26,9 +26,6 @@ const MAX_SPOT_DIFFERENCE = 32;
  *
  * @returns For each image the index of the first one that it is a copy of, which is negative for one of `earlier`, or
  *   else its own index.
- * @example
- * await using dataset = await openDataset('photos');
- * const originals = await findCopies(dataset);
  */
 export async function findCopies(images: Images, options: CopyOptions = {}): Promise<Int32Array> {
   const sources = [...(options.earlier ?? []), images];
