@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import { checkpointName, readCheckpoint, writeCheckpoint } from '@circlet/checkpoint';
 import { type ImageDataset, imageLoader, openDataset, prepareDataset } from '@circlet/data';
 import { openCachedFolder, PREFIX_LOCK, s3Folder } from '@circlet/storage';
@@ -9,6 +9,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } 
 import { withLocalRuns } from '../../apps/coordinator/src/storage/download-run.ts';
 import { runMirror } from '../../apps/coordinator/src/storage/run-mirror.ts';
 import { contentOf, tensor } from '../../packages/checkpoint/test/support/checkpoint-content.ts';
+import { standInDetector, standInPhoto } from '../../packages/weights/test/support/stand-in-detector.ts';
 import { failure } from '../../vitest.matchers.ts';
 import { auditOf } from '../e2e/support/audit.ts';
 import { until } from '../e2e/support/deadline.ts';
@@ -238,6 +239,34 @@ describe.skipIf(!hasWeed)(`S3${WITHOUT_WEED}`, () => {
     rmSync(cache, { recursive: true });
     server.isCut = () => true;
     await expect(load(remote)).rejects.toEqual(failure('CIRCLET_DATA_STORAGE'));
+  });
+
+  it("passes a prepared set's face detector on to the model", async () => {
+    vi.stubEnv('CIRCLET_TENSORFLOW_DIR', locateRuntime().directory);
+    useOwnCache();
+    for (let person = 0; person < 8; person++) {
+      mkdirSync(join(place.path, `people/p${person}`), { recursive: true });
+      for (let row = 0; row < 4; row++) {
+        const photo = standInPhoto([{ person, row, column: person % 6 }], 20 * row + person);
+        writeFileSync(join(place.path, `people/p${person}/${row}.ppm`), photo);
+      }
+    }
+    writeFileSync(join(place.path, 'yunet.onnx'), standInDetector());
+    await run(place, ['prepare', '--data=people', '--out=set', '--detector=yunet.onnx']);
+    for (const file of filesBelow(join(place.path, 'set')))
+      await server.put(`faces/${basename(file)}`, readFileSync(file));
+
+    const recipe = place.recipe({ steps: 1, data: url('faces') });
+    await run(place, [
+      'launch',
+      `--recipe=${recipe}`,
+      '--run-dir=a',
+      '--workers=1',
+      '--threads=1',
+      '--skip-embeddings',
+    ]);
+    expect(readFileSync(join(place.path, 'a/detector.onnx'))).toEqual(readFileSync(join(place.path, 'yunet.onnx')));
+    expect(readFileSync(join(place.path, 'a/recipe.yaml'), 'utf8')).toContain('faces: true');
   });
 
   it('trains from and into the bucket through an outage, and resumes on a machine with an empty disk', async () => {

@@ -6,9 +6,12 @@ import { expandHome, isFile, messageOf, UsageError } from '@circlet/common';
 import type { DetectorFile } from '@circlet/data/faces';
 import type { DataRecipe, WrittenRecipe } from '@circlet/recipe';
 import { HubModel, type HubOptions, isHubUrl } from '@circlet/storage';
+import { localFiles } from '../storage/download-run.ts';
 
 export const DEFAULT_DETECTOR = 'hf://opencv/face_detection_yunet';
 const HUB_FILE = 'face_detection_yunet_2023mar.onnx';
+/** One of these files marks a folder as a run or a prepared set. */
+const MARKER_FILES = ['recipe.yaml', 'prepared.json'];
 
 export interface FaceFlags {
   readonly faces?: boolean | undefined;
@@ -45,8 +48,13 @@ export async function chooseDetector(
   keys: FaceKeys = {},
 ): Promise<ChosenDetector | null> {
   const { faces, detector, detectorSha256 } = { ...keys, ...faceKeysOf(flags) };
-  const stored = origins.flatMap((origin) => (origin == null ? [] : storedDetectors(expandHome(origin))));
-  if (!(faces ?? (detector !== undefined || stored.length > 0))) return null;
+  if (faces === false) return null;
+  // A detector that is named without a hash replaces the stored ones.
+  const searched = detector === undefined || detectorSha256 != null ? origins : [];
+  const stored = (await Promise.all(searched.map((origin) => storedDetector(origin, log)))).filter(
+    (path) => path !== null,
+  );
+  if (faces === undefined && detector === undefined && stored.length === 0) return null;
   // These modules are imported here, so that other work starts without them.
   const { readDetector } = await import('@circlet/data/faces');
   const { detectorNetwork } = await import('@circlet/weights');
@@ -55,7 +63,7 @@ export async function chooseDetector(
     detectorNetwork(file.bytes);
     return { ...file, source };
   };
-  for (const path of detector === undefined || detectorSha256 != null ? stored : []) {
+  for (const path of stored) {
     const file = read(path, detector ?? resolve(path));
     if (file.sha256 !== (detectorSha256 ?? file.sha256)) continue;
     if (faces === undefined) log('note', `Faces are found and aligned, as for ${dirname(path)}.`);
@@ -81,12 +89,22 @@ export async function withDetector<Any extends WrittenRecipe>(
 }
 
 /** A model's detector lies beside it, or two folders above that of a checkpoint. */
-function storedDetectors(origin: string): string[] {
-  const folder = isFile(origin) ? dirname(origin) : origin;
+async function storedDetector(origin: Origins[number], log: HubOptions['log']): Promise<string | null> {
+  if (origin == null) return null;
+  // The workers may have access to a bucket that the coordinator lacks.
+  const local = await localFiles(expandHome(origin), [...MARKER_FILES, DETECTOR_FILE]).catch((error: unknown) => {
+    log(
+      'warn',
+      `If ${origin} holds aligned faces, pass its detector as --detector=FILE. It cannot be read here: ${messageOf(error)}`,
+    );
+    return null;
+  });
+  if (local === null) return null;
+  const folder = isFile(local) ? dirname(local) : local;
   const root = basename(dirname(folder)) === 'checkpoints' ? join(folder, '../..') : folder;
   // A file of that name in any other folder is none of Circlet's.
-  const isOwn = ['recipe.yaml', 'prepared.json'].some((name) => existsSync(join(root, name)));
-  return isOwn ? [join(root, DETECTOR_FILE)].filter(isFile) : [];
+  const isOwn = MARKER_FILES.some((name) => existsSync(join(root, name)));
+  return isOwn && isFile(join(root, DETECTOR_FILE)) ? join(root, DETECTOR_FILE) : null;
 }
 
 async function download(hub: HubModel): Promise<string> {

@@ -101,6 +101,11 @@ export async function localRun(path: string, { withModel }: { readonly withModel
   return folder;
 }
 
+/** Downloads only the named files of a run or a prepared set, as far as it has them. @throws StorageError */
+export async function localFiles(path: string, names: readonly string[]): Promise<string> {
+  return isS3Url(path) ? await cachedRun(path, (name) => names.includes(name)) : path;
+}
+
 function localFolder(root: string, url: string): string {
   const { bucket, key } = parseS3Url(url);
   return join(root, bucket, key);
