@@ -73,6 +73,12 @@ export interface Evaluation {
   readonly [metric: string]: unknown;
 }
 
+const EMBEDDING_CONVENTIONS = {
+  none: 'of the image alone',
+  add: 'of the image plus that of its mirror image',
+  append: 'of the image followed by that of its mirror image',
+} as const;
+
 /** Evaluates a trained model on images. @throws WorkerUsageError, and the errors of the data, the model and the protocol */
 export async function evaluateModel(options: EvaluateOptions): Promise<Evaluation> {
   const { print, threads, flip = false, singleShot = false, sphereface = false, includeTrained = false } = options;
@@ -106,7 +112,8 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
   }
   const status = await statusOf(listed);
   const calibrates = options.saveThreshold === true;
-  const calibrationFlags = { flip: flip || sphereface, isOfImages: calibration !== undefined, includeTrained };
+  const mirroring = sphereface ? 'append' : flip ? 'add' : 'none';
+  const calibrationFlags = { flip: mirroring !== 'none', isOfImages: calibration !== undefined, includeTrained };
   if (calibrates) assertCalibratable(model.path, { ...calibrationFlags, status });
   // An unwritable file is reported now, before hours of embedding.
   if (options.curve !== undefined) writeCurve(options.curve, undefined);
@@ -134,8 +141,8 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
   const searched = { items: numFurther === 0 ? items : undefined, print, stream: options.terminal };
   const input = await asModelInput(dataset, { ...searched, recipe, detector: trainer.detector });
   await using loader = imageLoader(input, { shape, seed: recipe.seed, resize, prefetch: 0, maxBroken });
-  const network = flip || sphereface ? withMirrorImages(trainer, shape, sphereface ? 'append' : 'add') : trainer;
-  const dimension = recipe.model.embeddingDimension * (sphereface ? 2 : 1);
+  const network = mirroring === 'none' ? trainer : withMirrorImages(trainer, shape, mirroring);
+  const dimension = recipe.model.embeddingDimension * (mirroring === 'append' ? 2 : 1);
   const numImages = items.length + numFurther;
   const progress = progressLine(options.terminal);
   let numEmbedded = 0;
@@ -175,8 +182,7 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
   );
   // `numBrokenElsewhere` counts the unreadable images that other processes skipped in a distributed evaluation.
   const { curve, perClass: _perClass, numBrokenElsewhere = 0, ...scores } = scored;
-  const mirrored = `of the image ${sphereface ? 'followed by' : 'plus'} that of its mirror image`;
-  const embedding = flip || sphereface ? mirrored : 'of the image alone';
+  const embedding = EMBEDDING_CONVENTIONS[mirroring];
   const copyRule = copies === null ? 'not looked for, and scored like other images' : 'left out';
   const named = { ...scores, conventions: { ...scores.conventions, embedding, copies: copyRule } };
   if (options.curve !== undefined) writeCurve(options.curve, curve as RocCurve | undefined);
