@@ -4,8 +4,15 @@ import { fileURLToPath } from 'node:url';
 import { configDefaults, defineConfig, type Plugin, type ViteUserConfig } from 'vitest/config';
 
 /**
- * Returns the Vitest settings that all projects share. Tests run against sources (the `@circlet/source` condition), in forked
- * processes because native add-ons do not survive worker threads. `.ci/run` sets CIRCLET_TEST_RESULTS to collect counts.
+ * A test imports other projects as sources, so that Vitest alone needs no build. Nx's target `test` has just built those projects,
+ * so there Node loads the builds, which saves compiling the same sources again for each project.
+ */
+export const SOURCE_CONDITIONS = process.env['NX_TASK_TARGET_TARGET'] === 'test' ? [] : ['@circlet/source'];
+const BUILT_FILE = /\/(?:packages|apps|tools)\/[^/]+\/dist\//;
+
+/**
+ * Returns the Vitest settings that all projects share. Tests run in forked processes,
+ * because native add-ons do not survive worker threads. `.ci/run` sets CIRCLET_TEST_RESULTS to collect counts.
  *
  * Files named `*.long.test.ts` run only when a filter on the command line contains `.long.`, and then one at a time in a process of its own:
  * `vitest run test/chaos.long.test.ts` runs one of them, and `vitest run .long.test.ts` (the Nx target `test-long`) runs all.
@@ -18,11 +25,12 @@ export function circletVitestConfig(name: string, overrides: ViteUserConfig['tes
   if (process.env['NO_COLOR'] !== undefined) delete process.env['FORCE_COLOR'];
   return defineConfig({
     plugins: [required, seededFastCheck(propertySeed())],
-    resolve: { conditions: ['@circlet/source', 'node', 'import', 'default'] },
-    ssr: { resolve: { conditions: ['@circlet/source', 'node', 'import', 'default'] } },
+    resolve: { conditions: [...SOURCE_CONDITIONS, 'node', 'import', 'default'] },
+    ssr: { resolve: { conditions: [...SOURCE_CONDITIONS, 'node', 'import', 'default'] } },
     test: {
       name,
       pool: 'forks',
+      server: { deps: { external: [BUILT_FILE] } },
       globalSetup: [fileURLToPath(new URL('tools/nx-plugin/generate-protobuf.mjs', import.meta.url))],
       include: ['test/**/*.test.ts'],
       exclude: [...configDefaults.exclude, ...(isLong ? [] : ['**/*.long.test.ts'])],

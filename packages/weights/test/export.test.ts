@@ -20,6 +20,7 @@ import {
 import { loadGraphModel } from '@tensorflow/tfjs';
 import * as tf from '@tensorflow/tfjs-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { firstInTest } from '../../../vitest.cases.ts';
 import { exportNetwork } from '../src/index.ts';
 import { foldBatchNorms } from '../src/graph/fold-batch-norms.ts';
 import { inOrder } from '../src/graph/graph.ts';
@@ -41,6 +42,7 @@ const BATCH = 2;
 
 const networks: readonly (readonly [string, Network, number])[] = [
   ['iresnet18', iresnet({ depth: 18, widthMultiplier: 0.125, embeddingDimension: 16, inputShape: [32, 16, 3] }), 8],
+  ['vit', vit({ size: 'tiny', widthMultiplier: 0.0625, patchSize: 4, inputShape: [12, 8, 3], pretrainedImageSize: 20, registers: 2, pooling: 'class-and-mean' }), 0],
   ['resnet50 for re-ID', resnet50({ widthMultiplier: 0.125, inputShape: [64, 32, 3] }), 1],
   [
     'resnet50 for retrieval',
@@ -55,11 +57,10 @@ const networks: readonly (readonly [string, Network, number])[] = [
   ['bier', bier({ widthMultiplier: 0.0625, inputShape: [32, 32, 3], embeddingDimension: 32 }), 0],
   ['mgn', mgn({ widthMultiplier: 0.125, inputShape: [96, 32, 3], embeddingDimension: 32 }), 0],
   ['pcb', pcb({ widthMultiplier: 0.125, inputShape: [96, 32, 3], embeddingDimension: 24 }), 0],
-  ['vit', vit({ size: 'tiny', widthMultiplier: 0.0625, patchSize: 4, inputShape: [12, 8, 3], pretrainedImageSize: 20, registers: 2, pooling: 'class-and-mean' }), 0],
   ['whitened vit', withProjection(vit({ size: 'tiny', widthMultiplier: 0.0625, patchSize: 4, inputShape: [12, 8, 3], pretrainedImageSize: 20, pooling: 'class-and-middle' }), { trainable: false }), 0],
 ]; // prettier-ignore
 
-describe.each(networks)('%s', (_, network, numNorms) => {
+describe.each(firstInTest(3, networks))('%s', (_, network, numNorms) => {
   const tensors = plausibleTensors(network);
   const images = pattern(99, BATCH * network.inputShape.reduce((a, b) => a * b, 1));
   let expected: Float32Array;
