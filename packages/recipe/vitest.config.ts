@@ -1,4 +1,4 @@
 import { circletVitestConfig } from '../../vitest.config.base.ts';
 
-// These tests leave no global state behind, so their files share a process, which saves its start-up for each file.
-export default circletVitestConfig('recipe', { isolate: false });
+// One test uses `vi.mock`, which needs a process of its own, and reaches only the modules that Vitest compiles.
+export default circletVitestConfig('recipe', { server: {} });

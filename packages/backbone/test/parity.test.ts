@@ -1,5 +1,6 @@
 import * as tf from '@tensorflow/tfjs-core';
 import { beforeAll, describe, expect, it } from 'vitest';
+import { firstInTest } from '../../../vitest.cases.ts';
 import type { ForwardContext } from '../src/index.ts';
 import { build, golden } from './support/golden.ts';
 import {
@@ -18,7 +19,7 @@ import { pattern } from './support/pattern.ts';
 
 beforeAll(useCpuBackend);
 
-describe.each(titled(golden.cases))('%s', (_, one) => {
+describe.each(firstInTest(4, titled(golden.cases)))('%s', (_, one) => {
   const network = build(one);
 
   it('has the parameters and running statistics of PyTorch, in its order', () => {

@@ -2,7 +2,6 @@ import { mkdir, readdir, readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { memoryGroups } from '@circlet/collective';
 import { describe, expect, it } from 'vitest';
-import { firstInTest } from '../../../vitest.cases.ts';
 import { temporaryFolder } from '../../../vitest.folders.ts';
 import { naming } from '../../../vitest.matchers.ts';
 import {
@@ -186,14 +185,12 @@ describe('a checkpoint of a sharded head', () => {
 
 describe('a background checkpoint', () => {
   const spread = { ...ADAM, 'head.sharded': true, 'head.sampleRate': 0.4 };
-  it.each<[string, Parameters<typeof tinyRecipe>[0], number]>(
-    firstInTest(2, [
-      ['AdamW and a moving average', ADAM, 2],
-      ['a sampled head, whose rows come first', spread, 2],
-      ['SGD', { 'batch.global': 24, 'optimizer.learningRate': 2e-3 }, 2],
-      ['a sampled head of one worker, whose rows are updated in place', spread, 1],
-    ]),
-  )('holds what there was when it began: %s', async (_name, recipe, numWorkers) => {
+  it.each<[string, Parameters<typeof tinyRecipe>[0], number]>([
+    ['AdamW and a moving average', ADAM, 2],
+    ['a sampled head, whose rows come first', spread, 2],
+    ['SGD', { 'batch.global': 24, 'optimizer.learningRate': 2e-3 }, 2],
+    ['a sampled head of one worker, whose rows are updated in place', spread, 1],
+  ])('holds what there was when it began: %s', async (_name, recipe, numWorkers) => {
     await using folder = await temporaryFolder();
     await using run = workers(recipe, numWorkers);
     await run.step(batches[0] as (typeof batches)[number]);
