@@ -5,7 +5,7 @@
 #
 # This compares losses on a CPU (docs/paper.md). To recognise people, start from published weights (docs/faces.md).
 name: face-small
-description: A small IResNet for Families in the Wild, sized for a quarter of an hour on one CPU core.
+description: A small IResNet for Families in the Wild, sized for twenty minutes on one CPU core.
 model:
   backbone: iresnet
   depth: 10
