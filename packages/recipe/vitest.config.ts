@@ -1,4 +1,4 @@
 import { circletVitestConfig } from '../../vitest.config.base.ts';
 
 // One test uses `vi.mock`, which needs a process of its own, and reaches only the modules that Vitest compiles.
-export default circletVitestConfig('recipe', { server: {} });
+export default circletVitestConfig('recipe', { server: { deps: { inline: [/\/packages\/[^/]+\/dist\//] } } });

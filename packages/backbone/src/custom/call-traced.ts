@@ -1,16 +1,17 @@
 import { messageOf } from '@circlet/common';
 import { callPlugin, type Definition, pluginFailure } from '@circlet/plugins';
-import * as tf from '@tensorflow/tfjs-core';
+import type { NamedTensorMap, Tensor, Variable } from '@tensorflow/tfjs-core';
+import { tf } from '../runtime.ts';
 
 /** These members of tfjs's engine are private only in its type declarations. Every op passes through `runKernelFunc`. */
 interface Engine {
-  runKernelFunc: (this: Engine, call: { inputs: tf.NamedTensorMap | tf.Tensor[] }) => unknown;
+  runKernelFunc: (this: Engine, call: { inputs: NamedTensorMap | Tensor[] }) => unknown;
   readonly state: { readonly activeTape?: readonly TapeNode[] | null };
 }
 
 interface TapeNode {
   readonly kernelName: string;
-  gradient?: (dys: tf.Tensor[]) => Record<string, () => tf.Tensor>;
+  gradient?: (dys: Tensor[]) => Record<string, () => Tensor>;
 }
 
 /**
@@ -19,11 +20,11 @@ interface TapeNode {
  *
  * @param valueOf Returns the tensor that an op reads in place of a variable, or throws if the variable is not allowed.
  */
-export function callTraced<T>(definition: Definition, call: () => T, valueOf: (variable: tf.Variable) => tf.Tensor): T {
+export function callTraced<T>(definition: Definition, call: () => T, valueOf: (variable: Variable) => Tensor): T {
   if (definition.file === undefined) return call();
   const engine = tf.engine() as unknown as Engine;
   const { runKernelFunc } = engine;
-  const resolved = (x: tf.Tensor): tf.Tensor => (x instanceof tf.Variable ? valueOf(x as tf.Variable) : x);
+  const resolved = (x: Tensor): Tensor => (x instanceof tf.Variable ? valueOf(x as Variable) : x);
   engine.runKernelFunc = ({ inputs: given, ...rest }) => {
     const inputs = Array.isArray(given)
       ? given.map(resolved)
