@@ -214,8 +214,9 @@ describe('authenticated frames', () => {
     await using run = await pair('authenticated', 1, relay);
     await run.mustSum();
     using intruder = stranger(run.endpoints[0] ?? '', relay.password);
-    for (const message of relay.seen) await intruder.send(message);
-    await run.counted(relay.seen.length);
+    const seen = [...relay.seen];
+    for (const message of seen) await intruder.send(message);
+    await run.counted(seen.length);
     expect(new Set(run.strangers)).toEqual(new Set(['replayed']));
     await run.mustSum();
   });
@@ -260,6 +261,20 @@ describe('authenticated frames', () => {
       return changed;
     };
     await expect(run.mustSum()).rejects.toThrow(failure({ code: 'CIRCLET_COLLECTIVE_FRAMES_LOST', peer: 0 }));
+  });
+
+  it('fail the group when the last frame before a wait is damaged', async () => {
+    using relay = await startRelay();
+    await using run = await pair('authenticated', 1, relay);
+    await run.mustSum();
+    relay.change = ([head = Buffer.alloc(0), payload = Buffer.alloc(0)]) => [head, Buffer.from(payload).fill(1)];
+    const [, ofReceiver] = await Promise.allSettled(
+      run.groups.map((group) => group.broadcast(new Float32Array(4), 0, { name: 'last' })),
+    );
+    expect(ofReceiver).toEqual({
+      status: 'rejected',
+      reason: failure({ code: 'CIRCLET_COLLECTIVE_FRAMES_LOST', peer: 0 }),
+    });
   });
 
   it('need a key of every rank', async () => {

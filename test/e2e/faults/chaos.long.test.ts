@@ -31,8 +31,6 @@ describe('circlet chaos', () => {
       '--schedule=faults.txt',
       '--steps=150',
       '--min-workers=2',
-      // If no frame follows the corrupt one on its connection, the step is repeated only after twice this time.
-      '--hang-timeout=15',
       '--json',
     ]);
     expect(stderr).toBe('');

@@ -67,6 +67,7 @@ export function directLinks(bound: BoundLanes, options: DirectLinksOptions): Dir
       keys,
       protect: seals.sender(peer, endpointIndex),
       onQueued: () => liveness?.sent(peer, endpointIndex),
+      probe: bound.guard.mode === 'authenticated' ? hello : undefined,
     });
     linkOf.set(`${lane} ${peer}`, { push, inbox: new Inbox() });
     waitingFor.add(`${lane} ${peer}`);

@@ -35,7 +35,7 @@ export interface PullListeners {
 
 /**
  * Reads the frames (messages between ranks) of one lane, an ordered stream of collective ops, until the socket closes.
- * A sender first identifies itself with a HELLO. `generation` numbers the process groups of an elastic run.
+ * A sender first identifies itself with a HELLO, which it may repeat. `generation` numbers the process groups of an elastic run.
  */
 export async function readLane(socket: Pull, expected: Senders, listeners: PullListeners): Promise<void> {
   const greeted = new Set<number>();

@@ -23,9 +23,16 @@ export interface PushLaneOptions {
   readonly protect: ProtectFrame;
   /** Called for each frame that ZeroMQ has queued. */
   readonly onQueued: () => void;
+  /**
+   * A header that is sent once whenever the connection falls idle, like TCP's tail loss probe. In the mode `authenticated`, a
+   * receiver drops a damaged frame, because a stranger may have sent it, and only the next frame's number shows the loss.
+   */
+  readonly probe?: FrameHeader | undefined;
 }
 
-export function pushLane({ lingerMs, peerTimeoutMs, keys, protect, onQueued }: PushLaneOptions): PushLane {
+const PROBE_AFTER_MS = 2_000;
+
+export function pushLane({ lingerMs, peerTimeoutMs, keys, protect, onQueued, probe }: PushLaneOptions): PushLane {
   const socket = new Push({
     linger: lingerMs,
     sendHighWaterMark: SEND_QUEUE_FRAMES,
@@ -39,6 +46,25 @@ export function pushLane({ lingerMs, peerTimeoutMs, keys, protect, onQueued }: P
     ...keys,
   });
   let last: Promise<void> = Promise.resolve();
+  const send: PushLane['send'] = (header, payload) => {
+    // A ZeroMQ socket takes one pending send at a time; a second call would throw EBUSY.
+    const sent = last.then(() => {
+      const parts = protect(encodeFrame(header), payload);
+      // A small frame is queued at once, so that a failing rank's ABORT message leaves before the socket closes.
+      return parts instanceof Promise ? parts.then((ready) => socket.send(ready)) : socket.send(parts);
+    });
+    last = sent.then(onQueued, () => undefined);
+    return sent;
+  };
+  let probeTimer: NodeJS.Timeout | undefined;
+  const probeWhenIdle = (header: FrameHeader): void => {
+    // A connection that cannot send is reported by its other frames, or by its heartbeats.
+    probeTimer ??= setTimeout(
+      () => void send(header, new Uint8Array(0)).catch(() => undefined),
+      PROBE_AFTER_MS,
+    ).unref();
+    probeTimer.refresh();
+  };
   return {
     connect(endpoint) {
       socket.ipv6 = isIPv6Address(endpoint);
@@ -46,15 +72,12 @@ export function pushLane({ lingerMs, peerTimeoutMs, keys, protect, onQueued }: P
     },
     onDisconnect: (listener) => void socket.events.on('disconnect', listener),
     send(header, payload) {
-      // A ZeroMQ socket takes one pending send at a time; a second call would throw EBUSY.
-      const sent = last.then(() => {
-        const parts = protect(encodeFrame(header), payload);
-        // A small frame is queued at once, so that a failing rank's ABORT message leaves before the socket closes.
-        return parts instanceof Promise ? parts.then((ready) => socket.send(ready)) : socket.send(parts);
-      });
-      last = sent.then(onQueued, () => undefined);
-      return sent;
+      if (probe !== undefined) probeWhenIdle(probe);
+      return send(header, payload);
     },
-    [Symbol.dispose]: () => socket.close(),
+    [Symbol.dispose]() {
+      clearTimeout(probeTimer);
+      socket.close();
+    },
   };
 }

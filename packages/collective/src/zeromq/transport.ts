@@ -82,6 +82,7 @@ export async function zeromqTransport(bound: BoundLanes, options: ZeromqTranspor
       keys: bound.guard.pushOptions(keys[successor] ?? ''),
       protect: groupGuard.sender(successor, at),
       onQueued: () => liveness?.sent(successor, at),
+      probe: bound.guard.mode === 'authenticated' ? newHeader(FRAME.HELLO, rank, job) : undefined,
     });
     return { socket, push, inbox: new Inbox(), at };
   };
