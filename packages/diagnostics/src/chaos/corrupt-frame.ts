@@ -1,7 +1,7 @@
 import { Push } from 'zeromq';
 
 /**
- * Flips one bit of the next message that this process sends to another rank, like a bad cable. The flip comes after the
+ * Flips one bit of the next message with a payload that this process sends to another rank, like a bad cable. The flip comes after the
  * checksum and encryption. Only the collective ops use PUSH sockets, so patching those affects nothing else.
  *
  * @param draw - A random number that selects the bit.
@@ -9,10 +9,13 @@ import { Push } from 'zeromq';
  */
 export function corruptNextFrame(draw: number): Promise<string> {
   return new Promise((resolve) => {
-    // The inherited method is read-only, so it is shadowed on the prototype for one call.
+    const send = Reflect.get(Push.prototype, 'send') as (this: Push, message: Uint8Array[]) => Promise<void>;
+    // The inherited method is read-only, so it is shadowed on the prototype until a frame is corrupted.
     Object.defineProperty(Push.prototype, 'send', { value: sendCorrupted, configurable: true });
 
     function sendCorrupted(this: Push, message: Uint8Array | readonly Uint8Array[]): Promise<void> {
+      // An empty frame may be the probe of a connection that is never used again, whose loss would have no effect.
+      if ([message].flat().at(-1)?.length === 0) return send.call(this, message as Uint8Array[]);
       Reflect.deleteProperty(Push.prototype, 'send');
       // The parts are copied, because the sender still owns them.
       const parts = [message].flat().map((part) => Buffer.from(part as Uint8Array));
