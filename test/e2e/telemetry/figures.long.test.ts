@@ -1,6 +1,6 @@
 import { mkdirSync, readdirSync, readFileSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
-import { formatRecipe } from '@circlet/recipe';
+import { applyOverrides, formatRecipe } from '@circlet/recipe';
 import { expect, it } from 'vitest';
 import { effectiveRecipe, readRecipe } from '../../../apps/coordinator/src/settings/effective-recipe.ts';
 import { planFigures } from '../../../apps/coordinator/src/figures/plan.ts';
@@ -29,7 +29,9 @@ it('circlet figures trains the missing run and draws all runs', async () => {
   await untilAllGone(program);
   expect(stdout).toContain(join(out, 'report/index.html'));
   const read = (name: string): string => readFileSync(join(out, missing?.name ?? '', name), 'utf8');
-  expect(read('recipe.yaml')).toBe(formatRecipe(missing?.recipe ?? recipe));
+  expect(read('recipe.yaml')).toBe(
+    formatRecipe(applyOverrides(missing?.recipe ?? recipe, { 'data.resize.valueRange': 'auto' })),
+  );
 
   const pictures = ['gradients', 'robustness-gamma', 'robustness-margin', 'similarities-class', 'similarities-pair'];
   const files = ['figures.json', 'index.html', ...pictures.flatMap((name) => [`${name}.png`, `${name}.svg`])];

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { CIRCLET_VERSION, readTextFile, UsageError } from '@circlet/common';
-import { MAX_RECIPE_BYTES, parseStoredRecipe, type Recipe } from '@circlet/recipe';
+import { applyOverrides, MAX_RECIPE_BYTES, parseStoredRecipe, type Recipe } from '@circlet/recipe';
 import { recipeDifference } from '@circlet/report';
 import { readState } from '../failover/state-file.ts';
 import { hostProcessTree } from '../processes/process-tree.ts';
@@ -26,7 +26,10 @@ export function standingOf(folder: string, recipe: Recipe): Standing {
     throw new UsageError(`--out: ${folder} holds other files than a run's. Choose another folder.`);
   }
   const stored = parseStoredRecipe(readTextFile('a recipe', path, MAX_RECIPE_BYTES));
-  const [difference] = recipeDifference([stored, recipe]);
+  // `launch` gives a new run the value range `auto` if its recipe names none.
+  const isFilledIn = recipe.data.resize.valueRange === undefined && stored.data.resize.valueRange === 'auto';
+  const asked = isFilledIn ? applyOverrides(recipe, { 'data.resize.valueRange': 'auto' }) : recipe;
+  const [difference] = recipeDifference([stored, asked]);
   if (difference !== undefined) {
     const [before, now] = difference.values.map((value) => value ?? 'nothing');
     throw new UsageError(
