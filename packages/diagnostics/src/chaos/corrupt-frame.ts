@@ -1,8 +1,9 @@
 import { Push } from 'zeromq';
 
 /**
- * Flips one bit of the next message with a payload that this process sends to another rank, like a bad cable. The flip comes after the
- * checksum and encryption. Only the collective ops use PUSH sockets, so patching those affects nothing else.
+ * Flips one bit of the next message with a payload that this process sends to another rank, like a bad cable.
+ * The flip comes after the checksum and encryption.
+ * Only the collective ops use PUSH sockets, so patching those affects nothing else.
  *
  * @param draw - A random number that selects the bit.
  * @returns A description of the flipped bit.
