@@ -27,10 +27,11 @@ const mayImport = {
   index: ['data'],
   ledger: ['protocol', 'recipe'],
   collective: ['protocol', 'security'],
-  backbone: ['ops'],
+  onnx: ['ops', 'checkpoint'],
+  backbone: ['ops', 'onnx'],
   tensorflow: ['ops'],
   training: ['recipe', 'tensorflow', 'ops', 'backbone', 'loss', 'collective', 'data', 'checkpoint', 'weights'],
-  weights: ['checkpoint', 'backbone', 'data'],
+  weights: ['checkpoint', 'backbone', 'onnx', 'data'],
   inference: [
     'dashboard',
     'embedder',

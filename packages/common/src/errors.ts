@@ -18,6 +18,22 @@ export class WorkerUsageError extends CircletError {
   readonly code = 'CIRCLET_WORKER_USAGE';
 }
 
+/** The base class of the errors of networks, whether built in or read from ONNX. */
+export abstract class BackboneError extends CircletError {
+  abstract override readonly code: `CIRCLET_BACKBONE_${string}`;
+}
+
+/** The options describe no network. `problems` lists everything that is wrong, not only the first. */
+export class BackboneOptionsError extends BackboneError {
+  readonly code = 'CIRCLET_BACKBONE_OPTIONS';
+  readonly problems: readonly string[];
+
+  constructor(network: string, problems: readonly string[]) {
+    super(`${network}: ${problems.join('; ')}`);
+    this.problems = problems;
+  }
+}
+
 /** A server cannot listen on the requested address. */
 export class PortInUseError extends CircletError {
   readonly code = 'CIRCLET_COORDINATOR_PORT_IN_USE';

@@ -34,3 +34,8 @@ const STATELESS_UNIFORM: KernelDefinition<'seed'> = {
     return [tf.tensor(values, shape)];
   },
 };
+
+/** Returns the RNG key of a network's dropout layer. It offsets the run's seed by a large stride, so nearby seeds share no masks. */
+export function layerSeed(seed: tf.Tensor, layer: number): tf.Tensor {
+  return layer === 0 ? seed : tf.sub(seed, tf.tensor1d([layer * 65_537, 0], 'int32'));
+}

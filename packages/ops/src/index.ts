@@ -20,7 +20,7 @@ export {
 } from './collectives.ts';
 export { conv2d, type Conv2dOptions } from './convolution.ts';
 export { softmaxCrossEntropy, type CrossEntropyOptions } from './cross-entropy.ts';
-export { dropout, type DropoutOptions } from './dropout.ts';
+export { dropout, type DropoutOptions, layerSeed } from './dropout.ts';
 export { OpInputError } from './errors.ts';
 export { type FusedLayer, fusible } from './fusible.ts';
 export { layerNorm } from './layer-norm.ts';

@@ -1,3 +1,4 @@
+export { decodeOnnxGraph, decodeOnnxTensor } from '@circlet/onnx/format';
 export { describeMatch } from './describe-match.ts';
 export {
   type WeightDifferences,
@@ -12,7 +13,6 @@ export {
 export { exportNetwork, type ExportOptions, type GraphFormat } from './export-network.ts';
 export { type MatchedWeights, matchWeights } from './match-weights.ts';
 export { usualNames, WEIGHT_NAMES, type WeightNames } from './name-maps.ts';
-export { decodeOnnxGraph, decodeOnnxTensor } from './onnx/decode-model.ts';
 export { detectorNetwork } from './onnx/detector-network.ts';
 export { type OnnxModel, readOnnxModel } from './onnx/read-model.ts';
 export { stateDictProblem } from './onnx/backbone-weights.ts';

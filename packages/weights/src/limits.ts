@@ -17,12 +17,6 @@ export const MAX_WEIGHTS_TENSORS = 65_536;
 export const MAX_WEIGHTS_VALUES: number = 2 ** 30;
 
 /**
- * The maximum number of dimensions of a tensor. Exceeding it raises `CIRCLET_WEIGHTS_FORMAT` or
- * `CIRCLET_WEIGHTS_UNSUPPORTED`.
- */
-export const MAX_TENSOR_RANK = 16;
-
-/**
  * The maximum size of the pickle in a PyTorch file, which takes about 100 bytes per tensor. Exceeding it raises
  * `CIRCLET_WEIGHTS_FORMAT`.
  */
@@ -33,15 +27,3 @@ export const MAX_WEIGHTS_PICKLE_BYTES: number = 64 * 2 ** 20;
  * import and `CIRCLET_WEIGHTS_WRITE` on export.
  */
 export const MAX_PROTOBUF_BYTES: number = 2 ** 31 - 1;
-
-/**
- * The maximum size of an ONNX graph without its weights. The structure of a larger graph is not checked, and its
- * weights are matched by name alone.
- */
-export const MAX_ONNX_GRAPH_BYTES: number = 4 * 2 ** 20;
-
-/**
- * The maximum number of protobuf fields in an ONNX file whose graph is run. A node has about twenty. Exceeding it raises
- * `CIRCLET_WEIGHTS_FORMAT`.
- */
-export const MAX_ONNX_FIELDS: number = 2 ** 22;

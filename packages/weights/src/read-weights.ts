@@ -1,8 +1,8 @@
 import { type NamedTensor, scanSafetensors, type TensorMap } from '@circlet/checkpoint';
 import { numElements } from '@circlet/common';
+import type { OnnxGraph } from '@circlet/onnx';
 import { WeightsFormatError } from './errors.ts';
 import { withoutWrappers } from './module-prefixes.ts';
-import type { OnnxGraph } from './onnx/onnx-graph.ts';
 import { readOnnx } from './onnx/read-onnx.ts';
 import { readPytorch } from './pytorch/read-pytorch.ts';
 import type { CheckpointEntry } from './pytorch/state-dict.ts';
@@ -18,7 +18,7 @@ export interface WeightsFile {
   readonly tensors: TensorMap;
   /** It is empty for a PyTorch file. */
   readonly metadata: Readonly<Record<string, string>>;
-  /** The graph of an ONNX file. It is null for other formats, and for graphs above `MAX_ONNX_GRAPH_BYTES`. */
+  /** The graph of an ONNX file. It is null for other formats. */
   readonly graph: OnnxGraph | null;
   /** For a PyTorch checkpoint, this names the entry that held the tensors, such as `state_dict`, and the others. */
   readonly entry?: CheckpointEntry;
@@ -38,7 +38,7 @@ export async function readWeights(source: WeightsSource): Promise<WeightsFile> {
     const { tensors, entry } = await readPytorch(path, isZip ? openTorchArchive : openTorchPickles);
     return { path, format, tensors, entry, metadata: {}, graph: null };
   }
-  if (format === 'ONNX') return { path, format, ...(await readOnnx(path, size, fetchBeside)) };
+  if (format === 'ONNX') return { path, format, ...(await readOnnx({ path, size, fetchBeside })) };
   return { path, format, ...(await readSafetensors(path)), graph: null };
 }
 

@@ -3,13 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import '@tensorflow/tfjs'; // the cpu backend
 import { iresnet, type Network, resnet50 } from '@circlet/backbone';
+import { decodeTensor, onnx } from '@circlet/onnx/format';
 import * as tf from '@tensorflow/tfjs-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { failure, naming } from '../../../vitest.matchers.ts';
 import { pattern } from '../../backbone/test/support/pattern.ts';
-import { onnx } from '../generated/onnx.js';
 import { exportNetwork, matchWeights, readWeights } from '../src/index.ts';
-import { decodeTensor } from '../src/onnx/tensor-proto.ts';
 import { embed } from './support/embed.ts';
 import { evaluateOnnx } from './support/evaluate-onnx.ts';
 import { plausibleTensors } from './support/values.ts';

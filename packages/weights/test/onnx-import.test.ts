@@ -2,11 +2,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { iresnet, resnet50 } from '@circlet/backbone';
+import { decodeTensor, onnx } from '@circlet/onnx/format';
 import { afterAll, expect, it } from 'vitest';
 import { failure, naming } from '../../../vitest.matchers.ts';
-import { onnx } from '../generated/onnx.js';
 import { exportNetwork, matchWeights, readWeights } from '../src/index.ts';
-import { decodeTensor } from '../src/onnx/tensor-proto.ts';
 import { bitsOf, plausibleTensors } from './support/values.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'circlet-onnx-'));

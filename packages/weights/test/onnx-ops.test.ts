@@ -1,8 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { decodeTensor, onnx } from '@circlet/onnx/format';
 import { describe, expect, it } from 'vitest';
-import { onnx } from '../generated/onnx.js';
-import { decodeTensor } from '../src/onnx/tensor-proto.ts';
 import { evaluateOnnx } from './support/evaluate-onnx.ts';
 
 // What PyTorch has exported, with what it computed (onnx/onnx, backend/test/data/pytorch-converted): the files, the layouts of their

@@ -1,10 +1,8 @@
 import '@tensorflow/tfjs';
 import { numElements } from '@circlet/common';
+import { floatTensor, graphOf, type onnx } from '@circlet/onnx/format';
 import { expect, it } from 'vitest';
-import type { onnx } from '../generated/onnx.js';
 import { stateDictProblem, toStateDict } from '../src/onnx/backbone-weights.ts';
-import { graphOf } from '../src/onnx/decode-model.ts';
-import { floatTensor } from '../src/onnx/onnx-parts.ts';
 import { type OnnxBackbone, onnxBackbone, packBackbone } from '../src/onnx/stored-backbone.ts';
 import { plausibleTensors } from './support/values.ts';
 

@@ -143,10 +143,7 @@ export function dropout<X extends Tensor>(rate: number, index: number = 0): Laye
   return (x, context) => {
     if (!context.training) return x;
     if (context.dropoutSeed === undefined) throw new BackboneTensorMissingError('dropout seed', 'dropoutSeed');
-    // The RNG key starts with the run's seed. Layers offset it by a large stride, so nearby seeds share no masks.
-    const seed =
-      index === 0 ? context.dropoutSeed : tf.sub(context.dropoutSeed, tf.tensor1d([index * 65_537, 0], 'int32'));
-    return ops.dropout(x, { rate, seed });
+    return ops.dropout(x, { rate, seed: ops.layerSeed(context.dropoutSeed, index) });
   };
 }
 

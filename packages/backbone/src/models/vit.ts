@@ -1,3 +1,4 @@
+import { cubic } from '@circlet/common/values';
 import type { Tensor, Tensor1D, Tensor2D, Tensor4D } from '@tensorflow/tfjs-core';
 import * as z from 'zod';
 import { type BuiltInBackbone, defineBuiltIn } from '../define-built-in.ts';
@@ -344,11 +345,4 @@ function bicubicWeights(inSize: number, outSize: number, antialias: boolean): nu
     }
     return row;
   });
-}
-
-/** The cubic convolution kernel of Keys (1981). */
-export function cubic(distance: number, a: number): number {
-  const x = Math.abs(distance);
-  if (x <= 1) return ((a + 2) * x - (a + 3)) * x * x + 1;
-  return x < 2 ? a * (((x - 5) * x + 8) * x - 4) : 0;
 }

@@ -1,15 +1,20 @@
 import '../index.ts';
 
+export { type OnnxNetwork, onnxNetwork, type OnnxNetworkOptions } from './network.ts';
+// Released programs import these from here.
 export {
+  CHANNELS_LAST,
+  graphFunction,
+  MAX_GRAPH_CONSTANT_VALUES,
   nodesFor,
   type OnnxAttribute,
   type OnnxGraph,
   type OnnxNode,
   type OnnxTensor,
   type OnnxType,
-} from './graph.ts';
-export { type OnnxNetwork, onnxNetwork, type OnnxNetworkOptions } from './network.ts';
-export { planGraph } from './plan.ts';
-export { graphFunction } from './run-graph.ts';
-export { CHANNELS_LAST, tensorOf, type Value, valueOf } from './value.ts';
-export { onnxWeights, MAX_GRAPH_CONSTANT_VALUES } from './weights.ts';
+  onnxWeights,
+  planGraph,
+  tensorOf,
+  type Value,
+  valueOf,
+} from '@circlet/onnx';

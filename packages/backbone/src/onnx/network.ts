@@ -1,18 +1,30 @@
 import { readable } from '@circlet/common/readable';
+import {
+  assertActivation,
+  attribute,
+  blocksOf,
+  CHANNELS_LAST,
+  defaultOutput,
+  linearNode,
+  type OnnxGraph,
+  OnnxGraphError,
+  type OnnxNode,
+  type OnnxWeight,
+  onnxWeights,
+  type Plan,
+  planGraph,
+  poolingNodes,
+  type TensorType,
+  transposed,
+  valueOf,
+  withBatchSize,
+} from '@circlet/onnx';
 import type { Tensor2D } from '@tensorflow/tfjs-core';
-import { BackboneOptionsError, OnnxGraphError } from '../errors.ts';
+import { BackboneOptionsError } from '../errors.ts';
 import type { ImageShape } from '../input-size.ts';
 import { networkOf, networkTable } from '../network-table.ts';
 import type { Initializer, Network } from '../network.ts';
-import { blocksOf } from './blocks.ts';
-import { assertActivation, defaultOutput, linearNode, poolingNodes } from './embedding-output.ts';
-import { withBatchSize } from './fixed-batch.ts';
-import type { OnnxGraph, OnnxNode } from './graph.ts';
-import { attribute } from './op.ts';
-import { type Plan, planGraph, type TensorType } from './plan.ts';
 import { type PlannedNetwork, segment, stemOf } from './segments.ts';
-import { CHANNELS_LAST, transposed, valueOf } from './value.ts';
-import { type OnnxWeight, onnxWeights } from './weights.ts';
 
 export interface OnnxNetworkOptions {
   /** [height, width, channels]. */

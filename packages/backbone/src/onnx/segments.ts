@@ -1,15 +1,24 @@
 import { numElements } from '@circlet/common/values';
+import {
+  type AxisOrder,
+  blocksOf,
+  CHANNELS_LAST,
+  checkpointedSteps,
+  dependentsOf,
+  fuse,
+  identityOrder,
+  nodesFor,
+  OnnxGraphError,
+  type OnnxWeight,
+  type Plan,
+  runPlan,
+  tensorOf,
+  type Value,
+  valueOf,
+} from '@circlet/onnx';
 import * as tf from '@tensorflow/tfjs-core';
-import { OnnxGraphError } from '../errors.ts';
 import { bufferOf, parameterOf } from '../layers/layers.ts';
 import type { ForwardContext, Stem } from '../network.ts';
-import { blocksOf, checkpointedSteps } from './blocks.ts';
-import { fuse } from './fuse.ts';
-import { dependentsOf, nodesFor } from './graph.ts';
-import type { Plan } from './plan.ts';
-import { runPlan } from './run-graph.ts';
-import { type AxisOrder, CHANNELS_LAST, identityOrder, tensorOf, type Value, valueOf } from './value.ts';
-import type { OnnxWeight } from './weights.ts';
 
 /** A tensor whose first axis is the batch, and the order in which its axes are passed. */
 export interface Endpoint {

@@ -1,14 +1,20 @@
 // Moves the weights of an ONNX backbone between Circlet, ONNX files and PyTorch's `state_dict`.
 import { PROBE_PREFIX } from '@circlet/backbone';
 import type { NamedTensor, TensorMap } from '@circlet/checkpoint';
+import {
+  decodeTensor,
+  type GraphProto,
+  hasValues,
+  isConstantTensor,
+  recordedKeys,
+  type StateDictKey,
+  stateDictKeys,
+} from '@circlet/onnx/format';
 import { listOf, WeightsMismatchError } from '../errors.ts';
 import { toTorch } from '../layout.ts';
 import type { WeightsFile } from '../read-weights.ts';
-import type { GraphProto } from './model-proto.ts';
 import { readOnnxModel } from './read-model.ts';
-import { isConstantTensor, recordedKeys, type StateDictKey, stateDictKeys } from './state-dict-keys.ts';
 import type { OnnxBackbone } from './stored-backbone.ts';
-import { decodeTensor, hasValues } from './tensor-proto.ts';
 
 const PROBE_WEIGHT = `${PROBE_PREFIX}weight`;
 

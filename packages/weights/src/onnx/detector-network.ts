@@ -1,9 +1,9 @@
-import { CHANNELS_LAST, graphFunction, planGraph, tensorOf, valueOf } from '@circlet/backbone/onnx';
+import { CHANNELS_LAST, graphFunction, planGraph, tensorOf, valueOf } from '@circlet/onnx';
 import { messageOf, numElements } from '@circlet/common';
 import { DetectorError } from '@circlet/data';
 import { yunetOutputLengths } from '@circlet/data/faces';
+import { decodeOnnxGraph } from '@circlet/onnx/format';
 import * as tf from '@tensorflow/tfjs-core';
-import { decodeOnnxGraph } from './decode-model.ts';
 
 interface Size {
   readonly height: number;

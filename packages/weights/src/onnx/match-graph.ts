@@ -1,10 +1,10 @@
 import type { Network } from '@circlet/backbone';
 import type { NamedTensor, TensorMap } from '@circlet/checkpoint';
+import { type OnnxGraph, type OnnxNode, producersOf } from '@circlet/onnx';
 import { WeightsStructureError } from '../errors.ts';
 import { channelsBeforeFlatten, type Constant, type GraphOp, type GraphValue } from '../graph/graph.ts';
 import { recordNetwork } from '../graph/record-network.ts';
 import { fromTorch, torchShape } from '../layout.ts';
-import type { OnnxGraph, OnnxNode } from './onnx-graph.ts';
 import { embeddingsOf, isAlike, isSameOp, producerOf, unflattened } from './same-ops.ts';
 
 type Norm = Extract<GraphOp, { kind: 'batchNorm' }>;
@@ -31,10 +31,11 @@ export interface MatchedGraph {
  */
 export async function matchGraph(
   path: string,
-  graph: OnnxGraph,
+  { nodes, outputs }: OnnxGraph,
   initializers: TensorMap,
   network: Network,
 ): Promise<MatchedGraph> {
+  const graph = { producers: producersOf(nodes), output: outputs[0] ?? '' };
   const specs = [...network.parameters, ...network.buffers];
   const shapes = new Map(specs.map(({ name, shape }) => [name, { shape, values: new Float32Array(0) }]));
   const tensors = new Map<string, NamedTensor>();
@@ -91,7 +92,8 @@ export async function matchGraph(
       case 'batchNorm': {
         [op.scale, op.offset, op.mean, op.variance].forEach((part, index) => take(part, node, index + 1));
         // MXNet's epsilon is 2e-5 and Circlet's 1e-5. A difference beyond rounding goes into the variance.
-        const epsilonDifference = (node.numbers.get('epsilon') ?? op.epsilon) - op.epsilon;
+        const { epsilon } = node.attributes;
+        const epsilonDifference = typeof epsilon === 'number' ? epsilon - op.epsilon : 0;
         const { shape, values } = tensors.get(op.variance.name) as NamedTensor;
         if (Math.abs(epsilonDifference) > 1e-9)
           tensors.set(op.variance.name, { shape, values: values.map((value) => value + epsilonDifference) });

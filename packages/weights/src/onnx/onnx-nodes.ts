@@ -1,9 +1,16 @@
 import type { NamedTensor } from '@circlet/checkpoint';
 import { numElements } from '@circlet/common';
-import type { onnx } from '../../generated/onnx.js';
+import {
+  float,
+  floatTensor,
+  int64Tensor,
+  integer,
+  integers,
+  type onnx,
+  type OnnxAttribute,
+} from '@circlet/onnx/format';
 import { type Computed, type Constant, type GraphOp, type GraphValue, inOrder, operands } from '../graph/graph.ts';
 import { toTorch } from '../layout.ts';
-import { float, floatTensor, integer, integers, int64Tensor, type OnnxAttribute } from './onnx-parts.ts';
 
 // ONNX convolves and pools in NCHW. Feature maps stay in that layout through all ops that work in any, and are
 // transposed to the traced layout, NHWC, only for the others, such as reshapes and matrix products.

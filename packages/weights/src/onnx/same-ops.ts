@@ -1,7 +1,13 @@
+import type { OnnxNode } from '@circlet/onnx';
 import type { GraphOp, GraphValue, Padding } from '../graph/graph.ts';
-import type { OnnxGraph, OnnxNode } from './onnx-graph.ts';
 
 // Compares the ops of a traced Circlet network ("ours") with the nodes of an ONNX file, to identify the file's weights.
+
+/** An ONNX graph as it is walked, from its first output back to its input. */
+export interface LinkedGraph {
+  readonly producers: ReadonlyMap<string, OnnxNode>;
+  readonly output: string;
+}
 
 /** The ONNX op types that may stand for each op. Graphs with other ops cannot be matched. */
 const OP_TYPES: Readonly<Partial<Record<GraphOp['kind'], readonly string[]>>> = {
@@ -28,28 +34,30 @@ const CLASSIFIER = ['Gemm', 'Softmax'];
 const MAX_STEPS = 6;
 
 /** Tells whether an ONNX node has an op's type and attributes. */
-export function isSameOp(op: GraphOp, { opType, integers }: OnnxNode): boolean {
+export function isSameOp(op: GraphOp, { opType, attributes }: OnnxNode): boolean {
   if (OP_TYPES[op.kind]?.includes(opType) !== true) return false;
-  const isAll = (key: string, wanted: number): boolean => (integers.get(key) ?? []).every((value) => value === wanted);
-  if (op.kind === 'linear') return integers.get('transB')?.[0] === 1;
+  const integers = (key: string): number[] | undefined =>
+    attributes[key] === undefined ? undefined : [attributes[key]].flat().filter((value) => typeof value === 'number');
+  const isAll = (key: string, wanted: number): boolean => (integers(key) ?? []).every((value) => value === wanted);
+  if (op.kind === 'linear') return integers('transB')?.[0] === 1;
   if (opType === 'AveragePool')
-    return op.kind === 'mean' && integers.get('kernel_shape')?.join() === op.x.shape.slice(1, 3).join();
+    return op.kind === 'mean' && integers('kernel_shape')?.join() === op.x.shape.slice(1, 3).join();
   if (op.kind === 'maxPool') {
-    return (integers.get('pads') ?? [0]).every((pixels) => pixels === op.padding) && isAll('ceil_mode', 0);
+    return (integers('pads') ?? [0]).every((pixels) => pixels === op.padding) && isAll('ceil_mode', 0);
   }
   if (op.kind !== 'convolution') return true;
-  const [top = 0, left = 0, bottom = 0, right = 0] = integers.get('pads') ?? [];
+  const [top = 0, left = 0, bottom = 0, right = 0] = integers('pads') ?? [];
   const padding: Padding = [top, bottom, left, right];
   return (
     isAll('strides', op.stride) &&
-    (integers.get('dilations') ?? [1, 1]).join() === (op.dilation ?? [1, 1]).join() &&
+    (integers('dilations') ?? [1, 1]).join() === (op.dilation ?? [1, 1]).join() &&
     isAll('group', op.groups ?? 1) &&
     op.padding.join() === padding.join()
   );
 }
 
 /** Returns the node that computes a value, or undefined for a graph input. */
-export function producerOf({ producers }: OnnxGraph, name: string): OnnxNode | undefined {
+export function producerOf({ producers }: LinkedGraph, name: string): OnnxNode | undefined {
   let node = producers.get(name);
   // The loop is bounded, because a corrupt graph may have a cycle.
   for (let left = MAX_TRANSPARENT; left > 0 && node !== undefined && TRANSPARENT.includes(node.opType); left -= 1) {
@@ -64,7 +72,7 @@ export function unflattened(value: GraphValue): GraphValue {
 }
 
 /** Returns the node that computes the embeddings, skipping a classifier after it, or undefined if there is none. */
-export function embeddingsOf(graph: OnnxGraph, output: GraphValue): OnnxNode | undefined {
+export function embeddingsOf(graph: LinkedGraph, output: GraphValue): OnnxNode | undefined {
   let node = producerOf(graph, graph.output);
   for (let left = CLASSIFIER.length; left > 0 && !isAlike(graph, output, node); left -= 1) {
     if (node === undefined || !CLASSIFIER.includes(node.opType)) return undefined;
@@ -75,7 +83,7 @@ export function embeddingsOf(graph: OnnxGraph, output: GraphValue): OnnxNode | u
 
 /** Tells whether the ops that lead to a value match those that lead to an ONNX node. Batch norms may be folded. */
 export function isAlike(
-  graph: OnnxGraph,
+  graph: LinkedGraph,
   value: GraphValue,
   node: OnnxNode | undefined,
   steps: number = MAX_STEPS,

@@ -2,17 +2,24 @@
 // workers, checkpoints, buckets and the model's hash. The weights are stored like those of any other network.
 import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
 import { type Network, PROBE_PREFIX } from '@circlet/backbone';
-import { MAX_GRAPH_CONSTANT_VALUES, nodesFor, type OnnxNetwork, onnxNetwork } from '@circlet/backbone/onnx';
+import { type OnnxNetwork, onnxNetwork } from '@circlet/backbone/onnx';
+import { MAX_GRAPH_CONSTANT_VALUES, nodesFor } from '@circlet/onnx';
 import { numElements } from '@circlet/common';
-import { onnx } from '../../generated/onnx.js';
+import {
+  decodeModel,
+  FLOAT,
+  graphOf,
+  hasValues,
+  isConstantTensor,
+  type ModelProto,
+  nodesOf,
+  onnx,
+  shapeOf,
+  stateDictKeys,
+} from '@circlet/onnx/format';
 import { WeightsFormatError } from '../errors.ts';
 import { weightCounter } from '../weight-limits.ts';
-import { decodeModel, graphOf } from './decode-model.ts';
-import type { ModelProto } from './model-proto.ts';
-import { FLOAT } from './onnx-parts.ts';
-import { nodesOf, type OnnxModel } from './read-model.ts';
-import { isConstantTensor, stateDictKeys } from './state-dict-keys.ts';
-import { hasValues, shapeOf } from './tensor-proto.ts';
+import type { OnnxModel } from './read-model.ts';
 
 export type OnnxBackboneOptions = Parameters<typeof onnxNetwork>[1];
 

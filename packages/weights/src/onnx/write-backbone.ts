@@ -1,12 +1,19 @@
 import { PROBE_PREFIX } from '@circlet/backbone';
-import type { OnnxNode, OnnxTensor } from '@circlet/backbone/onnx';
+import type { OnnxNode, OnnxTensor } from '@circlet/onnx';
 import type { TensorMap } from '@circlet/checkpoint';
-import { onnx } from '../../generated/onnx.js';
+import {
+  decodeModel,
+  FLOAT,
+  floatTensor,
+  int64Tensor,
+  integer,
+  integers,
+  nodesOf,
+  onnx,
+  RENAMED,
+  renameTensor,
+} from '@circlet/onnx/format';
 import { toInitializers } from './backbone-weights.ts';
-import { decodeModel } from './decode-model.ts';
-import { FLOAT, floatTensor, integer, integers, int64Tensor } from './onnx-parts.ts';
-import { nodesOf, renameTensor } from './read-model.ts';
-import { RENAMED } from './state-dict-keys.ts';
 import type { OnnxBackbone } from './stored-backbone.ts';
 import type { OnnxOptions } from './write-onnx.ts';
 

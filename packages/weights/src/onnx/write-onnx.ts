@@ -1,9 +1,8 @@
 import { writeFile } from 'node:fs/promises';
-import { onnx } from '../../generated/onnx.js';
+import { FLOAT, onnx } from '@circlet/onnx/format';
 import { type Computed, type GraphValue, inOrder } from '../graph/graph.ts';
 import { writeAtomically } from '../write-weights.ts';
 import { onnxNodes } from './onnx-nodes.ts';
-import { FLOAT } from './onnx-parts.ts';
 
 /** ONNX Runtime reads this opset since version 1.6, and no op needs a newer one. */
 const OPSET = 13;

@@ -7,7 +7,7 @@ import {
   type PickleObject,
   type PickleValue,
 } from '@circlet/data/pickle';
-import { MAX_TENSOR_RANK } from '../limits.ts';
+import { MAX_TENSOR_RANK } from '@circlet/onnx/format';
 
 // A PyTorch file is a pickle that names Python classes and functions. These stand-ins describe its tensors without
 // running any code. `build` is pickle's BUILD opcode, which Python answers with `__setstate__`.

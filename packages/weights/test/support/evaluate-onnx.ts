@@ -1,6 +1,5 @@
 import type { NamedTensor } from '@circlet/checkpoint';
-import type { onnx } from '../../generated/onnx.js';
-import { decodeTensor } from '../../src/onnx/tensor-proto.ts';
+import { decodeTensor, type onnx } from '@circlet/onnx/format';
 
 type Attributes = ReadonlyMap<string, onnx.AttributeProto.$Properties>;
 type Op = (inputs: readonly NamedTensor[], attributes: Attributes) => NamedTensor;

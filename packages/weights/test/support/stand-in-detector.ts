@@ -1,6 +1,5 @@
 import { FACE_TEMPLATE } from '@circlet/data';
-import { onnx } from '../../generated/onnx.js';
-import { FLOAT, floatTensor, int64Tensor, integers } from '../../src/onnx/onnx-parts.ts';
+import { FLOAT, floatTensor, int64Tensor, integers, onnx } from '@circlet/onnx/format';
 
 interface StandInOptions {
   /** The side that the input declares. Default: any. */

@@ -1,6 +1,6 @@
 import { readable } from '@circlet/common/readable';
 import { numElements } from '@circlet/common/values';
-import { OnnxGraphError } from '../errors.ts';
+import { OnnxGraphError } from './errors.ts';
 import { nodesFor, type OnnxGraph, type OnnxNode, type OnnxTensor } from './graph.ts';
 import type { Inputs, Mode, Op } from './op.ts';
 import { OPS } from './ops/index.ts';

@@ -1,6 +1,6 @@
+import { cubic } from '@circlet/common/values';
 import { fp32, matrixProduct } from '@circlet/ops';
 import * as tf from '@tensorflow/tfjs-core';
-import { cubic } from '../../models/vit.ts';
 import type { OnnxNode } from '../graph.ts';
 import { attribute, type Op, type OpTable } from '../op.ts';
 import { identityOrder, numbersOf, storedAxis, tensorOf, type Value, valueOf } from '../value.ts';

@@ -1,9 +1,17 @@
-import type { ForwardContext } from '../network.ts';
+import type { Tensor } from '@tensorflow/tfjs-core';
 import type { OnnxNode } from './graph.ts';
 import type { Value } from './value.ts';
 
-/** Decides what batch norms and dropout do. */
-export type Mode = Pick<ForwardContext, 'training' | 'batchNorm' | 'dropoutSeed' | 'recordStatistics'>;
+/** Decides what batch norms and dropout do. A backbone's `ForwardContext` has these fields, and explains them. */
+export interface Mode {
+  readonly training: boolean;
+  readonly batchNorm: 'per-shard' | 'synchronised' | 'frozen';
+  readonly dropoutSeed?: Tensor;
+  recordStatistics?(
+    mean: { readonly buffer: string; readonly value: Tensor },
+    variance: { readonly buffer: string; readonly value: Tensor },
+  ): void;
+}
 
 /** A node that is being run. */
 export interface OpCall extends OnnxNode {

@@ -1,5 +1,5 @@
+import { BackboneOptionsError } from '@circlet/common/errors';
 import { readable } from '@circlet/common/readable';
-import { BackboneOptionsError } from '../errors.ts';
 import { dependentsOf, nodesFor, type OnnxGraph, type OnnxNode, producersOf } from './graph.ts';
 import type { Plan } from './plan.ts';
 

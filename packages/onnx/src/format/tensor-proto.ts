@@ -1,4 +1,4 @@
-import type { OnnxTensor } from '@circlet/backbone/onnx';
+import type { OnnxTensor } from '../graph.ts';
 import { decodeValues, type NamedTensor } from '@circlet/checkpoint';
 import { numElements, readable } from '@circlet/common';
 import type { onnx } from '../../generated/onnx.js';

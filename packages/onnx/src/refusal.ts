@@ -1,5 +1,5 @@
 import { readable } from '@circlet/common/readable';
-import { OnnxUnsupportedError } from '../errors.ts';
+import { OnnxUnsupportedError } from './errors.ts';
 import { nodesFor, type OnnxNode, subgraphsOf } from './graph.ts';
 import { OPS } from './ops/index.ts';
 import { withoutSequences } from './ops/sequences.ts';

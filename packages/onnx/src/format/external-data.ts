@@ -3,7 +3,6 @@ import { open, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { isCount, numElements, readable } from '@circlet/common';
 import type { onnx } from '../../generated/onnx.js';
-import type { FetchBeside } from '../weights-source.ts';
 import { shapeOf } from './tensor-proto.ts';
 
 /** The widest element types, float64 and int64, have this many bytes. */
@@ -16,7 +15,7 @@ const MAX_VALUE_BYTES = 8;
 export async function externalBytes(
   path: string,
   tensor: onnx.TensorProto.$Properties,
-  fetchBeside?: FetchBeside,
+  fetchBeside?: (name: string) => Promise<unknown>,
 ): Promise<{ readonly bytes: Uint8Array; readonly dataPath: string }> {
   const { name, externalData } = tensor;
   const fields = new Map((externalData ?? []).map(({ key, value }) => [key, value ?? '']));

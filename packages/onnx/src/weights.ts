@@ -1,6 +1,5 @@
 import { numElements } from '@circlet/common/values';
-import type { ParameterRole } from '../network.ts';
-import { consumersOf, type OnnxGraph, type OnnxNode, subgraphsOf } from './graph.ts';
+import { consumersOf, MAX_GRAPH_CONSTANT_VALUES, type OnnxGraph, type OnnxNode, subgraphsOf } from './graph.ts';
 import { FILTER_ORDER } from './ops/windows.ts';
 import { opOf } from './plan.ts';
 import { type AxisOrder, identityOrder } from './value.ts';
@@ -11,13 +10,10 @@ export interface OnnxWeight {
   readonly shape: readonly number[];
   /** The order of its axes in Circlet, which is the one that its op computes with. */
   readonly order: AxisOrder;
-  readonly role: ParameterRole | 'buffer';
+  readonly role: 'weight' | 'bias' | 'norm-scale' | 'norm-offset' | 'prelu' | 'buffer';
   /** A large constant, such as a table of positions, is a frozen parameter, so that it is not stored in the graph. */
   readonly isFrozen?: boolean;
 }
-
-/** A constant of more values becomes a frozen parameter. */
-export const MAX_GRAPH_CONSTANT_VALUES = 4096;
 
 type Role = OnnxWeight['role'];
 

@@ -1,4 +1,4 @@
-import type { OnnxAttribute, OnnxGraph, OnnxNode, OnnxTensor } from '@circlet/backbone/onnx';
+import type { OnnxAttribute, OnnxGraph, OnnxNode, OnnxTensor } from '../graph.ts';
 import { readable } from '@circlet/common';
 import protobuf from 'protobufjs/minimal.js';
 import { onnx } from '../../generated/onnx.js';

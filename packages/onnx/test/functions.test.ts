@@ -1,9 +1,9 @@
 import '@tensorflow/tfjs';
-import { graphFunction, tensorOf, type Value } from '@circlet/backbone/onnx';
 import * as tf from '@tensorflow/tfjs-core';
 import { expect, it } from 'vitest';
 import { onnx } from '../generated/onnx.js';
-import { decodeOnnxGraph } from '../src/onnx/decode-model.ts';
+import { decodeOnnxGraph } from '../src/format/decode-model.ts';
+import { graphFunction, tensorOf, type Value } from '../src/index.ts';
 
 type Node = onnx.NodeProto.$Properties;
 

@@ -1,8 +1,15 @@
 import { numElements } from '@circlet/common/values';
-import { batchNormInference, batchNormTraining, fp32, fusible, layerNorm, prelu } from '@circlet/ops';
+import {
+  batchNormInference,
+  batchNormTraining,
+  dropout,
+  fp32,
+  fusible,
+  layerNorm,
+  layerSeed,
+  prelu,
+} from '@circlet/ops';
 import * as tf from '@tensorflow/tfjs-core';
-import { dropout } from '../../layers/layers.ts';
-import type { ForwardContext } from '../../network.ts';
 import { attribute, type OpTable } from '../op.ts';
 import { aligned, isConstant, numbersOf, tensorOf, type Value, valueOf } from '../value.ts';
 import { mapRows } from './products.ts';
@@ -73,7 +80,12 @@ export const LAYER_OPS: OpTable = {
     run([x, ratio], node) {
       const [rate = 0] =
         (ratio as Value | undefined) === undefined ? [attribute(node, 'ratio', 0.5)] : numbersOf(ratio);
-      const y = dropout(rate, node.index)(tensorOf(x, x.order), node.mode as ForwardContext);
+      const { training, dropoutSeed } = node.mode;
+      let y = tensorOf(x, x.order);
+      if (training && rate !== 0) {
+        if (dropoutSeed === undefined) throw new Error('training needs a dropoutSeed');
+        y = dropout(y, { rate, seed: layerSeed(dropoutSeed, node.index) });
+      }
       // PyTorch's exporters name the mask but never read it.
       const mask = node.outputs[1] && !node.mode.training ? [valueOf(tf.ones([...x.shape], 'bool'))] : [];
       return [valueOf(y, x.order), ...mask];

@@ -1,4 +1,7 @@
-// An ONNX graph as plain data. `@circlet/weights` decodes it from a file.
+// An ONNX graph as plain data. `format/` decodes it from a file.
+
+/** A constant of more values becomes a frozen parameter. */
+export const MAX_GRAPH_CONSTANT_VALUES = 4096;
 
 /** Every floating-point type is read as float32. Every integer type is read as int32, and saturates at its limits. */
 export type OnnxType = 'float32' | 'int32' | 'bool';
