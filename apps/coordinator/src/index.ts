@@ -3,3 +3,4 @@ export { loadModel } from './operations/load-model.ts';
 export { compare, evaluate, runTask } from './operations/use-model.ts';
 export type { Report } from './output/report.ts';
 export type { TaskContext } from './processes/worker-program.ts';
+export { SFACE } from './settings/pinned-files.ts';

@@ -50,7 +50,8 @@ export interface Model extends AsyncDisposable {
  * Loads a model once, for many calls. It runs in a process of its own, which is started again if it crashes, ignores
  * this program's signals, and ends with it.
  *
- * @param source - A run's folder, a model's folder or file, `hf://OWNER/NAME` or `s3://BUCKET/RUN`.
+ * @param source - A run's folder, a model's folder or file, `hf://OWNER/NAME` or `s3://BUCKET/RUN`. With
+ * `{ faces: true }` it is the default face model, SFace, which is downloaded at its first use.
  * @example
  * const model = await loadModel('runs/latest');
  * const [first, second] = await model.embed(['a.jpg', 'b.jpg']);
@@ -58,10 +59,15 @@ export interface Model extends AsyncDisposable {
  * await model.close();
  */
 export async function loadModel(
-  source: string | URL,
-  { signal, plugins, ...options }: LoadModelOptions = {},
+  source: string | URL | (LoadModelOptions & { readonly faces: true }),
+  given: LoadModelOptions = {},
 ): Promise<Model> {
   const core = await loadCore();
+  if (typeof source === 'object' && source !== null && 'faces' in source && source.faces) {
+    const { faces: _faces, ...others } = source;
+    return loadModel(core.SFACE.url, { ...others, ...given });
+  }
+  const { signal, plugins, ...options } = given;
   const model = source instanceof URL && source.protocol === 'file:' ? fileURLToPath(source) : source;
   return core
     .loadModel(core.loadModelOptions({ ...options, model, plugin: plugins }), { signal })

@@ -25,6 +25,8 @@ export interface TrainOptions extends CallOptions, LabelOptions {
   readonly mean?: readonly number[];
   /** The standard deviation that goes with `mean`. */
   readonly std?: readonly number[];
+  /** Gives the network BGR images, as AdaFace and models from Caffe expect. `mean` and `std` stay in RGB order. */
+  readonly bgr?: boolean;
   /** Finds and aligns the main face of each photo. The model remembers it, and then takes raw photos. */
   readonly faces?: boolean;
   /** The ONNX file of the face detector, YuNet. It implies `faces`. The default is on the Hugging Face Hub. */

@@ -10,6 +10,8 @@ export interface NetworkInput extends FitOptions {
   readonly mean: readonly number[];
   /** Each channel's standard deviation, by which the pixels are then divided. */
   readonly deviation: readonly number[];
+  /** Whether the channels are reversed after that, because the network takes BGR. */
+  readonly bgr?: boolean;
 }
 
 const KERNELS: readonly ResizeKernel[] = ['linear', 'cubic', 'lanczos3', 'pil-bilinear', 'pil-bicubic', 'pil-lanczos'];
@@ -33,7 +35,16 @@ export function networkInput(signature: unknown, metadata: unknown): NetworkInpu
   if (mean === null || deviation === null || deviation.some((value) => value <= 0)) {
     throw new Error(`a normalization by '${field('mean')}' and '${field('deviation')}'`);
   }
-  const input: NetworkInput = { height, width, channels, kernel, fit, mean, deviation };
+  const input: NetworkInput = {
+    height,
+    width,
+    channels,
+    kernel,
+    fit,
+    mean,
+    deviation,
+    ...(field('bgr') === 'true' && { bgr: true }),
+  };
   if (field('cropFraction') === '') return input;
   const cropFraction = Number(field('cropFraction'));
   if (!(cropFraction >= 0.5 && cropFraction <= 1)) throw new Error(`a crop fraction of '${field('cropFraction')}'`);
@@ -47,10 +58,11 @@ export function inputPixels(image: Pixels, input: NetworkInput): Pixels {
 
 /** Writes an image's normalized pixels into a batch, from `offset` on. */
 export function normalizeInto(batch: Float32Array, offset: number, { values }: Pixels, input: NetworkInput): void {
-  const { channels, mean, deviation } = input;
+  const { channels, mean, deviation, bgr } = input;
   for (let at = 0; at < values.length; at++) {
     const channel = at % channels;
-    batch[offset + at] = ((values[at] as number) - (mean[channel] as number)) / (deviation[channel] as number);
+    const place = bgr === true ? at + channels - 1 - 2 * channel : at;
+    batch[offset + place] = ((values[at] as number) - (mean[channel] as number)) / (deviation[channel] as number);
   }
 }
 

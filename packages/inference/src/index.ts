@@ -15,5 +15,6 @@ export { findModel } from './open-model.ts';
 export { openIndex } from './search/embedding-index.ts';
 export { resultLines } from './search/result-lines.ts';
 export { putInitialWeights } from './load-pretrained.ts';
+export { tryModel } from './try-pictures.ts';
 export { keepForSummary } from './summary/kept-embeddings.ts';
 export { checkLabels, type LabelCheck, type LabelCheckOptions } from './evaluate/check-labels.ts';

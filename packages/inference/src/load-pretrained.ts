@@ -2,12 +2,19 @@ import type { Recipe } from '@circlet/recipe';
 import { HubModel, isHubUrl } from '@circlet/storage';
 import { buildNetwork, type Trainer } from '@circlet/training';
 import { describeMatch, matchWeights, readWeights } from '@circlet/weights';
+import { tryPictures } from './try-pictures.ts';
 
-/** Loads the pretrained weights that the recipe (configuration) names, if any. @throws WeightsError on a mismatch */
+/**
+ * Loads the pretrained weights that the recipe (configuration) names, if any.
+ *
+ * @param isTried - Whether to warn if an ONNX file's network gives different pictures one embedding.
+ * @throws WeightsError on a mismatch
+ */
 export async function putInitialWeights(
   trainer: Trainer,
   { model, seed }: Pick<Recipe, 'model' | 'seed'>,
   log: (level: 'note' | 'warn', text: string) => void,
+  isTried: boolean = false,
 ): Promise<void> {
   if (model.initialWeights === null) return;
   const source = model.initialWeights;
@@ -16,4 +23,7 @@ export async function putInitialWeights(
   trainer.loadWeights(matched.tensors);
   // `numMerged` counts batch norms that an ONNX export folded away. They load as biases, unfit for fine-tuning.
   log(matched.numMerged === 0 ? 'note' : 'warn', describeMatch(file, matched));
+  const warning =
+    isTried && model.onnx !== undefined && file.format === 'ONNX' ? await tryPictures(trainer, model) : null;
+  if (warning !== null) log('warn', warning);
 }

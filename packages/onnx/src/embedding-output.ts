@@ -1,5 +1,6 @@
 import { BackboneOptionsError } from '@circlet/common/errors';
 import { readable } from '@circlet/common/readable';
+import { numElements } from '@circlet/common/values';
 import { dependentsOf, nodesFor, type OnnxGraph, type OnnxNode, producersOf } from './graph.ts';
 import type { Plan } from './plan.ts';
 
@@ -11,14 +12,19 @@ const EMBEDDING_NAME = /embed|feat|pooler/i;
 const FEATURE_MULTIPLE = 16;
 
 /**
- * Chooses the tensor that a graph's embeddings come from: its first output that is a matrix, or else its first. If that
+ * Chooses the tensor that a graph's embeddings come from: a matrix, preferably one named like an embedding, or else its first output. If that
  * is a classifier's, the classifier's input is chosen instead. A last linear layer counts as a classifier only if its
  * names or its width say so, because embedding models end in one too.
  */
 export function defaultOutput(graph: OnnxGraph, { types }: Plan): string {
-  const matrices = graph.outputs.filter((name) => types.get(name)?.shape.length === 2);
-  const output = matrices.find((name) => EMBEDDING_NAME.test(name)) ?? matrices[0] ?? graph.outputs[0] ?? '';
-  if (!matrices.includes(output) || EMBEDDING_NAME.test(output)) return output;
+  // One number for each image is a length or a quality, as AdaFace and MagFace return beside their embeddings.
+  const wide = graph.outputs.filter((name) => numElements(types.get(name)?.shape.slice(1) ?? []) > 1);
+  const matrices = wide.filter((name) => types.get(name)?.shape.length === 2);
+  const named = (pattern: RegExp): string | undefined => matrices.find((name) => pattern.test(name));
+  const unlikeScores = matrices.find((name) => !CLASSIFIER_NAME.test(name));
+  const output =
+    named(/image_embed/i) ?? named(EMBEDDING_NAME) ?? unlikeScores ?? matrices[0] ?? wide[0] ?? graph.outputs[0] ?? '';
+  if (types.get(output)?.shape.length !== 2 || EMBEDDING_NAME.test(output)) return output;
   const producers = producersOf(graph.nodes);
   const activations = dependentsOf(
     graph.nodes,

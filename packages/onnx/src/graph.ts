@@ -32,7 +32,11 @@ export interface OnnxGraph {
   readonly nodes: readonly OnnxNode[];
   readonly initializers: ReadonlyMap<string, OnnxTensor>;
   /** The inputs that are not initializers. A dynamic axis has the size null. */
-  readonly inputs: readonly { readonly name: string; readonly shape: readonly (number | null)[] }[];
+  readonly inputs: readonly {
+    readonly name: string;
+    readonly shape: readonly (number | null)[];
+    readonly isInteger?: boolean;
+  }[];
   readonly outputs: readonly string[];
   /** The initializers that the file declares as parameters. The names of the others decide whether they train. */
   readonly parameters?: ReadonlySet<string>;
@@ -84,7 +88,7 @@ export function dependentsOf(nodes: readonly OnnxNode[], sources: readonly strin
 }
 
 /** Returns a node's inputs and those of its branches. */
-function readsOf(node: OnnxNode): string[] {
+export function readsOf(node: OnnxNode): string[] {
   return [
     ...node.inputs,
     ...subgraphsOf(node).flatMap(({ outputs, nodes }) => [...outputs, ...nodes.flatMap(readsOf)]),

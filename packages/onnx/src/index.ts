@@ -14,6 +14,7 @@ export {
   type OnnxType,
   producersOf,
 } from './graph.ts';
+export { imagePart, inputRange, type InputRange } from './image-input.ts';
 export { attribute } from './op.ts';
 export { type Plan, planGraph, type TensorType } from './plan.ts';
 export { graphFunction, runPlan } from './run-graph.ts';

@@ -180,6 +180,12 @@ const data = z.strictObject({
         .min(1)
         .default([127.5])
         .describe('Standard deviation of each channel, on the scale 0 to 255.'),
+      bgr: z
+        .boolean()
+        .optional()
+        .describe(
+          'Reverses the channels after normalizing, for a network that takes BGR. The two lists stay in RGB order.',
+        ),
     })
     .prefault({})
     .describe('Normalizes pixels as (pixel − mean) / deviation, like Normalize in torchvision.'),

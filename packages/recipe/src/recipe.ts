@@ -176,7 +176,11 @@ export interface DataRecipe {
     readonly shrinkOnLoad?: boolean | undefined;
     readonly valueRange?: 'auto' | readonly [black: number, white: number] | undefined;
   };
-  readonly normalization: { readonly mean: readonly number[]; readonly deviation: readonly number[] };
+  readonly normalization: {
+    readonly mean: readonly number[];
+    readonly deviation: readonly number[];
+    readonly bgr?: boolean | undefined;
+  };
   readonly augmentation: {
     readonly randomResizedCrop?:
       Readonly<Record<'scale' | 'ratio', readonly [min: number, max: number]>> | null | undefined;

@@ -1,11 +1,11 @@
 import type { Flag } from '@circlet/common';
-import { DEFAULT_DETECTOR } from '../settings/face-detector.ts';
+import { YUNET } from '../settings/pinned-files.ts';
 
 export const FACE_FLAGS: readonly Flag[] = [
   { name: 'faces', help: 'Find and align the main face of each photo; a model remembers it (docs/faces.md)' },
   {
     name: 'detector',
     value: 'FILE',
-    help: `ONNX file of the face detector, YuNet; implies --faces; default: ${DEFAULT_DETECTOR}`,
+    help: `ONNX file of the face detector, YuNet; implies --faces; default: ${YUNET.url}`,
   },
 ];

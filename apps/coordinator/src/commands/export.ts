@@ -121,6 +121,11 @@ export async function exportModel({ model, format, out, fold, page, names, plugi
       );
     }
   }
+  if (recipe.data.normalization.bgr === true) {
+    process.stdout.write(
+      'The export takes BGR: normalize the RGB image, and then reverse its channels (circlet.bgr).\n',
+    );
+  }
   if (recipe.data.faces === true) {
     process.stdout.write(
       'The export expects aligned faces, and has no detector. Align each face to the landmarks in its metadata, circlet.faceTemplate (docs/faces.md).\n',

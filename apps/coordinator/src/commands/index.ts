@@ -25,6 +25,7 @@ const OWN_FLAGS = {
   label: '--label',
   metadata: '--metadata',
   keepImages: '--keep-images',
+  faces: '--faces',
   falseIdentificationRate: '--false-identification-rate',
 } as const;
 
@@ -32,7 +33,7 @@ const OWN_FLAGS = {
 const MAX_LISTED = 20;
 
 const ACTIONS: Readonly<Record<string, Action>> = {
-  add: { takes: ['arguments', 'label', 'metadata', 'keepImages'], run: add },
+  add: { takes: ['arguments', 'label', 'metadata', 'faces', 'keepImages'], run: add },
   remove: { takes: ['arguments', 'label'], run: remove },
   list: { takes: ['label'], run: list },
   calibrate: { takes: ['falseIdentificationRate'], run: calibrate },
@@ -52,6 +53,7 @@ export const command: Command<Flags> = {
     { name: 'keep-images', help: 'Copy the added files into the index, which otherwise refers to their paths' },
     { ...FALSE_IDENTIFICATION_RATE, help: 'Fraction of strangers that may get a label, which calibrate stores' },
     { name: 'json', help: 'Print the result as one JSON object on the last line' },
+    { name: 'faces', help: 'Enrol faces; a new index without --model then uses SFace (docs/faces.md)' },
     KIND,
     OUTSIDE_LINKS,
     ...INDEX_MODEL_FLAGS,
@@ -60,6 +62,7 @@ export const command: Command<Flags> = {
   examples: [
     'index add photos --index=products --model=runs/latest',
     'index add mug.jpg --index=products --label=blue-mug',
+    'index add people --index=staff --faces',
     'index list --index=products',
     'index remove --index=products --label=blue-mug',
     'index calibrate --index=products --false-identification-rate=0.05',

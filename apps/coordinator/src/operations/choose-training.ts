@@ -1,7 +1,7 @@
 // Looks at the data, the pretrained model and the machine, from which `circlet train` chooses its recipe.
 import { existsSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
-import { commandLine, expandHome, UsageError } from '@circlet/common';
+import { commandLine, expandHome, messageOf, UsageError } from '@circlet/common';
 import { classSizes, labelOptionsOf, openDataset, sampleValueRange, typicalImageSize } from '@circlet/data';
 import { findOverlap } from '@circlet/data/record';
 import { usePlugins } from '@circlet/plugins';
@@ -22,6 +22,7 @@ import { autoPrecision, threadsOf } from '../settings/defaults.ts';
 import { imageSizeOf, overridesOf, writtenRecipe } from '../settings/effective-recipe.ts';
 import { chooseDetector } from '../settings/face-detector.ts';
 import { deviceChoice, wholeNumber } from '../settings/parse-values.ts';
+import { fetchSface, SFACE } from '../settings/pinned-files.ts';
 import { storedModel } from '../settings/stored-model.ts';
 import type { ScheduledJob } from '../job/job-options.ts';
 import { type PretrainedOptions, type PretrainedSections, pretrainedSections } from '../pretrained/pretrained-model.ts';
@@ -86,7 +87,7 @@ export async function chooseTraining(
       `No sampled image of ${source} can be decoded. ${commandLine('inspect')} ${source} shows why.`,
     );
   }
-  const start = flags.pretrained ?? DEFAULT_MODEL;
+  const start = flags.pretrained ?? (detector === null ? DEFAULT_MODEL : await defaultFaceModel(log));
   const run = isRun(expandHome(start)) ? sectionsOfRun(expandHome(start)) : null;
   const described = run ?? (await pretrainedSections(start, { log, withWeights: false }, overrides));
   const graph = await graphTraits(described.model);
@@ -161,7 +162,7 @@ export async function chooseTraining(
   const sizes = classSizes(dataset).sort();
   const found = `${dataset.name} has ${dataset.items.length} images in ${sizes.length} classes of ${[...new Set([sizes[0], sizes.at(-1)])].join(' to ')} images each.`;
   const why =
-    flags.pretrained === undefined
+    flags.pretrained === undefined && start === DEFAULT_MODEL
       ? ` (DINOv2 ViT-S/14), whose features suit most photographs; --pretrained names another model${detector === null ? '' : ', and published face weights are far better (docs/faces.md)'}`
       : '';
   const reasons = [
@@ -171,6 +172,17 @@ export async function chooseTraining(
     ...choice.reasons,
   ] as const;
   return { ...choice, reasons, isByFolders: dataset.isByFolders === true };
+}
+
+/** Returns SFace, or the model for photographs if SFace cannot be downloaded. */
+async function defaultFaceModel(log: PretrainedOptions['log']): Promise<string> {
+  try {
+    await fetchSface({ log });
+    return SFACE.url;
+  } catch (error) {
+    log('warn', `${messageOf(error)} Training starts from ${DEFAULT_MODEL} instead, which is far worse at faces.`);
+    return DEFAULT_MODEL;
+  }
 }
 
 /** There is no limit for full fine-tuning, which is the default on a GPU, nor if the epochs and the size are given. */

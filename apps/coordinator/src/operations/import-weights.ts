@@ -1,12 +1,14 @@
-import { createHash, randomUUID } from 'node:crypto';
-import { createReadStream, existsSync, readdirSync } from 'node:fs';
+import { createHash, type Hash, randomUUID } from 'node:crypto';
+import { createReadStream, existsSync, readdirSync, readFileSync } from 'node:fs';
 import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { DETECTOR_FILE } from '@circlet/checkpoint';
-import { CIRCLET_VERSION, commandLine, UsageError } from '@circlet/common';
+import { CIRCLET_VERSION, commandLine, messageOf, UsageError } from '@circlet/common';
 import { thresholdMetadata } from '@circlet/common/threshold';
 import { formatRecipe, type ModelRecipe, type Recipe, resnetFeatures, type WrittenRecipe } from '@circlet/recipe';
 import { HubModel, type HubOptions, isHubUrl, s3CacheFolder } from '@circlet/storage';
+import { installForDevice } from '@circlet/tensorflow/install';
+import { runInWorker } from '../processes/worker-program.ts';
 import {
   overriddenRecipe,
   isOnnxFile,
@@ -22,32 +24,38 @@ import { type FaceFlags, withDetector } from '../settings/face-detector.ts';
 import { FACES, importedThreshold } from '../settings/model-metadata.ts';
 import { withPlugins } from '../settings/recipe-plugins.ts';
 import { oneOf } from '../settings/parse-values.ts';
+import { SFACE, SFACE_NOTICE, YUNET } from '../settings/pinned-files.ts';
 import { recipeWithPretrained } from '../pretrained/fill-recipe.ts';
 import { cropNote } from '../settings/framing.ts';
 import { isDescribed, pretrainedSections } from '../pretrained/pretrained-model.ts';
 
 /** Flags of `import`, as text. */
 export interface ImportFlags
-  extends FaceFlags, Pick<RecipeFlags, 'plugin' | 'set' | 'onnxOutput' | 'mean' | 'std' | 'imageSize'> {
+  extends FaceFlags, Pick<RecipeFlags, 'plugin' | 'set' | 'onnxOutput' | 'mean' | 'std' | 'bgr' | 'imageSize'> {
   readonly weights: string;
   readonly recipe?: string;
   readonly out: string;
   readonly names: string;
 }
 
+/** A converted model in the cache keeps the warning of its trial in this file, so that every use repeats it. */
+const WARNING_FILE = 'warning.txt';
+
 /**
  * Converts another framework's weights into a Circlet model, and returns its path and lines about the conversion.
+ * `doubt` is the warning that was logged if the model gives different pictures one embedding.
  * @throws UsageError, RecipeInvalidError, RecipeNotFoundError, BackboneOptionsError, WeightsError
  */
 export async function convertWeights(
   flags: ImportFlags,
   log: HubOptions['log'],
-): Promise<{ model: string; description: string }> {
+): Promise<{ model: string; description: string; doubt: string | null }> {
   const out = resolve(flags.out);
   const model = join(out, 'model.safetensors');
   if (existsSync(model)) throw new UsageError(`--out: expected a folder without a model, found ${model}`);
   const origins = [flags.weights, flags.recipe];
-  const { recipe, detector } = await withDetector(await recipeOfWeights(flags, log), flags, origins, log);
+  const faceFlags = flags.weights === SFACE.url ? { faces: true, ...flags } : flags;
+  const { recipe, detector } = await withDetector(await recipeOfWeights(flags, log), faceFlags, origins, log);
   // The recipe has the hub's commit, or the ONNX file in a folder.
   const source = (isDescribed(flags.weights) && recipe.model.initialWeights) || resolve(flags.weights);
   // The weight readers are imported here, so that other commands start without them.
@@ -73,7 +81,25 @@ export async function convertWeights(
   await writeFile(join(out, 'recipe.yaml'), formatRecipe(recipe));
   const choices = flags.recipe === undefined ? '' : describeChoices(recipe.model);
   const warning = warnOfNewLayer(recipe.model, matched.initial);
-  return { model, description: `${describeMatch(file, matched)}\n${choices}${warning}${note}` };
+  // A run's own weights were tried by its validation.
+  const doubt = file.metadata['format'] === 'circlet' ? null : await tryModel(out, flags, log);
+  if (doubt !== null) log('warn', doubt);
+  return { model, description: `${describeMatch(file, matched)}\n${choices}${warning}${note}`, doubt };
+}
+
+/** Returns a warning if a model gives different pictures one embedding. A host that cannot run it can still import it. */
+async function tryModel(model: string, { plugin }: ImportFlags, log: HubOptions['log']): Promise<string | null> {
+  const { signal } = new AbortController();
+  try {
+    await installForDevice('auto', signal);
+    return await runInWorker('try-model', { model, plugin }, { signal });
+  } catch (error) {
+    log(
+      'warn',
+      `The model could not be tried on test pictures, so compare two of your own with it: ${messageOf(error)}`,
+    );
+    return null;
+  }
 }
 
 /**
@@ -82,6 +108,9 @@ export async function convertWeights(
  */
 export async function importedModel(source: string, log: HubOptions['log']): Promise<string> {
   if (!needsImport(source)) return source;
+  // The hashes of the default face model are known, so once it is converted it needs neither the Hub nor its files.
+  if (source === SFACE.url)
+    return convertOnce(source, createHash('sha256').update(CIRCLET_VERSION + SFACE.sha256 + YUNET.sha256), log);
   const hub = isHubUrl(source) ? new HubModel(source, { log }) : null;
   // A repository without a config.json may hold the files of a Circlet model.
   const stored =
@@ -93,26 +122,51 @@ export async function importedModel(source: string, log: HubOptions['log']): Pro
     return hub.fetchWeights();
   }
   const flags = { weights: hub?.url ?? resolve(source), names: 'auto' };
-  const warn: typeof log = (level, text) => (level === 'warn' ? log(level, text) : undefined);
+  const warned: string[] = [];
+  const warn: typeof log = (level, text) => {
+    if (level !== 'warn') return;
+    warned.push(text);
+    log(level, text);
+  };
   // The recipe names the hub's commit. A local folder is known by its contents.
   const recipe = await recipeOfWeights(flags, warn);
   const key = createHash('sha256').update(CIRCLET_VERSION + formatRecipe(recipe));
   for (const path of hub === null ? await filesOfWeights(recipe.model.initialWeights ?? source) : []) {
     for await (const chunk of createReadStream(path)) key.update(chunk as Buffer);
   }
+  return convertOnce(flags.weights, key, log, warned);
+}
+
+/** @param warned - The warnings that have been logged already. */
+async function convertOnce(
+  weights: string,
+  key: Hash,
+  log: HubOptions['log'],
+  warned: readonly string[] = [],
+): Promise<string> {
   const folder = join(dirname(s3CacheFolder()), 'models', key.digest('hex').slice(0, 32));
-  if (existsSync(folder)) return folder;
-  log('note', `Converting ${source} once, as this does: ${commandLine('import')} --weights=${source} --out=${folder}`);
-  const out = `${folder}.${randomUUID()}`;
-  try {
-    await convertWeights({ ...flags, out }, (level, text) => (level === 'warn' ? undefined : log(level, text)));
-    await rename(out, folder);
-  } catch (error) {
-    // Another process may have finished first.
-    if (!existsSync(folder)) throw error;
-  } finally {
-    await rm(out, { recursive: true, force: true });
+  if (!existsSync(folder)) {
+    log(
+      'note',
+      `Converting ${weights} once, as this does: ${commandLine('import')} --weights=${weights} --out=${folder}`,
+    );
+    const out = `${folder}.${randomUUID()}`;
+    try {
+      const { doubt } = await convertWeights({ weights, names: 'auto', out }, (level, text) => {
+        // A program sees only warnings.
+        if (!warned.includes(text)) log(text === SFACE_NOTICE ? 'warn' : level, text);
+      });
+      if (doubt !== null) await writeFile(join(out, WARNING_FILE), doubt);
+      await rename(out, folder);
+      return folder;
+    } catch (error) {
+      // Another process may have finished first.
+      if (!existsSync(folder)) throw error;
+    } finally {
+      await rm(out, { recursive: true, force: true });
+    }
   }
+  if (existsSync(join(folder, WARNING_FILE))) log('warn', readFileSync(join(folder, WARNING_FILE), 'utf8'));
   return folder;
 }
 

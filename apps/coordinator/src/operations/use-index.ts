@@ -24,6 +24,7 @@ import {
 } from '@circlet/index';
 import type { TaskOptions } from '@circlet/worker/tasks';
 import type { TaskContext } from '../processes/worker-program.ts';
+import { SFACE } from '../settings/pinned-files.ts';
 import { storedModel } from '../settings/stored-model.ts';
 import { type LoadedModel, loadModel } from './load-model.ts';
 import { withDownloads } from './use-model.ts';
@@ -32,6 +33,8 @@ import { withDownloads } from './use-model.ts';
 export type IndexFlags = Pick<TaskOptions<'model'>, 'plugin' | 'threads' | 'device' | 'precision'> & {
   readonly index: string;
   readonly model?: string | undefined;
+  /** Asks for a face model, which for a new index is SFace by default. */
+  readonly faces?: boolean | undefined;
 };
 
 export interface ImageFlags extends LabelFlags {
@@ -59,12 +62,12 @@ const IMAGES_PER_BATCH = 64;
 const ITEMS_PER_PAGE = 10_000;
 
 /** Returns the model that the flags mean. A wrong location shows here, before the model takes seconds to load. */
-export async function modelSource({ index: location, model }: IndexFlags, mayBeNew: boolean): Promise<string> {
+export async function modelSource({ index: location, model, faces }: IndexFlags, mayBeNew: boolean): Promise<string> {
   await using existing = await openIndex(location).catch((error: unknown) => {
     if (mayBeNew && error instanceof IndexFormatError) return null;
     throw error;
   });
-  return model ?? existing?.model.source ?? 'runs/latest';
+  return model ?? existing?.model.source ?? (faces === true ? SFACE.url : 'runs/latest');
 }
 
 /** Opens an index with its model. Disposing of the result closes both. */
@@ -91,6 +94,11 @@ export async function enrol(sources: readonly string[], flags: EnrolFlags, conte
   // Folders are read as the model's run read its own, unless the flags say otherwise.
   const local = await withDownloads({ model: await modelSource(flags, true), device: flags.device }, context);
   const { data } = storedModel(local.model).recipe;
+  if (flags.faces === true && data.faces !== true) {
+    throw new UsageError(
+      `--faces: ${readable(flags.model ?? "the index's model", 500)} does not look for faces. Import it with --faces, or start a new index without --model.`,
+    );
+  }
   const { classLevel = data.classLevel, unknownLabels = data.unknownLabels } = flags;
   const labelFlags = label === undefined ? { ...flags, classLevel, unknownLabels } : flags;
   await using images = await openImages(sources, labelFlags, context, label === undefined);

@@ -73,6 +73,7 @@ export function reportDifferences(
   }
   compare('data.normalization.mean', data.normalization.mean, normalization.mean, isNear);
   compare('data.normalization.deviation', data.normalization.deviation, normalization.deviation, isNear);
+  compare('data.normalization.bgr', data.normalization.bgr ?? false, normalization.bgr ?? false);
   compare('data.resize.kernel', data.resize.kernel, resize.kernel, (a, b) => filterOf(a) === filterOf(b));
   // Showing the network the whole picture is a free choice, and only another crop is likely to be a mistake.
   if (hasAspectRatioOf(preprocessing, recipe) && !keepsWholePicture(data.resize)) {

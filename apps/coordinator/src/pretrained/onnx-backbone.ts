@@ -1,9 +1,8 @@
 // Describes the network in an ONNX file in a recipe's (training config's) terms.
-import { isRecord, readable, UsageError } from '@circlet/common';
+import { messageOf, readable, UsageError } from '@circlet/common';
 import { MAX_RECIPE_GRAPH_BYTES, type ModelRecipe, type OverrideValue, overrideWritten } from '@circlet/recipe';
 import { HubModel, type HubOptions, isHubUrl } from '@circlet/storage';
 import type { OnnxModel } from '@circlet/weights';
-import { tryParseJson } from '../run-folder/json-file.ts';
 import { readRecipe } from '../settings/effective-recipe.ts';
 import { statedPreprocessing } from '../settings/model-metadata.ts';
 import type { Architecture } from './architecture.ts';
@@ -12,6 +11,8 @@ import {
   type Preprocessing,
   timmPreprocessing,
   transformersPreprocessing,
+  unnormalized,
+  warnOfProblem,
 } from './preprocessing.ts';
 
 export const EXPORT_GUIDE = 'docs/weights-and-export.md#any-pytorch-model';
@@ -55,8 +56,14 @@ export async function describeOnnx(
   const { onnxBackbone, packBackbone, readOnnxModel, stateDictProblem } = await import('@circlet/weights');
   const file = await readOnnxModel(isHubUrl(source) ? new HubModel(source, options) : source);
   const [height, width, channels] = declaredShape(file);
-  const inMetadata = preprocessingInMetadata(file.metadata, [height ?? 224, width ?? 224, channels]);
-  const stated = inMetadata ?? (channels === 3 ? configured : null);
+  const inMetadata = preprocessingInMetadata(file.metadata, [height ?? 224, width ?? 224, channels], options.log);
+  const inFiles = inMetadata ?? (channels === 3 ? configured : null);
+  // A graph that scales its own input has its configuration's normalization built in. Circlet's metadata is exact.
+  const range = statedPreprocessing(file.metadata) === null ? file.images.range : null;
+  const stated = range === null ? inFiles : unnormalized(inFiles ?? imageNetPreprocessing(channels), range.white);
+  const ownScaling =
+    range && `${source} scales its own input and takes pixels from 0 to ${range.white}: ${range.reason}.`;
+  if (stated !== null && ownScaling !== null) assertNotNormalizedTwice(ownScaling, stated, choices.overrides);
   const usual = Array.isArray(choices.usualShape) ? (choices.usualShape as number[]) : (stated?.inputShape ?? []);
   const ownShape = [height ?? usual[0] ?? 224, width ?? usual[1] ?? 224, channels] as const;
 
@@ -82,7 +89,7 @@ export async function describeOnnx(
   const preprocessing = { ...(stated ?? imageNetPreprocessing(channels)), inputShape: ownShape };
   const hasNormalization =
     (choices.hasNormalization === true && (stated === null || choices.isReplaced !== true)) ||
-    Object.keys(choices.overrides).some((key) => key.startsWith('data.normalization'));
+    Object.keys(choices.overrides).some((key) => /^data\.normalization(?!\.bgr)/.test(key));
 
   function report(): void {
     const { log } = options;
@@ -101,15 +108,20 @@ export async function describeOnnx(
         `These ${IMAGENET_CLASSES} features are probably ImageNet's class scores, which make poor embeddings. Export the model without its classifier, or choose a tensor before it with --onnx-output.`,
       );
     }
+    if (network.embeddingDimension === 1) {
+      log('warn', 'One feature is no embedding. Choose a wider tensor with --onnx-output.');
+    }
     const [mean, std] = [preprocessing.normalization.mean, preprocessing.normalization.deviation].map((values) =>
       values.map((value) => Number((value / 255).toPrecision(4))).join(','),
     );
-    if (stated === null && hasNormalization) {
+    if (ownScaling !== null) {
+      log('note', ownScaling);
+    } else if (stated === null && hasNormalization) {
       log('note', 'The model states no preprocessing, so images are normalized as the recipe or the flags say.');
     } else if (stated === null) {
       log(
         'warn',
-        `The model states no preprocessing that Circlet can use, so ImageNet's normalization is used: --mean=${mean} --std=${std}. If the model expects another, pass its values to train, launch or import.`,
+        `The model states no preprocessing that Circlet can use, so ImageNet's normalization is used: --mean=${mean} --std=${std}. If the model expects another, pass its values to train, launch or import. InsightFace's models take --mean=0.5 --std=0.5, and AdaFace's also --bgr.`,
       );
     } else if (!hasNormalization) {
       log(
@@ -117,6 +129,7 @@ export async function describeOnnx(
         `The preprocessing comes from the model's ${inMetadata === null ? 'configuration' : 'metadata'}: mean ${mean} and std ${std}.`,
       );
     }
+    if (stated?.normalization.bgr === true) log('note', 'The model takes its channels in the order BGR.');
     const problem = file.proto.producerName === 'circlet' ? null : stateDictProblem(network);
     if (problem !== null) {
       log(
@@ -129,9 +142,25 @@ export async function describeOnnx(
   return { architecture, preprocessing, isStated: stated !== null, report };
 }
 
+/** Refuses --mean and --std that a graph's own scaling rules out. `--set` gives text, and may still insist. @throws UsageError */
+function assertNotNormalizedTwice(
+  ownScaling: string,
+  { normalization }: Preprocessing,
+  overrides: OnnxChoices['overrides'],
+): void {
+  const isOff = (key: 'mean' | 'deviation'): boolean => {
+    const given = overrides[`data.normalization.${key}`];
+    return Array.isArray(given) && given.some((value) => Math.abs(Number(value) - (normalization[key][0] ?? 0)) > 1);
+  };
+  if (!isOff('mean') && !isOff('deviation')) return;
+  throw new UsageError(
+    `${ownScaling} With --mean and --std its images would be normalized twice, so omit both. To normalize them anyway, use --set=data.normalization.mean=[…] and --set=data.normalization.deviation=[…].`,
+  );
+}
+
 /** Returns the input's height, width and channels. A side that the file leaves free is null. */
-function declaredShape({ graph }: OnnxModel): [number | null, number | null, 1 | 3] {
-  const [, first = null, second = null, last = null] = graph.inputs[0]?.shape ?? [];
+function declaredShape({ images }: OnnxModel): [number | null, number | null, 1 | 3] {
+  const [, first = null, second = null, last = null] = images.shape;
   if (first !== 1 && first !== 3 && (last === 1 || last === 3)) return [first, second, last];
   return [second, last, first === 1 ? 1 : 3];
 }
@@ -140,14 +169,22 @@ function declaredShape({ graph }: OnnxModel): [number | null, number | null, 1 |
 function preprocessingInMetadata(
   metadata: OnnxModel['metadata'],
   inputShape: Preprocessing['inputShape'],
+  log: HubOptions['log'],
 ): Preprocessing | null {
   const own = statedPreprocessing(metadata);
   if (own !== null) return { ...own, inputShape };
-  const [timm, transformers] = ['pretrained_cfg', 'preprocessor_config'].map((key) =>
-    tryParseJson(metadata[key] ?? ''),
-  );
-  if (inputShape[2] !== 3) return null;
-  return isRecord(timm) ? timmPreprocessing(timm) : transformersPreprocessing(transformers, undefined);
+  const key = ['pretrained_cfg', 'preprocessor_config'].find((each) => each in metadata);
+  if (key === undefined || inputShape[2] !== 3) return null;
+  const onProblem = warnOfProblem(`the model's metadata ${key}`, log);
+  let config: unknown;
+  try {
+    config = JSON.parse(metadata[key] ?? '');
+  } catch (error) {
+    onProblem(`it is not valid JSON (${readable(messageOf(error), 200)})`);
+  }
+  return key === 'pretrained_cfg'
+    ? timmPreprocessing(config, onProblem)
+    : transformersPreprocessing(config, undefined, onProblem);
 }
 
 /** Tells whether a file holds the weights of this built-in network. */

@@ -1,3 +1,4 @@
+import { isRecord, readable } from '@circlet/common';
 import type { DataRecipe, ModelRecipe } from '@circlet/recipe';
 import * as z from 'zod';
 import { scalePixels } from '../settings/effective-recipe.ts';
@@ -6,6 +7,9 @@ import { scalePixels } from '../settings/effective-recipe.ts';
 export interface Preprocessing extends Pick<DataRecipe, 'resize' | 'normalization'> {
   readonly inputShape: ModelRecipe['inputShape'];
 }
+
+/** Is told each setting that a recipe cannot express, such as `resample is 0`. */
+export type OnProblem = (problem: string) => void;
 
 const side = z.int().positive();
 const perChannel = z.union([z.array(z.number()).length(3), z.number().transform((value) => [value, value, value])]);
@@ -20,11 +24,20 @@ const timmSchema = z.object({
   std: perChannel,
 });
 
+const openClipSchema = z.object({
+  size: z.union([side.transform((height) => [height, height] as const), z.tuple([side, side])]).default([224, 224]),
+  mode: z.literal('RGB').optional(),
+  interpolation: z.enum(['bilinear', 'bicubic']).default('bicubic'),
+  resize_mode: z.enum(['shortest', 'squash']).default('shortest'),
+  mean: perChannel.default([0.48145466, 0.4578275, 0.40821073]),
+  std: perChannel.default([0.26862954, 0.26130258, 0.27577711]),
+});
+
 const transformersSchema = z.object({
   image_processor_type: z.string().optional(),
   feature_extractor_type: z.string().optional(),
-  do_resize: z.literal(true).default(true),
-  size: z.union([side, z.object({ shortest_edge: side }), rectangle]),
+  do_resize: z.boolean().default(true),
+  size: z.union([side, z.object({ shortest_edge: side }), rectangle]).optional(),
   resample: z.literal([1, 2, 3]).optional(),
   do_center_crop: z.boolean().nullish(),
   crop_size: z.union([side.transform((height) => ({ height, width: height })), rectangle]).nullish(),
@@ -35,13 +48,16 @@ const transformersSchema = z.object({
     .positive()
     .default(1 / 255),
   do_normalize: z.boolean().default(true),
-  // These keys reorder or shift the values in ways that a recipe cannot express.
-  do_flip_channel_order: z.literal(false).optional(),
-  rescale_offset: z.literal(false).optional(),
-  include_top: z.literal(false).optional(),
-  image_mean: perChannel,
-  image_std: perChannel,
+  do_flip_channel_order: z.boolean().optional(),
+  do_flip_channels: z.boolean().optional(),
+  rescale_offset: z.boolean().default(false),
+  include_top: z.boolean().default(false),
+  image_mean: perChannel.nullish(),
+  image_std: perChannel.nullish(),
 });
+
+/** These steps of a processor change nothing that an embedding depends on. */
+const HARMLESS_STEPS = ['do_convert_rgb', 'do_reduce_labels', 'do_convert_annotations'];
 
 /** PIL's numbers for its filters. */
 const PIL_KERNELS = { 1: 'pil-lanczos', 2: 'pil-bilinear', 3: 'pil-bicubic' } as const;
@@ -58,9 +74,36 @@ export function imageNetPreprocessing(channels: 1 | 3): Preprocessing {
   };
 }
 
-/** Converts timm's `pretrained_cfg`. Returns null when a recipe cannot express it. */
-export function timmPreprocessing(pretrainedCfg: unknown): Preprocessing | null {
-  const { data: config } = timmSchema.safeParse(pretrainedCfg);
+/** Returns the preprocessing of a network that scales its own input, and takes pixels from 0 to `white`. */
+export function unnormalized(base: Preprocessing, white: number): Preprocessing {
+  return { ...base, normalization: { ...base.normalization, ...inPixels([0], [1], 255 / white) } };
+}
+
+/** Reports each key that the schema refuses, and reads the others. Returns undefined if an essential one is among them. */
+function parseKeys<Config>(schema: z.ZodType<Config>, value: unknown, onProblem: OnProblem): Config | undefined {
+  if (!isRecord(value)) return undefined;
+  const refused = new Set(schema.safeParse(value).error?.issues.map(({ path }) => String(path[0])));
+  for (const key of refused) onProblem(`${key} is ${readable(JSON.stringify(value[key]) ?? 'missing', 100)}`);
+  return schema.safeParse(Object.fromEntries(Object.entries(value).filter(([key]) => !refused.has(key)))).data;
+}
+
+/** Converts OpenCLIP's open_clip_config.json, or its `preprocess_cfg` alone. */
+export function openClipPreprocessing(file: Record<string, unknown>, onProblem: OnProblem): Preprocessing | null {
+  const { model_cfg: model, preprocess_cfg: keys = model === undefined ? file : {} } = file;
+  const size = isRecord(model) && isRecord(model['vision_cfg']) ? model['vision_cfg']['image_size'] : undefined;
+  const config = parseKeys(openClipSchema, { size, ...(keys as object) }, onProblem);
+  if (config === undefined) return null;
+  const fit = config.resize_mode === 'squash' ? 'fill' : 'cover';
+  return {
+    inputShape: [...config.size, 3],
+    resize: { kernel: `pil-${config.interpolation}`, fit, cropFraction: 1, shrinkOnLoad: true },
+    normalization: inPixels(config.mean, config.std, 255),
+  };
+}
+
+/** Converts timm's `pretrained_cfg`. Returns null if it lacks the size or the normalization. */
+export function timmPreprocessing(pretrainedCfg: unknown, onProblem: OnProblem): Preprocessing | null {
+  const config = parseKeys(timmSchema, pretrainedCfg, onProblem);
   if (config === undefined) return null;
   const { input_size: size, interpolation, crop_mode: mode, crop_pct: cropFraction } = config;
   return {
@@ -75,36 +118,76 @@ export function timmPreprocessing(pretrainedCfg: unknown): Preprocessing | null 
   };
 }
 
-/** Converts the preprocessor_config.json of transformers. Returns null when a recipe cannot express it. */
-export function transformersPreprocessing(preprocessorConfig: unknown, modelType: unknown): Preprocessing | null {
-  const { data: config } = transformersSchema.safeParse(preprocessorConfig);
+/** Converts the preprocessor_config.json of transformers. Returns null if it does not state the normalization. */
+export function transformersPreprocessing(
+  file: unknown,
+  modelType: unknown,
+  onProblem: OnProblem,
+): Preprocessing | null {
+  const config = parseKeys(transformersSchema, file, onProblem);
   if (config === undefined) return null;
+  for (const [key, value] of Object.entries(file as object)) {
+    const isUnknown = key.startsWith('do_') && !(key in transformersSchema.shape) && !HARMLESS_STEPS.includes(key);
+    if (isUnknown && value === true) onProblem(`${readable(key, 100)} is true`);
+  }
   // The processor's class decides the defaults, and whether a single number means a square or the shorter side.
   const processor = config.image_processor_type ?? config.feature_extractor_type ?? String(modelType);
   const isVit = /^vit/i.test(processor);
   const isConvNext = /^(convnext|resnet)/i.test(processor);
+  const isMobileVit = /^mobilevit/i.test(processor);
 
-  const { size } = config;
+  const isCropped =
+    !isConvNext && (config.do_center_crop ?? /^(bit|dinov2|clip|deit|levit|mobile|poolformer)/i.test(processor));
+  if (config.size === undefined && config.do_resize) onProblem('size is missing');
+  const size = config.size ?? config.crop_size ?? { height: 224, width: 224 };
   const shorterSide = typeof size === 'number' ? size : 'shortest_edge' in size ? size.shortest_edge : null;
   const resized = shorterSide === null ? rectangle.parse(size) : { height: shorterSide, width: shorterSide };
   const isStretched =
     shorterSide === null || (isVit && typeof size === 'number') || (isConvNext && shorterSide >= CONVNEXT_STRETCH_SIZE);
-  const isCropped = !isConvNext && (config.do_center_crop ?? /^(bit|dinov2|clip)/i.test(processor));
   const { height, width } = isCropped ? (config.crop_size ?? { height: 224, width: 224 }) : resized;
-  const cropFraction = isConvNext && !isStretched ? (config.crop_pct ?? 0.875) : height / resized.height;
-  if (cropFraction < 0.5 || cropFraction > 1) return null;
+  // These processors resize to more than `size`, and crop to it.
+  const enlarges = (isConvNext && !isStretched) || /^(levit|poolformer)/i.test(processor);
+  let cropFraction = enlarges ? (config.crop_pct ?? 0.875) : height / resized.height;
+  if (cropFraction < 0.5 || cropFraction > 1) {
+    onProblem(`crop_size is ${height} for a size of ${resized.height}`);
+    cropFraction = 1;
+  }
 
-  const unit = config.do_rescale ? 1 / config.rescale_factor : 1;
+  // MobileViT's processor has no normalization.
+  const normalizes = config.do_normalize && !isMobileVit;
+  const [mean, std] = normalizes ? [config.image_mean, config.image_std] : [[0], [1]];
+  if (mean == null || std == null) {
+    onProblem(`${mean == null ? 'image_mean' : 'image_std'} is missing`);
+    return null;
+  }
+  // EfficientNet's subtracts 1 after rescaling, and for `include_top` divides by the std once more.
+  const offset = config.do_rescale && config.rescale_offset ? 1 : 0;
+  const again = config.include_top ? config.image_std : null;
+  const normalization = inPixels(
+    mean.map((value) => value + offset),
+    again?.map((value, channel) => value * (std[channel] ?? 1)) ?? std,
+    config.do_rescale ? 1 / config.rescale_factor : 1,
+  );
+  const isBgr = config.do_flip_channel_order ?? config.do_flip_channels ?? isMobileVit;
   return {
     inputShape: [height, width, 3],
     resize: {
-      kernel: PIL_KERNELS[config.resample ?? (isVit ? 2 : 3)],
+      kernel: PIL_KERNELS[config.resample ?? (isVit || /^mobile/i.test(processor) ? 2 : 3)],
       fit: isStretched ? 'fill' : 'cover',
       cropFraction,
       shrinkOnLoad: true,
     },
-    normalization: config.do_normalize ? inPixels(config.image_mean, config.image_std, unit) : inPixels([0], [1], unit),
+    normalization: { ...normalization, ...(isBgr && { bgr: true }) },
   };
+}
+
+/** Returns an {@link OnProblem} that warns. @param where - The file or the metadata entry. */
+export function warnOfProblem(where: string, log: (level: 'warn', text: string) => void): OnProblem {
+  return (problem) =>
+    log(
+      'warn',
+      `Circlet cannot follow all of ${where}, because ${problem}. Images may be prepared otherwise than the model expects, so check data.resize and data.normalization in the recipe.`,
+    );
 }
 
 function inPixels(mean: readonly number[], std: readonly number[], unit: number): Preprocessing['normalization'] {

@@ -1,20 +1,32 @@
 import { existsSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
-import { commandLine, expandHome, isRecord, readTextFile, UsageError } from '@circlet/common';
+import { commandLine, expandHome, isRecord, messageOf, readable, readTextFile, UsageError } from '@circlet/common';
 import type { DataRecipe, ModelRecipe } from '@circlet/recipe';
 import { HubModel, type HubOptions, hubUrlOf, WEIGHTS_FILES } from '@circlet/storage';
-import { tryParseJson } from '../run-folder/json-file.ts';
 import { isOnnxFile, realWeightsPath } from '../settings/effective-recipe.ts';
+import { fetchSface, SFACE, SFACE_NOTICE } from '../settings/pinned-files.ts';
 import { type Architecture, architectureOf } from './architecture.ts';
 import { type Library, needsExport } from './export-lines.ts';
 import { describeOnnx, type OnnxChoices } from './onnx-backbone.ts';
-import { type Preprocessing, timmPreprocessing, transformersPreprocessing } from './preprocessing.ts';
+import {
+  imageNetPreprocessing,
+  openClipPreprocessing,
+  type OnProblem,
+  type Preprocessing,
+  timmPreprocessing,
+  transformersPreprocessing,
+  unnormalized,
+  warnOfProblem,
+} from './preprocessing.ts';
 
 /** The config.json of a classifier lists its labels, which takes 2 MB for ImageNet-21k. */
 const MAX_CONFIG_BYTES = 16 * 2 ** 20;
 
 /** A repository or folder without PyTorch's weights is searched for these files, in order. */
 const ONNX_FILES = ['onnx/vision_model.onnx', 'model.onnx', 'onnx/model.onnx'];
+
+const PROCESSOR_FILE = 'preprocessor_config.json';
+const OPEN_CLIP_FILES = ['open_clip_config.json', 'preprocess_cfg.json'];
 
 /** A model on the Hugging Face Hub, in a folder with the same files, or in an ONNX file. */
 export interface PretrainedModel {
@@ -92,24 +104,39 @@ export async function openPretrained(source: string, options: PretrainedOptions)
   if (!isDescribed(source)) return null;
   const url = hubUrlOf(source);
   if (url !== null && url !== source) options.log('note', `There is no path ${source}, so it is read as ${url}.`);
+  if (url === SFACE.url) {
+    const pinned = await fetchSface(options);
+    options.log('note', SFACE_NOTICE);
+    // OpenCV's FaceRecognizerSF gives it RGB from 0 to 255.
+    const preprocessing = { ...unnormalized(imageNetPreprocessing(3), 255), inputShape: [112, 112, 3] } as const;
+    return { source: pinned, architecture: null, preprocessing };
+  }
   const hub = url === null ? null : new HubModel(url, options);
   const path = resolve(expandHome(source));
   const folder = isOnnxFile(path) ? configFolder(dirname(path)) : path;
-  const read = async (file: string): Promise<Record<string, unknown> | null> => {
-    const found = hub === null ? join(folder, file) : await hub.fetchFile(file);
-    return found !== null && existsSync(found) ? readConfig(found, isOnnxFile(source)) : null;
+  const onProblem = (file: string) =>
+    warnOfProblem(hub === null ? join(folder, file) : `${file} of ${url}`, options.log);
+  const read = async (file: string, fetch = () => hub?.fetchFile(file)): Promise<Record<string, unknown> | null> => {
+    const found = hub === null ? join(folder, file) : await fetch();
+    return found != null && existsSync(found) ? readConfig(found, isOnnxFile(source) ? onProblem(file) : null) : null;
   };
 
   const config = await read('config.json');
   const library =
     config?.['architecture'] !== undefined ? 'timm' : config?.['model_type'] !== undefined ? 'transformers' : null;
-  let preprocessing: Preprocessing | null = null;
-  // Early versions of timm wrote the keys of pretrained_cfg at the top level.
-  if (library === 'timm') preprocessing = timmPreprocessing(config?.['pretrained_cfg'] ?? config);
-  else if (config !== null || hub === null || isOnnxFile(source))
-    preprocessing = transformersPreprocessing(await read('preprocessor_config.json'), config?.['model_type']);
   const architecture = config === null ? null : architectureOf(config);
-  const asOnnx = (file: string): PretrainedModel => {
+  const readPreprocessing = async (): Promise<Preprocessing | null> => {
+    // Early versions of timm wrote the keys of pretrained_cfg at the top level.
+    if (library === 'timm') return timmPreprocessing(config?.['pretrained_cfg'] ?? config, onProblem('config.json'));
+    return transformersPreprocessing(await read(PROCESSOR_FILE), config?.['model_type'], onProblem(PROCESSOR_FILE));
+  };
+  const asOnnx = async (file: string): Promise<PretrainedModel> => {
+    let preprocessing = await readPreprocessing();
+    for (const name of OPEN_CLIP_FILES) {
+      // An offline cache may know nothing of these files.
+      const keys = preprocessing === null ? await read(name, () => hub?.fetchBeside(name).catch(() => null)) : null;
+      if (keys !== null) preprocessing = openClipPreprocessing(keys, onProblem(name));
+    }
     return { source: hub === null ? realWeightsPath(file) : file, architecture: null, preprocessing };
   };
   if (isOnnxFile(source)) {
@@ -122,6 +149,7 @@ export async function openPretrained(source: string, options: PretrainedOptions)
   // If the hub does not answer, the download of the weights says so.
   const file = hub === null ? firstIn(path, files) : await hub.findFile(files).catch(() => undefined);
   if (file !== undefined && isOnnxFile(file)) return asOnnx(`${hub?.url ?? path}/${file}`);
+  const preprocessing = config !== null || hub === null ? await readPreprocessing() : null;
   // Without a config.json, only the weights show that the model exists.
   if (options.withWeights !== false || config === null) await hub?.fetchWeights();
   return { source: hub?.url ?? path, architecture, preprocessing, library };
@@ -129,7 +157,8 @@ export async function openPretrained(source: string, options: PretrainedOptions)
 
 /** An ONNX file's configuration lies beside it, or as on the hub beside the folder `onnx`. */
 function configFolder(folder: string): string {
-  return basename(folder) === 'onnx' && firstIn(folder, ['config.json', 'preprocessor_config.json']) === undefined
+  return basename(folder) === 'onnx' &&
+    firstIn(folder, ['config.json', PROCESSOR_FILE, ...OPEN_CLIP_FILES]) === undefined
     ? dirname(folder)
     : folder;
 }
@@ -138,10 +167,17 @@ function firstIn(folder: string, files: readonly string[]): string | undefined {
   return files.find((file) => existsSync(join(folder, file)));
 }
 
-/** @param mayBeUnrelated - Whether the file only lies beside the model, and is therefore ignored if it is no configuration. */
-function readConfig(path: string, mayBeUnrelated: boolean): Record<string, unknown> | null {
-  const value = tryParseJson(readTextFile("a model's configuration", path, MAX_CONFIG_BYTES));
-  if (isRecord(value)) return value;
-  if (mayBeUnrelated) return null;
-  throw new UsageError(`${path} does not hold a JSON object. Download the file again.`);
+/** @param onProblem - It is given for a file that only lies beside the model, whose faults do not stop the import. */
+function readConfig(path: string, onProblem: OnProblem | null): Record<string, unknown> | null {
+  const text = readTextFile("a model's configuration", path, MAX_CONFIG_BYTES);
+  let problem = 'it holds no JSON object';
+  try {
+    const value: unknown = JSON.parse(text.replace(/^\uFEFF/, ''));
+    if (isRecord(value)) return value;
+  } catch (error) {
+    problem = `it is not valid JSON (${readable(messageOf(error), 200)})`;
+  }
+  if (onProblem === null) throw new UsageError(`${path} cannot be used, because ${problem}. Download the file again.`);
+  onProblem(problem);
+  return null;
 }

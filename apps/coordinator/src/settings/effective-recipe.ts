@@ -27,6 +27,7 @@ export interface RecipeFlags extends LabelFlags {
   /** The normalization of pixels from 0 to 1, as in torchvision. */
   readonly mean?: readonly number[];
   readonly std?: readonly number[];
+  readonly bgr?: boolean;
   readonly lr?: number | string;
   readonly batchSize?: number;
   readonly optimizer?: string;
@@ -189,6 +190,7 @@ export function overridesOf(flags: RecipeFlags): Record<string, OverrideValue> {
     ...(onnxOutput === undefined ? {} : { 'model.onnx.output': onnxOutput }),
     ...(mean === undefined ? {} : { 'data.normalization.mean': scalePixels(mean) }),
     ...(std === undefined ? {} : { 'data.normalization.deviation': scalePixels(std) }),
+    ...(flags.bgr === undefined ? {} : { 'data.normalization.bgr': flags.bgr }),
     ...(optimizer === undefined ? {} : { 'optimizer.kind': optimizer.toLowerCase() }),
     ...(lr === undefined ? {} : { 'optimizer.learningRate': lr }),
     ...(weightDecay === undefined ? {} : { 'optimizer.weightDecay': weightDecay }),

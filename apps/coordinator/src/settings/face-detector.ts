@@ -7,9 +7,8 @@ import type { DetectorFile } from '@circlet/data/faces';
 import type { DataRecipe, WrittenRecipe } from '@circlet/recipe';
 import { HubModel, type HubOptions, isHubUrl } from '@circlet/storage';
 import { localFiles } from '../storage/download-run.ts';
+import { fetchPinned, YUNET } from './pinned-files.ts';
 
-export const DEFAULT_DETECTOR = 'hf://opencv/face_detection_yunet';
-const HUB_FILE = 'face_detection_yunet_2023mar.onnx';
 /** One of these files marks a folder as a run or a prepared set. */
 const MARKER_FILES = ['recipe.yaml', 'prepared.json'];
 
@@ -69,10 +68,10 @@ export async function chooseDetector(
     if (faces === undefined) log('note', `Faces are found and aligned, as for ${dirname(path)}.`);
     return file;
   }
-  const source = detector ?? DEFAULT_DETECTOR;
+  const source = detector ?? YUNET.url;
   if (!isHubUrl(source)) return read(expandHome(source), resolve(expandHome(source)), detectorSha256);
   const hub = new HubModel(source, { log });
-  return read(await download(hub), hub.url, detectorSha256);
+  return read(await download(hub, source === YUNET.url ? YUNET.sha256 : null), hub.url, detectorSha256);
 }
 
 /** Chooses a recipe's detector, and returns it beside the recipe with its source and hash. @throws as `chooseDetector` */
@@ -107,17 +106,13 @@ async function storedDetector(origin: Origins[number], log: HubOptions['log']): 
   return isOwn && isFile(join(root, DETECTOR_FILE)) ? join(root, DETECTOR_FILE) : null;
 }
 
-async function download(hub: HubModel): Promise<string> {
+async function download(hub: HubModel, sha256: string | null): Promise<string> {
   try {
-    const path = await hub.fetchFile(HUB_FILE);
-    if (path !== null) return path;
-    throw new Error('the file is not there');
+    return await fetchPinned(hub, YUNET.file, sha256);
   } catch (cause) {
     const { DetectorError } = await import('@circlet/data');
-    // The Hub's own remedy, which follows its first sentence, is about a model's weights.
-    const [reason] = messageOf(cause).split(/\.(?: |$)/);
     throw new DetectorError(
-      `The face detector cannot be downloaded from ${hub.url}: ${reason}. Get ${HUB_FILE} from there or from github.com/opencv/opencv_zoo, and pass it as --detector=FILE.`,
+      `The face detector cannot be downloaded from ${hub.url}: ${messageOf(cause)}. Get ${YUNET.file} from there or from github.com/opencv/opencv_zoo, and pass it as --detector=FILE.`,
       { cause },
     );
   }

@@ -4,6 +4,7 @@ import type { Recipe } from '@circlet/recipe';
 
 type Metadata = Readonly<Record<string, string>>;
 
+const BGR = 'circlet.bgr';
 const CROP_FRACTION = 'circlet.cropFraction';
 export const FACES = 'circlet.faces';
 const VALUE_RANGE = 'circlet.valueRange';
@@ -15,6 +16,7 @@ export function preprocessingMetadata({ normalization, resize, faces }: Recipe['
     ...(faces === true && { [FACES]: 'aligned' }),
     'circlet.mean': normalization.mean.join(','),
     'circlet.deviation': normalization.deviation.join(','),
+    ...(normalization.bgr === true && { [BGR]: 'true' }),
     'circlet.kernel': resize.kernel,
     'circlet.fit': resize.fit,
     ...(resize.cropFraction !== undefined && { [CROP_FRACTION]: String(resize.cropFraction) }),
@@ -37,7 +39,7 @@ export function statedPreprocessing(metadata: Metadata): Pick<Recipe['data'], 'n
   };
   const given = Object.entries(resize).filter(([, value]) => value !== undefined);
   return {
-    normalization: { mean, deviation },
+    normalization: { mean, deviation, ...(metadata[BGR] === 'true' && { bgr: true }) },
     resize: Object.fromEntries(given) as unknown as Recipe['data']['resize'],
   };
 }
@@ -91,7 +93,7 @@ export function importedThreshold(
   // An export states its preprocessing, and a run's own model does not.
   if (
     'circlet.mean' in metadata &&
-    [...Object.keys(own), CROP_FRACTION, VALUE_RANGE, FACES].some((key) => stated[key] !== own[key])
+    [...Object.keys(own), BGR, CROP_FRACTION, VALUE_RANGE, FACES].some((key) => stated[key] !== own[key])
   ) {
     return dropped('the recipe prepares images differently');
   }

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { applyOverrides, formatRecipe, presetText } from '@circlet/recipe';
 import { afterAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { startMockHub } from '../../../../packages/storage/test/mock-hub.ts';
-import { failure, usageError } from '../../../../vitest.matchers.ts';
+import { failure, naming, usageError } from '../../../../vitest.matchers.ts';
 import { graphTraits, lowerLayers } from '../../src/auto-recipe/graph-traits.ts';
 import { exportModel } from '../../src/commands/export.ts';
 import { convertWeights } from '../../src/operations/import-weights.ts';
@@ -135,7 +135,8 @@ describe('an imported ONNX model', () => {
     expect(again?.model.embeddingDimension).toBe(6);
     const { model, data } = await fill(presetText('retrieval'), { pretrained: out });
     expect([model.onnx, data.normalization]).toEqual([first?.model.onnx, HALF]);
-    expect(warnings).toEqual([]);
+    // The network has random weights, and each import says what that does.
+    expect(warnings).toEqual([naming('same embedding'), naming('same embedding')]);
   });
 });
 

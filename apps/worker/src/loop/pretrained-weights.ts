@@ -16,6 +16,6 @@ export async function loadInitialWeights(
   log: RunLogger,
 ): Promise<void> {
   if (recipe.model.initialWeights === null) return;
-  if (group.rank === 0) await putInitialWeights(trainer, recipe, log);
+  if (group.rank === 0) await putInitialWeights(trainer, recipe, log, true);
   await copyState(trainer, group, 0);
 }

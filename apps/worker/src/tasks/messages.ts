@@ -49,6 +49,8 @@ interface Tasks {
   /** Works like `model` for a face detector alone. */
   detector: { options: { readonly file: DetectorFile; readonly threads?: number | undefined }; result: void };
   trial: { options: TrialOptions; result: TrialResult };
+  /** The result is a warning if the model gives different pictures one embedding. */
+  'try-model': { options: { readonly model: string }; result: string | null };
   'check-labels': { options: LabelCheckOptions; result: LabelCheck };
   summarise: { options: Omit<SummariseOptions, 'print'>; result: void };
   'gradient-maps': { options: Omit<GradientMapOptions, 'print'>; result: void };

@@ -28,6 +28,7 @@ const TASKS: { [Name in TaskName]: Task<Name> } = {
   model: async (options) => (await import('./answer-calls.ts')).answerCalls(options),
   detector: async (options) => (await import('./answer-calls.ts')).answerDetectorCalls(options),
   trial: async (options) => (await import('../selection/trial.ts')).runTrial(options),
+  'try-model': async (options) => (await import('@circlet/inference')).tryModel(options),
   'check-labels': async (options) => (await import('@circlet/inference')).checkLabels(options, stream),
   summarise: async (options) => (await import('@circlet/inference/summary')).summarise({ ...options, print }),
   'gradient-maps': async (options) =>

@@ -5,6 +5,7 @@ import {
   blocksOf,
   CHANNELS_LAST,
   defaultOutput,
+  imagePart,
   linearNode,
   type OnnxGraph,
   OnnxGraphError,
@@ -59,12 +60,13 @@ const TRIAL_BATCH = 3;
 
 /**
  * Makes a trainable backbone of an ONNX graph that takes one batch of images, NCHW or NHWC. It runs at any batch size,
- * also if the graph was exported for a fixed one.
+ * also if the graph was exported for a fixed one. Of a graph with other inputs too, it keeps what needs only the images.
  *
  * @throws OnnxGraphError if the graph cannot run at `inputShape`
  * @throws BackboneOptionsError for a bad `output`, or a graph with other inputs
  */
-export function onnxNetwork(source: OnnxGraph, options: OnnxNetworkOptions): OnnxNetwork {
+export function onnxNetwork(file: OnnxGraph, options: OnnxNetworkOptions): OnnxNetwork {
+  const source = imagePart(file);
   const { inputShape, recompute = [] } = options;
   const input = imageInput(source, inputShape);
   const allWeights = onnxWeights(source);

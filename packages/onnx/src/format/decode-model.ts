@@ -10,6 +10,9 @@ import { typedTensor } from './tensor-proto.ts';
 
 const { AttributeType } = onnx.AttributeProto;
 
+/** These values of TensorProto.DataType are uint8, int32 and int64, in which graphs take pixels. */
+const INTEGER_TYPES: readonly unknown[] = [2, 6, 7];
+
 /** The bytes of a packed list that count as one field, which is about as much memory as a message takes. */
 const PACKED_BYTES = { int64s: 1, int32s: 16, floats: 64, doubles: 128 };
 
@@ -57,6 +60,7 @@ export function graphOf(model: ModelProto, weightless: ReadonlySet<string> = new
     );
     const inputs = (input ?? []).map(({ name, type }) => ({
       name: name ?? '',
+      ...(INTEGER_TYPES.includes(type?.tensorType?.elemType) && { isInteger: true }),
       shape: (type?.tensorType?.shape?.dim ?? []).map(({ dimValue }) =>
         Number(dimValue) > 0 ? Number(dimValue) : null,
       ),

@@ -17,9 +17,10 @@ export interface TrainingForward {
   readonly penalties: readonly tf.Scalar[];
 }
 
-/** Returns (pixels − mean) / std for each channel. */
-export function normalise(images_BHWC: tf.Tensor, { mean, deviation }: DataRecipe['normalization']): tf.Tensor4D {
-  return tf.div(tf.sub(images_BHWC, tf.tensor1d([...mean])), tf.tensor1d([...deviation]));
+/** Returns (pixels − mean) / std for each channel, in the order that the network takes. */
+export function normalise(images_BHWC: tf.Tensor, { mean, deviation, bgr }: DataRecipe['normalization']): tf.Tensor4D {
+  const rgb_BHWC = tf.div<tf.Tensor4D>(tf.sub(images_BHWC, tf.tensor1d([...mean])), tf.tensor1d([...deviation]));
+  return bgr === true ? tf.reverse(rgb_BHWC, 3) : rgb_BHWC;
 }
 
 type Tensors = Readonly<Record<string, tf.Tensor>>;

@@ -1,5 +1,5 @@
 import { PROBE_PREFIX } from '@circlet/backbone';
-import type { OnnxGraph } from '@circlet/onnx';
+import { imagePart, inputRange, type InputRange, type OnnxGraph } from '@circlet/onnx';
 import {
   graphOf,
   type GraphProto,
@@ -21,6 +21,8 @@ export interface OnnxModel {
   readonly metadata: Readonly<Record<string, string>>;
   readonly proto: ModelProto;
   readonly graph: OnnxGraph;
+  /** The input that takes the images, and the range of pixels that the graph shows it to take. */
+  readonly images: { readonly shape: readonly (number | null)[]; readonly range: InputRange | null };
   /** Whether Circlet wrote the file with a linear probe or whitening. The graph's output then lies before that layer. */
   readonly hasProjection: boolean;
 }
@@ -47,7 +49,10 @@ export async function readOnnxModel(source: WeightsSource): Promise<OnnxModel> {
       while (names.has(free)) free = RENAMED + free;
       if (free !== name) renameTensor(graph, name, free);
     }
-    return { path, dataFiles, metadata, proto, graph: graphOf(proto), hasProjection };
+    const decoded = graphOf(proto);
+    const part = imagePart(decoded);
+    const images = { shape: part.inputs[0]?.shape ?? [], range: inputRange(part) };
+    return { path, dataFiles, metadata, proto, graph: decoded, images, hasProjection };
   });
 }
 

@@ -37,7 +37,7 @@ const WHERE = 'model.onnx.graph';
  * @throws BackboneError if the output does not exist, or the graph cannot run
  */
 export function packBackbone(
-  { proto, graph, hasProjection }: OnnxModel,
+  { proto, graph, images, hasProjection }: OnnxModel,
   options: OnnxBackboneOptions,
 ): { readonly output: string; readonly graph: string } {
   const { output, weights } = onnxNetwork(graph, options);
@@ -45,10 +45,18 @@ export function packBackbone(
   const node = proto.graph.node.filter((_, index) => needed.has(graph.nodes[index]));
   const read = new Set(nodesOf({ node }).flatMap(({ input }) => input ?? []));
   const [keys, isConstant] = [stateDictKeys(proto.graph), isConstantTensor(proto.graph)];
-  // A strict `load_state_dict` needs the classifier that is cut off.
-  const isKept = (name: string): boolean => keys.has(name) && !(hasProjection && name.startsWith(PROBE_PREFIX));
+  // A strict `load_state_dict` needs the classifier that is cut off. CLIP's text half would only double the model.
+  const isKept = (name: string): boolean =>
+    keys.has(name) && graph.inputs.length === 1 && !(hasProjection && name.startsWith(PROBE_PREFIX));
+  // The numbers that scale the pixels must not train, so they become Constant nodes.
+  const scaling = new Set(images.range?.constants.filter((name) => weights.has(name)));
+  for (const t of proto.graph.initializer.filter(({ name }) => scaling.has(name ?? ''))) {
+    const attribute = [{ name: 'value', t, type: onnx.AttributeProto.AttributeType.TENSOR }];
+    node.unshift({ opType: 'Constant', input: [], output: [t.name ?? ''], attribute });
+  }
   const initializer = proto.graph.initializer.flatMap((tensor) => {
     const name = tensor.name ?? '';
+    if (scaling.has(name)) return [];
     // A small constant stays in the graph, because no `state_dict` has it.
     const isSmallConstant =
       isConstant(name) && !keys.has(name) && numElements(shapeOf(tensor)) <= MAX_GRAPH_CONSTANT_VALUES;
