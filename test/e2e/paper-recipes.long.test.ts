@@ -53,7 +53,9 @@ describe.concurrent('recipes of the paper’s tables', () => {
 
     const args = [`--recipe=${recipe}`, '--data=data', '--steps=3', '--workers=1', '--precision=fp32'];
     const sizes = SIZES.find(([names]) => names.test(recipe))?.[1] ?? [];
-    const sets = ['model.width=0.125', ...sizes].map((setting) => `--set=${setting}`);
+    // The steps include the end of a frozen start.
+    const frozen = /table4-.*-circle/.test(recipe) ? ['freezeBackbone.steps=1'] : [];
+    const sets = ['model.width=0.125', ...sizes, ...frozen].map((setting) => `--set=${setting}`);
     await using program = circlet(['launch', '--run-dir=run', ...args, ...sets], { cwd: place.path });
     const { code, stdout, stderr } = await program.ended;
     expect({ code, stderr }, stdout).toEqual({ code: 0, stderr: '' });

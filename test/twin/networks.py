@@ -41,7 +41,7 @@ def build_network(recipe: Recipe) -> nn.Module:
     else:
         recipe.read.add("model.onnx.output")  # Circlet fills in the name of the file's output.
         network = SmallNet()
-    return network.train(recipe.one_of("model.batchNorm", "per-shard", "frozen") != "frozen")
+    return network.train(recipe.one_of("model.batchNorm", "per-shard", "synchronised", "frozen") != "frozen")
 
 
 def role_of(network: nn.Module, name: str) -> str:

@@ -7,6 +7,8 @@ from recipe import Recipe, is_below
 from torch import Tensor
 from torch.optim.lr_scheduler import ChainedScheduler, LinearLR, MultiStepLR
 
+HEAD = "head.weight"
+
 # These are the names of the optimizer's state in a checkpoint and in PyTorch.
 SLOTS = {"sgd": {"momentum": "momentum_buffer"}, "adam": {"first": "exp_avg", "second": "exp_avg_sq"}}
 
@@ -38,6 +40,8 @@ class Optimizer:
         self.kind = recipe.one_of("optimizer.kind", *SLOTS)
         self.rates = learning_rates(recipe, steps_per_epoch)
         self.max_norm = recipe["optimizer.clipNorm"] or math.inf
+        self.clips_head = recipe["optimizer.clipHead"] is not False
+        self.decay_floor = recipe["optimizer.headDecayFloor"]
         if self.kind == "sgd":
             self.options = dict(momentum=recipe["optimizer.momentum"], nesterov=recipe["optimizer.nesterov"])
         else:
@@ -57,6 +61,9 @@ class Optimizer:
         for name, (factor, decay) in self.trained.items():
             after |= {key: state[key].clone() for key in [name, *self.slots_of(name)]}
             after[name].grad = gradients[name]
+            if name == HEAD and self.decay_floor is not None:
+                decays_C1 = state[name].abs().amax(1, keepdim=True) >= self.decay_floor
+                after[name].grad, decay = gradients[name] + decay * decays_C1 * state[name], 0
             groups.append(dict(params=[after[name]], lr=factor * self.rates[step], weight_decay=decay))
             slots[after[name]] = {theirs: after[key] for key, theirs in self.slots_of(name).items()}
             slots[after[name]]["step"] = torch.tensor(float(step))

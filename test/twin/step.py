@@ -6,11 +6,9 @@ import torch
 from kinks import Kinks
 from losses import build_loss
 from networks import build_network, role_of
-from optimizer import Optimizer
+from optimizer import HEAD, Optimizer
 from recipe import Recipe
 from torch import Tensor
-
-HEAD = "head.weight"
 
 # A result passes if it could come from gradients that are off by this fraction of their tensor's largest value.
 TOLERANCE = 5e-4
@@ -30,7 +28,7 @@ class Twin:
     def __init__(self, recipe: Recipe, has_head: bool, steps_per_epoch: int, num_micro_batches: int) -> None:
         self.network = build_network(recipe)
         self.loss = build_loss(recipe)
-        self.micro_batch_size = recipe["batch.global"] // num_micro_batches
+        self.micro_batch_size = recipe["batch.global"] // (1 if recipe["model.batchNorm"] == "synchronised" else num_micro_batches)
         roles = {name: role_of(self.network, name) for name, each in self.network.named_parameters() if each.requires_grad}
         self.optimizer = Optimizer(recipe, roles | ({HEAD: "head"} if has_head else {}), steps_per_epoch)
 
@@ -40,7 +38,9 @@ class Twin:
             embeddings_BD, statistics = self.embed(state | trained, images_BCHW)
         loss = self.loss(embeddings_BD, labels_B, trained.get(HEAD))
         loss.backward()
-        norm = torch.nn.utils.clip_grad_norm_(trained.values(), self.optimizer.max_norm)
+        norm = torch.nn.utils.get_total_norm([each.grad for each in trained.values()])
+        clipped = [each for name, each in trained.items() if name != HEAD or self.optimizer.clips_head]
+        torch.nn.utils.clip_grad_norm_(clipped, self.optimizer.max_norm)
         gradients = {name: each.grad for name, each in trained.items()}
         updated = self.optimizer.step(state, gradients, step)
         scales = self.update_scales(state, gradients, updated, step) | statistics_scales(statistics)

@@ -1,8 +1,9 @@
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { applyOverrides } from '@circlet/recipe';
+import { applyOverrides, presetText } from '@circlet/recipe';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { temporaryFolder } from '../../../vitest.folders.ts';
 import { failure, usageError } from '../../../vitest.matchers.ts';
 import {
   changesOfOrder,
@@ -10,6 +11,7 @@ import {
   assertHasInitialWeights,
   readRecipe,
   shardsFor,
+  writtenRecipe,
 } from '../src/settings/effective-recipe.ts';
 import { listenAddress, wholeNumber } from '../src/settings/parse-values.ts';
 import { resumePoint } from '../src/settings/resume-point.ts';
@@ -181,5 +183,28 @@ describe('resumePoint', () => {
     expect(() => resumePoint('two', runs)).toThrow(usageError('--resume', 'two', runs, '--runs'));
     symlinkSync('one', join(runs, 'latest'));
     expect(() => resumePoint('two', runs)).toThrow(usageError('--resume', 'two', join(runs, 'latest')));
+  });
+});
+
+describe('an EMA', () => {
+  const set = ['ema.decay=0.99'];
+  const withEma = `${presetText('emoji-quickstart')}movingAverage: { decay: 0.9 }\n`;
+
+  it('warms up and averages the buffers if a flag adds it, unless a flag says otherwise', () => {
+    expect(writtenRecipe('emoji-quickstart', { set }).movingAverage).toEqual({
+      decay: 0.99,
+      warmup: true,
+      buffers: true,
+    });
+    const cold = writtenRecipe('emoji-quickstart', { set: [...set, 'ema.warmup=false'] });
+    expect(cold.movingAverage).toEqual({ decay: 0.99, warmup: false, buffers: true });
+  });
+
+  it('keeps the rule of a recipe file or of a resumed run', async () => {
+    await using folder = await temporaryFolder();
+    const file = join(folder.path, 'recipe.yaml');
+    writeFileSync(file, withEma);
+    expect(writtenRecipe(file, { set }).movingAverage).toEqual({ decay: 0.99 });
+    expect(writtenRecipe('emoji-quickstart', { set }, file).movingAverage).toEqual({ decay: 0.99 });
   });
 });

@@ -7,12 +7,12 @@ model:
   depth: 50 # paper
   inputShape: [256, 128, 3] # borrowed: reid-strong-baseline, configs/softmax_triplet_with_center.yml
   embeddingDimension: 2048 # borrowed: reid-strong-baseline
-  # Batch norms use each worker's own images, where reid-strong-baseline's one device has the whole batch. With fewer than 16 images
-  # for each worker, set batchNorm: synchronised. On GPUs that costs three round trips through the host for each layer.
+  # reid-strong-baseline's one device has the whole batch. Without this, each of eight workers would normalise over two identities.
+  batchNorm: synchronised
   pretrainedOn: ImageNet # borrowed: reid-strong-baseline
 losses:
   - { kind: class-circle, gamma: 128, margin: 0.25 } # paper
-  - { kind: softmax, labelSmoothing: 0.1 } # borrowed: reid-strong-baseline; Circle beside softmax is fast-reid's and layumi's use
+  - { kind: softmax, labelSmoothing: 0.1 } # borrowed: reid-strong-baseline; that both losses share the class weights is ours
 data:
   # borrowed: reid-strong-baseline: those of ImageNet, RGB
   normalization: { mean: [123.675, 116.28, 103.53], deviation: [58.395, 57.12, 57.375] }

@@ -40,7 +40,13 @@ export interface Recipe {
   /** If this is absent, a GPU fuses PReLU and the optimiser's update, unless the run is deterministic. */
   readonly xla?: boolean | undefined;
   readonly seed: number;
-  readonly movingAverage: { readonly decay: number } | null;
+  readonly movingAverage: {
+    readonly decay: number;
+    /** Whether the decay starts low, so that the initial weights are soon forgotten. */
+    readonly warmup?: boolean | undefined;
+    /** Whether batch norm's running statistics are averaged too. */
+    readonly buffers?: boolean | undefined;
+  } | null;
   readonly freezeBackbone: { readonly steps: number };
   readonly validation: ValidationRecipe;
   readonly checkpoints: CheckpointsRecipe;
@@ -208,6 +214,10 @@ interface CommonOptimizerKeys {
   /** The kinds of parameters that take weight decay. */
   readonly decayed: readonly ParameterGroup[];
   readonly clipNorm: number | null;
+  /** With false, `clipNorm` neither counts nor scales the gradient of the class weights. */
+  readonly clipHead?: boolean | undefined;
+  /** Weight decay skips a row of the class weights whose largest absolute value is below this. */
+  readonly headDecayFloor?: number | undefined;
   /** The run stops after this many consecutive steps with a non-finite loss or gradient. */
   readonly maxRefused: number;
 }

@@ -232,7 +232,21 @@ const recipe = z.strictObject({
     .default(1)
     .describe('Seed of the initial weights, the data order and the augmentation.'),
   movingAverage: z
-    .strictObject({ decay: z.number().gt(0).lt(1).describe('Decay of the average per step, such as 0.999.') })
+    .strictObject({
+      decay: z.number().gt(0).lt(1).describe('Decay of the average per step, such as 0.999.'),
+      warmup: z
+        .boolean()
+        .optional()
+        .describe(
+          'Limits the decay to (1 + step) / (10 + step), so that the average soon forgets the initial weights. Default: false in a recipe file, and true if --set adds the EMA.',
+        ),
+      buffers: z
+        .boolean()
+        .optional()
+        .describe(
+          "Also averages batch norm's running statistics, so that they match the averaged weights. Default: as for warmup.",
+        ),
+    })
     .nullable()
     .default(null)
     .describe('Keeps an exponential moving average (EMA) of the weights, and evaluates with it.'),

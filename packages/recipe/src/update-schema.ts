@@ -31,6 +31,17 @@ const shared = {
     .describe(
       'Clips the global L2 norm of the gradients to this value, like clip_grad_norm_. null turns clipping off.',
     ),
+  clipHead: z
+    .boolean()
+    .optional()
+    .describe(
+      'false leaves the class weights out of clipNorm, as arcface_torch does. Their gradient grows as they shrink, so one short row could otherwise stall the backbone. Default: true.',
+    ),
+  headDecayFloor: positive
+    .optional()
+    .describe(
+      "Weight decay skips a row of the class weights while all its values are within this distance of 0, so that a rare class's row cannot vanish. Default: every row decays.",
+    ),
   maxRefused: count
     .default(5)
     .describe(

@@ -52,6 +52,14 @@ describe.each(paperNames().map((name) => [name, presetText(name)] as const))('%s
     expect(batchNorm).toBe(name.includes('table5') ? 'frozen' : name.includes('table4') ? 'synchronised' : 'per-shard');
   });
 
+  it('clips, samples and starts as the reference for its table does', () => {
+    const { optimizer, data, freezeBackbone } = parseRecipe(text);
+    const isReidCircle = /table4-.*-circle/.test(name);
+    expect(optimizer.clipHead).toBe(/table[123]/.test(name) ? false : undefined);
+    expect(freezeBackbone.steps).toBe(isReidCircle ? 2000 : 0);
+    expect(typeof data.sampler === 'object' && data.sampler.P === 4).toBe(isReidCircle);
+  });
+
   it('has the loss that its name and the paper say', () => {
     const [loss, ...others] = parseRecipe(text).losses;
     expect(others.map(({ kind }) => kind)).toEqual(name.endsWith('-triplet') ? ['triplet'] : []);

@@ -29,6 +29,8 @@ interface Pending extends PendingStep {
   readonly batch: StepGradients['batch'];
   /** The loss scale with which the gradients were computed. */
   readonly lossScale: number;
+  /** The gradient norm without the class weights. */
+  readonly backboneNorm: number;
 }
 
 /**
@@ -98,6 +100,7 @@ export function createTrainer(options: TrainerOptions): Trainer {
     return {
       ...results,
       gradientNorm,
+      backboneNorm: Math.sqrt(squaredNorms.backbone),
       // The loss and the norm have the same bits on all ranks, so all skip the same steps.
       finite: Number.isFinite(results.loss) && Number.isFinite(gradientNorm),
       learningRate:
@@ -155,10 +158,10 @@ export function createTrainer(options: TrainerOptions): Trainer {
       }
     },
     async apply(pending) {
-      const { headRows, batch, lossScale, learningRate, gradientNorm } = pending as Pending;
+      const { headRows, batch, lossScale, learningRate, gradientNorm, backboneNorm } = pending as Pending;
       const tensors = compression.commit((pending as Pending).tensors);
       embed.invalidate('trainable');
-      await optimizer.run({ ...tensors, ...headRows, ...batch }, { step, learningRate, gradientNorm });
+      await optimizer.run({ ...tensors, ...headRows, ...batch }, { step, learningRate, gradientNorm, backboneNorm });
       scaling.applied(lossScale);
       disposeAll(tensors);
       step += 1;

@@ -35,7 +35,7 @@ export function embedder(
 ): Embedder {
   const { projection: probe, embeddingDimension: dimension } = model.network;
   const network = probe?.backbone ?? model.network;
-  const shared = { sources: sourcesOf(model, variables), precision, dimension };
+  const shared = { sources: sourcesOf(variables), precision, dimension };
   const ofPixels = { ...shared, input: { shape: network.inputShape, dtype: 'uint8' }, folded: network.folded } as const;
   const backbone = stage(engine, {
     ...ofPixels,
@@ -154,13 +154,10 @@ function stage(engine: Engine, spec: StageSpec): Stage {
   };
 }
 
-/** Returns the weights to evaluate, without the classifier (`HEAD`): their EMA if one is kept, and all buffers. */
-function sourcesOf({ parameters }: Model, variables: TrainingVariables): Record<string, Variable> {
-  const weights = parameters
-    .filter(({ name }) => name !== HEAD)
-    .map(({ name }) => [name, variables.averages[averageName(name)] ?? variables.parameters[name]] as const)
-    .flatMap(([name, variable]) => (variable === undefined ? [] : [[name, variable] as const]));
-  return { ...Object.fromEntries(weights), ...variables.buffers };
+/** Returns the weights and buffers to evaluate, without the classifier (`HEAD`). Each is its EMA if one is kept. */
+function sourcesOf({ parameters, buffers, averages }: TrainingVariables): Record<string, Variable> {
+  const live = Object.entries({ ...parameters, ...buffers }).filter(([name]) => name !== HEAD);
+  return Object.fromEntries(live.map(([name, variable]) => [name, averages[averageName(name)] ?? variable]));
 }
 
 function compileFolding(engine: Engine, { sources, folded }: StageSpec): Program {

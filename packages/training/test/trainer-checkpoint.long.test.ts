@@ -29,7 +29,7 @@ const ADAM = {
   'batch.global': 24,
   losses: [LOSSES['class-circle'], LOSSES['pair-circle']],
   optimizer: { kind: 'adamw', learningRate: 1e-4, weightDecay: 0.05 },
-  movingAverage: { decay: 0.9 },
+  movingAverage: { decay: 0.9, warmup: true, buffers: true },
 } as const;
 
 function workers(overrides: Parameters<typeof tinyRecipe>[0], numWorkers: number): Cluster {

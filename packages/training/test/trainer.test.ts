@@ -210,6 +210,42 @@ describe('gradients and apply', () => {
     expect(product / (free.norm * clipped.norm)).toBeCloseTo(1, 5);
   });
 
+  it('a shrunken class weight stalls the backbone only if the head is clipped with it', async () => {
+    const backboneStep = async (clipHead: boolean, rowScale: number): Promise<number> => {
+      const optimizer = { kind: 'sgd', learningRate: 1, momentum: 0, clipNorm: 0.5, clipHead };
+      await using trainer = trainerOf(tinyRecipe({ optimizer }));
+      const before = await trainer.snapshot();
+      const values = valuesOf(before, 'head.weight').map((value, i) => (i < 8 ? rowScale * value : value));
+      trainer.loadWeights(new Map([['head.weight', { shape: [4, 8], values }]]));
+      await trainer.apply(await trainer.gradients([batch]));
+      const after = await trainer.snapshot();
+      const names = [...modelTensors(before).keys()].filter((name) => !/running|head/.test(name));
+      return Math.hypot(
+        ...names.flatMap((name) => [...valuesOf(before, name)].map((value, i) => value - valuesOf(after, name)[i]!)),
+      );
+    };
+    expect(await backboneStep(true, 1e-3)).toBeLessThan(0.005);
+    expect(await backboneStep(false, 1e-3)).toBeCloseTo(0.5, 4);
+  });
+
+  it.each(['sgd', 'adam', 'adamw'])('weight decay in %s skips the class weights below headDecayFloor', async (kind) => {
+    // The first row is below the floor. The second is above it only by its negative value.
+    const values = Float32Array.from({ length: 32 }, (_, i) =>
+      i === 9 ? -0.5 : 0.01 * Math.sin(i) * (i < 16 ? 1 : 50),
+    );
+    const rowsAfterStep = async (keys: object): Promise<Float32Array> => {
+      const optimizer = { kind, learningRate: 0.01, ...(kind !== 'sgd' && { epsilon: 1 }), ...keys };
+      await using trainer = trainerOf(tinyRecipe({ optimizer }));
+      trainer.loadWeights(new Map([['head.weight', { shape: [4, 8], values }]]));
+      await trainer.apply(await trainer.gradients([batch]));
+      return valuesOf(await trainer.snapshot(), 'head.weight');
+    };
+    const [free, decayed] = [await rowsAfterStep({}), await rowsAfterStep({ weightDecay: 10 })];
+    const floored = await rowsAfterStep({ weightDecay: 10, headDecayFloor: 0.1 });
+    expect(Math.max(...free.subarray(0, 8).map((value, i) => Math.abs(value - decayed[i]!)))).toBeGreaterThan(1e-6);
+    floored.forEach((value, i) => expect(value).toBeCloseTo((i < 8 ? free : decayed)[i]!, 6));
+  });
+
   it('running statistics take the mean over micro-batches once a step, with momentum 0.1', async () => {
     const shards = shardsOf(batch, 2);
     const recipe = tinyRecipe();
@@ -262,17 +298,20 @@ describe('gradients and apply', () => {
     expect(await trainer.snapshot()).toEqual({ step, tensors: expected });
   });
 
-  it('the EMA follows the weights, and is used for embedding', async () => {
-    const recipe = tinyRecipe({ movingAverage: { decay: 0.75 } });
-    await using trainer = trainerOf(recipe);
-    let average = [...valuesOf(await trainer.snapshot(), 'fc.weight')];
-    for (let step = 0; step < 3; step += 1) {
+  it.each([
+    { name: 'fc.weight', ema: { decay: 0.75 }, decays: [0.75, 0.75, 0.75] },
+    { name: 'bn1.running_var', ema: { decay: 0.2, warmup: true, buffers: true }, decays: [1 / 10, 2 / 11, 0.2] },
+  ])('the EMA $ema follows $name, and is used for embedding', async ({ name, ema, decays }) => {
+    await using trainer = trainerOf(tinyRecipe({ movingAverage: ema }));
+    let average = [...valuesOf(await trainer.snapshot(), name)];
+    for (const decay of decays) {
       await trainer.apply(await trainer.gradients([batch]));
-      const values = valuesOf(await trainer.snapshot(), 'fc.weight');
-      average = average.map((value, i) => 0.75 * value + 0.25 * (values[i] ?? NaN));
+      const values = valuesOf(await trainer.snapshot(), name);
+      average = average.map((value, i) => decay * value + (1 - decay) * (values[i] ?? NaN));
     }
     const state = await trainer.snapshot();
-    valuesOf(state, 'average/fc.weight').forEach((value, i) => expect(value).toBeCloseTo(average[i] ?? NaN, 5));
+    expect(state.tensors.has('average/bn1.running_var')).toBe('buffers' in ema);
+    valuesOf(state, `average/${name}`).forEach((value, i) => expect(value).toBeCloseTo(average[i] ?? NaN, 5));
     const embedded = await trainer.embed(batch.images, 16);
     await using plain = trainerOf();
     const tensors = new Map(

@@ -71,12 +71,17 @@ export function writtenRecipe(name: string, flags: RecipeFlags, resumed?: string
 /** Works like {@link writtenRecipe} on a recipe's YAML. */
 export function writtenRecipeOf(text: string, flags: RecipeFlags, resumed?: string): WrittenRecipe {
   const written = parseWrittenRecipe(text, flags.plugin);
-  const { readerVersion, resize } = resumed === undefined ? written.data : readStoredRecipe(resumed).data;
+  const stored = resumed === undefined ? null : readStoredRecipe(resumed);
+  const { readerVersion, resize } = (stored ?? written).data;
   // A stored recipe without a range reads 16-bit images as viewers do, so only a new run gets `auto`.
   const isNew = resumed === undefined && readerVersion >= 3;
   const valueRange = written.data.resize.valueRange ?? (isNew ? 'auto' : resize.valueRange);
   const kept = { 'data.readerVersion': readerVersion, ...(valueRange && { 'data.resize.valueRange': valueRange }) };
-  return withFlags(overrideWritten(written, kept), flags);
+  const flagged = withFlags(overrideWritten(written, kept), flags);
+  if (written.movingAverage !== null || flagged.movingAverage === null) return flagged;
+  // An EMA that a flag adds warms up and averages the buffers, unless the resumed run's did not.
+  const defaults = stored?.movingAverage ?? { warmup: true, buffers: true };
+  return overrideWritten(flagged, { movingAverage: { ...defaults, ...flagged.movingAverage } as OverrideValue });
 }
 
 export function recipeText(name: string): string {

@@ -29,9 +29,9 @@ optimizer:
   learningRate: 0.1 # paper
   momentum: 0.9 # borrowed: deepinsight/insightface, recognition/arcface_mxnet/sample_config.py
   weightDecay: 5.0e-4 # borrowed: deepinsight/insightface, recognition/arcface_mxnet/sample_config.py
-  # arcface_mxnet does not clip. Circlet clips the backbone and the class weights together. With Circle loss on a small network, that
-  # gave the better model (docs/benchmarks.md, "Losses and clipping"); the effect on faces at full size is not measured.
-  clipNorm: 5 # borrowed: deepinsight/insightface, recognition/arcface_torch, there of the backbone alone
+  clipNorm: 5 # borrowed: deepinsight/insightface, recognition/arcface_torch; arcface_mxnet does not clip
+  clipHead: false # borrowed: deepinsight/insightface, recognition/arcface_torch/train_v2.py, which clips the backbone alone
+  headDecayFloor: 0.005 # ours: it keeps the rows of rare classes from vanishing (docs/benchmarks.md, "Rare classes")
 schedule:
   kind: step # paper
   milestones: [0.5, 0.7, 0.9] # paper

@@ -1,5 +1,5 @@
 import { fusible } from '@circlet/ops';
-import type { OptimizerRecipe } from '@circlet/recipe';
+import type { OptimizerRecipe, Recipe } from '@circlet/recipe';
 import type { DeviceTensor, Engine, HostArray, Program, ProgramScope, TensorSpec } from '@circlet/tensorflow';
 import * as tf from '@tensorflow/tfjs-core';
 import { memoryStep } from '../objective/cross-batch-memory.ts';
@@ -26,6 +26,8 @@ export interface StepValues {
   readonly learningRate: number;
   /** The L2 norm before clipping. It has the same bits on all ranks. */
   readonly gradientNorm: number;
+  /** The same norm without the class weights. */
+  readonly backboneNorm: number;
 }
 
 /** Circlet's `optimizer.step()`. It is the only part of a training step that changes any state. */
@@ -50,7 +52,7 @@ export function optimizerStep(engine: Engine, plan: TrainingPlan, variables: Tra
   const headGroups = variables.groups.filter(({ name }) => name === HEAD);
   const updateAll = compileUpdate(engine, 'apply-all', plan, variables, variables.groups);
   const updateHead = freezeBackbone.steps > 0 ? compileUpdate(engine, 'apply-head', plan, variables, headGroups) : null;
-  const updateEma = movingAverage === null ? null : compileEma(engine, movingAverage.decay, variables);
+  const updateEma = movingAverage === null ? null : compileEma(engine, movingAverage, plan.model, variables);
   const updateMemory = memoryStep(engine, plan, variables.memory);
   return {
     async run(inputs, values) {
@@ -58,10 +60,16 @@ export function optimizerStep(engine: Engine, plan: TrainingPlan, variables: Tra
       const update = updateHead !== null && step < freezeBackbone.steps ? updateHead : updateAll;
       // Like PyTorch, Adam counts each parameter's own updates. The classifier (`head`) is updated in every step, and a
       // frozen backbone's count starts when it is unfrozen.
-      const [head, backbone] = [step + 1, Math.max(1, step + 1 - freezeBackbone.steps)];
-      const scalars = Float32Array.from([head, backbone].flatMap((count) => scalarValues(optimizer, values, count)));
+      const [headCount, backboneCount] = [step + 1, Math.max(1, step + 1 - freezeBackbone.steps)];
+      const [headScale, backboneScale] = gradientScales(optimizer, values);
+      const scalars = Float32Array.of(
+        ...scalarValues(optimizer, values.learningRate, headScale, headCount),
+        ...scalarValues(optimizer, values.learningRate, backboneScale, backboneCount),
+      );
       await update.run({ ...inputs, scalars });
-      await updateEma?.run({});
+      await updateEma?.run(
+        movingAverage?.warmup === true ? { factors: warmEmaFactors(movingAverage.decay, step) } : {},
+      );
       await updateMemory?.run(inputs, step);
     },
     [Symbol.dispose]() {
@@ -70,11 +78,22 @@ export function optimizerStep(engine: Engine, plan: TrainingPlan, variables: Tra
   };
 }
 
+/** Returns the factors by which clipping shrinks the gradients, with the formula of torch.nn.utils.clip_grad_norm_. */
+function gradientScales(
+  { clipNorm, clipHead = true }: OptimizerRecipe,
+  { gradientNorm, backboneNorm }: StepValues,
+): [head: number, backbone: number] {
+  const scale = clipNorm === null ? 1 : Math.min(1, clipNorm / ((clipHead ? gradientNorm : backboneNorm) + 1e-6));
+  return [clipHead ? scale : 1, scale];
+}
+
 /** Returns the values of {@link SCALARS}. The bias corrections are computed in double precision: 1 − 0.999 in float32 has five digits. */
-function scalarValues(optimizer: OptimizerRecipe, { learningRate, gradientNorm }: StepValues, count: number): number[] {
-  const { clipNorm } = optimizer;
-  // This is the formula of torch.nn.utils.clip_grad_norm_.
-  const gradientScale = clipNorm === null ? 1 : Math.min(1, clipNorm / (gradientNorm + 1e-6));
+function scalarValues(
+  optimizer: OptimizerRecipe,
+  learningRate: number,
+  gradientScale: number,
+  count: number,
+): number[] {
   const corrections =
     optimizer.kind === 'sgd' ? [1, 1] : [1 / (1 - optimizer.beta1 ** count), Math.sqrt(1 - optimizer.beta2 ** count)];
   return [learningRate, gradientScale, count, ...corrections];
@@ -136,11 +155,16 @@ function compileUpdate(
   });
 }
 
+function scalarAt(vector: tf.Tensor, index: number): tf.Tensor {
+  return tf.reshape(tf.slice(vector, index, 1), []);
+}
+
 function unpackScalars(vector: tf.Tensor): [head: UpdateScalars, backbone: UpdateScalars] {
   const scalarsAt = (offset: number) =>
-    Object.fromEntries(
-      SCALARS.map((name, index) => [name, tf.reshape(tf.slice(vector, offset + index, 1), [])]),
-    ) as Record<keyof UpdateScalars, tf.Tensor>;
+    Object.fromEntries(SCALARS.map((name, index) => [name, scalarAt(vector, offset + index)])) as Record<
+      keyof UpdateScalars,
+      tf.Tensor
+    >;
   return [scalarsAt(0), scalarsAt(SCALARS.length)];
 }
 
@@ -166,19 +190,33 @@ function updateLossBuffers(model: Model, { inputs, variables, assign }: ProgramS
   );
 }
 
+/** Returns the factors on the EMA and on the weights, with the warm-up of TensorFlow's ExponentialMovingAverage. */
+function warmEmaFactors(decay: number, step: number): Float32Array {
+  const current = Math.min(decay, (1 + step) / (10 + step));
+  return Float32Array.of(current, 1 - current);
+}
+
 /** Compiles ema ← decay · ema + (1 − decay) · weights. It is a separate graph, because a graph does not see its own assignments. */
-function compileEma(engine: Engine, decay: number, variables: TrainingVariables): Program {
+function compileEma(
+  engine: Engine,
+  { decay, warmup, buffers }: NonNullable<Recipe['movingAverage']>,
+  model: Model,
+  variables: TrainingVariables,
+): Program {
   const names = variables.groups.map(({ name }) => name);
+  if (buffers === true && model.buffers.length > 0) names.push(BUFFERS);
   return engine.compile({
     name: 'average',
     precision: 'fp32',
     ports: false,
-    inputs: {},
+    inputs: warmup === true ? { factors: { shape: [2], dtype: 'float32' } } : {},
     variables: variables.storage([...names, ...names.map(averageName)]),
     body(scope) {
+      const { factors } = scope.inputs;
+      const [kept, added] = factors === undefined ? [decay, 1 - decay] : [scalarAt(factors, 0), scalarAt(factors, 1)];
       for (const name of names) {
         const [ema, weights] = [scope.variables[averageName(name)], scope.variables[name]] as [tf.Tensor, tf.Tensor];
-        scope.assign(averageName(name), tf.add(tf.mul(ema, decay), tf.mul(weights, 1 - decay)));
+        scope.assign(averageName(name), tf.add(tf.mul(ema, kept), tf.mul(weights, added)));
       }
       return {};
     },

@@ -16,6 +16,8 @@ export interface ParameterGroup {
   /** The factor on the recipe's learning rate. */
   readonly rateFactor: number;
   readonly weightDecay: number;
+  /** If this is set, weight decay skips the rows whose largest absolute value is below it. */
+  readonly decayFloor?: number | undefined;
 }
 
 /** TensorFlow splits a vector without copying it if every part is a multiple of 64 bytes long, which is this many 16-bit values. */
@@ -41,6 +43,7 @@ export function parameterGroups({ parameters }: Model, optimizer: OptimizerRecip
       parameters: [],
       rateFactor,
       weightDecay,
+      decayFloor: name === HEAD ? optimizer.headDecayFloor : undefined,
     };
     group.parameters.push(parameter);
     groups.set(key, group);

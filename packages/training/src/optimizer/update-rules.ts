@@ -47,7 +47,7 @@ export function updateGroup(optimizer: OptimizerRecipe, update: Update, scope: P
     const gradient = optimizer.clipNorm === null ? update.gradient : tf.mul(update.gradient, scalars.gradientScale);
     const clipped = { ...update, gradient };
     if (optimizer.kind === 'sgd') (inPlace ? sgdInPlace : sgd)(optimizer, clipped, scope);
-    else if (inPlace && update.allowsFusedAdam && gradient.size % SIMD_VALUES === 0)
+    else if (inPlace && update.allowsFusedAdam && group.decayFloor === undefined && gradient.size % SIMD_VALUES === 0)
       adamInPlace(optimizer, clipped, scope);
     else adam(optimizer, clipped, scope);
   });
@@ -55,10 +55,10 @@ export function updateGroup(optimizer: OptimizerRecipe, update: Update, scope: P
 
 /** SGD with momentum, as `torch.optim.SGD` computes it. */
 function sgd({ momentum, nesterov }: Sgd, update: Update, scope: ProgramScope): void {
-  const { name, weightDecay } = update.group;
+  const { name } = update.group;
   const { read, write } = accessOf(update, scope);
   const weights = read(name);
-  const gradient = withL2Decay(update.gradient, () => weights, weightDecay);
+  const gradient = withL2Decay(update.gradient, () => weights, update.group);
   const buffer = tf.add(tf.mul(read(slotName('momentum', name)), momentum), gradient);
   const direction = nesterov ? tf.add(gradient, tf.mul(buffer, momentum)) : buffer;
   write(slotName('momentum', name), buffer);
@@ -70,7 +70,7 @@ function sgdInPlace({ momentum, nesterov }: Sgd, { group, gradient, scalars }: U
   scope.applyMomentum({
     variable: group.name,
     accumulator: slotName('momentum', group.name),
-    gradient: withL2Decay(gradient, () => scope.variables[group.name] as tf.Tensor, group.weightDecay),
+    gradient: withL2Decay(gradient, () => scope.variables[group.name] as tf.Tensor, group),
     learningRate: scalars.learningRate,
     momentum: tf.scalar(momentum),
     nesterov,
@@ -82,17 +82,20 @@ function sgdInPlace({ momentum, nesterov }: Sgd, { group, gradient, scalars }: U
  * and AdamW shrinks the weights before the step.
  */
 function adam({ kind, beta1, beta2, epsilon }: Adam, update: Update, scope: ProgramScope): void {
-  const { name, weightDecay } = update.group;
+  const { group } = update;
+  const { name } = group;
   const { learningRate, firstCorrection, secondCorrection } = update.scalars;
   const { read, write } = accessOf(update, scope);
   const [firstName, secondName] = [slotName('first', name), slotName('second', name)];
   const weights = read(name);
-  const [l2Decay, decoupledDecay] = kind === 'adam' ? [weightDecay, 0] : [0, weightDecay];
-  const gradient = withL2Decay(update.gradient, () => weights, l2Decay);
+  const gradient = kind === 'adam' ? withL2Decay(update.gradient, () => weights, group) : update.gradient;
   const first = tf.add(tf.mul(read(firstName), beta1), tf.mul(gradient, 1 - beta1));
   const second = tf.add(tf.mul(read(secondName), beta2), tf.mul(tf.square(gradient), 1 - beta2));
   const denominator = tf.add(tf.div(tf.sqrt(second), secondCorrection), epsilon);
-  const shrunk = decoupledDecay === 0 ? weights : tf.mul(weights, tf.sub(1, tf.mul(learningRate, decoupledDecay)));
+  const shrunk =
+    kind === 'adam' || group.weightDecay === 0
+      ? weights
+      : tf.mul(weights, tf.sub(1, tf.mul(learningRate, decayOf(weights, group))));
   write(firstName, first);
   write(secondName, second);
   write(name, tf.sub(shrunk, tf.mul(tf.mul(learningRate, firstCorrection), tf.div(first, denominator))));
@@ -106,7 +109,7 @@ function adamInPlace(optimizer: Adam, { group, gradient, scalars }: Update, scop
     variable: name,
     firstMoment: slotName('first', name),
     secondMoment: slotName('second', name),
-    gradient: withL2Decay(gradient, () => scope.variables[name] as tf.Tensor, kind === 'adam' ? weightDecay : 0),
+    gradient: kind === 'adam' ? withL2Decay(gradient, () => scope.variables[name] as tf.Tensor, group) : gradient,
     weightDecay: kind === 'adamw' ? weightDecay : 0,
     learningRate: scalars.learningRate,
     step: scalars.step,
@@ -117,8 +120,20 @@ function adamInPlace(optimizer: Adam, { group, gradient, scalars }: Update, scop
 }
 
 /** Adds the L2 penalty's gradient. The weights are read only if there is a decay, because a read must end before an in-place update. */
-function withL2Decay(gradient: tf.Tensor, readWeights: () => tf.Tensor, decay: number): tf.Tensor {
-  return decay === 0 ? gradient : tf.add(gradient, tf.mul(readWeights(), decay));
+function withL2Decay(gradient: tf.Tensor, readWeights: () => tf.Tensor, group: ParameterGroup): tf.Tensor {
+  if (group.weightDecay === 0) return gradient;
+  const weights = readWeights();
+  return tf.add(gradient, tf.mul(weights, decayOf(weights, group)));
+}
+
+/**
+ * Returns a group's weight decay, which with a floor is one number for each row. The floor applies to a row's largest value and not
+ * to its norm, because a maximum has the same bits on all hardware, and a sum does not.
+ */
+function decayOf(weights: tf.Tensor, { weightDecay, decayFloor }: ParameterGroup): tf.Tensor | number {
+  if (decayFloor === undefined) return weightDecay;
+  const largest_C1 = tf.max(tf.abs(weights), 1, true);
+  return tf.mul(tf.cast(tf.greaterEqual(largest_C1, decayFloor), 'float32'), weightDecay);
 }
 
 /** Returns functions that read and write a whole variable of the traced graph, or only its sampled rows. */

@@ -120,7 +120,11 @@ function createFlatVariables(
         return new FlatVariable(engine, prefix + group.name, tensors);
       }),
     );
-  return buffers.length === 0 ? flats : [...flats, new FlatVariable(engine, BUFFERS, buffers)];
+  if (buffers.length === 0) return flats;
+  flats.push(new FlatVariable(engine, BUFFERS, buffers));
+  if (recipe.movingAverage?.buffers !== true) return flats;
+  const averages = buffers.map(({ name, shape }) => ({ name: averageName(name), shape }));
+  return [...flats, new FlatVariable(engine, averageName(BUFFERS), averages)];
 }
 
 interface InitialValue {
@@ -132,7 +136,8 @@ interface InitialValue {
 /** Yields the initial values lazily, so that the host holds one large tensor at a time. */
 function* initialValues(model: Model, recipe: Recipe): Generator<InitialValue> {
   const trainable = model.parameters.filter((parameter) => parameter.trainable);
-  const averaged = new Set(recipe.movingAverage === null ? [] : trainable.map(({ name }) => name));
+  const followed = [...trainable, ...(recipe.movingAverage?.buffers === true ? model.buffers : [])];
+  const averaged = new Set(recipe.movingAverage === null ? [] : followed.map(({ name }) => name));
   const shapes = new Map([...model.parameters, ...model.buffers].map(({ name, shape }) => [name, shape]));
   for (const [name, values] of model.initialValues()) {
     const shape = shapes.get(name) as readonly number[];

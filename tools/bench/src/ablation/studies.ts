@@ -36,6 +36,10 @@ export const STUDIES: Readonly<Record<string, Study>> = {
       'batch.global': 128,
       epochs: 20,
     },
-    variants: { 'clip-5': { 'optimizer.clipNorm': 5 }, 'no-clip': { 'optimizer.clipNorm': null } },
+    variants: {
+      'clip-5': { 'optimizer.clipHead': true },
+      'clip-backbone': { 'optimizer.clipHead': false },
+      'no-clip': { 'optimizer.clipNorm': null },
+    },
   },
 };

@@ -60,7 +60,7 @@ const VIT = {
 /** The numbers of classes are those of Glint360K and Market-1501. */
 export const COUNTED_CONFIGURATIONS: readonly CountedConfiguration[] = [
   { name: 'face-r100', ...FACE },
-  { name: 'reid-r50', ...REID },
+  { name: 'reid-r50', ...REID, overrides: { 'model.batchNorm': 'per-shard' } },
   { name: 'reid-r50, SyncBN', ...REID, overrides: { 'model.batchNorm': 'synchronised' } },
   { name: 'ViT-S/14, AdamW', preset: 'retrieval', numClasses: 100, worldSize: 1, overrides: VIT },
 ];
