@@ -46,3 +46,15 @@ it('counts unknown phases, metrics and outcomes as "other"', async () => {
     ['other', 2],
   ]);
 });
+
+it('has the latest accuracy of each verification set', async () => {
+  const metrics = coordinatorMetrics();
+  for (const value of [0.5, 0.75]) {
+    const scores = ['lfw', 'cfp_fp'].map((name, index) => ({ name, value: value - index / 4, margin: 0 }));
+    metrics.evaluation({ step: 1, what: 'verification', scores, conventions: [], numImages: 1, numClasses: 0 });
+  }
+  expect(await seriesOf(metrics, 'circlet_verification_accuracy', 'set')).toEqual([
+    ['lfw', 0.75],
+    ['cfp_fp', 0.5],
+  ]);
+});

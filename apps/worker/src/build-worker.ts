@@ -2,6 +2,7 @@ import { basename } from 'node:path';
 import { runFolderClient } from '@circlet/checkpoint';
 import { WorkerUsageError } from '@circlet/common';
 import type { ImageDataset } from '@circlet/data';
+import { openVerificationSets, type VerificationSet } from '@circlet/inference';
 import { activePlugins, mustMatchPlugins } from '@circlet/plugins';
 import type { ControlBodies } from '@circlet/protocol';
 import {
@@ -60,6 +61,7 @@ interface Place {
 export interface BuiltWorker extends AsyncDisposable {
   readonly recipe: Recipe;
   readonly data: TrainingData;
+  readonly verificationSets: readonly VerificationSet[];
   /** The engine compiles traced graphs and runs them on TensorFlow. */
   readonly engine: Engine;
   readonly threads: number | undefined;
@@ -118,6 +120,16 @@ export async function buildWorker(
     const engine = tensorflowEngine(startTensorflow(settings));
     return findTrainingFaces(photos, recipe, { runFolder, engine, onShare: setShareDone });
   };
+  const closePage = async (error: unknown): Promise<never> => {
+    await page[Symbol.asyncDispose]();
+    throw error;
+  };
+  // These sets are small, so a fault in them shows before the training data has been read.
+  const verificationSets = await openVerificationSets(
+    recipe,
+    decoders,
+    recipe.data.faces === true ? findFaces : undefined,
+  ).catch(closePage);
   const data = await openTrainingData(
     recipe,
     source,
@@ -126,10 +138,7 @@ export async function buildWorker(
     decoders,
     welcome.runDirectory,
     recipe.data.faces === true ? findFaces : undefined,
-  ).catch(async (error: unknown) => {
-    await page[Symbol.asyncDispose]();
-    throw error;
-  });
+  ).catch(closePage);
   // Rank 0 reads the images for the training record now, while no rank waits for it. Saving the record reports a failure.
   if (welcome.rank === 0) await data.trainingRecord().catch(() => undefined);
   // Unless the recipe says whether the head (the class weights) is sharded, the number of classes decides.
@@ -155,10 +164,12 @@ export async function buildWorker(
   return {
     recipe,
     data,
+    verificationSets,
     engine,
     threads: runtime.options.intraOpThreads,
     notes: [
       isHeadOpen && recipe.head.sharded ? SHARDED_NOTE : null,
+      ...verificationSets.flatMap(({ warnings }) => warnings),
       isGpu ? compilationNote(cudaFacts()) : null,
     ].filter((note) => note !== null),
     compute: computeOf(runtime, recipe, decoders),
@@ -185,7 +196,7 @@ export async function buildWorker(
     async [Symbol.asyncDispose]() {
       gpus?.[Symbol.dispose]();
       await trainer?.[Symbol.asyncDispose]();
-      await data[Symbol.asyncDispose]();
+      for (const images of [data, ...verificationSets]) await images[Symbol.asyncDispose]();
       await page[Symbol.asyncDispose]();
     },
   };

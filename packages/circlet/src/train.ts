@@ -15,6 +15,8 @@ export interface TrainOptions extends CallOptions, LabelOptions {
   readonly recipe?: string | RecipeInput;
   /** The training images, such as a folder with a subfolder for each class. */
   readonly data?: string;
+  /** Further data sets, each with its own classes. With `PATH,weight=N` an epoch visits one N times. It needs a named recipe. */
+  readonly moreData?: readonly string[];
   /** Overrides of recipe values by dotted key: `{ 'optimizer.learningRate': 0.05 }`. */
   readonly set?: Readonly<Record<string, unknown>>;
   /** Pretrained weights: a PyTorch or safetensors file, any network as an ONNX file, a run's folder, or `hf://OWNER/NAME`. */
@@ -44,6 +46,8 @@ export interface TrainOptions extends CallOptions, LabelOptions {
   readonly precision?: 'auto' | 'fp32' | 'bf16' | 'fp16';
   /** Evaluates on the held-out classes every so many steps, as well as at the end. */
   readonly validateEvery?: number;
+  /** Verification sets to score during training, such as `lfw.bin` or `FOLDER,pairs=pairs.txt`. It needs a named recipe. */
+  readonly validateOn?: readonly string[];
   /** The number of worker processes. The default is one for each GPU, or 2 on a CPU. */
   readonly workers?: number;
   /** The run to resume from its last checkpoint. */

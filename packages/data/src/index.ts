@@ -39,6 +39,7 @@ export {
 export { type ClassSides, type HeldOutSide, nameRank } from './core/class-sides.ts';
 export { unusedLevelWarnings } from './core/class-level.ts';
 export { classSizes, countPaired } from './core/class-index.ts';
+export { concatenate } from './core/concatenate.ts';
 export { withQuarterTurns } from './core/quarter-turns.ts';
 export { READER_VERSION, type ReaderVersion } from './core/reader-version.ts';
 export { subset } from './core/subset.ts';

@@ -6,7 +6,7 @@ import { readRecord } from '../src/formats/recordio/framing.ts';
 import { walkRecords } from '../src/formats/recordio/walk.ts';
 import { imageRecord, insightFace, recordIo } from '../src/formats/synthetic/write-record-io.ts';
 import { imageReader } from '../src/image/read-image.ts';
-import { openDataset } from '../src/index.ts';
+import { openDataset, type OpenDatasetOptions } from '../src/index.ts';
 import { tempFolder } from './support/files.ts';
 import { flatGrey } from './support/images.ts';
 import { published } from './support/published.ts';
@@ -89,6 +89,32 @@ describe('RecordIO', () => {
     const pixels = await reader.read(dataset.locate(0), { height: 4, width: 5, channels: 1 });
     expect([...pixels.subarray(0, 6)]).toEqual([0, ...magic, 9]);
     expect(dataset.items.at(1)?.id).toBe(`two.rec@${file.length - 8 - 24 - 28}`);
+  });
+
+  describe('in a folder with several .rec files', () => {
+    /** Every file has the labels 0 and 1. */
+    async function open(names: readonly string[], options: OpenDatasetOptions = {}) {
+      await using folder = await tempFolder();
+      const { file } = recordIo([0, 1].map((label) => imageRecord([label], label + 1, flatGrey(label))));
+      for (const name of names) await folder.write(name, file);
+      const { items, caveats } = await openDataset(folder.path, options);
+      return { numImages: items.length, caveats };
+    }
+
+    it('reads only train.rec, and names the others', async () => {
+      expect(await open(['train.rec', 'val.rec'])).toEqual({ numImages: 2, caveats: [naming('val.rec', '--data')] });
+    });
+
+    it('reads shards as one set on request, and says that they share labels', async () => {
+      expect(await open(['part1.rec', 'part02.rec'], { kind: 'recordio' })).toEqual({
+        numImages: 4,
+        caveats: [naming(2, 'labels', '--data')],
+      });
+    });
+
+    it('merges them for a stored run', async () => {
+      expect((await open(['train.rec', 'val.rec'], { readerVersion: 3 })).numImages).toBe(4);
+    });
   });
 
   it('reads an unsorted index, and one with gaps', async () => {

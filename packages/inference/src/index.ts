@@ -10,6 +10,7 @@ export { readCounts, writeCounts } from './evaluate/distractor-counts-file.ts';
 export { pixelKeeper } from './evaluate/raw-pixels.ts';
 export { scoreUnseen, withoutCopies } from './evaluate/score-held-out.ts';
 export { engineSimilarity } from './evaluate/similarity.ts';
+export { openVerificationSets, type VerificationSet } from './evaluate/verification-set.ts';
 export { faceDetector } from './faces.ts';
 export { findModel } from './open-model.ts';
 export { openIndex } from './search/embedding-index.ts';

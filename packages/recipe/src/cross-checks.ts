@@ -164,6 +164,16 @@ export function crossProblems(recipe: Recipe): string[] {
       `data.normalization.${key}: expected 1 value or one for each of ${model.inputShape[2]} channels, got ${length}`,
     );
   }
+  const sources = [data.source, ...(data.more ?? []).map(({ source }) => source)];
+  const repeated = sources.find((source, index) => sources.indexOf(source) < index);
+  reportIf(
+    repeated !== undefined,
+    `data.more: ${repeated} is named twice, which would make two classes of each; name it once, as --data=PATH,weight=2`,
+  );
+  reportIf(
+    (data.weight ?? 1) > 1 && sources.length === 1,
+    'data.weight: a weight needs a second data set; add one with another --data, or raise --epochs instead',
+  );
   checkFineTuning(recipe, reportIf);
   if (recipe.deterministic) checkDeterminism(recipe, reportIf);
   return problems;

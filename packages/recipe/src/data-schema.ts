@@ -28,19 +28,31 @@ const colorJitter = z.strictObject({
 
 const classNames = z.array(z.string()).default([]);
 
+const dataWeight = count.max(1000);
+
 const data = z.strictObject({
   source: z
     .string()
     .nullable()
     .default(null)
     .describe('Path of the dataset (docs/data.md), or emoji for the built-in one. If it is null, pass --data.'),
+  weight: dataWeight.optional().describe('How many times an epoch visits source, beside data.more. Default: 1.'),
+  more: z
+    .array(
+      z.strictObject({
+        source: z.string().min(1).describe('Path of the dataset.'),
+        weight: dataWeight.optional().describe('How many times an epoch visits it. Default: 1.'),
+      }),
+    )
+    .optional()
+    .describe('Further datasets to train on, each with its own classes. Only source has held-out classes.'),
   kind: z
     .enum(DATA_KINDS)
     .default('auto')
     .describe('Format of the dataset. auto detects it from the file extension or the contents of the folder.'),
   readerVersion: z
-    .union([z.literal(1), z.literal(2), z.literal(3)])
-    .default(3)
+    .union([z.literal(1), z.literal(2), z.literal(3), z.literal(4)])
+    .default(4)
     .describe(
       'Version of the rules by which files become images, classes and splits (docs/data.md). A resumed run keeps its version.',
     ),

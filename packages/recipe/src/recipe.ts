@@ -139,12 +139,16 @@ export type SamplerRecipe =
 export interface DataRecipe {
   /** The dataset's path, or `emoji` for the built-in one. */
   readonly source: string | null;
+  /** An epoch visits `source` this many times. The default is 1. */
+  readonly weight?: number | undefined;
+  /** Further data sets to train on, each with its own classes. */
+  readonly more?: readonly { readonly source: string; readonly weight?: number | undefined }[] | undefined;
   /** A DataKind, or the name of a plugin's data set. */
   readonly kind: string;
   readonly options?: OptionValues | undefined;
   readonly transforms?: readonly { readonly kind: string; readonly options: OptionValues }[] | undefined;
   /** The version of the rules by which files become images, classes and splits. */
-  readonly readerVersion: 1 | 2 | 3;
+  readonly readerVersion: 1 | 2 | 3 | 4;
   /** Labels come from class folders, from split folders such as train and val, or from file names. */
   readonly layout: 'auto' | 'classes' | 'splits' | 'names';
   /** Which of several levels of folders is the class. */
@@ -261,6 +265,10 @@ export interface ValidationRecipe {
   readonly interpolate?: boolean | undefined;
   /** Limits the images of each split that are embedded. `train` are those from which whitening is learned. */
   readonly maxImages?: Readonly<Partial<Record<'train' | 'validation' | 'test', number | undefined>>> | undefined;
+  /** These sets of pairs are scored during training, and never choose a checkpoint. */
+  readonly verification?:
+    | readonly { readonly source: string; readonly pairs?: string | undefined; readonly kind?: DataKind | undefined }[]
+    | undefined;
   readonly earlyStop: { readonly patience: number } | null;
 }
 

@@ -4,7 +4,7 @@ import { BF16_BUCKET_MEGABYTES } from './bf16-buckets.ts';
 import { dataSchema, dataSchemaWithPlugins } from './data-schema.ts';
 import { lossSchema } from './loss-schema.ts';
 import { optionsSchema, pluginLossSchema } from './plugin-schema.ts';
-import type { ModelRecipe, WrittenRecipe } from './recipe.ts';
+import { DATA_KINDS, type ModelRecipe, type WrittenRecipe } from './recipe.ts';
 import { optimizerSchema, scheduleSchema } from './update-schema.ts';
 import { count, nonNegative, nonNegativeInt, optionalCount, optionalText, positive } from './value-schemas.ts';
 
@@ -82,6 +82,9 @@ const model = z.strictObject({
     .describe('The options of the backbone onnx.'),
 });
 
+/** Each verification set has a curve of its own in the dashboard, and a series in Prometheus. */
+export const MAX_VERIFICATION_SETS = 16;
+
 const validation = z.strictObject({
   everySteps: nonNegativeInt
     .default(0)
@@ -133,6 +136,23 @@ const validation = z.strictObject({
     })
     .optional()
     .describe('Embeds only a sample of a larger split, with fewer images of each class and then fewer classes.'),
+  verification: z
+    .array(
+      z.strictObject({
+        source: z.string().min(1).describe("Path of the images, such as InsightFace's lfw.bin or a folder."),
+        pairs: z
+          .string()
+          .min(1)
+          .optional()
+          .describe("List of pairs such as LFW's pairs.txt, if the images bring none."),
+        kind: z.enum(DATA_KINDS).optional().describe('Format of the images, such as cfp-fp. Default: auto.'),
+      }),
+    )
+    .max(MAX_VERIFICATION_SETS)
+    .optional()
+    .describe(
+      'Verification sets whose accuracy is reported at each validation, or else after each epoch, and after the last step. They never choose a checkpoint.',
+    ),
   earlyStop: z
     .strictObject({ patience: count.describe('Number of validations without improvement after which training stops.') })
     .nullable()

@@ -67,12 +67,16 @@ export const optimizerSchema: z.ZodType<OptimizerRecipe> = z.discriminatedUnion(
   }),
 ]);
 
+export const DEFAULT_WARMUP_FROM = 0.01;
+
 const warmup = {
   warmupEpochs: nonNegative.default(0).describe('Length of the linear warm-up in epochs.'),
   warmupSteps: nonNegativeInt
     .default(0)
     .describe('Length of the linear warm-up in steps. Set this or warmupEpochs, not both.'),
-  warmupFrom: fraction.default(0.01).describe('Learning rate at the start of the warm-up, as a fraction of the peak.'),
+  warmupFrom: fraction
+    .default(DEFAULT_WARMUP_FROM)
+    .describe('Learning rate at the start of the warm-up, as a fraction of the peak.'),
 };
 
 export const scheduleSchema: z.ZodType<ScheduleRecipe> = z.discriminatedUnion('kind', [

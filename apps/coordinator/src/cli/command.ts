@@ -80,12 +80,23 @@ export function parseOptions<Options>(
     // A null must not pass for an absent option.
     parser.setOptionValue(optionKey(flag), flag.isRepeatable === true ? [value].flat() : (value ?? 'null'));
   }
+  const dataSets = new Set<string>();
+  parser.on('option:data', (value: string) => dataSets.add(value));
   try {
     parser.parse(args, { from: 'user' });
   } catch (cause) {
     throw new UsageError(`${parser.name()}: ${messageOf(cause).replace(/^error: /, '')}`, { cause });
   }
   const values = parser.opts<Record<string, unknown>>();
+  const [data, ...moreData] = dataSets;
+  if (moreData.length > 0) {
+    if (!names.includes('more-data')) {
+      throw new UsageError(
+        `${parser.name()}: expected one --data, got ${[...dataSets].join(' and ')}. Pass one of them; only launch and serve take several data sets.`,
+      );
+    }
+    Object.assign(values, { data, moreData: [...moreData, ...((values['moreData'] ?? []) as string[])] });
+  }
   for (const key of ['out', 'output']) {
     const path = String(values[key]);
     // An s3:// URL would become a local folder named `s3:`.

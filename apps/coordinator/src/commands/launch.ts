@@ -45,7 +45,13 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
       {
         name: 'data',
         value: 'PATH',
-        help: 'Training images, such as a folder with a subfolder for each class (docs/data.md)',
+        help: 'Training images, such as a folder with a subfolder for each class (docs/data.md). Repeat it for several data sets, with PATH,weight=N for one that an epoch visits N times',
+      },
+      {
+        name: 'more-data',
+        value: 'PATH',
+        help: 'A further data set, the same as a repeated --data',
+        isRepeatable: true,
       },
       {
         name: 'pretrained',
@@ -84,8 +90,14 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
       {
         name: 'validate-every',
         value: 'N',
-        help: 'Evaluate on the held-out classes every N steps, as well as at the end',
+        help: 'Evaluate on the held-out classes and verification sets every N steps, as well as at the end',
         parse: recipeValue,
+      },
+      {
+        name: 'validate-on',
+        value: 'PATH',
+        help: 'Verification set to score during training, such as lfw.bin, FOLDER,pairs=pairs.txt or FOLDER,kind=cfp-fp; repeatable',
+        isRepeatable: true,
       },
       {
         name: 'seed',

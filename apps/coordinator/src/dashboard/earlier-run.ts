@@ -10,7 +10,7 @@ import type { DashboardPlots } from './plots-format.ts';
 export interface EarlierRun {
   /** The previous coordinator's observations after a failover. It is null when another run is resumed. */
   readonly observed: ObservedRun | null;
-  readonly curves: Pick<RunHistory, 'steps' | 'validations'> | null;
+  readonly curves: Pick<RunHistory, 'steps' | 'validations' | 'verifications'> | null;
   readonly events: readonly LoggedEvent[];
   readonly pictures: DashboardPlots;
 }

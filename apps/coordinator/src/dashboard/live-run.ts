@@ -21,6 +21,7 @@ import {
 } from '../membership/state.ts';
 import { rateMeter } from '../output/reporter.ts';
 import { stepRate } from '../output/step-rate.ts';
+import { withVerificationRow } from '../telemetry/history/verification-rows.ts';
 import { type EarlierRun, withSteps } from './earlier-run.ts';
 import { ringWatch } from './edges.ts';
 import { liveFeed, type LiveFeed } from './feed.ts';
@@ -79,6 +80,7 @@ export function liveRun(options: LiveRunOptions): LiveRun {
   // This tracks each link (edge) of the all-reduce ring, from the ranks' timings (`pace`) and waits (`whereabouts`).
   const ring = ringWatch();
   const scores = thinnedSeries(SCORE_COLUMNS, MAX_SCORE_ROWS, earlier?.curves?.validations);
+  let verifications = earlier?.curves?.verifications ?? [];
   const timelines = stepTimelines({
     ...options,
     isWatched: () => feed.numReaders > 0,
@@ -135,6 +137,9 @@ export function liveRun(options: LiveRunOptions): LiveRun {
     get scores() {
       return scores.data();
     },
+    get verifications() {
+      return verifications;
+    },
     get rawPixels() {
       return rawPixels;
     },
@@ -172,7 +177,12 @@ export function liveRun(options: LiveRunOptions): LiveRun {
     feed.step({ step: step + 1, loss, lossLeast: loss, lossMost: loss, ...row });
     feed.touch('status');
   };
-  const onEvaluation = ({ what, step, scores: values }: ControlBodies['evaluation']): void => {
+  const onEvaluation = (evaluation: ControlBodies['evaluation']): void => {
+    const { what, step, scores: values } = evaluation;
+    if (what === 'verification') {
+      verifications = withVerificationRow(verifications, evaluation);
+      return feed.touch('verifications');
+    }
     const metric = (name: string): number => values.find((score) => score.name === name)?.value ?? NaN;
     if (what === 'raw-pixels') rawPixels = metric('recallAt1');
     else if (what === 'unseen' || what === 'validation')
@@ -187,8 +197,9 @@ export function liveRun(options: LiveRunOptions): LiveRun {
   /** Drops the metrics after `step`, because the resumed run may have trained beyond its checkpoint. */
   const rewindTo = (step: number): void => {
     scores.backTo(step);
+    verifications = verifications.filter((row) => row.step <= step);
     if (retrievals !== null && retrievals.step > step) retrievals = null;
-    feed.touch('scores', 'gallery');
+    feed.touch('scores', 'verifications', 'gallery');
   };
   /** Replays what the previous coordinator had recorded before a failover. */
   const restore = (observed: ObservedRun, events: EarlierRun['events']): void => {

@@ -3,6 +3,7 @@ import { dirname, resolve } from 'node:path';
 import { CIRCLET_VERSION, UsageError } from '@circlet/common';
 import { tcpAddress } from '@circlet/protocol';
 import {
+  ignoredKeys,
   isHeadLayoutOpen,
   memoryPlans,
   missingWeights,
@@ -49,6 +50,10 @@ export interface LaunchFlags extends RecipeFlags, FaceFlags, AccessFlags, Timeou
   readonly hosts?: string;
   readonly rendezvousTimeout: number;
   readonly recipe?: string;
+  /** Further data sets to train on, each as `PATH` or `PATH,weight=N`. */
+  readonly moreData?: readonly string[];
+  /** Verification sets to score during training, each as `PATH`, `PATH,pairs=FILE` or `PATH,kind=KIND`. */
+  readonly validateOn?: readonly string[];
   /** The YAML of a recipe (training config) made by `train` or a program. It replaces `recipe` and has no flag. */
   readonly recipeText?: string;
   readonly workers?: number;
@@ -213,6 +218,12 @@ export async function coordinate(
   };
   const original = flags.batchSize === undefined ? written : parseWrittenRecipe(text, flags.plugin);
   const rateAdvice = flags.batchSize === undefined ? null : unscaledRateAdvice(original, recipe);
+  // The user answers for the keys of their flags and their own file, and not for those that Circlet wrote.
+  const ownFile = flags.recipe !== undefined && existsSync(flags.recipe);
+  for (const { key, needs } of ignoredKeys(recipe)) {
+    if (!ownFile && !Object.keys(overridesOf(flags)).some((set) => `${set}.`.startsWith(`${key}.`))) continue;
+    log('warn', `${flags.check === true ? 'warning: ' : ''}${key} has no effect, because it needs ${needs}.`);
+  }
   if (flags.check === true) {
     const usesGpus = device === 'gpu' || gpus.length > 0 || (device === 'auto' && numWorkers >= MIN_GPU_JOB_WORKERS);
     const idleGpus = usesGpus ? idleGpusWarning(original, recipe, numWorkers) : null;

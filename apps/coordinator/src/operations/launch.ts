@@ -8,13 +8,15 @@ import { wrapperWarning } from '../launchers/wrappers.ts';
 import { eventReporter, jsonReporter } from '../output/json-reporter.ts';
 import type { Reporter } from '../output/reporter.ts';
 import { textReporter } from '../output/text-reporter.ts';
+import { withDataSets } from '../settings/data-flags.ts';
 import { coordinate, type LaunchFlags } from './coordinate.ts';
 
 /**
  * Trains on this host, or as one of the processes (tasks) that a launcher such as Slurm started on several nodes. With
  * `serve` it waits for workers instead. `caller` is the program that uses the library. Returns the exit code.
  */
-export async function launch(flags: LaunchFlags, command: 'launch' | 'serve', caller?: Caller): Promise<number> {
+export async function launch(given: LaunchFlags, command: 'launch' | 'serve', caller?: Caller): Promise<number> {
+  const flags = withDataSets(given);
   using reporter = reporterOf(flags, caller);
   const run = (scheduled?: ScheduledJob): Promise<number> => coordinate(flags, command, reporter, caller, scheduled);
   if (command === 'serve' || flags.check === true) return await run();

@@ -119,6 +119,10 @@ function eventLine(event: string, fields: Readonly<Record<string, unknown>>, sty
 
 function evaluationLine(evaluation: ControlBodies['evaluation']): string {
   const { what, scores, numImages, numClasses, step, conventions, choice } = evaluation;
+  if (what === 'verification') {
+    const accuracies = scores.map(({ name, value, margin }) => `${formatScore(value, margin)} on ${name}`);
+    return `After step ${step}, the verification accuracy is ${accuracies.join(', ')}.`;
+  }
   const heldOut = hasTrainedClasses(conventions) ? 'classes, which are not held out' : 'held-out classes';
   const classes = what === 'validation' ? 'validation classes' : heldOut;
   const format = (metric: string): string => {

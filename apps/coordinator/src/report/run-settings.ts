@@ -19,7 +19,7 @@ export function listSettings(
   const gpus = start?.gpus ?? [];
   const settings: readonly (readonly [string, string | null])[] = [
     ['Recipe', recipe.name],
-    ['Data', data.source],
+    ['Data', data.source && [data, ...(data.more ?? [])].map(({ source }) => source).join(', ')],
     ['Training classes', report === null ? null : report.data.classes.toLocaleString('en')],
     ['Training images', report === null ? null : report.data.images.toLocaleString('en')],
     [

@@ -18,6 +18,7 @@ import {
 } from '@circlet/recipe';
 import { recipeDifference } from '@circlet/report';
 import { hubUrlOf, isHubUrl, isS3Url } from '@circlet/storage';
+import { absoluteSource } from './data-flags.ts';
 
 /** The flags that change a recipe, a run's YAML configuration. Its schema parses and checks their values. */
 export interface RecipeFlags extends LabelFlags {
@@ -112,9 +113,15 @@ export function overriddenRecipe(recipe: WrittenRecipe, flags: RecipeFlags, auto
 
 function withFlags(recipe: WrittenRecipe, flags: RecipeFlags): WrittenRecipe {
   const overridden = overrideWritten(recipe, overridesOf(flags));
-  const { data, model } = overridden;
+  const { data, model, validation } = overridden;
   const paths = {
     'data.source': data.source,
+    ...Object.fromEntries((data.more ?? []).map(({ source }, index) => [`data.more.${index}.source`, source])),
+    ...Object.fromEntries(
+      (validation.verification ?? []).flatMap((set, index) =>
+        (['source', 'pairs'] as const).map((key) => [`validation.verification.${index}.${key}`, set[key]] as const),
+      ),
+    ),
     'data.imageRoot': data.imageRoot,
     'model.initialWeights': model.initialWeights,
   };
@@ -174,7 +181,8 @@ export function shardsFor(recipe: Recipe, numWorkers: number, resumed: number | 
 }
 
 /** These keys and the data determine the order of the samples. The `unseen…` keys choose the held-out images. */
-const SAMPLE_ORDER_KEYS = /^(seed|batch\.global|data\.(sampler|unseenEvery|unseenBy|classSides))\b/;
+const SAMPLE_ORDER_KEYS =
+  /^(seed|batch\.global|data\.(sampler|weight|more\S*weight|unseenEvery|unseenBy|classSides))\b/;
 
 /** Lists the changes that give a run another sample order than the run that it resumes, each as `key old → new`. */
 export function changesOfOrder(resumed: Recipe, recipe: Recipe): string[] {
@@ -188,7 +196,7 @@ export function overridesOf(flags: RecipeFlags): Record<string, OverrideValue> {
   const { data, precision, epochs, steps, seed, validateEvery, threads, decoders } = flags;
   const { pretrained, onnxOutput, mean, std, optimizer, lr, weightDecay, imageSize, embeddingDim } = flags;
   const overrides: Record<string, OverrideValue> = {
-    ...(data === undefined ? {} : { 'data.source': data === 'emoji' || isS3Url(data) ? data : resolve(data) }),
+    ...(data === undefined ? {} : { 'data.source': absoluteSource(data) }),
     ...(pretrained === undefined
       ? {}
       : { 'model.initialWeights': hubUrlOf(pretrained) === null ? resolve(pretrained) : pretrained }),
@@ -265,14 +273,24 @@ export function assertHasInitialWeights({ model: { initialWeights } }: Recipe): 
   );
 }
 
-function assertHasData({ name, data }: Recipe, flag: string | undefined): void {
+function assertHasData({ name, data, validation }: Recipe, flag: string | undefined): void {
   if (data.source === null) {
     throw new UsageError(`recipe ${name} names no data. Pass a folder or file of images with --data=PATH.`);
   }
-  // `emoji` is the built-in data set. A range such as `{0..9}` stands for several files, which the worker checks.
-  const isPath = data.source !== 'emoji' && !isS3Url(data.source) && !/\{\d+\.\.\d+\}/.test(data.source);
-  if (isPath && !existsSync(data.source)) {
+  if (isMissing(data.source)) {
     const where = flag === undefined ? 'data.source' : '--data';
     throw new UsageError(`${where}: expected a folder or file of images, found nothing at ${flag ?? data.source}`);
   }
+  const missing = data.more?.find(({ source }) => isMissing(source));
+  if (missing !== undefined) {
+    throw new UsageError(`--data: expected a folder or file of images, found nothing at ${missing.source}`);
+  }
+  const absent = validation.verification?.flatMap(({ source, pairs }) => [source, pairs ?? source]).find(isMissing);
+  if (absent !== undefined)
+    throw new UsageError(`--validate-on: expected images or a list of pairs, found nothing at ${absent}`);
+}
+
+/** `emoji` is the built-in data set. A range such as `{0..9}` stands for several files, which the worker checks. */
+function isMissing(source: string): boolean {
+  return source !== 'emoji' && !isS3Url(source) && !/\{\d+\.\.\d+\}/.test(source) && !existsSync(source);
 }

@@ -1,4 +1,5 @@
 import { type ControlBodies, SCORE_NAMES, SIMILARITY_QUANTILES, STEP_PHASES } from '@circlet/protocol';
+import { MAX_VERIFICATION_SETS } from '@circlet/recipe';
 import { STRANGER_REASONS, type StrangerReason } from '@circlet/security';
 import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from 'prom-client';
 import { ERROR_CODES } from '../error-codes.ts';
@@ -101,6 +102,11 @@ export function coordinatorMetrics(): CoordinatorMetrics {
     'Latest value of each validation metric on held-out classes, from 0 to 1.',
     ['score'],
   );
+  const accuracies = gauge(
+    'circlet_verification_accuracy',
+    'Latest accuracy on each verification set that --validate-on names, from 0 to 1.',
+    ['set'],
+  );
   const stragglers = gauge(
     'circlet_straggler',
     'Slowdown of the straggling rank relative to the median rank. The series exists only while there is a straggler.',
@@ -158,6 +164,10 @@ export function coordinatorMetrics(): CoordinatorMetrics {
     refused: () => skippedBatches.inc(),
     checkpoint: (outcome) => checkpoints.inc({ outcome }),
     evaluation({ what, scores: values }) {
+      if (what === 'verification') {
+        accuracies.reset();
+        values.slice(0, MAX_VERIFICATION_SETS).forEach(({ name, value }) => accuracies.set({ set: name }, value));
+      }
       // The others are baselines, and not scores of the model in training.
       if (what !== 'unseen' && what !== 'validation') return;
       values.forEach(({ name, value }) => scores.set({ score: boundedLabel(SCORE_NAMES, name) }, value));

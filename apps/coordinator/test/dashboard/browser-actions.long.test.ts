@@ -33,6 +33,16 @@ describe.skipIf(chromium === null)('the dashboard in a browser', () => {
       expect(await text(page, '#figure-images-per-second')).toBe(await text(page, '[data-curve=speed] .now'));
       expect(await text(page, '.along')).toContain(`generation ${metric('circlet_generation')}`);
     }
+    const scores = [{ name: 'lfw', value: 0.987, margin: 0 }];
+    run.says('w0', 'evaluation', {
+      step: 202,
+      what: 'verification',
+      scores,
+      conventions: [],
+      numImages: 12,
+      numClasses: 0,
+    });
+    await until(page, '#curves', /Accuracy on lfw\s*0\.987/i);
     await until(page, '#timeline', /all workers on one clock/);
     await until(page, '#gallery', /nearest neighbour is right for 1 of these 2/);
     await until(page, '#events', /checkpoint.*step 186\b/i);

@@ -2,7 +2,15 @@ import type { RunFolder } from '@circlet/checkpoint';
 import type { Group } from '@circlet/collective';
 import { countTrainedClasses, DataError, type DatasetSplit } from '@circlet/data';
 import { EvaluationError, type RetrievalScores } from '@circlet/evaluation';
-import { BLOCK, type Embedded, embedItems, pixelKeeper, scoreUnseen, withoutCopies } from '@circlet/inference';
+import {
+  BLOCK,
+  type Embedded,
+  type EmbeddingOptions,
+  embedItems,
+  pixelKeeper,
+  scoreUnseen,
+  withoutCopies,
+} from '@circlet/inference';
 import { type ControlBodies, COPIES, SAMPLE, SCORE_NAMES, TRAINED_CLASSES } from '@circlet/protocol';
 import type { Recipe } from '@circlet/recipe';
 import type { Trainer } from '@circlet/training';
@@ -80,27 +88,30 @@ export async function featuresOf(
   const { group, memory } = context;
   const known = memory.features.get(backbone) ?? {};
   if ((await broadcastScalar(group, 'features', Number(images.name in known))) === 0) {
-    known[images.name] = await embedOnAllRanks(context, images, embedder);
+    const embed: Trainer['features'] = (input, count) => embedder.features(input, count);
+    known[images.name] = await embedOnAllRanks(context, images.items, (items, options) =>
+      embedItems({ embed }, (wanted) => images.load(wanted), items, context.recipe.model.embeddingDimension, options),
+    );
     if (group.rank === 0) memory.features.set(backbone, known);
   }
   return group.rank === 0 ? (known[images.name] ?? null) : null;
 }
 
-async function embedOnAllRanks(
+/** Divides images among the ranks, and gathers their embeddings. It returns null if a rank could not embed its share. */
+export async function embedOnAllRanks(
   context: EvaluationContext,
-  images: HeldOut,
-  embedder: Trainer,
+  items: Int32Array,
+  embed: (items: Int32Array, options: EmbeddingOptions) => Promise<Embedded>,
 ): Promise<Embedded | null> {
   const { trainer, recipe, group, link, signal, onShare } = context;
   link.setPhase(trainer.step, 'evaluation');
   const dimension = recipe.model.embeddingDimension;
   // In a deterministic run the ranks divide whole batches, so that no batch depends on the world size.
   const unit = recipe.deterministic ? BLOCK : 1;
-  const numUnits = Math.ceil(images.items.length / unit);
+  const numUnits = Math.ceil(items.length / unit);
   const bound = (rank: number): number => unit * Math.floor((rank * numUnits) / group.size);
-  const localItems = images.items.subarray(bound(group.rank), bound(group.rank + 1));
-  const embed: Trainer['features'] = (input, count) => embedder.features(input, count);
-  const embedding = embedItems({ embed }, (wanted) => images.load(wanted), localItems, dimension, { signal, onShare });
+  const localItems = items.subarray(bound(group.rank), bound(group.rank + 1));
+  const embedding = embed(localItems, { signal, onShare });
   const local = await embedding.catch(skipEvaluation((error) => warnOfSkip(context, error.message)));
   const options = { name: 'evaluation', signal };
   const ones = Array.from({ length: group.size }, () => 1);

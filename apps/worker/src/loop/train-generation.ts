@@ -25,6 +25,7 @@ import { stepPhases } from './phases.ts';
 import { saveTrainingRecord } from './save-record.ts';
 import { train } from './train.ts';
 import { periodicValidation } from './validation.ts';
+import { withVerification } from './verification.ts';
 
 const COMPUTING_FEATURES = 'computing features';
 
@@ -139,6 +140,16 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
       isStopped: () => link.stopRequested,
     });
   }
+  const onHeldOut = periodicValidation({
+    settings: recipe.validation,
+    stepsPerEpoch: data.sampler.stepsPerEpoch,
+    group,
+    progress,
+    step: () => trainer.step,
+    startingScore: memory.firstModelScore,
+    promisingScore: memory.promisingScore,
+    evaluate: async () => reporting.onValidated(trainer.step, await validate()),
+  });
   const ending = await train({
     trainer,
     data,
@@ -174,16 +185,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
     // Each step all-reduces these flags, so that all ranks act on any rank's `wishes` after the same step.
     nextCommitFlags: () => stepBallot(group.size, trainer, options.wishes),
     replicas,
-    validation: periodicValidation({
-      settings: recipe.validation,
-      stepsPerEpoch: data.sampler.stepsPerEpoch,
-      group,
-      progress,
-      step: () => trainer.step,
-      startingScore: memory.firstModelScore,
-      promisingScore: memory.promisingScore,
-      evaluate: async () => reporting.onValidated(trainer.step, await validate()),
-    }),
+    validation: withVerification(onHeldOut, worker.verificationSets, evaluation),
     checkpoints,
   });
   // `drained` means that the ranks stopped after a step, to form the next generation.

@@ -36,7 +36,7 @@ export interface ValidationDependencies {
 export function periodicValidation(dependencies: ValidationDependencies): Validation {
   const { settings, stepsPerEpoch, group, progress, step, evaluate, startingScore = -Infinity } = dependencies;
   const { promisingScore = Infinity } = dependencies;
-  const interval = settings.everySteps > 0 ? settings.everySteps : Math.round(settings.everyEpochs * stepsPerEpoch);
+  const interval = validationInterval(settings, stepsPerEpoch);
   return {
     isDue: (at) => isMultiple(at, interval),
     async run() {
@@ -55,6 +55,11 @@ export function periodicValidation(dependencies: ValidationDependencies): Valida
       return settings.earlyStop !== null && progress.validationsSinceBest >= settings.earlyStop.patience;
     },
   };
+}
+
+/** Returns the number of steps between two validations, or 0 if there are none during training. */
+export function validationInterval({ everySteps, everyEpochs }: Recipe['validation'], stepsPerEpoch: number): number {
+  return everySteps > 0 ? everySteps : Math.round(everyEpochs * stepsPerEpoch);
 }
 
 /** Returns the metric that ranks checkpoints. */

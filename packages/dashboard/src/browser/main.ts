@@ -52,7 +52,7 @@ const panel = (parts: readonly Part[], show: (of: typeof page) => void): Panel =
 const panels: readonly Panel[] = [
   panel(['run', 'status', 'workers', 'steps', 'scores', 'rawPixels'], headline()),
   panel(['run', 'status'], buttons.show),
-  panel(['steps', 'scores', 'markers', 'rawPixels', 'run'], plots.show),
+  panel(['steps', 'scores', 'verifications', 'markers', 'rawPixels', 'run'], plots.show),
   panel(['workers'], workers(buttons.drain)),
   panel(['densities', 'boundary'], pairs.show),
   panel(['edges', 'workers'], ring()),

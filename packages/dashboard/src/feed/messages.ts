@@ -22,6 +22,12 @@ export type StepRow = Row<typeof STEP_COLUMNS>;
 export const SCORE_COLUMNS = { step: 'last', recallAt1: 'last', recallAt8: 'last', mapAtR: 'last' } as const;
 export type ScoreRow = Row<typeof SCORE_COLUMNS>;
 
+/** The accuracy on each verification set, such as LFW, after a number of steps. */
+export interface VerificationRow {
+  readonly step: number;
+  readonly accuracies: readonly { readonly name: string; readonly value: number }[];
+}
+
 /** A curve keeps about as many rows as it has pixels on the page. Thinning halves that number. */
 export const MAX_STEP_ROWS = 256;
 export const MAX_SCORE_ROWS = 512;
@@ -187,6 +193,7 @@ export interface LiveState {
   readonly edges: readonly EdgeFacts[];
   readonly markers: readonly Marker[];
   readonly scores: SeriesData<typeof SCORE_COLUMNS>;
+  readonly verifications: readonly VerificationRow[];
   /** The baseline Recall@1 of comparing images by their pixels, or null if it was not measured. */
   readonly rawPixels: number | null;
   readonly timeline: StepTimelineFacts | null;

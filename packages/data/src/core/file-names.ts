@@ -2,11 +2,14 @@ import { isUtf8 } from 'node:buffer';
 import { decodeUtf8OrWindows } from '@circlet/common';
 import type { ReaderVersion } from './reader-version.ts';
 
+const WITH_HEIC = /\.(?:a?png|p?jpe?g|jpe|jf?if|pjp|mpo|pgm|ppm|pnm|webp|gif|tiff?|bmp|dib|avif|hei[cf]|hif)$/i;
+
 /** These extensions count as images in each version of the file-reading rules. The contents decide the real format. */
 const IMAGE_EXTENSIONS: Readonly<Record<ReaderVersion, RegExp>> = {
   1: /\.(?:png|jpe?g|pgm|ppm|pnm)$/i,
   2: /\.(?:a?png|p?jpe?g|jpe|jf?if|pjp|mpo|pgm|ppm|pnm|webp|gif|tiff?|bmp|dib|avif)$/i,
-  3: /\.(?:a?png|p?jpe?g|jpe|jf?if|pjp|mpo|pgm|ppm|pnm|webp|gif|tiff?|bmp|dib|avif|hei[cf]|hif)$/i,
+  3: WITH_HEIC,
+  4: WITH_HEIC,
 };
 
 /** Image formats that some or all versions do not read. They are reported apart from files that are not images at all. */

@@ -4,7 +4,7 @@ import { OneImagePerClassError, TooFewClassesError } from '../errors.ts';
 import { arange, keyedRandom, randomUse, shuffle } from '../random.ts';
 import { acrossSources, sourcesOf } from './across-sources.ts';
 import { classOrder, maxSteps, proportionalOrder, type Visits } from './class-order.ts';
-import { checkBatch, type PkPlan, type PlannedSampler, plannedSampler, memoizeEpochs } from './plan.ts';
+import { checkBatch, type PkPlan, type PlannedSampler, plannedSampler, memoizeEpochs, weightOfClass } from './plan.ts';
 
 /**
  * Creates a sampler with P classes of K images each in every global batch (Hermans et al., 2017), so that pair-level
@@ -16,6 +16,7 @@ import { checkBatch, type PkPlan, type PlannedSampler, plannedSampler, memoizeEp
  * drops n mod K images. If n < K, each image appears ⌊K/n⌋ or ⌈K/n⌉ times in a visit.
  * - With `acrossSources`, a visit's images come from as many cameras as possible, so that re-identification embeddings
  * do not learn to tell cameras apart.
+ * - `weights` multiply a class's visits, but it appears at most once in a batch.
  * - Classes with one image have no positive pair. They are left out and counted in `notes`.
  *
  * @throws DataOptionsError, BatchNotDivisibleError, OneImagePerClassError, TooFewClassesError
@@ -34,9 +35,12 @@ export function pkSampler(dataset: Pick<Dataset, 'name' | 'classes' | 'items'>, 
     throw new TooFewClassesError(`sampler: P×K batches of ${dataset.name}`, classesPerBatch, usable.length);
   }
   const sources = plan.acrossSources === true ? sourcesOf(dataset) : null;
+  // Without `everyImage`, every class counts as one of the mean size.
+  const sizeOf = (c: number): number =>
+    plan.everyImage === true ? itemsOfClass(byClass, c).length : numImages / usable.length;
   const numVisits =
-    plan.everyImage === true
-      ? usable.map((c) => visitsPerRound(itemsOfClass(byClass, c).length, imagesPerClass))
+    plan.everyImage === true || plan.weights !== undefined
+      ? usable.map((c) => weightOfClass(plan, c) * visitsPerRound(sizeOf(c), imagesPerClass))
       : null;
   const stepsPerEpoch = numVisits === null ? defaultSteps : maxSteps(numVisits, classesPerBatch);
   const orderOf = memoizeEpochs((epoch): Visits => {
@@ -69,7 +73,7 @@ export function pkSampler(dataset: Pick<Dataset, 'name' | 'classes' | 'items'>, 
   const leftOut = dataset.classes.length - usable.length;
   const note =
     `P×K: an epoch has ${stepsPerEpoch} steps of ${classesPerBatch} classes × ${imagesPerClass} images${sources === null ? '' : ' of different sources'}` +
-    (numVisits === null ? '' : '; classes are sampled in proportion to their size') +
+    (plan.everyImage === true ? '; classes are sampled in proportion to their size' : '') +
     (leftOut > 0 ? `; ${leftOut} classes with fewer than 2 images are left out` : '');
   return plannedSampler({ kind: 'pk', ...plan, stepsPerEpoch }, globalBatch, stepsPerEpoch, [note], globalBatchOf);
 }

@@ -1,6 +1,7 @@
-import type { Sampler } from '../contract.ts';
+import type { Dataset, Sampler } from '../contract.ts';
 import { BatchNotDivisibleError, OutsidePlanError } from '../errors.ts';
 import { checkOptions } from '../options.ts';
+import { arange } from '../random.ts';
 
 /** This is a sampler together with the sizes of its batches and epochs. */
 export interface PlannedSampler extends Sampler {
@@ -21,7 +22,12 @@ export type SamplerPlan =
   | ({ readonly kind: 'class-balanced' } & ShuffledPlan)
   | ({ readonly kind: 'pk' } & PkPlan);
 
-export interface ShuffledPlan {
+interface WeightedPlan {
+  /** Consecutive ranges of classes, and the whole number of times that an epoch visits each range. Default: once. */
+  readonly weights?: readonly { readonly numClasses: number; readonly weight: number }[];
+}
+
+export interface ShuffledPlan extends WeightedPlan {
   readonly seed: number;
   /** The number of images in each step, over all micro-batches. */
   readonly globalBatch: number;
@@ -29,7 +35,7 @@ export interface ShuffledPlan {
   readonly shardSize: number;
 }
 
-export interface PkPlan {
+export interface PkPlan extends WeightedPlan {
   readonly seed: number;
   /** P, the number of distinct classes in a global batch. */
   readonly classesPerBatch: number;
@@ -85,6 +91,27 @@ export function checkBatch(sizes: Record<string, number>, seed: number, globalBa
   for (const [name, value] of Object.entries(sizes)) check.integer(name, value, 1);
   check.throwIfInvalid();
   if (globalBatch % shardSize !== 0) throw new BatchNotDivisibleError(globalBatch, shardSize);
+}
+
+/** Returns the weight of a class. */
+export function weightOfClass({ weights = [] }: WeightedPlan, classIndex: number): number {
+  let end = 0;
+  return weights.find(({ numClasses }) => classIndex < (end += numClasses))?.weight ?? 1;
+}
+
+/** Returns the item indices of an epoch in order, in which each is repeated as often as its class's weight says. */
+export function weightedItems({ items }: Pick<Dataset, 'items'>, plan: WeightedPlan): Int32Array {
+  if (plan.weights === undefined) return arange(items.length);
+  const counts = Int32Array.from(items, ({ classIndex }) => weightOfClass(plan, classIndex));
+  const repeated = new Int32Array(counts.reduce((sum, count) => sum + count, 0));
+  let end = 0;
+  counts.forEach((count, item) => repeated.fill(item, end, (end += count)));
+  return repeated;
+}
+
+/** Returns the length of {@link weightedItems}. */
+export function countWeightedItems(dataset: Pick<Dataset, 'items'>, plan: WeightedPlan): number {
+  return plan.weights === undefined ? dataset.items.length : weightedItems(dataset, plan).length;
 }
 
 /** Memoizes the last two epochs, because prefetching reaches into the next epoch before the current one ends. */

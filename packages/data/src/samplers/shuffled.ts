@@ -1,7 +1,15 @@
 import type { Dataset } from '../contract.ts';
 import { TooFewImagesError } from '../errors.ts';
-import { arange, keyedRandom, randomUse, shuffle } from '../random.ts';
-import { checkBatch, type PlannedSampler, plannedSampler, memoizeEpochs, type ShuffledPlan } from './plan.ts';
+import { keyedRandom, randomUse, shuffle } from '../random.ts';
+import {
+  checkBatch,
+  countWeightedItems,
+  type PlannedSampler,
+  plannedSampler,
+  memoizeEpochs,
+  type ShuffledPlan,
+  weightedItems,
+} from './plan.ts';
 
 /**
  * Creates a sampler that shuffles all images in each epoch, with a permutation that depends on the seed and the epoch.
@@ -14,10 +22,12 @@ import { checkBatch, type PlannedSampler, plannedSampler, memoizeEpochs, type Sh
 export function shuffledSampler(dataset: Pick<Dataset, 'name' | 'items'>, plan: ShuffledPlan): PlannedSampler {
   const { seed, globalBatch, shardSize } = plan;
   checkBatch({ globalBatch, shardSize }, seed, globalBatch, shardSize);
-  const numItems = dataset.items.length;
+  const numItems = countWeightedItems(dataset, plan);
   const stepsPerEpoch = Math.floor(numItems / globalBatch);
   if (stepsPerEpoch === 0) throw new TooFewImagesError(dataset.name, globalBatch, numItems);
-  const orderOf = memoizeEpochs((epoch) => shuffle(arange(numItems), keyedRandom(seed, randomUse.epochOrder, epoch)));
+  const orderOf = memoizeEpochs((epoch) =>
+    shuffle(weightedItems(dataset, plan), keyedRandom(seed, randomUse.epochOrder, epoch)),
+  );
   const numDropped = numItems - stepsPerEpoch * globalBatch;
   const notes = [
     `shuffled: an epoch has ${stepsPerEpoch} steps of ${globalBatch} images; each epoch drops a different ${numDropped} of the ${numItems} images`,

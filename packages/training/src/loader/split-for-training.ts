@@ -1,4 +1,5 @@
 import {
+  concatenate,
   createSampler,
   type DatasetSplit,
   type ImageDataset,
@@ -19,14 +20,35 @@ export interface TrainingSplit extends CheckedData {
  * Splits a data set into training, validation and test (`unseen`) images, and creates the sampler, whose batches have
  * `numShards` micro-batches. `data.quarterTurns` adds each class's rotations by 90°, 180° and 270° as new classes.
  *
+ * @param more - The training images of the data sets in `data.more`.
  * @throws DataError, TrainingDataError
  */
-export function splitForTraining(dataset: ImageDataset, recipe: Recipe, numShards: number): TrainingSplit {
-  const { validation, ...unrotated } = withValidation(splitDataset(dataset, recipe.data), recipe);
-  const split = recipe.data.quarterTurns ? { ...unrotated, train: withQuarterTurns(unrotated.train) } : unrotated;
+export function splitForTraining(
+  dataset: ImageDataset,
+  recipe: Recipe,
+  numShards: number,
+  more: readonly ImageDataset[] = [],
+): TrainingSplit {
+  const { validation, ...own } = withValidation(splitDataset(dataset, recipe.data), recipe);
+  const turned = (images: ImageDataset): ImageDataset => (recipe.data.quarterTurns ? withQuarterTurns(images) : images);
+  const [first, others] = [turned(own.train), more.map(turned)];
+  const given = [recipe.data, ...(recipe.data.more ?? [])];
+  const sets = [first, ...others].map((images, index) => ({ images, weight: given[index]?.weight ?? 1 }));
+  const train = concatenate(first, others);
+  const notes = sets.map(
+    ({ images: { name, items, classes }, weight }, index) =>
+      `data set ${index + 1} is ${name}, which trains ${items.length} images of ${classes.length} classes with the weight ${weight}`,
+  );
+  const split =
+    more.length === 0 ? { ...own, train } : { ...own, train: { ...train, notes: [...train.notes, ...notes] } };
+  const weights = sets.map(({ images, weight }) => ({ numClasses: images.classes.length, weight }));
   const { global } = recipe.batch;
   const { sampler: kind } = recipe.data;
-  const shared = { seed: recipe.seed, shardSize: global / numShards };
+  const shared = {
+    seed: recipe.seed,
+    shardSize: global / numShards,
+    ...(sets.some(({ weight }) => weight > 1) && { weights }),
+  };
   const checked = checkTrainingData(recipe, split, () =>
     createSampler(
       split.train,
@@ -43,7 +65,47 @@ export function splitForTraining(dataset: ImageDataset, recipe: Recipe, numShard
           },
     ),
   );
-  return { ...checked, validation };
+  const warnings = [
+    ...checked.warnings,
+    ...sharedNameWarnings([dataset, ...more]),
+    ...((validation ?? own.unseen) === null ? unusedValidationWarnings(recipe) : []),
+  ];
+  return { ...checked, validation, warnings };
+}
+
+/** Names the keys that have no effect in a run without held-out images. */
+function unusedValidationWarnings({ validation }: Recipe): string[] {
+  const hasSets = (validation.verification ?? []).length > 0;
+  const isSet = {
+    'everySteps (--validate-every)': !hasSets && validation.everySteps > 0,
+    everyEpochs: !hasSets && validation.everyEpochs > 0,
+    earlyStop: validation.earlyStop !== null,
+    metric: validation.metric !== undefined,
+    keepPretrained: validation.keepPretrained === true,
+    'maxImages.test': validation.maxImages?.test !== undefined,
+  };
+  const keys = Object.entries(isSet).flatMap(([key, value]) => (value ? [`validation.${key}`] : []));
+  if (keys.length === 0) return [];
+  const orSets = hasSets ? '' : ', or name a verification set with --validate-on';
+  return [
+    `${keys.join(' and ')} ${keys.length === 1 ? 'has' : 'have'} no effect, because no class is held out. Hold some out with --set=data.unseenEvery=10${orSets}`,
+  ];
+}
+
+/** Warns if several data sets have classes of the same name. Numbers do not count, since every set has its own. */
+function sharedNameWarnings(datasets: readonly ImageDataset[]): string[] {
+  if (datasets.length === 1) return [];
+  const seen = new Set<string>();
+  const shared = new Set<string>();
+  for (const { classes } of datasets) {
+    for (const name of classes) if (/\p{L}[^/]*$/u.test(name)) (seen.has(name) ? shared : seen).add(name);
+  }
+  const [example] = shared;
+  if (example === undefined) return [];
+  return [
+    `${shared.size} class names, such as ${example}, occur in several data sets, and count as different classes. ` +
+      'If they mean the same, merge the sets: training would push such classes apart, and none of them is really held out',
+  ];
 }
 
 /** Holds out every n-th training class or image for validation. @throws TrainingDataError if those classes cannot be evaluated */

@@ -1,5 +1,6 @@
 import { DOUBTFUL_FACES_FILE, type JsonValue } from '@circlet/checkpoint';
 import {
+  concatenate,
   contentDigest,
   DataChangedError,
   type DatasetSplit,
@@ -12,11 +13,13 @@ import {
   type PlannedSampler,
   resumeSampler,
   type SamplerState,
+  subset,
   unusedLevelWarnings,
 } from '@circlet/data';
 import { gatherImages, type Images } from '@circlet/data/copies';
 import type { DoubtfulPhoto, FaceDataset } from '@circlet/data/faces';
 import { cachesFeatures, type Recipe, totalSteps } from '@circlet/recipe';
+import { TrainingDataError } from '../errors.ts';
 import { type RunRecord, runRecord } from '../record/run-record.ts';
 import type { FeatureExtractor } from '../trainer.ts';
 import { featureCaches, type FillOptions } from './feature-caches.ts';
@@ -78,6 +81,20 @@ async function contentOf(dataset: ImageDataset, onShare: (share: number) => void
   return await contentDigest(dataset, { items, onProgress: (numDone) => onShare(numDone / length) });
 }
 
+/** Returns all images of a data set, or only its training split if it has predefined ones. */
+function trainingPart(dataset: ImageDataset): ImageDataset {
+  if (dataset.items.at(0)?.part === undefined) return dataset;
+  const trained = new Set<number>();
+  dataset.items.forEach(({ part, classIndex }) => part === 'train' && trained.add(classIndex));
+  const classIndices = [...trained].sort((a, b) => a - b);
+  if (classIndices.length === 0) {
+    const text = `${dataset.name} has no training split. Add images to that split, or leave this data set out`;
+    throw new TrainingDataError([{ code: 'CIRCLET_DATA_TOO_FEW_IMAGES', text }], []);
+  }
+  const note = `split: only the training split of ${dataset.name} is used`;
+  return subset(dataset, classIndices, `${dataset.name} (train)`, note, ({ part }) => part === 'train');
+}
+
 function faceWarnings(dataset: ImageDataset, { data }: Recipe, found: FaceDataset | undefined): readonly string[] {
   if (found !== undefined)
     return [...found.warnings, ...(found.doubtful.length > 0 ? [`${DOUBTFUL_FACES_FILE} lists these photos`] : [])];
@@ -105,17 +122,26 @@ export async function openTrainingData(
   runFolder?: string,
   findFaces?: (photos: ImageDataset) => Promise<FaceDataset>,
 ): Promise<TrainingData> {
-  const opened = await openDataset(source, {
-    ...datasetOptionsOf(recipe.data),
-    onProgress: (numDone, numAll) => onShare(numDone / numAll),
-  });
+  const open = (path: string): Promise<ImageDataset> =>
+    openDataset(path, { ...datasetOptionsOf(recipe.data), onProgress: (numDone, numAll) => onShare(numDone / numAll) });
+  const opened = await open(source);
+  const openedMore: ImageDataset[] = [];
+  for (const other of recipe.data.more ?? []) openedMore.push(await open(other.source));
   // Data that cannot be split is refused before its faces are sought, which may take hours.
-  if (findFaces !== undefined) splitForTraining(opened, recipe, numShards);
+  if (findFaces !== undefined) splitForTraining(opened, recipe, numShards, openedMore.map(trainingPart));
   const faces = await findFaces?.(opened);
   const dataset = faces?.dataset ?? opened;
-  const { sampler, split, validation, warnings } = splitForTraining(dataset, recipe, numShards);
-  const content = await contentOf(dataset, onShare);
-  const lineage = await runRecord(dataset, split, { source, recipe, runFolder });
+  const more: ImageDataset[] = [];
+  const facesOfMore: FaceDataset[] = [];
+  for (const photos of openedMore.map(trainingPart)) {
+    const found = await findFaces?.(photos);
+    more.push(found?.dataset ?? photos);
+    if (found !== undefined) facesOfMore.push(found);
+  }
+  const { sampler, split, validation, warnings } = splitForTraining(dataset, recipe, numShards, more);
+  let content = await contentOf(dataset, onShare);
+  for (const other of more) content = `${content ?? ''}+${(await contentOf(other, onShare)) ?? ''}`;
+  const lineage = await runRecord(dataset, split, { source, recipe, runFolder, more });
   const { augmentation, maxBroken, resize } = recipe.data;
   const shape = shapeOf(recipe);
   const extraShards = Math.ceil(((decoders - 1) * IMAGES_PER_DECODER) / sampler.shardSize);
@@ -164,10 +190,11 @@ export async function openTrainingData(
       ...warnings,
       ...lineage.warnings,
       ...faceWarnings(dataset, recipe, faces),
+      ...facesOfMore.flatMap((found) => found.warnings),
     ],
-    doubtfulFaces: faces?.doubtful,
+    doubtfulFaces: faces && [faces, ...facesOfMore].flatMap(({ doubtful }) => doubtful),
     trainingRecord: lineage.trainingRecord,
-    fingerprint: dataset.fingerprint,
+    fingerprint: concatenate(dataset, more).fingerprint,
     content,
     sampler,
     shape,
@@ -205,7 +232,7 @@ export async function openTrainingData(
     async [Symbol.asyncDispose]() {
       await loader[Symbol.asyncDispose]();
       await evaluated[Symbol.asyncDispose]();
-      await dataset[Symbol.asyncDispose]();
+      for (const each of [dataset, ...openedMore]) await each[Symbol.asyncDispose]();
     },
   };
 }

@@ -15,7 +15,10 @@ export interface RunRecord {
   readonly trainingRecord: () => Promise<TrainingRecord>;
 }
 
-/** @param runFolder - A resumed run finds its ancestors there, if the initial weights are gone. */
+/**
+ * @param runFolder - A resumed run finds its ancestors there, if the initial weights are gone.
+ * @param more - The training images of further data sets, each of which is recorded like a run of its own.
+ */
 export async function runRecord(
   dataset: ImageDataset,
   split: DatasetSplit,
@@ -23,13 +26,20 @@ export async function runRecord(
     source,
     recipe,
     runFolder,
-  }: { readonly source: string; readonly recipe: Recipe; readonly runFolder?: string | undefined },
+    more = [],
+  }: {
+    readonly source: string;
+    readonly recipe: Recipe;
+    readonly runFolder?: string | undefined;
+    readonly more?: readonly ImageDataset[];
+  },
 ): Promise<RunRecord> {
   const { unseen } = split;
   const { initialWeights } = recipe.model;
   const resumed = initialWeights === null || runFolder === undefined ? null : recordInFolder(runFolder);
   const ancestors =
-    (await trainingRecordOf(initialWeights, source)) ?? (resumed && { ...resumed, runs: resumed.runs.slice(1) });
+    (await trainingRecordOf(initialWeights, source)) ??
+    (resumed && { ...resumed, runs: resumed.runs.slice(1 + more.length) });
   const trainedBefore = new Set<string>();
   const warnings: string[] = [];
   if (ancestors !== null && unseen !== null) {
@@ -49,8 +59,9 @@ export async function runRecord(
   }
   let record: Promise<TrainingRecord> | undefined;
   const makeRecord = async (): Promise<TrainingRecord> => {
-    const own = await recordTraining(splitDataset(dataset, recipe.data));
-    return ancestors === null ? own : mergeRecords([own, ancestors]);
+    const records = [await recordTraining(splitDataset(dataset, recipe.data))];
+    for (const train of more) records.push(await recordTraining({ train, unseen: null }));
+    return mergeRecords(ancestors === null ? records : [...records, ancestors]);
   };
   const hasUnknownAncestor = ancestors?.isComplete === false;
   return {

@@ -32,13 +32,17 @@ function market(queryCamera: number, firstQuery = 3): string[] {
   ]);
 }
 
-async function check(files: readonly string[], overrides: Record<string, OverrideValue> = {}) {
+function folderOf(files: readonly string[]): string {
   const folder = mkdtempSync(join(root, 'set-'));
   for (const file of files) {
     mkdirSync(dirname(join(folder, file)), { recursive: true });
     writeFileSync(join(folder, file), file);
   }
-  await using data = await openTrainingData(applyOverrides(recipe, overrides), folder, 1);
+  return folder;
+}
+
+async function check(files: readonly string[], overrides: Record<string, OverrideValue> = {}) {
+  await using data = await openTrainingData(applyOverrides(recipe, overrides), folderOf(files), 1);
   return { warnings: data.warnings, isEvaluated: data.split.unseen !== null };
 }
 
@@ -88,4 +92,32 @@ describe('before the first step', () => {
     const { warnings } = await check(classesOf(...Array<number>(100).fill(2)), { 'data.sampler': 'shuffled' });
     expect(warnings).toEqual([naming('positive', 'data.sampler')]);
   });
+});
+
+it('warns of an interval of validation if there is nothing to validate on', async () => {
+  const overrides = { 'data.unseenEvery': 0, 'validation.everySteps': 5 };
+  expect((await check(classesOf(2, 2), overrides)).warnings).toEqual([naming('--validate-every', '--validate-on')]);
+  const verified = { ...overrides, 'validation.verification': [{ source: 'lfw.bin' }] };
+  expect((await check(classesOf(2, 2), verified)).warnings).toEqual([]);
+});
+
+it('trains further data sets with their own classes, and holds out classes of the first only', async () => {
+  const [first, second, third] = [classesOf(2, 2, 2, 2), classesOf(3, 3), market(2)].map(folderOf) as [
+    string,
+    string,
+    string,
+  ];
+  const more = [{ source: second, weight: 2 }, { source: third }];
+  await using data = await openTrainingData(
+    applyOverrides(recipe, { 'data.more': more, 'data.sampler': 'shuffled' }),
+    first,
+    1,
+  );
+  const { train, unseen } = data.split;
+  expect(train.classes).toEqual(['id100', 'id102', '2:id100', '2:id101', '3:train/0001', '3:train/0002']);
+  expect(unseen?.classes).toEqual(['id101', 'id103']);
+  expect(train.items.map(({ classIndex }) => classIndex)).toEqual([0, 0, 1, 1, 2, 2, 2, 3, 3, 3, 4, 4, 5, 5]);
+  expect(train.locate(7).path).toBe(join(second, 'id101/0.png'));
+  expect(data.sampler.numPositions).toBe(4 + 2 * 6 + 4);
+  expect(data.warnings).toEqual([naming(2, 'id100', 'several data sets')]);
 });

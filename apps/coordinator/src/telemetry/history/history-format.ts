@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { type Columns, SCORE_COLUMNS, type SeriesData, shortColumns } from '@circlet/dashboard';
+import { type Columns, SCORE_COLUMNS, type SeriesData, shortColumns, type VerificationRow } from '@circlet/dashboard';
 import * as z from 'zod';
 import { parseJson } from '../../run-folder/json-file.ts';
 import { HISTORY_COLUMNS } from './columns.ts';
@@ -12,6 +12,8 @@ import { MAX_HISTORY_ROWS } from './limits.ts';
 export interface RunHistory {
   readonly steps: SeriesData<typeof HISTORY_COLUMNS>;
   readonly validations: SeriesData<typeof SCORE_COLUMNS>;
+  /** This is absent if the run has scored no verification set. */
+  readonly verifications?: readonly VerificationRow[] | undefined;
   readonly work: HistoryWork;
 }
 
@@ -38,9 +40,10 @@ export const NO_WORK: HistoryWork = {
  * Serializes the history as JSON, with null for non-finite values. It yields to the event loop after each column,
  * because doing all at once would keep workers waiting for tens of milliseconds.
  */
-export async function formatHistory({ steps, validations, work }: RunHistory): Promise<string> {
+export async function formatHistory({ steps, validations, verifications = [], work }: RunHistory): Promise<string> {
   const series = [await formatSeries(steps), await formatSeries(validations)];
-  return `{"format":1,"steps":${series[0]},"validations":${series[1]},"work":${JSON.stringify(work)}}\n`;
+  const verified = verifications.length === 0 ? '' : `,"verifications":${JSON.stringify(verifications)}`;
+  return `{"format":1,"steps":${series[0]},"validations":${series[1]}${verified},"work":${JSON.stringify(work)}}\n`;
 }
 
 async function formatSeries<C extends Columns>(series: SeriesData<C>): Promise<string> {
@@ -79,6 +82,10 @@ const schema = z.object({
   format: z.literal(1),
   steps: seriesOf(HISTORY_COLUMNS),
   validations: seriesOf(SCORE_COLUMNS),
+  verifications: z
+    .array(z.object({ step: amount, accuracies: z.array(z.object({ name: z.string(), value: numberOrNaN })) }))
+    .max(MAX_HISTORY_ROWS)
+    .optional(),
   work: z.object({
     images: amount,
     workerSeconds: amount,

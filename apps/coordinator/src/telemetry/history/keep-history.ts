@@ -9,6 +9,7 @@ import type { WorkerTotals } from '../worker-totals.ts';
 import { HISTORY_COLUMNS, historyRow } from './columns.ts';
 import { formatHistory, NO_WORK, parseHistory, type RunHistory } from './history-format.ts';
 import { MAX_HISTORY_BYTES, MAX_HISTORY_ROWS } from './limits.ts';
+import { withVerificationRow } from './verification-rows.ts';
 
 /** Records a run's training curves in history.json for its report. They are thinned to a bounded size. */
 export interface HistoryKeeper {
@@ -17,7 +18,7 @@ export interface HistoryKeeper {
   /** Takes a change of the set of workers. When a new process group begins to train, its world size is recorded. */
   changed(before: MembershipState, after: MembershipState): void;
   /** A copy of the current curves. */
-  readonly curves: Pick<RunHistory, 'steps' | 'validations'>;
+  readonly curves: Pick<RunHistory, 'steps' | 'validations' | 'verifications'>;
   /** Saves the history now. It never rejects, because a full disk must not stop training. */
   save(): Promise<void>;
 }
@@ -42,6 +43,7 @@ export function keepHistory(options: HistoryOptions): HistoryKeeper {
   const before = membership === null && !isReopened ? null : earlierHistory(folder, warn);
   const steps = thinnedSeries(HISTORY_COLUMNS, MAX_HISTORY_ROWS, before?.steps);
   const validations = thinnedSeries(SCORE_COLUMNS, MAX_SCORE_ROWS, before?.validations);
+  let verifications = before?.verifications;
   // `work` sums the run's images, time and FLOPs. Its `limitPerWorker` is a worker's mean peak FLOP/s.
   let work = before?.work ?? NO_WORK;
   let seconds = steps.column('seconds').at(-1) ?? 0;
@@ -65,7 +67,9 @@ export function keepHistory(options: HistoryOptions): HistoryKeeper {
     if (nowMs() - savedMs >= SAVE_MS) void save();
   };
   let hasValidationClasses = false;
-  const onEvaluation = ({ what, step, scores }: ControlBodies['evaluation']): void => {
+  const onEvaluation = (evaluation: ControlBodies['evaluation']): void => {
+    const { what, step, scores } = evaluation;
+    if (what === 'verification') verifications = withVerificationRow(verifications ?? [], evaluation);
     hasValidationClasses ||= what === 'validation';
     // The curve shows one set of images: the validation classes if there are any, else the held-out (`unseen`) ones.
     if (what !== (hasValidationClasses ? 'validation' : 'unseen')) return;
@@ -90,7 +94,11 @@ export function keepHistory(options: HistoryOptions): HistoryKeeper {
         limits.length > 0 ? limits.reduce((all, value) => all + value, 0) / limits.length : work.limitPerWorker,
     };
   };
-  const curves = (): HistoryKeeper['curves'] => ({ steps: steps.data(), validations: validations.data() });
+  const curves = (): HistoryKeeper['curves'] => ({
+    steps: steps.data(),
+    validations: validations.data(),
+    verifications,
+  });
   const save = (): Promise<void> => {
     if (steps.length === 0) return Promise.resolve();
     savedMs = nowMs();

@@ -30,7 +30,7 @@ type Scalars = Readonly<Record<string, number>>;
 
 export function tensorboardLog({ folder: run, resumedRun, warn }: TensorboardOptions): TensorboardLog {
   const folder = join(run, TENSORBOARD_FOLDER);
-  /** The last written step of each group. A group is the prefix of a tag: `train`, `validation` or `final`. */
+  /** The last written step of each group. A group is the prefix of a tag: `train`, `validation`, `verification` or `final`. */
   let lastSteps = new Map<string, number>();
   let file: { readonly path: string; numBytes: number } | null = null;
   let failedAtMs: number | null = null;
@@ -92,6 +92,8 @@ export function tensorboardLog({ folder: run, resumedRun, warn }: TensorboardOpt
           positive_similarity: body.meanPositive,
           negative_similarity: body.meanNegative,
         });
+      } else if (kind === 'evaluation' && body.what === 'verification') {
+        write('verification', body.step, Object.fromEntries(body.scores.map(({ name, value }) => [name, value])));
       } else if (kind === 'evaluation' && (body.what === 'validation' || body.what === 'unseen')) {
         // `unseen` means the held-out images. Only the final evaluation has a similarity threshold. It may use other
         // images or earlier weights than the validations, so `finish` writes it under its own tags.

@@ -4,7 +4,7 @@ import type { PageState } from '../page-state.ts';
 import { figure, score } from '../format.ts';
 import { type Curve, type CurveData, curve } from './curve.ts';
 
-/** Plots the loss, validation Recall@1, throughput and learning rate. `rawPixels` is Recall@1 without a network. */
+/** Plots the loss, validation scores, throughput and learning rate. `rawPixels` is Recall@1 without a network. */
 export function curves(
   colours: Colours,
   announce: (text: string) => void,
@@ -23,9 +23,11 @@ export function curves(
   const rate = curve({ ...shared, title: 'Learning rate', colour: 'rate', format: figure, startsAtZero: true });
   const all: readonly Curve[] = [loss, recall, speed, rate];
   byId('curves').append(...all.map(({ root }) => root));
+  /** A verification set gets its curve with its first score. */
+  const accuracies = new Map<string, Curve>();
   const show = ({ live, steps }: PageState): void => {
     if (live === null) return;
-    const { markers, scores, rawPixels, run, status } = live;
+    const { markers, scores, verifications, rawPixels, run, status } = live;
     // Once a tenth of the run is done, the axis extends to its last step.
     const total = run?.totalSteps ?? 0;
     const trained = steps.column('step');
@@ -43,6 +45,17 @@ export function curves(
       { ...column, values: steps.column('learningRate') },
     ];
     all.forEach((one, index) => one.show(data[index] as CurveData));
+    for (const { name } of verifications.at(-1)?.accuracies ?? []) {
+      const one =
+        accuracies.get(name) ??
+        curve({ ...shared, title: `Accuracy on ${name}`, colour: 'recall', format: score, hasPoints: true });
+      if (!accuracies.has(name)) byId('curves').append(one.root);
+      accuracies.set(name, one);
+      const points = verifications.flatMap((row) =>
+        row.accuracies.filter((each) => each.name === name).map(({ value }) => ({ step: row.step, value })),
+      );
+      one.show({ ...column, steps: points.map((point) => point.step), values: points.map(({ value }) => value) });
+    }
   };
-  return { show, repaint: () => all.forEach((one) => one.repaint()) };
+  return { show, repaint: () => [...all, ...accuracies.values()].forEach((one) => one.repaint()) };
 }

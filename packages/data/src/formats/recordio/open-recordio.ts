@@ -6,6 +6,7 @@ import { dataFolder, type LinkOptions } from '../../core/data-folder.ts';
 import { fingerprintOf, imageDataset, type ImageDataset } from '../../core/image-dataset.ts';
 import { itemTable, lazyItem } from '../../core/item-table.ts';
 import { classOfFloat, numberClasses } from '../../core/labels.ts';
+import { READER_VERSION, type ReaderOptions } from '../../core/reader-version.ts';
 import { textLines } from '../../core/text-lines.ts';
 import { type ProgressOptions, walkProgress } from '../../core/walk-progress.ts';
 import { FormatError, NoImagesError } from '../../errors.ts';
@@ -23,8 +24,15 @@ import { type WalkedRecord, walkRecords } from './walk.ts';
  *
  * @throws DataMissingError, DataUnreadableError, FormatError, NoImagesError, OutsideLinkError
  */
-export async function openRecordIO(path: string, options: LinkOptions & ProgressOptions = {}): Promise<ImageDataset> {
-  const files = await recordFiles(path, options);
+export async function openRecordIO(
+  path: string,
+  options: LinkOptions & ProgressOptions & ReaderOptions = {},
+): Promise<ImageDataset> {
+  const { readerVersion = READER_VERSION } = options;
+  const found = await recordFiles(path, options);
+  // Like arcface_torch, this reads train.rec alone. Files beside it, such as val.rec, number their classes from 0 too.
+  const training = found.filter((file) => basename(file).toLowerCase() === 'train.rec');
+  const files = readerVersion >= 4 && training.length > 0 ? training : found;
   const offsets = column(Float64Array);
   const sizes = column(Uint32Array);
   const labels = column(Int32Array);
@@ -80,6 +88,18 @@ export async function openRecordIO(path: string, options: LinkOptions & Progress
       `${basename(files[file] as string)}${hasKeys[file] === true ? '#' : '@'}${table.keys[index]}`;
     return lazyItem(idOf, { classIndex: classIndex[index] as number });
   });
+  const unread = found.filter((file) => !files.includes(file)).map((file) => basename(file));
+  if (unread.length > 0) {
+    caveats.push(
+      `${name}: only train.rec is read, and not ${unread.join(', ')}. To use such a file, pass it as --data`,
+    );
+  }
+  const numShared = countSharedClasses(classIndex, table.fileOf, classes.length);
+  if (numShared > 0) {
+    caveats.push(
+      `${name}: ${numShared} labels occur in several .rec files, and each counts as one class. If the files number their classes separately, pass each as its own --data`,
+    );
+  }
   if (numWithoutImage > 0) caveats.push(`${name}: ${numWithoutImage} records without an image are skipped`);
   if (numUnindexed > 0) caveats.push(`${name}: ${numUnindexed} records are not in the index and are skipped`);
   const numWrong = countWrongRanges(ranges, table.keys, labels.values());
@@ -118,6 +138,18 @@ async function recordFiles(path: string, options: LinkOptions): Promise<string[]
   } catch (error) {
     throw asDataError(path, error);
   }
+}
+
+/** Counts the classes that have images in more than one file. */
+function countSharedClasses(classIndex: ArrayLike<number>, fileOf: Uint16Array, numClasses: number): number {
+  const firstFile = new Int32Array(numClasses).fill(-1);
+  const shared = new Set<number>();
+  fileOf.forEach((file, item) => {
+    const label = classIndex[item] as number;
+    if (firstFile[label] === -1) firstFile[label] = file;
+    else if (firstFile[label] !== file) shared.add(label);
+  });
+  return shared.size;
 }
 
 /** One of InsightFace's class records says that a class has the keys from `first` up to, but excluding, `end`. */

@@ -1,0 +1,80 @@
+import { WorkerUsageError } from '@circlet/common';
+import { type ImageDataset, imageLoader, openDataset } from '@circlet/data';
+import type { FaceDataset } from '@circlet/data/faces';
+import type { ListedPairsScores } from '@circlet/evaluation';
+import type { Recipe } from '@circlet/recipe';
+import type { Trainer } from '@circlet/training';
+import { shapeOf } from '@circlet/training/loader';
+import { type Embedded, type EmbeddingOptions, embedItems } from '../embed/embed-items.ts';
+import { withMirrorImages } from '../embed/mirror-images.ts';
+import { builtInPairs, pairsProtocol } from './pairs.ts';
+
+/** Pairs that a run scores while it trains, as `circlet evaluate --flip` and InsightFace's trainer score them. */
+export interface VerificationSet extends AsyncDisposable {
+  readonly name: string;
+  readonly warnings: readonly string[];
+  /** The images that the pairs name. */
+  readonly items: Int32Array;
+  /** Embeds some of those images, each together with its mirror image. */
+  embed(trainer: Pick<Trainer, 'embed'>, items: Int32Array, options: EmbeddingOptions): Promise<Embedded>;
+  /** @throws CircletError if an image could not be read, or an embedding is not finite */
+  score(embedded: Embedded): Promise<ListedPairsScores>;
+}
+
+/**
+ * Opens the sets of a recipe's `validation.verification`.
+ *
+ * @param findFaces - Finds the faces of a set, if the recipe has `data.faces`.
+ * @throws DataError, PairListError, WorkerUsageError
+ */
+export async function openVerificationSets(
+  recipe: Recipe,
+  decoders: number,
+  findFaces?: (photos: ImageDataset) => Promise<FaceDataset>,
+): Promise<VerificationSet[]> {
+  const { resize, maxBroken, outsideLinks } = recipe.data;
+  const [shape, dimension] = [shapeOf(recipe), recipe.model.embeddingDimension];
+  const sets: VerificationSet[] = [];
+  for (const { source, pairs, kind = 'auto' } of recipe.validation.verification ?? []) {
+    // A list of pairs says which images match, so they need no labels.
+    const opened = await openDataset(source, { kind, outsideLinks, allowLooseImages: true, allowEmptyClasses: true });
+    const scoring =
+      pairs === undefined ? opened.pairs && builtInPairs(opened, opened.pairs) : pairsProtocol(pairs)(opened);
+    if (scoring === undefined) {
+      throw new WorkerUsageError(
+        `${source} has no pairs to verify. Name a list of them, as in --validate-on=${source},pairs=pairs.txt`,
+      );
+    }
+    const faces = await findFaces?.(opened);
+    const dataset = faces?.dataset ?? opened;
+    const stem = opened.name.replace(/\.bin$/i, '');
+    const name = sets.some((set) => set.name === stem) ? `${stem} (${sets.length + 1})` : stem;
+    const embed: VerificationSet['embed'] = async (trainer, items, options) => {
+      // The decoder processes end after each use, since there may be many sets and hours between two uses.
+      await using loader = imageLoader(dataset, {
+        shape,
+        seed: recipe.seed,
+        resize,
+        processes: decoders,
+        prefetch: 0,
+        maxBroken,
+      });
+      const load = (part: Int32Array) => loader.load({ items: part, augment: null });
+      return await embedItems(withMirrorImages(trainer, shape), load, items, dimension, options);
+    };
+    sets.push({
+      name,
+      warnings: (faces?.warnings ?? []).map((warning) => `${name}: ${warning}`),
+      items: scoring.items,
+      embed,
+      score: async (embedded) => await scoring.score({ ...embedded, dimension, dataset, model: '', embed: unused }),
+      [Symbol.asyncDispose]: () => opened[Symbol.asyncDispose](),
+    });
+  }
+  return sets;
+}
+
+/** A protocol of pairs embeds no further images. */
+function unused(): Promise<Embedded> {
+  return Promise.reject(new TypeError('A verification set has no further images to embed.'));
+}

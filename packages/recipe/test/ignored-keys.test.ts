@@ -1,0 +1,21 @@
+import { expect, it } from 'vitest';
+import { applyOverrides, ignoredKeys, paperNames, parseRecipe, presetNames, presetText } from '../src/index.ts';
+
+it('finds no ignored key in a built-in recipe', () => {
+  const ignored = [...presetNames, ...paperNames()].flatMap((name) =>
+    ignoredKeys(parseRecipe(presetText(name))).map(({ key }) => `${name}: ${key}`),
+  );
+  expect(ignored).toEqual([]);
+});
+
+it.each([
+  ['validation.interpolate', true, { 'validation.keepPretrained': true, 'model.initialWeights': 'a.pth' }],
+  ['validation.by', 'image', { 'validation.classEvery': 5 }],
+  ['head.initImages', 2, { 'head.init': 'mean-embeddings' }],
+  ['data.cacheFeatures', true, { 'data.augmentation.flip': 0 }],
+  ['schedule.warmupFrom', 0.5, { 'schedule.warmupSteps': 10 }],
+] as const)('finds %s ignored until the recipe has what it needs', (key, value, needed) => {
+  const recipe = applyOverrides(parseRecipe(presetText('face-r34')), { [key]: value });
+  expect(ignoredKeys(recipe)).toMatchObject([{ key }]);
+  expect(ignoredKeys(applyOverrides(recipe, needed))).toEqual([]);
+});

@@ -1,0 +1,47 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { naming } from '../../vitest.matchers.ts';
+import { writeImageFolder } from './support/images.ts';
+import { temporaryPlace } from './support/place.ts';
+import { lastJson, launch, reportOf, run, succeeded } from './support/runs.ts';
+
+it('trains on two data sets, and scores verification sets as evaluate does, even beside a damaged one', async () => {
+  using place = temporaryPlace();
+  await run(place, ['synthesize', '--recipe=paper/table4-market-r50-circle', '--out=market']);
+  for (const name of ['faces', 'damaged']) writeImageFolder(join(place.path, name), { classes: 10, imagesPerClass: 4 });
+  writeFileSync(join(place.path, 'damaged/class-03/0.pgm'), 'P5\n16 16\n255\ncut');
+  const pairs = Array.from({ length: 30 }, (_, pair) => {
+    const [own, other, image] = [`class-0${pair % 10}`, `class-0${(pair + 1) % 10}`, 1 + Math.floor(pair / 10)];
+    return `${own}/0.pgm ${own}/${image}.pgm 1\n${own}/0.pgm ${other}/${image}.pgm 0\n`;
+  });
+  writeFileSync(join(place.path, 'pairs.txt'), pairs.join(''));
+
+  await using program = launch(place, [
+    ...[`--recipe=${place.recipe({ steps: 5 })}`, '--workers=2', '--run-dir=run', '--set=data.unseenEvery=0'],
+    ...[`--data=${place.data}`, '--data=market,weight=2', '--validate-every=2'],
+    ...['--validate-on=damaged,pairs=pairs.txt', '--validate-on=faces,pairs=pairs.txt'],
+  ]);
+  await succeeded(program);
+  expect(reportOf(program)).toMatchObject({ complete: true, data: { classes: 12 + 4, images: 48 + 64 } });
+  const scored = program.log.filter(({ event, what }) => event === 'evaluation' && what === 'verification');
+  expect(scored.map(({ step }) => step)).toEqual([2, 4, 5]);
+  const warnings = place.events('run').filter(({ level }) => level === 'warn');
+  expect(warnings.map(({ text }) => text)).toEqual([2, 4, 5].map((step) => naming('damaged', step, 'class-03/0.pgm')));
+
+  const evaluation = [
+    'evaluate',
+    '--model=run',
+    '--data=faces',
+    '--pairs=pairs.txt',
+    '--flip',
+    '--json',
+    '--threads=1',
+  ];
+  const { accuracy } = lastJson<{ accuracy: number }>(await run(place, evaluation));
+  expect(scored.at(-1)?.['scores']).toEqual({ faces: expect.closeTo(accuracy, 6) as number });
+  const history = JSON.parse(readFileSync(join(place.path, 'run/history.json'), 'utf8')) as unknown;
+  expect(history).toMatchObject({
+    verifications: [2, 4, 5].map((step) => ({ step, accuracies: [{ name: 'faces' }] })),
+  });
+});
