@@ -38,7 +38,7 @@ function namesIn(text: string): string[] {
 
 describe('dashboard and rules', () => {
   it('query only metrics that exist', () => {
-    expect(metrics.size).toBe(69);
+    expect(metrics.size).toBe(70);
     expect(asked.flatMap(namesIn).filter((name) => !metrics.has(name))).toEqual([]);
   });
 
