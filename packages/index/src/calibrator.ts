@@ -1,10 +1,10 @@
 // Keeps the scores behind an index's threshold up to date. They are measured again after a fixed fraction of the items
 // has changed, so their cost for each added item stays that of a few searches.
-import { calibrationAt, chooseThreshold } from './choose-threshold.ts';
+import { calibrationAt, chooseThreshold, type Scores } from './choose-threshold.ts';
 import type { Calibration, IdentifyOptions, IndexModel } from './contract.ts';
 import { IndexError, IndexInputError } from './errors.ts';
 import { checkedRate, checkedThreshold } from './inputs.ts';
-import { measureScores, type Scores } from './measure-scores.ts';
+import { measureScores } from './measure-scores.ts';
 import type { Store, StoreState } from './store.ts';
 
 const DEFAULT_TARGET = 0.01;
@@ -49,7 +49,9 @@ export function calibrator(store: Store, model: IndexModel): Calibrator {
     };
     // Another process may have measured the scores.
     if (state.calibrations !== calibrationsSeen) {
-      scores = (JSON.parse((await store.readScores()) ?? 'null') as Scores | null) ?? scores;
+      const stored = JSON.parse((await store.readScores()) ?? '{}') as Partial<Scores>;
+      // Scores without these probes come from a release that judged a label by its nearest item alone.
+      if (stored.labelProbes !== undefined) scores = stored as Scores;
       calibrationsSeen = state.calibrations;
     }
     while (drift() > STALE) {
@@ -72,7 +74,7 @@ export function calibrator(store: Store, model: IndexModel): Calibrator {
     if (last?.scores !== measured || last.key !== key) {
       const goal = { count, target: falseIdentificationRate, pairs: model.threshold ?? null };
       const calibration =
-        threshold === undefined ? chooseThreshold(measured, goal) : calibrationAt(measured, count, threshold);
+        threshold === undefined ? chooseThreshold(measured, goal) : calibrationAt(measured, count, threshold, 'given');
       last = { scores: measured, key, calibration };
     }
     return { ...last.calibration, warnings: [...last.calibration.warnings] };

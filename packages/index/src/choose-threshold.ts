@@ -6,10 +6,37 @@
 import { formatCount } from '@circlet/common';
 import { formatRate, type Threshold } from '@circlet/common/threshold';
 import type { Calibration } from './contract.ts';
-import type { Scores } from './measure-scores.ts';
+
+export interface Probe {
+  /** The probes of one label share this number. The label itself is not stored, so that a removal leaves no trace. */
+  readonly group: number;
+  /** The best score of another label: what the probe would score as a stranger. */
+  readonly impostor: number | null;
+  /** The score of the other photos of its label. It is −1 if another label scores higher, and null if there are none. */
+  readonly genuine: number | null;
+}
+
+export interface Scores {
+  /** The store's `count` and `changes` when the scores were measured. */
+  readonly count: number;
+  readonly changes: number;
+  /** The probes' scores by each label's photos together, and by its nearest item, which is how a given threshold is applied. */
+  readonly labelProbes: readonly Probe[];
+  readonly itemProbes: readonly Probe[];
+  /** For each mistake that was set aside, the ids of two items that seem to be one thing under two labels. */
+  readonly suspects: readonly (readonly number[])[];
+  /** The number of those pairs that may as well be look-alikes, because their labels have no other photos. */
+  readonly numUnverified: number;
+  /** The ids of the most similar two items that have different labels, and are neither copies nor suspects. */
+  readonly closest: readonly number[] | null;
+  /** The ids of two copies of one image that have different labels. */
+  readonly conflict: readonly number[] | null;
+  /** The number of the probes' labels that the model was trained on. */
+  readonly numTrained: number;
+}
 
 /** With fewer labels, the impostor scores say too little about strangers to state a rate. */
-const MIN_LABELS = 5;
+export const MIN_LABELS = 5;
 const MIN_TAIL_SCORES = 20;
 /** The threshold when neither the index nor the model offers anything to go by. */
 const LAST_RESORT = 0.8;
@@ -28,7 +55,7 @@ export interface ThresholdGoal {
 
 /** Returns the lowest threshold at which the expected rate of false identifications is at most the target. */
 export function chooseThreshold(scores: Scores, { count, target, pairs }: ThresholdGoal): Calibration {
-  const { values, numLabels, rateWith } = impostorsOf(scores, count);
+  const { values, numLabels, rateWith } = impostorsOf(scores, scores.labelProbes, count);
   if (numLabels < MIN_LABELS) {
     const { threshold, origin } = fallback(scores, values[0]?.score, target, pairs);
     return report(scores, { threshold, basis: 'fallback', falseIdentificationRate: null }, [
@@ -39,14 +66,14 @@ export function chooseThreshold(scores: Scores, { count, target, pairs }: Thresh
     let accepted = 0;
     // Accepting all scores gives a rate above 1, so one of them is rejected.
     const rejected = values.find(({ weight }) => rateWith((accepted += weight)) > target) as Weighted;
-    return { ...calibrationAt(scores, count, Math.min(1, rejected.score + MARGIN)), basis: 'index' };
+    return calibrationAt(scores, count, Math.min(1, rejected.score + MARGIN), 'index');
   }
   // Beyond the highest score, the chance of a stranger falls as a power of its distance, which the tail's scores fit.
-  const exponent = tailExponent(values);
+  const exponent = tailExponent(values.map(({ score }) => score));
   const wanted = (target / rateWith(0)) ** exponent;
   // A fit to a handful of scores may demand a similarity that only a copy has.
   const fraction = values.length < MIN_TAIL_SCORES ? Math.max(wanted, 0.5) : wanted;
-  const threshold = Math.min(1, 1 - fraction * distanceOf(values[0]) + MARGIN);
+  const threshold = Math.min(1, 1 - fraction * distanceOf(values[0]?.score) + MARGIN);
   const falseIdentificationRate = fraction === wanted ? target : rateWith(0) * fraction ** (1 / exponent);
   return report(scores, { threshold, basis: 'extrapolated', falseIdentificationRate }, [
     `The threshold is extrapolated${fraction === wanted ? '' : ' and may miss the target'}, because ${formatCount(numLabels)} labels can only show false identification rates down to ${formatRate(rateWith(0))}.`,
@@ -54,11 +81,15 @@ export function chooseThreshold(scores: Scores, { count, target, pairs }: Thresh
 }
 
 /** Returns the error rates of a threshold. */
-export function calibrationAt(scores: Scores, count: number, threshold: number): Calibration {
-  const { values, numLabels, rateWith } = impostorsOf(scores, count);
+export function calibrationAt(scores: Scores, count: number, threshold: number, basis: 'index' | 'given'): Calibration {
+  const { values, numLabels, rateWith } = impostorsOf(scores, probesOf(scores, basis), count);
   const accepted = totalWeight(values.filter(({ score }) => score >= threshold));
   const falseIdentificationRate = numLabels < MIN_LABELS ? null : Math.min(1, rateWith(accepted));
-  return report(scores, { threshold, basis: 'given', falseIdentificationRate }, []);
+  return report(scores, { threshold, basis, falseIdentificationRate }, []);
+}
+
+function probesOf(scores: Scores, basis: Calibration['basis']): readonly Probe[] {
+  return basis === 'given' ? scores.itemProbes : scores.labelProbes;
 }
 
 interface Weighted {
@@ -67,7 +98,7 @@ interface Weighted {
 }
 
 /** Returns the scores of one kind in descending order, with weights that sum to 1 for each label. */
-function weighted({ probes }: Scores, kind: 'impostor' | 'genuine'): Weighted[] {
+function weighted(probes: readonly Probe[], kind: 'impostor' | 'genuine'): Weighted[] {
   const known = probes.filter((probe) => probe[kind] !== null);
   const sizes = new Map<number, number>();
   for (const { group } of known) sizes.set(group, (sizes.get(group) ?? 0) + 1);
@@ -83,9 +114,10 @@ function totalWeight(values: readonly Weighted[]): number {
 /** `rateWith` gives the rate of false identifications at a threshold that accepts a given weight of the scores. */
 function impostorsOf(
   scores: Scores,
+  probes: readonly Probe[],
   count: number,
 ): { values: Weighted[]; numLabels: number; rateWith: (accepted: number) => number } {
-  const values = weighted(scores, 'impostor');
+  const values = weighted(probes, 'impostor');
   const numLabels = Math.round(totalWeight(values));
   // The stranger's own label may pass too, and it would raise the score of the probe that it comes close to.
   const unseen = 1 + numLabels / values.length;
@@ -94,13 +126,14 @@ function impostorsOf(
   return { values, numLabels, rateWith: (accepted) => (growth * (accepted + unseen)) / (numLabels + 1) };
 }
 
-function distanceOf(value: Weighted | undefined): number {
-  return Math.max(MARGIN, 1 - (value?.score ?? 0));
+/** Returns the cosine distance of a score. It is never 0, so that it can divide. */
+export function distanceOf(score = 0): number {
+  return Math.max(MARGIN, 1 - score);
 }
 
-/** Hill's estimator, on the highest fifth of the scores or at least ten. */
-function tailExponent(values: readonly Weighted[]): number {
-  const size = Math.max(Math.min(values.length - 1, 10), Math.floor(values.length / 5));
+/** Returns Hill's estimator for scores in descending order, from a fraction of the highest or at least ten. */
+export function tailExponent(values: readonly number[], fraction = 0.2): number {
+  const size = Math.max(Math.min(values.length - 1, 10), Math.floor(values.length * fraction));
   const edge = distanceOf(values[size]);
   return values.slice(0, size).reduce((sum, value) => sum + Math.log(edge / distanceOf(value)), 0) / size;
 }
@@ -121,7 +154,7 @@ function fallback(
     };
   }
   if (impostor === undefined) return { threshold: LAST_RESORT, origin: 'a guess' };
-  const genuine = weighted(scores, 'genuine').filter(({ score }) => score > impostor);
+  const genuine = weighted(scores.labelProbes, 'genuine').filter(({ score }) => score > impostor);
   const typical = genuine[Math.floor(genuine.length / 2)]?.score;
   return {
     threshold: (impostor + (typical ?? 1)) / 2,
@@ -131,12 +164,26 @@ function fallback(
 
 /** Adds the miss rate and the warnings. */
 function report(scores: Scores, point: Omit<Calibration, 'missRate' | 'warnings'>, warnings: string[]): Calibration {
-  const genuine = weighted(scores, 'genuine');
+  const genuine = weighted(probesOf(scores, point.basis), 'genuine');
   const missed = genuine.filter(({ score }) => score < point.threshold);
   const missRate = genuine.length === 0 ? null : totalWeight(missed) / totalWeight(genuine);
   if (missRate !== null && missRate >= HIGH_MISS_RATE && scores.closest !== null) {
     warnings.push(
       `${formatRate(missRate)} of photos of enrolled labels are missed. Check that items ${scores.closest.join(' and ')}, the most similar under two labels, are two things. Then enrol more photos, allow more false identifications, or train the model on such images.`,
+    );
+  }
+  if (scores.suspects[0] !== undefined) {
+    const more = scores.suspects.length > 1 ? `, and so do ${formatCount(scores.suspects.length - 1)} more pairs` : '';
+    warnings.push(
+      `Items ${scores.suspects[0].join(' and ')} look like one thing under two labels${more}. The threshold leaves them out. List them with: circlet index suspects`,
+    );
+  }
+  let rate = point.falseIdentificationRate;
+  if (rate !== null && scores.numUnverified > 0) {
+    // If they are look-alikes after all, as large a share of the strangers has a look-alike in the index.
+    rate = Math.min(1, rate + (2 * scores.numUnverified) / new Set(scores.labelProbes.map(({ group }) => group)).size);
+    warnings.push(
+      'The stated rate allows for these being two things that look alike. Correct the labels, or enrol a second photo of each.',
     );
   }
   if (scores.conflict !== null) {
@@ -149,5 +196,5 @@ function report(scores: Scores, point: Omit<Calibration, 'missRate' | 'warnings'
       `The model was trained on ${formatCount(scores.numTrained)} of the labels, so the rates are optimistic. Check them with photos that it has not seen.`,
     );
   }
-  return { ...point, missRate, warnings };
+  return { ...point, falseIdentificationRate: rate, missRate, warnings };
 }

@@ -98,7 +98,7 @@ export interface IdentifyOptions extends SearchOptions {
 
 /** The threshold of `identify`, with the error rates that it has on the index's own items. */
 export interface Calibration {
-  /** The nearest item gives its label if its similarity is at least this. */
+  /** The best label is named if its `similarity` is at least this. */
   readonly threshold: number;
   /**
    * Where the threshold comes from: the enrolled items (`index`), the trend of their scores when they are too few for
@@ -115,9 +115,12 @@ export interface Calibration {
 
 /** The answer of `identify`. */
 export interface Identification extends Calibration {
-  /** The label of the nearest item, or null for a stranger. */
+  /** The best label, or null for a stranger. */
   readonly label: string | null;
-  /** The cosine similarity to the nearest item, also for a stranger. It is null if the index is empty. */
+  /**
+   * The cosine similarity to a weighted mean of the best label's items, also for a stranger. With a `threshold` of your
+   * own, it is that to the nearest item. It is null if the index is empty.
+   */
   readonly similarity: number | null;
   /** The nearest items, also those below the threshold. */
   readonly neighbours: readonly Match[];
@@ -126,6 +129,18 @@ export interface Identification extends Calibration {
    * list is empty if the photo shows no face.
    */
   readonly faces?: readonly IdentifiedFace[];
+}
+
+/** A likely mistake in an index. */
+export interface Suspect {
+  /**
+   * `misfiled`: the item fits the other's label far better than its own. `same-thing`: the labels of the two seem to name
+   * one thing. `copy`: the two are one image under two labels.
+   */
+  readonly kind: 'misfiled' | 'same-thing' | 'copy';
+  readonly item: IndexItem;
+  /** The nearest item of the other label. */
+  readonly other: Match;
 }
 
 /** The answer for one face of a photo. */
@@ -158,6 +173,8 @@ export interface ImageIndex extends AsyncDisposable {
   identifyFaces(faces: readonly EmbeddedFace[], options?: IdentifyOptions): Promise<Identification>;
   /** Measures the error rates now. A given rate becomes the index's default. `identify` calibrates by itself as the index changes. */
   calibrate(options?: Pick<IdentifyOptions, 'falseIdentificationRate'>): Promise<Calibration>;
+  /** Returns the likely mistakes. It checks up to 20,000 items, spread evenly over the labels, and each costs a search. */
+  suspects(): Promise<Suspect[]>;
   /** Ends the use of the index, after the calls that are under way. The model stays open. */
   close(): Promise<void>;
 }

@@ -5,6 +5,7 @@ import { imageDigest } from '@circlet/data';
 import { fingerprintOfFile } from '@circlet/data/copies';
 import { calibrator } from './calibrator.ts';
 import type {
+  Calibration,
   EmbeddedFace,
   Identification,
   IdentifyOptions,
@@ -28,8 +29,10 @@ import {
   unitVector,
 } from './inputs.ts';
 import { isPostgresUrl, openPostgresStore } from './postgres-store.ts';
+import { MIN_DISTANCE, NEIGHBOURS, scoreLabels } from './score-labels.ts';
 import { openSqliteStore, SQLITE_FILE } from './sqlite-store.ts';
 import { assertSameModel, type NewRow, type Store } from './store.ts';
+import { findSuspects } from './suspects.ts';
 
 /** The options of {@link openIndex}. */
 export interface OpenIndexOptions {
@@ -42,6 +45,8 @@ export interface OpenIndexOptions {
   /** Receives the number of items that have been embedded again. An error that it throws leaves the index unchanged. */
   readonly onProgress?: ((numDone: number, numItems: number) => void) | undefined;
 }
+
+type Answer = Pick<Identification, 'label' | 'similarity' | 'neighbours'>;
 
 const DEFAULT_NEIGHBOURS = 10;
 const IMAGES_PER_BATCH = 32;
@@ -107,17 +112,27 @@ function indexOn(store: Store, model: IndexModel): ImageIndex {
     }
     return await store.add(model, rows);
   }
-  async function nearest(query: Query, k: number = DEFAULT_NEIGHBOURS): Promise<Match[]> {
-    checkedInteger('k', k, 1);
-    const vector = isVector(query)
-      ? unitVector(query, model)
-      : await embed(model, pathOf(query) ?? (await imageBytes(query)));
-    const [matches = []] = await store.nearest(model, [{ vector }], k);
+  async function vectorOf(query: Query): Promise<Float32Array> {
+    return isVector(query) ? unitVector(query, model) : await embed(model, pathOf(query) ?? (await imageBytes(query)));
+  }
+  async function nearest(vector: Float32Array, k: number = DEFAULT_NEIGHBOURS): Promise<Match[]> {
+    const [matches = []] = await store.nearest(model, [{ vector }], checkedInteger('k', k, 1));
     // Rounding may carry an image's similarity to itself past 1, or leave it short of a threshold of 1.
     return matches.map((match) => ({
       ...match,
-      similarity: match.similarity > 1 - 1e-6 ? 1 : Math.max(-1, match.similarity),
+      similarity: match.similarity > 1 - MIN_DISTANCE ? 1 : Math.max(-1, match.similarity),
     }));
+  }
+  async function answerFor(query: Query, calibration: Calibration, k = DEFAULT_NEIGHBOURS): Promise<Answer> {
+    const vector = await vectorOf(query);
+    const matches = await nearest(vector, Math.max(NEIGHBOURS, checkedInteger('k', k, 1)));
+    // A caller's threshold is one for pairs of images, so it applies to the nearest item.
+    const [[best] = []] =
+      calibration.basis === 'given'
+        ? [matches]
+        : await scoreLabels(store, model, [{ vector, neighbours: matches.slice(0, NEIGHBOURS) }]);
+    const label = best !== undefined && best.similarity >= calibration.threshold ? best.label : null;
+    return { label, similarity: best?.similarity ?? null, neighbours: matches.slice(0, k) };
   }
 
   async function identify(query: Query, options: IdentifyOptions = {}): Promise<Identification> {
@@ -125,9 +140,8 @@ function indexOn(store: Store, model: IndexModel): ImageIndex {
     if (model.faces === true && model.embedFaces !== undefined && !isVector(query)) {
       return await identifyFaces(await model.embedFaces(pathOf(query) ?? (await imageBytes(query))), options);
     }
-    const neighbours = await nearest(query, k);
     const calibration = await thresholds.current(options);
-    return { ...answerOf(neighbours, calibration.threshold), ...calibration };
+    return { ...(await answerFor(query, calibration, k)), ...calibration };
   }
   async function identifyFaces(found: readonly EmbeddedFace[], options: IdentifyOptions = {}): Promise<Identification> {
     const { k } = checkedKeys(options, 'k', 'threshold', 'falseIdentificationRate');
@@ -135,10 +149,11 @@ function indexOn(store: Store, model: IndexModel): ImageIndex {
     const faces = await Promise.all(
       found.map(async ({ embedding, ...face }) => ({
         ...face,
-        ...answerOf(await nearest(embedding, k), calibration.threshold),
+        ...(await answerFor(embedding, calibration, k)),
       })),
     );
-    return { ...answerOf(faces[0]?.neighbours ?? [], calibration.threshold), ...calibration, faces };
+    const { label = null, similarity = null, neighbours = [] } = faces[0] ?? {};
+    return { label, similarity, neighbours, ...calibration, faces };
   }
 
   return {
@@ -173,25 +188,17 @@ function indexOn(store: Store, model: IndexModel): ImageIndex {
     search: tracked(async (query, options = {}) => {
       const { k, threshold = -1 } = checkedKeys(options, 'k', 'threshold');
       checkedThreshold(threshold);
-      return (await nearest(query, k)).filter(({ similarity }) => similarity >= threshold);
+      return (await nearest(await vectorOf(query), k)).filter(({ similarity }) => similarity >= threshold);
     }),
     identify: tracked(identify),
     identifyFaces: tracked(identifyFaces),
     calibrate: tracked((options = {}) =>
       thresholds.recalibrate(checkedKeys(options, 'falseIdentificationRate').falseIdentificationRate),
     ),
+    suspects: tracked(() => findSuspects(store, model)),
     close,
     [Symbol.asyncDispose]: close,
   };
-}
-
-function answerOf(
-  neighbours: readonly Match[],
-  threshold: number,
-): Pick<Identification, 'label' | 'similarity' | 'neighbours'> {
-  const [best] = neighbours;
-  const label = best !== undefined && best.similarity >= threshold ? best.label : null;
-  return { label, similarity: best?.similarity ?? null, neighbours };
 }
 
 /** The model gathers concurrent calls into batches. */

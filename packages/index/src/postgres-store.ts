@@ -158,6 +158,17 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
         }
         return found;
       }),
+    ofLabels: (model, labels, limit, ids) =>
+      transaction(async (sql) => {
+        await lockModel(sql, model);
+        const rows = await sql(
+          `SELECT id, label, vector FROM ${items} JOIN (
+            SELECT id, row_number() OVER (PARTITION BY label ORDER BY id DESC) AS age FROM ${items} WHERE label = ANY($1)
+          ) AS ages USING (id) WHERE age <= $2 OR id = ANY($3) ORDER BY id DESC`,
+          ...[labels, limit, ids],
+        );
+        return rows.map((row) => ({ id: Number(row['id']), label: row['label'] as string, vector: parseVector(row) }));
+      }),
     image: async (id) =>
       ((await single(`SELECT image FROM ${items} WHERE id = $1`, id))[0]?.['image'] ?? null) as Buffer | null,
     async fingerprints(ids) {
@@ -173,7 +184,7 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
       );
       return rows.map((row) => ({
         ...parseItem(row),
-        vector: Float32Array.from(JSON.parse(row['vector'] as string) as number[]),
+        vector: parseVector(row),
         labelSize: Number(row['label_size']),
       }));
     },
@@ -211,6 +222,10 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
 
 function graphType(dimension: number): string {
   return dimension > MAX_FLOAT32_DIMENSION ? 'halfvec' : 'vector';
+}
+
+function parseVector({ vector }: Row): Float32Array {
+  return Float32Array.from(JSON.parse(vector as string) as number[]);
 }
 
 function vectorText(vector: Float32Array): string {

@@ -184,6 +184,19 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
         if (found !== null) return found;
       }
     },
+    ofLabels: (model, labels, limit, ids) =>
+      file.read(() => {
+        assertSameModel(location, state().model, model);
+        const sql = `SELECT id, label, vector FROM (
+            SELECT id, label, row_number() OVER (PARTITION BY label ORDER BY id DESC) AS age
+            FROM items WHERE label IN (SELECT value FROM json_each(?))
+          ) JOIN vectors USING (id) WHERE age <= ? OR ${HAS_ID} ORDER BY id DESC`;
+        return query(sql, JSON.stringify(labels), limit, JSON.stringify(ids)).map(({ id, label, vector }) => ({
+          id: id as number,
+          label: label as string,
+          vector: new Float32Array(vector as ArrayBuffer),
+        }));
+      }),
     image: (id) =>
       file.read(() => {
         const [row] = query('SELECT image FROM images WHERE id = ? AND image IS NOT NULL', id);

@@ -26,6 +26,10 @@ export interface SampledItem extends IndexItem {
   readonly labelSize: number;
 }
 
+export interface LabelledVector extends Pick<IndexItem, 'id' | 'label'> {
+  readonly vector: Float32Array;
+}
+
 export interface NewRow extends Omit<IndexItem, 'id'> {
   /** Its length is 1, as is that of every vector that a store sees. */
   readonly vector: Float32Array;
@@ -49,6 +53,13 @@ export interface Store {
   list(options: ListOptions): Promise<IndexItem[]>;
   /** Returns the `k` nearest items of each query, nearest first. */
   nearest(model: StoredModel, queries: readonly StoreQuery[], k: number): Promise<Match[][]>;
+  /** Returns the `limit` newest items of each label, and its items among `ids`. The newest comes first. */
+  ofLabels(
+    model: StoredModel,
+    labels: readonly string[],
+    limit: number,
+    ids: readonly number[],
+  ): Promise<LabelledVector[]>;
   /** Returns the kept copy of an item's image. */
   image(id: number): Promise<Buffer | null>;
   fingerprints(ids: readonly number[]): Promise<Map<number, Uint8Array>>;

@@ -1,0 +1,90 @@
+// Uses an index's own items as queries (probes). A probe's copies count neither for nor against it.
+import { matchFingerprints } from '@circlet/data/copies';
+import type { IndexItem, Match } from './contract.ts';
+import { type LabelScore, MIN_DISTANCE, NEIGHBOURS, scoreLabels } from './score-labels.ts';
+import type { SampledItem, Store, StoredModel } from './store.ts';
+
+/** What an item finds when it is the query. */
+export interface ProbeResult {
+  readonly item: IndexItem;
+  /** The score of the other photos of its label, or null if there are none. */
+  readonly own: number | null;
+  /** The scores of the likeliest other labels, highest first, each with its nearest item. */
+  readonly rivals: readonly (LabelScore & { readonly nearest: Match })[];
+  /** The nearest item of any label. */
+  readonly nearest: Match | undefined;
+  /** A copy of the image that has another label. */
+  readonly conflict: Match | undefined;
+}
+
+/** A batch of probes blocks the event loop, so it has at most this many probes and about this many multiplications. */
+const [MAX_BATCH_PROBES, MAX_BATCH_PRODUCTS] = [16, 2 ** 30];
+
+/** Queries an index of `count` items with a sample of them. */
+export async function runProbes(
+  store: Store,
+  model: StoredModel,
+  sample: readonly SampledItem[],
+  count: number,
+  signal?: AbortSignal,
+): Promise<ProbeResult[]> {
+  const results: ProbeResult[] = [];
+  const batchSize = Math.min(MAX_BATCH_PROBES, Math.ceil(MAX_BATCH_PRODUCTS / (count * model.dimension)));
+  for (let first = 0; first < sample.length; first += batchSize) {
+    const batch = sample.slice(first, first + batchSize);
+    const found = await neighboursOf(store, model, batch, false);
+    // Where a probe's own label takes most places, a second search finds what a stranger would.
+    const crowded = batch.filter(
+      ({ label }, at) => (found[at] as Neighbours).others.filter((match) => match.label !== label).length < 8,
+    );
+    const beyond = await neighboursOf(store, model, crowded, true);
+    const queries = batch.map((probe, at) => {
+      const { others, copies } = found[at] as Neighbours;
+      const further = beyond[crowded.indexOf(probe)];
+      const except = [probe, ...copies, ...(further?.copies ?? [])].map(({ id }) => id);
+      return { vector: probe.vector, label: probe.label, neighbours: [...others, ...(further?.others ?? [])], except };
+    });
+    const scores = await scoreLabels(store, model, queries);
+    for (const [at, { vector: _vector, labelSize: _labelSize, ...item }] of batch.entries()) {
+      const [{ neighbours }, labels] = [queries[at] as (typeof queries)[number], scores[at] as LabelScore[]];
+      const nearestOf = (label: string): Match => neighbours.find((match) => match.label === label) as Match;
+      results.push({
+        item,
+        own: labels.find(({ label }) => label === item.label)?.similarity ?? null,
+        rivals: labels
+          .filter(({ label }) => label !== item.label)
+          .map((score) => ({ ...score, nearest: nearestOf(score.label) })),
+        nearest: neighbours[0],
+        conflict: found[at]?.copies.find(({ label }) => label !== item.label),
+      });
+    }
+    signal?.throwIfAborted();
+  }
+  return results;
+}
+
+interface Neighbours {
+  readonly copies: Match[];
+  readonly others: Match[];
+}
+
+async function neighboursOf(
+  store: Store,
+  model: StoredModel,
+  probes: readonly SampledItem[],
+  isOwnLabelLeftOut: boolean,
+): Promise<Neighbours[]> {
+  if (probes.length === 0) return [];
+  const queries = probes.map(({ vector, label }) => (isOwnLabelLeftOut ? { vector, exceptLabel: label } : { vector }));
+  const found = await store.nearest(model, queries, NEIGHBOURS);
+  const fingerprints = await store.fingerprints([...probes, ...found.flat()].map(({ id }) => id));
+  const originals = await matchFingerprints(Buffer.concat([...fingerprints.values()]));
+  const originalOf = new Map([...fingerprints.keys()].map((id, at) => [id, originals[at]]));
+  return probes.map((probe, at) => {
+    const original = originalOf.get(probe.id) ?? -1;
+    const matches = (found[at] as Match[]).filter(({ id }) => id !== probe.id);
+    const isCopy = ({ id, similarity }: Match): boolean =>
+      similarity >= 1 - MIN_DISTANCE || originalOf.get(id) === original;
+    return { copies: matches.filter(isCopy), others: matches.filter((match) => !isCopy(match)) };
+  });
+}

@@ -1,0 +1,140 @@
+// Tells the mistakes in an index from its real look-alikes. One misfiled photo, or one thing under two labels, looks like a
+// stranger with a very high score, and would raise the threshold for everyone. Real look-alikes must raise it.
+import { distanceOf, MIN_LABELS, tailExponent } from './choose-threshold.ts';
+import type { Suspect } from './contract.ts';
+import { type ProbeResult, runProbes } from './probes.ts';
+import type { Store, StoredModel } from './store.ts';
+
+/** A photo is misfiled if its distance to another label is less than this fraction of that to its own. */
+const MISFILED_RATIO = 0.6;
+/** The model tells two labels apart if their photos are typically this many times as far from the other as from their own. */
+const DISTINCT_RATIO = 1.5;
+/** Two labels whose photos are not even this much farther from the other are listed, whatever the other labels score. */
+const ALIKE_RATIO = 1.1;
+/**
+ * A pair of labels is set aside if its score is this many scales of the tail above all others. More is asked where neither label has
+ * a second photo, since nothing then shows whether the model tells them apart.
+ */
+const [MIN_GAP, MIN_UNVERIFIED_GAP] = [1.2, 3];
+/** Mistakes are rare, so more close pairs than two, or than this fraction of the labels, are look-alikes. */
+const MAX_PAIRS = 0.03;
+/** Each checked item costs a search of the whole index. */
+const MAX_CHECKED_ITEMS = 20_000;
+
+type Rival = ProbeResult['rivals'][number];
+
+interface Finding {
+  readonly probe: ProbeResult;
+  readonly rival: Rival;
+}
+
+export interface Screening {
+  /** The probes without the misfiled ones, and without the rivals that a mistake explains. */
+  readonly probes: readonly ProbeResult[];
+  readonly misfiled: readonly Finding[];
+  /** The median of the probes' best scores under another label. */
+  readonly typicalStranger: number;
+  /** The closest photos of each pair of labels that seem to be one thing. */
+  readonly doubles: readonly (Finding & { readonly isVerified: boolean })[];
+}
+
+/** Sets aside what mistakes of enrolment explain. */
+export function screen(all: readonly ProbeResult[]): Screening {
+  const findings = closestFirst(all);
+  const typicalStranger = findings[Math.floor(findings.length / 2)]?.rival.similarity ?? -1;
+  // A look-alike's photo may be nearer to the other label too, but it still fits its own better than a stranger would.
+  const misfiled = findings.filter(
+    (finding) => (finding.probe.own ?? 1) < typicalStranger && (distanceRatio(finding) as number) < MISFILED_RATIO,
+  );
+  const wrong = new Set(misfiled.map(({ probe }) => probe));
+  let probes = withoutPairs(
+    all.filter((probe) => !wrong.has(probe)),
+    misfiled,
+  );
+
+  // A second mistake would hide the first, so the closest pairs are taken out in turn, and a wide gap sets aside all above it.
+  const numLabels = new Set(all.map(({ item }) => item.label)).size;
+  const candidates: Screening['doubles'][number][] = [];
+  let [rest, numDoubles] = [probes, 0];
+  while (numLabels > MIN_LABELS && candidates.length < Math.max(2, Math.floor(MAX_PAIRS * numLabels))) {
+    const [closest] = closestFirst(rest);
+    const ratio = closest === undefined ? Infinity : pairRatio(rest, closest, typicalStranger);
+    if (closest === undefined || (ratio ?? 1) > DISTINCT_RATIO) break;
+    candidates.push({ ...closest, isVerified: ratio !== null });
+    rest = withoutPairs(rest, [closest]);
+    const scores = closestFirst(rest).map(({ rival }) => rival.similarity);
+    // A short tail may hold nothing but look-alikes, whose scores lie close together.
+    const scale = tailExponent(scores, 0.5);
+    const gap = Math.log(distanceOf(scores[0]) / distanceOf(closest.rival.similarity)) / scale;
+    if (gap > (ratio === null ? MIN_UNVERIFIED_GAP : MIN_GAP)) [probes, numDoubles] = [rest, candidates.length];
+  }
+  return { probes, misfiled, typicalStranger, doubles: candidates.slice(0, numDoubles) };
+}
+
+/** Returns the likely mistakes among up to 20,000 items, which are spread evenly over the labels. */
+export async function findSuspects(store: Store, model: StoredModel): Promise<Suspect[]> {
+  const sample = await store.sample(MAX_CHECKED_ITEMS);
+  const all = await runProbes(store, model, sample, Math.max(sample.length, (await store.state()).count));
+  const { probes, misfiled, typicalStranger, doubles } = screen(all);
+  const byLabel = new Map(probes.map(({ item }) => [item.label, [] as ProbeResult[]]));
+  for (const probe of probes) byLabel.get(probe.item.label)?.push(probe);
+  const seen = new Set<string>();
+  const alike = closestFirst(probes).filter((finding) => {
+    const labels = [finding.probe.item.label, finding.rival.label];
+    if (seen.size === seen.add(pairKey(finding.probe, finding.rival)).size) return false;
+    const ofPair = labels.flatMap((label) => byLabel.get(label) ?? []);
+    return (pairRatio(ofPair, finding, typicalStranger) ?? Infinity) < ALIKE_RATIO;
+  });
+  const describe = (kind: Suspect['kind'], { probe, rival }: Finding): Suspect => ({
+    kind,
+    item: probe.item,
+    other: rival.nearest,
+  });
+  return [
+    ...all.flatMap(({ item, conflict: other }): Suspect[] =>
+      other !== undefined && item.id > other.id ? [{ kind: 'copy', item, other }] : [],
+    ),
+    ...misfiled.map((finding) => describe('misfiled', finding)),
+    ...[...doubles, ...alike].map((finding) => describe('same-thing', finding)),
+  ];
+}
+
+/** Returns each probe with its best rival, in descending order of their scores. */
+export function closestFirst(probes: readonly ProbeResult[]): Finding[] {
+  return probes
+    .flatMap((probe) => (probe.rivals[0] === undefined ? [] : { probe, rival: probe.rivals[0] }))
+    .sort((a, b) => b.rival.similarity - a.rival.similarity);
+}
+
+/** Returns how many times as far a probe is from a rival as from its own label, or null if that has no other photo. */
+function distanceRatio({ probe: { own }, rival }: Finding): number | null {
+  return own === null ? null : distanceOf(rival.similarity) / distanceOf(own);
+}
+
+/**
+ * Returns the median distance ratio of the photos of a finding's two labels. A photo that scores below `minOwn` with its own label
+ * shows nothing, and the result is null if no other is left.
+ */
+function pairRatio(probes: readonly ProbeResult[], { probe: { item }, rival }: Finding, minOwn: number): number | null {
+  const ratios = probes.flatMap((probe) => {
+    if (probe.own === null || probe.own < minOwn || ![item.label, rival.label].includes(probe.item.label)) return [];
+    const other = probe.rivals.find(({ label }) => label === item.label || label === rival.label);
+    return other === undefined ? Infinity : (distanceRatio({ probe, rival: other }) as number);
+  });
+  return ratios.sort((a, b) => a - b)[Math.floor((ratios.length - 1) / 2)] ?? null;
+}
+
+function pairKey({ item }: ProbeResult, rival: Rival): string {
+  return JSON.stringify([item.label, rival.label].sort());
+}
+
+/** Returns the probes as if the two labels of each finding were no rivals. */
+function withoutPairs(probes: readonly ProbeResult[], findings: readonly Finding[]): ProbeResult[] {
+  const pairs = new Set(findings.map(({ probe, rival }) => pairKey(probe, rival)));
+  const labels = new Set(findings.flatMap(({ probe, rival }) => [probe.item.label, rival.label]));
+  return probes.map((probe) =>
+    labels.has(probe.item.label)
+      ? { ...probe, rivals: probe.rivals.filter((rival) => !pairs.has(pairKey(probe, rival))) }
+      : probe,
+  );
+}
