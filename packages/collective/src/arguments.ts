@@ -28,9 +28,9 @@ export function assertCountsSumTo(operation: string, counts: readonly number[], 
   }
 }
 
-export function assertRoot(root: number, size: number): void {
-  if (!Number.isInteger(root) || root < 0 || root >= size) {
-    throw new CollectiveArgumentError(`broadcast: expected a root from 0 to ${size - 1}, got ${root}`);
+export function assertRank(operation: string, role: string, rank: number, size: number): void {
+  if (!Number.isInteger(rank) || rank < 0 || rank >= size) {
+    throw new CollectiveArgumentError(`${operation}: expected a ${role} from 0 to ${size - 1}, got ${rank}`);
   }
 }
 

@@ -42,6 +42,8 @@ export interface RingContext {
 export function subRing(context: RingContext, members: readonly number[], stepsBefore: number): RingContext {
   const rank = members.indexOf(context.self);
   const size = members.length;
+  // A ring of the whole group has its own connections.
+  if (size === context.size) return context;
   const successor = context.direct(members[wrap(rank + 1, size)] as number);
   const predecessor = context.direct(members[wrap(rank - 1, size)] as number);
   const edge: Edge = {

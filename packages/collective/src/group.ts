@@ -18,8 +18,10 @@ export interface Group extends AsyncDisposable {
   /** The algorithm and chunk size for all-reduces of each size. It is the same on all ranks. */
   readonly plan: CollectivePlan;
   /**
-   * Sums or averages a buffer over all ranks, in place. The lengths, operation and wire type must be equal on all
+   * Sums or averages a buffer over all ranks, or takes its maximum, in place. The lengths, operation and wire type must be equal on all
    * ranks, and the buffer may be empty. A list of buffers is reduced as their concatenation.
+   *
+   * Start several without awaiting them, so that one can cross the network while others are summed within the hosts.
    */
   allReduce(buffer: Float32Array | readonly Float32Array[], options: AllReduceOptions): Promise<void>;
   /**
@@ -41,6 +43,11 @@ export interface Group extends AsyncDisposable {
   reduceScatter(buffer: Float32Array, counts: readonly number[], options: CollectiveOptions): Promise<Float32Array>;
   /** Overwrites the buffer on every rank with that of rank `root`. */
   broadcast(buffer: Uint8Array | Float32Array, root: number, options: CollectiveOptions): Promise<void>;
+  /**
+   * Overwrites the buffer of rank 0 with that of `source`, over few links. Every rank passes a buffer of the same length.
+   * The op can end on the other ranks before rank 0 has the values, so let a barrier follow the last one.
+   */
+  sendToRoot(buffer: Uint8Array | Float32Array, source: number, options: CollectiveOptions): Promise<void>;
   barrier(options: CollectiveOptions): Promise<void>;
   /** Rejects all pending and later ops on all ranks with a GroupAbortedError that carries the reason. */
   abort(reason: string): void;
@@ -60,7 +67,8 @@ export interface TreeOptions extends CollectiveOptions {
 }
 
 export interface AllReduceOptions extends CollectiveOptions {
-  readonly operation?: 'sum' | 'mean';
+  /** `max` always travels in fp32. Default: `sum`. */
+  readonly operation?: 'sum' | 'mean' | 'max';
   /** The type on the wire. bf16 halves the bytes, and fp32 is the default. */
   readonly wire?: 'fp32' | 'bf16';
   /**

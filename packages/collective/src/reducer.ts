@@ -105,3 +105,17 @@ export function bfloat16PairReducer(reducer: Reducer): Reducer {
     },
   };
 }
+
+/** Returns a reducer whose `add` keeps the larger of two float32 values instead of their sum. NaN wins. */
+export function maxReducer(reducer: Reducer): Reducer {
+  return {
+    ...reducer,
+    add(target, ...sources) {
+      for (const source of sources) {
+        for (let index = 0; index < target.length; index++) {
+          target[index] = Math.max(target[index] as number, source[index] as number);
+        }
+      }
+    },
+  };
+}

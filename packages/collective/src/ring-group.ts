@@ -1,19 +1,23 @@
 import type { CollectiveActivity, Wait } from './activity.ts';
 import { allReduceBy } from './all-reduce/dispatch.ts';
-import { assertCounts, assertLeaves, assertRoot, assertCountsSumTo } from './arguments.ts';
-import { bfloat16Codec, bytesCodec, float32Codec } from './codec.ts';
+import { localPhasesInFrames, localPhasesInMemory } from './all-reduce/two-level.ts';
+import { assertCounts, assertLeaves, assertRank, assertCountsSumTo } from './arguments.ts';
+import { bfloat16Codec, bytesCodec, float32Codec, type GatherCodec } from './codec.ts';
 import type { Transport } from './edge.ts';
 import { CollectiveArgumentError, GroupAbortedError } from './errors.ts';
+import type { RingContext } from './frames.ts';
 import type { AllReduceOptions, CollectiveOptions, Group, TreeOptions } from './group.ts';
 import { type CollectiveReport, Scheduler } from './scheduler.ts';
 import { TensorList } from './tensor-list.ts';
 import { choiceFor, type CollectivePlan, fixedPlan, type PlanOverrides } from './plan/plan.ts';
-import { bfloat16PairReducer, type Reducer } from './reducer.ts';
+import { bfloat16PairReducer, maxReducer, type Reducer } from './reducer.ts';
 import { OPERATION, ringAllGather, ringBarrier, ringBroadcast, ringReduceScatter } from './ring.ts';
 import { segmentsOf } from './segments.ts';
+import { sendToRoot } from './send-to-root.ts';
 import type { SharedMemory } from './shared-memory/shared-memory.ts';
-import { type Hosts, oneHost } from './topology.ts';
+import { gathersInTwoLevels, type Hosts, oneHost } from './topology.ts';
 import { treeAllReduce } from './tree/all-reduce.ts';
+import { twoLevelAllGather, twoLevelReduceScatter, type TwoLevelSetting } from './two-level-gather.ts';
 import { defaultReducer } from './wasm-reducer.ts';
 
 export interface RingGroupOptions extends PlanOverrides {
@@ -37,13 +41,15 @@ export interface RingGroupOptions extends PlanOverrides {
   readonly onWait?: (wait: Wait) => void;
   /** Called when a collective op starts, with an object that tracks its progress from then on. */
   readonly onBegin?: (activity: Readonly<CollectiveActivity>) => void;
-  /** Returns this host's shared memory for each all-reduce, or null (the default). All its ranks must agree. */
+  /** Returns this host's shared memory for each op, or null (the default). All its ranks must agree. */
   readonly sharedMemory?: () => SharedMemory | null;
-  /** Smaller all-reduces use sockets even if there is shared memory. The default is 64 KiB. */
+  /** Smaller ops use sockets even if there is shared memory. The default is 64 KiB. */
   readonly sharedMemoryFromBytes?: number;
 }
 
 const SHARED_MEMORY_FROM_BYTES = 65_536;
+
+const ALL_REDUCE = { sum: OPERATION.ALL_REDUCE_SUM, mean: OPERATION.ALL_REDUCE_MEAN, max: OPERATION.ALL_REDUCE_MAX };
 
 /**
  * Implements the collective ops over a transport, which carries frames (messages) between ranks. Each op is queued on a
@@ -62,6 +68,24 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
   const peerFraction = (size - 1) / size;
   const scheduler = new Scheduler(transport, { generation, silenceMs, onCollective, onWait, onBegin });
 
+  const memoryFor = (bytes: number, lane: 'bulk' | 'urgent'): SharedMemory | null => {
+    const memory = bytes >= sharedMemoryFromBytes ? sharedMemory() : null;
+    return memory?.has(lane) === true ? memory : null;
+  };
+  /** Returns how an all-gather or a reduce-scatter runs in two levels, or null if it takes one ring over all ranks. */
+  const twoLevels = <C extends GatherCodec>(
+    bytes: number,
+    codec: C,
+    { lane = 'bulk' }: CollectiveOptions,
+  ): TwoLevelSetting<C> | null => {
+    // Shared memory moves 32-bit words.
+    const memory = codec.bytesPerElement === 4 ? memoryFor(bytes, lane) : null;
+    const isRingOnly = plan().rules.every(({ algorithm }) => algorithm === 'ring');
+    if (hosts.length === 1 ? memory === null : isRingOnly || !gathersInTwoLevels(hosts)) return null;
+    const phases = memory === null ? localPhasesInFrames(codecs.fp32, codec) : localPhasesInMemory(memory, false, lane);
+    return { hosts, phases, codec };
+  };
+
   return {
     rank,
     size,
@@ -75,32 +99,29 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
 
     allReduce(buffer: Float32Array | readonly Float32Array[], options: AllReduceOptions) {
       // `wire` is the type in which values are sent. With `bf16Pairs`, each float32 word already holds two bfloat16s.
-      const { operation = 'sum', wire = 'fp32', bf16Pairs = false } = options;
+      const { operation = 'sum', wire = 'fp32', bf16Pairs = false, lane = 'bulk' } = options;
       if (bf16Pairs && operation !== 'sum') {
         return Promise.reject(new CollectiveArgumentError(`allReduce: expected sum with bf16Pairs, got ${operation}`));
       }
-      const codec = bf16Pairs ? float32Codec(pairReducer) : codecs[wire];
+      const combiner = bf16Pairs ? pairReducer : operation === 'max' ? maxReducer(reducer) : reducer;
+      const codec = combiner === reducer ? codecs[wire] : float32Codec(combiner);
       const parts = new TensorList(buffer instanceof Float32Array ? [buffer] : buffer);
       const bytes = 4 * parts.length;
       const { algorithm: chosen, chunkBytes } = choiceFor(plan(), parts.length * codec.bytesPerElement);
-      // There is only one shared memory, and an all-reduce on the urgent lane may overlap one on the bulk lane.
-      const isLarge = bytes >= sharedMemoryFromBytes && options.lane !== 'urgent';
-      const { algorithm, reduce } = allReduceBy(chosen, {
-        hosts,
-        bf16Pairs,
-        reducer: bf16Pairs ? pairReducer : reducer,
-        memory: isLarge ? sharedMemory() : null,
-      });
+      // Shared memory can only add.
+      const memory = operation === 'max' ? null : memoryFor(bytes, lane);
+      const { algorithm, stages } = allReduceBy(chosen, { hosts, lane, bf16Pairs, reducer: combiner, memory });
+      const how = { codec, factor: operation === 'mean' ? 1 / size : 1 };
       return scheduler.run({
         options,
-        operation: operation === 'sum' ? OPERATION.ALL_REDUCE_SUM : OPERATION.ALL_REDUCE_MEAN,
+        operation: ALL_REDUCE[operation],
         total: parts.length,
         bytesPerElement: codec.bytesPerElement,
         bytes,
         algorithm,
         busFraction: 2 * peerFraction,
         chunkBytes,
-        body: (context) => reduce(context, parts, { codec, factor: operation === 'mean' ? 1 / size : 1 }),
+        stages: stages.map((stage) => (context) => stage(context, parts, how)),
       });
     },
 
@@ -118,7 +139,7 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
         algorithm: 'tree',
         busFraction: 2 * peerFraction,
         chunkBytes: choiceFor(plan(), 4 * total).chunkBytes,
-        body: (context) => treeAllReduce(context, { leaves, localSums }, codecs.fp32),
+        stages: [(context) => treeAllReduce(context, { leaves, localSums }, codecs.fp32)],
       });
     },
 
@@ -129,6 +150,9 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
       const gathered = new (local.constructor as new (length: number) => typeof local)(total);
       gathered.set(local, segments[rank]?.begin ?? 0);
       const codec = bytesCodec(local.BYTES_PER_ELEMENT);
+      const setting = twoLevels(gathered.byteLength, codec, options);
+      // An all-gather only copies bytes, so the element type does not matter.
+      const buffer = gathered as unknown as Float32Array;
       await scheduler.run({
         options,
         operation: OPERATION.ALL_GATHER,
@@ -138,9 +162,12 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
         algorithm: 'all-gather',
         busFraction: peerFraction,
         chunkBytes: choiceFor(plan(), gathered.byteLength).chunkBytes,
-        // An all-gather only copies bytes, so the element type does not matter.
-        body: (context) =>
-          ringAllGather(context, new TensorList([gathered as unknown as Float32Array]), segments, codec, 0),
+        stages: [
+          (context) =>
+            setting === null
+              ? ringAllGather(context, new TensorList([buffer]), segments, codec, 0)
+              : twoLevelAllGather(context, buffer, segments, setting),
+        ],
       });
       return gathered;
     },
@@ -149,8 +176,15 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
       assertCounts('reduceScatter', counts, size);
       assertCountsSumTo('reduceScatter', counts, buffer.length);
       const segments = segmentsOf(counts);
-      // The ring adds in place, and the caller's buffer must not change.
-      const work = buffer.slice();
+      const setting = twoLevels(buffer.byteLength, codecs.fp32, options);
+      let sums: Float32Array | undefined;
+      const reduce = async (context: RingContext): Promise<Float32Array> => {
+        if (setting !== null) return twoLevelReduceScatter(context, buffer, segments, setting);
+        // The ring adds in place, and the caller's buffer must not change.
+        const work = buffer.slice();
+        await ringReduceScatter(context, new TensorList([work]), segments, codecs.fp32);
+        return work.slice(segments[rank]?.begin, segments[rank]?.end);
+      };
       await scheduler.run({
         options,
         operation: OPERATION.REDUCE_SCATTER,
@@ -160,13 +194,13 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
         algorithm: 'reduce-scatter',
         busFraction: peerFraction,
         chunkBytes: choiceFor(plan(), buffer.byteLength).chunkBytes,
-        body: (context) => ringReduceScatter(context, new TensorList([work]), segments, codecs.fp32),
+        stages: [async (context) => void (sums = await reduce(context))],
       });
-      return work.slice(segments[rank]?.begin, segments[rank]?.end);
+      return sums ?? buffer.slice();
     },
 
     async broadcast(buffer: Uint8Array | Float32Array, root: number, options: CollectiveOptions) {
-      assertRoot(root, size);
+      assertRank('broadcast', 'root', root, size);
       const bytes = new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.byteLength);
       await scheduler.run({
         options,
@@ -177,7 +211,23 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
         algorithm: 'broadcast',
         busFraction: size > 1 ? 1 : 0,
         chunkBytes: choiceFor(plan(), bytes.length).chunkBytes,
-        body: (context) => ringBroadcast(context, bytes, root),
+        stages: [(context) => ringBroadcast(context, bytes, root)],
+      });
+    },
+
+    async sendToRoot(buffer: Uint8Array | Float32Array, source: number, options: CollectiveOptions) {
+      assertRank('sendToRoot', 'source', source, size);
+      const bytes = new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.byteLength);
+      await scheduler.run({
+        options,
+        operation: OPERATION.SEND_TO_ROOT,
+        total: bytes.length,
+        bytesPerElement: 1,
+        bytes: bytes.length,
+        algorithm: 'send',
+        busFraction: rank === source && source !== 0 ? 1 : 0,
+        chunkBytes: choiceFor(plan(), bytes.length).chunkBytes,
+        stages: [(context) => sendToRoot(context, bytes, source)],
       });
     },
 
@@ -192,7 +242,7 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
         algorithm: 'barrier',
         busFraction: 0,
         chunkBytes: choiceFor(plan(), 0).chunkBytes,
-        body: (context) => ringBarrier(context),
+        stages: [(context) => ringBarrier(context)],
       });
     },
 

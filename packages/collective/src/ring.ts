@@ -13,6 +13,8 @@ export const OPERATION = {
   BROADCAST: 5,
   BARRIER: 6,
   ALL_REDUCE_TREE: 7,
+  ALL_REDUCE_MAX: 8,
+  SEND_TO_ROOT: 9,
 } as const;
 
 const EMPTY = new Uint8Array(0);

@@ -20,13 +20,16 @@ export interface CollectiveReport {
    * NCCL's tests, which can be compared with the link's.
    */
   readonly busBytes: number;
-  /** The time at which the op left its lane's queue and started, on the clock of `performance.now()`. */
+  /**
+   * The time at which the op started, on the clock of `performance.now()`. If it overlapped the op before it on its
+   * lane, this is the end of that op, so that the durations add up to the lane's busy time.
+   */
   readonly beginMs: number;
   readonly endMs: number;
 }
 
 export type CollectiveAlgorithm =
-  Algorithm | 'shared-memory' | 'tree' | 'all-gather' | 'reduce-scatter' | 'broadcast' | 'barrier';
+  Algorithm | 'shared-memory' | 'tree' | 'all-gather' | 'reduce-scatter' | 'broadcast' | 'send' | 'barrier';
 
 export interface SchedulerOptions {
   /** The number of the process group, which increases whenever workers join or leave. */
@@ -55,7 +58,11 @@ export interface QueuedOp {
   readonly busFraction: number;
   /** The maximum size of a frame's payload. */
   readonly chunkBytes: number;
-  body(context: RingContext): Promise<void>;
+  /**
+   * The op's work, in order. Consecutive ops of several stages form a pipeline, in which a stage waits only for the
+   * same stage of the op before. Different stages must therefore share no connection. An op of one stage runs alone.
+   */
+  readonly stages: readonly ((context: RingContext) => Promise<void>)[];
 }
 
 interface Lane {
@@ -63,15 +70,19 @@ interface Lane {
   sequence: number;
   /** Resolves when all queued ops have ended. */
   tail: Promise<unknown>;
-  /** The running op, or null. */
-  current: CollectiveActivity | null;
+  /** Each resolves when that stage of the last queued op has ended. */
+  stagesEnded: readonly Promise<unknown>[];
+  /** The running ops, oldest first. */
+  readonly running: Set<CollectiveActivity>;
+  /** The time at which the latest op ended. */
+  endMs: number;
 }
 
 /** An error names this op if a peer is lost while none is running. */
 const IDLE = { name: 'nothing', phase: 'idle' };
 
 /**
- * Runs a rank's collective ops one after another on each lane. A lane is an ordered stream, like a CUDA stream. The
+ * Runs a rank's collective ops in order on each lane. A lane is an ordered stream, like a CUDA stream. The
  * first failure rejects all pending and later ops, because a half-finished op leaves the neighbors waiting.
  */
 export class Scheduler {
@@ -83,7 +94,7 @@ export class Scheduler {
     this.#transport = transport;
     this.#options = options;
     transport.onPeerLost((peer) => {
-      const busy = Object.values(this.#lanes).find(({ current }) => current !== null)?.current ?? IDLE;
+      const busy = Object.values(this.#lanes).flatMap(({ running }) => [...running])[0] ?? IDLE;
       this.fail(new PeerLostError(peer, { rank: transport.rank, name: busy.name, phase: busy.phase }));
     });
   }
@@ -96,20 +107,40 @@ export class Scheduler {
     const laneName = op.options.lane ?? op.defaultLane ?? 'bulk';
     const lane = this.#lanes[laneName];
     const sequence = lane.sequence++;
-    const ended = lane.tail.then(() => this.#start(op, laneName, sequence));
-    lane.tail = ended.catch(() => undefined);
+    const { tail, stagesEnded } = lane;
+    const isPipelined = op.stages.length > 1 && op.stages.length === stagesEnded.length;
+    const endStage: (() => void)[] = [];
+    lane.stagesEnded = op.stages.map(() => new Promise<void>((resolve) => endStage.push(resolve)));
+    const runStages = async (context: RingContext): Promise<void> => {
+      for (const [index, stage] of op.stages.entries()) {
+        if (isPipelined && index > 0) {
+          await stagesEnded[index];
+          context.signal.throwIfAborted();
+        }
+        await stage(context);
+        endStage[index]?.();
+      }
+    };
+    const turn = isPipelined ? (stagesEnded[0] as Promise<unknown>) : tail;
+    const ended = turn.then(() => this.#start(op, laneName, sequence, runStages));
+    lane.tail = ended.catch(() => undefined).then(() => endStage.forEach((end) => end()));
     await ended;
   }
 
-  async #start(op: QueuedOp, laneName: 'bulk' | 'urgent', sequence: number): Promise<void> {
-    const { operation, total, bytesPerElement, bytes, algorithm, busFraction, chunkBytes, body } = op;
+  async #start(
+    op: QueuedOp,
+    laneName: 'bulk' | 'urgent',
+    sequence: number,
+    body: (context: RingContext) => Promise<void>,
+  ): Promise<void> {
+    const { operation, total, bytesPerElement, bytes, algorithm, busFraction, chunkBytes } = op;
     const { name, signal } = op.options;
     const { rank, size } = this.#transport;
     const lane = this.#lanes[laneName];
     this.#transport.signal.throwIfAborted();
     const beginMs = performance.now();
     const activity = beginActivity({ name, lane: laneName, generation: this.#options.generation, sequence }, beginMs);
-    lane.current = activity;
+    lane.running.add(activity);
     this.#options.onBegin?.(activity);
     const abort = (): void => this.fail(new GroupAbortedError(rank, reasonOf(signal?.reason)));
     signal?.addEventListener('abort', abort, { once: true });
@@ -150,12 +181,14 @@ export class Scheduler {
       throw this.#transport.signal.reason;
     } finally {
       signal?.removeEventListener('abort', abort);
-      lane.current = null;
+      lane.running.delete(activity);
       activity.endMs = performance.now();
     }
     const busBytes = total * bytesPerElement * busFraction;
     const { endMs } = activity;
-    this.#options.onCollective?.({ name, lane: laneName, algorithm, bytes, busBytes, beginMs, endMs });
+    const times = { beginMs: Math.max(beginMs, lane.endMs), endMs };
+    lane.endMs = endMs;
+    this.#options.onCollective?.({ name, lane: laneName, algorithm, bytes, busBytes, ...times });
   }
 
   /** Reports a wait that ends now. */
@@ -201,7 +234,7 @@ export class Scheduler {
 }
 
 function newLane(): Lane {
-  return { sequence: 0, tail: Promise.resolve(), current: null };
+  return { sequence: 0, tail: Promise.resolve(), stagesEnded: [], running: new Set(), endMs: 0 };
 }
 
 function reasonOf(reason: unknown): string {

@@ -1,4 +1,5 @@
 import { halvingDoublingSchedule } from './all-reduce/halving-doubling.ts';
+import { distancesOf } from './bruck.ts';
 import { wrap } from './segments.ts';
 
 /** The ranks of each host, in ascending order. Hosts are ordered by their first rank, and each rank is on one. */
@@ -29,6 +30,14 @@ export function hasTwoLevels(hosts: Hosts): boolean {
   return hosts.length > 1 && hosts.some((ranks) => ranks.length > 1);
 }
 
+/** Between this many hosts, a ring takes as few hops as any algorithm. */
+export const MAX_RING_HOSTS = 3;
+
+/** Whether an all-gather or a reduce-scatter in two levels takes fewer hops between hosts than one ring over all ranks. */
+export function gathersInTwoLevels(hosts: Hosts): boolean {
+  return hasTwoLevels(hosts) || hosts.length > MAX_RING_HOSTS;
+}
+
 /** Returns the two rings of a rank: the ranks of its host, and the ranks with the same local rank on every host. */
 export function ringsOf(
   hosts: Hosts,
@@ -41,19 +50,21 @@ export function ringsOf(
   return { local, across: reachesAcross ? hosts.map((ranks) => ranks[localRank] as number) : [] };
 }
 
-/** Returns the ranks that the halving-doubling and two-level all-reduces connect this one to. It is symmetric. */
+/** Returns the ranks that halving-doubling and the two-level ops connect this one to. It is symmetric. */
 export function directPeers(hosts: Hosts, rank: number): number[] {
   const size = hosts.reduce((sum, ranks) => sum + ranks.length, 0);
   const { sendAllTo, receiveAllFrom, exchanges } = halvingDoublingSchedule(rank, size, 0);
   const peers = new Set(
     [sendAllTo, receiveAllFrom, ...exchanges.map(({ peer }) => peer)].filter((peer) => peer !== null),
   );
-  if (hasTwoLevels(hosts)) {
+  if (gathersInTwoLevels(hosts)) {
     const { local, across } = ringsOf(hosts, rank);
-    for (const ring of [local, across].filter((ranks) => ranks.length > 1)) {
-      const localRank = ring.indexOf(rank);
-      peers.add(ring[wrap(localRank + 1, ring.length)] as number).add(ring[wrap(localRank - 1, ring.length)] as number);
-    }
+    const connect = (ring: readonly number[], distance: number): void => {
+      for (const offset of [distance, -distance])
+        peers.add(ring[wrap(ring.indexOf(rank) + offset, ring.length)] as number);
+    };
+    if (local.length > 1) connect(local, 1);
+    if (across.length > 1) distancesOf(across.length).forEach((distance) => connect(across, distance));
   }
   return [...peers].sort((a, b) => a - b);
 }

@@ -186,7 +186,8 @@ describe.runIf(process.platform === 'linux')('shared memory', () => {
   it('is unmapped when the group is disposed', async () => {
     const before = numMappings();
     const groups = await transports['shared memory'](4, { sharedMemoryThreads: 1 });
-    expect(numMappings()).toBe(before + 16);
+    // Each rank has a thread for each lane, which maps the memory of all four.
+    expect(numMappings()).toBe(before + 32);
     await Promise.all(groups.map((group) => group[Symbol.asyncDispose]()));
     expect(numMappings()).toBe(before);
   });

@@ -28,7 +28,7 @@ export function classHead(loss: ClassLevelLoss): ClassHead {
  * Every rank gets the loss and statistics of the whole head. The weights' gradient covers the rank's own rows. The embeddings'
  * gradient is this rank's part, which you must sum over ranks.
  *
- * @param shard - This rank's first class, the total number of classes, and an all-gather.
+ * @param shard - This rank's first class, the total number of classes, an all-gather, and optionally an all-reduce.
  * @throws LossOptionsError
  * @example
  * // With one rank, the all-gather is the identity.

@@ -98,6 +98,11 @@ export interface ClassShard {
    * because every rank computes the same loss.
    */
   readonly gather: (row: Tensor2D) => Tensor2D;
+  /**
+   * The elementwise sum or maximum of a vector over all ranks, which needs no gradient. The built-in losses prefer it to
+   * `gather`, whose result grows with the number of ranks.
+   */
+  readonly allReduce?: (values: Tensor1D, operation: 'sum' | 'max') => Tensor1D;
 }
 
 /** A class-level loss whose classes may be spread over ranks. */

@@ -5,12 +5,12 @@ import { maskedMax } from './distances.ts';
 import { noGrad, detached } from './custom-gradient.ts';
 import { LossInputError } from './errors.ts';
 import type { Exponents } from './exponents.ts';
-import { logSumExp, softplus } from './log-sum-exp.ts';
+import { EXCLUDED, logSumExp, softplus } from './log-sum-exp.ts';
 import { lossResult } from './result.ts';
-import { shardableLoss } from './shardable-loss.ts';
+import { maxOverRanks, shardableLoss, sumOverRanks } from './shardable-loss.ts';
 
-// Shapes: B = batch size, C = classes in these logits, M = C · sub-centers per class, W = ranks. A sharded head splits
-// the classes over ranks, as in Partial FC.
+// Shapes: B = batch size, C = classes in these logits, M = C · sub-centers per class. A sharded head splits the
+// classes over ranks, as in Partial FC.
 
 export interface MarginSoftmaxDefinition {
   readonly name: string;
@@ -48,26 +48,27 @@ function evaluate(
   const numClasses = shard?.numClasses ?? logits_BC.shape[1];
   const oneHot_BC = oneHotTargets(labels_B, shard?.firstClass ?? 0, logits_BC.shape[1]);
 
-  const [target_B] = overRanks([[tf.sum<tf.Tensor1D>(tf.mul(logits_BC, oneHot_BC), 1), 'sum']], shard);
-  const positive_B = exponents.positive(target_B!);
+  const isKnown_B = tf.logicalAnd<tf.Tensor1D>(tf.greaterEqual(labels_B, 0), tf.less(labels_B, numClasses));
+  const known_B = tf.cast(isKnown_B, 'float32');
+
+  const localTarget_B = tf.sum<tf.Tensor1D>(tf.mul(logits_BC, oneHot_BC), 1);
   const negative_BC = exponents.negative(logits_BC);
+  const local: Terms = { target_B: localTarget_B, negative_B: logSumExp(negative_BC, oneHot_BC) };
+  const ranks = shard === undefined ? oneRank(local) : allRanks(local, tf.sum(oneHot_BC, 1), known_B, shard);
+  const { target_B } = ranks;
+  const positive_B = exponents.positive(target_B);
 
   // This marks the classes that the target beats by the margin, for the statistic `pastBoundary`. It must have no
-  // gradient at all, because a sharded head sends it through the same all-gather as the terms of the loss.
+  // gradient at all, because a sharded head sends it through the same all-reduce as the terms of the loss.
   const separated_BC = noGrad([negative_BC, positive_B], () =>
     tf.cast(tf.less(negative_BC, tf.expandDims(tf.neg(positive_B), 1)), 'float32'),
   );
-  const [negative_B, sum_B, numSeparated_B] = overRanks(
-    [
-      [logSumExp(negative_BC, oneHot_BC), 'logSumExp'],
-      [tf.sum<tf.Tensor1D>(logits_BC, 1), 'sum'],
-      [tf.sum<tf.Tensor1D>(tf.mul(separated_BC, tf.sub(1, oneHot_BC)), 1), 'sum'],
-    ],
-    shard,
-  ) as [tf.Tensor1D, tf.Tensor1D, tf.Tensor1D];
+  const [negative_B, sum_B, numSeparated_B] = ranks.combine(
+    tf.sum(logits_BC, 1),
+    tf.sum(tf.mul(separated_BC, tf.sub(1, oneHot_BC)), 1),
+  );
 
-  const isKnown_B = tf.logicalAnd<tf.Tensor1D>(tf.greaterEqual(labels_B, 0), tf.less(labels_B, numClasses));
-  const used_B = tf.mul<tf.Tensor1D>(nonzero_B, tf.cast(isKnown_B, 'float32'));
+  const used_B = tf.mul<tf.Tensor1D>(nonzero_B, known_B);
   const valid_B = tf.mul<tf.Tensor1D>(used_B, numClasses > 1 ? 1 : 0);
 
   const unsmoothed_B = includesTarget
@@ -77,15 +78,15 @@ function evaluate(
     labelSmoothing === 0
       ? unsmoothed_B
       : // log Σ exp z − (1 − ε) z_y − ε mean z
-        tf.add<tf.Tensor1D>(unsmoothed_B, tf.mul(tf.sub(target_B!, tf.div(sum_B, numClasses)), labelSmoothing));
-  const others_B = tf.mul(tf.sub(detached(sum_B), detached(target_B!)), used_B);
+        tf.add<tf.Tensor1D>(unsmoothed_B, tf.mul(tf.sub(target_B, tf.div(sum_B, numClasses)), labelSmoothing));
+  const others_B = tf.mul(tf.sub(detached(sum_B), detached(target_B)), used_B);
   const numPairs = tf.mul<tf.Scalar>(tf.sum(valid_B), numClasses - 1);
   return lossResult(tf.mul(losses_B, valid_B), valid_B, {
-    positive: { sum: tf.sum(tf.mul(detached(target_B!), used_B)), count: tf.sum(used_B) },
+    positive: { sum: tf.sum(tf.mul(detached(target_B), used_B)), count: tf.sum(used_B) },
     negative: { sum: tf.sum(others_B), count: numPairs },
     pastBoundary: { sum: tf.sum(tf.mul(numSeparated_B, valid_B)), count: numPairs },
     zeroVectors: tf.sub(labels_B.shape[0], tf.sum(nonzero_B)),
-    sample: sampleOfClasses(detached(logits_BC), detached(target_B!), oneHot_BC, used_B),
+    sample: sampleOfClasses(detached(logits_BC), detached(target_B), oneHot_BC, used_B),
   });
 }
 
@@ -111,15 +112,38 @@ export function oneHotTargets(labels_B: tf.Tensor1D, firstClass: number, numColu
   return tf.cast(tf.equal(tf.expandDims(labels_B, 1), tf.expandDims(class_C, 0)) as tf.Tensor2D, 'float32');
 }
 
-/** Combines per-sample vectors over all ranks, with one all-gather. Without a sharded head they stay unchanged. */
-function overRanks(parts: [tf.Tensor1D, 'sum' | 'logSumExp'][], shard?: ClassShard): tf.Tensor1D[] {
-  if (shard === undefined) {
-    return parts.map(([part]) => part);
-  }
-  const numSamples = parts[0]![0].shape[0];
-  const rows_WK = shard.gather(tf.expandDims(tf.concat1d(parts.map(([part]) => part)), 0));
-  return parts.map(([, combination], index) => {
-    const part_WB = tf.slice2d(rows_WK, [0, index * numSamples], [rows_WK.shape[0], numSamples]);
-    return combination === 'sum' ? tf.sum(part_WB, 0) : logSumExp(tf.transpose(part_WB));
-  });
+/** Each sample's target logit, and the logsumexp of its other classes, over the classes of one rank. */
+interface Terms {
+  readonly target_B: tf.Tensor1D;
+  readonly negative_B: tf.Tensor1D;
+}
+
+/** Combines those terms over the ranks that hold the classes. */
+interface Ranks {
+  readonly target_B: tf.Tensor1D;
+  /** Returns the logsumexp over all classes, followed by the sums of two more vectors over all ranks. */
+  combine(first_B: tf.Tensor1D, second_B: tf.Tensor1D): [tf.Tensor1D, tf.Tensor1D, tf.Tensor1D];
+}
+
+function oneRank({ target_B, negative_B }: Terms): Ranks {
+  return { target_B, combine: (first_B, second_B) => [negative_B, first_B, second_B] };
+}
+
+/**
+ * All-reduces the maxima and then the sums, as Partial FC does. The target travels with the maxima, because only one
+ * rank offers it. `isLocal_B` is 1 where this rank holds the sample's class, and `known_B` where any rank does.
+ */
+function allRanks(local: Terms, isLocal_B: tf.Tensor1D, known_B: tf.Tensor1D, shard: ClassShard): Ranks {
+  const offered_B = tf.sub<tf.Tensor1D>(local.target_B, tf.mul(tf.sub(1, isLocal_B), EXCLUDED));
+  const maxima = maxOverRanks(tf.concat1d([offered_B, local.negative_B]), shard);
+  const [target_B, largest_B] = tf.split(maxima, 2) as [tf.Tensor1D, tf.Tensor1D];
+  return {
+    // The difference is 0, and carries the gradient on the rank that holds the class.
+    target_B: tf.add(tf.mul(target_B, known_B), tf.sub(local.target_B, detached(local.target_B))),
+    combine(first_B, second_B) {
+      const sums = sumOverRanks(tf.concat1d([tf.exp(tf.sub(local.negative_B, largest_B)), first_B, second_B]), shard);
+      const [total_B, ...others] = tf.split(sums, 3) as [tf.Tensor1D, tf.Tensor1D, tf.Tensor1D];
+      return [tf.add(largest_B, tf.log(total_B)), ...others];
+    },
+  };
 }

@@ -7,7 +7,7 @@ import { linearExponents } from './exponents.ts';
 import { logSumExp, softplus } from './log-sum-exp.ts';
 import { marginSoftmax, oneHotTargets } from './margin-softmax.ts';
 import { lossResult } from './result.ts';
-import { shardableLoss } from './shardable-loss.ts';
+import { shardableLoss, sumOverRanks } from './shardable-loss.ts';
 
 // Shapes: B = batch size, C = classes in these logits, W = world size, K = sums. A sharded head splits the classes over
 // ranks, as in Partial FC, and `shard` then describes this rank's classes.
@@ -87,7 +87,7 @@ function proxyAnchor(
   const negative_C = overSamples(tf.mul(tf.add(logits_BC, margin), alpha), negative_BC);
 
   const constants_BC = detached(logits_BC);
-  // This must have no gradient at all: a sharded head sends it through the same all-gather as the terms of the loss.
+  // This must have no gradient at all: a sharded head sends it through the same all-reduce as the terms of the loss.
   const separated_BC = noGrad([logits_BC], () => tf.cast(tf.less(logits_BC, -margin), 'float32'));
   const [pull, numPulled, push, positiveSum, negativeSum, numSeparated] = overRanks(
     [
@@ -117,9 +117,7 @@ function proxyAnchor(
   });
 }
 
-/** Sums over all ranks, in one gather. */
+/** Sums over all ranks, in one all-reduce. */
 function overRanks(sums: tf.Tensor[], shard?: ClassShard): tf.Tensor[] {
-  if (shard === undefined) return sums;
-  const rows_WK = shard.gather(tf.expandDims(tf.stack(sums), 0) as tf.Tensor2D);
-  return tf.unstack(tf.sum(rows_WK, 0));
+  return shard === undefined ? sums : tf.unstack(sumOverRanks(tf.stack(sums) as tf.Tensor1D, shard));
 }

@@ -1,6 +1,7 @@
 import * as tf from '@tensorflow/tfjs-core';
 import { callable } from './callable.ts';
 import type { ClassLevelLoss, ClassShard, Labels, LossResult, ShardableLoss } from './contract.ts';
+import { noGrad, withGradient } from './custom-gradient.ts';
 import { checkNonzeroMask, checkedLabels } from './inputs.ts';
 import { tidyResult } from './result.ts';
 
@@ -35,4 +36,18 @@ export function shardableLoss(
       { kind: 'class' as const, ...properties },
     );
   return callable(onShard(), { shard: onShard });
+}
+
+/** Sums a vector over all ranks. The gradient passes through unchanged, because every rank computes the same loss. */
+export function sumOverRanks(values: tf.Tensor1D, { allReduce, gather }: ClassShard): tf.Tensor1D {
+  return withGradient([values], () => ({
+    value: allReduce?.(values, 'sum') ?? tf.sum<tf.Tensor1D>(gather(tf.expandDims(values, 0)), 0),
+    saved: [],
+    gradient: (dy) => [tf.clone(dy)],
+  }));
+}
+
+/** Returns the elementwise maximum of a vector over all ranks, without a gradient. */
+export function maxOverRanks(values: tf.Tensor1D, { allReduce, gather }: ClassShard): tf.Tensor1D {
+  return noGrad([values], () => allReduce?.(values, 'max') ?? tf.max<tf.Tensor1D>(gather(tf.expandDims(values, 0)), 0));
 }

@@ -35,6 +35,14 @@ const ALL_REDUCE: KernelDefinition<'x'> = {
   },
 };
 
+/** Returns the elementwise maximum of x over all ranks. It cannot be differentiated. */
+export function allReduceMax<X extends tf.Tensor>(x: X, options: AllReduceOptions = {}): X {
+  const attributes = { name: options.name ?? 'allReduceMax', lane: options.lane ?? 'urgent', operation: 'max' };
+  return runKernel(ALL_REDUCE_MAX, { x }, attributes)[0] as X;
+}
+
+const ALL_REDUCE_MAX: KernelDefinition<'x'> = { name: 'CircletAllReduceMax', composed: ({ x }) => [tf.clone(x)] };
+
 /**
  * All-reduces a bucket of float32 gradients in one collective op. It cannot be differentiated.
  *
@@ -56,7 +64,7 @@ const ALL_REDUCE_BUCKET: KernelDefinition<string> = {
 
 /**
  * Returns x unchanged, and all-reduces its gradient. Use it for a replicated value of which each rank computes only a
- * part of the gradient, such as the embeddings that enter a sharded head.
+ * part of the gradient.
  */
 export function withSummedGradient<X extends tf.Tensor>(x: X, options: AllReduceOptions = {}): X {
   const attributes = { name: options.name ?? 'gradient', lane: options.lane ?? 'urgent' };
@@ -101,6 +109,50 @@ export function allGather<X extends tf.Tensor>(x: X, options: AllGatherOptions):
   const [rows] = runKernel(ALL_GATHER, { x: tf.cast(x, 'float32') }, { name, lane, counts: [...counts], rank });
   return tf.cast(rows as X, x.dtype);
 }
+
+/**
+ * Returns all-gathered rows unchanged, and reduce-scatters their gradient: this rank's rows get the sum over all ranks,
+ * and the others get zeros. That is all that `allGather` passes back, for half the traffic of `withSummedGradient`.
+ */
+export function withScatteredGradient<X extends tf.Tensor>(gathered: X, options: AllGatherOptions): X {
+  const { name = 'gradient', lane = 'urgent', counts, rank } = options;
+  const numRows = counts.reduce((sum, count) => sum + count, 0);
+  if (gathered.shape[0] !== numRows) {
+    throw new OpInputError(
+      'withScatteredGradient',
+      `expected the ${numRows} rows that counts adds up to, got shape [${gathered.shape.join(', ')}]`,
+    );
+  }
+  return runKernel(WITH_SCATTERED_GRADIENT, { x: gathered }, { name, lane, counts: [...counts], rank })[0] as X;
+}
+
+const WITH_SCATTERED_GRADIENT: KernelDefinition<'x'> = {
+  name: 'CircletWithScatteredGradient',
+  composed: ({ x }) => [tf.clone(x)],
+  gradient: {
+    gradFunc: (dy, _saved, attributes) => ({
+      x: () => {
+        const all = firstGradient(dy);
+        const own = runKernel(REDUCE_SCATTER, { x: all }, attributes)[0] as tf.Tensor;
+        const counts = attributes['counts'] as number[];
+        const before = counts.slice(0, attributes['rank'] as number).reduce((sum, count) => sum + count, 0);
+        const after = (all.shape[0] as number) - before - (own.shape[0] as number);
+        return tf.pad(
+          own,
+          all.shape.map((_, axis) => (axis === 0 ? [before, after] : [0, 0])),
+        );
+      },
+    }),
+  },
+};
+
+const REDUCE_SCATTER: KernelDefinition<'x'> = {
+  name: 'CircletReduceScatter',
+  composed: ({ x }, attributes) => {
+    mustBeGroupOfOne(attributes['counts'] as number[]);
+    return [tf.clone(x)];
+  },
+};
 
 /** Asserts that an all-gather has one rank. A backend without collective ops calls it, then returns the input. */
 export function mustBeGroupOfOne(counts: readonly number[]): void {

@@ -27,7 +27,7 @@ export function allReduceMoves(bytes: number, cluster: Cluster, algorithm: Strat
     case 'halving-doubling':
       return halvingDoubling(bytes, workers);
     case 'two-level': {
-      const withinHost = (rank: number) => rank - (rank % perHost) + ((rank + 1) % perHost);
+      const withinHost = nextWithinHost(perHost);
       const toNextHost = (rank: number) => (rank + perHost) % workers;
       // Between hosts, each rank all-reduces its own segment of its host's sum.
       const segment = bytes / perHost;
@@ -41,9 +41,31 @@ export function allReduceMoves(bytes: number, cluster: Cluster, algorithm: Strat
   }
 }
 
-/** Returns the steps of a ring all-gather to which each rank contributes `bytes`. */
-export function allGatherMoves(bytes: number, { workers }: Cluster): readonly Move[] {
-  return ringPass((rank) => (rank + 1) % workers, bytes, workers, false);
+/**
+ * Returns the steps of an all-gather to which each rank contributes `bytes`. The ranks of one local rank gather between
+ * the hosts at doubling distances (Bruck et al., 1997), and then each host's ranks exchange what they have.
+ */
+export function allGatherMoves(bytes: number, cluster: Cluster): readonly Move[] {
+  const { numHosts, perHost } = hostsOf(cluster);
+  const betweenHosts = Array.from({ length: Math.ceil(Math.log2(numHosts)) }, (_, round): Move => ({
+    to: (rank) => (rank + 2 ** round * perHost) % cluster.workers,
+    bytes: bytes * Math.min(2 ** round, numHosts - 2 ** round),
+    adds: false,
+    isPipelined: false,
+  }));
+  return [...betweenHosts, ...ringPass(nextWithinHost(perHost), bytes * numHosts, perHost, false)];
+}
+
+/** Returns the steps of a reduce-scatter of `bytes`, which are those of the all-gather in reverse. */
+export function reduceScatterMoves(bytes: number, cluster: Cluster): readonly Move[] {
+  const moves = allGatherMoves(bytes / cluster.workers, cluster);
+  const numWithin = hostsOf(cluster).perHost - 1;
+  const betweenHosts = moves.slice(0, moves.length - numWithin);
+  return [...moves.slice(betweenHosts.length), ...betweenHosts.reverse()].map((move) => ({ ...move, adds: true }));
+}
+
+function nextWithinHost(perHost: number): Move['to'] {
+  return (rank) => rank - (rank % perHost) + ((rank + 1) % perHost);
 }
 
 /**

@@ -1,5 +1,5 @@
 import { type Cluster, hostsOf, type Strategy } from './cluster.ts';
-import { allGatherMoves, allReduceMoves, type Move } from './collective-plan.ts';
+import { allGatherMoves, allReduceMoves, type Move, reduceScatterMoves } from './collective-plan.ts';
 import { canCompress, compressedExchanges, isFactor } from './power-sgd.ts';
 import type { Exchange, StepProfile } from './profile.ts';
 
@@ -18,8 +18,8 @@ export interface Collective {
   readonly chunks: readonly number[];
 }
 
-/** These ops all-reduce the gradient of the global batch's embeddings, so they grow with the number of workers. */
-const GLOBAL_BATCH_OPS = /^(anchors|head)\/embeddings/;
+/** These ops reduce values for each sample of the global batch, so they grow with the number of workers. */
+const GLOBAL_BATCH_OPS = /^(anchors|head)\/(embeddings|maxima|sums)/;
 
 /**
  * Lists a step's collective ops in the order in which they start on their streams. The profile is a measured step,
@@ -44,7 +44,10 @@ export function collectivesOf(profile: StepProfile, cluster: Cluster, strategy: 
   let numBulk = 0;
   return exchanges.map((exchange, index) => {
     const isUrgent = exchange.lane === 'urgent';
-    const growth = GLOBAL_BATCH_OPS.test(exchange.name) ? cluster.workers / profile.measured.workers : 1;
+    const growth =
+      exchange.kind !== 'allGather' && GLOBAL_BATCH_OPS.test(exchange.name)
+        ? cluster.workers / profile.measured.workers
+        : 1;
     const moves = movesOf({ ...exchange, bytes: growth * exchange.bytes }, cluster, strategy);
     return {
       index,
@@ -60,6 +63,7 @@ export function collectivesOf(profile: StepProfile, cluster: Cluster, strategy: 
 function movesOf({ name, kind, lane, bytes }: Exchange, cluster: Cluster, strategy: Strategy): readonly Move[] {
   const { algorithm, wire } = strategy;
   if (kind === 'allGather') return allGatherMoves(bytes, cluster);
+  if (kind === 'reduceScatter') return reduceScatterMoves(bytes, cluster);
   if (lane === 'urgent') {
     // Like @circlet/collective, small buffers use the algorithm with the fewest hops between hosts.
     return allReduceMoves(bytes, cluster, hostsOf(cluster).numHosts > 1 ? 'halving-doubling' : 'ring');

@@ -49,11 +49,11 @@ export interface GradientMatrices {
   readonly count: number;
 }
 
-/** One all-reduce or all-gather of a step. */
+/** One collective op of a step. */
 export interface Exchange {
   /** The op's name in the compiled graph. */
   readonly name: string;
-  readonly kind: 'allReduce' | 'allGather';
+  readonly kind: 'allReduce' | 'allGather' | 'reduceScatter';
   /** A `bulk` op overlaps the backward pass, and an `urgent` one blocks it. */
   readonly lane: 'bulk' | 'urgent';
   /** The size in fp32 of one rank's input. */
@@ -86,7 +86,7 @@ const schema: z.ZodType<StepProfile> = z.strictObject({
     .array(
       z.strictObject({
         name: z.string(),
-        kind: z.enum(['allReduce', 'allGather']),
+        kind: z.enum(['allReduce', 'allGather', 'reduceScatter']),
         lane: z.enum(['bulk', 'urgent']),
         bytes: z.number().nonnegative(),
         readySeconds: seconds,

@@ -116,7 +116,9 @@ export interface ProgramDefinition {
 /** A port is a collective op in a compiled graph. Its tensors leave the running graph, and the results return. */
 export interface Port {
   readonly name: string;
-  readonly kind: 'allReduce' | 'allGather';
+  readonly kind: 'allReduce' | 'allGather' | 'reduceScatter';
+  /** An all-reduce sums, unless this says otherwise. */
+  readonly operation?: 'max';
   /** The stream on which it travels. An `urgent` op never waits behind the gradient buckets in `bulk`. */
   readonly lane: 'bulk' | 'urgent';
   /** Its position in the order in which all ranks start their collective ops. */
@@ -125,11 +127,14 @@ export interface Port {
   readonly numElements: number;
   /** Whether each float32 word of an all-reduce's buffers holds two bfloat16 values. Default: false. */
   readonly bf16Pairs?: boolean;
-  /** The number of elements that each rank contributes to an all-gather, in rank order. */
+  /** The number of elements that each rank contributes to an all-gather or receives from a reduce-scatter, in rank order. */
   readonly counts?: readonly number[];
 }
 
-/** Performs a program's collective ops. `packages/training` implements it with a process group. */
+/**
+ * Performs a program's collective ops. `packages/training` implements it with a process group. The ops of a lane are
+ * called in order, and on `bulk` before the earlier ones have ended.
+ */
 export interface Collectives {
   /**
    * Sums the buffers over all ranks, in place. Their number and lengths are the same on all ranks. The engine takes
@@ -138,6 +143,8 @@ export interface Collectives {
   allReduce(port: Port, buffers: readonly Float32Array[], signal: AbortSignal): Promise<void>;
   /** Concatenates the values of all ranks in rank order. */
   allGather(port: Port, local: Float32Array, signal: AbortSignal): Promise<Float32Array>;
+  /** Returns this rank's segment of the sum over all ranks. Only a graph with such an op needs it. */
+  reduceScatter?(port: Port, all: Float32Array, signal: AbortSignal): Promise<Float32Array>;
 }
 
 /** The timing of one collective op, on the clock of `performance.now()`. */

@@ -194,6 +194,12 @@ const ROWS: readonly Row[] = [
     f: (x?: tf.Tensor, bias?: tf.Tensor) => ops.biasAdd(x!, vector(bias!)),
   })),
   { op: 'allReduce alone', inputs: [[5, 3]], f: (x) => ops.allReduce(x!), tolerance: EXACT },
+  {
+    op: 'withScatteredGradient alone',
+    inputs: [[5, 3]],
+    f: (x) => ops.withScatteredGradient(x!, { counts: [5], rank: 0 }),
+    tolerance: EXACT,
+  },
   { op: 'withSummedGradient alone', inputs: [[5, 3]], f: (x) => ops.withSummedGradient(x!), tolerance: EXACT },
   {
     op: 'allGather alone',
@@ -296,11 +302,13 @@ describe('value and gradient agree', () => {
   it('the table has every op of the package', () => {
     const names = ROWS.map(({ op }) => op).join(' ');
     const functions = Object.keys(ops).filter((name) => /^[a-z]/.test(name));
-    // A bucket has no gradient: it is for gradients. Nor has a hash, which bit-hash.test.ts compares, or a clock, which
-    // seconds-until.test.ts reads. The other three register, check and draw numbers on the host.
+    // A bucket has no gradient: it is for gradients. Nor has a maximum over ranks, a hash, which bit-hash.test.ts
+    // compares, or a clock, which seconds-until.test.ts reads.
+    // The other three register, check and draw numbers on the host.
     const hashes = ['bitHash', 'bitHashMultipliers', 'bitHashOf'];
     const others = [
       'allReduceBucket',
+      'allReduceMax',
       ...hashes,
       'secondsUntil',
       'registerMissingGradients',

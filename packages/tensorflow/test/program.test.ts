@@ -2,7 +2,7 @@ import * as ops from '@circlet/ops';
 import * as tf from '@tensorflow/tfjs-core';
 import { describe, expect, it } from 'vitest';
 import { failure } from '../../../vitest.matchers.ts';
-import type { Collectives, Port, ProgramDefinition, ProgramScope } from '../src/engine.ts';
+import type { Collectives, Port, PortTimes, ProgramDefinition, ProgramScope } from '../src/engine.ts';
 import { registerTfjsBackend } from '../src/backend/tfjs-backend.ts';
 import { numbers, testEngine, testRuntime } from './support/engine.ts';
 
@@ -52,6 +52,21 @@ describe('collective ops', () => {
       expect(of('bulk')).toEqual(['bulk bucket0', 'bulk bucket1']);
       expect(of('urgent')).toEqual(['urgent early', 'urgent late']);
     }
+  });
+
+  it('a bucket starts while the one before is under way, whose time it does not report again', async () => {
+    using program = engine.compile(definition('overlap', twoLanes));
+    let started = (): void => undefined;
+    const second = new Promise<void>((resolve) => (started = resolve));
+    const allReduce: Collectives['allReduce'] = async ({ name }) => {
+      if (name.startsWith('bucket1')) started();
+      if (name.startsWith('bucket')) await second;
+    };
+    const times: PortTimes[] = [];
+    const onPort = (each: PortTimes): void => void (each.port.lane === 'bulk' && times.push(each));
+    (await program.run({ x }, { collectives: { ...noting().collectives, allReduce }, onPort }))['y']![Symbol.dispose]();
+    expect(times).toHaveLength(2);
+    expect(times[1]!.beginMs).toBeGreaterThanOrEqual(times[0]!.endMs);
   });
 
   it('an urgent op does not wait for a bucket that hangs', async () => {

@@ -148,7 +148,7 @@ export interface AnchorSimilarities {
 /** The timing of one collective, in seconds since the step's `beginMs`. */
 export interface ExchangeTimes {
   readonly name: string;
-  readonly kind: 'allReduce' | 'allGather';
+  readonly kind: 'allReduce' | 'allGather' | 'reduceScatter';
   /** The stream that carried it. `bulk` overlaps with the backward pass, and `urgent` blocks the computation. */
   readonly lane: 'bulk' | 'urgent';
   /** The size of this rank's contribution in fp32. */

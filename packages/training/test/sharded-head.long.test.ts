@@ -136,6 +136,23 @@ describe('a sharded head trains as the whole one does, for class counts that do 
     );
   });
 
+  it.each([2, 4])(
+    'sends statistics that do not depend on the %d workers, and scatters the gradient',
+    async (numWorkers) => {
+      const recipe = tinyRecipe({ ...CALM, 'head.sharded': true });
+      await using workers = cluster({ recipe, numWorkers, numShards: numWorkers, numClasses: NUM_CLASSES });
+      const [pending] = await workers.step(batches[0]!);
+      const urgent = pending!.exchanges.filter(({ lane }) => lane === 'urgent');
+      const ownBytes = urgent[0]!.bytes;
+      expect(urgent.map(({ name, kind, bytes }) => [name.replace(/#\d+$/, ''), kind, bytes])).toEqual([
+        ['embeddings', 'allGather', ownBytes],
+        ['head/maxima', 'allReduce', 2 * 24 * 4],
+        ['head/sums', 'allReduce', 3 * 24 * 4],
+        ['head/embeddings', 'reduceScatter', numWorkers * ownBytes],
+      ]);
+    },
+  );
+
   it('refuses more workers than classes', () => {
     const recipe = tinyRecipe({ 'head.sharded': true });
     expect(() => planHead(recipe, 3, 0, 4)).toThrow(failure('CIRCLET_TRAINING_PLAN', 4, 3, 'head.sharded'));

@@ -262,7 +262,7 @@ describe('sharded rows', () => {
       part: { firstRow, totalRows: 7, rowsPerClass: 1 },
     }));
 
-  it.each([1, 2, 3])('reach every one of %d ranks in order, whatever the size of pieces', async (numRanks) => {
+  it.each([1, 2, 3])('reach only the first of %d ranks, in order, whatever the size of pieces', async (numRanks) => {
     const groups = memoryGroups(numRanks, { generation: 1 });
     for (const pieceValues of [1, 2, 5, 9, 100]) {
       const seen = await Promise.all(
@@ -274,7 +274,7 @@ describe('sharded rows', () => {
           return pieces.flat();
         }),
       );
-      expect(seen).toEqual(seen.map(() => [...whole]));
+      expect(seen).toEqual(seen.map((_, rank) => (rank === 0 ? [...whole] : [])));
     }
     await Promise.all(groups.map((group) => group[Symbol.asyncDispose]()));
   });

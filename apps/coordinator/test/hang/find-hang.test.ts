@@ -187,3 +187,9 @@ describe('hangText', () => {
     );
   });
 });
+
+it('follows a rank that waits in two overlapping buckets to the one that has stopped', () => {
+  const overlapping = 'gradients 41 | bucket0#4 from 2 41 | bucket1#5 everybody 41';
+  const hang = findHang(['gradients 41 | bucket0#4 from 1 41', overlapping, 'gradients 1 @40'].map(view), deadline);
+  expect(hang?.cause).toMatchObject({ kind: 'silent', rank: 2 });
+});

@@ -105,6 +105,11 @@ describe('findStraggler', () => {
     expect(verdict?.text).toEqual(naming('host1', 'host2', '0.56 GB/s', '2.3 GB/s'));
   });
 
+  it('blames no link if all ranks divide their bytes unequally among several peers', () => {
+    const ranks = [0, 1, 2, 3].map((rank) => ({ busy: { [(rank + 1) % 4]: 0.1, [(rank + 2) % 4]: 0.8 } }));
+    expect(findStraggler(paces(...ranks))).toBeNull();
+  });
+
   it('blames no link that is busy only briefly, or when all are equally busy', () => {
     expect(findStraggler(paces({ busy: { 1: 0.05 } }, { busy: { 0: 0.2 } }))).toBeNull();
     expect(findStraggler(paces({ busy: { 1: 0.8 } }, { busy: { 0: 0.9 } }))).toBeNull();

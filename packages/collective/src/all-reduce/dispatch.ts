@@ -13,6 +13,8 @@ interface AllReduceSetting {
   readonly hosts: Hosts;
   /** The shared memory of this host's ranks, or null to use sockets. Float32 sums have the same bits either way. */
   readonly memory: SharedMemory | null;
+  /** The op's stream, which has its own queue in the shared memory. */
+  readonly lane: 'bulk' | 'urgent';
   /** Adds two buffers elementwise. */
   readonly reducer: Reducer;
   /** Whether each 32-bit word of the buffers holds two bfloat16 values instead of one float32. */
@@ -23,25 +25,30 @@ interface AllReduceSetting {
  * Returns the implementation of an all-reduce algorithm, and the name of the algorithm that actually runs. Two-level
  * reduces within each host, in shared memory or by socket messages (frames), and then between hosts. It becomes the
  * ring if there is only one host, or only one rank on each. The ring of a single host runs in shared memory if there is
- * any. `reduce` sums the tensors `parts` as one buffer, and multiplies by `factor` (1 / world size for a mean).
+ * any. The `stages` run in turn, and each may overlap the other stages of neighboring all-reduces.
  */
 export function allReduceBy(
   algorithm: Algorithm,
-  { hosts, memory, reducer, bf16Pairs }: AllReduceSetting,
-): { readonly algorithm: Algorithm | 'shared-memory'; readonly reduce: AllReduce } {
-  if (algorithm === 'halving-doubling') return { algorithm, reduce: halvingDoublingAllReduce };
+  { hosts, memory, lane, reducer, bf16Pairs }: AllReduceSetting,
+): { readonly algorithm: Algorithm | 'shared-memory'; readonly stages: readonly AllReduce[] } {
+  if (algorithm === 'halving-doubling') return { algorithm, stages: [halvingDoublingAllReduce] };
   if (algorithm === 'two-level' && hasTwoLevels(hosts)) {
+    if (memory !== null && lane === 'bulk') {
+      return { algorithm, stages: twoLevelAllReduce(hosts, localPhasesInMemory(memory, bf16Pairs, lane, 'gather')) };
+    }
+    // Both local phases use the same sockets or the same queue here, so they cannot overlap.
     const phases =
-      memory === null ? localPhasesInFrames(float32Codec(reducer)) : localPhasesInMemory(memory, bf16Pairs);
-    return { algorithm, reduce: twoLevelAllReduce(hosts, phases) };
+      memory === null ? localPhasesInFrames(float32Codec(reducer)) : localPhasesInMemory(memory, bf16Pairs, lane);
+    const inTurn: AllReduce = async (...args) => {
+      for (const stage of twoLevelAllReduce(hosts, phases)) await stage(...args);
+    };
+    return { algorithm, stages: [inTurn] };
   }
-  if (memory === null || hosts.length > 1) return { algorithm: 'ring', reduce: ringAllReduce };
-  return {
-    algorithm: 'shared-memory',
-    reduce(context, parts, { factor }) {
-      context.setPhase('shared-memory');
-      const segments = evenSegments(parts.length, context.size);
-      return memory.run(context, parts, segments, { reduceScatter: true, allGather: true, bf16Pairs, factor });
-    },
+  if (memory === null || hosts.length > 1) return { algorithm: 'ring', stages: [ringAllReduce] };
+  const inMemory: AllReduce = (context, parts, { factor }) => {
+    context.setPhase('shared-memory');
+    const op = { reduceScatter: true, allGather: true, bf16Pairs, factor, queue: lane };
+    return memory.run(context, parts, evenSegments(parts.length, context.size), op);
   };
+  return { algorithm: 'shared-memory', stages: [inMemory] };
 }

@@ -1,5 +1,4 @@
-import { expectFrame, type RingContext, Sender } from '../frames.ts';
-import type { TensorList } from '../tensor-list.ts';
+import { linksOf } from '../links.ts';
 import { scale } from '../reducer.ts';
 import type { Segment } from '../segments.ts';
 import type { AllReduce } from './algorithm.ts';
@@ -65,12 +64,7 @@ export const halvingDoublingAllReduce: AllReduce = async (context, parts, { code
   const { sendAllTo, receiveAllFrom, exchanges } = halvingDoublingSchedule(context.self, context.size, parts.length);
   const lastStep = 2 * Math.floor(Math.log2(context.size)) + 1;
   const wholeBuffer: Segment = { begin: 0, end: parts.length };
-  const links = new Map<number, Link>();
-  const to = (peer: number): Link => {
-    const link = links.get(peer) ?? linkTo(context, parts, peer);
-    links.set(peer, link);
-    return link;
-  };
+  const { to, drained } = linksOf(context, parts);
   const sendSums = (peer: number, step: number, segment: Segment): void =>
     to(peer).send(step, segment, (chunk) => codec.encodeInPlace(parts.at(chunk)));
   const sendResult = (peer: number, step: number, segment: Segment): void =>
@@ -101,38 +95,5 @@ export const halvingDoublingAllReduce: AllReduce = async (context, parts, { code
   }
   if (receiveAllFrom !== null) sendResult(receiveAllFrom, lastStep, wholeBuffer);
   if (sendAllTo !== null) await receiveResult(sendAllTo, lastStep, wholeBuffer);
-  await Promise.all([...links.values()].map((link) => link.drained()));
+  await drained();
 };
-
-/** Exchanges a range of the buffer with one peer, in one message (frame) per chunk. `drained` waits for all sends. */
-interface Link {
-  send(step: number, segment: Segment, payload: (chunk: Segment) => Uint8Array): void;
-  receive(
-    step: number,
-    segment: Segment,
-    bytesPerElement: number,
-    use: (chunk: Segment, payload: Uint8Array) => void,
-  ): Promise<void>;
-  drained(): Promise<void>;
-}
-
-function linkTo(context: RingContext, parts: TensorList, peer: number): Link {
-  const pair: RingContext = { ...context, edge: context.direct(peer) };
-  const outgoing = new Sender(pair);
-  return {
-    send(step, segment, payload) {
-      for (const chunk of parts.chunksOf(segment, context.chunkLength)) {
-        const bytes = payload(chunk);
-        outgoing.push({ step, chunk, payload: () => bytes });
-      }
-    },
-    async receive(step, segment, bytesPerElement, use) {
-      for (const chunk of parts.chunksOf(segment, context.chunkLength)) {
-        const { payload, free } = await expectFrame(pair, step, chunk, bytesPerElement);
-        use(chunk, payload);
-        free();
-      }
-    },
-    drained: () => outgoing.drained(),
-  };
-}

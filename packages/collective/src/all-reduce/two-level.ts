@@ -1,10 +1,12 @@
-import type { Codec } from '../codec.ts';
+import { bruckAllGather, bruckReduceScatter } from '../bruck.ts';
+import type { Codec, GatherCodec } from '../codec.ts';
 import { type RingContext, subRing } from '../frames.ts';
+import { scale } from '../reducer.ts';
 import { TensorList } from '../tensor-list.ts';
 import { ringAllGather, ringReduceScatter } from '../ring.ts';
 import { evenSegments, type Segment } from '../segments.ts';
-import type { SharedMemory } from '../shared-memory/shared-memory.ts';
-import { type Hosts, ringsOf } from '../topology.ts';
+import type { Queue, SharedMemory } from '../shared-memory/shared-memory.ts';
+import { type Hosts, MAX_RING_HOSTS, ringsOf } from '../topology.ts';
 import type { AllReduce } from './algorithm.ts';
 import { ringAllReduce } from './ring.ts';
 
@@ -14,58 +16,87 @@ import { ringAllReduce } from './ring.ts';
  * (frames) and shared memory both add in the ring's order, so their float32 sums have the same bits.
  */
 export interface LocalPhases {
+  /** In shared memory, a reduce-scatter writes only to the rank's own segment. */
+  readonly isInMemory: boolean;
   reduceScatter(context: RingContext, parts: TensorList, segments: readonly Segment[]): Promise<void>;
   allGather(context: RingContext, parts: TensorList, segments: readonly Segment[]): Promise<void>;
 }
 
-/** Runs the phases in the host's shared memory. With `bf16Pairs`, each 32-bit word holds two bfloat16 values. */
-export function localPhasesInMemory(memory: SharedMemory, bf16Pairs: boolean): LocalPhases {
+/** Runs the phases on these queues of the host's shared memory. With `bf16Pairs`, a word holds two bfloat16 values. */
+export function localPhasesInMemory(
+  memory: SharedMemory,
+  bf16Pairs: boolean,
+  queue: Queue,
+  gatherQueue: Queue = queue,
+): LocalPhases {
   const neither = { reduceScatter: false, allGather: false, bf16Pairs, factor: 1 };
   return {
+    isInMemory: true,
     reduceScatter(context, parts, segments) {
       context.setPhase('shared-memory reduce-scatter');
-      return memory.run(context, parts, segments, { ...neither, reduceScatter: true });
+      return memory.run(context, parts, segments, { ...neither, reduceScatter: true, queue });
     },
     allGather(context, parts, segments) {
       context.setPhase('shared-memory all-gather');
-      return memory.run(context, parts, segments, { ...neither, allGather: true });
+      return memory.run(context, parts, segments, { ...neither, allGather: true, queue: gatherQueue });
     },
   };
 }
 
-/** Runs the phases over sockets. Like shared memory they use float32, whichever type travels between the hosts. */
-export function localPhasesInFrames(float32: Codec): LocalPhases {
+/** Runs the phases over sockets. Like shared memory they round nothing, whichever type travels between the hosts. */
+export function localPhasesInFrames(float32: Codec, gatherCodec: GatherCodec = float32): LocalPhases {
   return {
+    isInMemory: false,
     reduceScatter: (context, parts, segments) => ringReduceScatter(context, parts, segments, float32),
-    allGather: (context, parts, segments) => ringAllGather(context, parts, segments, float32, 0),
+    allGather: (context, parts, segments) => ringAllGather(context, parts, segments, gatherCodec, 0),
   };
 }
 
+/** Eight ranks that each send this much keep a link of 100 Gb/s busy for longer than a hop takes. */
+const MIN_RING_STEP_BYTES = 262_144;
+
+/** Whether the ranks that all-reduce `bytes` between the hosts form a ring. Small steps would leave its links idle. */
+export function isRingAcross(numHosts: number, bytes: number): boolean {
+  return numHosts <= MAX_RING_HOSTS || bytes / numHosts >= MIN_RING_STEP_BYTES;
+}
+
 /**
- * The hierarchical all-reduce of Horovod and NCCL. It runs a reduce-scatter within each host, then all-reduces each
- * segment on a ring with one rank from every host, and ends with an all-gather within each host. With H hosts it takes
- * 2(H − 1) steps between hosts, in which the ranks of a host together send 2(H − 1)/H of the buffer.
+ * Returns the three stages of the hierarchical all-reduce of Horovod and NCCL. It runs a reduce-scatter within each
+ * host, then all-reduces each segment with one rank from every host, and ends with an all-gather within each host. With
+ * H hosts, the ranks of a host together send 2(H − 1)/H of the buffer, in 2(H − 1) steps on a ring or else in 2⌈log₂ H⌉.
  *
  * Hosts may differ in size. The smallest decides the number of segments, and surplus ranks own none.
  *
- * @param hosts - There must be at least two, because sums are scaled and rounded in the ring between them.
+ * @param hosts - There must be at least two, because sums are scaled and rounded between them.
  */
-export function twoLevelAllReduce(hosts: Hosts, phases: LocalPhases): AllReduce {
+export function twoLevelAllReduce(hosts: Hosts, phases: LocalPhases): readonly AllReduce[] {
   const numSegments = Math.min(...hosts.map((ranks) => ranks.length));
   // Steps are numbered as on the largest host, so that a higher step means more progress on hosts of any size.
   const stepsWithin = Math.max(...hosts.map((ranks) => ranks.length)) - 1;
   const stepsAcross = 2 * (hosts.length - 1);
-  // `codec` encodes the values that travel between hosts. `factor` scales the sums, as for a mean.
-  return async (context, parts, { codec, factor }) => {
-    const { local, across } = ringsOf(hosts, context.self);
-    const owned = evenSegments(parts.length, numSegments);
-    const empty: Segment = { begin: parts.length, end: parts.length };
-    const segments = local.map((_, localRank) => owned[localRank] ?? empty);
-    if (local.length > 1) await phases.reduceScatter(subRing(context, local, 0), parts, segments);
-    if (across.length > 1) {
-      const ownedParts = new TensorList([...parts.slices(segments[local.indexOf(context.self)] as Segment)]);
-      await ringAllReduce(subRing(context, across, stepsWithin), ownedParts, { codec, factor });
-    }
-    if (local.length > 1) await phases.allGather(subRing(context, local, stepsWithin + stepsAcross), parts, segments);
+  const segmentsFor = (local: readonly number[], { length }: TensorList): Segment[] => {
+    const owned = evenSegments(length, numSegments);
+    return local.map((_, localRank) => owned[localRank] ?? { begin: length, end: length });
   };
+  const withinHost =
+    (phase: 'reduceScatter' | 'allGather', stepsBefore: number): AllReduce =>
+    async (context, parts) => {
+      const { local } = ringsOf(hosts, context.self);
+      if (local.length > 1) await phases[phase](subRing(context, local, stepsBefore), parts, segmentsFor(local, parts));
+    };
+  // `codec` encodes the values that travel between hosts. `factor` scales the sums, as for a mean.
+  const betweenHosts: AllReduce = async (context, parts, { codec, factor }) => {
+    const { local, across } = ringsOf(hosts, context.self);
+    if (across.length === 0) return;
+    const owned = new TensorList(parts.slices(segmentsFor(local, parts)[local.indexOf(context.self)] as Segment));
+    const ring = subRing(context, across, stepsWithin);
+    if (isRingAcross(hosts.length, owned.length * codec.bytesPerElement)) {
+      return ringAllReduce(ring, owned, { codec, factor });
+    }
+    const segments = evenSegments(owned.length, across.length);
+    await bruckReduceScatter(ring, across, owned, segments, codec);
+    if (factor !== 1) owned.slices(segments[ring.rank] as Segment).forEach((sums) => scale(sums, factor));
+    await bruckAllGather(ring, across, owned, segments, codec);
+  };
+  return [withinHost('reduceScatter', 0), betweenHosts, withinHost('allGather', stepsWithin + stepsAcross)];
 }

@@ -23,13 +23,16 @@ const NUM_TRIALS = 5;
 
 /** An all-reduce must last this long, or buffers and a rate limiter's burst hide the link's bandwidth. */
 const MIN_TRIAL_SECONDS = 0.06;
-/** The size of each rank's segment (1 / world size of the buffer) in the first all-reduce. */
+/** The size of each rank's segment (1 / world size of the buffer) in the first all-reduce, if the buffer has room. */
 const FIRST_BYTES = 524_288;
-/** The size of the all-gather that measures the fixed cost of one message between ranks (a frame). */
+/** Each rank's part of the all-gather that measures the fixed cost of one message between ranks (a frame). */
 const FRAMED_BYTES = 262_144;
 /** The largest buffer that a trial allocates on each rank. */
 const MAX_BUFFER_BYTES = 32 * 1_048_576;
-const SMALL_CHUNK_BYTES = 32_768;
+/** That all-gather is timed with this many frames for each part, and with one. */
+const NUM_SMALL_FRAMES = 8;
+/** The fixed cost of smaller frames would count as the link's. */
+const MIN_TRIAL_CHUNK_BYTES = 131_072;
 
 /** The number of floats in the local addition that measures the cost of summing. */
 const SUMMED_LENGTH = 262_144;
@@ -54,8 +57,10 @@ export async function calibrate(dependencies: CalibrationDependencies): Promise<
     for (let trial = 0; trial < numTrials; trial++) fastest = Math.min(fastest, await secondsOf(action));
     return maxOverRanks(group, fastest);
   };
+  const maxSegmentBytes = 2 ** Math.floor(Math.log2(MAX_BUFFER_BYTES / size));
+  const framedBytes = Math.min(FRAMED_BYTES, maxSegmentBytes);
   const gather = (): Promise<unknown> =>
-    group.allGather(new Uint8Array(FRAMED_BYTES), new Array<number>(size).fill(FRAMED_BYTES), options);
+    group.allGather(new Uint8Array(framedBytes), new Array<number>(size).fill(framedBytes), options);
 
   // A barrier takes size − 1 hops around the ring. `bulk` is the queue (lane) that also carries the gradients.
   const latencySeconds = (await fastestOf(NUM_HOPS, () => group.barrier({ ...options, lane: 'bulk' }))) / (size - 1);
@@ -66,12 +71,14 @@ export async function calibrate(dependencies: CalibrationDependencies): Promise<
   const sumInChunks = (numTrials: number, bytes: number): Promise<number> => {
     const buffer = new Float32Array((size * bytes) / 4).fill(0);
     // As in a large all-reduce, several frames are in flight, so that the link does not wait for a CPU.
-    usePlan(fixedPlan(hosts, { chunkBytes: Math.min(DEFAULT_CHUNK_BYTES, bytes / 4) }));
+    usePlan(
+      fixedPlan(hosts, { chunkBytes: Math.min(DEFAULT_CHUNK_BYTES, Math.max(MIN_TRIAL_CHUNK_BYTES, bytes / 4)) }),
+    );
     return fastestOf(numTrials, () => group.allReduce(buffer, options));
   };
-  let bytes = FIRST_BYTES;
+  let bytes = Math.min(FIRST_BYTES, maxSegmentBytes);
   let seconds = await sumInChunks(1, bytes);
-  while (seconds < MIN_TRIAL_SECONDS && 2 * bytes * size <= MAX_BUFFER_BYTES) {
+  while (seconds < MIN_TRIAL_SECONDS && bytes < maxSegmentBytes) {
     bytes *= 2;
     seconds = await sumInChunks(1, bytes);
   }
@@ -86,11 +93,11 @@ export async function calibrate(dependencies: CalibrationDependencies): Promise<
   // Each segment crosses a link twice, as a partial sum and as a result.
   const secondsPerByte = Math.max(0, seconds / (2 * (size - 1)) - latencySeconds) / bytes;
 
-  usePlan(fixedPlan(hosts, { chunkBytes: SMALL_CHUNK_BYTES }));
+  usePlan(fixedPlan(hosts, { chunkBytes: framedBytes / NUM_SMALL_FRAMES }));
   const smallFramesSeconds = await fastestOf(NUM_TRIALS, gather);
   usePlan(fixedPlan(hosts, { chunkBytes: DEFAULT_CHUNK_BYTES }));
   const oneFrameSeconds = await fastestOf(NUM_TRIALS, gather);
-  const numExtraFrames = (size - 1) * (FRAMED_BYTES / SMALL_CHUNK_BYTES - 1);
+  const numExtraFrames = (size - 1) * (NUM_SMALL_FRAMES - 1);
   const secondsPerFrame = Math.max(0, smallFramesSeconds - oneFrameSeconds) / numExtraFrames;
 
   const [target, source] = [new Float32Array(SUMMED_LENGTH), new Float32Array(SUMMED_LENGTH)];
@@ -102,10 +109,11 @@ export async function calibrate(dependencies: CalibrationDependencies): Promise<
   // A two-level all-reduce sums within hosts, then between them. The time beyond the network's is the local cost.
   if (!hasTwoLevels(hosts)) return measured;
   usePlan(fixedPlan(hosts, { algorithm: 'two-level' }));
-  const buffer = new Float32Array(bytes / 4);
+  // With many ranks, one segment is so small that the fixed costs would count as costs per byte.
+  const buffer = new Float32Array((bytes / 4) * Math.ceil(size / 4));
   const twoLevelSeconds = await fastestOf(NUM_TRIALS, () => group.allReduce(buffer, options));
-  const crossHostSeconds = predictSeconds('two-level', bytes, DEFAULT_CHUNK_BYTES, measured, hosts);
-  return { ...measured, localSecondsPerByte: Math.max(0, twoLevelSeconds - crossHostSeconds) / bytes };
+  const crossHostSeconds = predictSeconds('two-level', buffer.byteLength, DEFAULT_CHUNK_BYTES, measured, hosts);
+  return { ...measured, localSecondsPerByte: Math.max(0, twoLevelSeconds - crossHostSeconds) / buffer.byteLength };
 }
 
 /** Returns the largest of all ranks' times. */

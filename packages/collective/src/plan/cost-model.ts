@@ -1,5 +1,7 @@
 import type { Algorithm } from '../all-reduce/algorithm.ts';
-import { type Hosts, ringsOf } from '../topology.ts';
+import { isRingAcross } from '../all-reduce/two-level.ts';
+import { distancesOf } from '../bruck.ts';
+import type { Hosts } from '../topology.ts';
 
 /** A group's measurements of its network and CPUs. All ranks hold those of the slowest rank. */
 export interface Calibration {
@@ -24,7 +26,7 @@ export interface Calibration {
  * A ring of N ranks takes 2(N − 1) steps of b = bytes/N. A step lasts until its bytes are transferred, b·β, or until
  * its first chunk of c bytes has arrived and been added, α + c(β + γ), whichever is longer. Halving-doubling takes
  * 2·log₂ P sequential steps, where P is the largest power of two up to N. The two-level (hierarchical) all-reduce costs
- * λ per byte within each host, plus a ring between the hosts, whose ranks share each link.
+ * λ per byte within each host, plus an all-reduce between the hosts, whose ranks share each link.
  */
 export function predictSeconds(
   algorithm: Algorithm,
@@ -81,12 +83,25 @@ function halvingDoublingSeconds(
 
 function twoLevelSeconds(bytes: number, chunkBytes: number, calibration: Calibration, hosts: Hosts): number {
   const perHost = Math.max(...hosts.map((ranks) => ranks.length));
-  const { across } = ringsOf(hosts, hosts[0]?.[0] ?? 0);
   const segments = Math.min(...hosts.map((ranks) => ranks.length));
   const shared = { ...calibration, secondsPerByte: calibration.secondsPerByte * segments };
-  const acrossHosts = ringSeconds(across.length, bytes / segments, chunkBytes, shared);
+  const acrossHosts = (isRingAcross(hosts.length, bytes / segments) ? ringSeconds : bruckSeconds)(
+    hosts.length,
+    bytes / segments,
+    chunkBytes,
+    shared,
+  );
   // Each host adds two barriers and its two local phases.
   return acrossHosts + 2 * perHost * calibration.latencySeconds + bytes * calibration.localSecondsPerByte;
+}
+
+function bruckSeconds(size: number, bytes: number, chunkBytes: number, calibration: Calibration): number {
+  const { latencySeconds, secondsPerByte, secondsPerFrame, secondsPerSummedByte } = calibration;
+  return distancesOf(size).reduce((seconds, distance) => {
+    const part = (bytes / size) * Math.min(distance, size - distance);
+    const transfer = latencySeconds + part * secondsPerByte + numFrames(part, chunkBytes) * secondsPerFrame;
+    return seconds + 2 * transfer + Math.min(part, chunkBytes) * secondsPerSummedByte;
+  }, 0);
 }
 
 function numFrames(bytes: number, chunkBytes: number): number {

@@ -11,8 +11,10 @@ export interface ChannelOptions {
   /** The address of each local rank's block of shared memory (its region), and this rank's index among them. */
   readonly endpoints: readonly string[];
   readonly rank: number;
-  /** The channel's number. It works with the channel of the same number on every other rank. */
+  /** The channel's number among those that share an op. */
   readonly index: number;
+  /** The number of its barrier, from 0 to 2 · MAX_THREADS. It works with the channel of that barrier on every other rank. */
+  readonly barrier: number;
   /** A flag in a SharedArrayBuffer, which the main thread sets to 1 when the group fails. */
   readonly cancelled: Int32Array;
 }
@@ -34,6 +36,8 @@ export interface ChannelJob {
   readonly numChannels: number;
   /** Each piece passes through a slot of this many elements in a region. It is the same for all jobs of a group. */
   readonly slotLength: number;
+  /** The slots of this many channels, which serve other ops, lie before those of this job. */
+  readonly channelsBefore: number;
 }
 
 /** A round handles one piece of each segment. This many rounds are in flight at once, and each has its own slots. */
@@ -42,7 +46,7 @@ const DEPTH = 3;
 /** A region begins with a random ID, followed by each channel's barrier state. Each field has its own cache line. */
 const BARRIER = { from: 128, bytes: 384, arrived: 0, isAsleep: 128, semaphore: 256 };
 /** The slots do not begin at a multiple of 4 KiB, where copies into large arrays can be slow (see FLOATS in wasm-module.ts). */
-const SLOTS_FROM = BARRIER.from + (MAX_THREADS + 1) * BARRIER.bytes;
+const SLOTS_FROM = 4096 * Math.ceil((BARRIER.from + (2 * MAX_THREADS + 1) * BARRIER.bytes) / 4096) + 2048;
 
 /** A barrier spins this long before it sleeps. Ranks that have a core each usually arrive within that time. */
 const SPIN_MS = 0.05;
@@ -115,7 +119,7 @@ export class Channel implements Disposable {
     const { rank, index } = this.#options;
     const size = segments.length;
     const slotOf = (owner: number, round: number): number =>
-      SLOTS_FROM + ((index * DEPTH + (round % DEPTH)) * size + owner) * 4 * slotLength;
+      SLOTS_FROM + (((job.channelsBefore + index) * DEPTH + (round % DEPTH)) * size + owner) * 4 * slotLength;
     const pieceOf = (owner: number, round: number): Segment => {
       const segment = segments[owner] as Segment;
       const begin = Math.min(segment.end, segment.begin + (round * numChannels + index) * pieceLength);
@@ -199,7 +203,7 @@ export class Channel implements Disposable {
 
   /** Returns the byte offset of a field of a rank's barrier state. */
   #offsetOf(rank: number, field: 'arrived' | 'isAsleep' | 'semaphore'): number {
-    return rank * REGION_BYTES + BARRIER.from + this.#options.index * BARRIER.bytes + BARRIER[field];
+    return rank * REGION_BYTES + BARRIER.from + this.#options.barrier * BARRIER.bytes + BARRIER[field];
   }
 
   #addressOf(offset: number): bigint {

@@ -12,6 +12,14 @@ import { MAX_THREADS } from './region.ts';
 /** Ops move pieces of 512 KiB, which take longer to copy than a barrier, and stay cached until another rank reads. */
 const PIECE_LENGTH = 131_072;
 
+/**
+ * A queue has its own threads, barriers and slots, so ops on different queues may overlap. Each lane has one. `gather`
+ * runs the last stage of two-level all-reduces, while `bulk` already runs the first stage of the next ones.
+ */
+export type Queue = 'bulk' | 'gather' | 'urgent';
+
+const FIRST_BARRIER: Readonly<Record<Queue, number>> = { bulk: 0, gather: MAX_THREADS, urgent: 2 * MAX_THREADS };
+
 /** Threads of closed groups wait here for the next group, because starting one takes tens of milliseconds. */
 const idleThreads: ChannelThread[] = [];
 
@@ -26,35 +34,52 @@ const idleThreads: ChannelThread[] = [];
 export class SharedMemory implements AsyncDisposable {
   /** How many threads share an op. It must be the same on all ranks of the host, so they lower it to their minimum. */
   numThreads: number;
-  readonly #threads: ChannelThread[];
+  readonly #threads: Map<Queue, ChannelThread[]>;
   readonly #cancelled = new Int32Array(new SharedArrayBuffer(4));
   readonly #cancel = (): void => void Atomics.store(this.#cancelled, 0, 1);
 
-  private constructor(numThreads: number) {
+  private constructor(numThreads: number, queues: readonly Queue[]) {
     this.numThreads = numThreads;
-    this.#threads = Array.from({ length: numThreads }, () => idleThreads.pop() ?? new ChannelThread());
+    const threadsFor = (queue: Queue): ChannelThread[] =>
+      Array.from({ length: this.#numThreadsOf(queue) }, () => idleThreads.pop() ?? new ChannelThread());
+    this.#threads = new Map(queues.map((queue) => [queue, threadsFor(queue)]));
   }
 
   /**
    * Maps the shared memory at `endpoints`, one for each local rank. Returns null if one is missing or out of reach.
    *
+   * @param queues - They must be the same on all ranks of the host.
    * @param numThreads - The default is half of this rank's share of the CPUs.
    */
   static async open(
     rank: number,
     endpoints: readonly string[],
+    queues: readonly Queue[],
     numThreads: number = Math.floor(availableParallelism() / endpoints.length / 2),
   ): Promise<SharedMemory | null> {
     if (endpoints.length < 2 || endpoints.includes('')) return null;
-    const memory = new SharedMemory(Math.min(MAX_THREADS, Math.max(1, numThreads)));
+    const memory = new SharedMemory(Math.min(MAX_THREADS, Math.max(1, numThreads)), queues);
     const cancelled = memory.#cancelled;
     try {
-      await memory.#requestAll(memory.numThreads, (index) => ({ open: { endpoints, rank, index, cancelled } }));
+      const opening = [...memory.#threads].flatMap(([queue, threads]) =>
+        threads.map((thread, index) =>
+          thread.request({ open: { endpoints, rank, index, barrier: FIRST_BARRIER[queue] + index, cancelled } }),
+        ),
+      );
+      await memory.#all(opening);
       return memory;
     } catch {
       await memory[Symbol.asyncDispose]();
       return null;
     }
+  }
+
+  has(queue: Queue): boolean {
+    return this.#threads.has(queue);
+  }
+
+  #numThreadsOf(queue: Queue): number {
+    return queue === 'urgent' ? 1 : this.numThreads;
   }
 
   /**
@@ -65,37 +90,47 @@ export class SharedMemory implements AsyncDisposable {
     context: RingContext,
     parts: TensorList,
     segments: readonly Segment[],
-    op: Pick<ChannelJob, 'reduceScatter' | 'allGather' | 'bf16Pairs' | 'factor'>,
+    {
+      queue,
+      ...op
+    }: Pick<ChannelJob, 'reduceScatter' | 'allGather' | 'bf16Pairs' | 'factor'> & { readonly queue: Queue },
   ): Promise<void> {
     const { size, chunkLength, signal } = context;
     // Each rank checks that its predecessor is in the same op. On a mismatch it stays out, so no sum is wrong.
-    await ringBarrier(context, 1);
+    // An op that reaches `gather` has passed that check in its first stage.
+    if (queue !== 'gather') await ringBarrier(context, 1);
+    const queues = [...this.#threads.keys()];
+    const channelsOf = (some: readonly Queue[]): number =>
+      some.reduce((sum, each) => sum + this.#numThreadsOf(each), 0);
+    const channelsBefore = channelsOf(queues.slice(0, queues.indexOf(queue)));
     // A slot is the space in shared memory through which one piece passes.
-    const slotLength = Math.min(PIECE_LENGTH, maxSlotLength(size, this.numThreads));
+    const slotLength = Math.min(PIECE_LENGTH, maxSlotLength(size, channelsOf(queues)));
     const pieceLength = Math.min(chunkLength, slotLength);
     const numPieces = Math.ceil(Math.max(...segments.map(({ begin, end }) => end - begin)) / pieceLength);
-    const numChannels = Math.max(1, Math.min(this.numThreads, numPieces));
+    const numChannels = Math.max(1, Math.min(this.#numThreadsOf(queue), numPieces));
     const tensors = parts.tensors
       .filter(({ begin, end }) => begin < end)
       .map(({ begin, end, values }) => ({ begin, end, address: addressOf(values) }));
-    const job: ChannelJob = { ...op, tensors, segments, slotLength, pieceLength, numChannels };
+    const job: ChannelJob = { ...op, tensors, segments, slotLength, pieceLength, numChannels, channelsBefore };
     signal.throwIfAborted();
-    signal.addEventListener('abort', this.#cancel);
+    const threads = this.#threads.get(queue)?.slice(0, numChannels) ?? [];
+    // Overlapping ops need a listener each.
+    const cancel = (): void => this.#cancel();
+    signal.addEventListener('abort', cancel);
     // The threads hold only addresses, so this reference keeps the tensors from being collected.
     tensorsInUse.add(parts);
     try {
       await context.trackLocalWait(async () =>
-        Math.max(0, ...(await this.#requestAll(numChannels, () => ({ run: job })))),
+        Math.max(0, ...(await this.#all(threads.map((thread) => thread.request({ run: job }))))),
       );
     } finally {
       tensorsInUse.delete(parts);
-      signal.removeEventListener('abort', this.#cancel);
+      signal.removeEventListener('abort', cancel);
     }
   }
 
-  /** Returns the ms that each of `count` threads waited for peers. If one fails, it stops the others, then rejects. */
-  async #requestAll(count: number, requestOf: (index: number) => ChannelRequest): Promise<number[]> {
-    const replies = this.#threads.slice(0, count).map((thread, index) => thread.request(requestOf(index)));
+  /** Returns the ms that each thread waited for peers. If one fails, it stops the others, then rejects. */
+  async #all(replies: readonly Promise<number>[]): Promise<number[]> {
     try {
       return await Promise.all(replies);
     } catch (error) {
@@ -108,7 +143,8 @@ export class SharedMemory implements AsyncDisposable {
   /** Cancels a running op, and resolves when all threads have stopped and released their mappings. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#cancel();
-    const closing = this.#threads.splice(0).map(async (thread) => {
+    const threads = [...this.#threads.values()].flatMap((ofQueue) => ofQueue.splice(0));
+    const closing = threads.map(async (thread) => {
       await thread.request({ close: true });
       idleThreads.push(thread);
     });

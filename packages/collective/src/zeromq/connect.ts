@@ -5,8 +5,8 @@ import { calibrate } from '../plan/calibrate.ts';
 import { choosePlan, type CollectivePlan, fixedPlan, assertOverrides, type PlanOverrides } from '../plan/plan.ts';
 import { ringGroup, type RingGroupOptions } from '../ring-group.ts';
 import { MAX_THREADS } from '../shared-memory/region.ts';
-import { SharedMemory } from '../shared-memory/shared-memory.ts';
-import { directPeers, hostsOf, ringsOf } from '../topology.ts';
+import { type Queue, SharedMemory } from '../shared-memory/shared-memory.ts';
+import { directPeers, hasTwoLevels, hostsOf, ringsOf } from '../topology.ts';
 import { defaultReducer } from '../wasm-reducer.ts';
 import { type BoundLanes, REGION_INDEX } from './lane-sockets.ts';
 import { zeromqTransport, type ZeromqTransportOptions } from './transport.ts';
@@ -21,7 +21,7 @@ export type ConnectGroupOptions = Omit<ZeromqTransportOptions, 'peers'> &
   };
 
 /**
- * Forms a process group over ZeroMQ, like `init_process_group`. Large all-reduces between the ranks of one host use
+ * Forms a process group over ZeroMQ, like `init_process_group`. Large ops between the ranks of one host use
  * shared memory where it is available. Unless the options name an algorithm, the ranks measure their network and agree
  * on a plan: an algorithm for each buffer size, and the number of parallel TCP connections (`streams`).
  *
@@ -54,7 +54,11 @@ export async function connectGroup(bound: BoundLanes, options: ConnectGroupOptio
   const shared = { reducer, hosts, plan: () => plan, sharedMemory: () => memory };
   // The ops that form the group are not the caller's, so they have no listeners and no silence timeout.
   const setupGroup = ringGroup(transport, { generation: options.generation, ...shared });
-  const opened = await SharedMemory.open(local.indexOf(rank), regions, threads).catch(() => null);
+  const queues: Queue[] = ['bulk'];
+  // Two ranks exchange their small buffers in one hop, which is not worth another thread.
+  if (size > 2) queues.push('urgent');
+  if (hasTwoLevels(hosts)) queues.push('gather');
+  const opened = await SharedMemory.open(local.indexOf(rank), regions, queues, threads).catch(() => null);
   try {
     const threadCounts = await agree(setupGroup, options, opened?.numThreads ?? 0);
     const numThreads = Math.min(...local.map((member) => threadCounts[member] ?? 0));

@@ -50,7 +50,7 @@ export function strategyOf(more: Partial<Strategy> = {}): Strategy {
 export const anyProfile: fc.Arbitrary<StepProfile> = fc
   .array(
     fc.record({
-      kind: fc.constantFrom('allReduce', 'allGather'),
+      kind: fc.constantFrom('allReduce', 'allGather', 'reduceScatter'),
       isUrgent: fc.boolean(),
       bytes: fc.integer({ min: 0, max: 4_000_000 }),
       readyMs: fc.integer({ min: 0, max: 100 }),

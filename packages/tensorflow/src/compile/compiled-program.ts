@@ -22,6 +22,7 @@ const TF_CANCELLED = 1;
 const SINGLE_RANK: Collectives = {
   allReduce: () => Promise.resolve(),
   allGather: (_port, local) => Promise.resolve(local.slice()),
+  reduceScatter: (_port, all) => Promise.resolve(all.slice()),
 };
 
 /**

@@ -27,8 +27,9 @@ export interface PortRequest {
   readonly kind: Port['kind'];
   /** The communication stream: `bulk` for gradient buckets, or `urgent` for ops that must not wait behind them. */
   readonly lane: Port['lane'];
-  /** The number of elements that each rank contributes to an all-gather. */
+  /** The number of elements that each rank contributes to an all-gather, or receives from a reduce-scatter. */
   readonly counts?: readonly number[];
+  readonly operation?: 'max';
   /** Whether each float32 word that is sent holds two bfloat16 values. */
   readonly bf16Pairs?: boolean;
 }
@@ -73,12 +74,11 @@ export class PortGraph {
     return graph.split(sums, parts.map(lengthOf)).slice(0, values.length);
   }
 
-  /** All-gathers a float32 tensor, and returns the flattened values of all ranks. */
-  allGather(request: Omit<PortRequest, 'kind'>, value: GraphNode, numGathered: number): GraphNode {
+  /** All-gathers or reduce-scatters a float32 tensor, and returns the flattened result. */
+  exchange(request: PortRequest, value: GraphNode, resultLength: number): GraphNode {
     const name = this.#numbered(request.name);
     const sent = isSentUncopied(value) ? this.#unshared(value, name) : this.#concatenated([value], name);
-    const [gathered] = this.#add({ ...request, name, kind: 'allGather' }, [sent], [numGathered]);
-    return gathered as GraphNode;
+    return this.#add({ ...request, name }, [sent], [resultLength])[0] as GraphNode;
   }
 
   /** Appends a number, so that ports with the same name can be told apart. */

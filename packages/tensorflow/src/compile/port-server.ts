@@ -9,7 +9,7 @@ import { floats, type PortNode } from './port-graph.ts';
 
 /**
  * The JavaScript side of a graph's collective ops, which are called ports. It takes each op's tensors from the outbound
- * queue, all-reduces or all-gathers them, and puts the results into the inbound queue. Ports run in order within each
+ * queue, all-reduces or all-gathers them, and puts the results into the inbound queue. Ports start in order within each
  * of two lanes, which are like CUDA streams: `bulk` for gradient buckets, and `urgent` for all others.
  */
 export interface PortServer extends Disposable {
@@ -30,6 +30,9 @@ export interface PortServer extends Disposable {
   drain(): void;
 }
 
+/** One bucket can cross the network while the next is summed within its host and the one before is gathered there. */
+const MAX_IN_FLIGHT = { bulk: 3, urgent: 1 };
+
 interface ServedPort extends Port {
   readonly node: PortNode;
   readonly outbound: HostQueue;
@@ -46,6 +49,7 @@ export function createPortServer(runtime: Runtime, program: string, nodes: reado
     numElements: node.lengths.reduce((sum, length) => sum + length, 0) * (node.bf16Pairs === true ? 2 : 1),
     ...(node.bf16Pairs === true ? { bf16Pairs: true } : {}),
     ...(node.counts === undefined ? {} : { counts: node.counts }),
+    ...(node.operation === undefined ? {} : { operation: node.operation }),
     node,
     outbound: hostQueue(runtime, `${program}/port${index}/out`, floats(node.lengths), 1),
     inbound: hostQueue(runtime, `${program}/port${index}/in`, floats(node.resultLengths), 1),
@@ -59,29 +63,28 @@ export function createPortServer(runtime: Runtime, program: string, nodes: reado
     cancellation: Pointer,
     onPort: (times: PortTimes) => void = () => undefined,
   ): Promise<void>[] => {
-    const lanePorts = ports.filter((port) => port.lane === lane);
-    // Tensors are dequeued ahead of the communication, one port at a time, so a lane blocks only one pool thread.
-    const outbounds: Promise<OutboundTensors>[] = [];
+    const exchanges: Promise<void>[] = [];
     let lastDequeue: Promise<unknown> = Promise.resolve();
-    for (const port of lanePorts) {
-      lastDequeue = lastDequeue.then(() => takeOutbound(runtime, port, cancellation));
-      outbounds.push(lastDequeue as Promise<OutboundTensors>);
-    }
-    // Communication follows the start order, which all ranks share.
-    const exchangeAll = async (): Promise<void> => {
-      try {
-        for (const port of lanePorts) {
-          // Removing it from the list lets its tensors be freed once they are served.
-          const outbound = await (outbounds.shift() as Promise<OutboundTensors>);
-          await exchange(runtime, port, outbound, collectives, signal, onPort);
-        }
-      } catch (error) {
-        // The tensors of the remaining ports are no longer needed.
-        outbounds.forEach((outbound) => void outbound.then(({ release }) => release(), noop));
-        throw error;
-      }
+    let lastTurn: Promise<void> = Promise.resolve();
+    let lastEndMs = 0;
+    // The time in which ops overlap counts for the earlier one.
+    const report = (times: PortTimes): void => {
+      onPort({ ...times, beginMs: Math.max(times.beginMs, lastEndMs) });
+      lastEndMs = times.endMs;
     };
-    return [lastDequeue.then(noop), exchangeAll()];
+    for (const port of ports.filter((each) => each.lane === lane)) {
+      // Tensors are dequeued ahead of the communication, one port at a time, so a lane blocks only one pool thread.
+      const outbound = lastDequeue.then(() => takeOutbound(runtime, port, cancellation));
+      // Communication follows the start order, which all ranks share.
+      const turn = Promise.all([outbound, lastTurn, exchanges.at(-MAX_IN_FLIGHT[lane])]);
+      const skip = (error: unknown): never => {
+        void outbound.then(({ release }) => release(), noop);
+        throw error;
+      };
+      exchanges.push(turn.then(([tensors]) => exchange(runtime, port, tensors, collectives, signal, report), skip));
+      [lastDequeue, lastTurn] = [outbound, turn.then(noop)];
+    }
+    return [lastDequeue.then(noop), lastTurn, ...exchanges];
   };
 
   return {
@@ -110,7 +113,7 @@ async function takeOutbound(runtime: Runtime, port: ServedPort, cancellation: Po
   return { views, leftMs, release: () => views.forEach((view) => view[Symbol.dispose]()) };
 }
 
-/** All-reduces or all-gathers one port's tensors, and returns the result to the graph. */
+/** Runs one port's collective op, and returns the result to the graph. */
 async function exchange(
   runtime: Runtime,
   port: ServedPort,
@@ -128,12 +131,12 @@ async function exchange(
       await collectives.allReduce(port, buffers, signal);
       return views.map((view) => view.toHandle());
     }
-    const gathered = await collectives.allGather(port, buffers[0] as Float32Array, signal);
+    const result = await collectives[port.kind]?.(port, buffers[0] as Float32Array, signal);
     const [length = 0] = port.node.resultLengths;
-    if (gathered.length !== length) {
-      throw new RangeError(`port '${port.name}' expected ${length} gathered values, got ${gathered.length}`);
+    if (result?.length !== length) {
+      throw new RangeError(`port '${port.name}' expected ${length} values, got ${result?.length ?? 'none'}`);
     }
-    return [newHandle(runtime, [length], DT.FLOAT, gathered)];
+    return [newHandle(runtime, [length], DT.FLOAT, result)];
   })();
   // An abandoned run does not wait for its collective op, but the memory must stay valid until that op has ended.
   const releaseAll = (results: readonly Pointer[] = []): void => {

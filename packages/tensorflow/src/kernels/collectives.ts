@@ -8,7 +8,7 @@ import type { Port } from '../engine.ts';
 import type { Kernel } from './kernel.ts';
 
 /**
- * Implements all-reduce and all-gather for @circlet/ops. While a graph is traced, each adds a port: a node at which
+ * Implements all-reduce, all-gather and reduce-scatter for @circlet/ops. While a graph is traced, each adds a port: a node at which
  * tensors leave the running graph, are exchanged with the other ranks, and return. Its lane is the communication stream
  * that it uses. In eager mode, or in a graph that is compiled without ports, these ops return their inputs.
  */
@@ -44,6 +44,23 @@ export function collectiveKernels(tfjs: TfjsBackend): Record<string, Kernel> {
   return {
     CircletAllReduce: ({ x }, attributes, backend) => sumsOf([x as tf.Tensor], attributes, backend)[0] as tf.Tensor,
 
+    CircletAllReduceMax: ({ x }, attributes, backend) => sumsOf([x as tf.Tensor], attributes, backend)[0] as tf.Tensor,
+
+    CircletReduceScatter({ x }, attributes, backend) {
+      const value = x as tf.Tensor;
+      const rows = attributes['counts'] as number[];
+      const shape = [rows[attributes['rank'] as number] as number, ...value.shape.slice(1)];
+      const request = { ...requestOf(attributes), counts: rows.map((count) => count * numElements(shape.slice(1))) };
+      const sums = addCollective([value], backend, (ports, [node]) => [
+        ports.exchange({ ...request, kind: 'reduceScatter' }, node as GraphNode, numElements(shape)),
+      ]);
+      if (sums === null) {
+        mustBeGroupOfOne(rows);
+        return tf.clone(value);
+      }
+      return tf.reshape(sums[0] as tf.Tensor, shape);
+    },
+
     CircletAllReduceBucket: (inputs, attributes, backend) =>
       sumsOf(Object.values(inputs) as tf.Tensor[], attributes, backend),
 
@@ -54,7 +71,7 @@ export function collectiveKernels(tfjs: TfjsBackend): Record<string, Kernel> {
       const totalRows = rows.reduce((sum, count) => sum + count, 0);
       const request = { ...requestOf(attributes), counts: rows.map((count) => count * perRow) };
       const gathered = addCollective([value], backend, (ports, [node]) => [
-        ports.allGather(request, node as GraphNode, totalRows * perRow),
+        ports.exchange({ ...request, kind: 'allGather' }, node as GraphNode, totalRows * perRow),
       ]);
       if (gathered === null) {
         mustBeGroupOfOne(rows);
@@ -66,5 +83,6 @@ export function collectiveKernels(tfjs: TfjsBackend): Record<string, Kernel> {
 }
 
 function requestOf(attributes: tf.NamedAttrMap): Omit<PortRequest, 'kind'> {
-  return { name: attributes['name'] as string, lane: attributes['lane'] as Port['lane'] };
+  const request = { name: attributes['name'] as string, lane: attributes['lane'] as Port['lane'] };
+  return attributes['operation'] === 'max' ? { ...request, operation: 'max' } : request;
 }

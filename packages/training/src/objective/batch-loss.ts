@@ -1,5 +1,5 @@
-import { type EmbeddingMemory, shardedClassHead } from '@circlet/loss';
-import { allGather, fp32, withSummedGradient } from '@circlet/ops';
+import { type ClassShard, type EmbeddingMemory, shardedClassHead } from '@circlet/loss';
+import { allGather, allReduce, allReduceMax, fp32, withScatteredGradient } from '@circlet/ops';
 import * as tf from '@tensorflow/tfjs-core';
 import type { HeadPlan } from '../plan/head-plan.ts';
 import type { TrainingPlan } from '../plan/training-plan.ts';
@@ -19,7 +19,7 @@ export interface BatchLossInputs {
 
 /**
  * Computes the losses that need the global batch: pair-level ones, and class-level ones if the head (the class weights)
- * is sharded over the ranks. Every rank gets the same value, and the full gradient of the embeddings.
+ * is sharded over the ranks. Every rank gets the same value, and the full gradient of its own embeddings.
  *
  * @param gathered The all-gathered outputs [B, D] that the losses take: embeddings, or the features before the neck.
  * @param numRanks The number of ranks that compute this. Logged statistics are divided by it, as they are summed later.
@@ -42,9 +42,9 @@ export function batchObjective(
   return sumOfObjectives(terms);
 }
 
-/** Each rank compares all samples with its own classes, and all-gathers only a few numbers per sample. */
+/** Each rank compares all samples with its own classes, and all-reduces only a few numbers per sample. */
 function shardedClassObjective(
-  { losses, head, rank, ranks, recipe }: TrainingPlan,
+  { losses, head, rank, ranks, rowCounts, recipe }: TrainingPlan,
   gathered: Readonly<Partial<Record<LossInput, tf.Tensor2D>>>,
   labels_B: tf.Tensor1D,
   head_RD: tf.Tensor2D,
@@ -52,16 +52,22 @@ function shardedClassObjective(
 ): Objective {
   const { rowsInStep, weightsPerClass } = head as HeadPlan;
   const total = (rows: readonly number[]): number => rows.reduce((sum, count) => sum + count, 0);
-  const shard = {
+  const shard: ClassShard = {
     firstClass: total(rowsInStep.slice(0, rank)) / weightsPerClass,
     numClasses: total(rowsInStep) / weightsPerClass,
     gather: (row: tf.Tensor2D): tf.Tensor2D => allGather(row, { name: 'head/parts', counts: ranks.map(() => 1), rank }),
+    allReduce: (values, operation) =>
+      operation === 'max' ? allReduceMax(values, { name: 'head/maxima' }) : allReduce(values, { name: 'head/sums' }),
   };
   return fp32(() => {
     // A loss with `parts` is applied separately to equally long pieces of the embedding.
     const results = losses.classLevel.map(({ loss, weight, input, parts }) => {
       // Each rank's classes contribute to the gradient of every embedding, so that gradient is summed over ranks.
-      const embeddings_BD = withSummedGradient(gathered[input] as tf.Tensor2D, { name: 'head/embeddings' });
+      const embeddings_BD = withScatteredGradient(gathered[input] as tf.Tensor2D, {
+        name: 'head/embeddings',
+        counts: rowCounts,
+        rank,
+      });
       const result = headOfParts(shardedClassHead(loss, shard), parts)(embeddings_BD, head_RD, labels_B);
       return { value: tf.mul<tf.Scalar>(tf.sum(result.losses_B), weight / recipe.batch.global), result };
     });

@@ -1,5 +1,5 @@
 import type { EmbeddingMemory, LossResult, MemoryLoss } from '@circlet/loss';
-import { allGather, withSummedGradient } from '@circlet/ops';
+import { allGather, withScatteredGradient } from '@circlet/ops';
 import type { Recipe } from '@circlet/recipe';
 import * as tf from '@tensorflow/tfjs-core';
 
@@ -16,7 +16,7 @@ export interface AnchorShard {
 /** A loss over the global batch. It is equal on all ranks, except for `sample_2RK`, some similarities for plots. */
 export type BatchResult = Pick<LossResult, 'loss' | 'statistics' | 'sample_2RK'>;
 
-/** From this many pairs in a step, dividing them among the ranks saves more time than the extra all-reduce costs. */
+/** From this many pairs in a step, dividing them among the ranks saves more time than the reduce-scatter costs. */
 const MIN_PAIRS_TO_SHARD = 1_024 * 1_024;
 
 /** Returns whether each rank computes only its anchors' pairs. `capacity` is the cross-batch memory's size, or 0. */
@@ -27,7 +27,7 @@ export function shardsAnchors({ batch, deterministic }: Recipe, capacity: number
 /**
  * Computes a loss that is a mean over anchors, where each of N ranks handles only its own anchors: B²/N pairs instead
  * of B². The other ranks' rows are passed to the loss like a cross-batch memory, so they are partners but not anchors.
- * Their gradient is all-reduced.
+ * Their gradient is reduce-scattered.
  *
  * The loss and its gradient equal those of the global batch. The statistics' means are weighted by anchors and not by
  * pairs, which is the same if all classes of a batch have equally many samples.
@@ -39,7 +39,11 @@ export function lossOfShardedAnchors(
   labels_B: tf.Tensor1D,
   memory: EmbeddingMemory | undefined,
 ): BatchResult {
-  const shared_BD = withSummedGradient(gathered_BD, { name: 'anchors/embeddings' });
+  const shared_BD = withScatteredGradient(gathered_BD, {
+    name: 'anchors/embeddings',
+    counts: shard.rowCounts,
+    rank: shard.rank,
+  });
   const [local_AD, remote_MD] = splitLocalAndRemote(shared_BD, shard);
   const [localLabels_A, remoteLabels_M] = splitLocalAndRemote(labels_B, shard);
   const partners = {

@@ -187,7 +187,7 @@ export function planHash({ recipe, numShards, model, head, losses }: TrainingPla
     name,
     kind,
     lane,
-    kind === 'allReduce' ? numElements : 0,
+    kind === 'allGather' ? 0 : numElements,
   ]);
   // Each rank has its own number of rows of a sharded head, so `numClasses` is hashed instead.
   const parameters = model.parameters.map(({ name, shape }) => [name, name === HEAD ? shape.slice(1) : shape]);

@@ -9,8 +9,8 @@ export function fullShape({ shape, part }: Pick<StateTensor, 'shape' | 'part'>):
 }
 
 /**
- * Yields all rows of a sharded tensor in order, in pieces. Every rank must iterate to the end, because each broadcasts
- * its own rows. A rank never holds more than its own rows and one piece.
+ * Yields all rows of a sharded tensor to rank 0, in order and in pieces. Every rank must iterate to the end, because each
+ * sends its own rows meanwhile, but the others get no pieces. A rank never holds more than its own rows and one piece.
  *
  * @param group - Null means that this rank has all rows.
  */
@@ -24,16 +24,21 @@ export async function* rowsOfAllRanks(
     return;
   }
   const rowLength = values.length / (shape[0] as number);
+  // Only rank 0 receives, so the others pass the same untouched memory each time.
+  const unused = new Float32Array(group.rank === 0 ? 0 : pieceValues);
+  const roomFor = (length: number) => (group.rank === 0 ? new Float32Array(length) : unused.subarray(0, length));
   for (let rank = 0; rank < group.size; rank++) {
     const { numRows } = classRange(part.totalRows / part.rowsPerClass, rank, group.size);
     const length = numRows * part.rowsPerClass * rowLength;
     for (let begin = 0; begin < length; begin += pieceValues) {
       const end = Math.min(length, begin + pieceValues);
-      const piece = rank === group.rank ? values.subarray(begin, end) : new Float32Array(end - begin);
-      await group.broadcast(piece, rank, { name: 'rows' });
-      yield piece;
+      const piece = rank === group.rank ? values.subarray(begin, end) : roomFor(end - begin);
+      await group.sendToRoot(piece, rank, { name: 'rows' });
+      if (group.rank === 0) yield piece;
     }
   }
+  // A rank that left now could take rows along that are still on their way.
+  await group.barrier({ name: 'rows', lane: 'bulk' });
 }
 
 /**

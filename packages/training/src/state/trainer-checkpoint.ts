@@ -174,7 +174,7 @@ async function* rowsOf({ shape, part, read }: HeldTensor, group: Group | null): 
   yield* rowsOfAllRanks({ shape, values: await read(), ...(part === undefined ? {} : { part }) }, group);
 }
 
-/** Takes part in the broadcasts of all sharded tensors, in the file's order, on a rank that does not write them. */
+/** Sends this rank's rows of all sharded tensors, in the file's order, on a rank that does not write them. */
 async function drainShardedRows(
   tensors: ReadonlyMap<string, HeldTensor>,
   rows: (name: string, tensor: HeldTensor) => AsyncIterable<Float32Array>,

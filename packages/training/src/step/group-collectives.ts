@@ -9,10 +9,19 @@ import type { Collectives } from '@circlet/tensorflow';
  */
 export function groupCollectives(group: Group, wire: 'fp32' | 'bf16'): Collectives {
   return {
-    allReduce: ({ name, lane, bf16Pairs = false }, buffers, signal) =>
+    allReduce: ({ name, lane, bf16Pairs = false, operation }, buffers, signal) =>
       // Only gradient buckets may travel in bfloat16. Statistics and losses keep their precision.
-      group.allReduce(buffers, { name, lane, signal, bf16Pairs, wire: name.startsWith('bucket') ? wire : 'fp32' }),
+      group.allReduce(buffers, {
+        name,
+        lane,
+        signal,
+        bf16Pairs,
+        operation: operation ?? 'sum',
+        wire: name.startsWith('bucket') ? wire : 'fp32',
+      }),
     allGather: ({ name, lane, counts }, local, signal) =>
       group.allGather(local, counts ?? [local.length], { name, lane, signal }),
+    reduceScatter: ({ name, lane, counts }, all, signal) =>
+      group.reduceScatter(all, counts ?? [all.length], { name, lane, signal }),
   };
 }

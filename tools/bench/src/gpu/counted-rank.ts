@@ -16,6 +16,7 @@ function groupWithoutPeers(size: number): Group {
     rank: 0,
     size,
     allReduce: () => Promise.resolve(),
+    reduceScatter: (all, counts) => Promise.resolve(all.slice(0, counts[0])),
     allGather(local, counts) {
       const OfSameType = local.constructor as new (length: number) => typeof local;
       return Promise.resolve(new OfSameType(counts.reduce((sum, count) => sum + count)));

@@ -18,6 +18,7 @@ export function simulatedGroup(end: RingEnd, size: number, generation: number): 
     },
     allReduceTree: unused,
     reduceScatter: unused,
+    sendToRoot: unused,
     async allGather<T extends Float32Array | Int32Array | Uint8Array>(
       local: T,
       _counts: readonly number[],

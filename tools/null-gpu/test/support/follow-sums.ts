@@ -20,9 +20,10 @@ const COMMIT_FLAG_BYTES = 780;
  */
 export async function expectSumsToReturn(recipe: Recipe, options: RankOptions = {}): Promise<PendingStep> {
   let summedBytes: number[] = [];
-  const tag = (group: Group, buffers: readonly Float32Array[]): void => {
+  let scattered: { readonly inputBytes: number; readonly resultBytes: number }[] = [];
+  const tag = (group: Group, buffers: readonly Float32Array[], operation = 'sum'): void => {
     for (const buffer of buffers.filter(({ byteLength }) => byteLength !== COMMIT_FLAG_BYTES)) {
-      buffer[0] = TAG + group.rank;
+      buffer[0] = operation === 'max' ? SUM_OF_TAGS - group.rank : TAG + group.rank;
       summedBytes.push(buffer.byteLength);
     }
   };
@@ -30,8 +31,13 @@ export async function expectSumsToReturn(recipe: Recipe, options: RankOptions = 
     overriding(group, {
       allReduce(buffers, options) {
         // The ranks agree on the gradient norm on the host.
-        if (options.name !== 'gradient norm') tag(group, buffers instanceof Float32Array ? [buffers] : buffers);
+        if (options.name !== 'gradient norm') tag(group, [buffers].flat(), options.operation);
         return group.allReduce(buffers, options);
+      },
+      reduceScatter(buffer, counts, options) {
+        for (const begin of [0, counts[0] ?? 0]) buffer[begin] = TAG + group.rank;
+        scattered.push({ inputBytes: buffer.byteLength, resultBytes: 4 * (counts[group.rank] ?? 0) });
+        return group.reduceScatter(buffer, counts, options);
       },
       allReduceTree(sums, options) {
         tag(group, sums.at(-1) ?? []);
@@ -46,13 +52,15 @@ export async function expectSumsToReturn(recipe: Recipe, options: RankOptions = 
       return pending;
     });
   await step();
-  summedBytes = [];
+  [summedBytes, scattered] = [[], []];
   const { result, events } = await logged(step);
 
   const left = copies(events, 'deviceToHost').map(({ bytes }) => bytes);
-  expect(without(summedBytes, left), 'summed, but not taken from the GPU').toEqual([]);
+  const inputs = [...summedBytes, ...scattered.map(({ inputBytes }) => inputBytes)];
+  expect(without(inputs, left), 'summed, but not taken from the GPU').toEqual([]);
   const returned = copiesStartingWith(events, 'hostToDevice', SUM_OF_TAGS);
-  expect(without(summedBytes, returned), 'summed, but not returned to the GPU').toEqual([]);
+  const results = [...summedBytes, ...scattered.map(({ resultBytes }) => resultBytes)];
+  expect(without(results, returned), 'summed, but not returned to the GPU').toEqual([]);
   // On two ranks that is twice the gradients, of which only a sharded head's stay where they are.
   const { trainer } = job.ranks[0];
   const head = (await trainer.snapshot()).tensors.get('head.weight');

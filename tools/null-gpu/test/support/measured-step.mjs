@@ -14,6 +14,7 @@ const group = {
   size: worldSize,
   allReduce: async () => undefined,
   allReduceTree: async () => undefined,
+  reduceScatter: async (all, counts) => all.slice(0, counts[0]),
   allGather: async (local, counts) => new local.constructor(counts.reduce((sum, count) => sum + count)),
 };
 const length = { totalSteps: 100, stepsPerEpoch: 100 };

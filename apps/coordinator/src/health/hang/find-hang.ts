@@ -122,8 +122,9 @@ function blockingWait({ waiting }: RankStatus['whereabouts'], incoming: Waiting 
   return same ?? waiting.toSorted((a, b) => b.seconds - a.seconds)[0];
 }
 
-/** Returns whether a rank is past the collective op that it is awaited in, on the same stream (lane). */
+/** Returns whether a rank is past the collective op that it is awaited in, on the same stream (lane). Its ops may overlap. */
 function hasPassed({ waiting }: RankStatus['whereabouts'], incoming: Waiting): boolean {
+  if (waiting.some((wait) => isSameCollective(wait, incoming))) return false;
   return waiting.some(({ lane, sequence }) => lane === incoming.lane && sequence > incoming.sequence);
 }
 

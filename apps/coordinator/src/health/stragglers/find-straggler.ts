@@ -103,10 +103,14 @@ function describeLoad({ load: { load, cores, cpuPressure, cpuSteal } }: RankTimi
  */
 function slowEdge(paces: readonly RankTimings[]): Straggler | null {
   const edges = paces.flatMap(({ rank, host, seconds, exchangedBytes, busySeconds }) =>
-    [...busySeconds].map(([to, busy]) => ({
-      ...{ rank, host, to, busyShare: busy / seconds },
-      bytesPerSecond: bytesOnEdge(exchangedBytes, paces.length) / busy,
-    })),
+    // A rank that sends to several peers sends them unequal shares, so only its busiest link compares with the others'.
+    [...busySeconds]
+      .toSorted(([, a], [, b]) => b - a)
+      .slice(0, 1)
+      .map(([to, busy]) => ({
+        ...{ rank, host, to, busyShare: busy / seconds },
+        bytesPerSecond: bytesOnEdge(exchangedBytes, paces.length) / busy,
+      })),
   );
   const slowest = edges.reduce<(typeof edges)[number] | null>(
     (a, b) => (a === null || b.bytesPerSecond < a.bytesPerSecond ? b : a),

@@ -1,0 +1,134 @@
+import type { LocalPhases } from './all-reduce/two-level.ts';
+import { bruckAllGather, bruckReduceScatter } from './bruck.ts';
+import type { Codec, GatherCodec } from './codec.ts';
+import { type RingContext, subRing } from './frames.ts';
+import { ringAllGather } from './ring.ts';
+import { type Segment, segmentsOf } from './segments.ts';
+import { TensorList } from './tensor-list.ts';
+import { type Hosts, ringsOf } from './topology.ts';
+
+// An all-gather and a reduce-scatter in two levels. Each rank owns one block of the buffer. A column holds the blocks of
+// the ranks with one local rank, host by host, and only those ranks move it between the hosts. So each block enters a
+// host once, after at most ⌈log₂ H⌉ hops between H hosts. If hosts differ in size, the smallest decides the number of
+// columns, and the blocks of surplus ranks join them in turn.
+
+export interface TwoLevelSetting<C extends GatherCodec> {
+  readonly hosts: Hosts;
+  /** The ops within a host. */
+  readonly phases: LocalPhases;
+  readonly codec: C;
+}
+
+/** Fills in the other ranks' blocks. An all-gather only copies, so `buffer` may be any typed array that `codec` fits. */
+export async function twoLevelAllGather(
+  context: RingContext,
+  buffer: Float32Array,
+  blocks: readonly Segment[],
+  setting: TwoLevelSetting<GatherCodec>,
+): Promise<void> {
+  const { hosts, phases, codec } = setting;
+  const { local, across } = ringsOf(hosts, context.self);
+  const blockOf = (rank: number): Float32Array => buffer.subarray(blocks[rank]?.begin, blocks[rank]?.end);
+  if (local.length > numColumnsOf(hosts)) await gatherWithinHost(context, local, local.map(blockOf), codec);
+  const { columns, own, parts, segments } = columnsOf(context.self, blockOf, setting);
+  if (own !== undefined) await bruckAllGather(context, across, new TensorList(own.tensors), own.cells, codec);
+  if (local.length > 1) await phases.allGather(subRing(context, local, 0), parts, segments);
+  for (const { views, tensors } of columns.filter(({ views, tensors }) => tensors !== views)) {
+    let offset = 0;
+    for (const view of views) view.set((tensors[0] as Float32Array).subarray(offset, (offset += view.length)));
+  }
+}
+
+/** Returns the sum of this rank's block over all ranks, and leaves `buffer` as it is. */
+export async function twoLevelReduceScatter(
+  context: RingContext,
+  buffer: Float32Array,
+  blocks: readonly Segment[],
+  setting: TwoLevelSetting<Codec>,
+): Promise<Float32Array> {
+  const { hosts, phases, codec } = setting;
+  const { local, across } = ringsOf(hosts, context.self);
+  const blockOf = (rank: number): Float32Array => buffer.subarray(blocks[rank]?.begin, blocks[rank]?.end);
+  const { own, parts, segments } = columnsOf(context.self, blockOf, setting);
+  if (local.length > 1) await phases.reduceScatter(subRing(context, local, 0), parts, segments);
+  const numColumns = numColumnsOf(hosts);
+  const localRank = local.indexOf(context.self);
+  const cells = local.map((_, column) => new Float32Array(lengthOf(inColumn(local, column, numColumns).map(blockOf))));
+  if (own !== undefined) {
+    const column = new TensorList(own.tensors);
+    await bruckReduceScatter(context, across, column, own.cells, codec);
+    cells[localRank]?.set(column.at(own.cells[across.indexOf(context.self)] as Segment));
+  }
+  if (local.length > numColumns) await gatherWithinHost(context, local, cells, codec);
+  const before = inColumn(local.slice(0, localRank), localRank % numColumns, numColumns);
+  const begin = lengthOf(before.map(blockOf));
+  return (cells[localRank % numColumns] as Float32Array).slice(begin, begin + blockOf(context.self).length);
+}
+
+interface Column {
+  /** The column's blocks in the caller's buffer. */
+  readonly views: readonly Float32Array[];
+  /** The views themselves, or one copy of them all. */
+  readonly tensors: readonly Float32Array[];
+  /** Each host's range of the column. */
+  readonly cells: readonly Segment[];
+}
+
+/**
+ * Arranges the buffer in columns, with one of `segments` for each rank of this host. A column that travels over sockets
+ * is copied together, because each tensor would be a message of its own. A surplus rank has no `own` column.
+ */
+function columnsOf(
+  self: number,
+  blockOf: (rank: number) => Float32Array,
+  { hosts, phases }: TwoLevelSetting<GatherCodec>,
+) {
+  const { local } = ringsOf(hosts, self);
+  const numColumns = numColumnsOf(hosts);
+  const columns = local.slice(0, numColumns).map((owner, column): Column => {
+    const byHost = hosts.map((ranks) => inColumn(ranks, column, numColumns).map(blockOf));
+    const views = byHost.flat();
+    const tensors = phases.isInMemory && owner !== self ? views : [concatenated(views)];
+    return { views, tensors, cells: segmentsOf(byHost.map(lengthOf)) };
+  });
+  return {
+    columns,
+    own: columns[local.indexOf(self)],
+    parts: new TensorList(columns.flatMap(({ tensors }) => tensors)),
+    segments: segmentsOf(local.map((_, column) => lengthOf(columns[column]?.views ?? []))),
+  };
+}
+
+/** Gives all ranks of a host the tensor that each has at its local rank. Only hosts with surplus ranks need this. */
+function gatherWithinHost(
+  context: RingContext,
+  local: readonly number[],
+  tensors: readonly Float32Array[],
+  codec: GatherCodec,
+): Promise<void> {
+  const segments = segmentsOf(tensors.map(({ length }) => length));
+  return ringAllGather(subRing(context, local, 0), new TensorList(tensors), segments, codec, 0);
+}
+
+function numColumnsOf(hosts: Hosts): number {
+  return Math.min(...hosts.map((ranks) => ranks.length));
+}
+
+function inColumn(ranks: readonly number[], column: number, numColumns: number): number[] {
+  return ranks.filter((_, localRank) => localRank % numColumns === column);
+}
+
+function lengthOf(tensors: readonly Float32Array[]): number {
+  return tensors.reduce((sum, { length }) => sum + length, 0);
+}
+
+/** Copies one or more typed arrays into a new one of their type. */
+function concatenated(views: readonly Float32Array[]): Float32Array {
+  const all = new ((views[0] as Float32Array).constructor as Float32ArrayConstructor)(lengthOf(views));
+  let offset = 0;
+  for (const view of views) {
+    all.set(view, offset);
+    offset += view.length;
+  }
+  return all;
+}

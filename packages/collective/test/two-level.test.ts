@@ -1,0 +1,104 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { countTraffic, type Group, scalarReducer } from '../src/index.ts';
+import { calibrate } from '../src/plan/calibrate.ts';
+import { hostsOf } from '../src/topology.ts';
+import { bitsOf, onAllRanks, transports } from './support/groups.ts';
+import { expectExactOps } from './support/two-level.ts';
+
+const evenHosts = (numHosts: number, perHost: number): number[][] =>
+  Array.from({ length: numHosts }, (_, host) => Array.from({ length: perHost }, (_, local) => host * perHost + local));
+
+describe('ops in two levels', () => {
+  it('are exact for any placement of the ranks and any counts', async () => {
+    const anyRank = fc.record({ host: fc.nat(5), count: fc.nat(9) });
+    await fc.assert(
+      fc.asyncProperty(fc.array(anyRank, { minLength: 1, maxLength: 20, size: 'max' }), async (ranks) => {
+        const hosts = hostsOf(ranks.map(({ host }) => `tcp://${host}:1`));
+        const counts = ranks.map(({ count }) => count);
+        const groups = await transports.memory(ranks.length, { algorithm: 'two-level', hosts, chunkBytes: 32 });
+        await onAllRanks(groups, (group) => expectExactOps(group, counts, 'urgent'));
+      }),
+      { numRuns: 30 },
+    );
+  });
+
+  it.each([4, 5, 7])('give all ranks of %i hosts the same mean in bf16', async (numHosts) => {
+    const size = 2 * numHosts;
+    const groups = await transports.memory(size, { algorithm: 'two-level', hosts: evenHosts(numHosts, 2) });
+    const bits = await onAllRanks(groups, async (group) => {
+      const buffer = Float32Array.from({ length: 101 }, (_, index) => Math.sin(index) * (1 + group.rank));
+      await group.allReduce(buffer, { name: 'mean', wire: 'bf16', operation: 'mean' });
+      const errors = buffer.map((mean, index) => Math.abs(mean / ((Math.sin(index) * (size + 1)) / 2) - 1));
+      // A value is rounded at most once in each of three steps, and once as a result.
+      expect(Math.max(...errors.subarray(1))).toBeLessThan(4 * 2 ** -8);
+      return bitsOf(buffer);
+    });
+    expect(new Set(bits).size).toBe(1);
+  });
+
+  const [hosts, counts] = [evenHosts(6, 4), new Array<number>(24).fill(10)];
+  const options = { name: 'counted' };
+  it.each([
+    ['an all-gather', 3, 1, (group: Group) => group.allGather(new Float32Array(10), counts, options)],
+    ['a reduce-scatter', 3, 1, (group: Group) => group.reduceScatter(new Float32Array(240), counts, options)],
+    ['an all-reduce', 6, 2, (group: Group) => group.allReduce(new Float32Array(240), options)],
+  ])('take %s across six hosts in %i hops, with the fewest bytes', async (_name, hops, passes, op) => {
+    const bytesByHost = hosts.map(() => (passes * 5 * 960) / 6);
+    expect(await countTraffic({ hosts, algorithm: 'two-level' }, op)).toEqual({ hops, bytesByHost });
+  });
+
+  it('give way to one ring if the user asks for it', async () => {
+    const gather = (group: Group) => group.allGather(new Float32Array(10), counts, options);
+    const { bytesByHost } = await countTraffic({ hosts, algorithm: 'ring' }, gather);
+    expect(bytesByHost).toEqual(hosts.map(() => 23 * 40));
+  });
+});
+
+describe('sending to the root', () => {
+  it.each([1, 2, 3, 6, 8, 13])('reaches only rank 0 from each of %i ranks', async (size) => {
+    await onAllRanks(await transports.memory(size, { chunkBytes: 16 }), async (group) => {
+      const valuesOf = (rank: number): Uint8Array => Uint8Array.from({ length: 41 }, (_, index) => rank + index);
+      for (let source = 0; source < size; source++) {
+        const buffer = valuesOf(group.rank);
+        await group.sendToRoot(buffer, source, { name: 'rows' });
+        expect(buffer).toEqual(valuesOf(group.rank === 0 ? source : group.rank));
+        buffer.fill(255);
+      }
+    });
+  });
+
+  it('takes the rows of eight hosts along a binomial tree', async () => {
+    const { bytesByHost } = await countTraffic({ hosts: evenHosts(8, 4) }, async (group) => {
+      for (let source = 0; source < group.size; source++)
+        await group.sendToRoot(new Uint8Array(25), source, { name: 'rows' });
+    });
+    expect(bytesByHost).toEqual([0, 100, 200, 100, 400, 100, 200, 100]);
+  });
+});
+
+it.each([3, 100, 512, 1_024])('calibration allocates at most 32 MiB on each of %i ranks', async (size) => {
+  const sizes: number[] = [];
+  const group: Parameters<typeof calibrate>[0]['group'] = {
+    size,
+    barrier: () => Promise.resolve(),
+    allReduce: (buffer) => Promise.resolve(void sizes.push((buffer as Float32Array).byteLength)),
+    allGather(local) {
+      sizes.push(local.byteLength * size);
+      return Promise.resolve(local);
+    },
+  };
+  const hosts = hostsOf(Array.from({ length: size }, (_, rank) => `tcp://${rank >> 1}:1`));
+  const ignore = (): void => undefined;
+  await calibrate({
+    group,
+    hosts,
+    reducer: scalarReducer,
+    usePlan: ignore,
+    useStreams: ignore,
+    streams: [1],
+    nowMs: () => 0,
+  });
+  expect(Math.max(...sizes)).toBeGreaterThan(2 ** 24);
+  expect(Math.max(...sizes)).toBeLessThanOrEqual(2 ** 25);
+});
