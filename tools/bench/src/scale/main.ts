@@ -1,0 +1,68 @@
+import { readFlags, runBench } from '../command-line.ts';
+import { mustHaveLinkedHosts } from '../links/linked-hosts.ts';
+import { columns, row } from '../report.ts';
+import { timeCollectives } from './collectives.ts';
+import { runOnNodes } from './run.ts';
+import { countStep, predictStep } from './table.ts';
+
+const USAGE = `Counts the network traffic of a step with a sharded head on 8 to 512 GPUs, and predicts the step's time. Its other two
+forms make nodes from network namespaces, which needs Linux, root and iproute2.
+
+  npx nx run bench:scale
+
+  --compute-ms=N     assumed time of a step's passes on one GPU (default 70)
+  --collectives      time a step's collective ops on nodes of eight ranks instead
+  --nodes=N          how many of those nodes (default 8)
+  --pairs=N          turns of each side (default 5)
+  --peer-python=PATH Python that can import torch, to time Gloo too
+  --train            train with 16 workers on four nodes instead, and measure what they send
+  --classes=N        classes of that run (default 360000)
+  --help             this text`;
+
+function parseOptions(args: readonly string[]) {
+  const texts = ['compute-ms', 'nodes', 'pairs', 'peer-python', 'classes'];
+  const flags = readFlags(args, { texts, switches: ['collectives', 'train'], usage: USAGE });
+  if (flags === null) return null;
+  const options = {
+    computeMs: flags.count('compute-ms', 70),
+    collectives: flags.isSet('collectives'),
+    nodes: flags.count('nodes', 8),
+    pairs: flags.count('pairs', 5),
+    peerPython: flags.text('peer-python') ?? null,
+    train: flags.isSet('train'),
+    classes: flags.count('classes', 360_000),
+  };
+  if (options.collectives && options.train) flags.problems.push('choose one of --collectives and --train');
+  flags.mustBeRight();
+  return options;
+}
+
+await runBench(parseOptions, USAGE, async ({ computeMs, collectives, nodes, pairs, peerPython, train, classes }) => {
+  if (collectives || train) await mustHaveLinkedHosts();
+  if (collectives) {
+    console.log(`${''.padEnd(16)}   seconds      Gloo    × Gloo`);
+    for (const [part, { seconds, peerSeconds, ratio }] of Object.entries(
+      await timeCollectives(nodes, pairs, peerPython),
+    )) {
+      console.log(row(part, [seconds, peerSeconds, ratio]));
+    }
+  } else if (train) {
+    const { workers, stepBytes, savingBytes, headBytes, losses, lossesAlone } = await runOnNodes(classes);
+    const megabytes = (bytes: number): number => bytes / 1e6;
+    console.log(`${workers} workers, ${megabytes(headBytes)} MB of class weights`);
+    console.log(row('MB a step', stepBytes.map(megabytes)));
+    console.log(row('MB for saving', savingBytes.map(megabytes)));
+    console.log(
+      `${'first losses'.padEnd(16)}${columns(losses, 5)}\n${'of one worker'.padEnd(16)}${columns(lossesAlone, 5)}`,
+    );
+  } else {
+    console.log('Counted: the hops of the head, and the MB that a node sends. Predicted: the step.');
+    console.log('GPUs      hops     stats    embed. gradients   step ms');
+    for (const workers of [8, 16, 32, 64, 128, 256, 512]) {
+      const { hops, statisticsBytes, embeddingBytes, gradientBytes } = await countStep(workers);
+      const megabytes = [statisticsBytes, embeddingBytes, gradientBytes].map((bytes) => bytes / 1e6);
+      const stepMs = 1000 * predictStep(workers, computeMs / 1000);
+      console.log(`${String(workers).padEnd(4)}${columns([hops], 0)}${columns(megabytes, 2)}${columns([stepMs], 0)}`);
+    }
+  }
+});
