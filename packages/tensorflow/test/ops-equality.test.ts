@@ -304,7 +304,7 @@ describe('value and gradient agree', () => {
     const functions = Object.keys(ops).filter((name) => /^[a-z]/.test(name));
     // A bucket has no gradient: it is for gradients. Nor has a maximum over ranks, a hash, which bit-hash.test.ts
     // compares, or a clock, which seconds-until.test.ts reads.
-    // The other three register, check and draw numbers on the host.
+    // The others register, check, draw numbers on the host and derive a seed.
     const hashes = ['bitHash', 'bitHashMultipliers', 'bitHashOf'];
     const others = [
       'allReduceBucket',
@@ -314,6 +314,7 @@ describe('value and gradient agree', () => {
       'registerMissingGradients',
       'mustBeGroupOfOne',
       'statelessUniform',
+      'layerSeed',
     ];
     expect(functions.filter((name) => !names.includes(name)).toSorted()).toEqual(others.toSorted());
   });
