@@ -111,14 +111,14 @@ export async function buildWorker(
   const page = await serveMetrics(metrics, options.metrics);
   setPhase(0, 'opening the data');
   const source = options.data ?? recipe.data.source ?? '';
-  const findFaces = (photos: ImageDataset) => {
+  const findFaces = (photos: ImageDataset, items?: Int32Array) => {
     setPhase(0, 'finding the faces');
     const runFolder = runFolderClient(
       welcome.runDirectory,
       fileRequests(link, () => undefined),
     );
     const engine = tensorflowEngine(startTensorflow(settings));
-    return findTrainingFaces(photos, recipe, { runFolder, engine, onShare: setShareDone });
+    return findTrainingFaces(photos, recipe, { runFolder, engine, items, onShare: setShareDone });
   };
   const closePage = async (error: unknown): Promise<never> => {
     await page[Symbol.asyncDispose]();

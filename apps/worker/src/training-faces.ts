@@ -5,11 +5,19 @@ import { faceDetector } from '@circlet/inference';
 import type { Recipe } from '@circlet/recipe';
 import type { Engine } from '@circlet/tensorflow';
 
+interface FaceSearch {
+  readonly runFolder: RunFolder;
+  readonly engine: Engine;
+  /** Only these images are searched. The default is all. */
+  readonly items?: Int32Array | undefined;
+  readonly onShare: (share: number) => void;
+}
+
 /** Finds the faces of a run's data, with the detector that the coordinator has put in the run's folder. @throws DataError */
 export async function findTrainingFaces(
   dataset: ImageDataset,
   { data }: Recipe,
-  { runFolder, engine, onShare }: { runFolder: RunFolder; engine: Engine; onShare: (share: number) => void },
+  { runFolder, engine, items, onShare }: FaceSearch,
 ): Promise<FaceDataset> {
   const file = detectorFileOf(await runFolder.readDetector());
   if (file.sha256 !== data.detectorSha256) {
@@ -18,6 +26,7 @@ export async function findTrainingFaces(
   return await withFaces(dataset, {
     detector: faceDetector(file, engine),
     valueRange: data.resize.valueRange,
+    items,
     onShare,
   });
 }

@@ -24,13 +24,13 @@ export interface VerificationSet extends AsyncDisposable {
 /**
  * Opens the sets of a recipe's `validation.verification`.
  *
- * @param findFaces - Finds the faces of a set, if the recipe has `data.faces`.
+ * @param findFaces - Finds the faces in some images of a set, if the recipe has `data.faces`.
  * @throws DataError, PairListError, WorkerUsageError
  */
 export async function openVerificationSets(
   recipe: Recipe,
   decoders: number,
-  findFaces?: (photos: ImageDataset) => Promise<FaceDataset>,
+  findFaces?: (photos: ImageDataset, items: Int32Array) => Promise<FaceDataset>,
 ): Promise<VerificationSet[]> {
   const { resize, maxBroken, outsideLinks } = recipe.data;
   const [shape, dimension] = [shapeOf(recipe), recipe.model.embeddingDimension];
@@ -45,7 +45,7 @@ export async function openVerificationSets(
         `${source} has no pairs to verify. Name a list of them, as in --validate-on=${source},pairs=pairs.txt`,
       );
     }
-    const faces = await findFaces?.(opened);
+    const faces = await findFaces?.(opened, scoring.items);
     const dataset = faces?.dataset ?? opened;
     const stem = opened.name.replace(/\.bin$/i, '');
     const name = sets.some((set) => set.name === stem) ? `${stem} (${sets.length + 1})` : stem;
