@@ -77,4 +77,11 @@ export type { SyntheticKind, SyntheticSize } from './formats/synthetic/layouts.t
 export { writeSynthetic } from './formats/synthetic/write-synthetic.ts';
 export { type BytesDecoder, bytesDecoder } from './decoder/bytes-decoder.ts';
 export { MAX_IMAGE_BYTES } from './limits.ts';
-export { contentDigest, type DigestOptions, imageDigest, imageDigests, type ImageRegion } from './image/digest.ts';
+export {
+  combineDigests,
+  contentDigest,
+  type DigestOptions,
+  imageDigest,
+  imageDigests,
+  type ImageRegion,
+} from './image/digest.ts';

@@ -48,6 +48,13 @@ export async function imageDigests(dataset: Images, options: DigestOptions = {})
   return digests;
 }
 
+/** Returns the {@link contentDigest} of images whose {@link imageDigests} are known. */
+export function combineDigests(digests: readonly (string | null)[]): string {
+  const hash = createHash('sha256');
+  for (const digest of digests) hash.update(`${digest ?? ''}\n`);
+  return hash.digest().toString('hex', 0, 16);
+}
+
 /**
  * Hashes the {@link imageDigests} in their order, in constant memory. Names and labels are in a data set's `fingerprint`.
  *

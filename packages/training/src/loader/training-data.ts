@@ -1,7 +1,6 @@
 import { DOUBTFUL_FACES_FILE, type JsonValue } from '@circlet/checkpoint';
 import {
   concatenate,
-  contentDigest,
   DataChangedError,
   type DatasetSplit,
   type ImageBatch,
@@ -22,6 +21,7 @@ import { cachesFeatures, type Recipe, totalSteps } from '@circlet/recipe';
 import { TrainingDataError } from '../errors.ts';
 import { type RunRecord, runRecord } from '../record/run-record.ts';
 import type { FeatureExtractor } from '../trainer.ts';
+import { contentHash, type HashOptions } from './content-hash.ts';
 import { featureCaches, type FillOptions } from './feature-caches.ts';
 import { evaluationImages, type HeldOut } from './held-out.ts';
 import { AHEAD, type RankBatches, rankBatches } from './rank-batches.ts';
@@ -45,6 +45,8 @@ export interface TrainingData extends RankBatches, Pick<RunRecord, 'trainingReco
   readonly fingerprint: string;
   /** The hash of the images' bytes and crops, by which a resumed run notices a replaced file of the same size. */
   readonly content: string | undefined;
+  /** Computes `content`, of which each rank reads a part. It must precede `mustBeThatOf`. */
+  hashContent(options?: HashOptions): Promise<void>;
   readonly sampler: PlannedSampler;
   readonly shape: ImageShape;
   readonly totalSteps: number;
@@ -69,17 +71,6 @@ export interface TrainingData extends RankBatches, Pick<RunRecord, 'trainingReco
 
 /** A decoder process holds this many images at a time, so this many more are prefetched for each additional one. */
 const IMAGES_PER_DECODER = 64;
-
-/** Every worker reads at most this many images at its start. Those of a larger data set are spread evenly over it. */
-const MAX_HASHED_IMAGES = 100_000;
-
-/** A prepared set needs no hash, since its fingerprint covers its images. A plugin may fetch each image at a cost. */
-async function contentOf(dataset: ImageDataset, onShare: (share: number) => void): Promise<string | undefined> {
-  if (['prepared', 'plugin'].includes(dataset.locate(0).kind)) return undefined;
-  const length = Math.min(MAX_HASHED_IMAGES, dataset.items.length);
-  const items = Int32Array.from({ length }, (_, index) => Math.floor((index * dataset.items.length) / length));
-  return await contentDigest(dataset, { items, onProgress: (numDone) => onShare(numDone / length) });
-}
 
 /** Returns all images of a data set, or only its training split if it has predefined ones. */
 function trainingPart(dataset: ImageDataset): ImageDataset {
@@ -139,8 +130,8 @@ export async function openTrainingData(
     if (found !== undefined) facesOfMore.push(found);
   }
   const { sampler, split, validation, warnings } = splitForTraining(dataset, recipe, numShards, more);
-  let content = await contentOf(dataset, onShare);
-  for (const other of more) content = `${content ?? ''}+${(await contentOf(other, onShare)) ?? ''}`;
+  const hashes: (string | undefined)[] = [];
+  let content: string | undefined;
   const lineage = await runRecord(dataset, split, { source, recipe, runFolder, more });
   const { augmentation, maxBroken, resize } = recipe.data;
   const shape = shapeOf(recipe);
@@ -195,7 +186,13 @@ export async function openTrainingData(
     doubtfulFaces: faces && [faces, ...facesOfMore].flatMap(({ doubtful }) => doubtful),
     trainingRecord: lineage.trainingRecord,
     fingerprint: concatenate(dataset, more).fingerprint,
-    content,
+    get content() {
+      return content;
+    },
+    async hashContent(options = {}) {
+      for (const [at, one] of [dataset, ...more].entries()) hashes[at] = await contentHash(one, hashes[at], options);
+      content = more.length === 0 ? hashes[0] : hashes.join('+');
+    },
     sampler,
     shape,
     totalSteps: lastStep,

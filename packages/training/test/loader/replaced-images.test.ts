@@ -47,11 +47,13 @@ epochs: 3`);
       for (let image = 0; image < 4; image++) writeFileSync(join(folder, name, `${image}.pgm`), pgm(60 * image));
     }
     await using before = await openTrainingData(recipe, folder, 2);
+    await before.hashContent();
     const withoutContent = samplerState(before.split.train, before.sampler, 1);
     const saved = { ...withoutContent, content: before.content } as unknown as JsonValue;
     before.mustBeThatOf(saved);
     writeFileSync(join(folder, 'x/2.pgm'), pgm(7));
     await using after = await openTrainingData(recipe, folder, 2);
+    await after.hashContent();
     expect(() => after.mustBeThatOf(saved)).toThrow(expect.objectContaining({ code: 'CIRCLET_DATA_CHANGED' }));
     // The checkpoints of earlier versions record no content.
     after.mustBeThatOf(withoutContent as unknown as JsonValue);
