@@ -5,6 +5,9 @@
 # Add --build-arg FLAVOUR=cpu for nodes without a GPU.
 FROM node:22-bookworm-slim
 
+# libturbojpeg decodes small JPEG files faster than the WebAssembly that Circlet falls back on.
+RUN apt-get update && apt-get install -y --no-install-recommends libturbojpeg0 && rm -rf /var/lib/apt/lists/*
+
 # The lock file pins every dependency, and no install script runs.
 WORKDIR /opt/circlet
 COPY circlet-0.3.0.tgz package-lock.json ./

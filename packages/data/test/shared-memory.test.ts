@@ -15,7 +15,7 @@ describe.skipIf(process.platform !== 'linux')('shared memory', () => {
     const put = pixelSender(3, memory.descriptor);
     for (let task = 0; task < 10; task += 2) {
       const places = [put(pixels(task)), put(pixels(task + 1))];
-      expect(places.map((place) => memory.read(place as Exclude<typeof place, Uint8Array>))).toEqual([
+      expect(places.map((place) => memory.read(place as Exclude<typeof place, Uint8Array>).slice())).toEqual([
         pixels(task),
         pixels(task + 1),
       ]);

@@ -1,7 +1,8 @@
 import sharp, { type Sharp } from 'sharp';
 import { describe, expect, it } from 'vitest';
 import { decodeImage } from '../src/image/decode.ts';
-import { maybeDecodeSmallJpeg } from '../src/image/small-jpeg.ts';
+import { maybeDecodeInWasm, maybeDecodeSmallJpeg } from '../src/image/small-jpeg.ts';
+import { maybeOpenTurboJpeg } from '../src/image/turbojpeg.ts';
 
 /** Noise in every channel reveals any difference in how decoders treat colours or edges. */
 function noise(height: number, width: number): Sharp {
@@ -31,10 +32,24 @@ describe('maybeDecodeSmallJpeg', () => {
         const pixels = await maybeDecodeSmallJpeg(file);
         expect(pixels, `${chromaSubsampling}, quality ${quality}`).toMatchObject({ height, width, channels: 3 });
         expect(Buffer.compare(Buffer.from(pixels?.values ?? []), await bySharp(file))).toBe(0);
+        expect(await maybeDecodeInWasm(file, { height, width, channels: 3 })).toEqual(pixels);
       }
     }
     const grey = await noise(height, width).toColourspace('b-w').jpeg().toBuffer();
     expect(Buffer.compare(Buffer.from((await maybeDecodeSmallJpeg(grey))?.values ?? []), await bySharp(grey))).toBe(0);
+    expect(await maybeDecodeInWasm(grey, { height, width, channels: 1 })).toEqual(await maybeDecodeSmallJpeg(grey));
+  });
+
+  it('does not decode a file without tables with those of the file before it', async () => {
+    const file = await noise(16, 16).jpeg().toBuffer();
+    expect(await maybeDecodeSmallJpeg(file)).not.toBeNull();
+    // This turns the first quantisation table into a comment.
+    expect(await maybeDecodeSmallJpeg(patched(file, 0xdb, 1, 0xfe))).toBeNull();
+    expect(await maybeDecodeSmallJpeg(patched(file, 0xc0, 6, 0))).toBeNull();
+  });
+
+  it('does without a native library that is missing', () => {
+    expect(maybeOpenTurboJpeg('libno-such-jpeg.so.0')).toBeNull();
   });
 
   it('ignores the EXIF orientation, which is left to sharp', async () => {
@@ -78,7 +93,8 @@ describe('maybeDecodeSmallJpeg', () => {
   it('keeps decoding after more failures than one WebAssembly instance survives', async () => {
     const file = await noise(8, 8).jpeg().toBuffer();
     const half = file.subarray(0, -8);
-    for (let i = 0; i < 4_500; i++) expect(await maybeDecodeSmallJpeg(half)).toBeNull();
-    expect(await maybeDecodeSmallJpeg(file)).not.toBeNull();
+    const frame = { height: 8, width: 8, channels: 3 } as const;
+    for (let i = 0; i < 4_500; i++) expect(await maybeDecodeInWasm(half, frame)).toBeNull();
+    expect(await maybeDecodeInWasm(file, frame)).not.toBeNull();
   });
 });

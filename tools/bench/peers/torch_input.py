@@ -2,10 +2,11 @@
 
 The folder has a folder for each class. An image is decoded, padded by --padding black pixels and cut out at a random place, and
 half of the time mirrored; batches are uint8 tensors [B, H, W, C]. Workers stay between epochs. Prints one JSON line when ready;
-then runs through all images once for each line on stdin, in a new order, and prints {"seconds": …, "images": …, "mean": …}. The
-mean is that of all pixels where the line says look, else null. Ends with its stdin."""
+then runs through all images once for each line on stdin, in a new order, and prints {"seconds": …, "images": …, "mean": …, "pids": …}.
+The mean is that of all pixels where the line says look, else null. Ends with its stdin."""
 import argparse
 import json
+import multiprocessing
 import os
 import random
 import sys
@@ -63,7 +64,8 @@ def main():
             if look:
                 total += float(images.float().mean()) * len(images)
         seconds = time.perf_counter() - start
-        print(json.dumps({"seconds": seconds, "images": count, "mean": total / count if look else None}), flush=True)
+        pids = [os.getpid(), *(worker.pid for worker in multiprocessing.active_children())]
+        print(json.dumps({"seconds": seconds, "images": count, "mean": total / count if look else None, "pids": pids}), flush=True)
 
 
 if __name__ == "__main__":

@@ -123,7 +123,7 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
       {
         name: 'decoders',
         value: 'N',
-        help: 'Image-decoding processes for each worker; default: 1 on the CPU, up to 8 on a GPU',
+        help: 'Image-decoding processes for each worker; default: 1 on the CPU, up to 16 on a GPU',
         parse: recipeValue,
       },
     ]),

@@ -141,7 +141,7 @@ export const JOIN_FLAGS: readonly Flag[] = [
   {
     name: 'decoders',
     value: 'N',
-    help: 'Image-decoding processes; default: the recipe’s, else 1 on the CPU and up to 8 on a GPU',
+    help: 'Image-decoding processes; default: the recipe’s, else 1 on the CPU and up to 16 on a GPU',
     parse: integer(1),
   },
   {

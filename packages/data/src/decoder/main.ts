@@ -73,6 +73,9 @@ async function loadPlugins({ plugins }: DecoderSettings): Promise<void> {
   mustMatchPlugins(await usePlugins(plugins?.files), { plugins: plugins?.files, pluginsHash: plugins?.hash });
 }
 
+/** Tasks run in turn and share this buffer, since the page faults of a new one are costly. */
+let taskBuffer = new Uint8Array(0);
+
 async function decodeAll(
   jobs: readonly DecodeJob[],
   settings: DecoderSettings,
@@ -80,7 +83,9 @@ async function decodeAll(
 ): Promise<{ pixels: Uint8Array; broken: FailedJob[] }> {
   const { shape, augment, transforms = [], seed, threads } = settings;
   const imageBytes = imageBytesOf(settings);
-  const pixels = new Uint8Array(jobs.length * imageBytes);
+  const numBytes = jobs.length * imageBytes;
+  if (taskBuffer.length < numBytes) taskBuffer = new Uint8Array(numBytes);
+  const pixels = taskBuffer.subarray(0, numBytes);
   const broken: FailedJob[] = [];
   let next = 0;
   let reportedMs = performance.now();
@@ -99,6 +104,7 @@ async function decodeAll(
         pixels.set(values, jobIndex * imageBytes);
       } catch (error) {
         // A corrupt image is an ordinary result here. The loader counts and replaces it.
+        pixels.fill(0, jobIndex * imageBytes, (jobIndex + 1) * imageBytes);
         broken.push({
           jobIndex,
           reason: firstLine(error),

@@ -8,6 +8,7 @@ import { IMAGES_PER_TASK, type SharedMemoryRange, TASKS_IN_FLIGHT } from './mess
 export interface SharedMemory extends Disposable {
   /** The child inherits this descriptor through `stdio`. */
   readonly descriptor: number;
+  /** The result is valid until the next call. */
   read(range: SharedMemoryRange): Uint8Array;
 }
 
@@ -27,10 +28,12 @@ export function maybeSharedMemory(): SharedMemory | null {
   } catch {
     return null;
   }
+  let buffer = new Uint8Array(0);
   return {
     descriptor,
     read({ offset, numBytes }) {
-      const pixels = new Uint8Array(numBytes);
+      if (buffer.length < numBytes) buffer = new Uint8Array(numBytes);
+      const pixels = buffer.subarray(0, numBytes);
       readSync(descriptor, pixels, 0, numBytes, offset);
       return pixels;
     },

@@ -76,13 +76,14 @@ export async function decodeImage(
   const { decoding = 'viewer' } = options;
   if (landmarks !== undefined)
     return fitPixels(cropRegion(await decodePixels(bytes, decoding, options), { landmarks }), shape, options);
+  // Face crops already have the right size, and are decoded so fast that the checks for other formats would matter.
+  const small = await maybeDecodeUprightJpeg(bytes, decoding, sizeBeforeCrop(shape, options.cropFraction));
+  if (small !== null) return fitPixels(small, shape, options);
   const special =
     (await maybeDecodeSpecialFormat(bytes, decoding, options)) ?? (await maybeDraft(bytes, shape, options));
   if (special !== null) return fitPixels(special, shape, options);
   if (isPilKernel(options.kernel) || (options.averagesAreas === true && bytes.length <= MAX_AVERAGED_FILE_BYTES))
     return fitPixels(await decodeUsualFormat(bytes, decoding), shape, options);
-  const small = await maybeDecodeUprightJpeg(bytes, decoding, sizeBeforeCrop(shape, options.cropFraction));
-  if (small !== null) return fitPixels(small, shape, options);
   return await withShortErrors(bytes, () => resizeWithSharp(openFlattened(bytes, decoding), shape, options));
 }
 

@@ -1,8 +1,9 @@
 import { createRequire } from 'node:module';
 import { type Pixels, toChannels } from '@circlet/pixels';
+import { maybeOpenTurboJpeg, type NativeJpegDecoder } from './turbojpeg.ts';
 
 /**
- * Images up to 256×256 are decoded in WebAssembly, because libvips spends a millisecond before its first pixel. This
+ * Images up to 256×256 are decoded without libvips, because it spends a millisecond before its first pixel. WebAssembly
  * takes a third of libvips' CPU time at 112×112, half at 256×256, and the same at 512×512.
  */
 const MAX_PIXELS = 2 ** 16;
@@ -35,6 +36,8 @@ interface Decoder {
 
 /** The module is loaded once, for the first JPEG. */
 let decoder: Promise<Decoder> | null = null;
+/** The system's library is sought once, and is null if it is missing. */
+let native: NativeJpegDecoder | null | undefined;
 
 /**
  * Decodes a small baseline JPEG faster than sharp, and to the same bits, since both use libjpeg-turbo.
@@ -46,6 +49,14 @@ export async function maybeDecodeSmallJpeg(bytes: Uint8Array, size?: Size): Prom
   const frame = maybeBaselineFrame(bytes);
   if (frame === null || frame.height * frame.width > MAX_PIXELS) return null;
   if (size !== undefined && (size.height !== frame.height || size.width !== frame.width)) return null;
+  if (native === undefined) native = maybeOpenTurboJpeg();
+  if (native === null) return await maybeDecodeInWasm(bytes, frame);
+  const values = native(bytes, frame);
+  return values && { ...frame, channels: 3, values };
+}
+
+/** Decodes a baseline JPEG on a system without libturbojpeg. It returns null for a damaged file. */
+export async function maybeDecodeInWasm(bytes: Uint8Array, frame: Frame): Promise<Pixels | null> {
   const current = await (decoder ??= loadDecoder());
   try {
     current.jpeg.getEncodedBuffer(bytes.length).set(bytes);

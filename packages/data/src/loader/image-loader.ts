@@ -32,6 +32,8 @@ export interface LoaderOptions {
   readonly maxBroken?: number;
   /** A decoder process that does not answer for this long is killed, and its images are retried. Default: 60,000. */
   readonly decodeTimeoutMs?: number;
+  /** Whether a data set of at most 128 MiB of resized pixels is kept in memory after its first epoch. Default: true. */
+  readonly cache?: boolean;
 }
 
 export interface LoaderDependencies {
@@ -68,7 +70,7 @@ export function imageLoader(
   const { decodeTimeoutMs = 60_000 } = options;
   validateOptions(options);
   const { decoderEntry: entry } = dependencies;
-  const cachesImages = fitsInCache(dataset, shape);
+  const cachesImages = options.cache !== false && fitsInCache(dataset, shape);
   const { files, hash } = activePlugins();
   const custom = { transforms: options.transforms ?? [], plugins: { files, hash } };
   const common = { shape, seed, resize, augment, ...custom, processes, threads, cachesImages, decodeTimeoutMs };

@@ -185,18 +185,29 @@ function shift({ data: values, height, width, channels }: RawImage, dy: number, 
   for (let row = 0; row < values.length; row += rowBytes) values.fill(fill, row + from, row + to);
 }
 
+/** This holds a copy of the image that is being flipped, and one more byte. */
+let unflipped = new Uint8Array(0);
+
 /** Flips an image horizontally, in place. */
 export function mirror(values: Uint8Array, { width, channels }: ImageShape): void {
   const rowBytes = width * channels;
+  if (channels === 1) {
+    for (let row = 0; row < values.length; row += rowBytes) values.subarray(row, row + rowBytes).reverse();
+    return;
+  }
+  if (unflipped.length <= values.length) unflipped = new Uint8Array(values.length + 1);
+  unflipped.set(values);
+  const source = new DataView(unflipped.buffer);
+  const target = new DataView(values.buffer, values.byteOffset, values.length);
+  // A pixel moves as one word of four bytes. The next pixel overwrites the fourth, for which the last has no room.
+  const last = values.length - 3;
   for (let row = 0; row < values.length; row += rowBytes) {
-    for (let left = row, right = row + rowBytes - channels; left < right; left += channels, right -= channels) {
-      for (let c = 0; c < channels; c++) {
-        const moved = values[left + c] as number;
-        values[left + c] = values[right + c] as number;
-        values[right + c] = moved;
-      }
+    const end = Math.min(row + rowBytes, last);
+    for (let to = row, from = row + rowBytes - 3; to < end; to += 3, from -= 3) {
+      target.setInt32(to, source.getInt32(from, true), true);
     }
   }
+  values.set(unflipped.subarray(values.length - rowBytes, values.length - rowBytes + 3), last);
 }
 
 function toGrey(values: Uint8Array): void {

@@ -1,10 +1,10 @@
 import type { SelectedDevice } from './select-device.ts';
 
-/** A decoder process decodes four images at once. */
-const CORES_PER_DECODER = 4;
+/** A decoder process uses one core for small images, and up to four for large ones. Training needs some cores too. */
+const CORES_PER_DECODER = 2;
 /** The memory budgeted for each decoder. It uses a fraction, and the rest is left to the training process. */
 const MEMORY_BYTES_PER_DECODER = 2e9;
-const MAX_DECODERS = 8;
+const MAX_DECODERS = 16;
 
 /** Returns how many image-decoding processes (like DataLoader workers) fit into these cores and this memory. */
 export function decodersThatFit({ cores, memoryBytes }: Pick<SelectedDevice, 'cores' | 'memoryBytes'>): number {

@@ -1,5 +1,6 @@
 import { fileURLToPath } from 'node:url';
 import { createSampler, type ImageDataset, imageLoader } from '@circlet/data';
+import { cpuSecondsOf } from '../cpu-seconds.ts';
 import { startLineProcess } from '../line-process.ts';
 import { SIDE } from './jpeg-folder.ts';
 import type { InputOptions } from './options.ts';
@@ -11,6 +12,8 @@ const AHEAD_PER_PROCESS = 4;
 
 export interface Epoch {
   readonly seconds: number;
+  /** The CPU time of the loading process and its decoders. */
+  readonly cpuSeconds: number;
   readonly images: number;
   /** The mean of all pixels, on which both sides must agree. It is null unless it was requested. */
   readonly mean: number | null;
@@ -31,6 +34,8 @@ export function ourReader(dataset: ImageDataset, { batch, processes }: InputOpti
     seed: 1,
     processes,
     prefetch: ahead,
+    // A face data set is far too large for the cache, and PyTorch decodes in every epoch too.
+    cache: false,
     augment: { padCrop: { pixels: PADDING }, flip: 0.5 },
   });
   const sampler = createSampler(dataset, { kind: 'shuffled', seed: 1, shardSize: batch, globalBatch: batch });
@@ -46,7 +51,8 @@ export function ourReader(dataset: ImageDataset, { batch, processes }: InputOpti
       let images = 0;
       let total = 0;
       let announced = 0;
-      const start = performance.now();
+      const processIds = [process.pid, ...loader.processIds];
+      const [cpuBefore, start] = [cpuSecondsOf(processIds), performance.now()];
       for (let step = 0; step < numBatches; step++) {
         while (announced < Math.min(step + ahead, numBatches)) loader.prefetch(request(announced++));
         const loaded = await loader.load(request(step));
@@ -55,7 +61,8 @@ export function ourReader(dataset: ImageDataset, { batch, processes }: InputOpti
       }
       const seconds = (performance.now() - start) / 1000;
       epoch++;
-      return { seconds, images, mean: look ? total / (images * SIDE * SIDE * 3) : null };
+      const cpuSeconds = cpuSecondsOf(processIds) - cpuBefore;
+      return { seconds, cpuSeconds, images, mean: look ? total / (images * SIDE * SIDE * 3) : null };
     },
     [Symbol.asyncDispose]: () => loader[Symbol.asyncDispose](),
   };
@@ -70,12 +77,22 @@ export async function peerReader(python: string, folder: string, { batch, proces
     ...Object.entries(values).map(([name, value]) => `--${name}=${value}`),
   ]);
   const ready = await peer.next();
+  // The peer's workers start with its first epoch, which is not timed.
+  let processIds: readonly number[] = [];
   return {
     version: String(ready['version']),
     async epoch(look) {
+      const cpuBefore = cpuSecondsOf(processIds);
       peer.send(look ? 'look' : 'epoch');
-      const { seconds, images, mean } = await peer.next();
-      return { seconds: Number(seconds), images: Number(images), mean: typeof mean === 'number' ? mean : null };
+      const { seconds, images, mean, pids } = await peer.next();
+      processIds = pids as number[];
+      const cpuSeconds = cpuSecondsOf(processIds) - cpuBefore;
+      return {
+        seconds: Number(seconds),
+        cpuSeconds,
+        images: Number(images),
+        mean: typeof mean === 'number' ? mean : null,
+      };
     },
     [Symbol.asyncDispose]: () => peer[Symbol.asyncDispose](),
   };

@@ -1,4 +1,4 @@
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import sharp from 'sharp';
@@ -12,8 +12,9 @@ export interface JpegFolder extends AsyncDisposable {
   readonly bytes: number;
 }
 
-/** Writes JPEG files of blurred noise at quality 90, which compress about as well as photos of faces. */
-export async function jpegFolder(numImages: number): Promise<JpegFolder> {
+/** Writes JPEG files at quality 90: the photos in `source`, or else blurred noise, which compresses about as well. */
+export async function jpegFolder(numImages: number, source: string | null = null): Promise<JpegFolder> {
+  const photos = source === null ? null : await photosIn(source);
   const path = await mkdtemp(join(tmpdir(), 'circlet-bench-input-'));
   let bytes = 0;
   for (let first = 0; first < numImages; first += PER_CLASS) {
@@ -21,7 +22,7 @@ export async function jpegFolder(numImages: number): Promise<JpegFolder> {
     await mkdir(folder);
     const count = Math.min(PER_CLASS, numImages - first);
     const sizes = Array.from({ length: count }, async (_, index) => {
-      const file = await jpeg(first + index);
+      const file = await (photos === null ? noise(first + index) : shrunk(photos, first + index));
       await writeFile(join(folder, `${index}.jpg`), file);
       return file.length;
     });
@@ -30,10 +31,23 @@ export async function jpegFolder(numImages: number): Promise<JpegFolder> {
   return { path, bytes, [Symbol.asyncDispose]: () => rm(path, { recursive: true }) };
 }
 
-async function jpeg(index: number): Promise<Buffer> {
+async function photosIn(folder: string): Promise<string[]> {
+  const names = (await readdir(folder, { recursive: true })).filter((name) => /\.(jpe?g|png)$/i.test(name));
+  if (names.length === 0) throw new Error(`--data: ${folder} holds no JPEG or PNG file`);
+  return names.sort().map((name) => join(folder, name));
+}
+
+async function shrunk(photos: readonly string[], index: number): Promise<Buffer> {
+  return await sharp(photos[index % photos.length])
+    .resize(SIDE, SIDE)
+    .jpeg({ quality: 90 })
+    .toBuffer();
+}
+
+async function noise(index: number): Promise<Buffer> {
   const grey = 64 + (index % 128);
   const background = { r: grey, g: grey, b: grey };
-  const noise = { type: 'gaussian', mean: grey, sigma: 40 } as const;
-  const image = sharp({ create: { width: SIDE, height: SIDE, channels: 3, background, noise } });
+  const gaussian = { type: 'gaussian', mean: grey, sigma: 40 } as const;
+  const image = sharp({ create: { width: SIDE, height: SIDE, channels: 3, background, noise: gaussian } });
   return await image.blur(1.5).jpeg({ quality: 90 }).toBuffer();
 }

@@ -3,6 +3,8 @@ import { readFlags } from '../command-line.ts';
 export interface InputOptions {
   /** The number of image files that are loaded in each turn. */
   readonly images: number;
+  /** A folder with photos to make the files from, or null for noise. */
+  readonly data: string | null;
   readonly batch: number;
   /** The number of decoder processes on each side. */
   readonly processes: number;
@@ -20,11 +22,12 @@ export interface InputOptions {
 }
 
 export const USAGE: string = `Times reading, decoding and augmenting JPEG files of 112×112, and PyTorch's DataLoader with Pillow in turn; then trains
-and tells which share of a step it waits for data. Ratios are PyTorch's time over ours: above 1 is faster.
+and tells which share of a step it waits for data. Neither side caches pixels. Ratios are PyTorch's time over ours: above 1 is faster.
 
   npx nx run bench:input --peer-python=python3
 
   --full             8,192 images a turn, and training of IResNet50 and 100 beside 18
+  --data=FOLDER      makes the files from these photos, such as face crops (default: blurred noise)
   --images=N         images in a turn (default 2048)
   --batch-size=N     images in a batch (default 64)
   --processes=N      decoding processes of each side (default 2)
@@ -41,7 +44,7 @@ and tells which share of a step it waits for data. Ratios are PyTorch's time ove
  */
 export function parseOptions(args: readonly string[]): InputOptions | null {
   const flags = readFlags(args, {
-    texts: ['images', 'batch-size', 'processes', 'pairs', 'steps', 'threads', 'peer-python'],
+    texts: ['data', 'images', 'batch-size', 'processes', 'pairs', 'steps', 'threads', 'peer-python'],
     switches: ['full', 'json'],
     usage: USAGE,
   });
@@ -49,6 +52,7 @@ export function parseOptions(args: readonly string[]): InputOptions | null {
   const full = flags.isSet('full');
   const options: InputOptions = {
     images: flags.count('images', full ? 8192 : 2048),
+    data: flags.text('data') ?? null,
     batch: flags.count('batch-size', 64),
     processes: flags.count('processes', 2),
     pairs: flags.count('pairs', 5),

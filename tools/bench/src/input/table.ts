@@ -12,6 +12,9 @@ export interface InputReport extends Omit<Summary, 'ratios' | 'secondsPerStep' |
   readonly ratios: Readonly<Record<string, number>>;
   readonly imagesPerSecond: number;
   readonly peerImagesPerSecond: number | null;
+  /** The same ratio in CPU time, which other programs on the host disturb less. */
+  readonly cpuGeomean: number | null;
+  readonly imagesPerCpuSecond: number;
   readonly pairs: readonly Pair[];
   readonly waiting: readonly WaitingReport[];
   readonly processes: number;
@@ -22,7 +25,7 @@ export interface InputReport extends Omit<Summary, 'ratios' | 'secondsPerStep' |
 const MEAN_TOLERANCE = 1;
 
 export async function timeInput(options: InputOptions): Promise<InputReport> {
-  await using folder = await jpegFolder(options.images);
+  await using folder = await jpegFolder(options.images, options.data);
   await using dataset = await openFolder(folder.path);
   console.log(
     `${options.images} JPEG files of ${SIDE}×${SIDE}, ${(folder.bytes / options.images / 1000).toFixed(1)} kB each, batches of ` +
@@ -53,6 +56,7 @@ async function timeReading(
   await using peer = options.peerPython === null ? null : await peerReader(options.peerPython, path, options);
   console.log('pair               circlet      peer     ratio');
   const pairs: Pair[] = [];
+  const cpuPairs: Pair[] = [];
   // The first turn is not timed. It starts the processes, fills the file cache and checks the pixels.
   for (let index = -1; index < options.pairs; index++) {
     const own = await ours.epoch(index < 0);
@@ -60,6 +64,7 @@ async function timeReading(
     mustBeSameWork(own, theirs, options.images);
     if (index < 0) continue;
     pairs.push({ seconds: own.seconds, peerSeconds: theirs?.seconds ?? null });
+    cpuPairs.push({ seconds: own.cpuSeconds, peerSeconds: theirs?.cpuSeconds ?? null });
     const thousands = ({ images, seconds }: Epoch): number => images / seconds / 1000;
     console.log(
       row(index, [
@@ -70,11 +75,14 @@ async function timeReading(
     );
   }
   const { secondsPerStep, peerSecondsPerStep, geomean } = summarise(pairs);
+  const cpu = summarise(cpuPairs);
   return {
     ratios: geomean === null ? {} : { [`jpeg${SIDE} ${options.processes} processes`]: geomean },
     geomean,
     imagesPerSecond: options.images / secondsPerStep,
     peerImagesPerSecond: peerSecondsPerStep === null ? null : options.images / peerSecondsPerStep,
+    cpuGeomean: cpu.geomean,
+    imagesPerCpuSecond: options.images / cpu.secondsPerStep,
     pairs,
     processes: options.processes,
     versions: { ours: ours.version, peer: peer?.version ?? null },
@@ -82,7 +90,11 @@ async function timeReading(
 }
 
 /** Throws if a side skipped images, or if the two sides' pixels differ. */
-export function mustBeSameWork(own: Epoch, theirs: Epoch | null, numImages: number): void {
+export function mustBeSameWork(
+  own: Pick<Epoch, 'images' | 'mean'>,
+  theirs: typeof own | null,
+  numImages: number,
+): void {
   for (const { images } of theirs === null ? [own] : [own, theirs]) {
     if (images !== numImages) throw new Error(`expected ${numImages} images in a turn, got ${images}`);
   }

@@ -32,6 +32,7 @@ export async function measureWaiting(
     shape: { height: SIDE, width: SIDE, channels: 3 },
     seed: 1,
     prefetch: AHEAD,
+    cache: false,
     augment: { flip: 0.5 },
   });
   const numSteps = WARM_UP + steps;
