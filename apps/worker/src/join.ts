@@ -81,7 +81,7 @@ export async function joinRun(options: JoinOptions): Promise<number> {
           log: (text) => link.send('note', { level: 'warn', text: `rank ${metrics.rank}: ${text}` }),
         });
         relayMetrics(worker, link);
-        using _totals = sendTotals(metrics, (totals) => link.send('totals', totals));
+        using _totals = sendTotals(metrics, welcome.worldSize, (totals) => link.send('totals', totals));
         options.print('joined');
         const { gpuId, gpuName } = worker.compute;
         if (gpuName !== '') options.print(`computing on GPU ${gpuId} (${gpuName})`);

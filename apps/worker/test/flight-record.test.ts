@@ -21,6 +21,15 @@ function activity(name: string, changed: Partial<CollectiveActivity> = {}): Coll
 }
 
 describe('the flight record', () => {
+  it('is shorter in a large run, but keeps the last phase', () => {
+    const flight = flightRecord(() => 0);
+    flight.begin(1, 1_024);
+    flight.phase(7, 'gradients');
+    const names = Array.from({ length: 40 }, (_, bucket) => `bucket ${bucket}`);
+    names.forEach((name) => flight.collective(activity(name)));
+    expect(flight.entries().entries.map(({ name }) => name)).toEqual(['gradients', ...names.slice(-16)]);
+  });
+
   it('reports the current phase and the pending waits with their durations', () => {
     let nowMs = 1_000;
     const flight = flightRecord(() => nowMs);

@@ -108,11 +108,39 @@ export function encodeControl<K extends ControlKind>(
 ): Uint8Array {
   const { Envelope } = circlet.control;
   const head = { ...(incarnation > 0 ? { incarnation } : {}), ...(sequence > 0 ? { sequence } : {}) };
+  if (kind === 'prepare') return encodePrepare(body as ControlBodies['prepare'], head);
   const envelope = { version: PROTOCOL_VERSION, ...head, [kind]: body };
   // The generated encoder does not validate, so NaN in an integer field would arrive as 0.
   const problem = Envelope.verify(envelope);
   if (problem !== null) throw new ProtocolBodyError(kind, problem);
   return Envelope.encode(envelope).finish();
+}
+
+/** Every rank's `prepare` lists all members. That list is encoded once for all of them. */
+const encodedMembers = new WeakMap<object, Uint8Array>();
+/** This is the tag of the envelope's field 21, `prepare`, which is length-delimited. */
+const PREPARE_TAG = (21 << 3) | 2;
+
+/** Protobuf allows fields in any order, so a message can be put together from parts that were encoded separately. */
+function encodePrepare({ members, ...rest }: ControlBodies['prepare'], head: Partial<ControlHead>): Uint8Array {
+  const { Envelope, Prepare } = circlet.control;
+  const encodePart = (part: object): Uint8Array => {
+    const problem = Envelope.verify({ prepare: part });
+    if (problem !== null) throw new ProtocolBodyError('prepare', problem);
+    return Prepare.encode(part).finish();
+  };
+  const list = encodedMembers.get(members) ?? encodePart({ members });
+  encodedMembers.set(members, list);
+  const own = encodePart(rest);
+  const writer = Envelope.encode({ version: PROTOCOL_VERSION, ...head });
+  return Buffer.concat([
+    writer
+      .uint32(PREPARE_TAG)
+      .uint32(own.length + list.length)
+      .finish(),
+    own,
+    list,
+  ]);
 }
 
 /** Decodes a message without its header. @throws as {@link decodeEnvelope} does */

@@ -32,4 +32,5 @@ export {
   type StepPhase,
   TRAINED_CLASSES,
 } from './names.ts';
+export { reportIntervalMs } from './report-interval.ts';
 export { readable } from '@circlet/common';

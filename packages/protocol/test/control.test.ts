@@ -339,6 +339,9 @@ describe('control messages', () => {
     const endpoints = ['tcp://[fd00:1234:5678:9abc::17]:34567', 'tcp://host-1234.example.net:34568'];
     const members = Array.from({ length: 4_000 }, (_, rank) => ({ rank, host: `host-${rank}`, pid: rank, endpoints }));
     const body = { generation: 1, rank: 0, members, step: 0, batches: 0, source: 0, receivers: [], resumePath: '' };
-    expect(decodeControl(encodeControl('prepare', body)).body).toEqual(body);
+    // The second rank's message reuses the encoded members.
+    for (const rank of [0, 7]) {
+      expect(decodeControl(encodeControl('prepare', { ...body, rank })).body).toEqual({ ...body, rank });
+    }
   });
 });

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 
-const COORDINATOR = join(import.meta.dirname, '../../../apps/coordinator/dist/main.js');
+export const COORDINATOR: string = join(import.meta.dirname, '../../../apps/coordinator/dist/main.js');
 
 /** The budget is counted in CPU time, so the runs may share a busy machine. */
 const ONE_CORE = ['--workers=1', '--threads=1', '--skip-embeddings', '--heartbeat-timeout=1800', '--hang-timeout=1800'];

@@ -5,6 +5,8 @@ export interface CampaignOptions {
   readonly seed: number;
   /** The names of the parts to run, such as single parsers. The default is all. */
   readonly parts?: readonly string[] | undefined;
+  /** The size of every simulated cluster. By default each has 2 to 64 workers. */
+  readonly workers?: number | undefined;
   /** The folder for failing inputs, which is created on the first failure. */
   readonly found: string;
   readonly say: (line: string) => void;

@@ -8,6 +8,7 @@ export interface Options {
   readonly seed: number;
   /** The parts of the campaigns to run, or undefined for all. */
   readonly parts: readonly string[] | undefined;
+  readonly workers: number | undefined;
   /** The folder for failing inputs. */
   readonly found: string;
   /** A saved input to run again, instead of a campaign. */
@@ -34,6 +35,7 @@ ${campaigns.map(({ name, about }) => `                    ${name.padEnd(width)} 
   --size=SHARE    share of the full size, as 1% or 0.01 (default 100%)
   --seed=N        another trial of the same size (default 1)
   --parts=NAME,…  some parts of a campaign: parsers of fuzz
+  --workers=N     size of every simulated cluster (default: drawn from 2 to 64)
   --found=FOLDER  where inputs go that something fails on (default runs/campaign)
   --replay=FILE   tries one such input again`;
 }
@@ -41,7 +43,7 @@ ${campaigns.map(({ name, about }) => `                    ${name.padEnd(width)} 
 /** Parses the flags, or returns null for `--help`. @throws CampaignUsageError */
 export function parseOptions(args: readonly string[], all: readonly Campaign[]): Options | null {
   const usage = usageOf(all);
-  const texts = ['only', 'parts', 'size', 'seed', 'found', 'replay'];
+  const texts = ['only', 'parts', 'size', 'seed', 'workers', 'found', 'replay'];
   let values: Record<string, string | boolean | undefined>;
   try {
     ({ values } = parseArgs({
@@ -72,7 +74,12 @@ export function parseOptions(args: readonly string[], all: readonly Campaign[]):
       usage,
     );
   }
+  const workers = text('workers') === undefined ? undefined : Number(text('workers'));
+  if (workers !== undefined && !(Number.isInteger(workers) && workers >= 2)) {
+    throw new CampaignUsageError(`--workers: expected a whole number from 2, got '${text('workers') ?? ''}'`, usage);
+  }
   return {
+    workers,
     campaigns: all.filter(({ name }) => names.includes(name)),
     size,
     seed,

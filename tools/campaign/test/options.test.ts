@@ -20,7 +20,7 @@ describe('the options of test:campaign', () => {
     expect([parse('--size=0.5%')?.size, parse('--size=0.25')?.size]).toEqual([0.005, 0.25]);
   });
 
-  it.each(['--only=chess', '--size=0', '--size=2', '--size=all', '--seed=-1', '--seed=x', '--speed=1'])(
+  it.each(['--only=chess', '--size=0', '--size=2', '--size=all', '--seed=-1', '--seed=x', '--workers=1', '--speed=1'])(
     'refuse %s, and say how it is written',
     (argument) => {
       expect(() => parse(argument)).toThrow(CampaignUsageError);

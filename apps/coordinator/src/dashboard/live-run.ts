@@ -116,7 +116,7 @@ export function liveRun(options: LiveRunOptions): LiveRun {
     };
   };
   const generation = (): readonly MemberState[] => state().members.filter(isInGeneration);
-  const worldSize = (): number => generation().length;
+  const worldSize = (): number => state().members.reduce((count, member) => count + Number(isInGeneration(member)), 0);
   const shown: LiveState = {
     get run() {
       return run;
@@ -217,7 +217,7 @@ export function liveRun(options: LiveRunOptions): LiveRun {
       return { densities: feed.densities, retrievals };
     },
     message(from, { kind, body }) {
-      const { rank = -1 } = state().members.find(({ id }) => id === from) ?? {};
+      const rankOfSender = (): number => state().members.find(({ id }) => id === from)?.rank ?? -1;
       switch (kind) {
         case 'progress':
           onStep(body, nowMs());
@@ -229,11 +229,11 @@ export function liveRun(options: LiveRunOptions): LiveRun {
           return feed.touch('workers');
         case 'pace': {
           const members = generation().map(({ id, rank, join: { host } }) => ({ id, rank, host }));
-          ring.pace(members, rank, body);
+          ring.pace(members, rankOfSender(), body);
           return feed.touch('edges');
         }
         case 'whereabouts':
-          return ring.whereabouts(worldSize(), rank, body);
+          return ring.whereabouts(worldSize(), rankOfSender(), body);
         case 'density': {
           const { step, pairs, betweenImages, cells, bins, least } = body;
           const between = betweenImages ? 'images' : 'classes';
@@ -244,7 +244,7 @@ export function liveRun(options: LiveRunOptions): LiveRun {
           retrievals = body;
           return feed.touch('gallery');
         case 'trace':
-          return timelines.receive(rank, body);
+          return timelines.receive(rankOfSender(), body);
         default:
           return;
       }

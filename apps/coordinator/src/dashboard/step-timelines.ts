@@ -1,5 +1,5 @@
 import type { StepTimelineFacts, TimelineSpan } from '@circlet/dashboard';
-import type { ControlBodies } from '@circlet/protocol';
+import { type ControlBodies, reportIntervalMs } from '@circlet/protocol';
 import { isInGeneration, type MembershipState } from '../membership/state.ts';
 import { type ClockReading, workerClock } from '../telemetry/timeline/worker-clock.ts';
 
@@ -26,7 +26,8 @@ export interface StepTimelinesDependencies {
   readonly onStep: () => void;
 }
 
-const INTERVAL_MS = 3_000;
+/** Traces are requested once in this many of the workers' reporting intervals, which are a second in a small run. */
+const NUM_INTERVALS = 3;
 /** The wait for a requested step is limited, because its process group (`generation`) may end before that step. */
 const MAX_WAIT_MS = 60_000;
 /** Readings compare a worker's clock with the coordinator's. This many of them cover two minutes. */
@@ -45,7 +46,8 @@ export function stepTimelines(dependencies: StepTimelinesDependencies): StepTime
     const now = nowMs();
     const { generation, members, phase } = state();
     const isPending = generation === wanted.generation && lastStep < wanted.step && now - wanted.atMs < MAX_WAIT_MS;
-    if (phase !== 'running' || now - wanted.atMs < INTERVAL_MS || isPending) return;
+    const isDue = now - wanted.atMs >= NUM_INTERVALS * reportIntervalMs(members.length);
+    if (phase !== 'running' || !isDue || isPending) return;
     if (generation !== wanted.generation) readings.clear();
     wanted = { step: lastStep + 2, atMs: now, generation };
     traces = new Map();

@@ -47,7 +47,9 @@ export function workerList(nowMs: () => number): WorkerList {
     receive: (id, heartbeat) => void heartbeats.set(id, heartbeat),
     changed(before, after) {
       if (before.members === after.members) return;
-      after.members.forEach(({ id, ready }) => ready !== null && devices.set(id, ready.engine));
+      after.members.forEach((member, at) => {
+        if (member !== before.members[at] && member.ready !== null) devices.set(member.id, member.ready.engine);
+      });
       for (const member of removedMembers(before, after)) {
         const row = rowOf(member, before, false);
         heartbeats.delete(member.id);

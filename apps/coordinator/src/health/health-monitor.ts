@@ -48,6 +48,8 @@ export interface HealthMonitorDependencies {
 
 /** Only this many lost workers get a flight record, so that a run on preemptible hosts does not fill its disk. */
 const MAX_LOST_WORKER_RECORDS = 16;
+/** In a larger run, the workers that one generation loses together, such as those of a node, share one record. */
+const MAX_WORKERS_FOR_OWN_RECORD = 64;
 
 export function healthMonitor(dependencies: HealthMonitorDependencies): HealthMonitor {
   const { reporter, metrics, directory, requestFlightRecord, onPermanentHang, state, nowMs } = dependencies;
@@ -56,6 +58,7 @@ export function healthMonitor(dependencies: HealthMonitorDependencies): HealthMo
   /** The members of the last generation that trained, including lost ones. */
   let lastTrained: readonly FlightMember[] | null = null;
   let numLostWorkers = 0;
+  let [trainedGeneration, recordedGeneration] = [0, 0];
   const { numShards, hangTimeoutMs = DEFAULT_TIMEOUTS.hangTimeoutMs } = state().settings;
   const watch = hangWatch(
     numShards,
@@ -98,7 +101,7 @@ export function healthMonitor(dependencies: HealthMonitorDependencies): HealthMo
   const updateTrainingMembers = (): readonly MemberState[] => {
     const now = state();
     const training = isTraining(now) ? now.members.filter(isInGeneration) : [];
-    if (training.length > 0) lastTrained = toFlightMembers(training);
+    if (training.length > 0) [lastTrained, trainedGeneration] = [toFlightMembers(training), now.generation];
     return training;
   };
   return {
@@ -126,14 +129,16 @@ export function healthMonitor(dependencies: HealthMonitorDependencies): HealthMo
       if (event === 'training started' || event === 'generation committed') updateTrainingMembers();
       // A worker that reported its own error, such as a corrupt image, needs no flight record to explain it.
       if (event !== 'worker lost' || !WORKER_LOSS_CODES.includes(String(code)) || lastTrained === null) return;
+      if (lastTrained.length > MAX_WORKERS_FOR_OWN_RECORD && recordedGeneration === trainedGeneration) return;
       // Losing a worker that did not train affects no other.
       if (
         !lastTrained.some((member) => member.host === host && member.pid === pid) ||
         ++numLostWorkers > MAX_LOST_WORKER_RECORDS
       )
         return;
-      const { members } = state();
-      const survivors = lastTrained.filter(({ id }) => members.some((member) => member.id === id));
+      recordedGeneration = trainedGeneration;
+      const present = new Set(state().members.map(({ id }) => id));
+      const survivors = lastTrained.filter(({ id }) => present.has(id));
       void flights.collect(String(reason), lastTrained, survivors);
     },
     failed: (cause) => flights.write(cause, lastTrained ?? toFlightMembers(state().members)),

@@ -71,7 +71,7 @@ export function assembleJob(context: JobContext, endpoints: JobEndpoints, prefix
   const membership = driveMembership(initialMembership(context, folder), {
     // The token with which an admitted worker reconnects is secret, so it is added here and is in no state or log.
     send: (to, kind, body) =>
-      control.send(to, kind, kind === 'welcome' ? { ...body, memberToken: security.memberToken() } : body),
+      failover.send(to, kind, kind === 'welcome' ? { ...body, memberToken: security.memberToken() } : body),
     log(event, fields) {
       observer.event(event, fields);
       health.event(event, fields);
@@ -84,7 +84,7 @@ export function assembleJob(context: JobContext, endpoints: JobEndpoints, prefix
       failover.save(membership.state);
     },
     begin: (before, after) => ledger.changed(before, after),
-    keep: failover.save,
+    keep: failover.saveSoon,
     changed: (before, after) => [observer, history, live].forEach((part) => part.changed(before, after)),
   });
   const state = (): MembershipState => membership.state;

@@ -55,7 +55,8 @@ export async function controlServer(
   incarnation = 1,
   heartbeatTimeoutMs: number = DEFAULT_TIMEOUTS.heartbeatTimeoutMs,
 ): Promise<ControlServer> {
-  const limits = { maxMessageSize: MAX_CONTROL_BYTES, sendTimeout: 0 };
+  // All workers of a run may connect at once, for which ZeroMQ's backlog of 100 is too short.
+  const limits = { maxMessageSize: MAX_CONTROL_BYTES, sendTimeout: 0, backlog: 4_096 };
   const family = { ipv6: isIPv6Address(bind) };
   // With `mandatory`, a send to a disconnected worker fails instead of being dropped. With `handover`, a worker's new
   // connection replaces an old one that still looks open.

@@ -1,3 +1,4 @@
+import { reportIntervalMs } from '@circlet/protocol';
 import { registryPage } from '@circlet/security';
 import { actionRoutes } from '../dashboard/actions.ts';
 import { livePageRoutes } from '../dashboard/page-routes.ts';
@@ -60,27 +61,59 @@ export function openDashboard(context: JobContext, { token }: PageToken): Return
  */
 export function openControl(context: JobContext, { socketOptions }: JobSecurity): Promise<ControlServer> {
   const { options, incarnation, onStranger, timeMs } = context;
+  // One network failure closes all its connections within this time. `membership` is asked again after it.
+  const decideLater = throttled(() => {
+    setTimeout(() => jobOf(context).membership.dispatch({ kind: 'tick', nowMs: timeMs() }), ALL_CUT_MS).unref();
+  });
+  // A send may still succeed just after the connection has closed, so each round of heartbeats is repeated.
+  const findDisconnected = throttled(() => {
+    sendHeartbeats(jobOf(context));
+    clearTimeout(secondRound);
+    secondRound = setTimeout(() => sendHeartbeats(jobOf(context)), ALL_CUT_MS).unref();
+  });
+  let secondRound: NodeJS.Timeout | undefined;
   const handlers: ControlHandlers = {
     message: (...received) => jobOf(context).receive(...received),
     versionMismatch: (error) => jobOf(context).observer.versionMismatch(error),
     unauthorized: onStranger,
     unreachable(id) {
-      const { membership } = jobOf(context);
-      membership.dispatch({ kind: 'disconnected', id, nowMs: timeMs() });
-      // One network failure closes all its connections within this time. `membership` is asked again after it.
-      setTimeout(() => membership.dispatch({ kind: 'tick', nowMs: timeMs() }), ALL_CUT_MS).unref();
+      jobOf(context).membership.dispatch({ kind: 'disconnected', id, nowMs: timeMs() });
+      decideLater();
     },
-    disconnected: () => sendHeartbeats(jobOf(context)),
+    disconnected: findDisconnected,
   };
   return controlServer(options.bind, socketOptions, handlers, incarnation, options.timeouts.heartbeatTimeoutMs);
 }
 
-/** Sends a heartbeat to each connected worker. A failed send reveals one that disconnected without a message. */
-export function sendHeartbeats({ membership, control }: Job): void {
+/** Connections that close together are handled at this interval, since handling each would visit every worker. */
+const THROTTLE_MS = 50;
+
+/** Returns a function that calls `run` at once, and once more for all the calls of the next {@link THROTTLE_MS}. */
+function throttled(run: () => void): () => void {
+  let state: 'idle' | 'resting' | 'wanted' = 'idle';
+  const runAndRest = (): void => {
+    state = 'resting';
+    setTimeout(() => (state === 'wanted' ? runAndRest() : (state = 'idle')), THROTTLE_MS).unref();
+    run();
+  };
+  return () => {
+    if (state === 'idle') runAndRest();
+    else state = 'wanted';
+  };
+}
+
+/**
+ * Sends a heartbeat to each connected worker. A failed send reveals one that disconnected without a message.
+ *
+ * @param round - The number of a periodic round. In a large run, such a round reaches only a part of the workers.
+ */
+export function sendHeartbeats({ membership, control }: Job, round?: number): void {
   const { members, step, phase } = membership.state;
-  for (const { id, isAway } of members) {
-    if (!isAway) control.send(id, 'heartbeat', { step, phase, residentBytes: 0, shareDone: 0 });
-  }
+  const numParts = round === undefined ? 1 : reportIntervalMs(members.length) / reportIntervalMs(1);
+  members.forEach(({ id, isAway }, index) => {
+    if (isAway || (index + (round ?? 0)) % numParts > 0) return;
+    control.send(id, 'heartbeat', { step, phase, residentBytes: 0, shareDone: 0 });
+  });
 }
 
 function jobOf({ job }: JobContext): Job {

@@ -1,4 +1,4 @@
-import type { ControlBodies } from '@circlet/protocol';
+import type { ControlServer } from './control-server.ts';
 import type { RunObserver } from './observe-run.ts';
 import type { RunLedger } from './run-ledger.ts';
 import type { WorkerProcesses } from '../processes/worker-processes.ts';
@@ -13,6 +13,10 @@ import type { StateFile } from '../failover/state-file.ts';
 export interface FailoverWriter {
   /** Saves the state. Call it before telling workers of a change. Returns false if another coordinator took over. */
   save(state: MembershipState): boolean;
+  /** Saves the state as `save` does. In a large run it may wait a moment, so that one write covers many changes. */
+  saveSoon(state: MembershipState): boolean;
+  /** Sends a message as soon as the state that was last given is on disk. */
+  readonly send: ControlServer['send'];
   /** Saves the state and acknowledges the workers' messages, which they then no longer keep for resending. */
   acknowledge(state: MembershipState): void;
 }
@@ -24,31 +28,59 @@ export interface FailoverWriterDependencies {
   readonly observer: Pick<RunObserver, 'observed'>;
   /** Returns the worker processes of this host. */
   readonly workers: () => Pick<WorkerProcesses, 'started'>;
-  readonly send: (to: string, kind: 'heard', body: ControlBodies['heard']) => void;
+  readonly send: ControlServer['send'];
   /** Is called when another coordinator has taken over. */
   readonly superseded: (error: Error) => void;
 }
+
+/** The state grows with the members. With more than these, a write for each one's join would take quadratic time. */
+const MAX_MEMBERS_FOR_EACH_WRITE = 64;
+/** Changes are then collected for this long. */
+const BATCH_MS = 250;
 
 export function failoverWriter(dependencies: FailoverWriterDependencies): FailoverWriter {
   const { file, job, ledger, observer, workers, send, superseded } = dependencies;
   const acknowledged = new Map<string, number>();
   let isSuperseded = false;
+  let written: MembershipState | null = null;
+  /** A state that awaits its write, and the messages that follow from it. */
+  let batch: { state: MembershipState; readonly sends: (() => void)[]; readonly timer: NodeJS.Timeout } | null = null;
 
   const write = (membership: MembershipState): boolean => {
+    const sends = batch?.sends ?? [];
+    clearTimeout(batch?.timer);
+    batch = null;
     // Messages must be in the ledger before the state marks them as received.
     ledger.flush();
     try {
-      return file.write({ job, processes: workers().started, membership, observed: observer.observed });
+      const isWritten = file.write({ job, processes: workers().started, membership, observed: observer.observed });
+      written = membership;
+      sends.forEach((sendNow) => sendNow());
+      return isWritten;
     } catch (error) {
       isSuperseded = true;
       superseded(error as Error);
       return false;
     }
   };
+  const save = (state: MembershipState): boolean => {
+    if (!isSuperseded) write(state);
+    return !isSuperseded;
+  };
   return {
-    save(state) {
-      if (!isSuperseded) write(state);
-      return !isSuperseded;
+    save,
+    saveSoon(state) {
+      // A new phase or generation is written at once, because the ledger and the end of the run follow from it.
+      const isSamePhase = state.phase === written?.phase && state.generation === written.generation;
+      const canWait = isSamePhase && state.phase !== 'ended' && state.members.length > MAX_MEMBERS_FOR_EACH_WRITE;
+      if (isSuperseded || !canWait) return save(state);
+      batch ??= { state, sends: [], timer: setTimeout(() => batch !== null && save(batch.state), BATCH_MS).unref() };
+      batch.state = state;
+      return true;
+    },
+    send(to, kind, body) {
+      if (batch === null) send(to, kind, body);
+      else batch.sends.push(() => send(to, kind, body));
     },
     acknowledge(state) {
       // `heard` is the sequence number of a worker's last received message, and `isAway` means disconnected.

@@ -21,7 +21,7 @@ export interface MembershipDriverDependencies {
   readonly restart: (slot: number) => void;
   /** Records in the ledger the start of a generation, if one starts between the two states. */
   readonly begin: (before: MembershipState, after: MembershipState) => void;
-  /** Writes the state to disk. Returns false if another coordinator has taken over. */
+  /** Writes the state to disk before `send` delivers anything more. Returns false if another coordinator has taken over. */
   readonly keep: (state: MembershipState) => boolean;
   readonly changed: (before: MembershipState, after: MembershipState) => void;
 }

@@ -58,7 +58,7 @@ export function messageRouter(receivers: MessageReceivers): ControlHandlers['mes
     const member = members.find(({ id }) => id === from);
     const { sequence } = head;
     const event = { kind: 'message', id: from, nowMs: timeMs(), message: message as WorkerMessage } as const;
-    if (!isHeard(membership.state, from, message.kind)) {
+    if (member === undefined && !isHeard(membership.state, from, message.kind)) {
       // The sender is not in the run. If its message has an `incarnation`, it has talked to a coordinator before. It is
       // then no intruder but a worker that was declared lost, and `membership` tells it so.
       if (head.incarnation === 0) onStranger('not-a-member');

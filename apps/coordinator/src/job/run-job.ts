@@ -89,7 +89,7 @@ function startTicking(job: Job): NodeJS.Timeout {
   const { membership, live } = job;
   let numTicks = 0;
   return setInterval(() => {
-    sendHeartbeats(job);
+    sendHeartbeats(job, numTicks);
     membership.dispatch({ kind: 'tick', nowMs: job.timeMs() });
     job.ledger.tick();
     job.failover.acknowledge(membership.state);

@@ -338,7 +338,8 @@ export function hasCommitted(before: MembershipState, after: MembershipState): b
 
 /** Returns the members of `before` that are missing from `after`. */
 export function removedMembers(before: MembershipState, after: MembershipState): MemberState[] {
-  if (before.members === after.members) return [];
+  // Most changes are heartbeats and joins, which leave every member in its place.
+  if (before.members === after.members || before.members.every(({ id }, at) => after.members[at]?.id === id)) return [];
   const ids = new Set(after.members.map(({ id }) => id));
   return before.members.filter(({ id }) => !ids.has(id));
 }
@@ -349,7 +350,8 @@ export function countRemaining({ members }: MembershipState, id: string): number
 }
 
 export function withMember(state: MembershipState, member: MemberState): MembershipState {
-  return { ...state, members: state.members.map((other) => (other.id === member.id ? member : other)) };
+  const at = state.members.findIndex(({ id }) => id === member.id);
+  return at < 0 ? state : { ...state, members: state.members.with(at, member) };
 }
 
 export function withoutMember(state: MembershipState, id: string): MembershipState {

@@ -61,7 +61,8 @@ function onMessage(
   if (known === undefined) return onNonMember(state, id, message);
   // Workers resend unacknowledged messages, so a sequence number up to the last one received (`heard`) is a repeat.
   if (sequence > 0 && sequence <= known.heard) return { state, effects: [] };
-  const member = { ...known, lastBeatMs: nowMs, heard: Math.max(known.heard, sequence) };
+  const activity = message.kind === 'heartbeat' ? message.body.phase : known.activity;
+  const member = { ...known, activity, lastBeatMs: nowMs, heard: Math.max(known.heard, sequence) };
   const updated = withMember(state, member);
   switch (message.kind) {
     case 'comeBack':
@@ -90,8 +91,6 @@ function onMessage(
       const { step, hasFailed, reason } = message.body;
       return { state: updated, effects: [log(`checkpoint ${hasFailed ? 'failed' : 'left out'}`, { step, reason })] };
     }
-    case 'heartbeat':
-      return { state: withMember(updated, { ...member, activity: message.body.phase }), effects: [] };
     case 'failed':
       return (
         retryWithLessMemory(updated, member, message.body) ??
@@ -101,6 +100,7 @@ function onMessage(
       const finished = { ...member, activity: 'finished', finished: message.body };
       return withGoodbye(id, concludeIfFinished(withMember(updated, finished)));
     }
+    case 'heartbeat':
     case 'batchRefused':
     case 'imagesReplaced':
     case 'replicasDiffered':

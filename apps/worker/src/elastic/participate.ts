@@ -2,7 +2,7 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { runFolderClient } from '@circlet/checkpoint';
 import { bindLanes, type BoundLanes, type Group } from '@circlet/collective';
-import type { ControlBodies } from '@circlet/protocol';
+import { type ControlBodies, reportIntervalMs } from '@circlet/protocol';
 import type { SecurityMode } from '@circlet/security';
 import { allReduceCheck } from '@circlet/training';
 import type { BuiltWorker } from '../build-worker.ts';
@@ -48,8 +48,6 @@ export interface ParticipateOptions {
 
 /** The TCP send queues are sampled this often, which tells busy from idle within seconds. A sample costs 0.1 ms. */
 const QUEUE_SAMPLE_MS = 100;
-/** Step timings are reported as often as heartbeats. */
-const STEP_TIMING_MS = 1_000;
 
 /**
  * Trains in one generation after another, until training has finished or the coordinator dismisses this worker. A
@@ -117,11 +115,12 @@ export async function participate(
   /** Sets up the generation that `record` describes. In `train`, `wishes` returns the requests to stop or save. */
   function begin(record: ControlBodies['prepare'], signal: AbortSignal): GenerationWork {
     const { rank, members, generation } = record;
-    flight.begin(generation);
+    flight.begin(generation, members.length);
     const endpoints = members.toSorted((a, b) => a.rank - b.rank).map((member) => member.endpoints);
     const queues = watchSendQueues({ endpoints, rank, intervalMs: QUEUE_SAMPLE_MS });
     const send = (timing: ControlBodies['pace']): void => link.send('pace', timing);
-    const stepTiming = reportStepTiming({ send, load: hostLoad(), queues, nowMs, intervalMs: STEP_TIMING_MS });
+    const intervalMs = reportIntervalMs(members.length);
+    const stepTiming = reportStepTiming({ send, load: hostLoad(), queues, nowMs, intervalMs });
     const bound = lanes as BoundLanes;
     lanes = null;
     let group: Group | null = null;

@@ -11,7 +11,7 @@ type Waiting = ControlBodies['whereabouts']['waiting'][number];
  */
 export interface FlightRecord {
   /** Starts a generation (one fixed set of workers), whose first phase is `building` the graphs. */
-  begin(generation: number): void;
+  begin(generation: number, worldSize?: number): void;
   /** Ends the current phase of a step and starts the next. */
   phase(step: number, phase: string): void;
   /** Records progress without a collective op, such as a batch of an evaluation, so that the phase looks alive. */
@@ -24,7 +24,7 @@ export interface FlightRecord {
   collective(activity: Readonly<CollectiveActivity>): void;
   /** Returns the current phase, its idle time and the pending waits, for the coordinator's hang detection. */
   whereabouts(): ControlBodies['whereabouts'];
-  /** Returns all entries, oldest first. */
+  /** Returns the entries, oldest first. In a large run they are only the last ones, and the last phase. */
   entries(): ControlBodies['flightRecord'];
 }
 
@@ -44,11 +44,14 @@ interface RingEntry {
 
 /** This holds about ten steps of a network with ten gradient buckets, and makes a message of about 30 kB. */
 const CAPACITY = 256;
+/** The coordinator collects all workers' records in one file, so they share this number of entries. */
+const MAX_ENTRIES_OF_ALL = 64 * CAPACITY;
 
 export function flightRecord(nowMs: () => number): FlightRecord {
   const ring: RingEntry[] = [];
   let next = 0;
   let [generation, step] = [0, 0];
+  let maxEntries = CAPACITY;
   const newPhase = (phase: string, atMs: number): PhaseActivity => ({
     phase,
     beginMs: atMs,
@@ -68,7 +71,8 @@ export function flightRecord(nowMs: () => number): FlightRecord {
     current = newPhase(phase, at);
   };
   return {
-    begin(next) {
+    begin(next, worldSize = 1) {
+      maxEntries = Math.ceil(MAX_ENTRIES_OF_ALL / worldSize);
       generation = next;
       switchPhase('building');
     },
@@ -106,7 +110,10 @@ export function flightRecord(nowMs: () => number): FlightRecord {
     },
     entries() {
       const at = nowMs();
-      return { entries: inOrder().map((entry) => entryOf(entry, at)) };
+      const all = inOrder();
+      const lastPhase = all.findLastIndex(({ activity }) => !('lane' in activity));
+      const kept = all.filter((_, index) => index >= all.length - maxEntries || index === lastPhase);
+      return { entries: kept.map((entry) => entryOf(entry, at)) };
     },
   };
 }

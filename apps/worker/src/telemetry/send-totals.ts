@@ -1,4 +1,4 @@
-import type { ControlBodies } from '@circlet/protocol';
+import { type ControlBodies, reportIntervalMs } from '@circlet/protocol';
 import type { MetricObjectWithValues, MetricValue, MetricValueWithName } from 'prom-client';
 import type { WorkerMetrics } from './metrics.ts';
 
@@ -17,9 +17,6 @@ interface Source {
   /** For a histogram, this suffix selects the series. */
   readonly series?: string;
 }
-
-/** The worker sends its metrics' current values (totals) at this interval. Reading them takes 0.15 ms. */
-const INTERVAL_MS = 1_000;
 
 /** Lists the metrics that the coordinator sums over the workers, so that one scrape of it covers the whole cluster. */
 function sourcesOf({ parts }: WorkerMetrics): Source[] {
@@ -82,14 +79,18 @@ async function read({ metric, labels, source, series }: Source): Promise<Total[]
   }));
 }
 
-/** Sends this worker's totals to the coordinator every second, until the result is disposed of. */
-export function sendTotals(metrics: WorkerMetrics, send: (totals: ControlBodies['totals']) => void): Disposable {
+/** Sends this worker's totals to the coordinator regularly, until the result is disposed of. */
+export function sendTotals(
+  metrics: WorkerMetrics,
+  worldSize: number,
+  send: (totals: ControlBodies['totals']) => void,
+): Disposable {
   let isOver = false;
   const report = async (): Promise<void> => {
     const totals = await totalsOf(metrics);
     if (!isOver) send({ totals });
   };
-  const timer = setInterval(() => void report(), INTERVAL_MS);
+  const timer = setInterval(() => void report(), reportIntervalMs(worldSize));
   return {
     [Symbol.dispose]() {
       isOver = true;

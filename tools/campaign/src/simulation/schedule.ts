@@ -78,16 +78,18 @@ const STEP_MS = 60;
 /** Training is extended by this time for each fault, to leave room for the others. */
 const EACH_MS = 2_000;
 
-export function drawSchedule(seed: number): Schedule {
+/** @param size - The number of workers. By default it is drawn too. */
+export function drawSchedule(seed: number, size?: number): Schedule {
   const random = randomOf(seed, 'schedule', 0);
   // The number of workers is drawn on a logarithmic scale from 2 to 64, and is at most 5 half of the time.
-  const numWorkers = Math.min(64, Math.floor(2 ** (1 + 5.01 * (random.next() / 2 ** 32) ** 1.7)));
+  const drawnSize = Math.min(64, Math.floor(2 ** (1 + 5.01 * (random.next() / 2 ** 32) ** 1.7)));
+  const numWorkers = size ?? drawnSize;
   const isLaunched = random.isTrue(0.5);
   const cluster: ClusterSettings = {
     isLaunched,
     numWorkers,
     minWorkers: random.isTrue(0.5) ? 1 : 1 + random.below(numWorkers),
-    maxWorkers: random.isTrue(0.7) ? Math.min(64, numWorkers + random.below(4)) : numWorkers,
+    maxWorkers: random.isTrue(0.7) ? Math.min(Math.max(64, numWorkers), numWorkers + random.below(4)) : numWorkers,
     dwellMs: random.pick([0, 2_000, 10_000]),
     waitMs: random.pick([20_000, 60_000, 60_000]),
     totalSteps: 8 + random.below(18),

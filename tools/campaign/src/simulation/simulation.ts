@@ -23,9 +23,9 @@ const SOURCES: readonly string[] = [
 
 export const simulation: Campaign = {
   name: 'simulation',
-  about: 'a simulated cluster of up to 64 workers under random faults, in virtual time',
+  about: 'a simulated cluster under random faults, in virtual time',
 
-  async run({ size, seed, found, say }) {
+  async run({ size, seed, workers, found, say }) {
     // The simulation creates thousands of errors for lost peers, whose stack traces would only cost time.
     Error.stackTraceLimit = 0;
     const coverage = watchCoverage();
@@ -37,12 +37,12 @@ export const simulation: Campaign = {
     const numSchedules = Math.max(1, Math.round(SCHEDULES * size));
     let numFailures = 0;
     for (let number = 0; number < numSchedules && numFailures < MAX_FAILURES; number++) {
-      const schedule = drawSchedule(seed + number);
+      const schedule = drawSchedule(seed + number, workers);
       const result = await runSchedule(schedule);
       tally.add(schedule, result);
       if (result.problem !== null) {
         numFailures++;
-        say(await reportFailure(schedule, result, found));
+        say(await reportFailure(schedule, result, found, workers));
       }
       if ((number + 1) % PROGRESS_INTERVAL === 0) say(`${number + 1} schedules, ${numFailures} failures`);
     }
@@ -62,7 +62,12 @@ export const simulation: Campaign = {
 };
 
 /** Shrinks and saves a failing schedule, and returns a report with its seed and the end of its log. */
-async function reportFailure(schedule: Schedule, result: ScheduleResult, found: string): Promise<string> {
+async function reportFailure(
+  schedule: Schedule,
+  result: ScheduleResult,
+  found: string,
+  workers?: number,
+): Promise<string> {
   const { shrink } = await import('./shrink.ts');
   const smallest = await shrink(schedule, result);
   const path = join(found, 'simulation', `seed-${schedule.seed}.json`);
@@ -70,7 +75,7 @@ async function reportFailure(schedule: Schedule, result: ScheduleResult, found: 
   writeFileSync(path, `${JSON.stringify(smallest.schedule, null, 2)}\n`);
   return [
     `seed ${schedule.seed}: ${result.problem?.invariant}: ${result.problem?.text}`,
-    `  again: --only=simulation --seed=${schedule.seed} --size=${1 / SCHEDULES}`,
+    `  again: --only=simulation --seed=${schedule.seed} --size=${1 / SCHEDULES}${workers === undefined ? '' : ` --workers=${workers}`}`,
     `  with ${smallest.schedule.faults.length} of its ${schedule.faults.length} faults: --replay=${path}`,
     ...describeSchedule(smallest.schedule).map((line) => `  ${line}`),
     ...smallest.result.last.map((line) => `    ${line}`),

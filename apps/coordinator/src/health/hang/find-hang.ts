@@ -55,8 +55,15 @@ export function findHang(
   // No deadline is below the floor, so healthy training needs no search.
   if (views.every((view) => longestPause(view) < floorSeconds)) return null;
   const byRank = new Map(views.map((view) => [view.rank, view]));
+  const deadlocked = new Set<number>();
   const hangs = views
-    .map((view) => traceFrom(view, views, byRank))
+    .flatMap((view) => {
+      // A cycle may hold every rank, and is the same from each of them.
+      if (deadlocked.has(view.rank)) return [];
+      const hang = traceFrom(view, views, byRank);
+      if (hang.cause.kind === 'circle') hang.cause.ranks.forEach((rank) => deadlocked.add(rank));
+      return [hang];
+    })
     .filter((hang) => hang.seconds >= deadlineOf(hang, deadlineSeconds, floorSeconds));
   const longest = hangs.toSorted((a, b) => b.seconds - a.seconds || b.chain.length - a.chain.length)[0] ?? null;
   // Among the chains to that cause, the longest shows the most waiting ranks.
@@ -137,10 +144,11 @@ function missingFrom(wait: Waiting, waiter: RankStatus, views: readonly RankStat
 
 function deadlock(chain: readonly WaitEdge[], members: readonly RankStatus[], views: readonly RankStatus[]): Hang {
   const ranks = members.map(({ rank }) => rank).toSorted((a, b) => a - b);
-  const inCycle = chain.filter(({ from }) => ranks.includes(from));
+  const cycle = new Set(ranks);
+  const inCycle = chain.filter(({ from }) => cycle.has(from));
   const seconds = Math.min(...inCycle.map(({ wait }) => wait.seconds));
   // If one of these ranks has just received data, the cycle is slow but not stuck.
-  const idle = views.filter(({ rank }) => ranks.includes(rank)).map(({ whereabouts }) => whereabouts.idleSeconds);
+  const idle = views.filter(({ rank }) => cycle.has(rank)).map(({ whereabouts }) => whereabouts.idleSeconds);
   return { cause: { kind: 'circle', ranks }, seconds: Math.min(seconds, ...idle), chain: inCycle };
 }
 

@@ -8,10 +8,10 @@ export interface AnnouncedStraggler {
   readonly firstStep: number;
 }
 
-/** The state of the straggler detector, as plain data. */
+/** The state of the straggler detector. */
 export interface DetectorState {
-  /** Each worker's timings since the last round, by id. */
-  readonly sums: ReadonlyMap<string, RankTimings>;
+  /** Each worker's timings since the last round, by id. They are updated in place, unless there are none. */
+  readonly sums: Map<string, RankTimings>;
   readonly announced: AnnouncedStraggler | null;
   /** A straggler that the last rounds have found, but that has not been announced yet. */
   readonly suspect: { readonly straggler: Straggler; readonly rounds: number; readonly firstStep: number } | null;
@@ -62,14 +62,14 @@ export function addTimings(
   const member = members.find(({ id }) => id === from);
   if (member === undefined) return { state, change: null };
   // The sums are discarded when the workers' ranks have changed, as after one has joined or left.
-  const ranks = new Map(members.map(({ id, rank }) => [id, rank]));
-  const isSame = [...state.sums].every(([id, { rank }]) => ranks.get(id) === rank);
-  const sums = new Map(isSame ? state.sums : []);
+  const numCurrent = members.reduce((count, { id, rank }) => count + Number(state.sums.get(id)?.rank === rank), 0);
+  const sums = numCurrent > 0 && numCurrent === state.sums.size ? state.sums : new Map<string, RankTimings>();
   sums.set(from, accumulateTimings(sums.get(from) ?? emptyTimings(member.rank, member.host), pace));
-  const round = members.map(({ id }) => sums.get(id)).filter((one) => one !== undefined);
+  const incomplete = { state: { ...state, sums }, change: null };
+  if (sums.size < members.length) return incomplete;
+  const round = members.map(({ id }) => sums.get(id) as RankTimings);
   const coversRound = ({ steps, seconds }: RankTimings): boolean => steps >= ROUND_STEPS && seconds >= ROUND_SECONDS;
-  const isComplete = round.length === members.length && round.every(coversRound);
-  return isComplete ? judgeRound({ ...state, sums: new Map() }, round) : { state: { ...state, sums }, change: null };
+  return round.every(coversRound) ? judgeRound({ ...state, sums: new Map() }, round) : incomplete;
 }
 
 function judgeRound(state: DetectorState, round: readonly RankTimings[]): DetectorUpdate {

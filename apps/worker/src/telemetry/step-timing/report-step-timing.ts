@@ -7,7 +7,7 @@ import type { SendQueues } from './send-queues.ts';
 /** The report: timings summed since the last one, the host's load, and how busy each TCP link was (`edges`). */
 type Pace = ControlBodies['pace'];
 
-/** Reports this rank's step timings every second, from which the coordinator finds stragglers and their causes. */
+/** Reports this rank's step timings regularly, from which the coordinator finds stragglers and their causes. */
 export interface StepTimingReporter {
   /** Adds an optimizer step. `seconds` has its time by phase, and `pending` the timings of its gradient computation. */
   step(

@@ -1,0 +1,72 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { readState, stateFile } from '../src/failover/state-file.ts';
+import { failoverWriter, type FailoverWriterDependencies } from '../src/job/failover-writer.ts';
+import { driveMembership } from '../src/job/membership-driver.ts';
+import { initialState } from '../src/membership/state.ts';
+import { settingsOf } from './support/scenario.ts';
+
+let folder: string;
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'circlet-writer-'));
+  vi.useFakeTimers();
+});
+afterEach(() => {
+  vi.useRealTimers();
+  rmSync(folder, { recursive: true });
+});
+
+/** Lets workers join a coordinator, and checks at each message that its receiver is in the state on disk. */
+function joined(numWorkers: number) {
+  const settings = settingsOf(1_024);
+  const { circletVersion } = settings;
+  const file = stateFile(folder, 1, circletVersion, expect.fail);
+  const write = vi.spyOn(file, 'write');
+  const sent: string[] = [];
+  const superseded = vi.fn();
+  const writer = failoverWriter({
+    ...{ file, superseded, job: {}, observer: {}, ledger: { flush: () => undefined } },
+    workers: () => ({ started: [] }),
+    send(to: string, kind: string) {
+      expect(readState(folder, circletVersion).state.membership.members.map(({ id }) => id)).toContain(to);
+      sent.push(`${kind} ${to}`);
+    },
+  } as unknown as FailoverWriterDependencies);
+  const ignore = (): void => undefined;
+  const driver = driveMembership(initialState(settings), {
+    ...{ send: writer.send, keep: writer.saveSoon },
+    ...{ log: ignore, record: ignore, account: ignore, restart: ignore, begin: ignore, changed: ignore },
+  });
+  const ids = Array.from({ length: numWorkers }, (_, index) => `w${index}`);
+  for (const id of ids) {
+    const body = { circletVersion, host: id, pid: 1, slot: -1, instance: id };
+    driver.dispatch({ kind: 'message', id, nowMs: 0, message: { kind: 'join', body } });
+  }
+  return { driver, write, sent, superseded, circletVersion, welcomes: ids.map((id) => `welcome ${id}`) };
+}
+
+it('writes once for many joins of a large run, and welcomes no worker before that', () => {
+  const { write, sent, welcomes } = joined(100);
+  expect(sent).toEqual(welcomes.slice(0, 64));
+  vi.runAllTimers();
+  expect(sent).toEqual(welcomes);
+  expect(write).toHaveBeenCalledTimes(65);
+});
+
+it('writes the end of a run at once, and keeps the order of the messages', () => {
+  const { driver, sent, welcomes } = joined(66);
+  driver.dispatch({ kind: 'stop', reason: 'a test', nowMs: 0 });
+  expect(driver.state.phase).toBe('ended');
+  expect(sent.slice(0, 66)).toEqual(welcomes);
+  expect(sent.length).toBe(2 * 66);
+});
+
+it('drops the waiting messages if another coordinator has taken over', () => {
+  const { sent, superseded, circletVersion } = joined(66);
+  stateFile(folder, 2, circletVersion, expect.fail).write(readState(folder, circletVersion).state);
+  vi.runAllTimers();
+  expect(superseded).toHaveBeenCalledOnce();
+  expect(sent).toHaveLength(64);
+});
