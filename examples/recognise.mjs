@@ -11,7 +11,11 @@ const answers = terminal[Symbol.asyncIterator]();
 
 for (const photo of process.argv.slice(2)) {
   try {
-    const { label, similarity } = await index.identify(photo);
+    const { label, similarity, faces } = await index.identify(photo);
+    if (faces?.length === 0) {
+      console.log(`${photo}: no face`);
+      continue;
+    }
     if (label !== null) {
       console.log(`${photo}: ${label} (similarity ${similarity.toFixed(2)})`);
       continue;

@@ -6,7 +6,7 @@ import { build } from 'esbuild';
  * These packages stay external: most look for add-ons or other files beside themselves, and a process may have only one
  * tfjs-core.
  */
-const EXTERNAL = /^(?:koffi|libsql|pg|pino|sharp|zeromq|@tensorflow\/.*)$/;
+const EXTERNAL = /^(?:koffi|libsql(?:\/promise)?|pg|pino|sharp|zeromq|@tensorflow\/.*)$/;
 
 /**
  * Each output file begins with this code. It explains an outdated Node, which would otherwise fail with a stack trace:

@@ -58,7 +58,7 @@ export {
 } from './formats/faces/ijb-lists.ts';
 export { type MegafaceImage, readMegafaceList } from './formats/faces/megaface.ts';
 export { type AugmentOptions, mirror } from './transforms/augment.ts';
-export { imageFile } from './image/image-file.ts';
+export { CROPPED_FACE, croppedFiles, imageFile } from './image/image-file.ts';
 export type { ResizeOptions } from './image/decode.ts';
 export { type SampledRange, sampleValueRange } from './image/sample-value-range.ts';
 export { type PictureSheet, pictureSheet, type PictureSheetOptions } from './image/picture-sheet.ts';

@@ -14,7 +14,17 @@ export interface EmbeddedFace {
   readonly landmarks: readonly number[];
   /** The detector's confidence, from 0 to 1. */
   readonly score: number;
+  /** How much fine detail the face has for its contrast. A blurred face has little. */
+  readonly sharpness?: number;
   readonly embedding: Float32Array;
+}
+
+/** Narrows a model's search for faces. A model may ignore it. */
+export interface FaceSearch {
+  /** With `main`, much smaller faces than the main one are not sought. */
+  readonly scope?: 'main' | 'all';
+  /** The model embeds this face, which was found earlier, and seeks none. */
+  readonly face?: Pick<EmbeddedFace, 'box' | 'landmarks'>;
 }
 
 /** What an index needs of a model. The result of `loadModel` has it all. */
@@ -29,7 +39,7 @@ export interface IndexModel {
   embed(images: readonly (Uint8Array | string)[]): Promise<Float32Array[]>;
   /** Whether it is a face model, whose `embedFaces` lets `identify` answer for each face. */
   readonly faces?: boolean;
-  embedFaces?(image: Uint8Array | string): Promise<EmbeddedFace[]>;
+  embedFaces?(image: Uint8Array | string, options?: FaceSearch): Promise<EmbeddedFace[]>;
   /** Returns those labels of enrolled items that the model was trained on. Error rates on them are optimistic. */
   trainedLabels?(
     items: readonly { readonly label: string; readonly digest: string | null }[],
@@ -43,8 +53,13 @@ export interface AddOptions {
   /** Any JSON object. */
   readonly metadata?: Readonly<Record<string, unknown>> | undefined;
   /**
-   * Whether the index keeps a copy of the image file. By default it keeps bytes, and only refers to a path. An item
-   * without an image cannot be shown or embedded again.
+   * The part of the image to enrol, as left, top, right and bottom in pixels of the upright image. A face model takes
+   * the face in it, and by default the main face.
+   */
+  readonly box?: readonly number[] | undefined;
+  /**
+   * Whether the index keeps a copy of the image file, or only the crop of a face or box. By default it keeps bytes, and
+   * only refers to a path. An item without an image cannot be shown or embedded again.
    */
   readonly keepImage?: boolean | undefined;
 }
@@ -53,9 +68,40 @@ export interface AddOptions {
 export interface NewItem extends AddOptions {
   readonly image?: ImageSource | undefined;
   readonly vector?: Float32Array | readonly number[] | undefined;
+  /** The result of the model's `embedFaces` for the image, if you have it already. */
+  readonly faces?: readonly EmbeddedFace[] | undefined;
 }
 
-/** An enrolled image or vector. */
+/** A reason to doubt an item that has been enrolled. */
+export interface EnrolmentWarning {
+  readonly kind: 'other-label' | 'other-spelling' | 'other-faces' | 'small-face' | 'blurred-face';
+  readonly message: string;
+}
+
+/** The result of enrolling one item. */
+export interface EnrolledItem {
+  readonly id: number;
+  /** It is false if the index had the item already. */
+  readonly isNew: boolean;
+  /** The face or box that was enrolled, unless it was the whole image. */
+  readonly box?: readonly number[] | undefined;
+  readonly warnings: readonly EnrolmentWarning[];
+}
+
+/** The new path or label of an item whose file has been moved. */
+export interface ItemChange {
+  readonly id: number;
+  readonly label?: string | undefined;
+  readonly path?: string | undefined;
+}
+
+/** A label with its number of items. */
+export interface LabelCount {
+  readonly label: string;
+  readonly count: number;
+}
+
+/** An enrolled image, face, box or vector. */
 export interface IndexItem {
   /** Ids ascend, and are never used again. */
   readonly id: number;
@@ -65,6 +111,14 @@ export interface IndexItem {
   readonly path: string | null;
   /** The first 32 digits of the image file's SHA-256. It is null for a vector that came without an image. */
   readonly digest: string | null;
+  /** The item's face or box in that file. A whole image has none. */
+  readonly box?: readonly number[];
+  /** The landmarks of its face. */
+  readonly landmarks?: readonly number[];
+  /** It is true if the caller chose the face or box. */
+  readonly isChosen?: boolean;
+  /** The label under which it was enrolled, if `rename`, `merge` or `move` has given it another. */
+  readonly formerLabel?: string;
 }
 
 /** An item that a search found. */
@@ -129,6 +183,19 @@ export interface Identification extends Calibration {
    * list is empty if the photo shows no face.
    */
   readonly faces?: readonly IdentifiedFace[];
+  /** The answer for each of the given `boxes`. The other fields are those of the first. */
+  readonly boxes?: readonly IdentifiedBox[];
+}
+
+/** The options of `identify` for an image. */
+export interface IdentifyImageOptions extends IdentifyOptions {
+  /** The parts of the image to identify, each as left, top, right and bottom. A face model takes the face in each. */
+  readonly boxes?: readonly (readonly number[])[] | undefined;
+}
+
+/** The answer for one box of an image. */
+export interface IdentifiedBox extends Pick<Identification, 'label' | 'similarity' | 'neighbours'> {
+  readonly box: readonly number[];
 }
 
 /** A likely mistake in an index. */
@@ -153,22 +220,36 @@ export interface ImageIndex extends AsyncDisposable {
   readonly location: string;
   /** The model whose embeddings the index holds. */
   readonly model: Pick<IndexModel, 'sha256' | 'dimension' | 'source'>;
-  /** Enrols an image or a vector, and returns its id. */
+  /** Enrols an image or a vector, and returns its id. What is doubtful about it goes to `onWarning`. */
   add(item: Query, options: AddOptions): Promise<number>;
   /** Enrols all of the items or none, and returns their ids. */
   addAll(items: readonly NewItem[]): Promise<number[]>;
+  /** Works as `addAll`, but returns each item's warnings, and does not store again what the index has already. */
+  enrol(items: readonly NewItem[]): Promise<EnrolledItem[]>;
+  /** Gives a label a new name, which must not be in use, and returns the number of its items. */
+  rename(from: string, to: string): Promise<number>;
+  /** Gives all items of a label another one, and returns their number. */
+  merge(from: string, into: string): Promise<number>;
+  /** Gives items another label by their ids, and returns how many there were. */
+  move(ids: number | readonly number[], label: string): Promise<number>;
+  /** Records that the files of items have new paths, or new labels at their source. */
+  update(changes: readonly ItemChange[]): Promise<void>;
+  /** Returns all labels in the order of their names. */
+  labels(): Promise<LabelCount[]>;
+  /** Copies an index in a folder to a new folder. The copy is consistent, even while others write. */
+  backup(folder: string): Promise<void>;
   /** Erases items by their ids or their label, and returns how many there were. */
   remove(which: number | readonly number[] | { readonly label: string }): Promise<number>;
   /** Returns items in the order of their ids. */
   list(options?: ListOptions): Promise<IndexItem[]>;
   /** Returns the number of items. */
   count(): Promise<number>;
-  /** Returns an item's image file, or null if the index has none, or the file at its path has changed or gone. */
+  /** Returns an item's image file or crop, or null if the index has none, or the file at its path has changed or gone. */
   image(id: number): Promise<Buffer | null>;
   /** Returns the nearest items, nearest first. */
   search(query: Query, options?: SearchOptions): Promise<Match[]>;
   /** Names what an image shows, or says that it is unknown. */
-  identify(query: Query, options?: IdentifyOptions): Promise<Identification>;
+  identify(query: Query, options?: IdentifyImageOptions): Promise<Identification>;
   /** Answers as `identify` does for a photo, given the result of the model's `embedFaces`. */
   identifyFaces(faces: readonly EmbeddedFace[], options?: IdentifyOptions): Promise<Identification>;
   /** Measures the error rates now. A given rate becomes the index's default. `identify` calibrates by itself as the index changes. */

@@ -1,9 +1,10 @@
 // Checks what callers pass to an index, and turns it into what a store takes.
 import { readFile, stat } from 'node:fs/promises';
+import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { formatBytes, formatCount, isRecord, messageOf, readable } from '@circlet/common';
 import { MAX_IMAGE_BYTES } from '@circlet/data';
-import type { ImageSource, Query } from './contract.ts';
+import type { ImageSource, ItemChange, Query } from './contract.ts';
 import { type IndexError, IndexInputError, IndexModelError } from './errors.ts';
 import type { StoredModel } from './store.ts';
 
@@ -107,6 +108,30 @@ export function checkedKeys<Options extends object>(options: Options, ...keys: (
 export function checkedInteger(name: string, value: unknown, min: number): number {
   if (typeof value === 'number' && Number.isSafeInteger(value) && value >= min) return value;
   throw invalid(`${name} to be an integer of at least ${min}`, value);
+}
+
+/** @throws IndexError */
+export function checkedIds(ids: number | readonly number[]): number[] {
+  return [ids].flat().map((id) => checkedInteger('an id', id, 1));
+}
+
+/** @throws IndexError */
+export function checkedChange(change: ItemChange): ItemChange {
+  const { id, label, path } = checkedKeys(change, 'id', 'label', 'path');
+  if (path !== undefined && typeof path !== 'string') throw invalid('a path', path);
+  return {
+    id: checkedInteger('an id', id, 1),
+    label: label === undefined ? label : checkedLabel(label),
+    path: path === undefined ? path : resolve(path),
+  };
+}
+
+/** @throws IndexError */
+export function checkedBox(value: unknown): number[] {
+  const box = Array.isArray(value) || value instanceof Float32Array ? [...(value as Iterable<number>)] : [];
+  const [left = 0, top = 0, right = 0, bottom = 0] = box;
+  if (box.length === 4 && box.every(Number.isFinite) && right - left > 1 && bottom - top > 1) return box;
+  throw invalid('a box as left, top, right and bottom in pixels, such as [40, 10, 140, 130]', box.join() || value);
 }
 
 /** @throws IndexError */

@@ -1,27 +1,30 @@
 import { existsSync } from 'node:fs';
-import { join, resolve } from 'node:path';
-import { formatCount, isRecord, pendingCalls, readable } from '@circlet/common';
-import { imageDigest } from '@circlet/data';
-import { fingerprintOfFile } from '@circlet/data/copies';
+import { isAbsolute, join } from 'node:path';
+import { isRecord, pendingCalls } from '@circlet/common';
 import { calibrator } from './calibrator.ts';
 import type {
   Calibration,
   EmbeddedFace,
+  EnrolmentWarning,
   Identification,
+  IdentifiedBox,
+  IdentifyImageOptions,
   IdentifyOptions,
   ImageIndex,
-  IndexItem,
   IndexModel,
   Match,
   NewItem,
   Query,
 } from './contract.ts';
-import { type IndexError, IndexImagesError, IndexInputError } from './errors.ts';
+import { enroller } from './enrol.ts';
+import { IndexInputError } from './errors.ts';
 import {
+  checkedBox,
+  checkedChange,
+  checkedIds,
   checkedInteger,
   checkedKeys,
   checkedLabel,
-  checkedMetadata,
   checkedThreshold,
   imageBytes,
   isVector,
@@ -29,9 +32,11 @@ import {
   unitVector,
 } from './inputs.ts';
 import { isPostgresUrl, openPostgresStore } from './postgres-store.ts';
+import { reembed } from './reembed.ts';
+import { boxText, cropsOf, embed, faceFault, imageOf, isFaceModel, seekFacesIn } from './regions.ts';
 import { MIN_DISTANCE, NEIGHBOURS, scoreLabels } from './score-labels.ts';
 import { openSqliteStore, SQLITE_FILE } from './sqlite-store.ts';
-import { assertSameModel, type NewRow, type Store } from './store.ts';
+import { assertSameModel, type Store } from './store.ts';
 import { findSuspects } from './suspects.ts';
 
 /** The options of {@link openIndex}. */
@@ -44,14 +49,13 @@ export interface OpenIndexOptions {
   readonly reembed?: boolean | undefined;
   /** Receives the number of items that have been embedded again. An error that it throws leaves the index unchanged. */
   readonly onProgress?: ((numDone: number, numItems: number) => void) | undefined;
+  /** Receives what is doubtful about an item of `add` or `addAll`. By default that goes to `process.emitWarning`. */
+  readonly onWarning?: ((warning: EnrolmentWarning & { readonly id: number }) => void) | undefined;
 }
 
 type Answer = Pick<Identification, 'label' | 'similarity' | 'neighbours'>;
 
 const DEFAULT_NEIGHBOURS = 10;
-const IMAGES_PER_BATCH = 32;
-/** An error describes this many items, and its remedy lists this many ids. */
-const [MAX_NAMED_ITEMS, MAX_REMOVED_IDS] = [20, 1000];
 
 /** Tells an index from an embeddings file or a folder of images, without opening it. */
 export function isIndex(location: string): boolean {
@@ -60,7 +64,8 @@ export function isIndex(location: string): boolean {
 
 /** Opens or creates an index in a folder or at a `postgres://` URL. @throws IndexError */
 export async function openIndex(location: string, options: OpenIndexOptions = {}): Promise<ImageIndex> {
-  const { model, create = true } = checkedKeys(options, 'model', 'create', 'reembed', 'onProgress');
+  checkedKeys(options, 'model', 'create', 'reembed', 'onProgress', 'onWarning');
+  const { model, create = true, onWarning = emitWarning } = options;
   if (
     model !== undefined &&
     !(isRecord(model) && typeof model.sha256 === 'string' && Number.isInteger(model.dimension))
@@ -74,10 +79,16 @@ export async function openIndex(location: string, options: OpenIndexOptions = {}
   const store = await openStore(location, create ? (model ?? null) : null);
   try {
     const stored = (await store.state()).model;
-    if (model === undefined) return indexOn(store, { ...stored, embed: refuseImages });
+    if (model === undefined) return indexOn(store, { ...stored, embed: refuseImages }, onWarning);
     if (options.reembed === true && model.sha256 !== stored.sha256) await reembed(store, model, options.onProgress);
     else assertSameModel(store.location, stored, model);
-    return indexOn(store, model);
+    const isLost = stored.source !== undefined && isAbsolute(stored.source) && !existsSync(stored.source);
+    if (model.sha256 === stored.sha256 && model.source !== undefined && model.source !== stored.source) {
+      if (options.reembed === true) await store.writeSource(model);
+      // An index on a read-only disk still opens.
+      else if (isLost) await store.writeSource(model).catch(() => undefined);
+    }
+    return indexOn(store, model, onWarning);
   } catch (error) {
     await store.close();
     throw error;
@@ -88,7 +99,11 @@ function refuseImages(): never {
   throw new IndexInputError('An index needs a model to embed images. Open it with: openIndex(location, { model })');
 }
 
-function indexOn(store: Store, model: IndexModel): ImageIndex {
+function emitWarning({ id, message }: EnrolmentWarning & { readonly id: number }): void {
+  process.emitWarning(`Item ${id}: ${message}`, 'CircletWarning');
+}
+
+function indexOn(store: Store, model: IndexModel, onWarning: NonNullable<OpenIndexOptions['onWarning']>): ImageIndex {
   const thresholds = calibrator(store, model);
   const { run, close } = pendingCalls(
     async () => {
@@ -102,15 +117,17 @@ function indexOn(store: Store, model: IndexModel): ImageIndex {
     (...args: Args): Promise<Result> =>
       run(() => method(...args));
 
+  const enrol = enroller(store, model, identify);
   async function addAll(items: readonly NewItem[]): Promise<number[]> {
-    if (!Array.isArray(items as unknown)) {
-      throw new IndexInputError("Expected an array of items, as in: addAll([{ image: 'a.jpg', label: 'blue-mug' }])");
-    }
-    const rows: NewRow[] = [];
-    for (let first = 0; first < items.length; first += IMAGES_PER_BATCH) {
-      rows.push(...(await Promise.all(items.slice(first, first + IMAGES_PER_BATCH).map((item) => rowOf(item, model)))));
-    }
-    return await store.add(model, rows);
+    const enrolled = await enrol(items, { skipsKnown: false });
+    for (const { id, warnings } of enrolled) warnings.forEach((warning) => onWarning({ ...warning, id }));
+    return enrolled.map(({ id }) => id);
+  }
+  async function relabelAll(from: string, to: string, mustBeNew: boolean): Promise<number> {
+    const [label, next] = [checkedLabel(from), checkedLabel(to)];
+    const count = await store.relabel({ label }, next, mustBeNew && label !== next);
+    if (count > 0) return count;
+    throw new IndexInputError(`The index has no label '${label}'. List its labels to see how they are spelt.`);
   }
   async function vectorOf(query: Query): Promise<Float32Array> {
     return isVector(query) ? unitVector(query, model) : await embed(model, pathOf(query) ?? (await imageBytes(query)));
@@ -137,8 +154,8 @@ function indexOn(store: Store, model: IndexModel): ImageIndex {
 
   async function identify(query: Query, options: IdentifyOptions = {}): Promise<Identification> {
     const { k } = checkedKeys(options, 'k', 'threshold', 'falseIdentificationRate');
-    if (model.faces === true && model.embedFaces !== undefined && !isVector(query)) {
-      return await identifyFaces(await model.embedFaces(pathOf(query) ?? (await imageBytes(query))), options);
+    if (isFaceModel(model) && !isVector(query)) {
+      return await identifyUsableFaces(await model.embedFaces(pathOf(query) ?? (await imageBytes(query))), options);
     }
     const calibration = await thresholds.current(options);
     return { ...(await answerFor(query, calibration, k)), ...calibration };
@@ -156,17 +173,77 @@ function indexOn(store: Store, model: IndexModel): ImageIndex {
     return { label, similarity, neighbours, ...calibration, faces };
   }
 
+  /** Answers as `identifyFaces`, but tiny faces match each other, so no calibrated threshold holds for them. */
+  async function identifyUsableFaces(
+    found: readonly EmbeddedFace[],
+    options?: IdentifyOptions,
+  ): Promise<Identification> {
+    const answer = await identifyFaces(found, options);
+    const faults = found.map(faceFault);
+    const isNameless = (at: number): boolean => faults[at]?.kind === 'small-face' && answer.basis !== 'given';
+    return {
+      ...answer,
+      label: isNameless(0) ? null : answer.label,
+      faces: (answer.faces ?? []).map((face, at) => (isNameless(at) ? { ...face, label: null } : face)),
+      warnings: [...answer.warnings, ...faults.flatMap((fault) => fault?.message ?? [])],
+    };
+  }
+  async function identifyBoxes(query: Query, given: unknown, options: IdentifyOptions): Promise<Identification> {
+    if (isVector(query) || !Array.isArray(given) || given.length === 0) {
+      throw new IndexInputError('Expected an image with a list of boxes, as in: { boxes: [[40, 10, 140, 130]] }');
+    }
+    const [boxes, bytes] = [given.map(checkedBox), await imageBytes(query)];
+    let answers: Identification[];
+    if (isFaceModel(model)) {
+      const found = await model.embedFaces(bytes);
+      const answerFor = async (box: number[]): Promise<Identification> => {
+        const faces = (await seekFacesIn(model, bytes, found, box)).slice(0, 1);
+        const answer = await identifyUsableFaces(faces, options);
+        const missing = faces.length > 0 ? [] : [`No face was found in the box ${boxText(box)}.`];
+        return { ...answer, warnings: [...answer.warnings, ...missing] };
+      };
+      answers = await Promise.all(boxes.map(answerFor));
+    } else {
+      const crops = await cropsOf(
+        bytes,
+        boxes.map((box) => ({ box })),
+      );
+      answers = await Promise.all(crops.map((crop) => identify(crop, options)));
+    }
+    return {
+      ...(answers[0] as Identification),
+      ...(isFaceModel(model) && { faces: answers.flatMap(({ faces = [] }) => faces) }),
+      boxes: answers.map(({ label, similarity, neighbours }, at): IdentifiedBox => ({
+        box: boxes[at] as number[],
+        label,
+        similarity,
+        neighbours,
+      })),
+      warnings: [...new Set(answers.flatMap(({ warnings }) => warnings))],
+    };
+  }
+
   return {
     location: store.location,
     model: { sha256: model.sha256, dimension: model.dimension, source: model.source },
     addAll: tracked(addAll),
     add: tracked(async (item, options) => {
-      checkedKeys(options, 'label', 'metadata', 'keepImage');
+      checkedKeys(options, 'label', 'metadata', 'keepImage', 'box');
       const [id] = await addAll([{ ...options, ...(isVector(item) ? { vector: item } : { image: item }) }]);
       return id as number;
     }),
+    enrol: tracked((items) => enrol(items, { skipsKnown: true })),
+    rename: tracked((from, to) => relabelAll(from, to, true)),
+    merge: tracked((from, into) => relabelAll(from, into, false)),
+    move: tracked((ids, label) => store.relabel(checkedIds(ids), checkedLabel(label), false)),
+    update: tracked((changes) => store.update(changes.map(checkedChange))),
+    labels: tracked(async () => (await store.labels()).sort((a, b) => (a.label < b.label ? -1 : 1))),
+    backup: tracked((folder) => {
+      if (typeof folder === 'string' && folder !== '' && !folder.includes('://')) return store.backup(folder);
+      throw new IndexInputError('Expected the place of a backup to be a local folder.');
+    }),
     remove: tracked((which) => {
-      if (!isRecord(which)) return store.remove([which].flat().map((id) => checkedInteger('an id', id, 1)));
+      if (!isRecord(which)) return store.remove(checkedIds(which));
       // An item of `list` or `search` has a label too, and must not take the label's other items with it.
       if ('id' in which)
         throw new IndexInputError('Expected an id or a label, got an item. Erase it with: remove(item.id)');
@@ -190,8 +267,11 @@ function indexOn(store: Store, model: IndexModel): ImageIndex {
       checkedThreshold(threshold);
       return (await nearest(await vectorOf(query), k)).filter(({ similarity }) => similarity >= threshold);
     }),
-    identify: tracked(identify),
-    identifyFaces: tracked(identifyFaces),
+    identify: tracked((query, given: IdentifyImageOptions = {}) => {
+      const { boxes, ...options } = checkedKeys(given, 'k', 'threshold', 'falseIdentificationRate', 'boxes');
+      return boxes === undefined ? identify(query, options) : identifyBoxes(query, boxes, options);
+    }),
+    identifyFaces: tracked(identifyUsableFaces),
     calibrate: tracked((options = {}) =>
       thresholds.recalibrate(checkedKeys(options, 'falseIdentificationRate').falseIdentificationRate),
     ),
@@ -199,74 +279,4 @@ function indexOn(store: Store, model: IndexModel): ImageIndex {
     close,
     [Symbol.asyncDispose]: close,
   };
-}
-
-/** The model gathers concurrent calls into batches. */
-async function embed(model: IndexModel, image: Uint8Array | string): Promise<Float32Array> {
-  return unitVector((await model.embed([image]))[0] as Float32Array, model);
-}
-
-async function rowOf(item: NewItem, model: IndexModel): Promise<NewRow> {
-  checkedKeys(item, 'image', 'vector', 'label', 'metadata', 'keepImage');
-  const { image, vector, label, metadata, keepImage } = item;
-  const fields = { label: checkedLabel(label), metadata: checkedMetadata(metadata) };
-  if (image === undefined) {
-    return {
-      ...fields,
-      vector: unitVector(vector as Float32Array, model),
-      path: null,
-      digest: null,
-      image: null,
-      fingerprint: null,
-    };
-  }
-  const [path, bytes] = [pathOf(image), await imageBytes(image)];
-  return {
-    ...fields,
-    vector: vector === undefined ? await embed(model, path ?? bytes) : unitVector(vector, model),
-    path: path && resolve(path),
-    digest: imageDigest(bytes),
-    image: (keepImage ?? path === null) ? bytes : null,
-    fingerprint: await fingerprintOfFile(bytes),
-  };
-}
-
-/** Returns the kept copy of an item's image, or else the file at its path if that still has the same content. */
-async function imageOf(store: Store, { id, path, digest }: IndexItem): Promise<Buffer | null> {
-  const bytes = (await store.image(id)) ?? (path === null ? null : await imageBytes(path).catch(() => null));
-  return bytes !== null && imageDigest(bytes) === digest ? bytes : null;
-}
-
-/** Embeds all items with a new model and then switches in one transaction. Others can use the index until then. */
-async function reembed(store: Store, model: IndexModel, onProgress: OpenIndexOptions['onProgress']): Promise<void> {
-  const vectors = new Map<number, Float32Array>();
-  do {
-    const items = (await store.list({})).filter(({ id }) => !vectors.has(id));
-    const numItems = vectors.size + items.length;
-    const lost = new Set<number>();
-    for (let first = 0; first < items.length; first += IMAGES_PER_BATCH) {
-      const embedding = items.slice(first, first + IMAGES_PER_BATCH).map(async (item) => {
-        const bytes = await imageOf(store, item);
-        if (bytes === null) lost.add(item.id);
-        // After a loss the rest is only read, so that the error soon names all that is lost.
-        else if (lost.size === 0) vectors.set(item.id, await embed(model, bytes));
-      });
-      await Promise.all(embedding);
-      onProgress?.(vectors.size, numItems);
-    }
-    // An item that was removed in the meantime is no loss.
-    const missing = lost.size === 0 ? [] : (await store.list({})).filter(({ id }) => lost.has(id));
-    if (missing.length > 0) throw lostImagesError(store.location, missing);
-  } while (!(await store.replaceVectors(model, vectors)));
-}
-
-function lostImagesError(location: string, items: readonly IndexItem[]): IndexError {
-  const lines = items
-    .slice(0, MAX_NAMED_ITEMS)
-    .map(({ id, label, path }) => `  ${id} ${label}: ${path === null ? 'no image was kept' : readable(path, 500)}`);
-  const ids = items.slice(0, MAX_REMOVED_IDS).map(({ id }) => id);
-  if (items.length > lines.length) lines.push(`  and ${formatCount(items.length - lines.length)} more`);
-  return new IndexImagesError(
-    `${location} is unchanged, because the images of these items have gone or changed:\n${lines.join('\n')}\nRestore the files, or erase the items with: circlet index remove --index=${location} ${ids.join(' ')}`,
-  );
 }

@@ -1,18 +1,22 @@
 // The store for several servers: PostgreSQL, whose pgvector extension searches approximately with an HNSW graph.
+//
+// A burst of near-copies, such as the frames of a video, traps the graph's searches. So only the first of them is in the
+// graph. The others name it as their `original`, and a search that reaches it compares them too.
+import { setTimeout as sleep } from 'node:timers/promises';
 import { messageOf } from '@circlet/common';
-import type { PoolClient } from 'pg';
+import type { PoolClient, QueryConfig } from 'pg';
 import type { Match } from './contract.ts';
 import { IndexBusyError, IndexError, IndexInputError, IndexStorageError, IndexUnavailableError } from './errors.ts';
 import {
   assertSameModel,
   FORMAT_VERSION,
-  ITEM_COLUMNS,
-  LOCK_TIMEOUT_MS,
-  modelJson,
+  labelInUseError,
   noIndexError,
   parseItem,
   parseState,
+  regionJson,
   sampleSql,
+  type Selection,
   type Store,
   type StoredModel,
   type StoreState,
@@ -28,6 +32,17 @@ const MAX_SCANNED_ITEMS = 2000;
 /** pgvector indexes float32 vectors up to the first dimension, and float16 ones up to the second. */
 const [MAX_FLOAT32_DIMENSION, MAX_FLOAT16_DIMENSION] = [2000, 4000];
 const ROWS_PER_UPDATE = 500;
+/** A new item is a near-copy if it is this similar to a recent item of its label, or the second to one of any label. */
+const [NEAR_COPY, NEAR_COPY_OF_OTHER] = [0.9, 0.97];
+const [RECENT_OF_LABEL, RECENT_OF_ALL] = [200, 50];
+/** A search compares the near-copies of at least this many of the graph's items. */
+const MIN_ORIGINALS = 40;
+const DEFAULT_TIMEOUT_SECONDS = 30;
+/** A migration or a change of model builds the graph, so each of its statements may take up to a day. */
+const REBUILD_TIMEOUT_MS = 24 * 3600 * 1000;
+/** The server ends the transaction of a client that is silent for this long, which frees its locks. */
+const MAX_IDLE_MS = 60_000;
+const ITEM_COLUMNS = 'id, label, metadata, path, digest, region, former_label';
 
 export function isPostgresUrl(location: string): boolean {
   return /^postgres(?:ql)?:\/\//i.test(location);
@@ -40,22 +55,38 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
   if (!/^[a-z0-9_]{1,32}$/.test(name)) {
     throw new IndexInputError(`Expected up to 32 of a-z, 0-9 and _ after index= in ${location}.`);
   }
+  const timeoutMs = Math.ceil(1000 * Number(/[?&]timeout=([^&]*)/.exec(location)?.[1] ?? DEFAULT_TIMEOUT_SECONDS));
+  if (!(timeoutMs > 0 && timeoutMs <= REBUILD_TIMEOUT_MS)) {
+    throw new IndexInputError(`Expected a number of seconds, of at most a day, after timeout= in ${location}.`);
+  }
   const [items, stateTable] = [`circlet_${name}_items`, `circlet_${name}_state`];
   const { default: pg } = await import('pg').catch((cause: unknown) => {
     const message = 'postgres:// URLs need an optional dependency. Install it with: npm install pg';
     throw new IndexUnavailableError(message, { cause });
   });
-  const pool = new pg.Pool({ connectionString: url, connectionTimeoutMillis: LOCK_TIMEOUT_MS, allowExitOnIdle: true });
+  const pool = new pg.Pool({
+    connectionString: url,
+    connectionTimeoutMillis: timeoutMs,
+    keepAlive: true,
+    keepAliveInitialDelayMillis: 10_000,
+    allowExitOnIdle: true,
+  });
   // A lost connection fails the query that uses it. Without listeners it would also end the process.
   pool.on('error', () => undefined).on('connect', (client) => client.on('error', () => undefined));
 
-  async function transaction<Result>(work: (sql: Sql) => Promise<Result>): Promise<Result> {
+  /** The server ends a slow statement or a wait for a lock first. The client's deadline is for a server that is silent. */
+  async function transaction<Result>(work: (sql: Sql) => Promise<Result>, deadlineMs = timeoutMs): Promise<Result> {
     let client: PoolClient | undefined;
     try {
       const connection = (client = await pool.connect());
-      await client.query(`BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = ${LOCK_TIMEOUT_MS}`);
-      const result = await work(async (text, ...values) => (await connection.query<Row>(text, values)).rows);
-      await client.query('COMMIT');
+      const send = (text: string, values: unknown[], waitMs: number): Promise<{ rows: Row[] }> =>
+        connection.query<Row>({ text, values, query_timeout: waitMs } as QueryConfig);
+      const begin = `BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = ${Math.ceil(0.8 * deadlineMs)};
+        SET LOCAL statement_timeout = ${Math.ceil(0.9 * deadlineMs)};
+        SET LOCAL idle_in_transaction_session_timeout = ${MAX_IDLE_MS}`;
+      await send(begin, [], timeoutMs);
+      const result = await work(async (text, ...values) => (await send(text, values, deadlineMs)).rows);
+      await send('COMMIT', [], deadlineMs);
       client.release();
       return result;
     } catch (error) {
@@ -80,10 +111,30 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
   async function createGraph(sql: Sql, { dimension }: StoredModel): Promise<void> {
     if (dimension > MAX_FLOAT16_DIMENSION) return;
     const type = graphType(dimension);
-    await sql(`CREATE INDEX ${items}_graph ON ${items} USING hnsw ((vector::${type}(${dimension})) ${type}_ip_ops)`);
+    await sql(
+      `CREATE INDEX ${items}_graph ON ${items} USING hnsw ((vector::${type}(${dimension})) ${type}_ip_ops) WHERE original IS NULL`,
+    );
   }
+  /** Brings the tables from version 1 to version 2, unless another server has done so. */
+  async function migrate(sql: Sql): Promise<void> {
+    await sql(`LOCK TABLE ${items} IN ACCESS EXCLUSIVE MODE`);
+    if ((await sql(`UPDATE ${stateTable} SET version = $1 WHERE version = 1 RETURNING 1`, FORMAT_VERSION)).length === 0)
+      return;
+    await sql(`ALTER TABLE ${items} ADD region text, ADD former_label text, ADD original bigint`);
+    await sql(`CREATE INDEX ON ${items} (original) WHERE original IS NOT NULL`);
+    await sql(`CREATE INDEX ON ${items} (label, id) WHERE original IS NULL`);
+    await sql(`DROP INDEX IF EXISTS ${items}_graph`);
+    await createGraph(sql, (await state(sql)).model);
+  }
+  const conditionOf = (which: Selection): [string, unknown] =>
+    'label' in which ? ['label = $1', which.label] : ['id = ANY($1)', which];
+  /** Additions share this lock. A removal takes it alone, so that no new item names a removed original. */
+  const lockItems = (sql: Sql, mode: '' | '_shared'): Promise<Row[]> =>
+    sql(`SELECT pg_advisory_xact_lock${mode}(hashtext($1))`, items);
+  /** A silent server would not confirm the end of a connection. */
+  const close = (): Promise<void> => Promise.race([pool.end(), sleep(timeoutMs, undefined, { ref: false })]);
 
-  const hasIterativeScan = await transaction(async (sql) => {
+  const opening = transaction(async (sql) => {
     // Servers that start together create the extension and the tables one after another.
     await sql(`SELECT pg_advisory_xact_lock(hashtext('circlet'))`);
     if ((await sql('SELECT 1 WHERE to_regclass($1) IS NOT NULL', stateTable)).length === 0) {
@@ -94,16 +145,23 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
       await sql(`CREATE TABLE ${items} (id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, label text NOT NULL,
         metadata text, path text, digest text, vector vector(${createFor.dimension}), fingerprint bytea, image bytea)`);
       await sql(`CREATE INDEX ON ${items} (label)`);
-      await createGraph(sql, createFor);
-      await sql(`INSERT INTO ${stateTable} VALUES ($1, $2, 0, 0, 0)`, FORMAT_VERSION, modelJson(createFor));
+      await sql(`INSERT INTO ${stateTable} VALUES (1, $1, 0, 0, 0)`, modelJson(createFor));
+      await migrate(sql);
     }
     await state(sql);
     const isRecent = `string_to_array(extversion, '.')::int[] >= '{0,8}'`;
-    return (await sql(`SELECT 1 FROM pg_extension WHERE extname = 'vector' AND ${isRecent}`)).length > 0;
-  }).catch(async (error: unknown) => {
-    await pool.end();
-    throw error;
+    return {
+      isOld: (await sql(`SELECT 1 FROM ${stateTable} WHERE version = 1`)).length > 0,
+      hasIterativeScan: (await sql(`SELECT 1 FROM pg_extension WHERE extname = 'vector' AND ${isRecent}`)).length > 0,
+    };
   });
+  try {
+    if ((await opening).isOld) await transaction(migrate, REBUILD_TIMEOUT_MS);
+  } catch (error) {
+    await close();
+    throw error;
+  }
+  const { hasIterativeScan } = await opening;
 
   return {
     location,
@@ -111,11 +169,28 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
     add: (model, rows) =>
       transaction(async (sql) => {
         await lockModel(sql, model);
+        await lockItems(sql, '_shared');
+        const recent = (condition: string, limit: number, similarity: number): string =>
+          `SELECT id FROM (SELECT id, vector FROM ${items} WHERE original IS NULL AND ${condition} ORDER BY id DESC LIMIT ${limit})
+            AS recent WHERE (vector <#> $5::vector) <= ${-similarity}`;
+        const original = `${recent('label = $1', RECENT_OF_LABEL, NEAR_COPY)} UNION ALL ${recent('true', RECENT_OF_ALL, NEAR_COPY_OF_OTHER)} LIMIT 1`;
+        // Without statistics, as in a table that this transaction fills, the planner would sort the table for each row.
+        await sql('SET LOCAL enable_seqscan = off; SET LOCAL jit = off');
         const ids: number[] = [];
-        for (const { label, metadata, path, digest, vector, fingerprint, image } of rows) {
+        for (const added of rows) {
+          const { label, metadata, path, digest, vector, fingerprint, image } = added;
           const [row] = await sql(
-            `INSERT INTO ${items} VALUES (DEFAULT, $1, $2, $3, $4, $5, $6, $7) RETURNING id`,
-            ...[label, JSON.stringify(metadata), path, digest, vectorText(vector), fingerprint, image],
+            `INSERT INTO ${items} VALUES (DEFAULT, $1, $2, $3, $4, $5::vector, $6, $7, $8, NULL, (${original})) RETURNING id`,
+            ...[
+              label,
+              JSON.stringify(metadata),
+              path,
+              digest,
+              vectorText(vector),
+              fingerprint,
+              image,
+              regionJson(added),
+            ],
           );
           ids.push(Number(row?.['id']));
         }
@@ -124,11 +199,49 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
       }),
     remove: (which) =>
       transaction(async (sql) => {
-        const [condition, value] = 'label' in which ? ['label = $1', which.label] : ['id = ANY($1)', which];
-        const { length } = await sql(`DELETE FROM ${items} WHERE ${condition} RETURNING id`, value);
-        await sql(`UPDATE ${stateTable} SET count = count - $1, changes = changes + $1`, length);
+        const [condition, value] = conditionOf(which);
+        await lockItems(sql, '');
+        const ids = (await sql(`DELETE FROM ${items} WHERE ${condition} RETURNING id`, value)).map(({ id }) => id);
+        // The first near-copy of a removed item takes its place in the graph.
+        await sql(
+          `UPDATE ${items} SET original = nullif(heir, id)
+            FROM (SELECT original AS removed, min(id) AS heir FROM ${items} WHERE original = ANY($1) GROUP BY original) AS heirs
+            WHERE original = removed`,
+          ids,
+        );
+        await sql(`UPDATE ${stateTable} SET count = count - $1, changes = changes + $1`, ids.length);
+        return ids.length;
+      }),
+    relabel: (which, label, mustBeNew) =>
+      transaction(async (sql) => {
+        const [condition, value] = conditionOf(which);
+        await lockItems(sql, '');
+        const isInUse = mustBeNew && (await sql(`SELECT 1 FROM ${items} WHERE label = $1 LIMIT 1`, label)).length > 0;
+        const { length } = await sql(
+          `UPDATE ${items} SET former_label = nullif(coalesce(former_label, label), $2), label = $2 WHERE ${condition} RETURNING id`,
+          ...[value, label],
+        );
+        if (isInUse && length > 0) throw labelInUseError(label);
+        await sql(`UPDATE ${stateTable} SET changes = changes + $1`, length);
         return length;
       }),
+    update: (changes) =>
+      transaction(async (sql) => {
+        await lockItems(sql, '');
+        for (const { id, label = null, path = null } of changes) {
+          await sql(
+            `UPDATE ${items} SET label = coalesce($2, label), path = coalesce($3, path),
+              former_label = CASE WHEN $2 IS NULL THEN former_label END WHERE id = $1`,
+            ...[id, label, path],
+          );
+        }
+        const numRelabelled = changes.filter(({ label }) => label !== undefined).length;
+        await sql(`UPDATE ${stateTable} SET changes = changes + $1`, numRelabelled);
+      }),
+    async labels() {
+      const rows = await single(`SELECT label, count(*) FROM ${items} GROUP BY label`);
+      return rows.map(({ label, count }) => ({ label: label as string, count: Number(count) }));
+    },
     async list({ label = null, after = 0, limit = null }) {
       const text = `SELECT ${ITEM_COLUMNS} FROM ${items} WHERE id > $1 AND label = coalesce($2, label) ORDER BY id LIMIT $3`;
       return (await single(text, after, label, limit)).map(parseItem);
@@ -143,16 +256,20 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
         await sql(`SET LOCAL hnsw.ef_search = ${Math.min(1000, Math.max(EF_SEARCH, 2 * k))}`);
         if (hasIterativeScan) await sql('SET LOCAL hnsw.iterative_scan = relaxed_order');
         const type = `${graphType(model.dimension)}(${model.dimension})`;
+        const isReached = `id = ANY(ARRAY(
+          WITH reached AS MATERIALIZED (SELECT id FROM ${items} WHERE original IS NULL AND label <> $2
+            ORDER BY vector::${type} <#> $1::vector::${type} LIMIT ${Math.max(k, MIN_ORIGINALS)})
+          SELECT id FROM reached UNION ALL SELECT id FROM ${items} WHERE original = ANY(ARRAY(SELECT id FROM reached))))`;
         const found: Match[][] = [];
         for (const { vector, exceptLabel = '' } of queries) {
-          const select = (order: string): Promise<Row[]> =>
+          const select = (condition: string): Promise<Row[]> =>
             sql(
-              `SELECT ${ITEM_COLUMNS}, -(vector <#> $1::vector) AS similarity FROM ${items} WHERE label <> $2 ORDER BY ${order} LIMIT $3`,
+              `SELECT ${ITEM_COLUMNS}, -(vector <#> $1::vector) AS similarity FROM ${items} WHERE label <> $2 AND ${condition} ORDER BY similarity DESC LIMIT $3`,
               ...[vectorText(vector), exceptLabel, k],
             );
-          let rows = usesGraph ? await select(`vector::${type} <#> $1::vector::${type}`) : [];
-          // The graph may lead to too few items, as after many removals. An order that it cannot serve scans them all.
-          if (rows.length < Math.min(k, count)) rows = await select('similarity DESC');
+          let rows = usesGraph ? await select(isReached) : [];
+          // The graph may lead to too few items, as after many removals.
+          if (rows.length < Math.min(k, count)) rows = await select('true');
           const matches = rows.map((row) => ({ ...parseItem(row), similarity: row['similarity'] as number }));
           found.push(matches.sort((a, b) => b.similarity - a.similarity || a.id - b.id));
         }
@@ -205,7 +322,7 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
         await createGraph(sql, model);
         await sql(`UPDATE ${stateTable} SET model = $1, changes = changes + count, scores = NULL`, modelJson(model));
         return true;
-      }),
+      }, REBUILD_TIMEOUT_MS),
     readScores: async () => (await single(`SELECT scores FROM ${stateTable}`))[0]?.['scores'] as string | null,
     writeScores: (model, json, target) =>
       transaction(async (sql) => {
@@ -216,8 +333,23 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
           target,
         );
       }),
-    close: () => pool.end(),
+    writeSource: (model) =>
+      transaction(async (sql) => {
+        await lockModel(sql, model);
+        await sql(`UPDATE ${stateTable} SET model = $1`, modelJson(model));
+      }),
+    backup: () =>
+      Promise.reject(
+        new IndexInputError(
+          `PostgreSQL makes its own backups, which are consistent under writes. Run: pg_dump --format=custom --table=${items} --table=${stateTable} --file=index.dump DATABASE`,
+        ),
+      ),
+    close,
   };
+}
+
+function modelJson({ sha256, dimension, source }: StoredModel): string {
+  return JSON.stringify({ sha256, dimension, source });
 }
 
 function graphType(dimension: number): string {
@@ -232,14 +364,37 @@ function vectorText(vector: Float32Array): string {
   return `[${vector.join()}]`;
 }
 
+/** Each pattern is matched against an error's code and message. */
+const REMEDIES: readonly (readonly [RegExp, string])[] = [
+  [
+    /extension "vector"/,
+    'Install pgvector on the server, and have a superuser run CREATE EXTENSION vector in this database.',
+  ],
+  [/^42704 .*"(?:vector|halfvec)|^42883 .*vector/, "Add pgvector's schema to the role's search_path, with ALTER ROLE."],
+  [/^42501 must be owner/, 'This changes the tables, so run it as the role that owns them.'],
+  [
+    /^42501 /,
+    "Grant the role SELECT, INSERT, UPDATE and DELETE on the index's two tables, or CREATE on the schema for a new index.",
+  ],
+  [/^42(?:703|P01) /, 'The tables have been dropped or restored from an earlier version. Open the index again.'],
+  [
+    /^57014 |timeout/i,
+    'The server did not answer in time. Check it, or allow more time with timeout=SECONDS in the URL.',
+  ],
+  [
+    /^(?:57P0\d|08\w+|ECONNRESET|EPIPE) |terminated/,
+    'The server has ended the connection, as it does at a restart. Try again.',
+  ],
+  [/^(?:ECONNREFUSED|ENOENT) /, 'Check that the server is running, and that the URL has its host and port.'],
+];
+const OTHER_REMEDY = 'Check the server, the login and the URL, in which special characters must be percent-encoded.';
+
 /** Sorts an error by its SQLSTATE. It has no `cause`, since that of a malformed URL may quote the password. */
 function postgresError(location: string, error: unknown): IndexError {
   const { code = '' } = error as { code?: string };
   const start = `Cannot use ${location}: ${messageOf(error) || code}.`;
   if (code === '55P03' || code === '40P01') return new IndexBusyError(`${start} Try again.`);
   if (code === '53100') return new IndexStorageError(`${start} Nothing was changed. Free some space on the server.`);
-  const remedy = /extension "vector"/.test(start)
-    ? 'Install pgvector on the server, and have a superuser run CREATE EXTENSION vector in this database.'
-    : 'Check the server, the login and the URL, in which special characters must be percent-encoded.';
+  const [, remedy = OTHER_REMEDY] = REMEDIES.find(([pattern]) => pattern.test(`${code} ${messageOf(error)}`)) ?? [];
   return new IndexUnavailableError(`${start} ${remedy}`);
 }

@@ -1,5 +1,9 @@
 // The connection to an index's SQLite file: its settings, transactions and errors.
-import { mkdirSync } from 'node:fs';
+//
+// The file is attached to a database in memory, because libsql keeps a closed connection's descriptor until its
+// statements are garbage collected, whereas DETACH closes it at once. Attaching it again also drops SQLite's cache,
+// which is wrong after a backup has been copied over the file.
+import { mkdirSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { messageOf } from '@circlet/common';
@@ -15,8 +19,12 @@ export interface SqliteFile {
   read<Result>(work: () => Result): Promise<Result>;
   /** Runs `work` as one transaction, which is on the disk when the promise resolves. */
   write<Result>(work: () => Result): Promise<Result>;
-  /** Rewrites the file without its unused space, or throws at once. */
-  vacuum(): void;
+  /** Rewrites the file without its unused space, in another thread. Other calls wait. It fails if the file is locked. */
+  vacuum(): Promise<void>;
+  /** Writes a consistent copy to a new file, in another thread. */
+  copyTo(target: string): Promise<void>;
+  /** Returns a text that changes whenever the file does. */
+  stamp(): string;
   close(): void;
 }
 
@@ -24,7 +32,7 @@ export interface SqliteFile {
  * A rollback journal is deleted at each commit, whereas a write-ahead log would keep removed items. With the default
  * pages of 4 KiB, a vector of 512 dimensions would take a page of its own.
  */
-const SETTINGS = `PRAGMA page_size = 32768; PRAGMA journal_mode = DELETE; PRAGMA synchronous = EXTRA;
+const SETTINGS = `PRAGMA store.page_size = 32768; PRAGMA store.journal_mode = DELETE; PRAGMA store.synchronous = EXTRA;
   PRAGMA fullfsync = ON; PRAGMA secure_delete = ON; PRAGMA temp_store = FILE`;
 
 /** SQLite's wait for a lock blocks the event loop, so it is short and is repeated. */
@@ -42,18 +50,39 @@ export async function openSqliteFile(path: string): Promise<SqliteFile> {
   try {
     // The files may hold people's faces, so only their owner can enter a new folder.
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
-    database = new Connection(path);
+    database = new Connection(':memory:');
     database.exec(`PRAGMA busy_timeout = ${BLOCKING_WAIT_MS}`);
   } catch (cause) {
     throw storageError(path, cause);
   }
   const statements = new Map<string, Database.Statement>();
+  const attachSql = `ATTACH ${quoted(path)} AS store`;
+
+  let isAttached = false;
+  /** The file's state after the last transaction of this connection. */
+  let seen: FileStamp | null = null;
+  function attachIfChanged(): void {
+    const now = stampOf(path);
+    if (now === null && seen !== null) {
+      throw new IndexFormatError(`${path} has been moved or deleted. Put it back, or open it at its new place.`);
+    }
+    if (now !== null && now.text === seen?.text) return;
+    if (isAttached) database.exec('DETACH store');
+    isAttached = false;
+    database.exec(attachSql);
+    isAttached = true;
+    database.exec(SETTINGS);
+    seen = now ?? stampOf(path);
+  }
 
   let lastInLine: Promise<unknown> = Promise.resolve();
   /** Calls wait in line, so that they keep their order, and only the first blocks the event loop with its attempts. */
   function whenUnlocked<Result>(attempt: () => Result): Promise<Result> {
     const deadlineMs = performance.now() + LOCK_TIMEOUT_MS;
-    const result = lastInLine.then(() => repeatWhileLocked(attempt, deadlineMs));
+    return inLine(() => repeatWhileLocked(attempt, deadlineMs));
+  }
+  function inLine<Result>(call: () => Promise<Result>): Promise<Result> {
+    const result = lastInLine.then(call);
     // Other work gets a turn between two calls. So do libsql's finalisers, which free the memory of each query.
     lastInLine = Promise.allSettled([result]).then(() => nextTurn());
     return result;
@@ -61,6 +90,7 @@ export async function openSqliteFile(path: string): Promise<SqliteFile> {
   async function repeatWhileLocked<Result>(attempt: () => Result, deadlineMs: number): Promise<Result> {
     for (;;) {
       try {
+        attachIfChanged();
         return attempt();
       } catch (cause) {
         if (cause instanceof IndexError) throw cause;
@@ -83,7 +113,17 @@ export async function openSqliteFile(path: string): Promise<SqliteFile> {
     }
   }
 
-  await whenUnlocked(() => database.exec(SETTINGS));
+  /** Runs a statement on a connection of its own, which libsql serves from another thread. */
+  async function execInThread(sql: string, waitMs: number): Promise<void> {
+    const { default: ThreadConnection } = await import('libsql/promise');
+    const connection = new ThreadConnection(':memory:', {});
+    try {
+      await connection.exec(`PRAGMA busy_timeout = ${waitMs}; ${attachSql}; ${SETTINGS}; ${sql}`);
+    } finally {
+      connection.close();
+    }
+  }
+
   return {
     query(sql, ...parameters) {
       const statement = statements.get(sql) ?? database.prepare(sql);
@@ -93,14 +133,49 @@ export async function openSqliteFile(path: string): Promise<SqliteFile> {
       return [];
     },
     // Both take their lock first, so that no later statement has to wait.
-    read: (work) => whenUnlocked(() => transaction('BEGIN; PRAGMA schema_version', work)),
-    write: (work) => whenUnlocked(() => transaction('BEGIN EXCLUSIVE', work)),
-    vacuum: () => void database.exec('VACUUM'),
+    read: (work) =>
+      whenUnlocked(() =>
+        transaction('BEGIN; PRAGMA store.schema_version', () => {
+          const result = work();
+          // A copy over the file ignores the lock, and the result may then mix the old file with the new one.
+          if (stampOf(path)?.text === seen?.text) return result;
+          throw Object.assign(new Error('the file has changed'), { rawCode: SQLITE_BUSY });
+        }),
+      ),
+    write: (work) =>
+      whenUnlocked(() => {
+        const result = transaction('BEGIN EXCLUSIVE', work);
+        const now = stampOf(path);
+        if (now?.inode === seen?.inode) seen = now;
+        return result;
+      }),
+    vacuum: () => inLine(() => execInThread('VACUUM store', BLOCKING_WAIT_MS)),
+    copyTo: (target) =>
+      execInThread(`VACUUM store INTO ${quoted(target)}`, LOCK_TIMEOUT_MS).catch((cause: unknown) => {
+        throw storageError(target, cause);
+      }),
+    stamp: () => seen?.text ?? '',
     close() {
+      if (isAttached) database.exec('DETACH store');
+      isAttached = false;
       statements.clear();
       database.close();
     },
   };
+}
+
+interface FileStamp {
+  readonly inode: bigint;
+  readonly text: string;
+}
+
+function stampOf(path: string): FileStamp | null {
+  const stats = statSync(path, { bigint: true, throwIfNoEntry: false });
+  return stats === undefined ? null : { inode: stats.ino, text: `${stats.ino} ${stats.size} ${stats.ctimeNs}` };
+}
+
+function quoted(text: string): string {
+  return `'${text.replaceAll("'", "''")}'`;
 }
 
 function primaryCode(error: unknown): number {

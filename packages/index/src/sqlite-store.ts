@@ -3,21 +3,26 @@
 // A removed item must leave no trace. `secure_delete` zeroes a row where it lies, but not the stale copies that remain
 // when a B-tree moves rows between pages. So no row ever moves: rows are appended in the order of their ids, a removal
 // shrinks them to NULLs in place, and no column has an SQL index. VACUUM reclaims the space from time to time.
-import { existsSync, readdirSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+// A change of label or path may move rows, so the next removal runs VACUUM.
+import { randomUUID } from 'node:crypto';
+import { existsSync, mkdirSync, readdirSync } from 'node:fs';
+import { open, rename, rm } from 'node:fs/promises';
+import { isAbsolute, join, relative, resolve } from 'node:path';
+import { messageOf } from '@circlet/common';
 import type { IndexItem, Match } from './contract.ts';
-import { IndexFormatError } from './errors.ts';
+import { IndexError, IndexFormatError, IndexInputError, IndexStorageError } from './errors.ts';
 import { type FlatSearch, flatSearch } from './flat-search.ts';
-import { openSqliteFile, type Row } from './sqlite-file.ts';
+import { openSqliteFile, type Row, type SqliteFile } from './sqlite-file.ts';
 import {
   assertSameModel,
   FORMAT_VERSION,
-  ITEM_COLUMNS,
-  modelJson,
+  labelInUseError,
   noIndexError,
   parseItem,
   parseState,
+  regionJson,
   sampleSql,
+  type Selection,
   type Store,
   type StoredModel,
   type StoreQuery,
@@ -27,6 +32,7 @@ import {
 export const SQLITE_FILE = 'index.sqlite';
 
 const VECTORS_TABLE = 'vectors (id INTEGER PRIMARY KEY, vector BLOB)';
+/** The tables of version 1, which `migrate` extends. */
 const TABLES = [
   'state (version INTEGER, model TEXT, count INTEGER, changes INTEGER, calibrations INTEGER, target REAL, last_vacuum INTEGER)',
   'items (id INTEGER PRIMARY KEY, label TEXT, metadata TEXT, path TEXT, digest TEXT)',
@@ -37,6 +43,8 @@ const TABLES = [
   'scores (json TEXT)',
 ];
 
+/** This selects the columns that the file's version has. */
+const ITEM_COLUMNS = 'items.*';
 /** Selects the rows whose ids are in a JSON array. */
 const HAS_ID = 'id IN (SELECT value FROM json_each(?))';
 /** Vectors are loaded this many values at a time, and other work gets a turn in between. */
@@ -50,6 +58,14 @@ interface Resident {
   readonly search: FlatSearch;
   lastId: number;
   lastRemoval: number;
+  /** The last row of the table `history` that the vectors have followed. */
+  revision: Revision;
+}
+
+/** Each write adds a random token to the file's history. A file that lacks a known token has been restored from a backup. */
+interface Revision {
+  readonly sequence: number;
+  readonly token: string;
 }
 
 /** Opens the store in a folder. If there is none, it makes one for the model `createFor`. @throws IndexError */
@@ -63,17 +79,59 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
   const file = await openSqliteFile(path);
   const { query } = file;
   const number = (sql: string): number => Number(Object.values(query(sql)[0] as Row)[0]);
-  const state = (): StoreState => parseState(location, query('SELECT * FROM state')[0] as Row);
-  const isEmpty = (): boolean => number('SELECT count(*) FROM sqlite_schema') === 0;
+  const relativeOf = (to: string | null | undefined): string | null =>
+    typeof to === 'string' && isAbsolute(to) ? relative(location, to) : null;
+  /** A file is sought where it would be if it had moved along with the index, and else where it was. */
+  function located<Path>(absolute: Path, fromIndex: unknown): Path | string {
+    const moved = typeof fromIndex === 'string' ? resolve(location, fromIndex) : null;
+    return moved !== null && moved !== absolute && existsSync(moved) ? moved : absolute;
+  }
+  const itemOf = (row: Row): IndexItem => parseItem({ ...row, path: located(row['path'], row['relative_path']) });
+  const modelJson = ({ sha256, dimension, source }: StoredModel): string =>
+    JSON.stringify({ sha256, dimension, source, relativeSource: relativeOf(source) });
+  function state(): StoreState {
+    const parsed = parseState(location, query('SELECT * FROM state')[0] as Row);
+    const { relativeSource, ...model } = parsed.model as StoredModel & { readonly relativeSource?: unknown };
+    return { ...parsed, model: { ...model, source: located(model.source, relativeSource) } };
+  }
+  const isEmpty = (): boolean => number('SELECT count(*) FROM store.sqlite_schema') === 0;
+  const isCurrent = (): boolean => number('SELECT version FROM state') === FORMAT_VERSION;
+  /** Only a change of the items migrates a file, so that an earlier version's can still be read from a read-only disk. */
+  function migrate(): void {
+    const { model } = state();
+    if (isCurrent()) return;
+    for (const column of ['region', 'former_label', 'relative_path']) query(`ALTER TABLE items ADD ${column} TEXT`);
+    query('ALTER TABLE state ADD edits INTEGER DEFAULT 0');
+    query('CREATE TABLE store.history (sequence INTEGER PRIMARY KEY, token TEXT)');
+    query('INSERT INTO history (token) VALUES (?)', randomUUID());
+    const rows = query('SELECT id, path FROM items WHERE path IS NOT NULL');
+    for (const { id, path } of rows) {
+      query('UPDATE items SET relative_path = ? WHERE id = ?', relativeOf(path as string), id as number);
+    }
+    query('UPDATE state SET version = ?, model = ?, edits = ?', FORMAT_VERSION, modelJson(model), rows.length);
+  }
+  const change = <Result>(work: () => Result): Promise<Result> =>
+    file.write(() => {
+      migrate();
+      query('INSERT INTO history (token) VALUES (?)', randomUUID());
+      return work();
+    });
+  /** Returns a row of the history, by default the last. Version 1 has none, so any change of its file is a new history. */
+  function revisionAt(sequence: number | null = null): Revision | undefined {
+    if (!isCurrent()) return { sequence: 0, token: file.stamp() };
+    const sql = 'SELECT * FROM history WHERE sequence = coalesce(?, (SELECT max(sequence) FROM history))';
+    return query(sql, sequence)[0] as Revision | undefined;
+  }
   const numRemovals = (): number => number('SELECT max(sequence) FROM removals');
   try {
     if (await file.read(isEmpty)) {
       if (createFor === null) throw noIndexError(location);
       await file.write(() => {
         if (!isEmpty()) return;
-        for (const table of TABLES) query(`CREATE TABLE ${table}`);
-        query('INSERT INTO state VALUES (?, ?, 0, 0, 0, NULL, 0)', FORMAT_VERSION, modelJson(createFor));
+        for (const table of TABLES) query(`CREATE TABLE store.${table}`);
+        query('INSERT INTO state VALUES (1, ?, 0, 0, 0, NULL, 0)', modelJson(createFor));
         query('INSERT INTO scores VALUES (NULL)');
+        migrate();
       });
     }
     await file.read(state);
@@ -85,9 +143,11 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
 
   /** Brings the vectors in memory a step closer to the file, and returns them once they are up to date. */
   function catchUp({ sha256, dimension }: StoredModel): FlatSearch | null {
-    if (resident?.sha256 !== sha256) {
-      resident = { sha256, search: flatSearch(dimension), lastId: 0, lastRemoval: numRemovals() };
+    const revision = revisionAt() as Revision;
+    if (resident?.sha256 !== sha256 || revisionAt(resident.revision.sequence)?.token !== resident.revision.token) {
+      resident = { sha256, search: flatSearch(dimension), lastId: 0, lastRemoval: numRemovals(), revision };
     }
+    resident.revision = revision;
     const removed = query('SELECT id FROM removals WHERE sequence > ?', resident.lastRemoval);
     resident.search.remove(new Set(removed.map(({ id }) => id as number)));
     resident.lastRemoval += removed.length;
@@ -106,7 +166,7 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
 
   function itemsById(ids: readonly number[]): Map<number, IndexItem> {
     const rows = query(`SELECT ${ITEM_COLUMNS} FROM items WHERE label IS NOT NULL AND ${HAS_ID}`, JSON.stringify(ids));
-    return new Map(rows.map(parseItem).map((item) => [item.id, item]));
+    return new Map(rows.map(itemOf).map((item) => [item.id, item]));
   }
 
   function idsByLabel(labels: readonly string[]): Map<string, Set<number>> {
@@ -115,6 +175,10 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
     const sql = 'SELECT id, label FROM items WHERE label IN (SELECT value FROM json_each(?))';
     for (const { id, label } of query(sql, JSON.stringify(labels))) ids.get(label as string)?.add(id as number);
     return ids;
+  }
+
+  function idsOf(which: Selection): number[] {
+    return [...(('label' in which ? idsByLabel([which.label]).get(which.label) : itemsById(which).keys()) ?? [])];
   }
 
   function findNearest(search: FlatSearch, queries: readonly StoreQuery[], k: number): Match[][] {
@@ -127,11 +191,17 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
     return found.map((hits) => hits.map(({ id, similarity }) => ({ ...(items.get(id) as IndexItem), similarity })));
   }
 
+  /** No process can change the file while it is compacted, so this answers at once, as a health check needs. */
+  let stateWhileCompacting: Promise<StoreState> | null = null;
   /** A failure, as for lack of space or another process's lock, loses nothing, and the next removal tries again. */
   async function compact(): Promise<void> {
+    const before = file.read(() => ({ ...state(), edits: number('SELECT edits FROM state') }));
+    stateWhileCompacting = before;
     try {
-      file.vacuum();
-      await file.write(() => query('UPDATE state SET last_vacuum = ?', numRemovals()));
+      const [{ edits }] = await Promise.all([before, file.vacuum().finally(() => (stateWhileCompacting = null))]);
+      await file.write(() =>
+        query('UPDATE state SET last_vacuum = ?, edits = max(0, edits - ?)', numRemovals(), edits),
+      );
     } catch {
       return;
     }
@@ -139,40 +209,77 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
 
   return {
     location,
-    state: () => file.read(state),
+    state: () => stateWhileCompacting ?? file.read(state),
     add: (model, rows) =>
-      file.write(() => {
+      change(() => {
         assertSameModel(location, state().model, model);
         const firstId = number('SELECT max(id) FROM items') + 1;
         query('UPDATE state SET count = count + ?1, changes = changes + ?1', rows.length);
-        return rows.map(({ label, metadata, path, digest, vector, fingerprint, image }, offset) => {
+        return rows.map((row, offset) => {
+          const { label, metadata, path, digest, vector, fingerprint, image } = row;
           const id = firstId + offset;
-          query('INSERT INTO items VALUES (?, ?, ?, ?, ?)', id, label, JSON.stringify(metadata), path, digest);
+          query(
+            'INSERT INTO items VALUES (?, ?, ?, ?, ?, ?, NULL, ?)',
+            ...[id, label, JSON.stringify(metadata), path, digest, regionJson(row), relativeOf(path)],
+          );
           query('INSERT INTO vectors VALUES (?, ?)', id, bytesOf(vector));
           if ((fingerprint ?? image) !== null) query('INSERT INTO images VALUES (?, ?, ?)', id, fingerprint, image);
           return id;
         });
       }),
     async remove(which) {
-      const { numRemoved, isWasteful } = await file.write(() => {
-        const found = 'label' in which ? idsByLabel([which.label]).get(which.label) : itemsById(which).keys();
-        const ids = [...(found ?? [])];
+      const { numRemoved, isWasteful } = await change(() => {
+        const ids = idsOf(which);
         const json = JSON.stringify(ids);
-        query(`UPDATE items SET label = NULL, metadata = NULL, path = NULL, digest = NULL WHERE ${HAS_ID}`, json);
+        query(
+          `UPDATE items SET label = NULL, metadata = NULL, path = NULL, digest = NULL, region = NULL,
+            former_label = NULL, relative_path = NULL WHERE ${HAS_ID}`,
+          json,
+        );
         query(`UPDATE vectors SET vector = NULL WHERE ${HAS_ID}`, json);
         query(`UPDATE images SET fingerprint = NULL, image = NULL WHERE ${HAS_ID}`, json);
         query('INSERT INTO removals (id) SELECT value FROM json_each(?)', json);
         query('UPDATE state SET count = count - ?1, changes = changes + ?1', ids.length);
         const waste = numRemovals() - number('SELECT last_vacuum FROM state');
-        return { numRemoved: ids.length, isWasteful: waste > MAX_WASTE * state().count };
+        const mayHaveMoved = ids.length > 0 && number('SELECT edits FROM state') > 0;
+        return { numRemoved: ids.length, isWasteful: mayHaveMoved || waste > MAX_WASTE * state().count };
       });
       if (isWasteful) await compact();
       return numRemoved;
     },
+    relabel: (which, label, mustBeNew) =>
+      change(() => {
+        const ids = idsOf(which);
+        if (mustBeNew && ids.length > 0 && idsOf({ label }).length > 0) throw labelInUseError(label);
+        query(
+          `UPDATE items SET former_label = nullif(coalesce(former_label, label), ?), label = ? WHERE ${HAS_ID}`,
+          ...[label, label, JSON.stringify(ids)],
+        );
+        query('UPDATE state SET changes = changes + ?1, edits = edits + ?1', ids.length);
+        return ids.length;
+      }),
+    update: (changes) =>
+      change(() => {
+        const isItem = 'id = ? AND label IS NOT NULL';
+        for (const { id, label, path } of changes) {
+          if (label !== undefined) query(`UPDATE items SET label = ?, former_label = NULL WHERE ${isItem}`, label, id);
+          if (path !== undefined)
+            query(`UPDATE items SET path = ?, relative_path = ? WHERE ${isItem}`, path, relativeOf(path), id);
+        }
+        const numRelabelled = changes.filter(({ label }) => label !== undefined).length;
+        query('UPDATE state SET changes = changes + ?, edits = edits + ?', numRelabelled, changes.length);
+      }),
+    labels: () =>
+      file.read(() =>
+        query('SELECT label, count(*) AS count FROM items WHERE label IS NOT NULL GROUP BY label').map((row) => ({
+          label: row['label'] as string,
+          count: row['count'] as number,
+        })),
+      ),
     list: ({ label = null, after = 0, limit = -1 }) =>
       file.read(() => {
         const sql = `SELECT ${ITEM_COLUMNS} FROM items WHERE id > ? AND label = coalesce(?, label) ORDER BY id LIMIT ?`;
-        return query(sql, after, label, limit).map(parseItem);
+        return query(sql, after, label, limit).map(itemOf);
       }),
     async nearest(model, queries, k) {
       for (;;) {
@@ -213,17 +320,17 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
         query(
           `SELECT ${ITEM_COLUMNS}, vector, label_size FROM (${sampleSql('items', size)}) JOIN items USING (id) JOIN vectors USING (id) ORDER BY id`,
         ).map((row) => ({
-          ...parseItem(row),
+          ...itemOf(row),
           vector: new Float32Array(row['vector'] as ArrayBuffer),
           labelSize: row['label_size'] as number,
         })),
       ),
     async replaceVectors(model, vectors) {
-      const isReplaced = await file.write(() => {
+      const isReplaced = await change(() => {
         const ids = query('SELECT id FROM items WHERE label IS NOT NULL ORDER BY id').map(({ id }) => id as number);
         if (!ids.every((id) => vectors.has(id))) return false;
         query('DROP TABLE vectors');
-        query(`CREATE TABLE ${VECTORS_TABLE}`);
+        query(`CREATE TABLE store.${VECTORS_TABLE}`);
         for (const id of ids) query('INSERT INTO vectors VALUES (?, ?)', id, bytesOf(vectors.get(id) as Float32Array));
         query('UPDATE state SET model = ?, changes = changes + count', modelJson(model));
         query('UPDATE scores SET json = NULL');
@@ -239,11 +346,37 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
         query('UPDATE scores SET json = ?', json);
         query('UPDATE state SET calibrations = calibrations + 1, target = coalesce(?, target)', target);
       }),
+    writeSource: (model) =>
+      file.write(() => {
+        assertSameModel(location, state().model, model);
+        query('UPDATE state SET model = ?', modelJson(model));
+      }),
+    backup: (target) => writeBackup(file, resolve(target)),
     close() {
       resident = null;
       return Promise.resolve(file.close());
     },
   };
+}
+
+/** The copy gets its name only when all of it is on the disk, so an interrupted backup cannot pass for a whole one. */
+async function writeBackup(file: SqliteFile, folder: string): Promise<void> {
+  const path = join(folder, SQLITE_FILE);
+  if (existsSync(path)) throw new IndexInputError(`${folder} holds an index already. Name a new or empty folder.`);
+  assertUnused(folder);
+  const unfinished = `${path}.${randomUUID()}.unfinished`;
+  try {
+    mkdirSync(folder, { recursive: true, mode: 0o700 });
+    await file.copyTo(unfinished);
+    await using copy = await open(unfinished, 'r+');
+    await copy.sync();
+    await rename(unfinished, path);
+  } catch (cause) {
+    await rm(unfinished, { force: true }).catch(() => undefined);
+    if (cause instanceof IndexError) throw cause;
+    const remedy = 'Check the free space and the permissions.';
+    throw new IndexStorageError(`Cannot write ${path}: ${messageOf(cause)}. ${remedy}`, { cause });
+  }
 }
 
 /** A mistyped location must not put an index among the user's photos. */

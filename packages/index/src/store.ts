@@ -1,8 +1,8 @@
-import type { IndexItem, IndexModel, ListOptions, Match } from './contract.ts';
-import { type IndexError, IndexFormatError, IndexModelError } from './errors.ts';
+import type { IndexItem, IndexModel, ItemChange, LabelCount, ListOptions, Match } from './contract.ts';
+import { type IndexError, IndexFormatError, IndexInputError, IndexModelError } from './errors.ts';
 
-/** The version of the tables. A change to them needs a migration. */
-export const FORMAT_VERSION = 1;
+/** The version of the tables. A change to them needs a migration. Version 2 added an item's box and former label. */
+export const FORMAT_VERSION = 2;
 
 /** A call waits this long for another process's lock. */
 export const LOCK_TIMEOUT_MS = 60_000;
@@ -12,7 +12,7 @@ export type StoredModel = Pick<IndexModel, 'sha256' | 'dimension' | 'source'>;
 export interface StoreState {
   readonly model: StoredModel;
   readonly count: number;
-  /** The number of items ever added, removed or embedded again. */
+  /** The number of items ever added, removed, relabelled or embedded again. */
   readonly changes: number;
   /** The number of times that scores were written. */
   readonly calibrations: number;
@@ -30,9 +30,10 @@ export interface LabelledVector extends Pick<IndexItem, 'id' | 'label'> {
   readonly vector: Float32Array;
 }
 
-export interface NewRow extends Omit<IndexItem, 'id'> {
+export interface NewRow extends Omit<IndexItem, 'id' | 'formerLabel'> {
   /** Its length is 1, as is that of every vector that a store sees. */
   readonly vector: Float32Array;
+  /** The file to keep. For an item with a box it is the crop. */
   readonly image: Uint8Array | null;
   /** The thumbnail by which copies of the image are recognised. */
   readonly fingerprint: Uint8Array | null;
@@ -44,13 +45,22 @@ export interface StoreQuery {
   readonly exceptLabel?: string;
 }
 
+/** The items with some ids, or those of a label. */
+export type Selection = readonly number[] | { readonly label: string };
+
 /** Where an index keeps its items. Each method is one transaction, and those that take a model refuse any but the store's. */
 export interface Store {
   readonly location: string;
   state(): Promise<StoreState>;
   add(model: StoredModel, rows: readonly NewRow[]): Promise<number[]>;
-  remove(which: readonly number[] | { readonly label: string }): Promise<number>;
+  remove(which: Selection): Promise<number>;
+  /** Gives items a label, records their former one, and returns their number. With `mustBeNew`, a label in use is refused. */
+  relabel(which: Selection, label: string, mustBeNew: boolean): Promise<number>;
+  /** Follows changes of the items' files. A new label clears the former one. */
+  update(changes: readonly ItemChange[]): Promise<void>;
   list(options: ListOptions): Promise<IndexItem[]>;
+  /** Returns all labels, in any order. */
+  labels(): Promise<LabelCount[]>;
   /** Returns the `k` nearest items of each query, nearest first. */
   nearest(model: StoredModel, queries: readonly StoreQuery[], k: number): Promise<Match[][]>;
   /** Returns the `limit` newest items of each label, and its items among `ids`. The newest comes first. */
@@ -70,6 +80,9 @@ export interface Store {
   /** Returns what {@link writeScores} stored for the current model. */
   readScores(): Promise<string | null>;
   writeScores(model: StoredModel, json: string, target: number | null): Promise<void>;
+  /** Records another `source` of the store's model. */
+  writeSource(model: StoredModel): Promise<void>;
+  backup(folder: string): Promise<void>;
   close(): Promise<void>;
 }
 
@@ -88,9 +101,9 @@ export function sampleSql(table: string, size: number): string {
 
 /** Parses the single row of a store's `state` table. @throws IndexError if a newer release wrote it */
 export function parseState(location: string, row: Readonly<Record<string, unknown>>): StoreState {
-  if (row['version'] !== FORMAT_VERSION) {
+  if (row['version'] !== 1 && row['version'] !== FORMAT_VERSION) {
     throw new IndexFormatError(
-      `${location} has format ${String(row['version'])}, and this release reads format ${FORMAT_VERSION}. Upgrade Circlet.`,
+      `${location} has format ${String(row['version'])}, and this release reads formats 1 to ${FORMAT_VERSION}. Upgrade Circlet.`,
     );
   }
   return {
@@ -102,21 +115,29 @@ export function parseState(location: string, row: Readonly<Record<string, unknow
   };
 }
 
-export function modelJson({ sha256, dimension, source }: StoredModel): string {
-  return JSON.stringify({ sha256, dimension, source });
+/** Returns the column `region` of a row. */
+export function regionJson({ box, landmarks, isChosen }: NewRow): string | null {
+  return box === undefined ? null : JSON.stringify({ box, landmarks, isChosen });
 }
 
-/** The columns that {@link parseItem} reads. */
-export const ITEM_COLUMNS = 'id, label, metadata, path, digest';
-
-export function parseItem({ id, label, metadata, path, digest }: Readonly<Record<string, unknown>>): IndexItem {
+/** Parses a row of a store's items, which lacks `region` and `former_label` in version 1. */
+export function parseItem(row: Readonly<Record<string, unknown>>): IndexItem {
+  const { id, label, metadata, path, digest, region, former_label: formerLabel } = row;
   return {
     id: Number(id),
     label: label as string,
     metadata: JSON.parse(metadata as string) as IndexItem['metadata'],
     path: path as string | null,
     digest: digest as string | null,
+    ...(typeof region === 'string' && (JSON.parse(region) as Pick<IndexItem, 'box' | 'landmarks' | 'isChosen'>)),
+    ...(typeof formerLabel === 'string' && { formerLabel }),
   };
+}
+
+export function labelInUseError(label: string): IndexError {
+  return new IndexInputError(
+    `The label '${label}' is in use. Choose another, or merge the two labels if they are one thing.`,
+  );
 }
 
 /** Cosines between two models' embeddings mean nothing. @throws IndexError unless the models are the same */

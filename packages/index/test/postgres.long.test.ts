@@ -1,6 +1,7 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { connect, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
@@ -66,6 +67,73 @@ describe.skipIf(programs === '')('an index in PostgreSQL', () => {
     await approximate.close();
     const scans = `SELECT idx_scan::int FROM pg_stat_user_indexes WHERE indexrelname = 'circlet_recall_items_graph'`;
     await expect.poll(() => sql(scans), { timeout: 20_000 }).toEqual([{ idx_scan: 50 }]);
+  });
+
+  it('finds every label after bursts of near-copies, and the copies after their first is removed', async () => {
+    const bursts = [1000, 1001, 1002].flatMap((thing) =>
+      range(0, 400).map((shot) => ({ vector: view(32, thing, shot, 0.05), label: `thing ${thing}` })),
+    );
+    await using index = await openIndex(`${url()}&index=bursts`, options);
+    await index.addAll(views(32, range(0, 750), 3));
+    const ids = await index.addAll(bursts);
+    const inGraph = `SELECT count(*)::int FROM circlet_bursts_items WHERE original IS NULL`;
+    expect(await sql(inGraph)).toEqual([{ count: 2253 }]);
+    for (const thing of range(0, 150)) {
+      expect(await index.search(view(32, thing, 0), { k: 1 })).toMatchObject([{ label: `thing ${thing}` }]);
+    }
+    await index.remove(ids.slice(0, 2));
+    expect(await sql(inGraph)).toEqual([{ count: 2253 }]);
+    expect(await index.search(view(32, 1000, 77, 0.05), { k: 1 })).toMatchObject([{ id: ids[77] }]);
+  });
+
+  it('migrates the tables of format 1', async () => {
+    await sql(`CREATE EXTENSION IF NOT EXISTS vector;
+      CREATE TABLE circlet_old_state
+        (version integer, model text, count bigint, changes bigint, calibrations bigint, target float8, scores text);
+      CREATE TABLE circlet_old_items (id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, label text NOT NULL,
+        metadata text, path text, digest text, vector vector(2), fingerprint bytea, image bytea);
+      CREATE INDEX ON circlet_old_items (label);
+      CREATE INDEX circlet_old_items_graph ON circlet_old_items USING hnsw ((vector::vector(2)) vector_ip_ops);
+      INSERT INTO circlet_old_state VALUES (1, '{"sha256":"a","dimension":2}', 1, 1, 0, 0.05);
+      INSERT INTO circlet_old_items VALUES (DEFAULT, 'mug', '{"price":4}', '/a.jpg', 'd', '[1,0]')`);
+    const [one, other] = await Promise.all([openIndex(`${url()}&index=old`), openIndex(`${url()}&index=old`)]);
+    await using index = one;
+    await other.close();
+    expect(await index.search([1, 0])).toEqual([
+      { id: 1, label: 'mug', metadata: { price: 4 }, path: '/a.jpg', digest: 'd', similarity: 1 },
+    ]);
+    expect([await index.add([0, 1], { label: 'cup' }), await index.rename('mug', 'jug')]).toEqual([2, 1]);
+    expect(await sql('SELECT version, target FROM circlet_old_state')).toEqual([{ version: 2, target: 0.05 }]);
+  });
+
+  it('gives up on connections that have gone silent, and answers on new ones', async () => {
+    const sockets: Socket[] = [];
+    const proxy = createServer((client) => {
+      const upstream = connect(join(folder, '.s.PGSQL.5432'));
+      sockets.push(
+        client.on('error', () => undefined),
+        upstream.on('error', () => undefined),
+      );
+      client.pipe(upstream).pipe(client);
+    });
+    await once(proxy.listen(join(folder, '.s.PGSQL.5433')), 'listening');
+    await (await openIndex(`${url()}&index=silent`, options)).close();
+    await using index = await openIndex(`${url()}&index=silent&port=5433&timeout=3`, options);
+    sockets.forEach((socket) => socket.unpipe());
+    await expect(index.count()).rejects.toThrow(failure('CIRCLET_INDEX_UNAVAILABLE', 'in time'));
+    expect(await index.count()).toBe(0);
+    await index.close();
+    sockets.forEach((socket) => socket.destroy());
+    proxy.close();
+  });
+
+  it('names missing rights, and its own way to make backups', async () => {
+    await using index = await openIndex(`${url()}&index=rights`, options);
+    await expect(index.backup(join(folder, 'backup'))).rejects.toThrow(failure('CIRCLET_INDEX_INPUT', 'pg_dump'));
+    await sql(`CREATE ROLE guest LOGIN PASSWORD 'guest'`);
+    await expect(openIndex(`${url('guest:guest')}&index=rights`)).rejects.toThrow(
+      failure('CIRCLET_INDEX_UNAVAILABLE', 'Grant'),
+    );
   });
 
   it('goes on after the server has ended its connections', async () => {

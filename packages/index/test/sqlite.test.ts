@@ -79,7 +79,7 @@ it('tries a lock for only the first of many waiting calls, and keeps their order
   const exec = vi.spyOn(Database.prototype, 'exec');
   const ids = Promise.all(range(0, 20).map(() => index.add([1, 0, 0, 0], { label: 'a' })));
   while (exec.mock.calls.length === 0) await nextTurn();
-  expect(exec.mock.calls).toHaveLength(1);
+  expect(exec.mock.calls.filter(([sql]) => sql.startsWith('BEGIN'))).toHaveLength(1);
   exec.mockRestore();
   other.exec('COMMIT');
   other.close();

@@ -6,7 +6,7 @@ import type { Threshold } from '@circlet/common/threshold';
 import { bytesDecoder, MAX_IMAGE_BYTES, NoFaceError, type ReaderVersion } from '@circlet/data';
 import { severalFacesWarning } from '@circlet/data/faces';
 import { unitEmbeddings } from '@circlet/evaluation';
-import type { EmbeddedFace } from '@circlet/index';
+import type { EmbeddedFace, FaceSearch } from '@circlet/index';
 import { locateTensorflow } from '@circlet/tensorflow';
 import { decodersThatFit, usableCores, usableMemoryBytes } from '@circlet/tensorflow/hardware';
 import { shapeOf } from '@circlet/training/loader';
@@ -56,6 +56,7 @@ export interface ModelInfo {
 }
 
 interface EmbedOptions {
+  readonly face?: FaceSearch['face'] | undefined;
   readonly signal?: AbortSignal;
   /** The number by which errors name the first image. */
   readonly firstNumber?: number;
@@ -122,7 +123,7 @@ export async function openResidentModel(options: ResidentModelOptions): Promise<
     const decoding = decodingOf(settings);
     // A decoder process tries the file first, so that one that crashes or stalls a decoder never reaches this process.
     await decoder.decode(bytes, name, decoding);
-    return await alignedFaces({ bytes, name, decoding, scope }, settings.signal);
+    return await alignedFaces({ bytes, name, decoding, scope, face: settings.face }, settings.signal);
   }
 
   async function inputOf(bytes: Buffer, name: string, settings: EmbedOptions): Promise<Uint8Array> {

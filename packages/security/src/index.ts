@@ -34,7 +34,7 @@ export {
 } from './http/server.ts';
 export { type AllowedOrigins, allowedOrigins } from './http/origins.ts';
 export { type PageAction } from './http/actions.ts';
-export { type PageAccess, pageAccess, type PageFlags, pageWarning } from './http/access.ts';
+export { type PageAccess, pageAccess, type PageFlags, pageWarning, readOnlyToken } from './http/access.ts';
 export { type PrivateFile, readPrivateFile, writePrivateFile } from './private-file.ts';
 export { registryPage, registryText } from './http/metrics.ts';
 export {

@@ -9,12 +9,14 @@ import { type Browser, type BrowserContextOptions, chromium as launcher, type Pa
 import sharp from 'sharp';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { findChromium } from '../../../apps/coordinator/test/support/browser.ts';
+import { naming } from '../../../vitest.matchers.ts';
 import { DEADLINE_MS, getText, until } from '../support/deadline.ts';
 import { writeModel } from '../support/model.ts';
 import { temporaryPlace } from '../support/place.ts';
 import { circlet, type RunningProgram, start } from '../support/program.ts';
 
 const TOKEN = 'a-token-for-this-test';
+const READ_TOKEN = 'a-token-that-only-reads';
 const place = temporaryPlace();
 const at = (name: string): string => join(place.path, name);
 const [A, B] = [at('images/class-01/0.pgm'), at('images/class-07/1.pgm')];
@@ -43,10 +45,16 @@ async function call(method: string, path: string, body: Buffer | FormData | stri
 beforeAll(async () => {
   await writeModel(at('model'), place.recipe({ steps: 1 }), 1);
   writeFileSync(at('token'), TOKEN, { mode: 0o600 });
+  writeFileSync(at('read-token'), READ_TOKEN, { mode: 0o600 });
   await once(site.listen(0, '127.0.0.1'), 'listening');
   [open, guarded] = await Promise.all([
     serve('--index=open', `--allow-origin=${siteAt('localhost')}`),
-    serve('--index=guarded', '--token-file=token', `--allow-write-origin=${siteAt('localhost')}`),
+    serve(
+      '--index=guarded',
+      '--token-file=token',
+      '--read-token-file=read-token',
+      `--allow-write-origin=${siteAt('localhost')}`,
+    ),
   ]);
 });
 afterAll(async () => {
@@ -69,9 +77,14 @@ it('adds, lists, searches, identifies and removes', async () => {
   const twoLabels = form(a, b);
   twoLabels.append('label', 'other');
   expect(await call('POST', '/items', twoLabels)).toMatchObject({ status: 400 });
-  expect(await call('POST', '/items', form(a))).toEqual({ status: 200, ids: [1] });
+  expect(await call('POST', '/items', form(a))).toEqual({ status: 200, ids: [1], warnings: [] });
+  expect(await call('POST', '/items', form(a))).toEqual({ status: 200, ids: [1], warnings: [] });
   const [vector] = (await call('POST', '/embed', b))['embeddings'] as number[][];
-  expect(await call('POST', '/items', JSON.stringify({ vector, label: '7' }))).toEqual({ status: 200, ids: [2] });
+  expect(await call('POST', '/items', JSON.stringify({ vector, label: '7' }))).toEqual({
+    status: 200,
+    ids: [2],
+    warnings: [],
+  });
 
   const [first, second] = [
     { id: 1, label: 'Bär', metadata: { price: 3 } },
@@ -99,6 +112,32 @@ it('adds, lists, searches, identifies and removes', async () => {
   expect(await call('GET', '/items/1/thumbnail')).toMatchObject({ status: 404 });
   expect(await call('DELETE', '/items/1')).toMatchObject({ status: 404 });
   expect(await call('DELETE', '/items?label=7')).toEqual({ status: 200, removed: 1 });
+});
+
+it('enrols and identifies boxes, warns, corrects labels, and counts that in its metrics', async () => {
+  const a = readFileSync(A);
+  const [id] = (await call('POST', '/items?label=Blue+Mug&box=0,0,8,16', a))['ids'] as number[];
+  expect(await call('POST', '/identify?threshold=0.9999&boxes=[[8,0,16,8],[0,0,8,16]]', a)).toMatchObject({
+    results: [{ boxes: [{ label: null }, { label: 'Blue Mug', neighbours: [{ id, box: [0, 0, 8, 16] }] }] }],
+  });
+  expect(await call('POST', '/items?label=x&box=90,90,99,99', a)).toMatchObject({ status: 400 });
+  expect((await call('POST', '/items?label=blue_mug', a))['warnings']).toContainEqual(naming('Blue Mug', 'spelling'));
+  const names = JSON.stringify({ from: 'blue_mug', to: 'Blue Mug' });
+  expect(await call('POST', '/labels/rename', names)).toMatchObject({ status: 400 });
+  expect(await call('POST', '/labels/merge', names)).toEqual({ status: 200, moved: 1 });
+  expect(await call('POST', '/labels/rename?from=Blue+Mug&to=7')).toEqual({ status: 200, moved: 2 });
+  expect(await call('POST', `/items/${id}/move?label=cup`)).toEqual({ status: 200, moved: 1 });
+  expect(await call('POST', '/items/999/move?label=cup')).toMatchObject({ status: 404 });
+  expect((await call('GET', '/labels'))['labels']).toEqual(['7', 'cup'].map((label) => ({ label, count: 1 })));
+  expect(await getText(`${open}/metrics`)).toEqual(
+    naming('circlet_api_index_items 2', 'total{result="unknown"}', 'total{kind="other-spelling"} 1'),
+  );
+  for (const label of ['7', 'cup']) await call('DELETE', `/items?label=${label}`);
+
+  const headers = { authorization: `Bearer ${READ_TOKEN}` };
+  const asReader = async (path: string): Promise<number> =>
+    (await fetch(guarded + path, { method: 'POST', body: a, headers })).status;
+  expect(await Promise.all(['/identify', '/items?label=x', '/labels/merge'].map(asReader))).toEqual([200, 403, 403]);
 });
 
 const chromium = findChromium();

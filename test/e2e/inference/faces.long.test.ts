@@ -122,6 +122,26 @@ it('embeds the same face through every door, and nothing for a photo without one
   });
 });
 
+it('enrols a chosen face, and embeds the same one again from its crop or its file', async () => {
+  const [group, index] = ['people/p0/group.ppm', '--index=chosen'];
+  await json('index', 'add', group, '--label=p5', '--box=0,90,40,128', '--keep-images', index, '--model=a');
+  await using model = await loadModel(at('a'), { threads: 1 });
+  const [main, other] = await model.embedFaces(at(group));
+  await using old = await openIndex(at('chosen'), { model });
+  await old.add(at(group), { label: 'p5', box: other?.box });
+  const renamed = {
+    ...model,
+    sha256: 'another',
+    embedFaces: async (...args: Parameters<typeof model.embedFaces>) =>
+      (await model.embedFaces(...args)).map((face) => ({ ...face, embedding: face.embedding.slice() })),
+  };
+  await using again = await openIndex(at('chosen'), { model: renamed, reembed: true });
+  const similarities = async (face: typeof main): Promise<number[]> =>
+    (await again.search([...(face?.embedding ?? [])])).map(({ similarity }) => similarity);
+  expect(await similarities(other)).toEqual([1, expect.closeTo(1, 1)]);
+  expect(Math.max(...(await similarities(main)))).toBeLessThan(0.9);
+});
+
 it('passes the detector on from a prepared set, hashes it, and says in an export that faces must be aligned', async () => {
   writeFileSync(at('other.onnx'), standInDetector());
   expect(await json('prepare', '--data=people', '--out=set', '--detector=other.onnx')).toMatchObject({

@@ -1,4 +1,4 @@
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Identification, type IndexItem, loadModel, openIndex } from 'circlet';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -47,6 +47,10 @@ it('adds what is new, answers, removes and embeds again by commands', async () =
     added: [{ id: 49, label: 'class-00', image: 'class-00/new.pgm' }],
     present: 48,
     broken: 1,
+    moved: [],
+    replaced: [],
+    gone: [],
+    warnings: [],
     calibration: null,
   });
 
@@ -68,6 +72,31 @@ it('adds what is new, answers, removes and embeds again by commands', async () =
   await json('index', 'reembed', INDEX, '--model=model-2');
   const found = await json('search', INDEX, '--query=images/class-04/0.pgm', '--threshold=0.999999');
   expect(found).toMatchObject({ rows: 45, results: [{ neighbours: [{ label: 'class-04' }] }] });
+});
+
+it('follows a corrected folder in a moved project, keeps corrected labels, and makes a backup', async () => {
+  for (const name of ['class-01', 'class-02'])
+    cpSync(at(`images/${name}`), at(`old/things/${name}`), { recursive: true });
+  cpSync(at('model-1'), at('old/model'), { recursive: true });
+  await json('index', 'add', 'old/things', '--index=old/index', '--model=old/model');
+  renameSync(at('old'), at('new'));
+  const INDEX = '--index=new/index';
+  expect(await json('index', 'rename', 'class-01', 'mug', INDEX)).toEqual({ moved: 4 });
+  renameSync(at('new/things/class-01/0.pgm'), at('new/things/class-02/moved.pgm'));
+  writeFileSync(at('new/things/class-02/1.pgm'), patternImage(2, 9, 16, 16));
+  rmSync(at('new/things/class-02/2.pgm'));
+  expect(await json('index', 'add', 'new/things', INDEX)).toMatchObject({
+    added: [{ id: 9, image: 'class-02/1.pgm' }],
+    moved: [{ id: 1, label: 'class-02', path: at('new/things/class-02/moved.pgm') }],
+    replaced: [{ id: 6 }],
+    gone: [{ id: 7 }],
+    broken: 0,
+  });
+  expect(await json('index', 'move', '1', '--label=mug', INDEX)).toEqual({ moved: 1 });
+  expect(await json('index', 'backup', 'copy', INDEX)).toMatchObject({ items: 8 });
+  expect(await json('index', 'labels', '--index=copy')).toMatchObject({
+    labels: ['class-02', 'mug'].map((label) => ({ label, count: 4 })),
+  });
 });
 
 it('enrols the crops that a table names, as embed sees them', async () => {

@@ -34,6 +34,20 @@ export const THRESHOLD: Flag = {
   parse: number('a cosine from -1 to 1', (value) => Math.abs(value) <= 1),
 };
 
+export const BOX: Flag = {
+  name: 'box',
+  value: 'LEFT,TOP,RIGHT,BOTTOM',
+  help: 'Part of the image to use, in pixels. A face model takes the face in it',
+};
+
+/** Parses a value of `--box`. @throws UsageError */
+export function parseBox(text: string): number[] {
+  const box = text.split(',').map((edge) => (edge.trim() === '' ? NaN : Number(edge)));
+  const [left = 0, top = 0, right = 0, bottom = 0] = box;
+  if (box.length === 4 && box.every(Number.isFinite) && right > left && bottom > top) return box;
+  throw new UsageError(`--box: expected left, top, right and bottom in pixels, such as 40,10,140,130, got '${text}'`);
+}
+
 function number(expected: string, isValid: (value: number) => boolean): NonNullable<Flag['parse']> {
   return (flag, text) => {
     if (String(text).trim() !== '' && isValid(Number(text))) return Number(text);

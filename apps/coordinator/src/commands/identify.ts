@@ -2,17 +2,21 @@ import { commandLine, readable, UsageError } from '@circlet/common';
 import type { Identification, IdentifyOptions } from '@circlet/index';
 import type { Command } from '../cli/command.ts';
 import {
+  BOX,
   calibrationLines,
   FALSE_IDENTIFICATION_RATE,
   INDEX,
   INDEX_MODEL_FLAGS,
   indexCommand,
+  parseBox,
   THRESHOLD,
 } from '../cli/index-command.ts';
 import { integer, OUTSIDE_LINKS } from '../cli/shared-flags.ts';
 import { type ImageFlags, type IndexFlags, queryIndex } from '../operations/use-index.ts';
 
-export const command: Command<IndexFlags & ImageFlags & IdentifyOptions & { readonly json?: boolean }> = {
+export const command: Command<
+  IndexFlags & ImageFlags & IdentifyOptions & { readonly json?: boolean; readonly box?: readonly string[] }
+> = {
   group: 'Use a model',
   summary: 'Name what an image shows, or say unknown',
   description:
@@ -22,6 +26,7 @@ export const command: Command<IndexFlags & ImageFlags & IdentifyOptions & { read
     INDEX,
     FALSE_IDENTIFICATION_RATE,
     { ...THRESHOLD, help: `${THRESHOLD.help}, instead of a calibrated one` },
+    { ...BOX, help: `${BOX.help}; may be repeated`, isRepeatable: true },
     { name: 'k', value: 'N', help: 'Number of neighbours in the JSON', default: '10', parse: integer(1) },
     { name: 'json', help: 'Print the answers, with neighbours and error rates, as one JSON object on the last line' },
     OUTSIDE_LINKS,
@@ -37,24 +42,26 @@ export const command: Command<IndexFlags & ImageFlags & IdentifyOptions & { read
         if (images.length === 0)
           throw new UsageError(`Name the images, as in: ${commandLine('identify')} photo.jpg --index=products`);
         const { k, threshold, falseIdentificationRate } = flags;
+        const boxes = flags.box?.map(parseBox) ?? [];
         const found = await queryIndex(
           images,
           flags,
           context,
-          async (index, { name, vector, faces }) => {
+          async (index, { name, bytes, vector, faces }) => {
             const options = { k, threshold, falseIdentificationRate };
-            const answer = await (faces === undefined
-              ? index.identify(vector, options)
-              : index.identifyFaces(faces, options));
+            const answer = await (boxes.length > 0
+              ? index.identify(bytes, { ...options, boxes })
+              : faces === undefined
+                ? index.identify(vector, options)
+                : index.identifyFaces(faces, options));
             for (const text of answerTexts(answer)) context.onLine(`${readable(name, 200)}: ${text}`);
             return { image: name, ...answer };
           },
           'all',
         );
-        found.results
-          .slice(-1)
-          .flatMap(calibrationLines)
-          .forEach((line) => context.onLine(line));
+        const warnings = [...new Set(found.results.flatMap((answer) => answer.warnings))];
+        const last = found.results.at(-1);
+        if (last !== undefined) calibrationLines({ ...last, warnings }).forEach((line) => context.onLine(line));
         return found;
       },
       flags.json,
@@ -66,11 +73,14 @@ function answerTexts(answer: Identification): string[] {
   const textOf = ({ label, neighbours: [nearest] }: Pick<Identification, 'label' | 'neighbours'>): string => {
     const reason =
       nearest === undefined
-        ? 'the index is empty'
+        ? answer.boxes && answer.faces
+          ? 'no face, or an empty index'
+          : 'the index is empty'
         : `similarity ${nearest.similarity.toFixed(4)} to item ${nearest.id}`;
     return `${label ?? 'unknown'} (${reason})`;
   };
-  if (answer.faces === undefined) return [textOf(answer)];
-  if (answer.faces.length === 0) return ['no face'];
-  return answer.faces.map((face) => `${textOf(face)} in the box ${face.box.map(Math.round).join(',')}`);
+  const parts = answer.boxes ?? answer.faces;
+  if (parts === undefined) return [textOf(answer)];
+  if (parts.length === 0) return ['no face'];
+  return parts.map((part) => `${textOf(part)} in the box ${part.box.map(Math.round).join(',')}`);
 }

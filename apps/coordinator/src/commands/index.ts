@@ -2,12 +2,14 @@ import { commandLine, formatCount, isRecord, messageOf, readable, UsageError } f
 import { type IndexItem, openIndex } from '@circlet/index';
 import type { Command } from '../cli/command.ts';
 import {
+  BOX,
   calibrationLines,
   FALSE_IDENTIFICATION_RATE,
   INDEX,
   INDEX_MODEL_FLAGS,
   indexCommand,
   type IndexContext,
+  parseBox,
 } from '../cli/index-command.ts';
 import { KIND, LABEL_FLAGS, OUTSIDE_LINKS } from '../cli/shared-flags.ts';
 import { allItems, enrol, type EnrolFlags, openWithModel } from '../operations/use-index.ts';
@@ -26,16 +28,22 @@ const OWN_FLAGS = {
   metadata: '--metadata',
   keepImages: '--keep-images',
   faces: '--faces',
+  box: '--box',
   falseIdentificationRate: '--false-identification-rate',
 } as const;
 
-/** `add` lists this many new items, and counts the rest. */
+/** `add` lists this many new or moved items, and counts the rest. */
 const MAX_LISTED = 20;
 
 const ACTIONS: Readonly<Record<string, Action>> = {
-  add: { takes: ['arguments', 'label', 'metadata', 'faces', 'keepImages'], run: add },
+  add: { takes: ['arguments', 'label', 'metadata', 'faces', 'keepImages', 'box'], run: add },
   remove: { takes: ['arguments', 'label'], run: remove },
   list: { takes: ['label'], run: list },
+  labels: { takes: [], run: labels },
+  rename: { takes: ['arguments'], run: (flags, args, context) => relabel('rename', flags, args, context) },
+  merge: { takes: ['arguments'], run: (flags, args, context) => relabel('merge', flags, args, context) },
+  move: { takes: ['arguments', 'label'], run: move },
+  backup: { takes: ['arguments'], run: backup },
   calibrate: { takes: ['falseIdentificationRate'], run: calibrate },
   reembed: { takes: [], run: reembed },
 };
@@ -44,13 +52,17 @@ export const command: Command<Flags> = {
   group: 'Use a model',
   summary: 'Add, remove and list the things to identify',
   description:
-    'Keeps an index of labelled images for identify, search and api. The actions are: add images, folders or data sets; remove ids or a label; list; calibrate the threshold of identify; and reembed with another model.',
+    'Keeps an index of labelled images for identify, search and api. The actions are: add images, folders or data sets; remove ids or a label; list the items; list the labels; rename a label; merge a label into another; move ids to a label; backup to a new folder; calibrate the threshold of identify; and reembed with another model.',
   arguments: '[action] [items...]',
   flags: [
     INDEX,
-    { name: 'label', value: 'NAME', help: 'Label to add, remove or list; add’s default: each image’s class' },
+    { name: 'label', value: 'NAME', help: 'Label to add, remove, list or move to; add’s default: each image’s class' },
     { name: 'metadata', value: 'JSON', help: 'Object to store with each added image', parse: jsonObject },
-    { name: 'keep-images', help: 'Copy the added files into the index, which otherwise refers to their paths' },
+    { ...BOX, parse: (_flag, text) => parseBox(String(text)) },
+    {
+      name: 'keep-images',
+      help: 'Copy the added files, or their faces or boxes, into the index, which otherwise refers to their paths',
+    },
     { ...FALSE_IDENTIFICATION_RATE, help: 'Fraction of strangers that may get a label, which calibrate stores' },
     { name: 'json', help: 'Print the result as one JSON object on the last line' },
     { name: 'faces', help: 'Enrol faces; a new index without --model then uses SFace (docs/faces.md)' },
@@ -64,6 +76,7 @@ export const command: Command<Flags> = {
     'index add mug.jpg --index=products --label=blue-mug',
     'index add people --index=staff --faces',
     'index list --index=products',
+    'index merge bluemug blue-mug --index=products',
     'index remove --index=products --label=blue-mug',
     'index calibrate --index=products --false-identification-rate=0.05',
     'index reembed --index=products --model=runs/better',
@@ -88,11 +101,23 @@ async function add(flags: Flags, sources: readonly string[], context: IndexConte
   if (sources.length === 0)
     throw new UsageError(`Name the images, as in: ${commandLine('index')} add photos --index=products`);
   const enrolment = await enrol(sources, flags, context);
-  const { added, present, broken, calibration } = enrolment;
+  const { added, present, broken, moved, replaced, gone, calibration } = enrolment;
   for (const { id, label, image } of added.slice(0, MAX_LISTED))
     context.onLine(itemLine({ id, label, path: image, metadata: {} }));
+  for (const { id, label, path } of moved.slice(0, MAX_LISTED))
+    context.onLine(
+      `Item ${id} has moved to ${readable(path, 500)}${label === undefined ? '' : `, and is now '${label}'`}`,
+    );
+  for (const { id, path } of replaced)
+    context.onLine(`Item ${id} is erased, because another picture has replaced ${readable(path ?? '', 500)}`);
+  if (gone.length > 0) {
+    context.onLine('These items stay enrolled, although their files are gone or have changed:');
+    gone.forEach((item) => context.onLine(itemLine(item)));
+    context.onLine(`To erase them, pass their ids to: ${commandLine('index')} remove`);
+  }
   const others = [
     present > 0 && `; ${formatCount(present)} already enrolled`,
+    moved.length > 0 && `; ${formatCount(moved.length)} moved`,
     broken > 0 && `; ${formatCount(broken)} unreadable`,
   ];
   context.onLine(`Added ${counted(added.length, 'image')}${others.filter(Boolean).join('')}`);
@@ -134,6 +159,62 @@ async function list(
   return { index: index.location, model: index.model, items };
 }
 
+async function labels({ index: location }: Flags, _args: unknown, { onLine }: IndexContext): Promise<object> {
+  await using index = await openIndex(location);
+  const all = await index.labels();
+  for (const { label, count } of all) onLine(`${String(count).padStart(6)}  ${readable(label, 500)}`);
+  onLine(`${index.location} has ${counted(all.length, 'label')}`);
+  return { index: index.location, labels: all };
+}
+
+async function relabel(
+  action: 'rename' | 'merge',
+  { index: location }: Flags,
+  [from, to, ...rest]: readonly string[],
+  { onLine }: IndexContext,
+): Promise<object> {
+  if (from === undefined || to === undefined || rest.length > 0)
+    throw new UsageError(`Name two labels, as in: ${commandLine('index')} ${action} 'ann lee' 'Ann Lee' --index=staff`);
+  await using index = await openIndex(location);
+  const moved = await index[action](from, to);
+  onLine(`Moved ${counted(moved, 'item')} from '${from}' to '${to}'`);
+  return { moved };
+}
+
+async function move(
+  { index: location, label }: Flags,
+  args: readonly string[],
+  { onLine }: IndexContext,
+): Promise<object> {
+  if (label === undefined || args.length === 0)
+    throw new UsageError(
+      `Name the ids and their new label, as in: ${commandLine('index')} move 7 --label=ann --index=staff`,
+    );
+  const ids = [...new Set(args.map((id) => wholeNumber('an id', id, 1)))];
+  await using index = await openIndex(location);
+  const moved = await index.move(ids, label);
+  onLine(`Moved ${counted(moved, 'item')} to '${label}'`);
+  if (moved === ids.length) return { moved };
+  throw new UsageError(
+    `${index.location} lacks ${ids.length - moved} of the ids. See what it has with: ${commandLine('index')} list`,
+  );
+}
+
+async function backup(
+  { index: location }: Flags,
+  [folder, ...rest]: readonly string[],
+  { onLine }: IndexContext,
+): Promise<object> {
+  if (folder === undefined || rest.length > 0)
+    throw new UsageError(`Name one new folder, as in: ${commandLine('index')} backup backups/monday --index=staff`);
+  await using index = await openIndex(location);
+  await index.backup(folder);
+  await using copy = await openIndex(folder);
+  const items = await copy.count();
+  onLine(`${copy.location} holds a backup of ${counted(items, 'item')}`);
+  return { backup: copy.location, items };
+}
+
 async function calibrate(flags: Flags, _args: unknown, context: IndexContext): Promise<object> {
   await using opened = await openWithModel(flags, context);
   const calibration = await opened.index.calibrate({ falseIdentificationRate: flags.falseIdentificationRate });
@@ -153,11 +234,12 @@ async function reembed(flags: Flags, _args: unknown, context: IndexContext): Pro
   return { index: location, model };
 }
 
-function itemLine({ id, label, path, metadata }: Omit<IndexItem, 'digest'>): string {
+function itemLine({ id, label, path, box, metadata }: Omit<IndexItem, 'digest'>): string {
   const fields = [
     String(id).padStart(6),
     label,
     path ?? '',
+    box?.map(Math.round).join(',') ?? '',
     Object.keys(metadata).length > 0 ? JSON.stringify(metadata) : '',
   ];
   return fields

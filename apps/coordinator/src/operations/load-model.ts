@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { types } from 'node:util';
 import { pendingCalls, readable, UsageError } from '@circlet/common';
-import { type EmbeddedFace, markEmbedding } from '@circlet/index';
+import { type EmbeddedFace, type FaceSearch, markEmbedding } from '@circlet/index';
 import type { Recipe } from '@circlet/recipe';
 import type { ModelCall, ModelInfo, TaskOptions, TaskResult, ThresholdChoice } from '@circlet/worker/tasks';
 import { ModelChangedError, ModelClosedError, ModelCrashedError } from '../errors.ts';
@@ -17,11 +17,7 @@ export type ImageInput = Uint8Array | ArrayBuffer | Blob | string | URL;
 export interface LoadedModel extends ModelInfo, AsyncDisposable {
   embed(image: ImageInput, options?: { readonly signal?: AbortSignal }): Promise<Float32Array>;
   embed(images: readonly ImageInput[], options?: { readonly signal?: AbortSignal }): Promise<Float32Array[]>;
-  /** With the scope `main`, much smaller faces than the main one are not sought. */
-  embedFaces(
-    image: ImageInput,
-    options?: { readonly signal?: AbortSignal; readonly scope?: 'main' | 'all' },
-  ): Promise<EmbeddedFace[]>;
+  embedFaces(image: ImageInput, options?: FaceSearch & { readonly signal?: AbortSignal }): Promise<EmbeddedFace[]>;
   compare(first: ImageInput, second: ImageInput, choice?: ThresholdChoice): Promise<TaskResult<'compare'>>;
   /** Returns those labels of an index's items that the model was trained on. */
   trainedLabels(items: readonly { readonly label: string; readonly digest: string | null }[]): Promise<string[]>;
@@ -91,12 +87,12 @@ export async function loadModel(
   return {
     ...info,
     embed: embed as LoadedModel['embed'],
-    embedFaces: (image, { signal: stop, scope = 'all' } = {}) =>
+    embedFaces: (image, { signal: stop, scope = 'all', face: given } = {}) =>
       accept(async () => {
         const images = [checkedImage(image, 0)];
         const [faces = []] = (await inTurn(1, async () => {
           stop?.throwIfAborted();
-          return callWorker({ method: 'embedFaces', images: await readBlobs(images), scope });
+          return callWorker({ method: 'embedFaces', images: await readBlobs(images), scope, face: given });
         })) as EmbeddedFace[][];
         return faces.map((face) => ({ ...face, embedding: markEmbedding(face.embedding.slice(), info.sha256) }));
       }),

@@ -1,4 +1,6 @@
 // These operations use an index with a loaded model, on the images of files, folders and data sets.
+import { existsSync } from 'node:fs';
+import { isAbsolute, resolve } from 'node:path';
 import { formatCount, messageOf, readable, UsageError } from '@circlet/common';
 import {
   type ImageDataset,
@@ -15,6 +17,7 @@ import { severalFacesWarning } from '@circlet/data/faces';
 import {
   type Calibration,
   type EmbeddedFace,
+  type EnrolmentWarning,
   type ImageIndex,
   IndexFormatError,
   type IndexItem,
@@ -26,6 +29,7 @@ import type { TaskOptions } from '@circlet/worker/tasks';
 import type { TaskContext } from '../processes/worker-program.ts';
 import { SFACE } from '../settings/pinned-files.ts';
 import { storedModel } from '../settings/stored-model.ts';
+import { type FileChanges, fileChanges, type SourceImage } from './file-changes.ts';
 import { type LoadedModel, loadModel } from './load-model.ts';
 import { withDownloads } from './use-model.ts';
 
@@ -47,6 +51,8 @@ export interface EnrolFlags extends IndexFlags, ImageFlags {
   readonly label?: string;
   readonly metadata?: NewItem['metadata'];
   readonly keepImages?: boolean;
+  /** The part of each image to enrol. */
+  readonly box?: readonly number[] | undefined;
 }
 
 export interface Enrolment {
@@ -54,6 +60,13 @@ export interface Enrolment {
   /** The numbers of images that the index had under the same label already, and that could not be read. */
   readonly present: number;
   readonly broken: number;
+  /** These items have followed their files to a new path or label. */
+  readonly moved: FileChanges['moved'];
+  /** These items were erased, because another picture has replaced their file. */
+  readonly replaced: readonly IndexItem[];
+  /** These items stay enrolled, although their file is gone or holds another picture. */
+  readonly gone: readonly IndexItem[];
+  readonly warnings: readonly (EnrolmentWarning & { readonly id: number; readonly image: string })[];
   /** The new threshold of `identify`, if so many images were added that it was calibrated again. */
   readonly calibration: Calibration | null;
 }
@@ -67,7 +80,13 @@ export async function modelSource({ index: location, model, faces }: IndexFlags,
     if (mayBeNew && error instanceof IndexFormatError) return null;
     throw error;
   });
-  return model ?? existing?.model.source ?? (faces === true ? SFACE.url : 'runs/latest');
+  const stored = existing?.model.source;
+  if (model === undefined && stored !== undefined && isAbsolute(stored) && !existsSync(stored)) {
+    throw new UsageError(
+      `The model of ${existing?.location} is no longer at ${stored}. Name its new place once with --model=FOLDER, and the index remembers it.`,
+    );
+  }
+  return model ?? stored ?? (faces === true ? SFACE.url : 'runs/latest');
 }
 
 /** Opens an index with its model. Disposing of the result closes both. */
@@ -88,9 +107,9 @@ export async function openWithModel(
   }
 }
 
-/** Adds the images that the index lacks, so that repeating an interrupted call completes it. */
+/** Adds the images that the index lacks and follows the files that have changed, so repeating an interrupted call completes it. */
 export async function enrol(sources: readonly string[], flags: EnrolFlags, context: TaskContext): Promise<Enrolment> {
-  const { label, metadata, keepImages } = flags;
+  const { label, metadata, keepImages, box } = flags;
   // Folders are read as the model's run read its own, unless the flags say otherwise.
   const local = await withDownloads({ model: await modelSource(flags, true), device: flags.device }, context);
   const { data } = storedModel(local.model).recipe;
@@ -107,29 +126,77 @@ export async function enrol(sources: readonly string[], flags: EnrolFlags, conte
   }
   await using opened = await openWithModel(flags, context, { create: true });
   const { index, model } = opened;
-  const keyOf = (digest: string | null, name: string): string => `${digest} ${name.normalize('NFC')}`;
-  const labelOf = (image: Image): string => label ?? image.className;
-  const known = new Set<string>();
-  for await (const item of allItems(index, label)) known.add(keyOf(item.digest, item.label));
+  const found = await sourceImages(images, model, label, context);
+  const items: IndexItem[] = [];
+  for await (const item of allItems(index, undefined)) items.push(item);
+  const changes = fileChanges(items, found, {
+    sources: sources.map((source) => resolve(source)),
+    isLabelGiven: label !== undefined,
+    exists: existsSync,
+  });
+  if (changes.moved.length > 0) await index.update(changes.moved);
+
+  // The index tells for itself whether it has a box already.
+  const known = new Set(box === undefined ? changes.present : []);
+  let present = known.size;
   const added: Enrolment['added'][number][] = [];
-  let present = 0;
-  const isNew = (image: Image): boolean => {
-    const key = keyOf(imageDigest(image.bytes), labelOf(image));
-    if (known.has(key)) present++;
-    return !known.has(key) && known.add(key).has(key);
-  };
-  for await (const batch of embedBatches(images, model, context, { isWanted: isNew })) {
-    const ids = await index.addAll(
+  const warnings: Enrolment['warnings'][number][] = [];
+  const enrolledPaths = new Set([...known].map((position) => found[position]?.path));
+  const predecessors = new Map(changes.replaced.map((item) => [item.path, item]));
+  const labelOf = (image: Image): string => label ?? image.className;
+  const scope = box === undefined ? 'main' : 'all';
+  for await (const batch of embedBatches(images, model, context, { skipped: known, scope })) {
+    const enrolled = await index.enrol(
       batch.map((image) => ({
-        ...{ image: image.path ?? image.bytes, vector: image.vector, label: labelOf(image), metadata },
+        ...{ image: image.path ?? image.bytes, label: labelOf(image), box, faces: image.faces },
+        vector: (box ?? image.faces) === undefined ? image.vector : undefined,
+        metadata: metadata ?? predecessors.get(image.path && resolve(image.path))?.metadata,
         keepImage: keepImages === true || image.path === null,
       })),
     );
-    added.push(...batch.map((image, at) => ({ id: ids[at] as number, label: labelOf(image), image: image.name })));
+    for (const [at, { id, isNew, warnings: doubts }] of enrolled.entries()) {
+      const image = batch[at] as Image;
+      if (isNew) added.push({ id, label: labelOf(image), image: image.name });
+      else present++;
+      enrolledPaths.add(image.path && resolve(image.path));
+      warnings.push(...doubts.map((warning) => ({ ...warning, id, image: image.name })));
+      for (const { message } of doubts) context.onLine?.(`${readable(image.name, 500)} (item ${id}): ${message}`);
+    }
   }
+  // An unreadable file replaces nothing.
+  const replaced = changes.replaced.filter(({ path }) => enrolledPaths.has(path));
+  const gone = [...changes.gone, ...changes.replaced.filter(({ path }) => !enrolledPaths.has(path))];
+  if (replaced.length > 0) await index.remove(replaced.map(({ id }) => id));
   // Otherwise the next call of `identify` would have to wait for it.
   const calibration = added.length > (await index.count()) / 10 ? await index.calibrate() : null;
-  return { added, present, broken: images.count - added.length - present, calibration };
+  const broken = images.count - added.length - present;
+  return { added, present, broken, moved: changes.moved, replaced, gone, warnings, calibration };
+}
+
+/** Reads each image's path, label and digest. An unreadable image is null. */
+async function sourceImages(
+  images: Images,
+  model: LoadedModel,
+  label: string | undefined,
+  { signal }: TaskContext,
+): Promise<(SourceImage | null)[]> {
+  const { resize } = model.readRecipe().data;
+  const found: (SourceImage | null)[] = [];
+  for (const dataset of images.datasets) {
+    for (const item of dataset.items.keys()) {
+      signal.throwIfAborted();
+      const file = await imageFile(dataset.locate(item), resize).catch(() => null);
+      const name = label ?? (dataset.classes[(dataset.items.at(item) as Item).classIndex] as string);
+      found.push(
+        file && {
+          path: file.path && resolve(file.path),
+          label: name.normalize('NFC'),
+          digest: imageDigest(file.bytes),
+        },
+      );
+    }
+  }
+  return found;
 }
 
 /**
@@ -148,7 +215,11 @@ export async function queryIndex<Answer>(
   const { index, model } = opened;
   const results: Answer[] = [];
   for await (const batch of embedBatches(images, model, context, { scope })) {
-    for (const image of batch) results.push(await answer(index, image));
+    for (const image of batch) {
+      if (scope === 'main' && (image.faces?.length ?? 0) > 1)
+        context.onLine?.(severalFacesWarning(readable(image.name, 500)));
+      results.push(await answer(index, image));
+    }
   }
   const broken = images.count - results.length;
   return { index: index.location, rows: await index.count(), model: model.sha256, broken, results };
@@ -201,7 +272,7 @@ async function openImages(
       const mayLackLabels = needsLabels && ['CIRCLET_DATA_KIND', 'CIRCLET_DATA_NO_IMAGES'].includes(code);
       await using loose = mayLackLabels ? await open(true).catch(() => null) : null;
       if (loose === null) throw cause;
-      const remedy = 'Give a --label=NAME, or put the images of each label in a folder of its own';
+      const remedy = `Give a --label=NAME, or take each file's name as its label with --name-pattern='^(?<id>.+)\\.\\w+$', or put the images of each label in a folder of its own`;
       throw new UsageError(`${readable(source, 500)} has no labeled images. ${remedy} (docs/data.md).`, { cause });
     });
     dataset.caveats.forEach((caveat) => onLine?.(`${dataset.name}: ${caveat}`));
@@ -216,12 +287,12 @@ async function openImages(
   };
 }
 
-/** Embeds the wanted images, and names each that is unreadable. @throws UsageError if all are */
+/** Embeds the images whose positions are not `skipped`, and names each that is unreadable. @throws UsageError if all are */
 async function* embedBatches(
   { datasets, count }: Images,
   model: LoadedModel,
   { signal, onLine, onProgress }: TaskContext,
-  { isWanted = () => true, scope = 'main' }: { isWanted?: (image: Image) => boolean; scope?: 'main' | 'all' },
+  { skipped, scope }: { readonly skipped?: ReadonlySet<number>; readonly scope: 'main' | 'all' },
 ): AsyncGenerator<EmbeddedImage[]> {
   const { resize } = model.readRecipe().data;
   let numBroken = 0;
@@ -235,12 +306,10 @@ async function* embedBatches(
     const file = await imageFile(dataset.locate(item), resize).catch((error: unknown) => skip(name, error));
     if (Array.isArray(file)) return file;
     const image = { ...file, item, name, className: dataset.classes[classIndex] as string };
-    if (!isWanted(image)) return [];
     try {
       if (!model.faces) return [{ ...image, vector: await model.embed(image.bytes, { signal }) }];
       const faces = await model.embedFaces(image.bytes, { signal, scope });
       if (scope === 'main' && faces.length === 0) return skip(name, NO_FACE);
-      if (scope === 'main' && faces.length > 1) onLine?.(severalFacesWarning(readable(name, 500)));
       return [{ ...image, vector: faces[0]?.embedding ?? new Float32Array(), faces }];
     } catch (error) {
       if (/^CIRCLET_DATA_IMAGE_/.test((error as NodeJS.ErrnoException).code ?? '')) return skip(name, error);
@@ -250,7 +319,9 @@ async function* embedBatches(
   const all = datasets.flatMap((dataset) => Array.from(dataset.items.keys(), (item) => [dataset, item] as const));
   for (let first = 0; first < count; first += IMAGES_PER_BATCH) {
     signal.throwIfAborted();
-    yield (await Promise.all(all.slice(first, first + IMAGES_PER_BATCH).map(embed))).flat();
+    const wanted = all.slice(first, first + IMAGES_PER_BATCH).filter((_, at) => skipped?.has(first + at) !== true);
+    const batch = (await Promise.all(wanted.map(embed))).flat();
+    if (batch.length > 0) yield batch;
     onProgress?.({ numDone: Math.min(count, first + IMAGES_PER_BATCH), numImages: count, numBefore: 0, numBroken });
   }
   if (numBroken < count) return;

@@ -21,7 +21,7 @@ export async function answerCalls(options: TaskOptions<'model'>): Promise<void> 
   await answerUntilClosed(model.info, async (call: ModelCall) => {
     recordPhase(call.method);
     if (call.method === 'embed') return model.embed(call.images, { firstNumber: call.firstNumber });
-    if (call.method === 'embedFaces') return model.embedFaces(call.images, call.scope);
+    if (call.method === 'embedFaces') return model.embedFaces(call.images, call.scope, { face: call.face });
     return compareWith(model, call.images, decisionRule(call.calibration, call.choice, model.thresholdHint));
   });
 }

@@ -351,6 +351,11 @@ export const API_FLAGS: readonly Flag[] = [
       value: 'FILE',
       help: 'File with the bearer token that every route but /health, /openapi.json and the page requires',
     },
+    {
+      name: 'read-token-file',
+      value: 'FILE',
+      help: 'File with a second token, which cannot change the index; needs --token-file',
+    },
     { name: 'cert', value: 'FILE', help: 'TLS certificate in PEM format' },
     { name: 'key', value: 'FILE', help: 'Private key of the TLS certificate' },
     {

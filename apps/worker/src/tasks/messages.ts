@@ -2,6 +2,7 @@
 // and gets progress events and then a result or an error back. Lines for people go to the standard output.
 import type { Threshold } from '@circlet/common/threshold';
 import type { LabelFlags, Pixels } from '@circlet/data';
+import type { Face } from '@circlet/data/faces';
 import type { DetectorFile } from '@circlet/data/faces';
 import type { LabelCheck, LabelCheckOptions } from '@circlet/inference';
 import type { ApiOptions } from '@circlet/inference/api';
@@ -91,7 +92,7 @@ export type { ModelInfo, ThresholdChoice };
 /** A call to a loaded model. Each image is the bytes or the absolute path of a file. */
 export type ModelCall = { readonly images: readonly (Uint8Array | string)[] } & (
   | { readonly method: 'embed'; readonly firstNumber: number }
-  | { readonly method: 'embedFaces'; readonly scope: 'main' | 'all' }
+  | { readonly method: 'embedFaces'; readonly scope: 'main' | 'all'; readonly face?: Omit<Face, 'score'> | undefined }
   | { readonly method: 'compare'; readonly calibration: Threshold | null; readonly choice: ThresholdChoice }
 );
 

@@ -1,5 +1,6 @@
 import type { ImageLocation } from '../core/image-dataset.ts';
-import { cropRegion } from '../transforms/crop-region.ts';
+import { alignedFace, templateOfAnySize } from '../transforms/align/align-face.ts';
+import { cropRegion, type Region } from '../transforms/crop-region.ts';
 import { decodePixels } from './decode.ts';
 import { imageReader } from './read-image.ts';
 import { loadSharp } from './sharp.ts';
@@ -24,4 +25,30 @@ export async function imageFile(
   const whole = image.kind === 'pixels' ? image.pixels : await decodePixels(image.bytes, location.decoding, range);
   const { values, ...raw } = cropRegion(whole, file ?? {});
   return { bytes: await loadSharp()(values, { raw }).png().toBuffer(), path: null };
+}
+
+/** A face's file follows InsightFace's template for 128 pixels at twice the size, which holds what any face model sees. */
+const FACE_FILE_SHAPE = { height: 256, width: 256, channels: 3 } as const;
+
+/** The place of the face in a file of {@link croppedFiles}. */
+export const CROPPED_FACE: Required<Region> = {
+  box: [0, 0, FACE_FILE_SHAPE.width, FACE_FILE_SHAPE.height],
+  landmarks: templateOfAnySize(FACE_FILE_SHAPE),
+};
+
+/**
+ * Returns regions of an image as files of their own: an aligned JPEG for a face with landmarks, and a PNG for a box.
+ * @throws Error if it cannot be read, or a box lies outside it
+ */
+export async function croppedFiles(bytes: Uint8Array, regions: readonly Region[]): Promise<Buffer[]> {
+  const whole = await decodePixels(bytes);
+  const files = regions.map(async ({ landmarks, ...box }) => {
+    const { values, ...raw } =
+      landmarks === undefined ? cropRegion(whole, box) : alignedFace(whole, landmarks, FACE_FILE_SHAPE);
+    const image = loadSharp()(values, { raw });
+    return await (
+      landmarks === undefined ? image.png() : image.jpeg({ quality: 95, chromaSubsampling: '4:4:4' })
+    ).toBuffer();
+  });
+  return await Promise.all(files);
 }

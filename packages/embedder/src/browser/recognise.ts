@@ -157,6 +157,7 @@ function showFaces(faces: readonly Face[]): void {
 
 function reasonFor({ label, similarity, threshold, falseIdentificationRate, missRate }: Identification): string {
   if (similarity === null) return 'The index is empty. Enrol this photo to begin.';
+  if (label === null && similarity >= threshold) return 'The match is not reliable enough for a name.';
   const percent = (rate: number): string => `${Number((100 * rate).toPrecision(2))}%`;
   return [
     `The best similarity, ${similarity.toFixed(3)}, ${label === null ? 'is below' : 'reaches'} the threshold of ${threshold.toFixed(3)}.`,
@@ -234,11 +235,15 @@ onSubmit('enrol', async () => {
   const label = labelInput.value.trim();
   // Hiding the form keeps a second click from enrolling the photo twice.
   show('enrol', false);
-  await call(`items?${new URLSearchParams({ label })}`, { method: 'POST', body: photo }).catch((error: unknown) => {
-    show('enrol', true);
-    labelInput.focus();
-    throw error;
-  });
+  const response = await call(`items?${new URLSearchParams({ label })}`, { method: 'POST', body: photo }).catch(
+    (error: unknown) => {
+      show('enrol', true);
+      labelInput.focus();
+      throw error;
+    },
+  );
+  const { warnings } = (await response.json()) as { warnings: string[] };
+  say('problem', warnings.map((text) => text.replace(/^Image 1: /, '')).join(' '));
   await showChange(`Enrolled as “${label}”.`);
 });
 const file = element('photo-file', HTMLInputElement);

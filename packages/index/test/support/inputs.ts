@@ -52,3 +52,12 @@ export function views(dimension: number, things: readonly number[], numShots: nu
     range(0, numShots).map((shot) => ({ vector: view(dimension, thing, shot), label: `thing ${thing}` })),
   );
 }
+
+/** Returns a PNG of 64 × 128 pixels that shows two things. */
+export async function sideBySide(left: number, right: number): Promise<Buffer> {
+  return sharp(await photo(left))
+    .extend({ right: 64 })
+    .composite([{ input: await photo(right), left: 64, top: 0 }])
+    .png()
+    .toBuffer();
+}

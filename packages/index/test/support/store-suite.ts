@@ -7,7 +7,7 @@ import { expect, it } from 'vitest';
 import { temporaryFolder } from '../../../../vitest.folders.ts';
 import { failure, naming } from '../../../../vitest.matchers.ts';
 import { type IndexItem, isIndex, openIndex } from '../../src/index.ts';
-import { photo, pixelModel, randomVector, range, vectorModel, view, views } from './inputs.ts';
+import { photo, pixelModel, randomVector, range, sideBySide, vectorModel, view, views } from './inputs.ts';
 
 const model = pixelModel(8);
 
@@ -77,6 +77,37 @@ export function storeSuite(newLocation: () => string): void {
       }
     },
   );
+
+  it('renames, merges and moves labels for every reader', async () => {
+    const [location, options] = [newLocation(), { model: vectorModel(64) }];
+    await using index = await openIndex(location, options);
+    await using reader = await openIndex(location, options);
+    const [first = 0, second = 0] = await index.addAll(views(64, [1, 2, 3], 2));
+    expect(await reader.identify(view(64, 1, 0))).toMatchObject({ label: 'thing 1' });
+    await expect(index.rename('thing 1', 'thing 2')).rejects.toThrow(failure('CIRCLET_INDEX_INPUT', 'merge'));
+    await expect(index.merge('thing 9', 'thing 2')).rejects.toThrow(failure('CIRCLET_INDEX_INPUT', 'thing 9'));
+    expect([await index.rename('thing 1', 'mug'), await index.merge('thing 3', 'thing 2')]).toEqual([2, 2]);
+    expect(await reader.identify(view(64, 1, 0))).toMatchObject({ label: 'mug' });
+    expect(await index.move([first, 9999], 'cup')).toBe(1);
+    await index.update([{ id: second, label: 'bowl', path: '/photos/bowl.png' }]);
+    expect((await reader.list({ limit: 2 })).map(({ label, formerLabel, path }) => [label, formerLabel, path])).toEqual(
+      [
+        ['cup', 'thing 1', null],
+        ['bowl', undefined, '/photos/bowl.png'],
+      ],
+    );
+    expect(await reader.labels()).toEqual([
+      { label: 'bowl', count: 1 },
+      { label: 'cup', count: 1 },
+      { label: 'thing 2', count: 4 },
+    ]);
+  });
+
+  it('stores the box of an item', async () => {
+    await using index = await openIndex(newLocation(), { model });
+    await index.add(await sideBySide(1, 2), { label: 'two', box: [64, 0, 128, 64] });
+    expect(await index.search(await photo(2), { threshold: 0.99 })).toMatchObject([{ box: [64, 0, 128, 64] }]);
+  });
 
   it('refuses bad input, and adds nothing of a batch that has some', async () => {
     await using index = await openIndex(newLocation(), { model });

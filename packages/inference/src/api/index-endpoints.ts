@@ -2,7 +2,8 @@ import * as z from 'zod';
 import type { ResidentModel } from '../resident-model.ts';
 import { ROUNDING } from '../search/search.ts';
 import { type Endpoint, endpoint } from './endpoints.ts';
-import { MAX_LISTED_ITEMS, MAX_NEIGHBOURS } from './limits.ts';
+import type { ApiMetrics } from './instruments.ts';
+import { MAX_LISTED_ITEMS, MAX_NEIGHBOURS, MAX_REQUEST_IMAGES } from './limits.ts';
 import type { ApiRequest } from './parse-request.ts';
 import { ApiError } from './responses.ts';
 import type { ServedIndex } from './served-index.ts';
@@ -15,18 +16,23 @@ const label = z
 const metadata = z.record(z.string(), z.unknown()).describe('Any JSON object.');
 const k = z.int().min(1).max(MAX_NEIGHBOURS).default(10).describe('The most neighbours to return.');
 const threshold = z.number().min(-1).max(1).optional().describe('The lowest cosine similarity that counts as a match.');
+const box = z.array(z.number()).length(4).describe('Left, top, right and bottom, in pixels of the upright photo.');
 
 /** Parsing an item with this drops its other fields, so that clients do not learn where the server's files lie. */
-const Item = z.object({ id, label, metadata });
+const Item = z.object({ id, label, metadata, box: box.optional() });
 const Matches = z.array(Item.extend({ similarity: z.number() }));
 const FileMatch = z
   .object({ row: z.int(), item: z.int(), id: z.string(), class: z.string(), similarity: z.number() })
   .describe('An image of an embeddings file or a folder.');
 const Removed = z.object({ removed: z.int().describe('The number of items that were erased.') });
-const Identification = z.object({
+const Moved = z.object({ moved: z.int().describe('The number of items that were given the label.') });
+const Answer = z.object({
   label: label.nullable().describe('It is null for a stranger.'),
   similarity: z.number().nullable().describe('The similarity to the nearest item, or null if the index is empty.'),
   neighbours: Matches.describe('The nearest items, also those below the threshold.'),
+});
+const Identification = Answer.extend({
+  boxes: z.array(Answer.extend({ box })).optional().describe('The answer for each of the given boxes.'),
   threshold: z.number(),
   basis: z.string().describe('Where the threshold comes from.'),
   falseIdentificationRate: z.number().nullable().describe('The expected fraction of strangers that get a label.'),
@@ -36,8 +42,8 @@ const Identification = z.object({
 const FaceIdentification = Identification.extend({
   faces: z
     .array(
-      Identification.pick({ label: true, similarity: true, neighbours: true }).extend({
-        box: z.array(z.number()).length(4).describe('Left, top, right and bottom, in pixels of the upright photo.'),
+      Answer.extend({
+        box,
         landmarks: z
           .array(z.number())
           .length(10)
@@ -55,19 +61,20 @@ const FaceIdentification = Identification.extend({
 export function indexEndpoints(
   model: Pick<ResidentModel, 'info' | 'embed' | 'embedFaces'>,
   served: ServedIndex | null,
+  metrics: ApiMetrics,
 ): Endpoint[] {
   const { dimension, faces } = model.info;
-  const like = served?.kind === 'fixed' ? served : undefined;
-  const vectorsOf = async (
-    { images, vectors }: ApiRequest<unknown>,
-    signal: AbortSignal,
-    warnings: string[] = [],
-  ): Promise<Float32Array[]> =>
-    vectors.length > 0
-      ? [...vectors]
-      : model.embed(images, { signal, ...(like && { like }), onWarning: (text) => warnings.push(text) });
-  function editable(): Extract<ServedIndex, { kind: 'editable' }> {
-    if (served?.kind === 'editable') return served;
+  const like = served?.like;
+  const vectorsOf = async ({ images, vectors }: ApiRequest<unknown>, signal: AbortSignal): Promise<Float32Array[]> =>
+    vectors.length > 0 ? [...vectors] : model.embed(images, { signal, ...(like && { like }) });
+  /** The index crops in this process. A decoder process tries the file first, which keeps out one that crashes decoders. */
+  async function imageToCrop({ images }: ApiRequest<unknown>, signal: AbortSignal): Promise<Buffer> {
+    if (images.length !== 1) throw new ApiError(400, 'A box belongs to one image. Send a request for each image.');
+    if (!faces) await model.embed(images, { signal });
+    return images[0] as Buffer;
+  }
+  function editable(): NonNullable<ServedIndex['editable']> {
+    if (served?.editable !== undefined) return served.editable;
     throw new ApiError(
       404,
       'This server has no index to enrol in. Start it with --index=NAME, where NAME is a new folder, one that circlet index add has filled, or a postgres:// URL.',
@@ -90,10 +97,8 @@ export function indexEndpoints(
         if (served === null) throw new ApiError(404, 'This server has nothing to search. Start it with --index=PATH.');
         const { k, threshold = -1 } = request.options;
         const found = (await vectorsOf(request, signal)).map(async (vector) => {
-          const nearest =
-            served.kind === 'fixed'
-              ? await served.nearest({ vector, k }, signal)
-              : Matches.parse(await served.search(vector, { k }));
+          const matches = await served.search(vector, k, signal);
+          const nearest = like ? matches : Matches.parse(matches);
           return { neighbours: nearest.filter(({ similarity }) => similarity >= threshold - ROUNDING) };
         });
         return { k, results: await Promise.all(found) };
@@ -114,43 +119,70 @@ export function indexEndpoints(
           .lt(1)
           .optional()
           .describe('The fraction of strangers that may get a label.'),
+        boxes: z.array(box).min(1).max(MAX_REQUEST_IMAGES).optional().describe('The parts of the image to identify.'),
       }),
       response: z.object({ results: z.array(faces ? FaceIdentification : Identification) }),
       async answer(request, signal) {
         const index = editable();
-        const { images, options } = request;
+        const {
+          images,
+          options: { boxes, ...options },
+        } = request;
         const found =
-          faces && images.length > 0
-            ? (await model.embedFaces(images, 'all', { signal })).map((all) => index.identifyFaces(all, options))
-            : (await vectorsOf(request, signal)).map((vector) => index.identify(vector, options));
-        return { results: (await Promise.all(found)).map((answer) => FaceIdentification.parse(answer)) };
+          boxes !== undefined
+            ? [index.identify(await imageToCrop(request, signal), { ...options, boxes })]
+            : faces && images.length > 0
+              ? (await model.embedFaces(images, 'all', { signal })).map((all) => index.identifyFaces(all, options))
+              : (await vectorsOf(request, signal)).map((vector) => index.identify(vector, options));
+        const results = (await Promise.all(found)).map((answer) => FaceIdentification.parse(answer));
+        for (const answer of results) {
+          const parts = answer.boxes ?? answer.faces ?? [answer];
+          if (parts.length === 0) metrics.identifications.inc({ result: 'no_face' });
+          for (const part of parts) metrics.identifications.inc({ result: part.label === null ? 'unknown' : 'named' });
+          if ((options.threshold ?? options.falseIdentificationRate) === undefined)
+            metrics.indexThreshold.set(answer.threshold);
+        }
+        return { results };
       },
     }),
     endpoint({
       method: 'post',
       path: '/items',
       name: 'addItems',
-      summary: 'Enrols all of the images or vectors under one label, or none of them.',
+      summary:
+        'Enrols all of the images or vectors under one label, or none of them. One that is enrolled already keeps its id.',
       isWrite: true,
       dimension,
       options: z.object({
         label,
         metadata: metadata.optional(),
-        keepImage: z.boolean().default(true).describe('Whether the image is kept, to show it and to embed it again.'),
+        box: box.optional().describe('The part of the image to enrol. A face model takes the face in it.'),
+        keepImage: z
+          .boolean()
+          .default(true)
+          .describe('Whether the image, or only its face or box, is kept, to show it and to embed it again.'),
       }),
       response: z.object({
         ids: z.array(id),
-        ...(faces && { warnings: z.array(z.string()).describe('They name the photos with several faces.') }),
+        warnings: z.array(z.string()).describe('They say what is doubtful about the items, which are enrolled anyway.'),
       }),
       async answer(request, signal) {
         const index = editable();
-        const warnings: string[] = [];
-        const vectors = await vectorsOf(request, signal, warnings);
+        const { images, options } = request;
+        const inputs =
+          options.box !== undefined
+            ? [{ image: await imageToCrop(request, signal) }]
+            : faces && images.length > 0
+              ? (await model.embedFaces(images, 'main', { signal })).map((all, at) => ({
+                  faces: all,
+                  image: images[at],
+                }))
+              : (await vectorsOf(request, signal)).map((vector, at) => ({ vector, image: images[at] }));
+        const enrolled = await index.enrol(inputs.map((input) => ({ ...options, ...input })));
+        for (const { kind } of enrolled.flatMap(({ warnings }) => warnings)) metrics.enrolmentWarnings.inc({ kind });
         return {
-          ids: await index.addAll(
-            vectors.map((vector, at) => ({ ...request.options, vector, image: request.images[at] })),
-          ),
-          ...(faces && { warnings }),
+          ids: enrolled.map((item) => item.id),
+          warnings: enrolled.flatMap((item, at) => item.warnings.map(({ message }) => `Image ${at + 1}: ${message}`)),
         };
       },
     }),
@@ -195,10 +227,47 @@ export function indexEndpoints(
       },
     }),
     endpoint({
+      method: 'post',
+      path: '/items/{id}/move',
+      name: 'moveItem',
+      summary: 'Gives an item another label.',
+      isWrite: true,
+      hasNoImages: true,
+      options: z.object({ id, label }),
+      response: Moved,
+      async answer({ options }) {
+        if ((await editable().move(options.id, options.label)) > 0) return { moved: 1 };
+        throw new ApiError(404, `There is no item ${options.id}. GET /items lists them.`);
+      },
+    }),
+    endpoint({
+      method: 'get',
+      path: '/labels',
+      name: 'listLabels',
+      summary: 'Returns all labels with their numbers of items.',
+      options: z.object({}),
+      response: z.object({ labels: z.array(z.object({ label, count: z.int() })) }),
+      answer: async () => ({ labels: await editable().labels() }),
+    }),
+    ...(['rename', 'merge'] as const).map((action) =>
+      endpoint({
+        method: 'post',
+        path: `/labels/${action}`,
+        name: `${action}Label`,
+        summary:
+          action === 'rename' ? 'Gives a label a name that is not in use.' : 'Gives all items of a label another one.',
+        isWrite: true,
+        hasNoImages: true,
+        options: z.object({ from: label, to: label }),
+        response: Moved,
+        answer: async ({ options }) => ({ moved: await editable()[action](options.from, options.to) }),
+      }),
+    ),
+    endpoint({
       method: 'get',
       path: '/items/{id}/thumbnail',
       name: 'getThumbnail',
-      summary: "Returns a small square picture of an item's image.",
+      summary: "Returns a small square picture of an item's image, face or box.",
       options: z.object({ id }),
       response: 'image/jpeg',
       async answer({ options }) {

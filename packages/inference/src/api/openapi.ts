@@ -32,7 +32,7 @@ const ACCESS_ERRORS = {
 const ERRORS = {
   ...ACCESS_ERRORS,
   400: 'The request is malformed.',
-  403: 'The request comes from a page of an origin that is not allowed.',
+  403: 'The request comes from a page of an origin that is not allowed, or its token can only read.',
   404: 'The server has no such index or item.',
   408: 'The body did not arrive in time.',
   409: 'The index has been embedded again with another model.',
@@ -68,17 +68,20 @@ function responses(content: object, errors: Readonly<Record<number, string>>): o
   };
 }
 
-/** A POST takes its options in the query string, where a raw image leaves no other place, or in the body. */
+/** A POST of images takes its options in the query string, where a raw image leaves no other place, or in the body. */
 function operationOf(endpoint: Endpoint, maxImages: number): object {
   const { method, path, name, summary, options, response } = endpoint;
   const { properties = {}, required = [] } = jsonSchema(options, 'input');
+  const hasImages = method === 'post' && endpoint.hasNoImages !== true;
   const parameters = Object.entries(properties as Record<string, z.core.JSONSchema.JSONSchema>).map(
     ([key, schema]) => ({
       name: key,
       in: path.includes(`{${key}}`) ? 'path' : 'query',
-      required: method !== 'post' && required.includes(key),
+      required: !hasImages && required.includes(key),
       description: schema.description,
-      ...(schema.type === 'object' ? { content: { 'application/json': { schema } } } : { schema }),
+      ...(schema.type === 'object' || schema.type === 'array'
+        ? { content: { 'application/json': { schema } } }
+        : { schema }),
     }),
   );
   const file = { type: 'string', format: 'binary' };
@@ -107,7 +110,7 @@ function operationOf(endpoint: Endpoint, maxImages: number): object {
     operationId: name,
     summary,
     parameters,
-    ...(method === 'post' && { requestBody }),
+    ...(hasImages && { requestBody }),
     responses: responses(response === 'image/jpeg' ? { [response]: { schema: file } } : json(response), ERRORS),
   };
 }

@@ -16,7 +16,11 @@ export interface RequestRules<Options extends z.ZodObject = z.ZodObject> {
   readonly options: Options;
   /** The length of the vectors that the route takes in place of images, if it does. */
   readonly dimension?: number;
+  /** Whether a POST has only options, in its query string or as a JSON object. */
+  readonly hasNoImages?: true;
 }
+
+const SINGLE_OPTIONS = ['label', 'id', 'from', 'to', 'box', 'boxes'];
 
 type Rules = RequestRules & { readonly maxImages: number };
 
@@ -46,22 +50,27 @@ export function parseRequest(
   body: Buffer | null,
   rules: Rules,
 ): ApiRequest<Record<string, unknown>> {
-  const { images, fields } = body === null ? { images: [], fields: [] } : parseBody(contentType, body, rules);
+  const takesImages = body !== null && rules.hasNoImages !== true;
+  const isEmpty = body === null || (!takesImages && body.length === 0);
+  const { images, fields } = isEmpty ? { images: [], fields: [] } : parseBody(contentType, body, rules);
+  if (!takesImages && images.length > 0) {
+    throw new ApiError(400, 'This route takes no image. Send its options in the query string, or as a JSON object.');
+  }
   const [, path = '', query] = /^([^?]*)\??(.*)/.exec(url) ?? [];
   const id = /\/(\d+)/.exec(path)?.[1];
   const given = new Map<string, unknown>(id === undefined ? [] : [['id', id]]);
   for (const [name, value] of [...new URLSearchParams(query), ...fields]) {
     // Keeping the last of two labels would enrol or erase the wrong images.
-    if (given.has(name) && given.get(name) !== value && (name === 'label' || name === 'id')) {
+    if (given.has(name) && given.get(name) !== value && SINGLE_OPTIONS.includes(name)) {
       throw new ApiError(400, `'${name}' is given twice. Send a request for each.`);
     }
     given.set(name, value);
   }
   const vectors = rules.dimension === undefined ? [] : takeVectors(given, rules);
-  const options = checked(rules.options, given, body !== null);
+  const options = checked(rules.options, given, takesImages);
   if (images.length > rules.maxImages) throw tooManyImages(rules);
   if (images.length > 0 && vectors.length > 0) throw new ApiError(400, 'Send images or vectors, but not both.');
-  if (body !== null && images.length + vectors.length === 0) throw new ApiError(400, 'The request has no image.');
+  if (takesImages && images.length + vectors.length === 0) throw new ApiError(400, 'The request has no image.');
   return { images, vectors, options };
 }
 
@@ -83,7 +92,8 @@ function checked(
     }
     if (typeof value !== 'string' || z.safeParse(schema.shape[name] as z.ZodType, value).success) return [name, value];
     if (value.trim() !== '' && Number.isFinite(Number(value))) return [name, Number(value)];
-    return [name, parsedJson(value) ?? value];
+    // A box may come without its brackets.
+    return [name, parsedJson(value) ?? parsedJson(`[${value}]`) ?? value];
   });
   const { data, error } = schema.safeParse(Object.fromEntries(entries));
   if (error === undefined) return data;
@@ -135,7 +145,10 @@ function parseJson(body: Buffer, rules: Rules): Content {
   // JSON of millions of tiny values takes many times its size to parse, so brackets and commas are counted first. An
   // image may need two commas, because a data URL contains one.
   const { maxImages, dimension, options } = rules;
-  let numLeft = (2 + (dimension ?? 0)) * maxImages + 16 + ('metadata' in options.shape ? MAX_METADATA_VALUES : 0);
+  let numLeft =
+    (2 + (dimension ?? 0)) * maxImages +
+    16 +
+    ('metadata' in options.shape || 'boxes' in options.shape ? MAX_METADATA_VALUES : 0);
   for (const character of '[{,') {
     for (let at = body.indexOf(character); at >= 0; at = body.indexOf(character, at + 1)) {
       if (--numLeft < 0) throw tooManyImages(rules);

@@ -4,7 +4,7 @@ import { STOP_SIGNALS } from '@circlet/common';
 import { colourFile } from '@circlet/dashboard';
 import { DecoderStartError } from '@circlet/data';
 import { recognitionPage } from '@circlet/embedder/page';
-import { allowedOrigins, isLoopback, pageAccess } from '@circlet/security';
+import { allowedOrigins, isLoopback, pageAccess, readOnlyToken } from '@circlet/security';
 import { collectDefaultMetrics } from 'prom-client';
 import type { EmbedDependencies } from '../embed/embed.ts';
 import type { PrecisionFlag } from '../open-model.ts';
@@ -27,6 +27,7 @@ export interface ApiOptions extends PrecisionFlag {
   readonly host: string;
   readonly port: number;
   readonly tokenFile?: string;
+  readonly readTokenFile?: string;
   readonly cert?: string;
   readonly key?: string;
   readonly allowOrigin?: readonly string[];
@@ -50,6 +51,7 @@ export async function serveApi(options: ApiOptions, { print, stream }: EmbedDepe
   // The API shares its token and TLS rules with the metrics pages, whose option names `pageAccess` expects.
   const accessFlags = { metricsHost: host, metricsTokenFile: tokenFile, metricsCert: cert, metricsKey: key };
   const access = pageAccess(accessFlags, options.port, { prefix: '--', readers: 'clients' });
+  const readToken = options.readTokenFile === undefined ? undefined : readOnlyToken(options.readTokenFile, access);
   const origins = allowedOrigins(options, access.token);
   const homePage = recognitionPage(readFileSync(colourFile, 'utf8'));
   if (!isLoopback(access.host) && access.tls === null) {
@@ -58,7 +60,7 @@ export async function serveApi(options: ApiOptions, { print, stream }: EmbedDepe
     );
   }
 
-  const metrics = apiMetrics();
+  const metrics = apiMetrics(async (): Promise<number> => (await index?.count()) ?? 0);
   const onBatch = (numImages: number, seconds: number): void => {
     metrics.batchImages.observe(numImages);
     metrics.batchSeconds.observe(seconds);
@@ -71,12 +73,15 @@ export async function serveApi(options: ApiOptions, { print, stream }: EmbedDepe
   await using index = options.index === undefined ? null : await openServedIndex(options.index, model, indexOptions);
   // All graphs are compiled now, so that no request waits for that.
   await model.warmUp(maxBatch);
+  // The first identification loads the index's vectors and calibrates it, which no request should wait for either.
+  const first = await index?.editable?.identify(new Float32Array(dimension).fill(1), { k: 1 });
+  if (first !== undefined) metrics.indexThreshold.set(first.threshold);
   collectDefaultMetrics({ register: metrics.registry });
-  const endpoints = [...modelEndpoints(model), ...indexEndpoints(model, index)];
+  const endpoints = [...modelEndpoints(model), ...indexEndpoints(model, index, metrics)];
   const describe = async (): Promise<object> => ({
     model: { name, sha256, inputShape, dimension, faces },
     threshold,
-    index: index && { rows: await index.count(), editable: index.kind === 'editable' },
+    index: index && { rows: await index.count(), editable: index.editable !== undefined },
   });
   const stopping = new AbortController();
   const stopped = once(stopping.signal, 'abort');
@@ -90,6 +95,7 @@ export async function serveApi(options: ApiOptions, { print, stream }: EmbedDepe
   await using server = await startApiServer(endpoints, {
     ...limits,
     access,
+    readToken,
     origins,
     describe,
     pingIndex: async () => index?.count(),
@@ -103,7 +109,7 @@ export async function serveApi(options: ApiOptions, { print, stream }: EmbedDepe
   print(`  ${curl} --data-binary @photo.jpg ${origin}/embed`);
   print(`  ${curl} -F a=@a.jpg -F b=@b.jpg ${origin}/compare`);
   if (index !== null) print(`  ${curl} --data-binary @photo.jpg '${origin}/search?k=5'`);
-  if (index?.kind === 'editable') {
+  if (index?.editable !== undefined) {
     print(`  ${curl} -F image=@photo.jpg -F label=blue-mug ${origin}/items`);
     print(`  ${curl} --data-binary @photo.jpg ${origin}/identify`);
     print('Open that address in a browser to identify and enrol photos. /openapi.json describes every route.');

@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { type BytesDecoder, bytesDecoder, pictureSheet } from '@circlet/data';
-import { type ImageIndex, isIndex, openIndex } from '@circlet/index';
+import { type ImageIndex, type IndexModel, isIndex, type Match, openIndex } from '@circlet/index';
 import { trainedLabels } from '@circlet/training/record';
 import { batcher } from '../batcher.ts';
 import type { EmbedDependencies } from '../embed/embed.ts';
@@ -10,21 +10,19 @@ import type { ResidentModel } from '../resident-model.ts';
 import { loadResidentIndex, type ResidentIndex } from '../search/resident-index.ts';
 import type { Neighbour } from '../search/search-queries.ts';
 
-/** An index that clients can enrol in. */
-interface EditableIndex extends ImageIndex {
-  readonly kind: 'editable';
-  /** Returns a JPEG file, or null if the item has no image. A client's own bytes are never served. */
-  thumbnail(id: number): Promise<Buffer | null>;
-}
-
-/** An embeddings file or a folder of images, which is held in memory. */
-interface FixedIndex extends Pick<ResidentIndex, 'mirrored' | 'readerVersion'>, AsyncDisposable {
-  readonly kind: 'fixed';
+/** What `--index` names, in any store: a folder, PostgreSQL, or an embeddings file or images that are held in memory. */
+export interface ServedIndex extends AsyncDisposable {
   count(): Promise<number>;
-  nearest(query: { readonly vector: Float32Array; readonly k: number }, signal: AbortSignal): Promise<Neighbour[]>;
+  /** Returns the nearest items, nearest first. */
+  search(vector: Float32Array, k: number, signal: AbortSignal): Promise<(Match | Neighbour)[]>;
+  /** How the images of an embeddings file were prepared, which a query's must be too. */
+  readonly like?: Pick<ResidentIndex, 'mirrored' | 'readerVersion'>;
+  /** Only a folder and PostgreSQL can be enrolled in. */
+  readonly editable?: ImageIndex & {
+    /** Returns a JPEG file, or null if the item has no image. A client's own bytes are never served. */
+    thumbnail(id: number): Promise<Buffer | null>;
+  };
 }
-
-export type ServedIndex = EditableIndex | FixedIndex;
 
 const THUMBNAIL = { height: 192, width: 192, channels: 3 } as const;
 
@@ -39,24 +37,28 @@ export async function openServedIndex(
 ): Promise<ServedIndex> {
   const isNew = !isIndex(location) && isVacant(location);
   if (isIndex(location) || isNew) {
-    const index = await openIndex(location, {
-      model: { ...model.info, embed: model.embed, trainedLabels: (items) => trainedLabels(model.found.path, items) },
-    });
+    const indexModel: IndexModel = {
+      ...model.info,
+      embed: model.embed,
+      embedFaces: async (image, { scope = 'all', face } = {}) =>
+        (await model.embedFaces([image], scope, { face })).flat(),
+      trainedLabels: (items) => trainedLabels(model.found.path, items),
+    };
+    const index = await openIndex(location, { model: indexModel });
     if (isNew) options.print(`Created an empty index in ${index.location}`);
     return withThumbnails(index);
   }
   const index = await loadResidentIndex(location, { ...options, ...model, model: model.found });
+  // One matrix product over the index serves all waiting queries.
+  const nearest = batcher(SEARCH_BATCH_SIZES, async (queries: readonly { vector: Float32Array; k: number }[]) => {
+    const queries_QD = Float32Array.from(queries.flatMap(({ vector }) => [...vector]));
+    const found = await index.search(queries_QD, Math.max(...queries.map(({ k }) => k)));
+    return queries.map(({ k }, at) => found[at]?.slice(0, k) ?? []);
+  });
   return {
-    kind: 'fixed',
-    mirrored: index.mirrored,
-    readerVersion: index.readerVersion,
+    like: index,
     count: () => Promise.resolve(index.rows),
-    // One matrix product over the index serves all waiting queries.
-    nearest: batcher(SEARCH_BATCH_SIZES, async (queries) => {
-      const queries_QD = Float32Array.from(queries.flatMap(({ vector }) => [...vector]));
-      const found = await index.search(queries_QD, Math.max(...queries.map(({ k }) => k)));
-      return queries.map(({ k }, at) => found[at]?.slice(0, k) ?? []);
-    }),
+    search: (vector, k, signal) => nearest({ vector, k }, signal),
     [Symbol.asyncDispose]: () => Promise.resolve(index[Symbol.dispose]()),
   };
 }
@@ -67,17 +69,20 @@ function isVacant(location: string): boolean {
   return maybeLayoutOf(location) === null && !/:\/\/|[{*]|^emoji$/.test(location);
 }
 
-function withThumbnails(index: ImageIndex): EditableIndex {
+function withThumbnails(index: ImageIndex): ServedIndex {
   let decoder: BytesDecoder | undefined;
   return {
-    ...index,
-    kind: 'editable',
-    async thumbnail(id) {
-      const bytes = await index.image(id);
-      if (bytes === null) return null;
-      decoder ??= bytesDecoder({ shape: THUMBNAIL, resize: { fit: 'cover', isPreview: true }, processes: 1 });
-      const pixels = await decoder.decode(bytes, `Item ${id}`);
-      return (await pictureSheet(pixels, THUMBNAIL, { pictures: [0], columns: 1, mostPixels: THUMBNAIL.width })).jpeg;
+    count: index.count,
+    search: (vector, k) => index.search(vector, { k }),
+    editable: {
+      ...index,
+      async thumbnail(id) {
+        const bytes = await index.image(id);
+        if (bytes === null) return null;
+        decoder ??= bytesDecoder({ shape: THUMBNAIL, resize: { fit: 'cover', isPreview: true }, processes: 1 });
+        const pixels = await decoder.decode(bytes, `Item ${id}`);
+        return (await pictureSheet(pixels, THUMBNAIL, { pictures: [0], columns: 1, mostPixels: THUMBNAIL.width })).jpeg;
+      },
     },
     async [Symbol.asyncDispose]() {
       await index.close();

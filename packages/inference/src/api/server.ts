@@ -22,6 +22,8 @@ import { ApiError, sendError, sendAnswer } from './responses.ts';
 export interface ApiServerOptions extends BodyLimits {
   /** The address to listen on, with the bearer token and TLS certificate if there are any. */
   readonly access: PageAccess;
+  /** A second token, which cannot change the index. */
+  readonly readToken?: string | undefined;
   /** The most images in work at once. A request counts as one until its body is parsed. */
   readonly maxQueue: number;
   readonly origins: AllowedOrigins;
@@ -174,6 +176,7 @@ export async function startApiServer(endpoints: readonly Endpoint[], options: Ap
     },
     {
       ...access,
+      readToken: options.readToken,
       origins,
       homePage,
       limits: {

@@ -144,6 +144,16 @@ it('needs the token for everything but /health and the description', async () =>
   expect(responses.map(({ status }) => status)).toEqual([401, 401, 200, 200, 200]);
 });
 
+it('lets a read-only token change nothing', async () => {
+  const [token, readToken] = ['a-token-for-this-test', 'a-token-that-only-reads'];
+  await using server = await startEcho({ access: { ...LOOPBACK, token }, readToken });
+  const status = async (path: string, bearer: string): Promise<number> =>
+    (await fetch(server.origin + path, { method: 'POST', body: 'x', headers: { authorization: `Bearer ${bearer}` } }))
+      .status;
+  expect([await status('/echo', readToken), await status('/write', readToken)]).toEqual([200, 403]);
+  expect([await status('/write', token), await status('/echo', 'another-token-altogether')]).toEqual([200, 401]);
+});
+
 it('lets named origins read, and only write origins change anything', async () => {
   const token = 'a-token-for-this-test';
   const flags = { allowOrigin: ['http://reader.example:80/'], allowWriteOrigin: ['https://writer.example'] };

@@ -61,6 +61,15 @@ export function pageWarning({ host, tls }: PageAccess): string | null {
   return `/metrics on ${host} without TLS: its token travels in the clear; give --metrics-cert and --metrics-key`;
 }
 
+/** Reads `--read-token-file`, which needs a different token for changes beside it. @throws PageOptionsError */
+export function readOnlyToken(path: string, { token }: PageAccess): string {
+  const readToken = bearerToken('--read-token-file', path);
+  if (token !== null && token !== readToken) return readToken;
+  throw new PageOptionsError(
+    '--read-token-file: changes need a token of their own; give another one in --token-file=FILE',
+  );
+}
+
 function bearerToken(flag: string, path: string): string {
   let file;
   try {

@@ -62,6 +62,8 @@ export type PageRoutes = Readonly<Record<string, PageHandler | OpenRoute | Resou
 export interface PageOptions extends PageAccess {
   readonly limits?: Partial<PageLimits>;
   readonly origins?: AllowedOrigins | undefined;
+  /** A second bearer token, which is refused by the routes that change what the server stores. */
+  readonly readToken?: string | undefined;
   /** The HTML that a browser gets at `/`. It needs no token, and asks for one itself. */
   readonly homePage?: string | undefined;
   /** Called for each rejected request or connection. */
@@ -103,6 +105,7 @@ export async function servePage(routes: PageRoutes, options: PageOptions): Promi
     throw new PageOptionsError(`expected a token for a page on ${host}, which other hosts reach, got none`);
   }
   const hasToken = token === null ? null : bearerCheck(token);
+  const hasReadToken = options.readToken === undefined ? () => false : bearerCheck(options.readToken);
   const takeToken = rateLimiter(limits);
   const refuse = (
     response: ServerResponse,
@@ -137,7 +140,7 @@ export async function servePage(routes: PageRoutes, options: PageOptions): Promi
       return void response.writeHead(200, HOME_HEADERS).end(homePage);
     }
     const isOpen = typeof route === 'object' && 'open' in route;
-    if (!isOpen && hasToken !== null && !hasToken(headers.authorization)) {
+    if (!isOpen && hasToken !== null && !hasToken(headers.authorization) && !hasReadToken(headers.authorization)) {
       return refuse(response, 401, 'expected the bearer token of this page', { 'www-authenticate': 'Bearer' });
     }
     if (typeof route === 'object' && !('open' in route)) return handleResource(route, request, response);
@@ -158,8 +161,12 @@ export async function servePage(routes: PageRoutes, options: PageOptions): Promi
     const method = methods.find((name) => name === request.method?.replace('HEAD', 'GET').toLowerCase());
     const allow = methods.join(', ').toUpperCase();
     if (method === undefined) return refuse(response, 405, `expected ${allow}`, { allow });
-    const refusal = originRefusal(origins, request, route.isWritable === true && method !== 'get');
+    const isWrite = route.isWritable === true && method !== 'get';
+    const refusal = originRefusal(origins, request, isWrite);
     if (refusal !== null) return refuse(response, refusal.status, refusal.text);
+    if (isWrite && hasReadToken(request.headers.authorization)) {
+      return refuse(response, 403, 'this token can only read; send the token of --token-file to change the index');
+    }
     if (method !== 'post' && hasBody(request.headers)) return refuse(response, 413, 'expected no body');
     route[method]?.(request, response);
   };

@@ -1,0 +1,114 @@
+// Adds items to a store, and says which of them disagree with what it holds.
+import { isDeepStrictEqual } from 'node:util';
+import type { EnrolledItem, EnrolmentWarning, Identification, IndexModel, Match, NewItem } from './contract.ts';
+import { IndexInputError } from './errors.ts';
+import { type CheckedRow, newRow } from './new-row.ts';
+import type { Store } from './store.ts';
+
+export type Enrol = (items: readonly NewItem[], options: { readonly skipsKnown: boolean }) => Promise<EnrolledItem[]>;
+
+const IMAGES_PER_BATCH = 32;
+/** Each check is a search, which costs far more than storing a vector. So `addAll` checks no larger import of vectors. */
+const MAX_CHECKED_VECTORS = 64;
+/** An item that the index has already is among this many nearest ones. */
+const NEIGHBOURS = 8;
+/** Two embeddings of one image are this similar, whatever the batch and the hardware. */
+const SAME_IMAGE = 0.999;
+
+/** @param identify - Answers for a vector as the index does. */
+export function enroller(
+  store: Store,
+  model: IndexModel,
+  identify: (vector: Float32Array) => Promise<Identification>,
+): Enrol {
+  async function otherLabelWarning(row: CheckedRow, [nearest]: readonly Match[]): Promise<EnrolmentWarning[]> {
+    if (nearest === undefined || nearest.label === row.label) return [];
+    const { label, similarity } = await identify(row.vector);
+    if (label === null || label === row.label) return [];
+    const message = `It is enrolled as '${row.label}', but matches '${label}' with a similarity of ${similarity?.toFixed(2)}. If they are one, move the item or merge the labels.`;
+    return [{ kind: 'other-label', message }];
+  }
+
+  async function checkAndAdd(rows: readonly CheckedRow[], skipsKnown: boolean): Promise<EnrolledItem[]> {
+    const neighbours: Match[][] = [];
+    // A search blocks the event loop, so other work gets a turn after each.
+    for (const { vector } of rows) neighbours.push(...(await store.nearest(model, [{ vector }], NEIGHBOURS)));
+    const seen = new Set(neighbours.flat().map(({ label }) => label));
+    const unseen = rows.map(({ label }) => label).filter((label) => !seen.has(label));
+    const known = unseen.length === 0 ? [] : (await store.labels()).map(({ label }) => label);
+    const spellings = otherSpellings(unseen, known);
+
+    const added: CheckedRow[] = [];
+    const positions = new Map<string, number>();
+    const results: (Omit<EnrolledItem, 'id'> & ({ id: number } | { position: number }))[] = [];
+    for (const [at, row] of rows.entries()) {
+      const { label, box, digest, metadata, vector } = row;
+      const matches = neighbours[at] as Match[];
+      const same = skipsKnown ? matches.find((match) => isSameItem(match, row)) : undefined;
+      const key = skipsKnown ? JSON.stringify([label, digest ?? vector.join(), box, metadata]) : String(at);
+      const isNew = same === undefined && !positions.has(key);
+      if (isNew) positions.set(key, added.push(row) - 1);
+      const warnings = isNew ? [...(spellings.get(label) ?? []), ...(await otherLabelWarning(row, matches))] : [];
+      const place = same === undefined ? { position: positions.get(key) as number } : { id: same.id };
+      results.push({ ...place, isNew, box, warnings: [...row.warnings, ...warnings] });
+    }
+    const ids = await store.add(model, added);
+    return results.map(({ isNew, box, warnings, ...place }) => {
+      return { id: 'id' in place ? place.id : (ids[place.position] as number), isNew, box, warnings };
+    });
+  }
+
+  let lastInLine: Promise<unknown> = Promise.resolve();
+  return async (items, { skipsKnown }) => {
+    if (!Array.isArray(items as unknown)) {
+      throw new IndexInputError("Expected an array of items, as in: addAll([{ image: 'a.jpg', label: 'blue-mug' }])");
+    }
+    const rows: CheckedRow[] = [];
+    for (let first = 0; first < items.length; first += IMAGES_PER_BATCH) {
+      const batch = items.slice(first, first + IMAGES_PER_BATCH);
+      rows.push(...(await Promise.all(batch.map((item, at) => newRow(item, first + at, model)))));
+    }
+    if (!skipsKnown && rows.length > MAX_CHECKED_VECTORS && rows.every(({ digest }) => digest === null)) {
+      return (await store.add(model, rows)).map((id) => ({ id, isNew: true, warnings: [] }));
+    }
+    // This waits for another process's lock, so that the calls in line below do not each wait for it in turn.
+    await store.state();
+    // Calls take turns, so that each is checked against the one before, such as a request that was sent twice.
+    const result = lastInLine.then(() => checkAndAdd(rows, skipsKnown));
+    lastInLine = result.catch(() => undefined);
+    return await result;
+  };
+}
+
+function isSameItem(item: Match, row: CheckedRow): boolean {
+  const isSame = item.digest === row.digest && item.similarity >= (row.digest === null ? 1 - 1e-6 : SAME_IMAGE);
+  return isSame && item.label === row.label && isDeepStrictEqual(item.metadata, row.metadata);
+}
+
+/** Returns a warning for each new label that is spelt like a known one, or like an earlier new one. */
+function otherSpellings(labels: readonly string[], known: readonly string[]): Map<string, EnrolmentWarning[]> {
+  const byKey = new Map(known.flatMap((label) => spellingKeys(label).map((key) => [key, label])));
+  const warnings = new Map<string, EnrolmentWarning[]>();
+  const isKnown = new Set(known);
+  for (const label of new Set(labels.filter((label) => !isKnown.has(label)))) {
+    const keys = spellingKeys(label);
+    const other = keys.map((key) => byKey.get(key)).find((found) => found !== undefined);
+    const message = `The new label '${label}' looks like another spelling of '${other}'. If they are one, merge the labels.`;
+    if (other !== undefined) warnings.set(label, [{ kind: 'other-spelling', message }]);
+    else for (const key of keys) byKey.set(key, label);
+  }
+  return warnings;
+}
+
+/** Spellings share a key if they differ only in case, accents, punctuation, spaces or the order of their words. */
+function spellingKeys(label: string): string[] {
+  const plain = label
+    .normalize('NFKD')
+    .replace(/[\u0300-\u036f\p{Cf}]/gu, '')
+    .toLowerCase();
+  const words = plain.split(/[\p{P}\p{Z}]+/u).filter((word) => word !== '');
+  if (words.length === 0) return [];
+  // The codes 1-12, 11-2 and 12-1 are three things.
+  const joined = words.join(' ').replace(/(?<!\d) | (?!\d)/g, '');
+  return words.length === 1 || /\d/.test(plain) ? [joined] : [joined, words.sort().join(' ')];
+}

@@ -1,0 +1,111 @@
+// An item or a query may be a part of an image: a face, or a box that the caller gives.
+import { messageOf } from '@circlet/common';
+import { CROPPED_FACE, croppedFiles, imageDigest } from '@circlet/data';
+import { areaOf, sharedArea } from '@circlet/data/faces';
+import type { EmbeddedFace, EnrolmentWarning, FaceSearch, IndexItem, IndexModel } from './contract.ts';
+import { IndexInputError } from './errors.ts';
+import { imageBytes, unitVector } from './inputs.ts';
+import type { Store } from './store.ts';
+
+type Box = readonly number[];
+type Region = Pick<IndexItem, 'box' | 'landmarks'>;
+type FaceModel = IndexModel & Required<Pick<IndexModel, 'embedFaces'>>;
+
+/** Faces of fewer pixels than this resemble each other more than their owners (docs/benchmarks.md#recognition). */
+const MIN_FACE_PIXELS = 32;
+const MIN_SHARPNESS = 0.4;
+
+export function isFaceModel(model: IndexModel): model is FaceModel {
+  return model.faces === true && model.embedFaces !== undefined;
+}
+
+/** The model gathers concurrent calls into batches. */
+export async function embed(model: IndexModel, image: Uint8Array | string): Promise<Float32Array> {
+  return unitVector((await model.embed([image]))[0] as Float32Array, model);
+}
+
+let lastCrop: Promise<unknown> = Promise.resolve();
+
+/** Returns each region as an image file. Images take turns, because each is held at full size. @throws IndexError */
+export function cropsOf(bytes: Uint8Array, regions: readonly Region[]): Promise<Buffer[]> {
+  const crops = lastCrop.then(() => croppedFiles(bytes, regions));
+  lastCrop = crops.catch(() => undefined);
+  return crops.catch((cause: unknown) => {
+    throw new IndexInputError(`Cannot crop the image: ${messageOf(cause)}.`, { cause });
+  });
+}
+
+/** Returns the faces that lie mostly in a box, or around it, with the best fit first. */
+export function facesIn(faces: readonly EmbeddedFace[], box: Box): EmbeddedFace[] {
+  const shared = (face: EmbeddedFace): number => sharedArea(face.box, box);
+  const iou = (face: EmbeddedFace): number => shared(face) / (areaOf(face.box) + areaOf(box) - shared(face));
+  return faces
+    .filter((face) => shared(face) > 0.5 * Math.min(areaOf(face.box), areaOf(box)))
+    .sort((a, b) => iou(b) - iou(a));
+}
+
+/** Works as {@link facesIn}, but searches a close-up of the box if the search of the whole photo found no face there. */
+export async function seekFacesIn(
+  model: FaceModel,
+  bytes: Uint8Array,
+  found: readonly EmbeddedFace[],
+  box: Box,
+): Promise<EmbeddedFace[]> {
+  const known = facesIn(found, box);
+  if (known.length > 0) return known;
+  const margin = Math.sqrt(areaOf(box)) / 2;
+  const around = box.map((edge, at) => Math.max(0, Math.round(at < 2 ? edge - margin : edge + margin)));
+  const [closeUp] = await cropsOf(bytes, [{ box: around }]);
+  const inPhoto = (points: Box): number[] => points.map((value, at) => value + (around[at % 2] as number));
+  const faces = await model.embedFaces(closeUp as Buffer);
+  return facesIn(
+    faces.map((face) => ({ ...face, box: inPhoto(face.box), landmarks: inPhoto(face.landmarks) })),
+    box,
+  );
+}
+
+/** Says why a face is too poor to recognise, or returns null. */
+export function faceFault({ box, sharpness = Infinity }: Omit<EmbeddedFace, 'embedding'>): EnrolmentWarning | null {
+  const [left = 0, top = 0, right = 0, bottom = 0] = box;
+  const side = Math.round(Math.max(right - left, bottom - top));
+  const subject = `The face in the box ${boxText(box)}`;
+  if (side < MIN_FACE_PIXELS) {
+    const message = `${subject} is too small to recognise: it has ${side} pixels, and needs ${MIN_FACE_PIXELS}. Use a closer photo.`;
+    return { kind: 'small-face', message };
+  }
+  const message = `${subject} is blurred, and may match other blurred faces. Use a sharper photo.`;
+  return sharpness < MIN_SHARPNESS ? { kind: 'blurred-face', message } : null;
+}
+
+export function boxText(box: Box): string {
+  return box.map(Math.round).join(',');
+}
+
+/** Returns the kept copy of an item's image or crop, or else the file at its path if that still has the same content. */
+async function fileOf(store: Store, item: IndexItem): Promise<{ bytes: Buffer; isCrop: boolean } | null> {
+  const kept = await store.image(item.id);
+  if (kept !== null && item.box !== undefined) return { bytes: kept, isCrop: true };
+  const bytes = kept ?? (item.path === null ? null : await imageBytes(item.path).catch(() => null));
+  return bytes !== null && imageDigest(bytes) === item.digest ? { bytes, isCrop: false } : null;
+}
+
+/** Returns an item's image or crop, or null if it is lost. */
+export async function imageOf(store: Store, item: IndexItem): Promise<Buffer | null> {
+  const file = await fileOf(store, item);
+  if (file === null || file.isCrop || item.box === undefined) return file?.bytes ?? null;
+  return (await cropsOf(file.bytes, [item]))[0] as Buffer;
+}
+
+/** Embeds the same image, face or box with another model. It returns null if that is lost. */
+export async function embedAgain(store: Store, item: IndexItem, model: IndexModel): Promise<Float32Array | null> {
+  const { box, landmarks } = item;
+  if (box === undefined || landmarks === undefined || !isFaceModel(model)) {
+    const image = await imageOf(store, item);
+    return image && (await embed(model, image));
+  }
+  const file = await fileOf(store, item);
+  if (file === null) return null;
+  const face: NonNullable<FaceSearch['face']> = file.isCrop ? CROPPED_FACE : { box, landmarks };
+  const [same] = facesIn(await model.embedFaces(file.bytes, { face }), face.box);
+  return same === undefined ? null : unitVector(same.embedding, model);
+}
