@@ -175,7 +175,7 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
             AS recent WHERE (vector <#> $5::vector) <= ${-similarity}`;
         const original = `${recent('label = $1', RECENT_OF_LABEL, NEAR_COPY)} UNION ALL ${recent('true', RECENT_OF_ALL, NEAR_COPY_OF_OTHER)} LIMIT 1`;
         // Without statistics, as in a table that this transaction fills, the planner would sort the table for each row.
-        await sql('SET LOCAL enable_seqscan = off; SET LOCAL jit = off');
+        await sql('SET LOCAL enable_sort = off; SET LOCAL jit = off');
         const ids: number[] = [];
         for (const added of rows) {
           const { label, metadata, path, digest, vector, fingerprint, image } = added;
@@ -251,7 +251,7 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
         const { count } = await lockModel(sql, model);
         const usesGraph = count > MAX_SCANNED_ITEMS && model.dimension <= MAX_FLOAT16_DIMENSION;
         // The planner underestimates a scan, which must read every vector, and would prefer it to the graph.
-        await sql(`SET LOCAL enable_seqscan = ${!usesGraph}`);
+        await sql(`SET LOCAL enable_seqscan = ${!usesGraph}; SET LOCAL enable_sort = ${!usesGraph}`);
         await sql('SET LOCAL jit = off');
         await sql(`SET LOCAL hnsw.ef_search = ${Math.min(1000, Math.max(EF_SEARCH, 2 * k))}`);
         if (hasIterativeScan) await sql('SET LOCAL hnsw.iterative_scan = relaxed_order');

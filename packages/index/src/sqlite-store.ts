@@ -7,7 +7,7 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { open, rename, rm } from 'node:fs/promises';
-import { isAbsolute, join, relative, resolve } from 'node:path';
+import { dirname, isAbsolute, join, relative, resolve } from 'node:path';
 import { messageOf } from '@circlet/common';
 import type { IndexItem, Match } from './contract.ts';
 import { IndexError, IndexFormatError, IndexInputError, IndexStorageError } from './errors.ts';
@@ -83,8 +83,11 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
     typeof to === 'string' && isAbsolute(to) ? relative(location, to) : null;
   /** A file is sought where it would be if it had moved along with the index, and else where it was. */
   function located<Path>(absolute: Path, fromIndex: unknown): Path | string {
-    const moved = typeof fromIndex === 'string' ? resolve(location, fromIndex) : null;
-    return moved !== null && moved !== absolute && existsSync(moved) ? moved : absolute;
+    if (typeof absolute !== 'string' || typeof fromIndex !== 'string') return absolute;
+    const moved = resolve(location, fromIndex);
+    if (moved === absolute || existsSync(moved)) return moved;
+    // A deleted file was last in the folder that still exists.
+    return existsSync(absolute) || existsSync(dirname(absolute)) ? absolute : moved;
   }
   const itemOf = (row: Row): IndexItem => parseItem({ ...row, path: located(row['path'], row['relative_path']) });
   const modelJson = ({ sha256, dimension, source }: StoredModel): string =>

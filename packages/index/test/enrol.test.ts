@@ -43,11 +43,11 @@ const face = (left: number, side: number, key: number, sharpness = 1): EmbeddedF
   sharpness,
   embedding: randomVector(16, key),
 });
-/** Returns a face model that sees these faces in every photo. */
+/** Returns a face model that sees these faces in every wide photo, and none in a close-up. */
 const seeing = (...faces: EmbeddedFace[]): IndexModel => ({
   ...vectorModel(16),
   faces: true,
-  embedFaces: () => Promise.resolve(faces),
+  embedFaces: async (image) => ((await sharp(image).metadata()).width > 200 ? faces : []),
 });
 
 it('enrols the main face with a warning, or the face of a box or vector, and keeps only that face', async () => {

@@ -9,7 +9,7 @@ import { EmbeddingsDamagedError } from '../errors.ts';
 // Shapes: G = rows of a block, D = dimension.
 
 /** The embeddings that a search runs over. */
-export interface EmbeddingIndex {
+export interface EmbeddingRows {
   /** The path of the embeddings file, or of the images if there is none. */
   readonly path: string;
   /** The metadata. `mirrored` says whether each row includes the embedding of the image's horizontal flip. */
@@ -23,8 +23,8 @@ export interface EmbeddingIndex {
   itemsOf(rows: ReadonlySet<number>): Promise<ReadonlyMap<number, EmbeddedItem>>;
 }
 
-/** An index in a file that `embed` wrote. */
-export interface StoredIndex extends EmbeddingIndex {
+/** The rows of a file that `embed` wrote. */
+export interface EmbeddingsFile extends EmbeddingRows {
   readonly about: EmbeddingsAbout;
 }
 
@@ -32,7 +32,7 @@ export interface StoredIndex extends EmbeddingIndex {
 const BLOCK_VALUES = 2 ** 23;
 
 /** Opens an embeddings file, to read `blockValues` numbers at once. @throws WorkerUsageError, EmbeddingsDamagedError */
-export function openIndex(path: string, blockValues: number = BLOCK_VALUES): StoredIndex {
+export function openIndex(path: string, blockValues: number = BLOCK_VALUES): EmbeddingsFile {
   const files = embeddingFiles(path);
   if (!existsSync(path)) {
     throw new WorkerUsageError(`--index: there is no file at ${path}; create one with circlet embed`);

@@ -4,7 +4,7 @@ import { embedDataset, type EmbedDatasetOptions, skippedImages } from '../embed/
 import type { EmbeddedItem } from '../embed/layout.ts';
 import { withProgress } from '../embed/progress-line.ts';
 import { type EmbeddingTensors, type FoundModel, modelHash } from '../open-model.ts';
-import type { EmbeddingIndex } from './embedding-index.ts';
+import type { EmbeddingRows } from './embedding-index.ts';
 
 export interface IndexOptions {
   /** The model's file and its recipe (training config). `tensors` are its weights, which are hashed to identify it. */
@@ -16,7 +16,7 @@ export interface IndexOptions {
 }
 
 /** Embeds the images at `path` into an in-memory index for nearest-neighbor search. @throws as `embedDataset` */
-export async function embedIndex(path: string, dataset: ImageDataset, options: IndexOptions): Promise<EmbeddingIndex> {
+export async function embedIndex(path: string, dataset: ImageDataset, options: IndexOptions): Promise<EmbeddingRows> {
   const { model, tensors, trainer, print, stream } = options;
   const { recipe } = model;
   const settings = { recipe, trainer, unitLength: true, mirrored: false, maxBroken: recipe.data.maxBroken };

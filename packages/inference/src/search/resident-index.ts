@@ -4,7 +4,7 @@ import { flatSearch, type Hit } from '@circlet/index';
 import { rememberedLabels } from '@circlet/training/loader';
 import { type EmbeddedItem, maybeLayoutOf } from '../embed/layout.ts';
 import { type LinkFlags, openImages } from '../embed/open-images.ts';
-import { type EmbeddingIndex, openIndex } from './embedding-index.ts';
+import { type EmbeddingRows, openIndex } from './embedding-index.ts';
 import { embedIndex, type IndexOptions } from './image-index.ts';
 import { mustHaveMade } from './search.ts';
 import type { Neighbour } from './search-queries.ts';
@@ -58,7 +58,7 @@ export async function loadResidentIndex(path: string, options: IndexOptions & Li
   };
 }
 
-async function embedFolder(path: string, options: IndexOptions & LinkFlags): Promise<EmbeddingIndex> {
+async function embedFolder(path: string, options: IndexOptions & LinkFlags): Promise<EmbeddingRows> {
   const { outsideLinks = false, classLevel = rememberedLabels(options.model.recipe.data).classLevel } = options;
   await using dataset = await openImages(path, 'auto', { outsideLinks, classLevel });
   dataset.caveats.forEach((caveat) => options.print(`${dataset.name}: ${caveat}`));

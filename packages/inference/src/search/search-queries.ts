@@ -2,7 +2,7 @@ import { type GalleryNeighbours, searchGallery } from '@circlet/evaluation';
 import type { EmbeddedBlock } from '../embed/embed-images.ts';
 import type { EmbeddedItem } from '../embed/layout.ts';
 import { engineSimilarity } from '../evaluate/similarity.ts';
-import type { EmbeddingIndex } from './embedding-index.ts';
+import type { EmbeddingRows } from './embedding-index.ts';
 
 // Shapes: Q = queries, B = the images of one block, D = dimension, K = neighbours.
 
@@ -42,7 +42,7 @@ export async function collect(blocks: AsyncIterable<EmbeddedBlock>): Promise<Que
 
 /** Finds each query's nearest neighbours in an index, the saved embeddings of a gallery, by TensorFlow's matmul. */
 export async function searchQueries(
-  index: EmbeddingIndex,
+  index: EmbeddingRows,
   { items, embeddings_QD: queries }: Queries,
   numNeighbours: number,
 ): Promise<SearchResult[]> {

@@ -21,7 +21,7 @@ import {
   type PrecisionFlag,
   readEmbeddingTensors,
 } from '../open-model.ts';
-import { type EmbeddingIndex, openIndex, type StoredIndex } from './embedding-index.ts';
+import { type EmbeddingRows, openIndex, type EmbeddingsFile } from './embedding-index.ts';
 import { embedIndex } from './image-index.ts';
 import { resultLines } from './result-lines.ts';
 import { collect, searchQueries, type SearchResult } from './search-queries.ts';
@@ -91,7 +91,7 @@ export async function search(flags: SearchFlags, dependencies: EmbedDependencies
   return await (index === null ? searchImages(request) : searchIndex(index, request));
 }
 
-async function searchIndex(index: StoredIndex, request: Search): Promise<SearchResults> {
+async function searchIndex(index: EmbeddingsFile, request: Search): Promise<SearchResults> {
   const { flags } = request;
   const model = findModel(flags.model ?? index.about.model.path, flags);
   model.caveats.forEach((caveat) => request.print(caveat));
@@ -130,7 +130,7 @@ function startModel(model: FoundModel, tensors: EmbeddingTensors, { flags, runti
 
 /** Embeds the queries, searches and prints. `images` are the index's images, or null if no gallery page is wanted. */
 async function runQueries(
-  index: EmbeddingIndex,
+  index: EmbeddingRows,
   images: ImageDataset | null,
   { recipe, trainer }: Pick<EmbedDatasetOptions, 'recipe' | 'trainer'>,
   { flags, k, queries, print }: Search,
@@ -156,7 +156,7 @@ async function runQueries(
 }
 
 /** Cosines between two models' embeddings mean nothing. @throws WorkerUsageError unless this model made the index */
-export function mustHaveMade({ about, path }: StoredIndex, model: FoundModel, tensors: EmbeddingTensors): void {
+export function mustHaveMade({ about, path }: EmbeddingsFile, model: FoundModel, tensors: EmbeddingTensors): void {
   const hash = modelHash(model.recipe, tensors);
   if (hash === about.model.sha256) return;
   if (hashWithoutPlugin(model.recipe, tensors) === about.model.sha256) return;
@@ -167,7 +167,7 @@ export function mustHaveMade({ about, path }: StoredIndex, model: FoundModel, te
 }
 
 /** Opens the images of an index, for thumbnails. @throws WorkerUsageError if they are not those that were embedded */
-async function imagesOf(index: StoredIndex, flags: SearchFlags, { recipe }: FoundModel): Promise<ImageDataset> {
+async function imagesOf(index: EmbeddingsFile, flags: SearchFlags, { recipe }: FoundModel): Promise<ImageDataset> {
   const { data } = index.about;
   const where = flags.images ?? data.path;
   const [kind, plugin] = [dataKind(data.kind), pluginOptionsOf(recipe.data, data.kind)];

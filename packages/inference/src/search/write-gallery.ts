@@ -5,7 +5,7 @@ import { jsonLines } from '../embed/json-lines.ts';
 import { maybeLayoutOf } from '../embed/layout.ts';
 import { writeOutput } from '../evaluate/output-file.ts';
 import { MAX_GALLERY_PICTURES } from '../limits.ts';
-import type { EmbeddingIndex } from './embedding-index.ts';
+import type { EmbeddingRows } from './embedding-index.ts';
 import { galleryPage } from './gallery-page.ts';
 import type { SearchResult } from './search-queries.ts';
 import { thumbnails } from './thumbnails.ts';
@@ -13,7 +13,7 @@ import { thumbnails } from './thumbnails.ts';
 /** Writes an HTML page with thumbnails of each query and its nearest `images`. @throws WorkerUsageError */
 export async function writeGallery(
   file: string,
-  { about, path }: EmbeddingIndex,
+  { about, path }: EmbeddingRows,
   results: readonly SearchResult[],
   { queries, images }: { readonly queries: ImageDataset; readonly images: ImageDataset },
 ): Promise<void> {

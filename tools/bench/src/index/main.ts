@@ -18,13 +18,15 @@ const USAGE = `Measures the size and the search time of an index, beside faiss's
   --queries=N         Queries in each turn (default 4)
   --peer-python=PATH  Python that can import faiss
   --calibrate         Also time the calibration of identify
+  --bursts=N          Also add this many labels of 400 near-copies each, as from a video
   --postgres=URL      Also fill this new index, and measure how many of the exact neighbours it finds`;
 
 const PEER = fileURLToPath(new URL('../../peers/faiss_flat.py', import.meta.url));
 const [ITEMS_PER_LABEL, LABELS_PER_BATCH] = [5, 200];
+const FRAMES_PER_BURST = 400;
 
 function parse(args: readonly string[]) {
-  const texts = ['vectors', 'dimension', 'pairs', 'queries', 'peer-python', 'postgres'];
+  const texts = ['vectors', 'dimension', 'pairs', 'queries', 'bursts', 'peer-python', 'postgres'];
   const flags = readFlags(args, { texts, switches: ['calibrate'], usage: USAGE });
   if (flags === null) return null;
   const options = {
@@ -32,6 +34,7 @@ function parse(args: readonly string[]) {
     dimension: flags.count('dimension', 128),
     numPairs: flags.count('pairs', 5),
     numQueries: flags.count('queries', 4),
+    numBursts: flags.text('bursts') === undefined ? 0 : flags.count('bursts', 1),
     python: flags.text('peer-python'),
     postgres: flags.text('postgres'),
     calibrates: flags.isSet('calibrate'),
@@ -40,16 +43,16 @@ function parse(args: readonly string[]) {
   return options;
 }
 
-await runBench(parse, USAGE, async ({ numLabels, dimension, numPairs, numQueries, python, postgres, calibrates }) => {
+await runBench(parse, USAGE, async ({ numLabels, dimension, numPairs, numQueries, numBursts, python, postgres, calibrates }) => {
   const random = keyedRandom(0);
   const noise = Float32Array.from({ length: 2 ** 20 }, () => random.between(-1, 1));
   /** A label and a shot are each a window of the noise. Two shots of a label have a cosine of about 0.67. */
-  function vectorOf(label: number, shot: number): Float32Array {
+  function vectorOf(label: number, shot: number, spread = 0.7): Float32Array {
     const [vector, offset] = [
       noise.slice(label % 2 ** 19, (label % 2 ** 19) + dimension),
       2 ** 19 + keyedRandom(label, shot).below(2 ** 18),
     ];
-    for (let at = 0; at < dimension; at++) vector[at] = (vector[at] as number) + 0.7 * (noise[offset + at] as number);
+    for (let at = 0; at < dimension; at++) vector[at] = (vector[at] as number) + spread * (noise[offset + at] as number);
     return vector;
   }
   async function fill(index: ImageIndex): Promise<void> {
@@ -59,6 +62,10 @@ await runBench(parse, USAGE, async ({ numLabels, dimension, numPairs, numQueries
       await index.addAll(
         labels.map((label, at) => ({ vector: vectorOf(label, at % ITEMS_PER_LABEL), label: `product-${label}` })),
       );
+    }
+    for (let label = numLabels; label < numLabels + numBursts; label++) {
+      const frame = (_: unknown, shot: number) => ({ vector: vectorOf(label, shot, 0.1), label: `video-${label}` });
+      await index.addAll(Array.from({ length: FRAMES_PER_BURST }, frame));
     }
   }
   const queriesOf = (turn: number): Float32Array[] =>
