@@ -1,6 +1,6 @@
 import { fileURLToPath } from 'node:url';
 import type { Threshold } from '@circlet/common/threshold';
-import type { EmbeddedFace } from '@circlet/index';
+import type { EmbeddedFace, FaceSearch } from '@circlet/index';
 import { type CallOptions, loadCore, withPluginsOption } from './call.ts';
 import type { CompareOptions, CompareResult } from './compare.ts';
 import type { PrecisionOption } from './model-options.ts';
@@ -35,7 +35,7 @@ export interface Model extends AsyncDisposable {
   /** Returns the embeddings of any number of images, in their order. */
   embed(images: readonly ImageInput[], options?: Pick<CallOptions, 'signal'>): Promise<Float32Array[]>;
   /** Returns each face of a photo with its box and embedding, the main one first. It needs a face model. */
-  embedFaces(image: ImageInput, options?: Pick<CallOptions, 'signal'>): Promise<EmbeddedFace[]>;
+  embedFaces(image: ImageInput, options?: FaceSearch & Pick<CallOptions, 'signal'>): Promise<EmbeddedFace[]>;
   /** Tells whether two images show the same thing. */
   compare(
     first: ImageInput,

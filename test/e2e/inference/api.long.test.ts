@@ -82,7 +82,8 @@ it('adds, lists, searches, identifies and removes', async () => {
   const [vector] = (await call('POST', '/embed', b))['embeddings'] as number[][];
   expect(await call('POST', '/items', JSON.stringify({ vector, label: '7' }))).toEqual({
     status: 200,
-    ids: [2], warnings: expect.any(Array) as unknown,
+    ids: [2],
+    warnings: expect.any(Array) as unknown,
   });
 
   const [first, second] = [

@@ -43,76 +43,85 @@ function parse(args: readonly string[]) {
   return options;
 }
 
-await runBench(parse, USAGE, async ({ numLabels, dimension, numPairs, numQueries, numBursts, python, postgres, calibrates }) => {
-  const random = keyedRandom(0);
-  const noise = Float32Array.from({ length: 2 ** 20 }, () => random.between(-1, 1));
-  /** A label and a shot are each a window of the noise. Two shots of a label have a cosine of about 0.67. */
-  function vectorOf(label: number, shot: number, spread = 0.7): Float32Array {
-    const [vector, offset] = [
-      noise.slice(label % 2 ** 19, (label % 2 ** 19) + dimension),
-      2 ** 19 + keyedRandom(label, shot).below(2 ** 18),
-    ];
-    for (let at = 0; at < dimension; at++) vector[at] = (vector[at] as number) + spread * (noise[offset + at] as number);
-    return vector;
-  }
-  async function fill(index: ImageIndex): Promise<void> {
-    for (let first = 0; first < numLabels; first += LABELS_PER_BATCH) {
-      const length = ITEMS_PER_LABEL * Math.min(LABELS_PER_BATCH, numLabels - first);
-      const labels = Array.from({ length }, (_, at) => first + Math.floor(at / ITEMS_PER_LABEL));
-      await index.addAll(
-        labels.map((label, at) => ({ vector: vectorOf(label, at % ITEMS_PER_LABEL), label: `product-${label}` })),
+await runBench(
+  parse,
+  USAGE,
+  async ({ numLabels, dimension, numPairs, numQueries, numBursts, python, postgres, calibrates }) => {
+    const random = keyedRandom(0);
+    const noise = Float32Array.from({ length: 2 ** 20 }, () => random.between(-1, 1));
+    /** A label and a shot are each a window of the noise. Two shots of a label have a cosine of about 0.67. */
+    function vectorOf(label: number, shot: number, spread = 0.7): Float32Array {
+      const [vector, offset] = [
+        noise.slice(label % 2 ** 19, (label % 2 ** 19) + dimension),
+        2 ** 19 + keyedRandom(label, shot).below(2 ** 18),
+      ];
+      for (let at = 0; at < dimension; at++)
+        vector[at] = (vector[at] as number) + spread * (noise[offset + at] as number);
+      return vector;
+    }
+    async function fill(index: ImageIndex): Promise<void> {
+      for (let first = 0; first < numLabels; first += LABELS_PER_BATCH) {
+        const length = ITEMS_PER_LABEL * Math.min(LABELS_PER_BATCH, numLabels - first);
+        const labels = Array.from({ length }, (_, at) => first + Math.floor(at / ITEMS_PER_LABEL));
+        await index.addAll(
+          labels.map((label, at) => ({ vector: vectorOf(label, at % ITEMS_PER_LABEL), label: `product-${label}` })),
+        );
+      }
+      for (let label = numLabels; label < numLabels + numBursts; label++) {
+        const frame = (_: unknown, shot: number) => ({ vector: vectorOf(label, shot, 0.1), label: `video-${label}` });
+        await index.addAll(Array.from({ length: FRAMES_PER_BURST }, frame));
+      }
+    }
+    const queriesOf = (turn: number): Float32Array[] =>
+      Array.from({ length: numQueries }, (_, at) => vectorOf(keyedRandom(turn, at).below(numLabels), ITEMS_PER_LABEL));
+
+    const folder = mkdtempSync(join(tmpdir(), 'circlet-bench-'));
+    try {
+      const model = { sha256: 'made-up', dimension, embed: () => Promise.resolve([]) };
+      await using index = await openIndex(folder, { model });
+      console.log(`adding: ${(await cpuSeconds(() => fill(index))).toFixed(1)} s`);
+      console.log(`loading: ${(await cpuSeconds(() => index.search(vectorOf(0, 0)))).toFixed(1)} s`);
+      const file = join(folder, 'index.sqlite');
+      await using peer =
+        python === undefined ? null : startLineProcess('faiss', python, [PEER, file, String(dimension)]);
+      const [seconds, peerSeconds]: [number[], number[]] = [[], []];
+      for (let turn = 0; turn < numPairs; turn++) {
+        const queries = queriesOf(turn);
+        let ids: number[][] = [];
+        seconds.push((await cpuSeconds(async () => (ids = await nearestIds(index, queries)))) / numQueries);
+        if (peer === null) continue;
+        peer.send(JSON.stringify(queries.map((query) => [...query])));
+        const answer = await peer.next();
+        peerSeconds.push(answer['seconds'] as number);
+        if (recall(ids, answer['ids'] as number[][], 10) < 1) throw new Error('faiss found other neighbours.');
+      }
+      const timing = besidePeer(seconds, peerSeconds);
+      const versus =
+        timing.peerSeconds === null
+          ? ''
+          : `; faiss ${(1000 * timing.peerSeconds).toFixed(1)} ms; speedup ${timing.ratio?.toFixed(2)}`;
+      console.log(`a search: ${(1000 * timing.seconds).toFixed(1)} ms${versus}`);
+      if (calibrates) console.log(`calibrating: ${(await cpuSeconds(() => index.calibrate())).toFixed(1)} s`);
+      const times = (bytes: number): string => (bytes / (4 * dimension * numLabels * ITEMS_PER_LABEL)).toFixed(2);
+      console.log(
+        `times the vectors' size: file ${times(statSync(file).size)}; peak of the whole process ${times(1024 * process.resourceUsage().maxRSS)}`,
       );
-    }
-    for (let label = numLabels; label < numLabels + numBursts; label++) {
-      const frame = (_: unknown, shot: number) => ({ vector: vectorOf(label, shot, 0.1), label: `video-${label}` });
-      await index.addAll(Array.from({ length: FRAMES_PER_BURST }, frame));
-    }
-  }
-  const queriesOf = (turn: number): Float32Array[] =>
-    Array.from({ length: numQueries }, (_, at) => vectorOf(keyedRandom(turn, at).below(numLabels), ITEMS_PER_LABEL));
+      if (postgres === undefined) return;
 
-  const folder = mkdtempSync(join(tmpdir(), 'circlet-bench-'));
-  try {
-    const model = { sha256: 'made-up', dimension, embed: () => Promise.resolve([]) };
-    await using index = await openIndex(folder, { model });
-    console.log(`adding: ${(await cpuSeconds(() => fill(index))).toFixed(1)} s`);
-    console.log(`loading: ${(await cpuSeconds(() => index.search(vectorOf(0, 0)))).toFixed(1)} s`);
-    const file = join(folder, 'index.sqlite');
-    await using peer = python === undefined ? null : startLineProcess('faiss', python, [PEER, file, String(dimension)]);
-    const [seconds, peerSeconds]: [number[], number[]] = [[], []];
-    for (let turn = 0; turn < numPairs; turn++) {
-      const queries = queriesOf(turn);
-      let ids: number[][] = [];
-      seconds.push((await cpuSeconds(async () => (ids = await nearestIds(index, queries)))) / numQueries);
-      if (peer === null) continue;
-      peer.send(JSON.stringify(queries.map((query) => [...query])));
-      const answer = await peer.next();
-      peerSeconds.push(answer['seconds'] as number);
-      if (recall(ids, answer['ids'] as number[][], 10) < 1) throw new Error('faiss found other neighbours.');
+      await using approximate = await openIndex(postgres, { model });
+      if ((await approximate.count()) > 0)
+        throw new Error(`${approximate.location} is not empty. Name another ?index=`);
+      await fill(approximate);
+      const queries = Array.from({ length: numPairs }, (_, turn) => queriesOf(turn)).flat();
+      const [exact, found] = [await nearestIds(index, queries), await nearestIds(approximate, queries)];
+      console.log(
+        `PostgreSQL: ${[1, 5, 10].map((k) => `recall@${k} ${recall(exact, found, k).toFixed(3)}`).join(', ')}`,
+      );
+    } finally {
+      rmSync(folder, { recursive: true });
     }
-    const timing = besidePeer(seconds, peerSeconds);
-    const versus =
-      timing.peerSeconds === null
-        ? ''
-        : `; faiss ${(1000 * timing.peerSeconds).toFixed(1)} ms; speedup ${timing.ratio?.toFixed(2)}`;
-    console.log(`a search: ${(1000 * timing.seconds).toFixed(1)} ms${versus}`);
-    if (calibrates) console.log(`calibrating: ${(await cpuSeconds(() => index.calibrate())).toFixed(1)} s`);
-    const times = (bytes: number): string => (bytes / (4 * dimension * numLabels * ITEMS_PER_LABEL)).toFixed(2);
-    console.log(
-      `times the vectors' size: file ${times(statSync(file).size)}; peak of the whole process ${times(1024 * process.resourceUsage().maxRSS)}`,
-    );
-    if (postgres === undefined) return;
-
-    await using approximate = await openIndex(postgres, { model });
-    if ((await approximate.count()) > 0) throw new Error(`${approximate.location} is not empty. Name another ?index=`);
-    await fill(approximate);
-    const queries = Array.from({ length: numPairs }, (_, turn) => queriesOf(turn)).flat();
-    const [exact, found] = [await nearestIds(index, queries), await nearestIds(approximate, queries)];
-    console.log(`PostgreSQL: ${[1, 5, 10].map((k) => `recall@${k} ${recall(exact, found, k).toFixed(3)}`).join(', ')}`);
-  } finally {
-    rmSync(folder, { recursive: true });
-  }
-});
+  },
+);
 
 async function cpuSeconds(work: () => Promise<unknown>): Promise<number> {
   const start = process.cpuUsage();

@@ -20,7 +20,11 @@ const CHANGES: Readonly<Record<string, (photo: Sharp, width: number) => Sharp>> 
   ...Object.fromEntries(
     [0.4, 0.3, 0.22].map((scale) => [
       `shrunk to ${scale}`,
-      (photo: Sharp, width: number) => photo.resize(Math.round(scale * width)).blur(0.8).jpeg({ quality: 50 }),
+      (photo: Sharp, width: number) =>
+        photo
+          .resize(Math.round(scale * width))
+          .blur(0.8)
+          .jpeg({ quality: 50 }),
     ]),
   ),
   ...Object.fromEntries([2, 3, 4].map((sigma) => [`blurred by ${sigma}`, (photo: Sharp) => photo.blur(sigma)])),
@@ -38,7 +42,9 @@ function parse(args: readonly string[]) {
 }
 
 await runBench(parse, USAGE, async ({ source, people, only, count, skip }) => {
-  const names = readdirSync(people).sort().slice(skip, skip + count);
+  const names = readdirSync(people)
+    .sort()
+    .slice(skip, skip + count);
   const paths = names.map((name) => join(people, name, readdirSync(join(people, name)).sort()[0] as string));
   await using model = await loadModel(source, { threads: 1, maxBatch: 1 });
   const originals: (EmbeddedFace | undefined)[] = [];
