@@ -2,7 +2,9 @@ import { createHash } from 'node:crypto';
 import { accessSync, appendFileSync, constants, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { tryUnderLock } from '../formats/emoji/build-once.ts';
-import { FACE_RULES_VERSION } from './find-faces.ts';
+
+/** Any change that moves landmarks needs a new version. */
+const CACHE_VERSION = 2;
 
 /** What is kept of an image's faces: their number, and the landmarks of the main one. */
 export interface Detection {
@@ -23,7 +25,7 @@ export interface FaceCache {
  * appended. A lost or damaged line costs one more detection, and so does each image if the folder cannot be written.
  */
 export function faceCache(cacheDir: string, detectorSha256: string): FaceCache & { readonly isWritable: boolean } {
-  const folder = join(cacheDir, `faces-${FACE_RULES_VERSION}-${detectorSha256.slice(0, 16)}`);
+  const folder = join(cacheDir, `faces-${CACHE_VERSION}-${detectorSha256.slice(0, 16)}`);
   const fileOf = (key: string): string => join(folder, key.slice(0, 3));
   const isWritable =
     attempt(() => {
