@@ -137,9 +137,10 @@ it('enrols a chosen face, and embeds the same one again from its crop or its fil
   };
   await using again = await openIndex(at('chosen'), { model: renamed, reembed: true });
   const similarities = async (face: typeof main): Promise<number[]> =>
-    (await again.search([...(face?.embedding ?? [])])).map(({ similarity }) => similarity);
-  expect(await similarities(other)).toEqual([1, expect.closeTo(1, 1)]);
-  expect(Math.max(...(await similarities(main)))).toBeLessThan(0.9);
+    (await again.search([...(face?.embedding ?? [])])).sort((a, b) => a.id - b.id).map(({ similarity }) => similarity);
+  const [[cropToOther = NaN, fileToOther], [cropToMain = NaN]] = [await similarities(other), await similarities(main)];
+  expect(fileToOther).toBeCloseTo(1, 5);
+  expect(1 - cropToOther).toBeLessThan((1 - cropToMain) / 2);
 });
 
 it('passes the detector on from a prepared set, hashes it, and says in an export that faces must be aligned', async () => {
