@@ -52,6 +52,8 @@ export function calibrator(store: Store, model: IndexModel): Calibrator {
       const stored = JSON.parse((await store.readScores()) ?? '{}') as Partial<Scores>;
       // Scores without these probes come from a release that judged a label by its nearest item alone.
       if (stored.labelProbes !== undefined) scores = stored as Scores;
+      // A backup without scores has been restored.
+      else if (state.calibrations < calibrationsSeen) scores = null;
       calibrationsSeen = state.calibrations;
     }
     while (drift() > STALE) {

@@ -129,9 +129,13 @@ it('enrols and identifies boxes, warns, corrects labels, and counts that in its 
   expect(await call('POST', `/items/${id}/move?label=cup`)).toEqual({ status: 200, moved: 1 });
   expect(await call('POST', '/items/999/move?label=cup')).toMatchObject({ status: 404 });
   expect((await call('GET', '/labels'))['labels']).toEqual(['7', 'cup'].map((label) => ({ label, count: 1 })));
+  await call('POST', '/items?label=cup', a);
+  expect(await call('GET', '/suspects')).toMatchObject({
+    suspects: expect.arrayContaining([expect.objectContaining({ kind: 'copy' })]) as unknown,
+  });
   expect((await getText(`${open}/metrics`)).split('\n')).toEqual(
     expect.arrayContaining([
-      'circlet_api_index_items 2',
+      'circlet_api_index_items 3',
       'circlet_api_enrolment_warnings_total{kind="other-spelling"} 1',
       expect.stringMatching(/^circlet_api_identifications_total\{result="unknown"\} [1-9]/),
     ]),

@@ -51,6 +51,7 @@ it('adds what is new, answers, removes and embeds again by commands', async () =
     replaced: [],
     gone: [],
     warnings: [],
+    suspects: [],
     calibration: null,
   });
 
@@ -92,6 +93,8 @@ it('follows a corrected folder in a moved project, keeps corrected labels, and m
     gone: [{ id: 7 }],
     broken: 0,
   });
+  const { suspects } = await json<{ suspects: unknown[] }>('index', 'suspects', INDEX);
+  expect(suspects).toMatchObject([{ kind: 'misfiled', item: { id: 1 }, other: { label: 'mug' } }]);
   expect(await json('index', 'move', '1', '--label=mug', INDEX)).toEqual({ moved: 1 });
   expect(await json('index', 'backup', 'copy', INDEX)).toMatchObject({ items: 8 });
   expect(await json('index', 'labels', '--index=copy')).toMatchObject({

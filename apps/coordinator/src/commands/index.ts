@@ -1,5 +1,5 @@
 import { commandLine, formatCount, isRecord, messageOf, readable, UsageError } from '@circlet/common';
-import { type IndexItem, openIndex } from '@circlet/index';
+import { type IndexItem, openIndex, type Suspect } from '@circlet/index';
 import type { Command } from '../cli/command.ts';
 import {
   BOX,
@@ -40,6 +40,7 @@ const ACTIONS: Readonly<Record<string, Action>> = {
   remove: { takes: ['arguments', 'label'], run: remove },
   list: { takes: ['label'], run: list },
   labels: { takes: [], run: labels },
+  suspects: { takes: [], run: suspects },
   rename: { takes: ['arguments'], run: (flags, args, context) => relabel('rename', flags, args, context) },
   merge: { takes: ['arguments'], run: (flags, args, context) => relabel('merge', flags, args, context) },
   move: { takes: ['arguments', 'label'], run: move },
@@ -52,7 +53,7 @@ export const command: Command<Flags> = {
   group: 'Use a model',
   summary: 'Add, remove and list the things to identify',
   description:
-    'Keeps an index of labelled images for identify, search and api. The actions are: add images, folders or data sets; remove ids or a label; list the items; list the labels; rename a label; merge a label into another; move ids to a label; backup to a new folder; calibrate the threshold of identify; and reembed with another model.',
+    'Keeps an index of labelled images for identify, search and api. The actions are: add images, folders or data sets; remove ids or a label; list the items; list the labels; list the suspects, which are likely mistakes; rename a label; merge a label into another; move ids to a label; backup to a new folder; calibrate the threshold of identify; and reembed with another model.',
   arguments: '[action] [items...]',
   flags: [
     INDEX,
@@ -121,6 +122,7 @@ async function add(flags: Flags, sources: readonly string[], context: IndexConte
     broken > 0 && `; ${formatCount(broken)} unreadable`,
   ];
   context.onLine(`Added ${counted(added.length, 'image')}${others.filter(Boolean).join('')}`);
+  enrolment.suspects.slice(0, MAX_LISTED).forEach((suspect) => context.onLine(suspectLine(suspect)));
   if (calibration !== null) calibrationLines(calibration).forEach((line) => context.onLine(line));
   return enrolment;
 }
@@ -165,6 +167,26 @@ async function labels({ index: location }: Flags, _args: unknown, { onLine }: In
   for (const { label, count } of all) onLine(`${String(count).padStart(6)}  ${readable(label, 500)}`);
   onLine(`${index.location} has ${counted(all.length, 'label')}`);
   return { index: index.location, labels: all };
+}
+
+async function suspects({ index: location }: Flags, _args: unknown, { onLine }: IndexContext): Promise<object> {
+  await using index = await openIndex(location);
+  const found = await index.suspects();
+  found.forEach((suspect) => onLine(suspectLine(suspect)));
+  const remedy = found.length === 0 ? '' : `. Correct them with: ${commandLine('index')} move, merge or remove`;
+  onLine(`${index.location} has ${counted(found.length, 'likely mistake')}${remedy}`);
+  return { index: index.location, suspects: found };
+}
+
+function suspectLine({ kind, item, other }: Suspect): string {
+  const [one, another] = [item, other].map(
+    ({ id, label, path }) => `${id} ('${readable(label, 500)}'${path === null ? '' : `, ${readable(path, 500)}`})`,
+  );
+  return {
+    misfiled: `Item ${one} fits the label of item ${another} far better than its own`,
+    'same-thing': `The labels of the items ${one} and ${another} seem to name one thing`,
+    copy: `The items ${one} and ${another} are one image under two labels`,
+  }[kind];
 }
 
 async function relabel(

@@ -24,6 +24,7 @@ import {
   type NewItem,
   openIndex,
   type OpenIndexOptions,
+  type Suspect,
 } from '@circlet/index';
 import type { TaskOptions } from '@circlet/worker/tasks';
 import type { TaskContext } from '../processes/worker-program.ts';
@@ -67,11 +68,14 @@ export interface Enrolment {
   /** These items stay enrolled, although their file is gone or holds another picture. */
   readonly gone: readonly IndexItem[];
   readonly warnings: readonly (EnrolmentWarning & { readonly id: number; readonly image: string })[];
+  /** The likely mistakes of the whole index, if it was calibrated again and is small enough to check quickly. */
+  readonly suspects: readonly Suspect[];
   /** The new threshold of `identify`, if so many images were added that it was calibrated again. */
   readonly calibration: Calibration | null;
 }
 
 const IMAGES_PER_BATCH = 64;
+const MAX_SCREENED_ITEMS = 20_000;
 const ITEMS_PER_PAGE = 10_000;
 
 /** Returns the model that the flags mean. A wrong location shows here, before the model takes seconds to load. */
@@ -169,8 +173,10 @@ export async function enrol(sources: readonly string[], flags: EnrolFlags, conte
   if (replaced.length > 0) await index.remove(replaced.map(({ id }) => id));
   // Otherwise the next call of `identify` would have to wait for it.
   const calibration = added.length > (await index.count()) / 10 ? await index.calibrate() : null;
+  // Each photo was checked against the earlier batches only.
+  const suspects = calibration !== null && (await index.count()) <= MAX_SCREENED_ITEMS ? await index.suspects() : [];
   const broken = images.count - added.length - present;
-  return { added, present, broken, moved: changes.moved, replaced, gone, warnings, calibration };
+  return { added, present, broken, moved: changes.moved, replaced, gone, warnings, suspects, calibration };
 }
 
 /** Reads each image's path, label and digest. An unreadable image is null. */

@@ -26,6 +26,15 @@ const FileMatch = z
   .describe('An image of an embeddings file or a folder.');
 const Removed = z.object({ removed: z.int().describe('The number of items that were erased.') });
 const Moved = z.object({ moved: z.int().describe('The number of items that were given the label.') });
+const Suspects = z.object({
+  suspects: z.array(
+    z.object({
+      kind: z.enum(['misfiled', 'same-thing', 'copy']),
+      item: Item,
+      other: Matches.element.describe('The nearest item of the other label.'),
+    }),
+  ),
+});
 const Answer = z.object({
   label: label.nullable().describe('It is null for a stranger.'),
   similarity: z.number().nullable().describe('The similarity to the nearest item, or null if the index is empty.'),
@@ -65,6 +74,7 @@ export function indexEndpoints(
 ): Endpoint[] {
   const { dimension, faces } = model.info;
   const like = served?.like;
+  let suspects: Promise<unknown> | undefined;
   const vectorsOf = async ({ images, vectors }: ApiRequest<unknown>, signal: AbortSignal): Promise<Float32Array[]> =>
     vectors.length > 0 ? [...vectors] : model.embed(images, { signal, ...(like && { like }) });
   /** The index crops in this process. A decoder process tries the file first, which keeps out one that crashes decoders. */
@@ -248,6 +258,21 @@ export function indexEndpoints(
       options: z.object({}),
       response: z.object({ labels: z.array(z.object({ label, count: z.int() })) }),
       answer: async () => ({ labels: await editable().labels() }),
+    }),
+    endpoint({
+      method: 'get',
+      path: '/suspects',
+      name: 'listSuspects',
+      summary: 'Returns the likely mistakes. It searches for up to 20,000 items, so a large index takes minutes.',
+      options: z.object({}),
+      response: Suspects,
+      async answer() {
+        // Requests that arrive during a check share it.
+        suspects ??= editable()
+          .suspects()
+          .finally(() => (suspects = undefined));
+        return Suspects.parse({ suspects: await suspects });
+      },
     }),
     ...(['rename', 'merge'] as const).map((action) =>
       endpoint({
