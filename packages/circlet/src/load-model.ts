@@ -12,6 +12,8 @@ export type ImageInput = Uint8Array | ArrayBuffer | Blob | string | URL;
 export interface LoadModelOptions extends Omit<CallOptions, 'flags'>, PrecisionOption {
   /** The most images in one forward pass. The default is 16. */
   readonly maxBatch?: number;
+  /** A face model ignores the faces that are smaller than this many pixels, which makes large photos much faster. */
+  readonly minFaceSize?: number;
 }
 
 /** A model that stays loaded. Concurrent calls share batches, and a bad image fails only its own call. */

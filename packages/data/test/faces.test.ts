@@ -111,6 +111,29 @@ describe('findFaces', () => {
     expectFaces(await findFaces(drawn(640, 1600, discs.slice(2)), discDetector(), 'main'), discs.slice(2));
   });
 
+  it('neither seeks nor returns the faces below a stated size', async () => {
+    const discs = [
+      { x: 300, y: 300, radius: 90 },
+      { x: 900, y: 200, radius: 40 },
+      { x: 636, y: 500, radius: 25 },
+    ];
+    const [photo, all, large] = [drawn(640, 1600, discs), discDetector(), discDetector()];
+    const faces = await findFaces(photo, all, 'all');
+    expectFaces(faces, discs);
+    expect(await findFaces(photo, large, 'all', 75)).toEqual(faces.slice(0, 2));
+    expect(large.numCalls).toBeLessThan(all.numCalls - 2);
+  });
+
+  it('counts a bystander without a close-up where only the main face is wanted', async () => {
+    const discs = [
+      { x: 128, y: 128, radius: 60 },
+      { x: 30, y: 226, radius: 20 },
+    ];
+    const detector = discDetector();
+    expectFaces(await findFaces(drawn(256, 256, discs), detector, 'main'), discs);
+    expect(detector.numCalls).toBe(1);
+  });
+
   it('takes a face that fills the photo before a small one', async () => {
     const discs = [
       { x: 200, y: 200, radius: 190 },

@@ -18,7 +18,7 @@ export function faceDetector({ bytes, sha256 }: DetectorFile, engine: Engine): D
     const program =
       programs.get(name) ??
       engine.compile({
-        ...{ name, precision: 'fp32', ports: false, cancellable: false, variables: {} },
+        ...{ name, precision: 'fp32', ports: false, cancellable: false, sequential: true, variables: {} },
         inputs: { image: { shape: [1, height, width, 3], dtype: 'uint8' } },
         body: ({ inputs }) => ({ output: network.forward(inputs['image'] as Tensor) }),
       });

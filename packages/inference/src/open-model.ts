@@ -11,6 +11,8 @@ import { hasNativeBf16, selectedDevice } from '@circlet/tensorflow/hardware';
 import {
   createTrainer,
   type ExpectedTensor,
+  type FrozenEmbedder,
+  frozenEmbedder,
   HEAD,
   modelTensors,
   mustMatchTensors,
@@ -87,6 +89,15 @@ export async function loadModel(
   const trainer = untrainedModel(model.recipe, engine);
   await loadWeights(trainer, model.path, tensors);
   return Object.assign(trainer, { detector: detectorOf(model, engine) });
+}
+
+/** Works like {@link loadModel} in less time and memory, because the result can only embed. */
+export async function loadFrozen(
+  model: FoundModel,
+  tensors: EmbeddingTensors,
+  options: EngineOptions,
+): Promise<FrozenEmbedder> {
+  return await frozenEmbedder(tensorflowEngine(startTensorflow(options)), model.recipe, tensors, model.path);
 }
 
 /** Starts TensorFlow, and returns the detector of a face model. @throws DetectorError */

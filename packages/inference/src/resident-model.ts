@@ -14,11 +14,12 @@ import { batcher } from './batcher.ts';
 import { type Comparison, decide, type DecisionRule } from './compare/decide.ts';
 import { mirrorImages } from './embed/mirror-images.ts';
 import {
+  detectorOf,
   type EmbeddingTensors,
   findModel,
   type FoundModel,
   type LoadedNetwork,
-  loadModel,
+  loadFrozen,
   modelHash,
   type PrecisionFlag,
   readEmbeddingTensors,
@@ -34,6 +35,8 @@ export interface ResidentModelOptions extends PrecisionFlag {
   readonly maxBatch: number;
   /** The number of decoder processes. The default is what fits the host. */
   readonly decoders?: number;
+  /** A face model ignores the faces that are smaller than this many pixels, which saves most of a large photo's time. */
+  readonly minFaceSize?: number | undefined;
   readonly onBatch?: (numImages: number, seconds: number) => void;
 }
 
@@ -99,9 +102,15 @@ export async function openResidentModel(options: ResidentModelOptions): Promise<
   const found = findModel(options.model, options);
   const { recipe } = found;
   const [shape, dimension] = [shapeOf(recipe), recipe.model.embeddingDimension];
+  if (options.minFaceSize !== undefined && recipe.data.faces !== true) {
+    throw new WorkerUsageError('--min-face-size: this model does not look for faces. Omit it, or use a face model.');
+  }
   const threshold = readModelThreshold(found.path);
   const tensors = await readEmbeddingTensors(found.path);
-  const trainer = await loadModel(found, tensors, { directory: locateTensorflow().directory, threads });
+  // The thread that runs an op then does a share of it, and does not only wait for the others.
+  process.env['TF_ONEDNN_THREADPOOL_USE_CALLER_THREAD'] ??= '1';
+  const engine = { directory: locateTensorflow().directory, threads };
+  const trainer = { ...(await loadFrozen(found, tensors, engine)), detector: detectorOf(found, engine) };
   const processes = options.decoders ?? decodersThatFit({ cores: usableCores(), memoryBytes: usableMemoryBytes() });
   const decoder = bytesDecoder({ shape, resize: recipe.data.resize, processes });
 
@@ -114,7 +123,7 @@ export async function openResidentModel(options: ResidentModelOptions): Promise<
     return images.map((_, row) => rows_BD.slice(row * dimension, (row + 1) * dimension));
   });
 
-  const alignedFaces = trainer.detector && photoFaces(trainer.detector, shape, recipe.data.resize);
+  const alignedFaces = trainer.detector && photoFaces(trainer.detector, shape, recipe.data.resize, options.minFaceSize);
 
   async function facesOf(bytes: Buffer, name: string, scope: 'main' | 'all', settings: EmbedOptions) {
     if (alignedFaces === undefined) {
@@ -168,7 +177,7 @@ export async function openResidentModel(options: ResidentModelOptions): Promise<
     },
     async [Symbol.asyncDispose]() {
       await decoder[Symbol.asyncDispose]();
-      await trainer[Symbol.asyncDispose]();
+      trainer[Symbol.dispose]();
     },
   };
 }

@@ -3,7 +3,7 @@ import { unitEmbeddings } from '@circlet/evaluation';
 import type { Recipe } from '@circlet/recipe';
 import { locateTensorflow } from '@circlet/tensorflow';
 import type { Trainer } from '@circlet/training';
-import { findModel, loadWeights, readEmbeddingTensors, untrainedModel } from './open-model.ts';
+import { findModel, loadFrozen, readEmbeddingTensors } from './open-model.ts';
 
 /** Each gives the brightness of a channel at a point. All three go from 0 to 1. */
 const PICTURES: readonly ((x: number, y: number, channel: number) => number)[] = [
@@ -42,10 +42,10 @@ export async function tryPictures(trainer: Pick<Trainer, 'embed'>, model: Recipe
   return `The model gives ${count} different pictures almost the same embedding, with similarities of ${lowest.toFixed(4)} or more. ${REMEDY}`;
 }
 
-/** Works like {@link tryPictures} on a stored model. @throws as `findModel` and `loadWeights` */
+/** Works like {@link tryPictures} on a stored model. @throws as `findModel` and `loadFrozen` */
 export async function tryModel({ model }: { readonly model: string }): Promise<string | null> {
-  const { path, recipe } = findModel(model);
-  await using trainer = untrainedModel(recipe, { directory: locateTensorflow().directory, threads: 1 });
-  await loadWeights(trainer, path, await readEmbeddingTensors(path));
-  return await tryPictures(trainer, recipe.model);
+  const found = findModel(model);
+  const engine = { directory: locateTensorflow().directory, threads: 1 };
+  using network = await loadFrozen(found, await readEmbeddingTensors(found.path), engine);
+  return await tryPictures(network, found.recipe.model);
 }

@@ -93,6 +93,11 @@ export interface ProgramDefinition {
    * cancellation keep TensorFlow from fusing convolutions and matrix products with the ops that follow them.
    */
   readonly cancellable?: boolean;
+  /**
+   * Whether a CPU runs the ops one after the other on one thread, which each op's own threads still help. That saves the
+   * scheduler's time in a graph of many small ops. It needs `ports` and `cancellable` to be false. Default: false.
+   */
+  readonly sequential?: boolean;
   /** Whether XLA compiles the ops that the body marks with `fusible()` of `@circlet/ops`. Default: false. */
   readonly xla?: boolean;
   /** These variables are cast to the 16-bit type as one vector, which takes two launches on a GPU instead of one for each. */

@@ -3,6 +3,7 @@ export { broadcastJson } from './replica/broadcast-json.ts';
 export { buildNetwork } from './plan/build-network.ts';
 export * from '@circlet/checkpoint';
 export { copyState } from './replica/copy-state.ts';
+export { type FrozenEmbedder, frozenEmbedder } from './frozen-embedder.ts';
 export { createTrainer } from './create-trainer.ts';
 export {
   AllReduceCheckError,

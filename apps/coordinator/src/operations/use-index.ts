@@ -35,7 +35,7 @@ import { type LoadedModel, loadModel } from './load-model.ts';
 import { withDownloads } from './use-model.ts';
 
 /** The location of an index, and how its model is loaded. By default that is the model which made the index. */
-export type IndexFlags = Pick<TaskOptions<'model'>, 'plugin' | 'threads' | 'device' | 'precision'> & {
+export type IndexFlags = Pick<TaskOptions<'model'>, 'plugin' | 'threads' | 'device' | 'precision' | 'minFaceSize'> & {
   readonly index: string;
   readonly model?: string | undefined;
   /** Asks for a face model, which for a new index is SFace by default. */
@@ -99,9 +99,12 @@ export async function openWithModel(
   context: TaskContext,
   options: Omit<OpenIndexOptions, 'model'> = { create: false },
 ): Promise<AsyncDisposable & { readonly index: ImageIndex; readonly model: LoadedModel }> {
-  const { index: location, plugin, threads, device, precision } = flags;
+  const { index: location, plugin, threads, device, precision, minFaceSize } = flags;
   const source = await modelSource(flags, options.create === true);
-  const model = await loadModel({ model: source, plugin, threads, device, precision, maxBatch: 16 }, context);
+  const model = await loadModel(
+    { model: source, plugin, threads, device, precision, minFaceSize, maxBatch: 16 },
+    context,
+  );
   try {
     const index = await openIndex(location, { ...options, model });
     return { index, model, [Symbol.asyncDispose]: () => index.close().finally(() => model.close()) };

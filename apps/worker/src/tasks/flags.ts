@@ -317,7 +317,22 @@ const MAX_BATCH: Flag = {
   parse: integer(1, 1_024),
 };
 
-export const LOAD_MODEL_FLAGS: readonly Flag[] = [MODEL, PLUGIN, TASK_THREADS, DEVICE, PRECISION, MAX_BATCH];
+const MIN_FACE_SIZE: Flag = {
+  name: 'min-face-size',
+  value: 'PIXELS',
+  help: 'Ignore faces that are smaller than this, which makes large photos much faster',
+  parse: integer(1, 65_535),
+};
+
+export const LOAD_MODEL_FLAGS: readonly Flag[] = [
+  MODEL,
+  PLUGIN,
+  TASK_THREADS,
+  DEVICE,
+  PRECISION,
+  MAX_BATCH,
+  MIN_FACE_SIZE,
+];
 
 export const API_FLAGS: readonly Flag[] = [
   LATEST_MODEL,
@@ -373,6 +388,7 @@ export const API_FLAGS: readonly Flag[] = [
   ]),
   ...section('Limits', [
     MAX_BATCH,
+    MIN_FACE_SIZE,
     {
       name: 'max-queue',
       value: 'N',

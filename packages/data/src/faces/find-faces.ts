@@ -45,6 +45,10 @@ const JITTERS = [
 ] as const;
 /** Small faces are sought in overlapping tiles of the photo, which is first shrunk to at most this area and length. */
 const [MAX_SEARCHED_PIXELS, MAX_SEARCHED_SIDE] = [2560 * 1920, 7680];
+/** The tiles need only be so large that the smallest face that matters has this height in them. */
+const SMALL_FACE_HEIGHT = 30;
+/** A candidate with less than this fraction of a face's prominence cannot turn out to be the main face. */
+const BYSTANDER_SHARE = 0.6;
 /** The candidates of one pass beyond this number get no closer look, which bounds the time for a photo. */
 const MAX_CLOSE_UPS = 64;
 
@@ -64,10 +68,17 @@ type Look = (view: View) => Promise<Sighting[]>;
  * Finds the faces of a photo, with the main face first. That is the largest one, with a preference for the centre.
  *
  * @param scope - With `main`, much smaller faces are not sought once a face has been found, which is faster in a large photo.
+ * @param minFaceSize - Faces whose box has no side of this many pixels of the file are neither sought nor returned.
  */
-export async function findFaces(photo: Reduced<Pixels>, detector: Detector, scope: 'main' | 'all'): Promise<Face[]> {
+export async function findFaces(
+  photo: Reduced<Pixels>,
+  detector: Detector,
+  scope: 'main' | 'all',
+  minFaceSize: number = 0,
+): Promise<Face[]> {
   const { height, width } = photo;
   const longSide = Math.max(height, width);
+  const minSide = minFaceSize * (photo.scale ?? 1);
   const look: Look = async (view) => {
     const pixels = smoothWarp(photo, view.transform, view);
     const faces = await detector.detect({ ...pixels, channels: 3, values: toChannels(pixels, 3) }, CANDIDATE_SCORE);
@@ -78,15 +89,22 @@ export async function findFaces(photo: Reduced<Pixels>, detector: Detector, scop
     const faces: Face[] = [];
     const isNew = (face: Face): boolean =>
       isInside(face, photo) && ![...found, ...faces].some((other) => isSameFace(face, other));
+    // Most close-ups go to the background. Where only the main face is wanted, such a face is only counted.
+    const isBystander = (face: Face): boolean =>
+      scope === 'main' &&
+      faces.some(
+        (main) => main.score >= SURE_SCORE && prominenceOf(face, photo) < BYSTANDER_SHARE * prominenceOf(main, photo),
+      );
     const candidates: Sighting[] = [];
     for (const view of views) candidates.push(...(await look(view)));
     let numCloseUps = 0;
     for (const candidate of candidates.sort((a, b) => b.view.width - a.view.width || b.score - a.score)) {
-      if (!isNew(candidate)) continue;
-      const isFinal = isSure(candidate) || ++numCloseUps > MAX_CLOSE_UPS;
+      // A close-up may correct the size a little.
+      if (!isNew(candidate) || placeOf(candidate).side < 0.7 * minSide) continue;
+      const isFinal = isSure(candidate) || isBystander(candidate) || ++numCloseUps > MAX_CLOSE_UPS;
       if (isFinal && !isFace(candidate)) continue;
       const face = isFinal ? candidate : await lookCloser(candidate, look, longSide <= MAX_SIDE);
-      if (face !== undefined && isNew(face)) faces.push(face);
+      if (face !== undefined && isNew(face) && placeOf(face).side >= minSide) faces.push(face);
     }
     found.push(...faces.sort((a, b) => prominenceOf(b, photo) - prominenceOf(a, photo)));
   };
@@ -101,7 +119,12 @@ export async function findFaces(photo: Reduced<Pixels>, detector: Detector, scop
     const side = sideFor(longSide * scale);
     await search([1, -1, 2].map((turns) => centredView(width / 2, height / 2, scale, 90 * DEGREE * turns, side)));
   }
-  const maxScale = Math.min(1, Math.sqrt(MAX_SEARCHED_PIXELS / (height * width)), MAX_SEARCHED_SIDE / longSide);
+  const maxScale = Math.min(
+    1,
+    Math.sqrt(MAX_SEARCHED_PIXELS / (height * width)),
+    MAX_SEARCHED_SIDE / longSide,
+    SMALL_FACE_HEIGHT / minSide,
+  );
   while (1.25 * scale < maxScale && (scope === 'all' || found.length === 0)) {
     scale = Math.min(maxScale, 4 * scale);
     await search(tilesOf(photo, scale));

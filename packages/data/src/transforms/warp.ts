@@ -24,14 +24,45 @@ export function warp(
   const squaredScale = a * a + b * b;
   // Each output pixel (x', y') is sampled at the inverse transform: (x, y) = (c, s; −s, c) · (x' − tx, y' − ty).
   const [c, s] = [a / squaredScale, b / squaredScale];
-  for (let row = 0; row < height; row++) {
-    for (let col = 0; col < width; col++) {
-      const x = c * (col - tx) + s * (row - ty);
-      const y = -s * (col - tx) + c * (row - ty);
-      bilinear(image, x, y, values, (row * width + col) * channels, fill);
+  if (a === 1 && b === 0 && Number.isInteger(tx) && Number.isInteger(ty)) {
+    const [first, end] = [Math.max(0, tx), Math.min(width, image.width + tx)];
+    for (let row = Math.max(0, ty); row < Math.min(height, image.height + ty) && first < end; row++) {
+      const from = ((row - ty) * image.width + first - tx) * channels;
+      values.set(image.values.subarray(from, from + (end - first) * channels), (row * width + first) * channels);
+    }
+  } else {
+    for (let row = 0; row < height; row++) {
+      warpRow(image, values.subarray(row * width * channels, (row + 1) * width * channels), c, s, tx, row - ty, fill);
     }
   }
   return { height, width, channels, values };
+}
+
+/** Samples one output row, which is `dy` below the translation. The inside of an RGB image needs no checks and no loop. */
+function warpRow(image: Pixels, target: Uint8Array, c: number, s: number, tx: number, dy: number, fill: number): void {
+  const { height, width, channels, values } = image;
+  const rowLength = 3 * width;
+  for (let col = 0, to = 0; to < target.length; col++, to += channels) {
+    const x = c * (col - tx) + s * dy;
+    const y = -s * (col - tx) + c * dy;
+    if (channels !== 3 || !(x >= 0 && y >= 0 && x < width - 1 && y < height - 1)) {
+      if (x > -1 && y > -1 && x < width && y < height) bilinear(image, x, y, target, to, fill);
+      continue;
+    }
+    const fractionX = x - (x | 0);
+    const fractionY = y - (y | 0);
+    const above = (y | 0) * rowLength + 3 * (x | 0);
+    target[to] = blend(values, above, rowLength, fractionX, fractionY);
+    target[to + 1] = blend(values, above + 1, rowLength, fractionX, fractionY);
+    target[to + 2] = blend(values, above + 2, rowLength, fractionX, fractionY);
+  }
+}
+
+function blend(rgb: Uint8Array, at: number, rowLength: number, fractionX: number, fractionY: number): number {
+  const upper = (rgb[at] as number) * (1 - fractionX) + (rgb[at + 3] as number) * fractionX;
+  const lower = (rgb[at + rowLength] as number) * (1 - fractionX) + (rgb[at + rowLength + 3] as number) * fractionX;
+  // This rounds as Math.round does, but without its branch.
+  return (upper * (1 - fractionY) + lower * fractionY + 0.5) | 0;
 }
 
 /** Works like {@link warp}, but halves the image until the transform shrinks it by less than 2, which prevents aliasing. */
@@ -71,7 +102,6 @@ function halved(image: Pixels): Pixels {
 
 function bilinear(image: Pixels, x: number, y: number, target: Uint8Array, offset: number, fill: number): void {
   const { height, width, channels, values } = image;
-  if (!(x > -1 && y > -1 && x < width && y < height)) return;
   // This runs for every pixel, so it creates no arrays and no closures.
   const left = Math.floor(x);
   const top = Math.floor(y);

@@ -24,6 +24,7 @@ export interface ApiOptions extends PrecisionFlag {
   readonly outsideLinks?: boolean;
   /** The level of that folder's subfolders that is the class. */
   readonly classLevel?: string;
+  readonly minFaceSize?: number;
   readonly host: string;
   readonly port: number;
   readonly tokenFile?: string;

@@ -6,12 +6,13 @@ import { checkedInput } from '../checked-input.ts';
 import { encodeConfigProto } from '../config-proto.ts';
 import { DT, numElements } from '../dtypes.ts';
 import { ProgramDefinitionError, RunAbandonedError } from '../errors.ts';
-import type { Runtime } from '../runtime.ts';
+import { gpusOf, type Runtime } from '../runtime.ts';
 import { checked } from '../status.ts';
 import { traceForThisCpu } from '../winograd/choose-algorithm.ts';
 import { addFunction } from './add-function.ts';
 import { callAsync } from './call.ts';
 import { NativeTensor, type NativeVariable, uploadTensor } from './device-values.ts';
+import { stringAttribute } from './graph.ts';
 import { hostQueue } from './host-queue.ts';
 import { createPortServer, unlessAborted } from './port-server.ts';
 import type { TracedProgram } from './traced-program.ts';
@@ -45,6 +46,9 @@ export function compileProgram(
   });
   traced.graph.delete();
   const configProto = encodeConfigProto(runtime.options, traced.channelsFirst);
+  const isSequential = definition.sequential === true && gpusOf(runtime).length === 0;
+  const attributes = isSequential ? [stringAttribute('executor_type', 'SINGLE_THREADED_EXECUTOR')] : [];
+  const call = { configProto, attributes };
   const server = createPortServer(runtime, functionName, traced.ports);
   // Wherever a run may be stopped, the graph passes a dummy token through this queue, which fails once cancelled.
   const tokens = traced.hasCancellationPoints
@@ -126,7 +130,7 @@ export function compileProgram(
     api.TFE_CancellationManagerStartCancel(cancellation);
     try {
       const inputs = [...dummyInputs.map(({ handle }) => handle), ...variables, ...queues];
-      await callAsync(runtime, functionName, inputs, traced.outputs.length, { configProto, cancellation });
+      await callAsync(runtime, functionName, inputs, traced.outputs.length, { ...call, cancellation });
     } finally {
       dummyInputs.forEach((tensor) => tensor[Symbol.dispose]());
       api.TFE_DeleteCancellationManager(cancellation);
@@ -185,7 +189,7 @@ export function compileProgram(
     { collectives = SINGLE_RANK, onPort }: RunOptions,
     { stop, cancellation, fail }: RunControls,
   ): Promise<Pointer[]> {
-    const body = callAsync(runtime, functionName, inputs, traced.outputs.length, { configProto, cancellation });
+    const body = callAsync(runtime, functionName, inputs, traced.outputs.length, { ...call, cancellation });
     const lanes = server.serve(collectives, stop, cancellation, onPort);
     void body.catch(fail);
     for (const lane of lanes) {

@@ -1,0 +1,21 @@
+import type { Detector } from '@circlet/data/faces';
+import { expect, it } from 'vitest';
+import { photoFaces } from '../src/photo-faces.ts';
+
+it('answers a small photo while a large one before it is still searched', async () => {
+  const blank = (side: number): Buffer =>
+    Buffer.concat([Buffer.from(`P6 ${side} ${side} 255\n`), Buffer.alloc(3 * side * side)]);
+  let finishTile = (): void => undefined;
+  const tile = new Promise<void>((resolve) => (finishTile = resolve));
+  // Only the large photo has views of this width.
+  const detector: Detector = {
+    sha256: 'a',
+    detect: ({ width }) => (width === 640 ? tile : Promise.resolve()).then(() => []),
+  };
+  const search = photoFaces(detector, { height: 8, width: 8, channels: 3 }, {});
+  const find = (side: number) => search({ bytes: blank(side), name: 'photo', decoding: 'viewer', scope: 'all' });
+  const large = find(600);
+  expect(await find(64)).toEqual([]);
+  finishTile();
+  expect(await large).toEqual([]);
+});
