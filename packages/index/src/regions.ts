@@ -36,7 +36,7 @@ export function cropsOf(bytes: Uint8Array, regions: readonly Region[]): Promise<
 }
 
 /** Returns the faces that lie mostly in a box, or around it, with the best fit first. */
-export function facesIn(faces: readonly EmbeddedFace[], box: Box): EmbeddedFace[] {
+function facesIn(faces: readonly EmbeddedFace[], box: Box): EmbeddedFace[] {
   const shared = (face: EmbeddedFace): number => sharedArea(face.box, box);
   const iou = (face: EmbeddedFace): number => shared(face) / (areaOf(face.box) + areaOf(box) - shared(face));
   return faces
