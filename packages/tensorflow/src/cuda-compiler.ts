@@ -26,6 +26,6 @@ export function compilerRemedy(message: string): string | null {
   if (/libdevice not found|JIT compilation failed/.test(message)) {
     return `TensorFlow needs CUDA's libdevice to compile GPU kernels. Use the GPU build that Circlet downloads, or ${nameToolkit}.`;
   }
-  if (!/\/xla_compile\b/.test(message)) return null;
+  if (!/\/xla_compile\b|\bptxas\b/.test(message)) return null;
   return `XLA could not compile the step. Train without it by adding --set=xla=false, or on a GPU ${nameToolkit}.`;
 }

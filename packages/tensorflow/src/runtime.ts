@@ -8,6 +8,7 @@ import { preferBundledCompiler } from './cuda-compiler.ts';
 import { DeviceError, RuntimeStartedError } from './errors.ts';
 import { processorHasBf16 } from './hardware/bf16.ts';
 import { locateRuntime } from './install/location.ts';
+import { selectedDevice } from './hardware/select-device.ts';
 import { enableXlaCache } from './xla-cache.ts';
 import { checked } from './status.ts';
 
@@ -90,7 +91,8 @@ export function startRuntime(options: RuntimeOptions): Runtime {
   // Only NVIDIA's libraries read NVIDIA_TF32_OVERRIDE. The matrix products that XLA generates obey TensorFlow's own switch.
   const wantsTf32 = options.tf32 === true && process.env['NVIDIA_TF32_OVERRIDE'] !== '0';
   const hasTf32Switch = allowTf32(wantsTf32);
-  enableXlaCache(version);
+  const gpu = selectedDevice()?.gpu;
+  enableXlaCache(version, undefined, gpu == null ? undefined : { ...gpu, tf32: wantsTf32, directory });
   const blockingThreads = threadBudget(maxBlockedThreads(process.env['UV_THREADPOOL_SIZE']));
   const configProto = encodeConfigProto(options);
   const contextOptions = api.TFE_NewContextOptions();

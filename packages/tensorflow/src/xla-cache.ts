@@ -5,6 +5,8 @@ import { join } from 'node:path';
 import protobuf from 'protobufjs/minimal.js';
 import { cacheDirectory } from './install/location.ts';
 import { processorFlags } from './hardware/cpu-flags.ts';
+import type { Gpu } from './hardware/nvidia-smi.ts';
+import { tryOr } from './try-or.ts';
 
 /** XLA fails the step if it cannot write, so the cache needs far more free space than its 20 kB for each kernel. */
 const MIN_FREE_BYTES = 256 * 2 ** 20;
@@ -13,22 +15,39 @@ const MAX_ENTRIES = 4_000;
 /** A temporary file of this age was left by a process that was killed. */
 const ABANDONED_MS = 3_600_000;
 
+/** What decides the code that XLA compiles for a GPU. The keys of its cache cover none of it. */
+interface GpuTarget extends Pick<Gpu, 'name' | 'capability'> {
+  readonly tf32: boolean;
+  /** The folder with TensorFlow's libraries, beside which its cuDNN and compiler lie. */
+  readonly directory: string;
+}
+
 /**
- * Makes XLA store the CPU kernels that it compiles in the user's cache, so that later runs start faster. It must be
+ * Makes XLA store the kernels that it compiles in the user's cache, so that later runs start faster. It must be
  * called before XLA's first compilation, and does nothing if the user has named a cache folder in TF_XLA_FLAGS.
+ *
+ * @param gpu - The GPU of this process. Without it, only code for the CPU is kept.
  */
-export function enableXlaCache(version: string, cache: string = cacheDirectory()): void {
+export function enableXlaCache(version: string, cache: string = cacheDirectory(), gpu?: GpuTarget): void {
   const flags = process.env['TF_XLA_FLAGS'] ?? '';
   if (flags.includes('tf_xla_persistent_cache_directory')) return;
   // Hosts may share the cache, but machine code is specific to a CPU model.
   const cpuDescription = [cpus()[0]?.model, ...(processorFlags() ?? [])].join(' ');
-  const hash = createHash('sha256').update(cpuDescription).digest('hex').slice(0, 12);
+  const description = gpu === undefined ? cpuDescription : `${cpuDescription} ${describeGpu(gpu)}`;
+  const hash = createHash('sha256').update(description).digest('hex').slice(0, 12);
   const directory = join(cache, 'tensorflow', `loops-${version}-${process.arch}-${hash}`);
   if (isUsable(directory)) {
-    // Code for a GPU is not kept: the cache's key does not say which model it was compiled for.
-    const cpuOnly = '--tf_xla_persistent_cache_device_types=CPU';
-    process.env['TF_XLA_FLAGS'] = `${flags} ${cpuOnly} --tf_xla_persistent_cache_directory=${directory}`.trim();
+    const devices = `--tf_xla_persistent_cache_device_types=${gpu === undefined ? 'CPU' : 'CPU,GPU'}`;
+    process.env['TF_XLA_FLAGS'] = `${flags} ${devices} --tf_xla_persistent_cache_directory=${directory}`.trim();
   }
+}
+
+function describeGpu({ name, capability, tf32, directory }: GpuTarget): string {
+  const driver = tryOr(() => readFileSync('/proc/driver/nvidia/version', 'utf8'), '');
+  const settings = ['XLA_FLAGS', 'TF_XLA_FLAGS', 'LD_LIBRARY_PATH', 'TF_DETERMINISTIC_OPS'].map(
+    (one) => process.env[one],
+  );
+  return JSON.stringify([name, capability, tf32, directory, driver, settings]);
 }
 
 /** Creates the folder, and removes old and truncated entries. It returns false if the folder cannot be used. */

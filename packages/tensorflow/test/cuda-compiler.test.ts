@@ -28,6 +28,7 @@ it.each([
 // TensorFlow 2.21 reports these on the null GPU with a failing ptxas, and without libdevice.
 it.each([
   ['ptxas exited with non-zero error code 256\n\t [[{{node cluster_0_1/xla_compile}}]]', true, true],
+  ['ptxas exited with non-zero error code 256\n\t [[{{node PartitionedCall_7}}]]', true, true],
   ['libdevice not found at ./libdevice.10.bc\n\t [[{{node cluster_0_1/xla_compile}}]]', false, true],
   ['JIT compilation failed.\n\t [[{{node Sqrt_2}}]]', false, true],
   ['Incompatible shapes', false, false],

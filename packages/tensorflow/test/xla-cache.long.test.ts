@@ -13,9 +13,9 @@ afterEach(() => {
 });
 
 describe('the cache folder in TF_XLA_FLAGS', () => {
-  const flags = (value: string, cache: string) => {
+  const flags = (value: string, cache: string, gpu?: Parameters<typeof enableXlaCache>[2]) => {
     vi.stubEnv('TF_XLA_FLAGS', value);
-    enableXlaCache('2.21.0', cache);
+    enableXlaCache('2.21.0', cache, gpu);
     return process.env['TF_XLA_FLAGS'];
   };
 
@@ -23,6 +23,13 @@ describe('the cache folder in TF_XLA_FLAGS', () => {
     expect(flags('--tf_xla_clustering_debug', folder)).toMatch(
       /^--tf_xla_clustering_debug \S+device_types=CPU --tf_xla_persistent_cache_directory=\S+\/loops-2\.21\.0-\S+$/,
     );
+  });
+
+  it("keeps a GPU's code, apart from that of other models and settings", () => {
+    const gpu = { name: 'NVIDIA H200', capability: 9, tf32: false, directory: '/tensorflow' };
+    expect(flags('', folder, gpu)).toContain('device_types=CPU,GPU ');
+    const targets = [gpu, { ...gpu }, { ...gpu, name: 'NVIDIA H100' }, { ...gpu, tf32: true }, undefined];
+    expect(new Set(targets.map((target) => flags('', folder, target)?.split('directory=')[1])).size).toBe(4);
   });
 
   it('is left alone if the user has set it', () => {

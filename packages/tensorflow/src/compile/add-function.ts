@@ -3,7 +3,7 @@ import type { Runtime } from '../runtime.ts';
 import { checked } from '../status.ts';
 import type { Graph, GraphNode } from './graph.ts';
 
-interface FunctionBody {
+export interface FunctionBody {
   readonly graph: Graph;
   /** The graph's placeholders, in the order of the function's arguments. */
   readonly inputs: readonly GraphNode[];

@@ -10,6 +10,7 @@ import { gpusOf, type Runtime } from '../runtime.ts';
 import { checked } from '../status.ts';
 import { traceForThisCpu } from '../winograd/choose-algorithm.ts';
 import { addFunction } from './add-function.ts';
+import { addFunctionSharingClusters } from './shared-clusters.ts';
 import { callAsync } from './call.ts';
 import { NativeTensor, type NativeVariable, uploadTensor } from './device-values.ts';
 import { stringAttribute } from './graph.ts';
@@ -38,7 +39,9 @@ export function compileProgram(
 ): Program {
   const { api, context } = runtime;
   const traced = traceForThisCpu(runtime, tfjs, definition);
-  addFunction(runtime, functionName, {
+  // The layout optimizer cannot look into a function, and would transpose all its inputs and outputs.
+  const add = definition.xla === true && !traced.channelsFirst ? addFunctionSharingClusters : addFunction;
+  add(runtime, functionName, {
     graph: traced.graph,
     inputs: traced.inputs,
     outputs: traced.outputs.map(({ node }) => node),

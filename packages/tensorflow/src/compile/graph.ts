@@ -29,7 +29,22 @@ export interface Predecessor {
 /** Equal constants with at most this many elements share one node. */
 const MAX_SHARED_ELEMENTS = 16;
 
+const NO_INPUTS = { inputs: [], attributes: [], predecessors: [] } as const;
+
 type InputGroup = GraphNode | readonly GraphNode[];
+
+/** An op of a graph, with all that is needed to add it to another one. */
+export interface RecordedOp {
+  readonly operation: Pointer;
+  readonly type: string;
+  readonly inputs: readonly InputGroup[];
+  readonly attributes: readonly OpAttribute[];
+  readonly predecessors: readonly Pointer[];
+  /** Adds a constant or a placeholder, which have attributes of their own kinds. */
+  readonly addSource?: (graph: Graph) => GraphNode;
+  /** The type, shape and values of a small constant. */
+  readonly constantKey?: string | undefined;
+}
 
 /** Builds a TensorFlow graph op by op. TensorFlow infers the shapes as the ops are added. */
 export class Graph {
@@ -39,10 +54,14 @@ export class Graph {
   readonly opTypes: string[] = [];
   readonly peakMemory: PeakMemory = new PeakMemory();
   readonly #constants = new Map<string, GraphNode>();
+  /** The ops in the order of their addition, if the graph keeps them. */
+  readonly recorded: RecordedOp[] = [];
+  readonly #isRecorded: boolean;
   #names = 0;
 
-  constructor(api: CApi) {
+  constructor(api: CApi, isRecorded: boolean = false) {
     this.api = api;
+    this.#isRecorded = isRecorded;
     this.pointer = api.TF_NewGraph();
   }
 
@@ -94,7 +113,17 @@ export class Graph {
       setGraphAttribute(api, description, attribute);
     }
     this.opTypes.push(type);
-    return checked(api, type, (status) => api.TF_FinishOperation(description, status));
+    const operation = checked(api, type, (status) => api.TF_FinishOperation(description, status));
+    if (this.#isRecorded) {
+      this.recorded.push({
+        operation,
+        type,
+        inputs,
+        attributes,
+        predecessors: predecessors.map((one) => one.operation),
+      });
+    }
+    return operation;
   }
 
   /** Adds a constant. Small equal ones share a node, because tfjs creates the same ones thousands of times. */
@@ -107,12 +136,12 @@ export class Graph {
       Object.is(value, -0) ? '-0' : `${value}`,
     );
     const key = `${dtype}:${shape.join(',')}:${numbers.join(',')}`;
-    const node = this.#constants.get(key) ?? this.#addConstant(shape, dtype, values);
+    const node = this.#constants.get(key) ?? this.#addConstant(shape, dtype, values, key);
     this.#constants.set(key, node);
     return node;
   }
 
-  #addConstant(shape: readonly number[], dtype: number, values: TensorValues): GraphNode {
+  #addConstant(shape: readonly number[], dtype: number, values: TensorValues, constantKey?: string): GraphNode {
     const { api } = this;
     const tensor = newHostTensor(api, shape, dtype, values);
     try {
@@ -121,6 +150,12 @@ export class Graph {
       api.TF_SetAttrType(description, 'dtype', dtype);
       this.opTypes.push('Const');
       const operation = checked(api, 'Const', (status) => api.TF_FinishOperation(description, status));
+      if (this.#isRecorded) {
+        // The caller may change its array afterwards.
+        const copy = values.slice();
+        const addSource = (graph: Graph): GraphNode => graph.constant(shape, dtype, copy);
+        this.recorded.push({ operation, type: 'Const', ...NO_INPUTS, addSource, constantKey });
+      }
       return this.#node({ oper: operation, index: 0 }, 0, true);
     } finally {
       api.TF_DeleteTensor(tensor);
@@ -134,6 +169,8 @@ export class Graph {
     api.TF_SetAttrType(description, 'dtype', dtype);
     api.TF_SetAttrShape(description, 'shape', toDims(shape), shape.length);
     const operation = checked(api, 'Placeholder', (status) => api.TF_FinishOperation(description, status));
+    const addSource = (graph: Graph): GraphNode => graph.placeholder(name, shape, dtype);
+    if (this.#isRecorded) this.recorded.push({ operation, type: 'Placeholder', ...NO_INPUTS, addSource });
     return this.#node({ oper: operation, index: 0 }, 0, false);
   }
 
@@ -172,6 +209,7 @@ export class Graph {
   }
 
   delete(): void {
+    this.recorded.length = 0;
     this.api.TF_DeleteGraph(this.pointer);
   }
 
@@ -227,8 +265,19 @@ export function stringAttribute(name: string, value: string): OpAttribute {
   return { name, type: ATTRIBUTE.STRING, value };
 }
 
-export function functionAttribute(name: string, value: string): OpAttribute {
-  return { name, type: ATTRIBUTE.FUNCTION, value };
+/** Returns the attributes of a PartitionedCall whose function XLA compiles. */
+export function xlaCallAttributes(
+  name: string,
+  inputs: readonly Pick<GraphNode, 'dtype'>[],
+  outputs: readonly Pick<GraphNode, 'dtype'>[],
+): OpAttribute[] {
+  const typesOf = (values: typeof inputs): number[] => values.map(({ dtype }) => dtype);
+  return [
+    typeListAttribute('Tin', typesOf(inputs)),
+    typeListAttribute('Tout', typesOf(outputs)),
+    { name: 'f', type: ATTRIBUTE.FUNCTION, value: name },
+    boolAttribute('_XlaMustCompile', true),
+  ];
 }
 
 export function floatAttribute(name: string, value: number): OpAttribute {

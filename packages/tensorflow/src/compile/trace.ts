@@ -12,16 +12,7 @@ import {
 } from '../native-binding.ts';
 import { CancellationPoints } from './cancellation-points.ts';
 import { generatedConstant } from './generated-constants.ts';
-import {
-  boolAttribute,
-  functionAttribute,
-  Graph,
-  type GraphNode,
-  operationOf,
-  type Predecessor,
-  typeAttribute,
-  typeListAttribute,
-} from './graph.ts';
+import { Graph, type GraphNode, operationOf, type Predecessor, typeAttribute, xlaCallAttributes } from './graph.ts';
 import { inputTypes, LOW_TYPE, needsInt64 } from './precision.ts';
 import { productFlops } from './product-flops.ts';
 import { type AddedOp, Recomputation } from './recomputation.ts';
@@ -114,7 +105,7 @@ export class Trace implements TensorBinding {
     { precision, emulatesBf16, cancellable = true, xla = false, directConvolutions = new Set() }: TraceOptions,
     callbacks: TraceCallbacks,
   ) {
-    this.graph = new Graph(api);
+    this.graph = new Graph(api, xla);
     this.cancellation = new CancellationPoints(this.graph, cancellable);
     this.recomputation = new Recomputation((op, predecessors, original) => this.#addOp(op, predecessors, original));
     this.xla = new XlaClusters(xla);
@@ -254,13 +245,7 @@ export class Trace implements TensorBinding {
     const key = [name, ...ids].join(' ');
     const known = this.#calls.get(key);
     if (known !== undefined) return known;
-    const typesOf = (values: FusedFunction['outputs']): number[] => values.map(({ dtype }) => dtype);
-    const attributes = [
-      typeListAttribute('Tin', typesOf(inputs)),
-      typeListAttribute('Tout', typesOf(outputs)),
-      functionAttribute('f', name),
-      boolAttribute('_XlaMustCompile', true),
-    ];
+    const attributes = xlaCallAttributes(name, inputs, outputs);
     const results = this.runUncast('PartitionedCall', attributes, inputs, outputs.length, awaited.map(operationOf));
     // TensorFlow does not infer the shapes of a call's results; a Reshape costs nothing when it runs.
     const shaped = outputs.flatMap(({ shape, dtype }, index) => {

@@ -1,0 +1,246 @@
+import { createHash } from 'node:crypto';
+import type { Pointer } from '../c-api/declarations.ts';
+import { DT } from '../dtypes.ts';
+import type { Runtime } from '../runtime.ts';
+import { addFunction, type FunctionBody } from './add-function.ts';
+import { Graph, type GraphNode, type RecordedOp, xlaCallAttributes } from './graph.ts';
+
+/** A function must be compiled whole, so it may hold only ops that XLA is known to compile. Others stay clusters. */
+const COMPILABLE_OPS: ReadonlySet<string> = new Set(
+  `Abs Add AddN AddV2 Cast Div Erf Exp Greater GreaterEqual Identity Less LessEqual LogicalAnd Max Maximum Mean Minimum
+   Mul Neg RealDiv Relu Relu6 Reshape Rsqrt Select SelectV2 Sigmoid Softmax Sqrt Square Sub Sum Tanh`.split(/\s+/),
+);
+
+/** The ops of one XLA cluster, as a function. */
+interface Cluster {
+  /** This hash of the ops, shapes and constants is equal for clusters that compute the same. */
+  readonly name: string;
+  readonly ops: readonly RecordedOp[];
+  readonly inputs: readonly GraphNode[];
+  readonly outputs: readonly GraphNode[];
+  /** The values that other ops read, each with the index of the output that holds it. */
+  readonly results: readonly { readonly node: GraphNode; readonly index: number }[];
+}
+
+/** Maps the values of a recorded graph to those of its copy, by {@link keyOf}. */
+type Copies = Map<string, GraphNode>;
+
+const functionsOf = new WeakMap<Runtime, Set<string>>();
+
+/**
+ * Registers a graph like {@link addFunction}, after it has replaced equal XLA clusters with calls of one function.
+ * TensorFlow compiles each cluster by itself, but a function only once, so that all blocks of a network share it.
+ */
+export function addFunctionSharingClusters(runtime: Runtime, name: string, body: FunctionBody): void {
+  const ops = neededOps(body);
+  const clusters = repeatedClusters(ops, body);
+  const order = clusters.length === 0 ? null : topologicalOrder(ops, clusters);
+  if (order === null) return addFunction(runtime, name, body);
+  const graph = new Graph(runtime.api);
+  try {
+    const values: Copies = new Map();
+    const operations = new Map<Pointer, Pointer>();
+    const waitFor = (members: readonly RecordedOp[]) =>
+      // An op of the same cluster has no copy yet, and needs no waiting for.
+      [...new Set(members.flatMap(({ predecessors }) => predecessors.flatMap((op) => operations.get(op) ?? [])))].map(
+        (operation) => ({ operation, depth: 0 }),
+      );
+    const valueOf = (node: GraphNode): GraphNode =>
+      values.get(keyOf(node)) ?? withOperation(node, operations.get(node.output.oper) as Pointer);
+    for (const unit of order) {
+      if (!('ops' in unit)) {
+        operations.set(unit.operation, copyOp(graph, unit, valueOf, unit.attributes, waitFor([unit])));
+        continue;
+      }
+      registerCluster(runtime, unit, ops);
+      const attributes = xlaCallAttributes(unit.name, unit.inputs, unit.outputs);
+      const call = graph.addOperation('PartitionedCall', [unit.inputs.map(valueOf)], attributes, waitFor(unit.ops));
+      for (const { operation } of unit.ops) operations.set(operation, call);
+      // TensorFlow does not infer the shapes of a call's results, and a Reshape copies nothing.
+      for (const { node, index } of unit.results) {
+        values.set(keyOf(node), graph.reshape({ ...node, output: { oper: call, index } }, node.shape));
+      }
+    }
+    const effects = body.effects.map((effect) => operations.get(effect) as Pointer);
+    addFunction(runtime, name, {
+      graph,
+      inputs: body.inputs.map(valueOf),
+      outputs: body.outputs.map(valueOf),
+      effects,
+    });
+  } finally {
+    graph.delete();
+  }
+}
+
+/** Returns the ops that the function needs, in their order. A value that only other ops read need not be written. */
+function neededOps({ graph, inputs, outputs, effects }: FunctionBody): Map<Pointer, RecordedOp> {
+  const needed = new Set([...[...inputs, ...outputs].map(({ output }) => output.oper), ...effects]);
+  for (const op of graph.recorded.toReversed()) {
+    if (needed.has(op.operation)) dependenciesOf(op).forEach((dependency) => needed.add(dependency));
+  }
+  return new Map(graph.recorded.filter(({ operation }) => needed.has(operation)).map((op) => [op.operation, op]));
+}
+
+function repeatedClusters(ops: ReadonlyMap<Pointer, RecordedOp>, body: FunctionBody): Cluster[] {
+  const scopes = new Map<unknown, { readonly members: RecordedOp[]; readonly outputs: Map<string, GraphNode> }>();
+  const noteRead = (node: GraphNode, readerScope?: unknown): void => {
+    const scope = scopeOf(ops.get(node.output.oper) as RecordedOp);
+    if (scope !== readerScope) scopes.get(scope)?.outputs.set(keyOf(node), node);
+  };
+  for (const op of ops.values()) {
+    const scope = scopeOf(op);
+    if (scope !== undefined && !scopes.has(scope)) scopes.set(scope, { members: [], outputs: new Map() });
+    scopes.get(scope)?.members.push(op);
+    op.inputs.flat().forEach((node) => noteRead(node, scope));
+  }
+  if (scopes.size === 0) return [];
+  body.outputs.forEach((node) => noteRead(node));
+  const clusters = [...scopes.values()].flatMap(
+    ({ members, outputs }) => maybeCluster(members, [...outputs.values()], ops) ?? [],
+  );
+  const counts = new Map<string, number>();
+  for (const { name } of clusters) counts.set(name, (counts.get(name) ?? 0) + 1);
+  return clusters.filter(({ name }) => counts.get(name) !== 1);
+}
+
+/** Describes ops as a function, or returns null if they cannot be one. Small constants become part of it. */
+function maybeCluster(
+  members: readonly RecordedOp[],
+  read: GraphNode[],
+  ops: ReadonlyMap<Pointer, RecordedOp>,
+): Cluster | null {
+  if (read.length === 0 || members.some(({ type }) => !COMPILABLE_OPS.has(type))) return null;
+  const positions = new Map(members.map(({ operation }, position) => [operation, position]));
+  const inputs: GraphNode[] = [];
+  const describe = (node: GraphNode): string => {
+    const { oper, index } = node.output;
+    if (positions.has(oper)) return `op ${positions.get(oper)}:${index}`;
+    const constantKey = ops.get(oper)?.constantKey;
+    if (constantKey !== undefined) return `constant ${constantKey}`;
+    const known = inputs.findIndex((input) => keyOf(input) === keyOf(node));
+    return `input ${known < 0 ? inputs.push(node) - 1 : known} ${node.dtype} ${node.shape.join()}`;
+  };
+  const lines = members.map((op) => [op.type, unmarked(op), op.inputs.flat().map(describe)]);
+  read.sort((a, b) => describe(a).localeCompare(describe(b), 'en'));
+  const { outputs, results } = withoutCopies(members, read);
+  // TensorFlow keeps int32 tensors on the host, and XLA compiles again whenever one that is a shape changes.
+  if ([...inputs, ...outputs].some(({ dtype, isStatic }) => dtype === DT.INT32 || !isStatic)) return null;
+  const hash = createHash('sha256').update(JSON.stringify([lines, outputs.map(describe)]));
+  return { name: `circlet_cluster_${hash.digest('hex').slice(0, 32)}`, ops: members, inputs, outputs, results };
+}
+
+/**
+ * Chooses one output for all values that hold the same numbers, since XLA would write each. They are common, because
+ * tfjs saves a clone of a tensor for the backward pass, which is then cast again.
+ */
+function withoutCopies(
+  members: readonly RecordedOp[],
+  read: readonly GraphNode[],
+): Pick<Cluster, 'outputs' | 'results'> {
+  const contents = new Map<Pointer, string>();
+  const firstWith = new Map<string, string>();
+  // Every compilable op has one output.
+  const contentOf = (node: GraphNode): string => contents.get(node.output.oper) ?? keyOf(node);
+  for (const op of members) {
+    const operands = op.inputs.flat();
+    const text = JSON.stringify([op.type, unmarked(op), operands.map((node) => [contentOf(node), node.shape])]);
+    if (!firstWith.has(text)) firstWith.set(text, `${op.operation}:0`);
+    const isView = op.type === 'Identity' || op.type === 'Reshape';
+    contents.set(op.operation, isView ? contentOf(operands[0] as GraphNode) : (firstWith.get(text) as string));
+  }
+  const outputs: GraphNode[] = [];
+  const results = read.map((node) => {
+    const known = outputs.findIndex((output) => contentOf(output) === contentOf(node));
+    return { node, index: known < 0 ? outputs.push(node) - 1 : known };
+  });
+  return { outputs, results };
+}
+
+/** Orders the clusters and the other ops, each after all that it needs. Returns null if a cluster would need itself. */
+function topologicalOrder(
+  ops: ReadonlyMap<Pointer, RecordedOp>,
+  clusters: readonly Cluster[],
+): (RecordedOp | Cluster)[] | null {
+  type Unit = RecordedOp | Cluster;
+  const unitOf = new Map<Pointer, Unit>(ops);
+  for (const cluster of clusters) for (const { operation } of cluster.ops) unitOf.set(operation, cluster);
+  const units = new Set(unitOf.values());
+  const numAwaited = new Map<Unit, number>();
+  const dependents = new Map([...units].map((unit): [Unit, Unit[]] => [unit, []]));
+  for (const unit of units) {
+    const dependencies = ('ops' in unit ? unit.ops : [unit]).flatMap(dependenciesOf);
+    const awaited = new Set(dependencies.map((operation) => unitOf.get(operation) as Unit));
+    awaited.delete(unit);
+    numAwaited.set(unit, awaited.size);
+    awaited.forEach((other) => dependents.get(other)?.push(unit));
+  }
+  const order = [...units].filter((unit) => numAwaited.get(unit) === 0);
+  // The loop also visits the units that it appends.
+  for (const unit of order) {
+    for (const dependent of dependents.get(unit) ?? []) {
+      const numLeft = (numAwaited.get(dependent) ?? 0) - 1;
+      numAwaited.set(dependent, numLeft);
+      if (numLeft === 0) order.push(dependent);
+    }
+  }
+  return order.length === units.size ? order : null;
+}
+
+/** Adds a cluster's function to the runtime, unless an equal cluster of any graph has added it. */
+function registerCluster(runtime: Runtime, cluster: Cluster, ops: ReadonlyMap<Pointer, RecordedOp>): void {
+  const registered = functionsOf.get(runtime) ?? new Set();
+  functionsOf.set(runtime, registered);
+  if (registered.has(cluster.name)) return;
+  const graph = new Graph(runtime.api);
+  try {
+    const values: Copies = new Map(
+      cluster.inputs.map((node) => [keyOf(node), graph.placeholder('x', node.shape, node.dtype)]),
+    );
+    const operations = new Map<Pointer, Pointer>();
+    const valueOf = (node: GraphNode): GraphNode => {
+      const { oper } = node.output;
+      const known = values.get(keyOf(node));
+      // A value that is neither an input nor computed here is a constant.
+      return known ?? withOperation(node, operations.get(oper) ?? copyOp(graph, ops.get(oper) as RecordedOp, valueOf));
+    };
+    for (const op of cluster.ops) operations.set(op.operation, copyOp(graph, op, valueOf, unmarked(op)));
+    const [inputs, outputs] = [cluster.inputs.map(valueOf), cluster.outputs.map(valueOf)];
+    addFunction(runtime, cluster.name, { graph, inputs, outputs, effects: [] });
+    registered.add(cluster.name);
+  } finally {
+    graph.delete();
+  }
+}
+
+function copyOp(
+  graph: Graph,
+  { type, inputs, addSource }: RecordedOp,
+  valueOf: (node: GraphNode) => GraphNode,
+  attributes: RecordedOp['attributes'] = [],
+  predecessors: Parameters<Graph['addOperation']>[3] = [],
+): Pointer {
+  if (addSource !== undefined) return addSource(graph).output.oper;
+  const copies = inputs.map((input) => ('output' in input ? valueOf(input) : input.map(valueOf)));
+  return graph.addOperation(type, copies, attributes, predecessors);
+}
+
+function dependenciesOf({ inputs, predecessors }: RecordedOp): Pointer[] {
+  return [...inputs.flat().map(({ output }) => output.oper), ...predecessors];
+}
+
+function scopeOf({ attributes }: RecordedOp): unknown {
+  return attributes.find(({ name }) => name === '_XlaScope')?.value;
+}
+
+function unmarked({ attributes }: RecordedOp): RecordedOp['attributes'] {
+  return attributes.filter(({ name }) => !name.startsWith('_Xla'));
+}
+
+function withOperation(node: GraphNode, oper: Pointer): GraphNode {
+  return { ...node, output: { oper, index: node.output.index } };
+}
+
+function keyOf({ output }: GraphNode): string {
+  return `${output.oper}:${output.index}`;
+}
