@@ -14,6 +14,7 @@ const LOADERS: Readonly<Record<string, () => Promise<{ readonly command: Command
   compare: () => import('./commands/compare.ts'),
   index: () => import('./commands/index.ts'),
   identify: () => import('./commands/identify.ts'),
+  group: () => import('./commands/group.ts'),
   api: () => import('./commands/api.ts'),
   import: () => import('./commands/import.ts'),
   export: () => import('./commands/export.ts'),

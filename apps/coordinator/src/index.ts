@@ -1,4 +1,5 @@
 export { callCommand, loadModelOptions, resolveOptions } from './call-command.ts';
+export { group } from './operations/group.ts';
 export { loadModel } from './operations/load-model.ts';
 export { compare, evaluate, runTask } from './operations/use-model.ts';
 export type { Report } from './output/report.ts';

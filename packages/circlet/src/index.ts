@@ -7,6 +7,7 @@
 export { compare, type CompareOptions, type CompareResult } from './compare.ts';
 export { embed, type EmbedOptions, type EmbedResult } from './embed.ts';
 export { evaluate, type EvaluateOptions, type EvaluateResult } from './evaluate.ts';
+export { group, type GroupedImage, type GroupOptions, type GroupResult } from './group.ts';
 export { type ImageInput, loadModel, type LoadModelOptions, type Model } from './load-model.ts';
 export { openIndex } from './open-index.ts';
 export type {

@@ -62,6 +62,7 @@ export { CROPPED_FACE, croppedFiles, imageFile } from './image/image-file.ts';
 export type { ResizeOptions } from './image/decode.ts';
 export { type SampledRange, sampleValueRange } from './image/sample-value-range.ts';
 export { type PictureSheet, pictureSheet, type PictureSheetOptions } from './image/picture-sheet.ts';
+export { previewFile } from './image/preview-file.ts';
 export { type ImageLoader, imageLoader, type LoaderDependencies, type LoaderOptions } from './loader/image-loader.ts';
 export { type Manifest as PreparedManifest } from './formats/prepared/manifest.ts';
 export { fingerprintOfPrepared } from './formats/prepared/open-prepared.ts';

@@ -2,7 +2,7 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } f
 import { join } from 'node:path';
 import { locateRuntime } from '@circlet/tensorflow';
 import { readSafetensors } from '@circlet/training';
-import { type Identification, loadModel, openIndex } from 'circlet';
+import { group as groupImages, type GroupResult, type Identification, loadModel, openIndex } from 'circlet';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { standInDetector, standInPhoto } from '../../../packages/weights/test/support/stand-in-detector.ts';
 import { failure, naming } from '../../../vitest.matchers.ts';
@@ -170,4 +170,54 @@ it('passes the detector on from a prepared set, hashes it, and says in an export
   expect((await readSafetensors(at('a.safetensors'))).metadata).toMatchObject({ 'circlet.faces': 'aligned' });
   await using offline = circlet(['inspect', 'people', '--faces'], { cwd: place.path });
   expect(await offline.ended).toMatchObject({ code: 2, stderr: naming('--detector=FILE') });
+});
+
+it('groups every face of a heap, and writes a table that training and an index read', async () => {
+  mkdirSync(at('heap/more'), { recursive: true });
+  const put = (name: string, faces: Parameters<typeof standInPhoto>[0], background = 0): void =>
+    writeFileSync(at(`heap/${name}.ppm`), standInPhoto(faces, background));
+  const namesOf = (person: number): string[] => [0, 1, 2].map((photo) => `${person}-${photo}.ppm`);
+  for (const person of [0, 3, 5]) {
+    for (const photo of [0, 1, 2]) put(`${person}-${photo}`, [{ person, row: photo + 1, column: person }]);
+  }
+  const both = 'more/a,b "b" <c>';
+  put(both, [
+    { person: 5, row: 3, column: 0 },
+    { person: 0, row: 1, column: 3 },
+  ]);
+  put('none', []);
+  writeFileSync(at('heap/broken.jpg'), 'no image');
+  cpSync(at('heap/3-0.ppm'), at('heap/more/copy.ppm'));
+  const files = readdirSync(at('heap'), { recursive: true });
+
+  const result = await json<GroupResult>('group', 'heap', '--model=a', '--threads=1');
+  expect(result.groups.map(({ images }) => images.map(({ path }) => path).sort()).sort()).toEqual([
+    [...namesOf(0), `${both}.ppm`],
+    [...namesOf(3), 'more/copy.ppm'],
+    [...namesOf(5), `${both}.ppm`],
+  ]);
+  expect(result).toMatchObject({ alone: [], withoutFace: ['none.ppm'], broken: 1 });
+  expect(readdirSync(at('heap'), { recursive: true })).toEqual(files);
+  const page = readFileSync(result.page, 'utf8');
+  expect(page.match(/base64,\/9j\//g)).toHaveLength(12);
+  expect(page).not.toContain('<c>');
+
+  const table = [result.table, '--image-root=heap'];
+  expect(await json('inspect', ...table, '--skip-duplicates')).toMatchObject({ images: 12 });
+  await run(place, ['index', 'add', ...table, '--index=grouped', '--model=a', '--threads=1']);
+  await using index = await openIndex(at('grouped'));
+  expect((await index.labels()).map(({ label }) => label)).toEqual(['group-1', 'group-2', 'group-3']);
+
+  const options = { images: at('heap'), model: at('a'), threads: 1 };
+  await expect(groupImages({ ...options, output: at('groups') })).rejects.toThrow('may hold your corrections');
+  await expect(groupImages({ ...options, output: at('heap/groups') })).rejects.toThrow('lies among the images');
+  await expect(groupImages({ ...options, images: result.table })).rejects.toThrow('is not a folder');
+
+  mkdirSync(at('copies'));
+  for (const copy of [0, 1, 2]) {
+    for (const person of [0, 3]) cpSync(at(`heap/${person}-0.ppm`), at(`copies/${person}-${copy}.ppm`));
+  }
+  const copies = await groupImages({ ...options, images: at('copies'), output: at('no-groups') });
+  expect(copies.groups).toEqual([]);
+  expect(readFileSync(copies.table, 'utf8').match(/,unknown,/g)).toHaveLength(6);
 });

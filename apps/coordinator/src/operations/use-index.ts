@@ -264,7 +264,7 @@ interface EmbeddedImage extends Image {
 }
 
 /** @throws UsageError, DataError */
-async function openImages(
+export async function openImages(
   sources: readonly string[],
   flags: ImageFlags,
   { onLine }: TaskContext,
@@ -297,7 +297,7 @@ async function openImages(
 }
 
 /** Embeds the images whose positions are not `skipped`, and names each that is unreadable. @throws UsageError if all are */
-async function* embedBatches(
+export async function* embedBatches(
   { datasets, count }: Images,
   model: LoadedModel,
   { signal, onLine, onProgress }: TaskContext,

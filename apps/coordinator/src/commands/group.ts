@@ -1,0 +1,45 @@
+import { commandLine, formatCount, UsageError } from '@circlet/common';
+import { MODEL } from '@circlet/worker/tasks';
+import type { Command } from '../cli/command.ts';
+import { INDEX_MODEL_FLAGS, indexCommand } from '../cli/index-command.ts';
+import { OUTSIDE_LINKS } from '../cli/shared-flags.ts';
+import { group, type GroupFlags } from '../operations/group.ts';
+
+export const command: Command<GroupFlags & { readonly json?: boolean }> = {
+  group: 'Use a model',
+  summary: 'Sort unlabelled images or faces into groups',
+  description:
+    'Groups the images of a folder, or with a face model every face in them, without a threshold. It writes groups.csv, which train and index add read, and groups.html with the pictures. It changes no image.',
+  arguments: '[folder...]',
+  flags: [
+    { name: 'output', value: 'FOLDER', help: 'Folder for the table and the page', default: 'groups' },
+    { name: 'faces', help: 'Group faces; without --model it uses SFace (docs/faces.md)' },
+    { name: 'model', value: 'FILE', help: `${MODEL.help}; default: runs/latest` },
+    ...INDEX_MODEL_FLAGS.filter(({ name }) => name !== 'model'),
+    { name: 'json', help: 'Print the groups as one JSON object on the last line' },
+    OUTSIDE_LINKS,
+  ],
+  examples: ['group photos --model=runs/latest', 'group family --faces --output=people'],
+  run: (flags, [source, ...others], caller) =>
+    indexCommand(
+      async (context) => {
+        if (source === undefined || others.length > 0)
+          throw new UsageError(`Name one folder of images, as in: ${commandLine('group')} photos`);
+        const grouping = await group(source, flags, context);
+        const { groups, alone, withoutFace, broken, imageRoot, table, page } = grouping;
+        const counts = [
+          `Groups: ${formatCount(groups.length)}`,
+          `in a group: ${formatCount(groups.reduce((sum, { images }) => sum + images.length, 0))}`,
+          `alone: ${formatCount(alone.length)}`,
+          withoutFace.length > 0 && `photos without a face: ${formatCount(withoutFace.length)}`,
+          broken > 0 && `unreadable: ${formatCount(broken)}`,
+        ];
+        context.onLine(counts.filter(Boolean).join('; '));
+        context.onLine(`Look at ${page}, and name the groups in ${table}`);
+        context.onLine(`train and index add read that table with --image-root=${imageRoot}`);
+        return grouping;
+      },
+      flags.json,
+      caller,
+    ),
+};

@@ -1,0 +1,53 @@
+import { keyedRandom } from '@circlet/data';
+import { describe, expect, it } from 'vitest';
+import { groupVectors } from '../src/group-vectors.ts';
+
+/** Returns unit vectors of classes with the given sizes, and the rows of each class. */
+function classes(sizes: readonly number[], noise: number, shared = 0): { vectors: Float32Array[]; rows: number[][] } {
+  const random = keyedRandom(7);
+  const vectors: Float32Array[] = [];
+  const rows = sizes.map((size) => {
+    const centre = Array.from({ length: 64 }, () => shared + random.between(-1, 1));
+    return Array.from({ length: size }, () => {
+      const values = centre.map((value) => value + noise * random.between(-1, 1));
+      const length = Math.hypot(...values);
+      return vectors.push(Float32Array.from(values, (value) => value / length)) - 1;
+    });
+  });
+  return { vectors, rows };
+}
+
+describe('groupVectors', () => {
+  it.each([
+    ['loose classes', 0.7, 0],
+    ['tight classes', 0.1, 0],
+    ['classes that are all alike', 0.5, 3],
+  ])('finds %s of very different sizes with one rule', async (_name, noise, shared) => {
+    const { vectors, rows } = classes([120, 40, 20, 9, 8, 5, 3], noise, shared);
+    expect(await groupVectors(vectors)).toEqual(rows);
+  });
+
+  it('leaves strangers alone', async () => {
+    const { vectors, rows } = classes([12, 10, 9, 8, 7, 1, 1, 1, 1, 1, 1], 0.4);
+    expect(await groupVectors(vectors)).toEqual(rows.slice(0, 5));
+  });
+
+  it('groups a handful, and nothing of fewer than three', async () => {
+    const { vectors, rows } = classes([3, 2], 0.3);
+    expect(await groupVectors(vectors)).toEqual(rows);
+    for (const count of [0, 1, 2]) expect(await groupVectors(vectors.slice(0, count))).toEqual([]);
+  });
+
+  it('never puts two rows of one photo in a group, even those of twins', async () => {
+    const { vectors } = classes([16, 8, 8], 0.3);
+    const photos = vectors.map((_, row) => (row < 16 ? row >> 1 : row));
+    const groups = await groupVectors(vectors, { photos });
+    expect(groups.flat().filter((row) => row < 16).length).toBeGreaterThan(4);
+    for (const rows of groups) expect(new Set(rows.map((row) => photos[row])).size).toBe(rows.length);
+  });
+
+  it('stops when it is aborted', async () => {
+    const signal = AbortSignal.abort(new Error('stop'));
+    await expect(groupVectors(classes([4, 4], 0.3).vectors, { signal })).rejects.toThrow('stop');
+  });
+});
