@@ -1,6 +1,6 @@
 import { cpSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Identification, type IndexItem, loadModel, openIndex } from 'circlet';
+import { type Identification, type IndexItem, loadModel, openIndex, type Suspect } from 'circlet';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { failure, naming } from '../../../vitest.matchers.ts';
 import { patternImage } from '../support/images.ts';
@@ -93,13 +93,15 @@ it('follows a corrected folder in a moved project, keeps corrected labels, and m
     gone: [{ id: 7 }],
     broken: 0,
   });
-  const { suspects } = await json<{ suspects: unknown[] }>('index', 'suspects', INDEX);
-  expect(suspects).toMatchObject([{ kind: 'misfiled', item: { id: 1 }, other: { label: 'mug' } }]);
   expect(await json('index', 'move', '1', '--label=mug', INDEX)).toEqual({ moved: 1 });
   expect(await json('index', 'backup', 'copy', INDEX)).toMatchObject({ items: 8 });
   expect(await json('index', 'labels', '--index=copy')).toMatchObject({
     labels: ['class-02', 'mug'].map((label) => ({ label, count: 4 })),
   });
+
+  await json('index', 'add', 'new/things/class-01/1.pgm', '--label=cup', INDEX);
+  const { suspects } = await json<{ suspects: Suspect[] }>('index', 'suspects', INDEX);
+  expect(suspects.filter(({ kind }) => kind === 'copy')).toMatchObject([{ item: { id: 10 }, other: { id: 2 } }]);
 });
 
 it('enrols the crops that a table names, as embed sees them', async () => {
