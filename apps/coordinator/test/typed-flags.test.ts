@@ -122,7 +122,7 @@ describe('the options of a program', () => {
     ['launch', { quiet: 'yes' }, usageError('quiet', 'yes')],
     ['launch', { tokenMinutes: 0 }, usageError('--token-minutes', 0)],
     ['launch', { tokenMinutes: 'forever' }, usageError('--token-minutes', 'forever')],
-    ['evaluate', {}, usageError('--model')],
+    ['embed', {}, usageError('--images')],
     ['evaluate', { model: 'm', threads: 1.5 }, failure('CIRCLET_WORKER_USAGE', '--threads')],
     ['evaluate', { model: 'm', ks: [] }, failure('CIRCLET_WORKER_USAGE', '--ks')],
     ['embed', { model: 'm', images: 'i', output: 's3://b/o.npy' }, usageError('--output')],

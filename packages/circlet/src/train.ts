@@ -10,7 +10,7 @@ export type RecipeInput = Readonly<Record<string, unknown>>;
 export interface TrainOptions extends CallOptions, LabelOptions {
   /**
    * The name of a built-in recipe, a YAML file or an object. The default is `emoji-quickstart`, or the resumed run's. With `'auto'`,
-   * the recipe is chosen for `data` as `circlet train` does, which takes neither `resume` nor `validateEvery`.
+   * the recipe is chosen for `data` as `circlet train` does, which takes no `validateEvery`.
    */
   readonly recipe?: string | RecipeInput;
   /** The training images, such as a folder with a subfolder for each class. */

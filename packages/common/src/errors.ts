@@ -37,6 +37,7 @@ export class BackboneOptionsError extends BackboneError {
 /** A server cannot listen on the requested address. */
 export class PortInUseError extends CircletError {
   readonly code = 'CIRCLET_COORDINATOR_PORT_IN_USE';
+  readonly address: string;
 
   constructor(what: string, address: string, options: ErrorOptions) {
     const { code = '', message = '' } = (options.cause ?? {}) as { code?: string; message?: string };
@@ -45,6 +46,7 @@ export class PortInUseError extends CircletError {
         ? 'the port is in use; choose another port or stop the program that uses it'
         : `${message || code}; choose an address of this host, for example 127.0.0.1`;
     super(`${what} cannot listen on ${address}: ${reason}`, options);
+    this.address = address;
   }
 }
 

@@ -20,6 +20,8 @@ export interface Threshold extends OperatingPoint {
   readonly method: string;
   /** Higher thresholds, each chosen for a target false accept rate. There are none if the pairs are too few. */
   readonly stricter: readonly (OperatingPoint & { readonly targetFalseAcceptRate: number })[];
+  /** It is true if the model was trained on some of the classes that the threshold was calibrated on. */
+  readonly hasTrainedClasses?: boolean;
   /** The reasons to distrust the error rates. */
   readonly warnings: readonly string[];
 }
@@ -44,9 +46,13 @@ export function thresholdFromMetadata(metadata: Readonly<Record<string, unknown>
 /** @throws SyntaxError unless the text is a threshold as JSON */
 export function parseThreshold(json: string): Threshold {
   const value: unknown = JSON.parse(json);
-  if (isThreshold(value)) return withUnfitWarning(value);
-  throw new SyntaxError('it lacks a value, error rates or numbers of pairs');
+  if (!isThreshold(value)) throw new SyntaxError('it lacks a value, error rates or numbers of pairs');
+  const hasTrainedClasses = value.hasTrainedClasses ?? value.warnings.includes(STORED_TRAINED_WARNING);
+  return withUnfitWarning(hasTrainedClasses ? { ...value, hasTrainedClasses } : value);
 }
+
+/** Models that lack the field `hasTrainedClasses` store this sentence in its place, so it must not change. */
+const STORED_TRAINED_WARNING = 'The model was trained on some of these classes, so expect more errors on new classes.';
 
 /** From this error rate on, a model cannot decide whether two images show the same thing. */
 const UNFIT_ERROR_RATE = 0.25;

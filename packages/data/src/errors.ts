@@ -65,7 +65,7 @@ export class OutsideLinkError extends DataError {
 
   constructor(link: string, target: string) {
     super(
-      `data: the link "${link}" leads to "${target}", outside the data set's folder; remove it, or allow all such links with --outside-links, in training with --set=data.outsideLinks=true`,
+      `data: the link "${link}" leads to "${target}", outside the data set's folder; remove it, or allow all such links with --outside-links`,
     );
     this.link = link;
     this.target = target;

@@ -68,7 +68,6 @@ describe('links that point outside a data set', () => {
       failure(
         { code: 'CIRCLET_DATA_OUTSIDE_LINK', link: `${folder.path}/a/more`, target: elsewhere.path },
         '--outside-links',
-        '--set=data.outsideLinks=true',
       ),
     );
   });

@@ -1,6 +1,7 @@
-import { type ModelRecipe, type ValidationRecipe, whitensAgain } from '@circlet/recipe';
+import type { ModelRecipe, ValidationRecipe } from '@circlet/recipe';
 import { inputShapes } from './choose-resolution.ts';
 import { imageCosts, type LowerLayers } from './image-costs.ts';
+import { phaseSeconds } from './run-phases.ts';
 import type { Mode, Situation } from './situation.ts';
 
 /** A run validates this often, and stops when half as many validations in a row bring no improvement. */
@@ -25,8 +26,6 @@ const SHARES = {
 const MIN_IMAGES = 120;
 /** Starting processes and saving take about this many times as long as the trial took to start. */
 const STARTS_PER_RUN = 3;
-/** The report's plots are drawn on one core. They take about this time for each held-out image, up to a limit. */
-const REPORT = { secondsPerImage: 0.03, maxSeconds: 35 };
 /** All whitenings of a run together take this many seconds times the cube of the dimension. */
 const WHITENING_SECONDS = 7e-9;
 
@@ -99,7 +98,7 @@ function divideTime(
   lower: LowerLayers,
 ): Plan {
   const { split, speed, budgetSeconds, fixed } = situation;
-  const { mode, numImages, batchSize, numWorkers, dimension, numSpared } = workload;
+  const { mode, numImages, batchSize, dimension, numSpared } = workload;
   const isProbe = mode === 'probe';
   const cost = imageCosts(situation, workload, inputShape, lower);
   const overhead = STARTS_PER_RUN * speed.startSeconds + WHITENING_SECONDS * dimension ** 3;
@@ -113,27 +112,12 @@ function divideTime(
   const train = limitOf(isProbe && isSampled ? shares.train / 2 : shares.train, numImages);
   const validation = limitOf(shares.validation, numSpared);
   const test = limitOf(shares.test, split.numHeldOut, cost.heldOut);
-  const numValidated = numSpared === 0 ? test : validation;
   const numValidations = (steps: number): number =>
     mode === 'quick' && steps < MIN_STEPS_TO_VALIDATE_OFTEN ? 2 : NUM_VALIDATIONS[mode];
   const secondsFor = (steps: number): number => {
-    const numDrawn = steps * batchSize;
-    // Each worker has its own cache. A single one whitens with the images that it will draw.
-    const isShared = !isProbe && numWorkers === 1;
-    const numCached = Math.min(numWorkers * numImages, isShared ? Math.max(train, numDrawn) : train + numDrawn);
-    const numWhitenings = !isProbe && whitensAgain(numDrawn, train, lower === 'cached') ? 2 : 1;
-    return (
-      (numCached + validation) * cost.once +
-      // The pretrained and the interpolated model are validated too.
-      (numWhitenings * train + (numValidations(steps) + 2) * numValidated) * cost.pass +
-      numValidated * cost.ownInput +
-      test * cost.heldOut +
-      Math.min(REPORT.maxSeconds, test * REPORT.secondsPerImage) +
-      // The search for copies, the raw-pixel baseline and the report decode images without embedding them.
-      (Math.min(numImages, 4 * train) + validation + 3 * test) * speed.decodeSeconds +
-      numDrawn * cost.training +
-      (isProbe ? 0 : steps * speed.applySeconds)
-    );
+    const embedded = { train, validation, test };
+    const run = { ...workload, isProbe, lower, embedded, steps, numValidations: numValidations(steps) };
+    return Object.values(phaseSeconds(run, cost, speed)).reduce((sum, seconds) => sum + seconds);
   };
 
   const [stepsPerEpoch, fullSteps] = [stepsPerEpochOf(workload), fullStepsOf(workload)];

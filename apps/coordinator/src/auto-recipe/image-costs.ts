@@ -11,7 +11,7 @@ const UNFROZEN_COST = 2;
 const UPPER_FRACTION = 0.3;
 
 /** The seconds that one image takes in each part of a run. */
-interface ImageCosts {
+export interface ImageCosts {
   /** The cached layers run once. */
   readonly once: number;
   /** The other layers run for each set of weights that embeds the image. */

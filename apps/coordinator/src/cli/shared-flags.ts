@@ -28,7 +28,7 @@ export const PRETRAINED_FLAGS: readonly Flag[] = [
   {
     name: 'mean',
     value: 'R,G,B',
-    help: 'Mean that normalizes pixels from 0 to 1, as in torchvision; default: the recipe’s or the pretrained model’s',
+    help: 'Mean that normalizes pixels from 0 to 1, as in torchvision, whereas a recipe’s is from 0 to 255; default: the recipe’s or the pretrained model’s',
     parse: perChannel,
   },
   { name: 'std', value: 'R,G,B', help: 'Standard deviation that goes with --mean', parse: perChannel },

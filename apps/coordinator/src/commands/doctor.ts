@@ -24,7 +24,8 @@ import { listenAddress, wholeNumber } from '../settings/parse-values.ts';
 /** Flags of `doctor`, as text. */
 export interface DoctorFlags {
   readonly bind?: string;
-  readonly hosts: string;
+  readonly nodes?: string;
+  readonly hosts?: string;
   readonly peer?: string;
   readonly host?: string;
   readonly patience: string;
@@ -44,7 +45,8 @@ export const command: Command<DoctorFlags> = {
       value: 'tcp://HOST:PORT',
       help: 'Check several hosts, whose doctors reach this one at the given address',
     },
-    { name: 'hosts', value: 'N', help: 'Number of hosts to check with --bind, this one included', default: '2' },
+    { name: 'nodes', value: 'N', help: 'Number of hosts to check with --bind, this one included; default: 2' },
+    { name: 'hosts', value: 'N', help: 'Another name for --nodes' },
     { name: 'peer', value: 'tcp://HOST:PORT', help: 'Join the check that the doctor at this address leads' },
     {
       name: 'host',
@@ -63,7 +65,7 @@ export const command: Command<DoctorFlags> = {
     'doctor',
     'doctor --gpus',
     '# On the first of two hosts, and then on the other:',
-    'doctor --bind=tcp://10.0.0.1:7000 --hosts=2',
+    'doctor --bind=tcp://10.0.0.1:7000 --nodes=2',
     'doctor --peer=tcp://10.0.0.1:7000',
   ],
   run: doctor,
@@ -72,20 +74,20 @@ export const command: Command<DoctorFlags> = {
 /** Checks whether this machine, or several, can train. Returns the exit code, which is 1 if something must be fixed. */
 export async function doctor(flags: DoctorFlags): Promise<number> {
   const network = networkOf(flags);
-  const say = (text: string): void => {
+  const print = (text: string): void => {
     if (flags.json !== true) process.stdout.write(`${text}\n`);
   };
-  say('Examining this machine.');
+  print('Examining this machine.');
   const examination = await examineMachine(process.env, resolve(flags.runs));
-  const tried = flags.gpus === true ? await tryGpus(say) : null;
+  const tried = flags.gpus === true ? await tryGpus(print) : null;
   const own = { ...examination, findings: [...examination.findings, ...(tried === null ? [] : [tried.finding])] };
-  const findings = network === null ? own.findings : await withOthers(own, network, say);
+  const findings = network === null ? own.findings : await withOthers(own, network, print);
   const isFit = !hasError(findings);
   if (flags.json === true) {
     process.stdout.write(`${JSON.stringify({ host: hostname(), isFit, findings, gpuTrial: tried?.trial })}\n`);
   } else {
-    say(formatFindings(findings, styleFor(process.stdout, process.env)));
-    if (tried !== null) say(`\n${formatGpuTrial(tried.trial, tried.gpus, (await gpuFacts(process.env)).gpus)}`);
+    print(formatFindings(findings, styleFor(process.stdout, process.env)));
+    if (tried !== null) print(`\n${formatGpuTrial(tried.trial, tried.gpus, (await gpuFacts(process.env)).gpus)}`);
   }
   return isFit ? EXIT.OK : EXIT.FAILURE;
 }
@@ -96,7 +98,7 @@ interface TriedGpus {
   readonly finding: Finding;
 }
 
-async function tryGpus(say: (text: string) => void): Promise<TriedGpus> {
+async function tryGpus(print: (text: string) => void): Promise<TriedGpus> {
   const training = check('gpu training');
   const failed = (failure: string): TriedGpus => ({
     gpus: [],
@@ -112,7 +114,7 @@ async function tryGpus(say: (text: string) => void): Promise<TriedGpus> {
     );
   }
   const where = gpus.length === 1 ? '1 GPU' : `${gpus.length} GPUs`;
-  say(`Training a tiny network on ${where} and on the CPU. The first time, compiling kernels can take minutes.`);
+  print(`Training a tiny network on ${where} and on the CPU. The first time, compiling kernels can take minutes.`);
   const trial = await runGpuTrial(gpus);
   const finding = trial.passed
     ? training.ok(`a tiny network reaches the same loss and weights on ${where} as on the CPU`)
@@ -128,9 +130,9 @@ type Network = { readonly patienceMs: number } & (
 );
 
 /** Returns the settings of a check between hosts, or null to check only this machine. @throws UsageError */
-function networkOf({ bind, hosts, peer, host, patience }: DoctorFlags): Network | null {
+function networkOf({ bind, nodes, hosts, peer, host, patience }: DoctorFlags): Network | null {
   const patienceMs = 1_000 * wholeNumber('--patience', patience, 1, 86_400);
-  const numHosts = wholeNumber('--hosts', hosts, 2, MAX_HOSTS);
+  const numHosts = wholeNumber(hosts === undefined ? '--nodes' : '--hosts', hosts ?? nodes ?? '2', 2, MAX_HOSTS);
   if (bind !== undefined && peer !== undefined) {
     throw new UsageError(
       '--bind and --peer cannot be combined. Pass --bind on the first host and --peer on the others.',
@@ -159,13 +161,13 @@ function networkOf({ bind, hosts, peer, host, patience }: DoctorFlags): Network 
 async function withOthers(
   { findings, card }: Examination,
   network: Network,
-  say: (text: string) => void,
+  print: (text: string) => void,
 ): Promise<Finding[]> {
   const wrong = findings.filter(({ severity }) => severity !== 'ok');
   const own = { ...card, name: hostname(), findings: wrong };
   const verdict =
     'peer' in network
       ? await beGuest({ ...network, card: own })
-      : await leadExamination({ ...network, card: own, say });
+      : await leadExamination({ ...network, card: own, say: print });
   return [...findings.filter(({ severity }) => severity === 'ok'), ...verdict];
 }

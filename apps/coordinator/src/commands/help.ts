@@ -13,11 +13,16 @@ const FORMAT: HelpConfiguration = {
   styleTitle: (title) => styleText('bold', title, { validateStream: false }),
 };
 
+/** The overview leads with the commands that a newcomer needs. */
+const FIRST_COMMANDS = ['train', 'index', 'identify', 'api', 'launch'];
+
 const OVERVIEW_EXAMPLES = [
+  '# Learn from a folder that has a subfolder for each thing, and name a new photo:',
+  'train photos',
+  'index add photos --index=things',
+  'identify new.jpg --index=things',
   '# The quick start trains emoji retrieval with two workers, in a few minutes on two cores:',
   'launch',
-  '# Your own images are a folder or zip file with a subfolder for each class:',
-  'launch --data=PATH --set=model.inputShape=[64,64,3]',
   '# These list the flags of one command, or of all:',
   'help launch',
   'help all',
@@ -34,9 +39,12 @@ export async function printHelp(names: readonly string[]): Promise<void> {
 
 async function printOverview(): Promise<void> {
   const overview = new Parser('COMMAND').usage('[flags]').helpCommand(false);
-  for (const name of COMMAND_NAMES) {
+  for (const name of new Set([...FIRST_COMMANDS, ...COMMAND_NAMES])) {
     const { summary, group } = await loadCommand(name);
-    overview.command(name).summary(summary).helpGroup(`${group}:`);
+    overview
+      .command(name)
+      .summary(summary)
+      .helpGroup(FIRST_COMMANDS.includes(name) ? 'Start here:' : `${group}:`);
   }
   const description =
     'Circlet trains embedding models (faces, re-identification, retrieval) with Circle loss, data-parallel.';

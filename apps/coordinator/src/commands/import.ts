@@ -9,7 +9,7 @@ export const command: Command<ImportFlags> = {
   group: 'Use a model',
   summary: 'Make a model from PyTorch weights',
   description:
-    'Makes a model from PyTorch weights. To fine-tune them you need no import: pass --set=model.initialWeights=FILE to launch.',
+    'Makes a model from PyTorch weights. To fine-tune them you need no import: pass --pretrained=FILE to launch.',
   flags: [
     {
       name: 'weights',

@@ -40,6 +40,7 @@ interface InspectFlags extends LabelFlags, FaceFlags {
   readonly outsideLinks?: boolean;
   readonly unseenEvery?: string;
   readonly sheet?: string;
+  readonly skipCopies?: boolean;
   readonly skipDuplicates?: boolean;
   readonly json?: boolean;
   readonly model?: string;
@@ -65,7 +66,8 @@ export const command: Command<InspectFlags> = {
       help: 'Hold out every N-th class of data without splits, as launch does with data.unseenEvery; 0 holds out none; default: the split of train',
     },
     { name: 'sheet', value: 'FILE', help: 'JPEG file that receives the contact sheet; default: one in the cache' },
-    { name: 'skip-duplicates', help: 'Do not look for copies, which decodes every image' },
+    { name: 'skip-copies', help: 'Do not look for copies, which decodes every image' },
+    { name: 'skip-duplicates', help: 'Another name for --skip-copies' },
     { name: 'model', value: 'FILE', help: 'Model file or run with which to look for wrong labels' },
     {
       name: 'gallery',
@@ -107,7 +109,7 @@ async function inspect(flags: InspectFlags, [source = flags.data]: readonly stri
   const { jpeg, ...sheet } = await contactSheet(faces?.dataset ?? dataset, splitOf);
   const sheetPath = resolve(flags.sheet ?? join(defaultCacheDir(), 'contact-sheets', `${dataset.fingerprint}.jpg`));
   writeSheet(sheetPath, jpeg);
-  const groups = flags.skipDuplicates === true ? null : await findGroups(dataset);
+  const groups = (flags.skipCopies ?? flags.skipDuplicates) === true ? null : await findGroups(dataset);
   const copies = groups?.map((group) =>
     group.map((index) => {
       const item = dataset.items.at(index) as Item;

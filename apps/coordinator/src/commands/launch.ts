@@ -7,6 +7,7 @@ import {
   integer,
   LABEL_FLAGS,
   OUTPUT_FLAGS,
+  OUTSIDE_LINKS,
   PLUGIN,
   PRETRAINED_FLAGS,
   SET,
@@ -63,7 +64,7 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
       {
         name: 'batch-size',
         value: 'N',
-        help: 'Global batch size over all workers; a P×K sampler keeps its K',
+        help: 'Global batch size over all workers; a P×K sampler keeps its K, and the learning rate stays as it is',
         parse: integer(1),
       },
       { name: 'optimizer', value: 'NAME', help: 'Optimizer: sgd, adam or adamw' },
@@ -110,6 +111,7 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
       { name: 'check', help: 'Check the flags and print the resulting recipe, without training' },
     ]),
     ...LABEL_FLAGS,
+    ...section('Links', [OUTSIDE_LINKS]),
     ...section('Faces', FACE_FLAGS),
     ...section('Hardware', [
       {

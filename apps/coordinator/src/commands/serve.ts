@@ -5,7 +5,7 @@ import { command as launchCommand, MULTI_NODE } from './launch.ts';
 
 export const command: Command<LaunchFlags> = {
   group: 'Train',
-  summary: 'Coordinate workers that you start on other hosts',
+  summary: 'Coordinate the training of workers on other hosts',
   description:
     'Trains with workers that you start yourself, on any number of hosts. Each host runs the command join and needs the join token.',
   flags: [

@@ -65,7 +65,7 @@ export async function takeOver(flags: TakeOverFlags, run: string = DEFAULT_RUN):
   try {
     return await runJob(options, reporter, predecessor);
   } catch (error) {
-    if (!(error instanceof PortInUseError) || !error.message.includes(options.bind)) throw error;
+    if (!(error instanceof PortInUseError) || error.address !== options.bind) throw error;
     throw new UsageError(
       `cannot take over ${run}: another process listens on ${options.bind}, ` +
         'where the workers look for their coordinator. If it is the old coordinator, stop it first.',

@@ -15,8 +15,8 @@ import { MAX_WORKERS } from '../settings/parse-values.ts';
 import { command as launch } from './launch.ts';
 
 const FLAGS_OF_LAUNCH: readonly string[] = [
-  ...['lr', 'batch-size', 'weight-decay', 'image-size', 'precision', 'epochs', 'steps', 'seed', 'set', 'plugin'],
-  ...['threads', 'device', 'decoders', 'runs', 'run-dir'],
+  ...['lr', 'weight-decay', 'image-size', 'precision', 'epochs', 'steps', 'seed', 'set', 'plugin'],
+  ...['threads', 'device', 'decoders', 'resume', 'runs', 'run-dir'],
   ...['hosts', 'standalone', 'nodes', 'node-rank', 'rendezvous', 'rendezvous-timeout'],
   ...[...PRETRAINED_FLAGS, ...FACE_FLAGS, ...LABEL_FLAGS, ...TIMEOUT_FLAGS, ...OUTPUT_FLAGS].map(({ name }) => name),
 ];
@@ -55,6 +55,12 @@ Afterwards runs/latest holds the model, its report and recipe.yaml, which you ca
       value: 'N',
       help: 'Number of worker processes; default: one for each GPU when fine-tuning, else 1',
       parse: integer(1, MAX_WORKERS),
+    },
+    {
+      name: 'batch-size',
+      value: 'N',
+      help: 'Global batch size over all workers; the learning rate is chosen to suit it, unless --lr sets one',
+      parse: integer(1),
     },
     OUTSIDE_LINKS,
     { name: 'check', help: 'Print the chosen recipe, without training; it times this machine only with --minutes' },

@@ -33,8 +33,6 @@ export interface TrainOptions extends Omit<LaunchFlags, keyof typeof LAUNCH_DEFA
   readonly mode?: string;
   /** The time budget of the whole command. */
   readonly minutes?: number;
-  /** Whether symbolic links may point outside the data's folder. */
-  readonly outsideLinks?: boolean;
   readonly rendezvousTimeout?: number;
 }
 

@@ -9,14 +9,15 @@ import type { ScheduledJob, TaskGroup } from '../job/job-options.ts';
 import type { EarlierAttempt } from '../launchers/restart.ts';
 import type { Reporter } from '../output/reporter.ts';
 import type { PretrainedOptions } from '../pretrained/pretrained-model.ts';
-import { reporterOf, runOnNodes } from './launch.ts';
+import { launch, reporterOf, runOnNodes } from './launch.ts';
 
 export type { LaunchFlags };
 export { DEFAULT_MINUTES, DEFAULT_MODEL, type TrainOptions } from './choose-training.ts';
-export { launch } from './launch.ts';
+export { launch };
 
 /** Implements `circlet train`: chooses a training config (recipe), trains with it, and returns the exit code. */
 export async function train(given: TrainOptions, caller?: Caller): Promise<number> {
+  if (given.resume !== undefined) return await resumeTraining(given, caller);
   const { data } = given;
   if (data === undefined) throw new UsageError(`Name the photos to train on, as in: ${commandLine('train')} photos`);
   using reporter = reporterOf(given, caller);
@@ -25,7 +26,6 @@ export async function train(given: TrainOptions, caller?: Caller): Promise<numbe
     ...LAUNCH_DEFAULTS,
     ...rest,
     data: expandHome(data),
-    set: [...(given.outsideLinks === true ? ['data.outsideLinks=true'] : []), ...(given.set ?? [])],
   };
   const run = (scheduled?: ScheduledJob): Promise<number> =>
     coordinate(
@@ -38,6 +38,15 @@ export async function train(given: TrainOptions, caller?: Caller): Promise<numbe
     );
   if (given.check === true) return await run();
   return await runOnNodes('train', { rendezvousTimeout: flags.rendezvousTimeout, ...given }, reporter, run, caller);
+}
+
+/** A resumed run keeps the recipe that was chosen for it. */
+function resumeTraining(given: TrainOptions, caller: Caller | undefined): Promise<number> {
+  const choice = (['mode', 'minutes'] as const).find((flag) => given[flag] !== undefined);
+  if (choice !== undefined) {
+    throw new UsageError(`--resume continues with the run’s own recipe, so it cannot take --${choice}. Leave one out.`);
+  }
+  return launch({ ...LAUNCH_DEFAULTS, ...given }, 'launch', caller);
 }
 
 /** Under a launcher, only the coordinating task chooses a recipe, and only at the run's first attempt. */

@@ -29,6 +29,8 @@ export interface RecipeFlags extends LabelFlags {
   readonly mean?: readonly number[];
   readonly std?: readonly number[];
   readonly bgr?: boolean;
+  /** Whether symbolic links may point outside the data's folder. */
+  readonly outsideLinks?: boolean;
   readonly lr?: number | string;
   readonly batchSize?: number;
   readonly optimizer?: string;
@@ -204,6 +206,7 @@ export function overridesOf(flags: RecipeFlags): Record<string, OverrideValue> {
     ...(mean === undefined ? {} : { 'data.normalization.mean': scalePixels(mean) }),
     ...(std === undefined ? {} : { 'data.normalization.deviation': scalePixels(std) }),
     ...(flags.bgr === undefined ? {} : { 'data.normalization.bgr': flags.bgr }),
+    ...(flags.outsideLinks === true ? { 'data.outsideLinks': true } : {}),
     ...(optimizer === undefined ? {} : { 'optimizer.kind': optimizer.toLowerCase() }),
     ...(lr === undefined ? {} : { 'optimizer.learningRate': lr }),
     ...(weightDecay === undefined ? {} : { 'optimizer.weightDecay': weightDecay }),

@@ -18,7 +18,7 @@ export const MODEL: Flag = {
   name: 'model',
   value: 'FILE',
   help: 'Model file, the folder or s3:// URL of the run that trained it, or hf://OWNER/NAME',
-  isRequired: true,
+  default: 'runs/latest',
 };
 
 export const PLUGIN: Flag = {
@@ -112,8 +112,6 @@ export const METRICS_ACCESS_FLAGS: readonly Flag[] = [
   { name: 'metrics-cert', value: 'FILE', help: 'TLS certificate of the metrics server, in PEM' },
   { name: 'metrics-key', value: 'FILE', help: 'Private key of the metrics server’s certificate' },
 ];
-
-const LATEST_MODEL: Flag = { name: 'model', value: 'FILE', help: MODEL.help, default: 'runs/latest' };
 
 export const TASK_THREADS: Flag = { ...THREADS, parse: integer(1) };
 
@@ -242,7 +240,7 @@ export const EMBED_FLAGS: readonly Flag[] = [
   KIND,
   OUTSIDE_LINKS,
   FLIP,
-  { name: 'raw', help: 'Write the embeddings without L2 normalisation' },
+  { name: 'raw', help: 'Write the embeddings without L2 normalization' },
   {
     name: 'max-broken',
     value: 'N',
@@ -289,7 +287,7 @@ export const SEARCH_FLAGS: readonly Flag[] = [
 ];
 
 export const COMPARE_FLAGS: readonly Flag[] = [
-  LATEST_MODEL,
+  MODEL,
   {
     name: 'threshold',
     value: 'COSINE',
@@ -325,7 +323,7 @@ const MIN_FACE_SIZE: Flag = {
 };
 
 export const LOAD_MODEL_FLAGS: readonly Flag[] = [
-  MODEL,
+  { name: 'model', value: 'FILE', help: MODEL.help, isRequired: true },
   PLUGIN,
   TASK_THREADS,
   DEVICE,
@@ -335,7 +333,7 @@ export const LOAD_MODEL_FLAGS: readonly Flag[] = [
 ];
 
 export const API_FLAGS: readonly Flag[] = [
-  LATEST_MODEL,
+  MODEL,
   {
     name: 'index',
     value: 'PATH',

@@ -38,7 +38,7 @@ export function calibrateOnImages(
     (queryClasses.has(rows.labels[first]) && (cameras === null || cameras[first] !== cameras[second]));
   const threshold = calibrateThreshold({ ...rows, isSamePairValid });
   if (threshold === null || !hasTrainedClasses) return threshold;
-  return { ...threshold, warnings: [...threshold.warnings, TRAINED_WARNING] };
+  return { ...threshold, hasTrainedClasses, warnings: [...threshold.warnings, TRAINED_WARNING] };
 }
 
 /** Refuses what `evaluate --save-threshold` cannot do, before anything is embedded. @throws WorkerUsageError */
@@ -68,7 +68,8 @@ export function assertCalibratable(
   }
   const { heldOut, isOwnData, warning } = flags.status;
   if (heldOut === true || (heldOut === null && !isOwnData) || flags.includeTrained) return;
-  if (readModelThreshold(model)?.warnings.includes(TRAINED_WARNING) === false) {
+  const stored = readModelThreshold(model);
+  if (stored !== null && stored.hasTrainedClasses !== true) {
     throw new WorkerUsageError(
       `--save-threshold would replace the stored threshold with one that may flatter the model: ${warning}. Give --data with other classes, or add --include-trained to replace it all the same.`,
     );
@@ -105,7 +106,11 @@ export async function saveThreshold(model: string, evaluated: EvaluatedImages): 
     );
   }
   const doubts = status.heldOut === true ? [] : [status.heldOut === null ? UNKNOWN_WARNING : TRAINED_WARNING];
-  const threshold = { ...calibrated, warnings: [...calibrated.warnings, ...doubts] };
+  const threshold = {
+    ...calibrated,
+    ...(status.heldOut === false && { hasTrainedClasses: true }),
+    warnings: [...calibrated.warnings, ...doubts],
+  };
   await writeModelThreshold(realpathSync(model), threshold);
   return threshold;
 }

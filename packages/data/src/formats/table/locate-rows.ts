@@ -81,7 +81,7 @@ function outsidePath(row: TableRow, { table, root, tableFolder, outsideLinks }: 
   throw new DataTableError(
     table,
     `Row ${row.row} names ${row.path}, which is outside ${root}. Give a folder that holds all images with ` +
-      '--image-root=FOLDER, or allow any path with --outside-links (in training, --set=data.outsideLinks=true).',
+      '--image-root=FOLDER, or allow any path with --outside-links.',
   );
 }
 
