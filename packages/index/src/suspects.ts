@@ -44,7 +44,8 @@ export function screen(all: readonly ProbeResult[]): Screening {
   const typicalStranger = findings[Math.floor(findings.length / 2)]?.rival.similarity ?? -1;
   // A look-alike's photo may be nearer to the other label too, but it still fits its own better than a stranger would.
   const misfiled = findings.filter(
-    (finding) => (finding.probe.own ?? 1) < typicalStranger && (distanceRatio(finding) as number) < MISFILED_RATIO,
+    ({ probe: { own }, rival }) =>
+      own !== null && own < typicalStranger && distanceOf(rival.similarity) < MISFILED_RATIO * distanceOf(own),
   );
   const wrong = new Set(misfiled.map(({ probe }) => probe));
   let probes = withoutPairs(
@@ -106,22 +107,28 @@ export function closestFirst(probes: readonly ProbeResult[]): Finding[] {
     .sort((a, b) => b.rival.similarity - a.rival.similarity);
 }
 
-/** Returns how many times as far a probe is from a rival as from its own label, or null if that has no other photo. */
-function distanceRatio({ probe: { own }, rival }: Finding): number | null {
-  return own === null ? null : distanceOf(rival.similarity) / distanceOf(own);
-}
-
 /**
- * Returns the median distance ratio of the photos of a finding's two labels. A photo that scores below `minOwn` with its own label
- * shows nothing, and the result is null if no other is left.
+ * Returns how many times as far the photos of a finding's two labels typically are from the other label as from their own. A photo
+ * that scores below `minOwn` with its own label shows nothing, and the result is null if no other is left.
  */
 function pairRatio(probes: readonly ProbeResult[], { probe: { item }, rival }: Finding, minOwn: number): number | null {
-  const ratios = probes.flatMap((probe) => {
-    if (probe.own === null || probe.own < minOwn || ![item.label, rival.label].includes(probe.item.label)) return [];
-    const other = probe.rivals.find(({ label }) => label === item.label || label === rival.label);
-    return other === undefined ? Infinity : (distanceRatio({ probe, rival: other }) as number);
+  const sides = [item.label, rival.label].map((label, at, labels) => {
+    const photos = probes.filter((probe) => probe.item.label === label);
+    const toOther = photos.map(
+      ({ rivals }) => rivals.find((other) => other.label === labels[1 - at])?.similarity ?? -1,
+    );
+    return {
+      own: median(photos.flatMap(({ own }) => (own !== null && own >= minOwn ? own : []))),
+      other: median(toOther),
+    };
   });
-  return ratios.sort((a, b) => a - b)[Math.floor((ratios.length - 1) / 2)] ?? null;
+  // A label with more photos gives higher scores, so the higher side of each kind is compared.
+  const own = Math.max(...sides.map((side) => side.own));
+  return own === -Infinity ? null : distanceOf(Math.max(...sides.map((side) => side.other))) / distanceOf(own);
+}
+
+function median(values: readonly number[]): number {
+  return values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)] ?? -Infinity;
 }
 
 function pairKey({ item }: ProbeResult, rival: Rival): string {
