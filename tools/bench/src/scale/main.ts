@@ -16,7 +16,7 @@ forms make nodes from network namespaces, which needs Linux, root and iproute2.
   --pairs=N          turns of each side (default 5)
   --peer-python=PATH Python that can import torch, to time Gloo too
   --train            train with 16 workers on four nodes instead, and measure what they send
-  --classes=N        classes of that run (default 360000)
+  --classes=N        trained classes of that run (default 360000)
   --help             this text`;
 
 function parseOptions(args: readonly string[]) {

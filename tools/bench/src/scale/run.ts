@@ -38,7 +38,8 @@ export async function runOnNodes(numClasses: number): Promise<RunReport> {
   const folder = mkdtempSync(join(tmpdir(), 'circlet-scale-'));
   try {
     const recipe = join(folder, 'recipe.yaml');
-    writeFileSync(recipe, recipeOf(await writeImages(folder, numClasses)));
+    // The run holds out every second class.
+    writeFileSync(recipe, recipeOf(await writeImages(folder, 2 * numClasses)));
     const launch = (name: string): string[] => [
       COORDINATOR,
       'launch',
