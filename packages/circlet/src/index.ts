@@ -34,6 +34,7 @@ export type {
   OpenIndexOptions,
   Query,
   SearchOptions,
+  Suspect,
 } from '@circlet/index';
 export type { ImageProgress } from './call.ts';
 export {
