@@ -31,6 +31,8 @@ const EXPLAINED = [
   'doubtful-faces.json',
   'config.json',
   'preprocessor_config.json',
+  'open_clip_config.json',
+  'preprocess_cfg.json',
 ];
 
 const ENDING = '\\.(?:ts|js|mjs|json|jsonl|yaml|proto|py|md)';
