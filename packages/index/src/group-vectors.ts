@@ -37,6 +37,8 @@ const MAX_AVERAGED_NEIGHBOURS = 6;
 const QUERIES_PER_SEARCH = 256;
 /** Each cut that is tried has this fraction of the clusters of the one before. */
 const CUT_RATIO = 0.9;
+/** A cut is judged by the silhouettes of at most this many rows, which are spread evenly. */
+const MAX_JUDGED_ROWS = 5000;
 const MS_PER_TURN = 100;
 
 /** Returns the groups of unit vectors as lists of rows, the largest first. A doubtful row is in none. */
@@ -57,21 +59,25 @@ export async function groupVectors(
   const averaged = averageWithNeighbours(vectors, neighbours, photos);
   const merges = await averageLinkage(averaged, neighbours, photos, pause);
 
-  let best = { score: 0, roots: [] as number[], scores: [] as number[] };
+  const rows = [...vectors.keys()];
+  const judged = rows.filter((row) => row % Math.ceil(rows.length / MAX_JUDGED_ROWS) === 0);
+  let best = { score: 0, roots: [] as number[], laterMerges: [] as Merge[] };
   for (let count = vectors.length; (count = Math.floor(CUT_RATIO * count)) >= 2;) {
     await pause();
     const numMerges = Math.min(merges.length, vectors.length - count);
     const roots = rootsAfter(merges.slice(0, numMerges), vectors.length);
-    const scores = silhouettes(averaged, roots, neighbours, merges.slice(numMerges));
-    const score = scores.reduce((sum, value) => sum + value, 0);
-    if (score > best.score) best = { score, roots, scores };
+    const laterMerges = merges.slice(numMerges);
+    const score = silhouettes(judged, averaged, roots, neighbours, laterMerges).reduce((sum, value) => sum + value, 0);
+    if (score > best.score) best = { score, roots, laterMerges };
   }
+  if (best.score === 0) return [];
+  const scores = silhouettes(rows, averaged, best.roots, neighbours, best.laterMerges);
   const isClose = closeRows(vectors, best.roots);
   const groups = new Map<number, number[]>();
   for (const [row, root] of best.roots.entries()) {
-    if ((best.scores[row] as number) > 0 && isClose[row] && !groups.get(root)?.push(row)) groups.set(root, [row]);
+    if ((scores[row] as number) > 0 && isClose[row] && !groups.get(root)?.push(row)) groups.set(root, [row]);
   }
-  return [...groups.values()].filter((rows) => rows.length > 1).sort((a, b) => b.length - a.length);
+  return [...groups.values()].filter((group) => group.length > 1).sort((a, b) => b.length - a.length);
 }
 
 /** Returns each vector's nearest other rows, nearest first. */
@@ -217,6 +223,7 @@ function cohesion(vector: Float32Array, { sum, size }: Cluster): number {
 
 /** A row's nearest other cluster is sought among those of its neighbours, and the one that its own would join next. */
 function silhouettes(
+  judged: readonly number[],
   vectors: readonly Float32Array[],
   roots: readonly number[],
   neighbours: readonly number[][],
@@ -225,8 +232,8 @@ function silhouettes(
   const clusters = clustersOf(vectors, roots);
   const partners = new Map<number, number>();
   for (const { rows } of laterMerges.toReversed()) partners.set(rows[0], rows[1]).set(rows[1], rows[0]);
-  return vectors.map((vector, row) => {
-    const root = roots[row] as number;
+  return judged.map((row) => {
+    const [vector, root] = [vectors[row] as Float32Array, roots[row] as number];
     const own = clusters.get(root) as Cluster;
     const rivals = new Set([...(neighbours[row] as number[]), partners.get(root) ?? row].map((other) => roots[other]));
     rivals.delete(root);

@@ -14,10 +14,11 @@ export function forEachRow(
   visit: (cells: readonly string[], row: number, problem: string | null) => void,
 ): void {
   let row = 0;
-  // Papa Parse takes a quote for text if a space comes before it, as in `a.jpg, "cat"`.
-  const padding = delimiter === ' ' ? null : new RegExp(`(^|[${delimiter}]) +"`, 'gm');
+  // Papa Parse takes a quote for text if a space comes before it, as in `a.jpg, "cat"`. The pattern takes in the whole
+  // quoted cell, so that the spaces inside it stay.
+  const padding = delimiter === ' ' ? null : new RegExp(`(^|[${delimiter}]) *("[^"]*"(?:"[^"]*")*|")`, 'gm');
   const source = maxRows === 0 ? text : text.slice(0, 2 ** 20);
-  Papa.parse<string[]>(padding === null ? source : source.replace(padding, '$1"'), {
+  Papa.parse<string[]>(padding === null ? source : source.replace(padding, '$1$2'), {
     delimiter,
     newline: '\n',
     preview: maxRows,
