@@ -50,3 +50,16 @@ it('moves a chosen face with its photo, under its own label', () => {
 it('erases nothing for a file that is named by itself, and leaves other folders alone', () => {
   expect(changes(['a/1=A', 'b/1=B'], ['a/1=X'], '/p/a/1')).toEqual({ ...NONE, gone: [1] });
 });
+
+it('erases no chosen face, and keeps a label that was given by hand', () => {
+  expect(changes([['a/1=A', { isChosen: true }]], ['a/1=X'])).toEqual({ ...NONE, gone: [1] });
+  expect(changes([['misc/1=A', { label: 'mug' }]], ['misc/1=A'])).toEqual(NONE);
+});
+
+it('follows the corrected label of a crop, but not the label of another box', () => {
+  const options = { sources: ['/p'], isLabelGiven: false, exists: () => false };
+  const crop = { id: 1, metadata: {}, path: null, label: 'group-1', digest: 'A' };
+  expect(fileChanges([crop], [{ ...crop, label: 'Ann' }], options).moved).toEqual([{ id: 1, label: 'Ann' }]);
+  const face = { ...crop, ...file('ann/1=A') };
+  expect(fileChanges([face], [file('bob/1=A')], { ...options, isLabelGiven: true, hasBox: true }).moved).toEqual([]);
+});

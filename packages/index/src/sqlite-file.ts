@@ -20,7 +20,7 @@ export interface SqliteFile {
   /** Runs `work` as one transaction, which is on the disk when the promise resolves. */
   write<Result>(work: () => Result): Promise<Result>;
   /** Rewrites the file without its unused space, in another thread. Other calls wait. It fails if the file is locked. */
-  vacuum(): Promise<void>;
+  vacuum(waits: boolean): Promise<void>;
   /** Writes a consistent copy to a new file, in another thread. */
   copyTo(target: string): Promise<void>;
   /** Returns a text that changes whenever the file does. */
@@ -149,7 +149,7 @@ export async function openSqliteFile(path: string): Promise<SqliteFile> {
         if (now?.inode === seen?.inode) seen = now;
         return result;
       }),
-    vacuum: () => inLine(() => execInThread('VACUUM store', BLOCKING_WAIT_MS)),
+    vacuum: (waits) => inLine(() => execInThread('VACUUM store', waits ? LOCK_TIMEOUT_MS : BLOCKING_WAIT_MS)),
     copyTo: (target) =>
       execInThread(`VACUUM store INTO ${quoted(target)}`, LOCK_TIMEOUT_MS).catch((cause: unknown) => {
         throw storageError(target, cause);

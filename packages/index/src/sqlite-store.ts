@@ -197,16 +197,23 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
   /** No process can change the file while it is compacted, so this answers at once, as a health check needs. */
   let stateWhileCompacting: Promise<StoreState> | null = null;
   /** A failure, as for lack of space or another process's lock, loses nothing, and the next removal tries again. */
-  async function compact(): Promise<void> {
+  async function compact(mustErase = false): Promise<void> {
     const before = file.read(() => ({ ...state(), edits: number('SELECT edits FROM state') }));
     stateWhileCompacting = before;
     try {
-      const [{ edits }] = await Promise.all([before, file.vacuum().finally(() => (stateWhileCompacting = null))]);
+      const [{ edits }] = await Promise.all([
+        before,
+        file.vacuum(mustErase).finally(() => (stateWhileCompacting = null)),
+      ]);
       await file.write(() =>
         query('UPDATE state SET last_vacuum = ?, edits = max(0, edits - ?)', numRemovals(), edits),
       );
-    } catch {
-      return;
+    } catch (error) {
+      if (!mustErase) return;
+      process.emitWarning(
+        `The items are removed, but ${path} may hold traces of their labels until the next removal, because it could not be compacted: ${messageOf(error)}`,
+        'CircletWarning',
+      );
     }
   }
 
@@ -231,7 +238,7 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
         });
       }),
     async remove(which) {
-      const { numRemoved, isWasteful } = await change(() => {
+      const { numRemoved, mayHaveMoved, isWasteful } = await change(() => {
         const ids = idsOf(which);
         const json = JSON.stringify(ids);
         query(
@@ -245,9 +252,9 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
         query('UPDATE state SET count = count - ?1, changes = changes + ?1', ids.length);
         const waste = numRemovals() - number('SELECT last_vacuum FROM state');
         const mayHaveMoved = ids.length > 0 && number('SELECT edits FROM state') > 0;
-        return { numRemoved: ids.length, isWasteful: mayHaveMoved || waste > MAX_WASTE * state().count };
+        return { numRemoved: ids.length, mayHaveMoved, isWasteful: waste > MAX_WASTE * state().count };
       });
-      if (isWasteful) await compact();
+      if (mayHaveMoved || isWasteful) await compact(mayHaveMoved);
       return numRemoved;
     },
     relabel: (which, label, mustBeNew) =>

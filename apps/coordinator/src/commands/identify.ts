@@ -70,13 +70,17 @@ export const command: Command<
 };
 
 function answerTexts(answer: Identification): string[] {
-  const textOf = ({ label, neighbours: [nearest] }: Pick<Identification, 'label' | 'neighbours'>): string => {
+  const textOf = ({
+    label,
+    similarity,
+    neighbours: [nearest],
+  }: Pick<Identification, 'label' | 'similarity' | 'neighbours'>): string => {
     const reason =
       nearest === undefined
         ? answer.boxes && answer.faces
           ? 'no face, or an empty index'
           : 'the index is empty'
-        : `similarity ${nearest.similarity.toFixed(4)} to item ${nearest.id}`;
+        : `similarity ${similarity?.toFixed(4)}, nearest to item ${nearest.id}`;
     return `${label ?? 'unknown'} (${reason})`;
   };
   const parts = answer.boxes ?? answer.faces;

@@ -107,7 +107,9 @@ async function add(flags: Flags, sources: readonly string[], context: IndexConte
     context.onLine(itemLine({ id, label, path: image, metadata: {} }));
   for (const { id, label, path } of moved.slice(0, MAX_LISTED))
     context.onLine(
-      `Item ${id} has moved to ${readable(path, 500)}${label === undefined ? '' : `, and is now '${label}'`}`,
+      path === undefined
+        ? `Item ${id} is now '${label}'`
+        : `Item ${id} has moved to ${readable(path, 500)}${label === undefined ? '' : `, and is now '${label}'`}`,
     );
   for (const { id, path } of replaced)
     context.onLine(`Item ${id} is erased, because another picture has replaced ${readable(path ?? '', 500)}`);

@@ -12,8 +12,8 @@ export interface SourceImage {
 export interface FileChanges {
   /** The positions of the images that need no new item. */
   readonly present: readonly number[];
-  /** These items' files are at another path now. A `label` is given if that has changed too. */
-  readonly moved: readonly { readonly id: number; readonly path: string; readonly label?: string }[];
+  /** These items' images have another path now, or another label, or both. */
+  readonly moved: readonly { readonly id: number; readonly path?: string; readonly label?: string }[];
   /** Another picture of the same label lies at these items' paths. */
   readonly replaced: readonly IndexItem[];
   /** The other items whose files were among the sources, and are gone or hold another picture. */
@@ -25,6 +25,8 @@ interface Options {
   readonly sources: readonly string[];
   /** Whether the images' label is that of `--label`. */
   readonly isLabelGiven: boolean;
+  /** Whether the label is that of a box, and so says nothing about the photo's other items. */
+  readonly hasBox?: boolean;
   exists(path: string): boolean;
 }
 
@@ -32,7 +34,7 @@ interface Options {
 export function fileChanges(
   items: readonly IndexItem[],
   images: readonly (SourceImage | null)[],
-  { sources, isLabelGiven, exists }: Options,
+  { sources, isLabelGiven, hasBox = false, exists }: Options,
 ): FileChanges {
   const imageAt = new Map(images.map((image) => [image?.path, image]));
   const isStale = ({ path, digest }: IndexItem): boolean =>
@@ -58,13 +60,17 @@ export function fileChanges(
   for (const [position, { path, label, digest }] of unmatched) {
     const isCopy = seen.has(digest + label);
     seen.add(digest + label);
+    // An image that has not moved gets another label from a corrected table. Its folder's name does not replace one given by hand.
+    const isRelabelled = !isLabelGiven && path?.normalize('NFC').split(sep).includes(label) !== true;
     // A face that was chosen by hand does not take the label of its photo's folder.
     const canFollow = (item: IndexItem): boolean =>
-      !claimed.has(item) && item.isChosen !== true && (isStale(item) || (item.path === path && !isLabelGiven));
-    const item = isCopy || path === null ? undefined : byDigest.get(digest)?.find(canFollow);
-    if (item !== undefined && path !== null) {
+      !claimed.has(item) &&
+      item.isChosen !== true &&
+      ((path !== null && isStale(item)) || (item.path === path && isRelabelled));
+    const item = isCopy || hasBox ? undefined : byDigest.get(digest)?.find(canFollow);
+    if (item !== undefined) {
       claimed.add(item);
-      moved.set(item.id, { id: item.id, path, label });
+      moved.set(item.id, { id: item.id, ...(path !== null && { path }), label });
     }
     if (isCopy || item !== undefined) present.push(position);
   }
@@ -78,9 +84,10 @@ export function fileChanges(
     if (item.path === null || moved.has(item.id) || !isStale(item)) continue;
     const { id, path } = item;
     const copy = copiesOf.get(item.digest)?.find(({ label }) => item.isChosen === true || hasLabel(item, label));
-    if (copy?.path) moved.set(id, { id, path: copy.path });
     // A file that is named by itself may be a camera's snapshot, which each new photo overwrites.
-    else if (!named.has(path) && hasLabel(item, imageAt.get(path)?.label)) replaced.push(item);
+    const mayBeReplaced = !named.has(path) && !hasBox && item.isChosen !== true;
+    if (copy?.path) moved.set(id, { id, path: copy.path });
+    else if (mayBeReplaced && hasLabel(item, imageAt.get(path)?.label)) replaced.push(item);
     else if (imageAt.has(path) || sources.some((source) => path.startsWith(source + sep))) gone.push(item);
   }
   return { present, moved: [...moved.values()], replaced, gone };

@@ -139,6 +139,7 @@ export async function enrol(sources: readonly string[], flags: EnrolFlags, conte
   const changes = fileChanges(items, found, {
     sources: sources.map((source) => resolve(source)),
     isLabelGiven: label !== undefined,
+    hasBox: box !== undefined,
     exists: existsSync,
   });
   if (changes.moved.length > 0) await index.update(changes.moved);
@@ -150,14 +151,15 @@ export async function enrol(sources: readonly string[], flags: EnrolFlags, conte
   const warnings: Enrolment['warnings'][number][] = [];
   const enrolledPaths = new Set([...known].map((position) => found[position]?.path));
   const predecessors = new Map(changes.replaced.map((item) => [item.path, item]));
-  const labelOf = (image: Image): string => label ?? image.className;
+  const predecessorOf = ({ path }: Image): IndexItem | undefined => predecessors.get(path && resolve(path));
+  const labelOf = (image: Image): string => label ?? predecessorOf(image)?.label ?? image.className;
   const scope = box === undefined ? 'main' : 'all';
   for await (const batch of embedBatches(images, model, context, { skipped: known, scope })) {
     const enrolled = await index.enrol(
       batch.map((image) => ({
         ...{ image: image.path ?? image.bytes, label: labelOf(image), box, faces: image.faces },
         vector: (box ?? image.faces) === undefined ? image.vector : undefined,
-        metadata: metadata ?? predecessors.get(image.path && resolve(image.path))?.metadata,
+        metadata: metadata ?? predecessorOf(image)?.metadata,
         keepImage: keepImages === true || image.path === null,
       })),
     );
@@ -170,9 +172,12 @@ export async function enrol(sources: readonly string[], flags: EnrolFlags, conte
       for (const { message } of doubts) context.onLine?.(`${readable(image.name, 500)} (item ${id}): ${message}`);
     }
   }
-  // An unreadable file replaces nothing.
-  const replaced = changes.replaced.filter(({ path }) => enrolledPaths.has(path));
-  const gone = [...changes.gone, ...changes.replaced.filter(({ path }) => !enrolledPaths.has(path))];
+  const [replaced, gone]: [IndexItem[], IndexItem[]] = [[], [...changes.gone]];
+  for (const item of changes.replaced) {
+    // An unreadable file replaces nothing, and a picture that the index keeps may be its last copy.
+    const isReplaced = enrolledPaths.has(item.path) && (await index.image(item.id)) === null;
+    (isReplaced ? replaced : gone).push(item);
+  }
   if (replaced.length > 0) await index.remove(replaced.map(({ id }) => id));
   // Otherwise the next call of `identify` would have to wait for it.
   const calibration = added.length > (await index.count()) / 10 ? await index.calibrate() : null;

@@ -37,7 +37,12 @@ const Suspects = z.object({
 });
 const Answer = z.object({
   label: label.nullable().describe('It is null for a stranger.'),
-  similarity: z.number().nullable().describe('The similarity to the nearest item, or null if the index is empty.'),
+  similarity: z
+    .number()
+    .nullable()
+    .describe(
+      'The similarity to the best label, or with a given threshold to the nearest item. It is null if the index is empty.',
+    ),
   neighbours: Matches.describe('The nearest items, also those below the threshold.'),
 });
 const Identification = Answer.extend({
