@@ -126,10 +126,10 @@ it('re-identification re-ranks the gallery and excludes matches from the camera 
 
 describe('mirror images', () => {
   it('reverse the pixels of every row', () => {
-    // 2 × 3 pixels of 2 channels.
+    // 2 × 2 pixels of 3 channels.
     const image = Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12);
-    const mirrored = mirrorImages(image, { width: 3, channels: 2 as never });
-    expect([...mirrored]).toEqual([5, 6, 3, 4, 1, 2, 11, 12, 9, 10, 7, 8]);
+    const mirrored = mirrorImages(image, { width: 2, channels: 3 });
+    expect([...mirrored]).toEqual([4, 5, 6, 1, 2, 3, 10, 11, 12, 7, 8, 9]);
   });
 });
 

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import * as ops from '@circlet/ops';
 import * as tf from '@tensorflow/tfjs-core';
 import { describe, expect, it, vi } from 'vitest';
@@ -218,10 +219,10 @@ describe('a run that computes', () => {
   }
 
   /** Abandons a run after its collective op, and waits until TensorFlow has stopped it. */
-  async function abandonInTheChain(program: Program): Promise<void> {
+  async function abandonInTheChain(program: Program, collectives = alone): Promise<void> {
     const controller = new AbortController();
     const onPort = (): void => controller.abort();
-    const running = program.run({ x }, { signal: controller.signal, collectives: alone, onPort });
+    const running = program.run({ x }, { signal: controller.signal, collectives, onPort });
     await expect(running).rejects.toThrow(failure('CIRCLET_TENSORFLOW_ABANDONED'));
     await allWound();
   }
@@ -244,7 +245,8 @@ describe('a run that computes', () => {
     const { reached, value } = variable();
     using _reached = reached;
     using program = engine.compile(chain(32, false, reached));
-    await abandonInTheChain(program);
+    // The graph must already wait for the sum. Otherwise the op that takes it is cancelled, and the chain never begins.
+    await abandonInTheChain(program, { ...alone, allReduce: () => sleep(1_000) });
     const wound = await value();
     expect(wound).not.toEqual(BEFORE);
     expect(await valuesOf(program, { x })).toEqual(wound);

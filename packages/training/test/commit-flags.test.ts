@@ -40,7 +40,7 @@ describe('the commit flags', () => {
     for (const { marks } of ballots) expect([...marks].map((sum) => sum > 0)).toEqual(expected);
   });
 
-  it('are written after all other buckets are reduced, and change no gradient', async () => {
+  it('are written when the last bucket starts, and change no gradient', async () => {
     const recipe = tinyRecipe({ 'batch.global': 16, ...SMALL_BUCKETS });
     await using workers = cluster({ recipe, numWorkers: 2, numShards: 2 });
     const ballot = ballotOf(0);
@@ -51,7 +51,12 @@ describe('the commit flags', () => {
     ]);
     const buckets = exchanges.filter(({ name }) => name.startsWith('bucket'));
     expect(buckets.length).toBeGreaterThan(2);
-    expect(buckets.filter(({ endSeconds }) => beginMs + 1000 * endSeconds > ballot.markedMs)).toEqual([buckets.at(-1)]);
+    const isBefore = (seconds: number): boolean => beginMs + 1000 * seconds <= ballot.markedMs;
+    expect(buckets.filter(({ readySeconds }) => !isBefore(readySeconds))).toEqual([]);
+    // Up to two earlier buckets overlap with the last one.
+    const inFlight = buckets.filter(({ endSeconds }) => !isBefore(endSeconds));
+    expect(inFlight).toContain(buckets.at(-1));
+    expect(inFlight.length).toBeLessThanOrEqual(3);
     expect(gradientNorm).toBe(without?.gradientNorm);
   });
 });

@@ -37,7 +37,7 @@ const WHERE = 'model.onnx.graph';
  * @throws BackboneError if the output does not exist, or the graph cannot run
  */
 export function packBackbone(
-  { proto, graph, images, hasProjection }: OnnxModel,
+  { proto, graph, images, hasProjection }: Omit<OnnxModel, 'images'> & Partial<OnnxModel>,
   options: OnnxBackboneOptions,
 ): { readonly output: string; readonly graph: string } {
   const { output, weights } = onnxNetwork(graph, options);
@@ -49,7 +49,7 @@ export function packBackbone(
   const isKept = (name: string): boolean =>
     keys.has(name) && graph.inputs.length === 1 && !(hasProjection && name.startsWith(PROBE_PREFIX));
   // The numbers that scale the pixels must not train, so they become Constant nodes.
-  const scaling = new Set(images.range?.constants.filter((name) => weights.has(name)));
+  const scaling = new Set(images?.range?.constants.filter((name) => weights.has(name)));
   for (const t of proto.graph.initializer.filter(({ name }) => scaling.has(name ?? ''))) {
     const attribute = [{ name: 'value', t, type: onnx.AttributeProto.AttributeType.TENSOR }];
     node.unshift({ opType: 'Constant', input: [], output: [t.name ?? ''], attribute });
