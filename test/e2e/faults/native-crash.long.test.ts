@@ -68,13 +68,21 @@ describe('a training worker that crashes in native code', () => {
     // By then the graphs for other world sizes have been compiled.
     await leader.logged({ event: 'step', step: 30 });
     const { pid } = workersOf(follower)[0] as LiveProcess;
-    // While its peer is stopped, the worker stays in the graph that computes the gradients.
+    // While its peer is stopped, the worker stays in one collective op.
     kill((workersOf(leader)[0] as LiveProcess).pid, 'SIGSTOP');
-    await recorded(place, 'nodes', leader, ({ event, text }) => event === 'hang' && /rank 1 waits/.test(text ?? ''));
+    const hang = await recorded(
+      place,
+      'nodes',
+      leader,
+      ({ event, text }) => event === 'hang' && /rank 1 waits/.test(text ?? ''),
+    );
     kill(pid, 'SIGKILL');
     const crash = await recorded(place, 'nodes', leader, { event: 'worker crashed' });
     expect(crash).toMatchObject({ pid, signal: 'SIGKILL', phase: 'gradients', lastCall: A_CALL });
-    expect(crash['runningCalls']).toContainEqual(expect.stringMatching(/^TFE_Execute\(circlet.*gradients/));
+    // The signal decides which op that is. Those of the labels and the gradient norm run outside the gradients' graph.
+    const isInGraph = !/'(?:labels|gradient norm)'/.test(hang.text ?? '');
+    const graphs = (crash['runningCalls'] as string[]).filter((call) => /^TFE_Execute\(circlet.*gradients/.test(call));
+    expect(graphs.length > 0).toBe(isInGraph);
   });
 
   it.each([
