@@ -35,7 +35,9 @@ async function moduleOf(name: string, example: string): Promise<string> {
   let code = inputs === example ? example : `${inputs}\n${example}`;
   for (const path of [index, 'circlet/src/index.ts'].map((file) => join(ROOT, 'packages', file))) {
     const missing = Object.keys((await import(path)) as object).filter(
-      (key) => new RegExp(`\\b${key}[.(]`).test(code) && !new RegExp(`import .*\\b${key}\\b.* from`).test(code),
+      (key) =>
+        new RegExp(`\\b${key}[.(]`).test(code) &&
+        !new RegExp(`import .*\\b${key}\\b.* from|(const|using) ${key} =`).test(code),
     );
     code = `import { ${missing.join(', ')} } from '../../../${path.slice(ROOT.length + 1)}';\n${code}`;
   }
