@@ -86,7 +86,7 @@ export async function startS3Server(): Promise<S3Server> {
     directEndpoint: `http://127.0.0.1:${port}`,
     requests: [],
     isCut: () => false,
-    put: async (Key, Body) => void (await client.send(new PutObjectCommand({ Bucket: BUCKET, Key, Body }))),
+    put: (Key, Body) => untilDone(Key, () => client.send(new PutObjectCommand({ Bucket: BUCKET, Key, Body }))),
     async [Symbol.asyncDispose]() {
       client.destroy();
       proxy.close().closeAllConnections();
@@ -95,29 +95,20 @@ export async function startS3Server(): Promise<S3Server> {
       rmSync(folder, { recursive: true, force: true });
     },
   };
-  const succeeds = (attempt: () => Promise<unknown>) => () =>
-    attempt().then(
-      () => true,
-      () => false,
-    );
   try {
-    await until(
-      'a bucket',
-      succeeds(() => client.send(new CreateBucketCommand({ Bucket: BUCKET }))),
-      Boolean,
-      250,
-    );
-    await until(
-      'a first object',
-      succeeds(() => server.put('ready', Buffer.alloc(4096))),
-      Boolean,
-      250,
-    );
+    await untilDone('a bucket', () => client.send(new CreateBucketCommand({ Bucket: BUCKET })));
+    await server.put('ready', Buffer.alloc(4096));
   } catch (error) {
     await server[Symbol.asyncDispose]();
     throw error;
   }
   return server;
+}
+
+/** SeaweedFS answers with errors while it starts and creates its volumes, which takes long on a busy machine. */
+async function untilDone(what: string, attempt: () => Promise<unknown>): Promise<void> {
+  const failure = (): Promise<string | null> => attempt().then(() => null, String);
+  await until(what, failure, (error) => error === null, 250);
 }
 
 async function freePorts(count: number): Promise<number[]> {
