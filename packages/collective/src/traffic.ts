@@ -14,7 +14,7 @@ export interface Traffic {
 
 /**
  * Runs `body` on every rank of a group that lives in this process, and counts its messages between hosts. The real
- * algorithms run, so this tells the traffic of a cluster that is not at hand.
+ * algorithms run, so this tells the traffic of a cluster of any size.
  */
 export async function countTraffic(
   options: Omit<RingGroupOptions, 'generation'> & { readonly hosts: Hosts },

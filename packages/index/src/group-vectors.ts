@@ -2,6 +2,7 @@
 // tree on the neighbour graph, and the tree is cut where the mean silhouette is highest (Rousseeuw, 1987).
 import { setImmediate } from 'node:timers/promises';
 import { flatSearch } from './flat-search.ts';
+import { dot } from './score-labels.ts';
 
 interface GroupVectorsOptions {
   /** The photo of each vector. Two vectors of one photo never share a group. */
@@ -267,12 +268,6 @@ function closeRows(vectors: readonly Float32Array[], roots: readonly number[]): 
   const sorted = cohesions.filter(Number.isFinite).sort((a, b) => a - b);
   const typical = sorted[sorted.length >> 1] ?? 1;
   return cohesions.map((value) => value > (typical + between) / 2);
-}
-
-function dot(a: Float32Array, b: Float32Array): number {
-  let sum = 0;
-  for (let at = 0; at < a.length; at++) sum += (a[at] as number) * (b[at] as number);
-  return sum;
 }
 
 function addTo(sum: Float32Array, vector: Float32Array, weight = 1): void {

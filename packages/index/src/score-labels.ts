@@ -76,7 +76,7 @@ function similarityTo(photos: readonly Float32Array[], query: Float32Array): num
   return similarity > 1 - MIN_DISTANCE ? 1 : Math.max(-1, similarity);
 }
 
-function dot(a: Float32Array, b: Float32Array): number {
+export function dot(a: Float32Array, b: Float32Array): number {
   let sum = 0;
   for (let axis = 0; axis < a.length; axis++) sum += (a[axis] as number) * (b[axis] as number);
   return sum;
