@@ -13,10 +13,13 @@
  * Targets that only one project has (install, bench) are declared in that project's package.json.
  * This file is plain JavaScript, because on Node 20 Nx needs extra loaders for a plugin in TypeScript.
  */
-const { existsSync, readdirSync } = require('node:fs');
+const { existsSync, readdirSync, readFileSync } = require('node:fs');
 const { dirname, join } = require('node:path');
 
 const COMMANDS = 'apps/coordinator/src/commands';
+
+/** Nx runs a command with cmd.exe on Windows, and with sh elsewhere. */
+const [EXEC, NX_FLAGS] = process.platform === 'win32' ? ['', '%CIRCLET_NX_FLAGS%'] : ['exec ', '$CIRCLET_NX_FLAGS'];
 
 /** @type {import('nx/src/project-graph/plugins').CreateNodesV2} */
 const createNodes = [
@@ -91,6 +94,12 @@ function targetsOf(root, workspaceRoot) {
       inputs: ['default', '^production', '{workspaceRoot}/eslint.*.js'],
     };
   }
+  if (root === 'tools/bench') {
+    // Nx appends `args` to the commands that the project declares.
+    const declared = JSON.parse(readFileSync(join(workspaceRoot, root, 'package.json'), 'utf8')).nx.targets;
+    for (const name of Object.keys(declared))
+      targets[name] ??= { executor: 'nx:run-commands', options: { args: NX_FLAGS } };
+  }
   for (const file of readdirSync(join(workspaceRoot, COMMANDS))) {
     const name = file.replace(/\.ts$/, '');
     if (root !== (name === 'join' ? 'apps/worker' : 'apps/coordinator')) continue;
@@ -99,7 +108,7 @@ function targetsOf(root, workspaceRoot) {
       cache: false,
       dependsOn: [{ projects: ['coordinator', 'worker'], target: 'build' }],
       options: {
-        command: `exec node apps/coordinator/dist/main.js ${name} $CIRCLET_NX_FLAGS`,
+        command: `${EXEC}node apps/coordinator/dist/main.js ${name} ${NX_FLAGS}`,
         forwardAllArgs: true,
         env: { CIRCLET_CALLED_AS: 'nx' },
       },
@@ -116,9 +125,9 @@ function targetsOf(root, workspaceRoot) {
  */
 function preTasksExecution(_options, { argv }) {
   const nxArgs = argv.slice(0, argv.includes('--') ? argv.indexOf('--') : undefined);
-  process.env['CIRCLET_NX_FLAGS'] = (nxArgs.join(' ').match(/(?<= )--batch-[\w-]+(?:=\S*| [^-\s]\S*)?/g) ?? []).join(
-    ' ',
-  );
+  const flags = nxArgs.join(' ').match(/(?<= )--batch-[\w-]+(?:=\S*| [^-\s]\S*)?/g) ?? [];
+  // cmd.exe does not expand an empty variable.
+  process.env['CIRCLET_NX_FLAGS'] = flags.join(' ') || ' ';
 }
 
 /** @param {string} folder */

@@ -15,7 +15,7 @@ const OWN_REQUIRE = 'const require = createRequire(import.meta.url);';
 const tfjsKernels = {
   name: 'tfjs-kernels',
   setup({ onResolve, onLoad }) {
-    onLoad({ filter: /\/backend\/tfjs-node\.js$/ }, async ({ path }) => {
+    onLoad({ filter: /[\\/]backend[\\/]tfjs-node\.js$/ }, async ({ path }) => {
       const text = await readFile(path, 'utf8');
       if (!text.includes(OWN_REQUIRE))
         throw new Error(`${path} no longer contains "${OWN_REQUIRE}"; adapt this script.`);
@@ -25,7 +25,9 @@ const tfjsKernels = {
       kind === 'require-call' ? { path: createRequire(importer).resolve(path) } : undefined,
     );
     onResolve({ filter: /^@tensorflow\/tfjs-(?:layers|converter|data|backend-\w+)$/ }, ({ path, importer }) =>
-      importer.endsWith('/@tensorflow/tfjs/dist/tf.node.js') ? { path, namespace: 'empty' } : undefined,
+      importer.replaceAll('\\', '/').endsWith('/@tensorflow/tfjs/dist/tf.node.js')
+        ? { path, namespace: 'empty' }
+        : undefined,
     );
     onLoad({ filter: /.*/, namespace: 'empty' }, () => ({ contents: 'module.exports = {};' }));
   },

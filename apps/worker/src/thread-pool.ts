@@ -1,4 +1,5 @@
 import { POOL_THREADS, spawnRecorded, STOP_SIGNALS } from '@circlet/common';
+import { forwardSignal, OWN_GROUP } from '@circlet/common/system';
 import { superviseWorker } from './tasks/supervise-worker.ts';
 
 /** Returns whether libuv's thread pool has room for TensorFlow's blocking calls. Only a new process can resize it. */
@@ -10,9 +11,9 @@ export function hasLargePool(environment: NodeJS.ProcessEnv): boolean {
 export function runWithLargePool({ argv, env, execPath, execArgv, on }: NodeJS.Process): Promise<number> {
   const child = spawnRecorded(execPath, [...execArgv, ...argv.slice(1)], {
     stdio: ['inherit', 'inherit', 'inherit', 'ipc'],
-    detached: true,
+    ...OWN_GROUP,
     env: { ...env, UV_THREADPOOL_SIZE: String(POOL_THREADS) },
   });
-  for (const signal of STOP_SIGNALS) on.call(process, signal, () => child.kill(signal));
+  for (const signal of STOP_SIGNALS) on.call(process, signal, () => forwardSignal(child, signal));
   return superviseWorker(child);
 }

@@ -1,5 +1,6 @@
-import { open, readdir, rename, rm } from 'node:fs/promises';
+import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { flushPath, rename } from '@circlet/common/system';
 import { CheckpointDamagedError, CheckpointIncompleteError, CheckpointMissingError } from './errors.ts';
 import { MAX_POINTER_BYTES } from './limits.ts';
 import { isMissing } from './safetensors-read.ts';
@@ -132,12 +133,6 @@ export async function becomeWriter(directory: string): Promise<CheckpointIncompl
   const unfinished = await unfinishedCheckpoints(directory);
   await removeLeftovers(directory);
   return unfinished.map(({ path }) => new CheckpointIncompleteError(path));
-}
-
-/** Makes a file's content, or the names in a folder, survive a power failure. Flushing a file does not flush its name. */
-export async function flushPath(path: string): Promise<void> {
-  await using handle = await open(path, 'r');
-  await handle.sync();
 }
 
 async function namesIn(directory: string): Promise<string[]> {

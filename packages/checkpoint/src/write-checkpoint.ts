@@ -1,9 +1,9 @@
-import { mkdir, rename, rm } from 'node:fs/promises';
+import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { flushPath, rename } from '@circlet/common/system';
 import {
   checkpointName,
   type CheckpointReference,
-  flushPath,
   listCheckpoints,
   pointLatestAt,
   removeLeftovers,

@@ -58,8 +58,9 @@ function isAbandoned(lock) {
 }
 
 function build() {
-  const options = { cwd: root, encoding: 'utf8', env: { ...process.env, NX_DAEMON: 'false' } };
-  const { status, stdout, stderr } = spawnSync('npx', ['--no', 'nx', 'run', 'circlet:build'], options);
+  // On Windows, npx is a batch file, which only a shell can start.
+  const options = { cwd: root, shell: true, encoding: 'utf8', env: { ...process.env, NX_DAEMON: 'false' } };
+  const { status, stdout, stderr } = spawnSync('npx --no nx run circlet:build', options);
   if (status === 0) writeFileSync(stamp, '');
   else process.stderr.write(`${stdout}${stderr}The build failed. Run 'npm ci' in ${root} if you have not yet.\n`);
   return status === 0;

@@ -2,6 +2,7 @@
 //
 // The workspace's packages are on no registry, so they travel in dist/node_modules. npm's own bundleDependencies would also pack their
 // native dependencies, for one platform only, and tfjs-node-gpu, whose kernels the worker's bundle already contains.
+// usage: node stage.mjs [FOLDER], where a test names another folder than the root
 import { cpSync, existsSync, mkdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -20,7 +21,7 @@ const packages = new Map();
   }
 })(join(root, 'packages/circlet'));
 
-const out = join(root, 'dist');
+const out = join(process.argv[2] ?? root, 'dist');
 rmSync(out, { recursive: true, force: true });
 cpSync(join(root, 'packages/circlet/dist'), out, { recursive: true, filter: isShipped });
 for (const [name, folder] of packages) {

@@ -1,7 +1,8 @@
 import { randomInt } from 'node:crypto';
-import { closeSync, fchmodSync, fsyncSync, openSync, readdirSync, renameSync, rmSync, writeSync } from 'node:fs';
-import { rename, rm, writeFile } from 'node:fs/promises';
+import { closeSync, fchmodSync, fsyncSync, openSync, readdirSync, rmSync, writeSync } from 'node:fs';
+import { rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { rename, renameSync, syncFolder } from './system/index.ts';
 
 /**
  * Writes a file atomically, even if the process is killed or the power fails. It writes and flushes a partial file,
@@ -78,14 +79,4 @@ export function removePartials(folder: string): void {
   readdirSync(folder, { withFileTypes: true })
     .filter((entry) => entry.isFile() && /\.\d+\.partial$/.test(entry.name))
     .forEach(({ name }) => rmSync(join(folder, name), { force: true }));
-}
-
-/** Flushes a folder, so that its entries survive a power failure. Flushing a file does not ensure that. */
-export function syncFolder(folder: string): void {
-  const handle = openSync(folder, 'r');
-  try {
-    fsyncSync(handle);
-  } finally {
-    closeSync(handle);
-  }
 }

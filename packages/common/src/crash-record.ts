@@ -6,6 +6,7 @@ import { closeSync, openSync, readSync, unlinkSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { STOP_SIGNALS } from './programs.ts';
+import { faultOfExitCode } from './system/index.ts';
 
 /** What a process was doing. A call is a C function with its subject, such as `TFE_Execute(MatMul)`. */
 interface Activity {
@@ -94,7 +95,8 @@ export function spawnRecorded(
   const inherited = file === null ? {} : { stdio: [...stdio, file], env: { ...env, [VARIABLE]: String(stdio.length) } };
   const child = Object.assign(spawn(command, args, { ...options, ...inherited }), { crash: null as Crash | null });
   if (child.pid === undefined && file !== null) closeSync(file);
-  child.once('exit', (_code, signal) => {
+  child.once('exit', (code, sent) => {
+    const signal = sent ?? faultOfExitCode(code);
     const last = file === null ? { ...STARTING, phase: 'unknown' } : readAndClose(file);
     if (signal === null || last === null || STOP_SIGNALS.some((stop) => stop === signal)) return;
     child.crash = { pid: child.pid ?? 0, signal, ...last };

@@ -1,4 +1,4 @@
-import { expandHomeInArgument } from './home-path.ts';
+import { expandArgument } from './home-path.ts';
 
 /** One flag of a command. The parser, the help and the library's options are all made from it. */
 export interface Flag {
@@ -38,7 +38,7 @@ export function typedOptions<Options>(flags: readonly Flag[], values: Readonly<R
   const entries = flags.flatMap((flag) => {
     const value = values[optionKey(flag)] ?? flag.default;
     if (value === undefined) return [];
-    const text = (one: unknown): string => expandHomeInArgument(String(one));
+    const text = (one: unknown): string => expandArgument(String(one));
     const typed =
       flag.parse?.(`--${flag.name}`, value) ??
       (value === true ? value : flag.isRepeatable === true ? [value].flat().map(text) : text(value));

@@ -3,7 +3,6 @@ export {
   removePartials,
   replaceFile,
   replaceFileSync,
-  syncFolder,
   writeDurably,
   writePartial,
   writeWhole,
@@ -21,7 +20,7 @@ export {
 } from './errors.ts';
 export { duration, escapeHtml, formatBytes, formatCount } from './format.ts';
 export { type Flag, flagSyntax, integerParser, optionKey, section, typedOptions } from './flags.ts';
-export { expandHome, expandHomeInArgument } from './home-path.ts';
+export { expandHome, expandArgument } from './home-path.ts';
 export { pendingCalls } from './pending-calls.ts';
 export {
   type Crash,

@@ -6,9 +6,10 @@
 // A change of label or path may move rows, so the next removal runs VACUUM.
 import { randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync } from 'node:fs';
-import { open, rename, rm } from 'node:fs/promises';
-import { dirname, isAbsolute, join, relative, resolve } from 'node:path';
+import { open, rm } from 'node:fs/promises';
+import { dirname, isAbsolute, join, resolve } from 'node:path';
 import { messageOf } from '@circlet/common';
+import { relativePath, rename } from '@circlet/common/system';
 import type { IndexItem, Match } from './contract.ts';
 import { IndexError, IndexFormatError, IndexInputError, IndexStorageError } from './errors.ts';
 import { type FlatSearch, flatSearch } from './flat-search.ts';
@@ -80,12 +81,13 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
   const { query } = file;
   const number = (sql: string): number => Number(Object.values(query(sql)[0] as Row)[0]);
   const relativeOf = (to: string | null | undefined): string | null =>
-    typeof to === 'string' && isAbsolute(to) ? relative(location, to) : null;
+    typeof to === 'string' && isAbsolute(to) ? relativePath(location, to) : null;
   /** A file is sought where it would be if it had moved along with the index, and else where it was. */
   function located<Path>(absolute: Path, fromIndex: unknown): Path | string {
     if (typeof absolute !== 'string' || typeof fromIndex !== 'string') return absolute;
     const moved = resolve(location, fromIndex);
-    if (moved === absolute || existsSync(moved)) return moved;
+    // A path with a drive letter means nothing on another system.
+    if (moved === absolute || !isAbsolute(absolute) || existsSync(moved)) return moved;
     // A deleted file was last in the folder that still exists.
     return existsSync(absolute) || existsSync(dirname(absolute)) ? absolute : moved;
   }

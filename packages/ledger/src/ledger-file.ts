@@ -1,6 +1,7 @@
 import { closeSync, existsSync, fsyncSync, ftruncateSync, openSync, readFileSync, statSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
-import { syncFolder, UsageError } from '@circlet/common';
+import { UsageError } from '@circlet/common';
+import { syncFolder } from '@circlet/common/system';
 import { readLedger, type StoredLedger } from './format.ts';
 import { MAX_LEDGER_BYTES } from './limits.ts';
 

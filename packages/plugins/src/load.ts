@@ -3,6 +3,7 @@ import { realpathSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { isFile, messageOf } from '@circlet/common';
+import { NODE_ENVIRONMENT } from '@circlet/common/system';
 import { type Definition, isDefinition, locationInPlugin, PLUGIN_MARK } from './definition.ts';
 import { isPluginError, PluginDefinitionError, PluginLoadError } from './errors.ts';
 import { seedMathRandom } from './seeded-random.ts';
@@ -95,7 +96,10 @@ async function importPlugin(file: string): Promise<{ readonly hash: string; read
 
 /** The error of a failed `import()` has no position, but Node's syntax check prints one. */
 function locateSyntaxError(file: string): string | undefined {
-  const { stderr } = spawnSync(process.execPath, ['--check', file], { encoding: 'utf8' });
+  const { stderr } = spawnSync(process.execPath, ['--check', file], {
+    encoding: 'utf8',
+    env: { ...process.env, ...NODE_ENVIRONMENT },
+  });
   return stderr.split('\n').find((line) => line.startsWith(`${file}:`));
 }
 

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
-import { mkdir, open, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdir, open, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { rename } from '@circlet/common/system';
 import type { S3Folder, S3Object } from './s3-folder.ts';
 
 /** The S3 objects to read by byte ranges, and their cache on disk. It is plain data, so a thread can receive it. */

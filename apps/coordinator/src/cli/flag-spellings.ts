@@ -1,4 +1,4 @@
-import { expandHomeInArgument } from '@circlet/common';
+import { expandArgument } from '@circlet/common';
 
 /** Maps each flag to the aliases that other trainers use. A command's own flag of the same name wins over an alias. */
 const OTHER_NAMES: Readonly<Record<string, readonly string[]>> = {
@@ -29,7 +29,7 @@ const OTHER_NAMES: Readonly<Record<string, readonly string[]>> = {
  */
 export function normalizeArguments(args: readonly string[], flags: readonly string[]): string[] {
   return args.map((argument) =>
-    expandHomeInArgument(argument.replace(/(?<=^--)[\w-]+(?==|$)/, (typed) => flagName(typed, flags))),
+    expandArgument(argument.replace(/(?<=^--)[\w-]+(?==|$)/, (typed) => flagName(typed, flags))),
   );
 }
 

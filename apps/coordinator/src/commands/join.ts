@@ -1,4 +1,5 @@
 import { STOP_SIGNALS } from '@circlet/common';
+import { forwardSignal, OWN_GROUP } from '@circlet/common/system';
 import { chooseGpus } from '@circlet/tensorflow/hardware';
 import { JOIN_FLAGS, superviseWorker, type TaskOptions } from '@circlet/worker/tasks';
 import type { Command } from '../cli/command.ts';
@@ -38,12 +39,8 @@ async function join({ workers, ...flags }: JoinOptions): Promise<number> {
   const children = Array.from({ length: count }, (_, index) => {
     const own = { threads: flags.threads ?? sharedThreads, metricsPort: firstPort && firstPort + index };
     // In a process group of its own, a worker gets the terminal's Ctrl-C only once. The IPC channel ends it when this process is killed.
-    return startWorker(
-      'join',
-      { ...flags, ...own },
-      { stdio: ['ignore', 'inherit', 'inherit', 'ipc'], detached: true },
-    );
+    return startWorker('join', { ...flags, ...own }, { stdio: ['ignore', 'inherit', 'inherit', 'ipc'], ...OWN_GROUP });
   });
-  STOP_SIGNALS.forEach((signal) => process.on(signal, () => children.forEach((child) => child.kill(signal))));
+  STOP_SIGNALS.forEach((signal) => process.on(signal, () => children.forEach((child) => forwardSignal(child, signal))));
   return Math.max(...(await Promise.all(children.map(superviseWorker))));
 }

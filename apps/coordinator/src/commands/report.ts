@@ -1,5 +1,6 @@
 import { join, resolve } from 'node:path';
 import { EXIT, UsageError } from '@circlet/common';
+import { followLatest } from '@circlet/common/system';
 import { MAX_COMPARED_RUNS } from '@circlet/report';
 import type { Command } from '../cli/command.ts';
 import { deviceChoice, wholeNumber } from '../settings/parse-values.ts';
@@ -56,7 +57,9 @@ export async function report(flags: ReportFlags, named: readonly string[]): Prom
   const device = deviceChoice(flags.device);
   const withModel = flags.skipEmbeddings !== true;
   const folders =
-    named.length === 0 ? [DEFAULT_RUN] : await Promise.all(named.map((run) => localRun(run, { withModel })));
+    named.length === 0
+      ? [followLatest(DEFAULT_RUN)]
+      : await Promise.all(named.map((run) => localRun(run, { withModel })));
   if (folders.length > MAX_COMPARED_RUNS) {
     throw new UsageError(
       `report: expected at most ${MAX_COMPARED_RUNS} runs, got ${folders.length}. ` +

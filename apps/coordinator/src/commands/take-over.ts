@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 import { CIRCLET_VERSION, PortInUseError, UsageError } from '@circlet/common';
+import { followLatest } from '@circlet/common/system';
 import { mustMatchPlugins, usePlugins } from '@circlet/plugins';
 import { parseStoredRecipe } from '@circlet/recipe';
 import { pageAccess, type PageFlags, pageWarning } from '@circlet/security';
@@ -42,7 +43,7 @@ export const command: Command<TakeOverFlags> = {
 const DEFAULT_RUN = 'runs/latest';
 
 /** Replaces a killed coordinator as its workers train. @throws UsageError, StateVersionError, StateDamagedError */
-export async function takeOver(flags: TakeOverFlags, run: string = DEFAULT_RUN): Promise<number> {
+export async function takeOver(flags: TakeOverFlags, run: string = followLatest(DEFAULT_RUN)): Promise<number> {
   const predecessor = readPredecessor(resolve(run), CIRCLET_VERSION);
   // `local` describes the workers that the coordinator started. `numOwn` is set only under a launcher such as Slurm.
   if (predecessor.state.job.local?.numOwn !== undefined) {

@@ -61,7 +61,7 @@ function removeAbandoned(folder: string, prefix: string): void {
       const [, pid] = name.startsWith(prefix) ? (/^(\d+)\.token$/.exec(name.slice(prefix.length)) ?? []) : [];
       if (pid === undefined || info(Number(pid)) !== null) continue;
       const path = join(folder, name);
-      if (lstatSync(path).uid === process.getuid?.()) rmSync(path, { force: true });
+      if (lstatSync(path).uid === (process.getuid?.() ?? 0)) rmSync(path, { force: true });
     }
   } catch {
     // There is no such folder yet, or another coordinator was faster.

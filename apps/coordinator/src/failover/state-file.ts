@@ -1,6 +1,7 @@
 import { existsSync, linkSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { syncFolder, UsageError, writeDurably, writePartial } from '@circlet/common';
+import { UsageError, writeDurably, writePartial } from '@circlet/common';
+import { syncFolder } from '@circlet/common/system';
 import { StateDamagedError, SupersededError } from '../errors.ts';
 import { STATE_FILE_NAME } from '../run-folder/file-names.ts';
 import type { DurableState } from './durable-state.ts';

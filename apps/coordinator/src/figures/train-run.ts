@@ -3,6 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { EXIT, programPath, UsageError } from '@circlet/common';
+import { forwardSignal, OWN_GROUP } from '@circlet/common/system';
 import { formatRecipe } from '@circlet/recipe';
 import { onStopRequests } from '../processes/stop-requests.ts';
 import { tryParseJson } from '../run-folder/json-file.ts';
@@ -50,14 +51,15 @@ export function trainRun(run: PlannedRun, { out, numWorkers, device, onStep }: T
     // The IPC channel lets the child notice when this process dies.
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
     // Ctrl-C must reach only this process, which forwards it once.
-    detached: true,
+    ...OWN_GROUP,
   });
   let errors = '';
   let isStopped = false;
   const stopListening = onStopRequests({
-    first() {
+    first(reason) {
       isStopped = true;
-      child.kill('SIGTERM');
+      if (reason === 'interrupted') forwardSignal(child, 'SIGTERM');
+      else child.kill('SIGTERM');
     },
     // On a second signal, the child kills its workers.
     second: () => void child.kill('SIGINT'),

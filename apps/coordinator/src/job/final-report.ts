@@ -2,6 +2,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { duration } from '@circlet/common';
 import { EMBEDDINGS_FILE } from '@circlet/checkpoint';
+import { OWN_GROUP } from '@circlet/common/system';
 import { gpuEnvironment } from '@circlet/tensorflow/hardware';
 import type { Report } from '../output/report.ts';
 import type { Reporter } from '../output/reporter.ts';
@@ -70,7 +71,7 @@ async function summarise(
       { model: folder, out: join(folder, SUMMARY_FILE), threads, isAfterRun: true, plugin: plugins },
       { signal: AbortSignal.any([stop, limit]), onLine: (text) => reporter.note(text) },
       // A detached process does not get the terminal's Ctrl-C, which is for the coordinator alone.
-      { env: { ...process.env, ...gpuEnvironment(local.gpus[0] ?? '') }, detached: true },
+      { env: { ...process.env, ...gpuEnvironment(local.gpus[0] ?? '') }, ...OWN_GROUP },
     );
   } catch (error) {
     const without = 'the report has no embedding plots (circlet report adds them)';

@@ -48,7 +48,7 @@ export function sharedSecret(file: string, isWriter: boolean): JobSecret {
   const read = (): string | null => {
     try {
       const { text, isOpenToOthers } = readPrivateFile(file);
-      if (!isOpenToOthers && statSync(file).uid === process.getuid?.()) last = text;
+      if (!isOpenToOthers && statSync(file).uid === (process.getuid?.() ?? 0)) last = text;
     } catch {
       // The file is not there yet, or task 0 has removed it.
     }

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 import { CIRCLET_VERSION, EXIT, programPath, UsageError } from '@circlet/common';
+import { OWN_GROUP } from '@circlet/common/system';
 import { onStopRequests } from '../processes/stop-requests.ts';
 import { newSecret, SECRET_VARIABLE } from './secret.ts';
 import { parseRendezvous, type TaskFlags } from './task.ts';
@@ -43,7 +44,7 @@ export async function launchOverSsh(command: string, options: TaskFlags & { read
   const clients = hosts.map((target, rank) => {
     const args = [command, ...argumentsOf({ ...flags, nodes: hosts.length, nodeRank: rank, rendezvous })];
     // In a process group of its own, ssh survives Ctrl-C and relays the output until the checkpoint is written.
-    const client = spawn('ssh', sshArguments(target, args), { stdio: ['pipe', 'inherit', 'inherit'], detached: true });
+    const client = spawn('ssh', sshArguments(target, args), { stdio: ['pipe', 'inherit', 'inherit'], ...OWN_GROUP });
     client.stdin.on('error', () => undefined).write(`${variables}\n`);
     return client;
   });

@@ -1,8 +1,9 @@
 // Groups unlabelled images, or the faces in them, and writes the groups as a table and a page.
 import { existsSync, mkdirSync, statSync, writeFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import { dirname, join, relative, resolve, sep } from 'node:path';
+import { dirname, join, resolve, sep } from 'node:path';
 import { formatCount, messageOf, readable, UsageError } from '@circlet/common';
+import { relativePath } from '@circlet/common/system';
 import { previewFile } from '@circlet/data';
 import { FINGERPRINT_BYTES, fingerprintOfFile, matchFingerprints } from '@circlet/data/copies';
 import { faceFault, groupVectors } from '@circlet/index';
@@ -114,7 +115,7 @@ async function embedPhotos(
     const photos: Photo[] = [];
     for await (const batch of embedBatches(images, model, context, { scope: 'all' })) {
       for (const { path: file, name: id, bytes, vector, faces: found } of batch) {
-        const path = file === null ? id : relative(source, file);
+        const path = file === null ? id : relativePath(source, file);
         const parts = found?.map((face): Embedded => ({
           image: { path, box: face.box, landmarks: face.landmarks },
           vector: face.embedding,

@@ -1,9 +1,10 @@
 import { createHash, type Hash, randomUUID } from 'node:crypto';
 import { createReadStream, existsSync, readdirSync, readFileSync } from 'node:fs';
-import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { DETECTOR_FILE } from '@circlet/checkpoint';
 import { CIRCLET_VERSION, commandLine, messageOf, UsageError } from '@circlet/common';
+import { rename } from '@circlet/common/system';
 import { thresholdMetadata } from '@circlet/common/threshold';
 import { formatRecipe, type ModelRecipe, type Recipe, resnetFeatures, type WrittenRecipe } from '@circlet/recipe';
 import { HubModel, type HubOptions, isHubUrl, s3CacheFolder } from '@circlet/storage';

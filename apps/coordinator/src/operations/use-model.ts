@@ -4,6 +4,7 @@ import { closeSync, mkdtempSync, openSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { commandLine, EXIT, messageOf, UsageError } from '@circlet/common';
+import { OWN_GROUP } from '@circlet/common/system';
 import { type HubOptions, isHubUrl, isS3Url } from '@circlet/storage';
 import { chooseGpus, gpuEnvironment } from '@circlet/tensorflow/hardware';
 import { installForDevice } from '@circlet/tensorflow/install';
@@ -140,7 +141,7 @@ async function countDistractors(
     const spawnOptions = {
       label: [`--part=${index + 1}/${files.length}`],
       env: { ...process.env, ...gpuEnvironment(gpus[index % Math.max(1, gpus.length)]?.id) },
-      detached: true,
+      ...OWN_GROUP,
     };
     try {
       const task: TaskOptions<'evaluate'> = { ...options, part: [index + 1, files.length], counts };

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { basename, dirname, join, sep } from 'node:path';
 import { expandHome, UsageError } from '@circlet/common';
 import { isBuiltIn, overrideWritten, readYaml, type Recipe, resolveAliases, type WrittenRecipe } from '@circlet/recipe';
 import { hubUrlOf, isHubUrl, parseHubUrl } from '@circlet/storage';
@@ -113,7 +113,7 @@ function isSameSource(source: string, stored: unknown): boolean {
   if (typeof stored !== 'string') return false;
   const url = hubUrlOf(source);
   if (url === null)
-    return `${realWeightsPath(expandHome(stored))}/`.startsWith(`${realWeightsPath(expandHome(source))}/`);
+    return `${realWeightsPath(expandHome(stored))}${sep}`.startsWith(`${realWeightsPath(expandHome(source))}${sep}`);
   if (!isHubUrl(stored)) return false;
   const [given, pinned] = [parseHubUrl(url), parseHubUrl(stored)];
   const isSameRevision = given.revision === pinned.revision || !/^[0-9a-f]{40}$/.test(given.revision);

@@ -1,6 +1,7 @@
 import { addAbortListener, once } from 'node:events';
 import type { Socket } from 'node:net';
 import { isNativeFault } from '@circlet/common';
+import { OWN_GROUP } from '@circlet/common/system';
 import type { DetectorCall, ModelCall, ModelInfo, ModelReply, TaskOptions, TaskReply } from '@circlet/worker/tasks';
 import { ModelCrashedError } from '../errors.ts';
 import { howItEnded, startWorker, TaskError, watchLastLine } from './worker-program.ts';
@@ -33,8 +34,7 @@ export async function startModelProcess<Name extends keyof Protocols>(
   const child = startWorker(name, options, {
     stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
     serialization: 'advanced',
-    detached: true,
-    windowsHide: true,
+    ...OWN_GROUP,
   });
   // The worker says there what a user must know, such as how it reads the values of a float image.
   const lastLine = watchLastLine(child, (text) => process.emitWarning(text, 'CircletWarning'));

@@ -2,6 +2,7 @@ import type { ChildProcess } from 'node:child_process';
 import { hostname } from 'node:os';
 import { createInterface } from 'node:readline';
 import { describeCrash, WORKER_PIPES } from '@circlet/common';
+import { killGroup, OWN_GROUP } from '@circlet/common/system';
 import type { ControlBodies } from '@circlet/protocol';
 import { LESS_MEMORY } from '@circlet/recipe';
 import { gpuEnvironment } from '@circlet/tensorflow/hardware';
@@ -119,7 +120,7 @@ export function startWorkers(options: WorkerProcessesOptions, handlers: WorkerPr
     };
     const child = startWorker('join', task, {
       label: ['--coordinator', coordinatorAddress, '--slot', String(slot)],
-      detached: true,
+      ...OWN_GROUP,
       stdio: ['ignore', ...WORKER_PIPES],
       env: {
         ...(gpu === undefined && { MALLOC_ARENA_MAX: String(Math.ceil(threads / THREADS_PER_ARENA)) }),
@@ -149,7 +150,8 @@ export function startWorkers(options: WorkerProcessesOptions, handlers: WorkerPr
     child.on('close', (code, signal) => {
       onExit(worker);
       const { last, outOfMemory } = output;
-      if (signal === null) exited(`ended with exit code ${code}`, false, last);
+      if (signal === null)
+        exited(child.crash === null ? `ended with exit code ${code}` : describeCrash(child.crash), false, last);
       else if (!CRASHES.includes(signal)) return;
       else if (outOfMemory === null) exited(killedBy(signal), true, last);
       else exited('ran out of memory', true, [outOfMemory, LESS_MEMORY]);
@@ -199,15 +201,6 @@ export function startWorkers(options: WorkerProcessesOptions, handlers: WorkerPr
     },
     kill: () => running.forEach((worker) => worker.kill()),
   };
-}
-
-function killGroup(pid: number | undefined): void {
-  if (pid === undefined || pid <= 1) return;
-  try {
-    process.kill(-pid, 'SIGKILL');
-  } catch {
-    // The process has just exited.
-  }
 }
 
 /** Matches what V8 and C++ print before they abort for lack of memory. V8 follows it with a long stack trace. */

@@ -11,6 +11,7 @@ import {
   type RecordedSpawnOptions,
   spawnRecorded,
 } from '@circlet/common';
+import { forwardSignal, NODE_ENVIRONMENT } from '@circlet/common/system';
 import {
   AWAIT_REQUEST,
   type TaskName,
@@ -52,8 +53,10 @@ export function startWorker<Name extends TaskName>(
 ): RecordedProcess {
   const child = spawnRecorded(process.execPath, [programPath('worker'), name, ...label, AWAIT_REQUEST], {
     ...rest,
+    windowsHide: true,
     env: {
       ...env,
+      ...NODE_ENVIRONMENT,
       UV_THREADPOOL_SIZE: String(POOL_THREADS),
       NODE_OPTIONS: env['NODE_OPTIONS']?.replace(MAIN_PROGRAM_OPTIONS, ''),
       // Under `node --watch`, this would make Node report every import over the IPC channel.
@@ -82,7 +85,9 @@ export async function runInWorker<Name extends TaskName>(
     stdio: ['ignore', 'pipe', sharesStderr ? 'inherit' : 'pipe', 'ipc'],
   });
   // A server finishes its requests. The other tasks have nothing to save.
-  using _abort = addAbortListener(signal, () => child.kill(name === 'api' ? 'SIGTERM' : 'SIGKILL'));
+  using _abort = addAbortListener(signal, () =>
+    name === 'api' ? forwardSignal(child, 'SIGTERM') : child.kill('SIGKILL'),
+  );
   createInterface({ input: child.stdout as Readable }).on('line', (text) => onLine?.(text));
   const lastLine = watchLastLine(child);
   const replies: TaskReply<Name>[] = [];
@@ -113,12 +118,12 @@ export function watchLastLine({ stderr }: ChildProcess, onLine?: (text: string) 
 
 /** Completes a sentence about a process that has ended without an answer. */
 export function howItEnded({ exitCode, signalCode, crash }: RecordedProcess, lastLine: string): string {
-  if (signalCode === null) return `exited with code ${exitCode}. ${lastLine}`.trimEnd();
+  if (signalCode === null && crash === null) return `exited with code ${exitCode}. ${lastLine}`.trimEnd();
   if (crash === null) return `was killed by ${signalCode}.`;
   const how = describeCrash(crash);
   // The kernel's OOM killer sends SIGKILL.
   if (!isNativeFault(crash)) return `${how}. Check whether the host ran out of memory.`;
-  if (signalCode !== 'SIGABRT') return `${how}. Run the command again, and report it if the crash repeats.`;
+  if (crash.signal !== 'SIGABRT') return `${how}. Run the command again, and report it if the crash repeats.`;
   // A library prints why it aborts, which is most often a failed allocation.
   return `${how}. Check whether the host ran out of memory. ${lastLine}`.trimEnd();
 }

@@ -1,6 +1,7 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { CIRCLET_VERSION, UsageError } from '@circlet/common';
+import { renameSync } from '@circlet/common/system';
 import { colourFile } from '@circlet/dashboard';
 import { type ComposedReport, composeReport, pngOf, type RunFacts } from '@circlet/report';
 import { minuteOf } from './run-settings.ts';

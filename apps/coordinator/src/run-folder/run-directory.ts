@@ -3,16 +3,15 @@ import {
   existsSync,
   mkdirSync,
   readdirSync,
-  renameSync,
   rmdirSync,
   rmSync,
   statSync,
-  symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { DETECTOR_FILE, DOUBTFUL_FACES_FILE, TRAINING_RECORD_FILE } from '@circlet/checkpoint';
 import { replaceFileSync, UsageError } from '@circlet/common';
+import { linkFolder } from '@circlet/common/system';
 import { LEDGER_FILE } from '@circlet/ledger';
 import {
   EVENT_FILE_NAME,
@@ -34,7 +33,7 @@ export interface RunDirectory {
   write(name: string, contents: string | Uint8Array): void;
   /** Appends a line to events.jsonl. It never throws, because a full disk must not hide the error being logged. */
   log(event: string, fields?: Readonly<Record<string, unknown>>): void;
-  /** Atomically points the `latest` link beside the folder to this run. */
+  /** Points the `latest` link beside the folder to this run. */
   publish(): void;
   /** Removes the folder if it holds no results. Hang dumps (flight records) are results unless it was `stopped`. */
   discardIfEmpty(ending?: 'ended' | 'stopped'): void;
@@ -93,12 +92,7 @@ export function runDirectoryAt(
       }
     },
     publish() {
-      if (runs === null) return;
-      const latest = join(runs.root, 'latest');
-      const temporary = `${latest}.${process.pid}`;
-      rmSync(temporary, { force: true });
-      symlinkSync(basename(directory), temporary);
-      renameSync(temporary, latest);
+      if (runs !== null) linkFolder(directory, join(runs.root, 'latest'));
     },
     discardIfEmpty(ending = 'ended') {
       if (holdsResults(directory, ending)) return;

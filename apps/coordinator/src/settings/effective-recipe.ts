@@ -1,6 +1,7 @@
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { expandHome, readTextFile, UsageError } from '@circlet/common';
+import { followLatest } from '@circlet/common/system';
 import type { LabelFlags } from '@circlet/data';
 import {
   applyOverrides,
@@ -258,7 +259,7 @@ function withAbsoluteWeights(recipe: Recipe): Recipe {
 
 /** Follows links, but not that of an ONNX file. In the Hub's cache, its name and its external data belong to the link. */
 export function realWeightsPath(weights: string): string {
-  const path = resolve(weights);
+  const path = followLatest(resolve(weights));
   if (!existsSync(path)) return path;
   return isOnnxFile(path) ? join(realpathSync(dirname(path)), basename(path)) : realpathSync(path);
 }

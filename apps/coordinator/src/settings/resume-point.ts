@@ -1,6 +1,7 @@
 import { existsSync, readdirSync, realpathSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { readTextFile, UsageError } from '@circlet/common';
+import { followLatest } from '@circlet/common/system';
 import { MAX_WORKERS } from './parse-values.ts';
 import { MAX_REPORT_BYTES } from '../run-folder/limits.ts';
 
@@ -24,7 +25,7 @@ export interface ResumePoint {
  * @throws UsageError if there is no checkpoint
  */
 export function resumePoint(text: string, runs: string): ResumePoint {
-  for (const path of [resolve(text), resolve(runs, text)]) {
+  for (const path of [resolve(text), resolve(runs, text)].map(followLatest)) {
     const isCheckpoint = existsSync(join(path, 'state.json'));
     const folder = isCheckpoint ? dirname(dirname(path)) : path;
     if (existsSync(join(folder, 'recipe.yaml')) && (isCheckpoint || holdsCheckpoints(join(folder, 'checkpoints')))) {

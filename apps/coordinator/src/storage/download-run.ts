@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import {
   CheckpointDamagedError,
@@ -11,6 +11,7 @@ import {
 } from '@circlet/checkpoint';
 import { UsageError, writeWhole } from '@circlet/common';
 import { abandonedDrafts, keepAlive, ownerTag } from '@circlet/common/shared-cache';
+import { followLatest, rename } from '@circlet/common/system';
 import { LEDGER_FILE } from '@circlet/ledger';
 import {
   isS3Url,
@@ -77,7 +78,7 @@ export function workingFolder(runs: string, runDir: string): string {
 
 /** Downloads a model, named by its own URL or its run's, and the recipe beside it. @throws UsageError, StorageError */
 export async function localModel(path: string): Promise<string> {
-  if (!isS3Url(path)) return path;
+  if (!isS3Url(path)) return followLatest(path);
   const { url } = parseS3Url(path);
   const [, run = url, checkpoint = '', file = MODEL] =
     /^(s3:\/\/.+?)(\/checkpoints\/step-\d+)?(?:\/([^/]+\.safetensors))?$/.exec(url) ?? [];
@@ -94,7 +95,7 @@ export async function localModel(path: string): Promise<string> {
 
 /** Downloads a run without its checkpoints. @throws UsageError, StorageError */
 export async function localRun(path: string, { withModel }: { readonly withModel: boolean }): Promise<string> {
-  if (!isS3Url(path)) return path;
+  if (!isS3Url(path)) return followLatest(path);
   const folder = await cachedRun(path, (name) => (name === MODEL ? withModel : isRecord(name)));
   if (!existsSync(join(folder, 'recipe.yaml')))
     throw new UsageError(`expected a run at ${path}, found no recipe.yaml there`);

@@ -6,6 +6,7 @@ import {
   type CheckpointReference,
   listCheckpoints,
 } from '@circlet/checkpoint';
+import { withSlashes } from '@circlet/common/system';
 import { type PrefixLock, s3Folder, type S3Folder } from '@circlet/storage';
 import {
   type BucketCheckpoint,
@@ -43,7 +44,7 @@ export function runMirror(runDirectory: string, url: string, lock?: PrefixLock):
     const found = await readdir(runDirectory);
     for (const folder of MIRRORED_FOLDERS) {
       const inside = await readdir(join(runDirectory, folder), { recursive: true }).catch(() => []);
-      found.push(...inside.map((name) => `${folder}/${name}`));
+      found.push(...inside.map((name) => `${folder}/${withSlashes(name)}`));
     }
     const names = found.filter((name) => isMirrored(name) && name !== MODEL);
     // report.json says that the run has ended, so it follows the files that it describes.

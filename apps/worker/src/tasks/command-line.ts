@@ -1,4 +1,4 @@
-import { CIRCLET_VERSION, expandHomeInArgument, type Flag, flagSyntax, typedOptions } from '@circlet/common';
+import { CIRCLET_VERSION, expandArgument, type Flag, flagSyntax, typedOptions } from '@circlet/common';
 import { Command, Option } from 'commander';
 import {
   API_FLAGS,
@@ -64,5 +64,5 @@ export async function runCommandLine(
   program.command('tensorflow-log <directory>', { hidden: true }).action(async (directory: string) => {
     (await import('@circlet/tensorflow')).startRuntime({ directory, logLevel: 0 });
   });
-  await program.parseAsync(argv.map(expandHomeInArgument));
+  await program.parseAsync(argv.map(expandArgument));
 }

@@ -1,12 +1,12 @@
 import { constants, existsSync } from 'node:fs';
-import { mkdir, open, rename, rm, rmdir, stat } from 'node:fs/promises';
+import { mkdir, open, rm, rmdir, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { readable } from '@circlet/common';
+import { flushPath, rename } from '@circlet/common/system';
 import {
   becomeWriter,
   checkpointFolder,
   checkpointName,
-  flushPath,
   listCheckpoints,
   pointLatestAt,
   pruneCheckpoints,

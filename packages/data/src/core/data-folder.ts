@@ -1,5 +1,6 @@
 import { existsSync, lstatSync, realpathSync, type Stats, statSync } from 'node:fs';
-import { join, relative, resolve, sep } from 'node:path';
+import { isAbsolute, join, resolve } from 'node:path';
+import { relativePath } from '@circlet/common/system';
 import { DataError, DataUnreadableError, OutsideLinkError } from '../errors.ts';
 import { systemPath } from './file-names.ts';
 
@@ -56,10 +57,14 @@ export function dataFolder(path: string, { outsideLinks = false }: LinkOptions):
   return { path: root, has: (name) => existsSync(join(root, name)), pathOf, statsOf };
 }
 
+/** Tells whether a result of `relativePath` leaves its base, upwards or to another drive. */
+export function leadsOutside(path: string): boolean {
+  return path === '..' || path.startsWith('../') || isAbsolute(path);
+}
+
 function assertLinkStaysInside(realRoot: string, link: string): void {
   const target = realPath(link);
-  const relativePath = relative(realRoot, target);
-  if (relativePath === '..' || relativePath.startsWith(`..${sep}`)) throw new OutsideLinkError(link, target);
+  if (leadsOutside(relativePath(realRoot, target))) throw new OutsideLinkError(link, target);
 }
 
 function realPath(path: string): string {

@@ -71,16 +71,18 @@ export async function walkFolder(path: string, options: LinkOptions & ReaderOpti
           skipLog.add('specialFile', shown);
         } else if (isSystemFile(child, readerVersion)) {
           systemFolders.push(shown);
-        } else if (!ancestors.includes(inodeKey(stats))) {
-          const numVisits = (visitCounts.get(inodeKey(stats)) ?? 0) + 1;
-          visitCounts.set(inodeKey(stats), numVisits);
+        } else {
+          const key = await inodeKey(join(root, child), stats);
+          if (ancestors.includes(key)) continue;
+          const numVisits = (visitCounts.get(key) ?? 0) + 1;
+          visitCounts.set(key, numVisits);
           assertWalkIsBounded(root, shown, ancestors.length, numVisits);
-          await enter(child, [...ancestors, inodeKey(stats)]);
+          await enter(child, [...ancestors, key]);
         }
       }
     }
   };
-  await enter('', [inodeKey(await statOf(root))]);
+  await enter('', [await inodeKey(root, await statOf(root))]);
   // The log of skipped entries calls hidden, system and run folders `litter`. `caveats` are warnings for the user.
   for (const systemFolder of systemFolders) skipLog.add('litterFolder', systemFolder);
   const recoded = files.filter(({ stored }) => stored !== undefined);
@@ -133,6 +135,8 @@ function assertWalkIsBounded(root: string, child: string, depth: number, numVisi
   }
 }
 
-function inodeKey(stats: Stats): string {
-  return `${stats.dev}:${stats.ino}`;
+/** NTFS numbers its files with 64 bits. As doubles, the numbers of a folder and its parent could be equal. */
+async function inodeKey(path: string, stats: Stats): Promise<string> {
+  const { ino } = Number.isSafeInteger(stats.ino) ? stats : await statOf(systemPath(path), { bigint: true });
+  return `${stats.dev}:${ino}`;
 }

@@ -1,6 +1,7 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { NODE_ENVIRONMENT } from '@circlet/common/system';
 import { DecoderStartError } from '../errors.ts';
 import { type FailedJob, type DecoderSettings, type FromDecoder, type ToDecoder } from './messages.ts';
 import { maybeSharedMemory, type SharedMemory } from './shared-memory.ts';
@@ -44,7 +45,12 @@ export function startDecoder(
     stdio: ['ignore', 'ignore', 'pipe', 'ipc', memory?.descriptor ?? 'ignore'],
     execArgv: [],
     // Node parses all extra certificates when it starts, and a decoder opens no connection.
-    env: { ...process.env, UV_THREADPOOL_SIZE: String(settings.threads), NODE_EXTRA_CA_CERTS: undefined },
+    env: {
+      ...process.env,
+      ...NODE_ENVIRONMENT,
+      UV_THREADPOOL_SIZE: String(settings.threads),
+      NODE_EXTRA_CA_CERTS: undefined,
+    },
   });
   let stderrTail = '';
   child.stderr?.setEncoding('utf8').on('data', (text: string) => (stderrTail = (stderrTail + text).slice(-2000)));

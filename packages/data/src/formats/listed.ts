@@ -1,4 +1,5 @@
-import { basename, join } from 'node:path';
+import { statSync } from 'node:fs';
+import { basename, isAbsolute, join } from 'node:path';
 import type { Item, Part } from '../contract.ts';
 import type { DataFolder } from '../core/data-folder.ts';
 import { describeParts } from '../core/describe.ts';
@@ -95,19 +96,20 @@ export function listedDataset(listed: ListedImages): ImageDataset {
     lists,
     locate(index) {
       const { id, file = id, landmarks, box } = images[index] as ListedImage;
-      const stored = join(folder.path, respelled.get(index) ?? file);
+      const stored = isAbsolute(file) ? file : join(folder.path, respelled.get(index) ?? file);
       return { kind: 'file', path: stored, ...(landmarks && { landmarks }), ...(box && { box }) };
     },
   });
 }
 
 function isInside(file: string): boolean {
-  return file !== '' && !file.startsWith('/') && !file.split(/[/\\]/).includes('..') && !file.includes('\0');
+  return file !== '' && !isAbsolute(file) && !file.split(/[/\\]/).includes('..') && !file.includes('\0');
 }
 
 function maybeSizeOf(folder: DataFolder, file: string): number | null {
   try {
-    const stats = folder.statsOf(file);
+    // On Windows, a file on another drive has no relative path.
+    const stats = isAbsolute(file) ? statSync(file) : folder.statsOf(file);
     return stats.isFile() ? stats.size : null;
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;

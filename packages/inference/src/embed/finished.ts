@@ -1,8 +1,9 @@
 import { existsSync, statSync } from 'node:fs';
-import { mkdtemp, rename, rm } from 'node:fs/promises';
+import { mkdtemp, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { fileDigest } from '@circlet/checkpoint';
-import { isCount, syncFolder, WorkerUsageError } from '@circlet/common';
+import { isCount, WorkerUsageError } from '@circlet/common';
+import { rename, syncFolder } from '@circlet/common/system';
 import { EmbeddingsDamagedError } from '../errors.ts';
 import {
   differenceOf,

@@ -1,7 +1,8 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
-import { isAlive, isCount, syncFolder, writeWhole } from '@circlet/common';
+import { isAlive, isCount, writeWhole } from '@circlet/common';
+import { processInfo, syncFolder } from '@circlet/common/system';
 import { type EmbeddingFiles, type EmbeddingSettings, fieldsOf, isSettings, readJson } from './about.ts';
 import { LAYOUTS } from './layout.ts';
 
@@ -73,14 +74,6 @@ export function otherOwner(written: unknown): number | null {
   return began === null || began === startTimeOf(id) ? id : null;
 }
 
-/** Returns a process's start time on Linux. It is null elsewhere, and for a zombie. */
 function startTimeOf(id: number): string | null {
-  try {
-    // The fields follow the command's name, which is in parentheses and may contain any character.
-    const stat = readFileSync(`/proc/${id}/stat`, 'latin1');
-    const fields = stat.replace(/^.*\) /s, '').split(' ');
-    return fields[0] === 'Z' ? null : (fields[19] ?? null);
-  } catch {
-    return null;
-  }
+  return processInfo(id)?.began ?? null;
 }

@@ -19,7 +19,7 @@ import { videoPairs } from './video-pairs.ts';
  * @throws WorkerUsageError if the file cannot be read; PairListError
  */
 export function pairsProtocol(path: string): Protocol<ListedPairsScores> {
-  if (/\bProtocol\/(?:Split\b|Pair_list_)/.test(path)) {
+  if (/\bProtocol[\\/](?:Split\b|Pair_list_)/.test(path)) {
     throw new WorkerUsageError(
       "--pairs: CFP's folds are read with its images. Leave --pairs out, pass the folder that holds Data and Protocol as --data, and choose --kind=cfp-fp or --kind=cfp-ff.",
     );

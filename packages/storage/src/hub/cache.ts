@@ -1,16 +1,13 @@
 import { createHash } from 'node:crypto';
 import { createReadStream, existsSync, readFileSync } from 'node:fs';
-import { copyFile, mkdir, open, rename, rm, stat, symlink, writeFile } from 'node:fs/promises';
-import { constants } from 'node:os';
+import { copyFile, mkdir, open, rm, stat, symlink, writeFile } from 'node:fs/promises';
 import { basename, dirname, join, relative } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { replaceFile } from '@circlet/common';
 import { abandonedDrafts, keepAlive, ownerTag } from '@circlet/common/shared-cache';
+import { rename, tryFileLock } from '@circlet/common/system';
 import { isCommitHash } from './name.ts';
 
-// sys/file.h, the same on Linux and macOS.
-const LOCK_EX = 2;
-const LOCK_NB = 4;
 const LOCK_POLL_MS = 100;
 
 /**
@@ -71,12 +68,14 @@ export class ModelCache {
     const [blob, link] = [join(this.folder, 'blobs', etag), this.snapshotPath(commit, file)];
     const lock = join(dirname(this.folder), '.locks', basename(this.folder), `${etag}.lock`);
     for (const path of [blob, link, lock]) await mkdir(dirname(path), { recursive: true });
-    await using handle = await open(lock, 'a', 0o664);
+    await using handle = await open(lock, 'a+', 0o664);
     await lockFile(handle.fd, onWait);
     if (existsSync(link)) return link;
     if (!existsSync(blob)) await downloadBlob(blob, download);
     await replaceFile(link, (draft) =>
-      symlink(relative(dirname(link), blob), draft).catch(() => copyFile(blob, draft)),
+      symlink(relative(dirname(link), blob), draft)
+        .then(() => stat(draft))
+        .catch(() => copyFile(blob, draft)),
     );
     return link;
   }
@@ -121,10 +120,7 @@ export async function checksumOf(path: string, etag: string): Promise<string> {
 
 /** Takes a lock that the kernel releases when the file is closed or its process dies, if the file system has locks. */
 async function lockFile(descriptor: number, onWait: () => void): Promise<void> {
-  const { default: koffi } = await import('koffi');
-  const flock = koffi.load(null).func('flock', 'int', ['int', 'int']);
-  for (let numTries = 0; flock(descriptor, LOCK_EX | LOCK_NB) !== 0; numTries += 1) {
-    if (koffi.errno() !== constants.errno.EWOULDBLOCK) return;
+  for (let numTries = 0; !tryFileLock(descriptor); numTries += 1) {
     if (numTries === 0) onWait();
     await sleep(LOCK_POLL_MS);
   }

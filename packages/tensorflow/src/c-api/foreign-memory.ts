@@ -1,15 +1,34 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
+import { cLibrary } from '@circlet/common/system';
 import koffi from 'koffi';
-import type { Pointer } from './declarations.ts';
+import type { CApi, NativeFunction, Pointer } from './declarations.ts';
 
 type Transfer = (this: ArrayBuffer, newLength: 0) => ArrayBuffer;
 
 let transfer: Transfer | undefined;
 
-/** Returns TensorFlow's memory as an array, without a copy. Call `detachView` on it before TensorFlow frees the memory. */
-export function viewFloats(address: Pointer | null, length: number): Float32Array {
-  return length === 0 || address === null ? new Float32Array(0) : new Float32Array(koffi.view(address, 4 * length));
+/** Electron's V8 forbids arrays over memory that it has not allocated, so every view is a copy there. */
+const ARE_VIEWS_COPIES = 'electron' in process.versions;
+
+let memcpy: NativeFunction | undefined;
+
+function copy(target: Pointer | ArrayBufferLike, source: Pointer | ArrayBufferLike, numBytes: number): void {
+  (memcpy ??= cLibrary().func('void memcpy(void *target, const void *source, size_t size)'))(target, source, numBytes);
+}
+
+/** Returns a view of TensorFlow's memory. Call `flushView` after writing, and `detachView` before TensorFlow frees the memory. */
+export function viewMemory(address: Pointer | null, numBytes: number): ArrayBuffer {
+  if (numBytes === 0 || address === null) return new ArrayBuffer(0);
+  if (!ARE_VIEWS_COPIES) return koffi.view(address, numBytes);
+  const view = new ArrayBuffer(numBytes);
+  copy(view, address, numBytes);
+  return view;
+}
+
+/** Makes sure that a tensor holds what was written to the view of its memory. */
+export function flushView(api: CApi, tensor: Pointer, { buffer }: ArrayBufferView): void {
+  if (ARE_VIEWS_COPIES && buffer.byteLength > 0) copy(api.TF_TensorData(tensor) as Pointer, buffer, buffer.byteLength);
 }
 
 /**

@@ -1,18 +1,21 @@
 import { existsSync, readdirSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import { messageOf, recordCall } from '@circlet/common';
+import { isWindows, pinLibrary, shareEnvironment } from '@circlet/common/system';
 import koffi, { type LibraryHandle } from 'koffi';
-import { RuntimeLoadError } from '../errors.ts';
+import { RuntimeLoadError, TensorFlowError } from '../errors.ts';
+import { WINDOWS_LIBRARY } from '../install/location.ts';
+import { findWindowsPython } from '../install/windows-python.ts';
 import { limitLog, type LogLevel } from './log-level.ts';
 import { enlargeNativeStacks } from './native-stacks.ts';
 import { withFilteredStderr } from './quiet-stderr.ts';
 import { withRecordedCalls } from './recorded-calls.ts';
 import { declareCApi, type CApi, type NativeFunction, type TypeSpec } from './declarations.ts';
 
-/** The two shared libraries of a TensorFlow wheel, which a process opens once. */
+/** The shared libraries of a TensorFlow wheel, which a process opens once. */
 export interface LoadedLibrary {
   readonly api: CApi;
-  /** The folder that holds both shared libraries. */
+  /** The folder that holds the libraries. */
   readonly directory: string;
   /** The version that the library reports, such as `2.21.0`. */
   readonly version: string;
@@ -20,15 +23,8 @@ export interface LoadedLibrary {
   readonly allowTf32: (isAllowed: boolean) => boolean;
 }
 
-// These are the constants of dlfcn.h, which differ between Linux and macOS.
-const RTLD_LAZY = 0x1;
-const RTLD_GLOBAL_LINUX = 0x100;
-const RTLD_NODELETE_LINUX = 0x1000;
-const RTLD_GLOBAL_MAC = 0x8;
-const RTLD_NODELETE_MAC = 0x80;
-
 /**
- * Opens TensorFlow's C API. The libraries are opened with RTLD_NODELETE before koffi sees them, because unloading
+ * Opens TensorFlow's C API. The libraries are pinned before koffi sees them, because unloading
  * TensorFlow at exit, while its threads still run, crashes the process.
  *
  * @param directory - The folder with `libtensorflow_cc` and `libtensorflow_framework`.
@@ -36,24 +32,44 @@ const RTLD_NODELETE_MAC = 0x80;
  * @throws RuntimeLoadError when a library is missing or cannot be opened
  */
 export function openLibrary(directory: string, logLevel: LogLevel): LoadedLibrary {
-  const framework = findLibrary(directory, 'libtensorflow_framework');
-  const main = findLibrary(directory, 'libtensorflow_cc');
   enlargeNativeStacks();
   try {
-    preloadCusolver(directory);
-    withFilteredStderr(logLevel, () => keepLoaded(framework));
-    const frameworkLib = koffi.load(framework, { global: true, lazy: true });
-    limitLog(frameworkLib, framework, logLevel);
-    keepLoaded(main);
-    const mainLib = koffi.load(main, { global: true, lazy: true });
-    const api = declareCApi((name, result, parameters) =>
-      resolveSymbol([mainLib, frameworkLib], name, result, parameters),
-    );
-    const allowTf32 = (isAllowed: boolean): boolean => setTf32Switch([frameworkLib, mainLib], isAllowed);
+    shareEnvironment();
+    const libraries = isWindows ? openDll(directory) : openSharedLibraries(directory, logLevel);
+    const api = declareCApi((name, result, parameters) => resolveSymbol(libraries, name, result, parameters));
+    const allowTf32 = (isAllowed: boolean): boolean => setTf32Switch(libraries.toReversed(), isAllowed);
     return { api: withRecordedCalls(api), directory, version: api.TF_Version(), allowTf32 };
   } catch (cause) {
-    throw new RuntimeLoadError(directory, messageOf(cause), { cause });
+    throw cause instanceof TensorFlowError ? cause : new RuntimeLoadError(directory, messageOf(cause), { cause });
   }
+}
+
+function openSharedLibraries(directory: string, logLevel: LogLevel): LibraryHandle[] {
+  const framework = findLibrary(directory, 'libtensorflow_framework');
+  const main = findLibrary(directory, 'libtensorflow_cc');
+  preloadCusolver(directory);
+  withFilteredStderr(logLevel, () => keepLoaded(framework));
+  const frameworkLib = koffi.load(framework, { global: true, lazy: true });
+  limitLog(frameworkLib, framework, logLevel);
+  keepLoaded(main);
+  return [koffi.load(main, { global: true, lazy: true }), frameworkLib];
+}
+
+function openDll(directory: string): LibraryHandle[] {
+  const path = resolve(directory, WINDOWS_LIBRARY);
+  // A TensorFlow that pip has installed lacks the copy of Python's DLL.
+  const hasPython = readdirSync(dirname(path)).some((name) => /^python3\d+\.dll$/.test(name));
+  if (!hasPython) findWindowsPython().libraries.forEach(keepLoaded);
+  try {
+    keepLoaded(path);
+  } catch (cause) {
+    const python = hasPython ? '' : 'its own Python in the variable PYTHON, ';
+    throw new Error(
+      `${messageOf(cause)}. It needs ${python}a CPU with AVX and the current Visual C++ runtime ('winget install Microsoft.VCRedist.2015+.x64')`,
+      { cause },
+    );
+  }
+  return [koffi.load(path)];
 }
 
 /**
@@ -95,17 +111,12 @@ function findLibrary(directory: string, stem: string): string {
 }
 
 function keepLoaded(path: string): void {
-  const mac = process.platform === 'darwin';
-  const flags = RTLD_LAZY | (mac ? RTLD_GLOBAL_MAC | RTLD_NODELETE_MAC : RTLD_GLOBAL_LINUX | RTLD_NODELETE_LINUX);
-  const process_ = koffi.load(null);
-  const dlopen = process_.func('dlopen', 'void *', ['str', 'int']);
-  const dlerror = process_.func('dlerror', 'str', []);
   // A library's constructors run now, and crash with SIGILL on a CPU that lacks their instructions.
   const end = recordCall(`dlopen(${basename(path)})`);
-  const handle: unknown = dlopen(path, flags);
-  end();
-  if (handle === null) {
-    throw new Error(String(dlerror()));
+  try {
+    pinLibrary(path);
+  } finally {
+    end();
   }
 }
 

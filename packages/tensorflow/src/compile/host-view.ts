@@ -1,5 +1,5 @@
 import type { Pointer } from '../c-api/declarations.ts';
-import { detachView, viewFloats } from '../c-api/foreign-memory.ts';
+import { detachView, flushView, viewMemory } from '../c-api/foreign-memory.ts';
 import { DT } from '../dtypes.ts';
 import { newHostTensor } from '../eager/host-tensor.ts';
 import type { Runtime } from '../runtime.ts';
@@ -21,7 +21,7 @@ export interface HostView extends Disposable {
  */
 export function hostView({ api }: Runtime, handle: Pointer, length: number): HostView {
   let tensor = checked(api, 'read', (status) => api.TFE_TensorHandleResolve(handle, status));
-  let values = viewFloats(api.TF_TensorData(tensor), length);
+  let values = new Float32Array(viewMemory(api.TF_TensorData(tensor), 4 * length));
   const close = (): void => {
     detachView(values);
     api.TF_DeleteTensor(tensor);
@@ -30,11 +30,14 @@ export function hostView({ api }: Runtime, handle: Pointer, length: number): Hos
     const copy = newHostTensor(api, [length], DT.FLOAT, values);
     close();
     tensor = copy;
-    values = viewFloats(api.TF_TensorData(copy), length);
+    values = new Float32Array(viewMemory(api.TF_TensorData(copy), 4 * length));
   }
   return {
     values,
-    toHandle: () => checked(api, 'upload', (status) => api.TFE_NewTensorHandle(tensor, status)),
+    toHandle() {
+      flushView(api, tensor, values);
+      return checked(api, 'upload', (status) => api.TFE_NewTensorHandle(tensor, status));
+    },
     [Symbol.dispose]: close,
   };
 }

@@ -1,6 +1,5 @@
-import koffi from 'koffi';
 import type { CApi, Pointer } from '../c-api/declarations.ts';
-import { detachView } from '../c-api/foreign-memory.ts';
+import { detachView, flushView, viewMemory } from '../c-api/foreign-memory.ts';
 import { bytesPerElement, DT, numElements, toDims } from '../dtypes.ts';
 import type { TensorValues } from '../native-binding.ts';
 
@@ -14,7 +13,7 @@ const MIN_DETACHED_VIEW_BYTES = 65_536;
 function withTensorBytes<T>(api: CApi, tensor: Pointer, use: (bytes: Uint8Array) => T): T {
   const length = Number(api.TF_TensorByteSize(tensor));
   const data = api.TF_TensorData(tensor);
-  const bytes = length === 0 || data === null ? new Uint8Array(0) : new Uint8Array(koffi.view(data, length));
+  const bytes = new Uint8Array(viewMemory(data, length));
   const result = use(bytes);
   if (length >= MIN_DETACHED_VIEW_BYTES) detachView(bytes);
   return result;
@@ -34,7 +33,10 @@ export function newHostTensor(api: CApi, shape: readonly number[], dtype: number
   const tensor = api.TF_AllocateTensor(dtype, toDims(shape), shape.length, length);
   if (length > 0) {
     const source = toElementArray(dtype, values, count);
-    withTensorBytes(api, tensor, (bytes) => bytes.set(new Uint8Array(source.buffer, source.byteOffset, length)));
+    withTensorBytes(api, tensor, (bytes) => {
+      bytes.set(new Uint8Array(source.buffer, source.byteOffset, length));
+      flushView(api, tensor, bytes);
+    });
   }
   return tensor;
 }
@@ -106,6 +108,6 @@ function readStrings(api: CApi, tensor: Pointer): Uint8Array[] {
     const at = (base ?? 0n) + BigInt(index * STRING_BYTES);
     const length = Number(api.TF_StringGetSize(at));
     const data = api.TF_StringGetDataPointer(at);
-    return length === 0 || data === null ? new Uint8Array(0) : new Uint8Array(koffi.view(data, length)).slice();
+    return new Uint8Array(viewMemory(data, length)).slice();
   });
 }

@@ -1,3 +1,6 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { isWindows } from '@circlet/common/system';
 import { DeviceError } from '../errors.ts';
 import { type Gpu, installedGpus, type QueryOptions } from './nvidia-smi.ts';
 
@@ -14,7 +17,7 @@ export interface GpuSelection {
   readonly gpus: readonly Gpu[];
   /** The host's GPUs and MIG slices (GPU partitions). If all are hidden, the driver is not asked and this is 0. */
   readonly numInstalled: number;
-  /** A sentence about a mistake in CUDA_VISIBLE_DEVICES that hides GPUs, or null. */
+  /** A sentence about what hides GPUs, such as a mistake in CUDA_VISIBLE_DEVICES, or null. */
   readonly problem: string | null;
 }
 
@@ -33,6 +36,10 @@ export async function listGpus(environment: NodeJS.ProcessEnv, options?: QueryOp
   const visible = environment['CUDA_VISIBLE_DEVICES'];
   const entries = visible?.split(',').map((entry) => entry.trim());
   if (entries !== undefined && END_OF_LIST.test(entries[0] ?? '')) return NO_GPUS;
+  if (isWindows) {
+    const hasDriver = existsSync(join(process.env['SystemRoot'] ?? '', 'System32/nvcuda.dll'));
+    return { ...NO_GPUS, problem: hasDriver ? USE_WSL : null };
+  }
   const installed = await installedGpus(environment, options);
   const numInstalled = installed.length;
   if (entries === undefined || numInstalled === 0) return { gpus: installed, numInstalled, problem: null };
@@ -80,6 +87,9 @@ function findGpu(entry: string, installed: readonly Gpu[], environment: NodeJS.P
   return gpu;
 }
 
+const USE_WSL =
+  "TensorFlow has no GPU build for Windows. To use an NVIDIA GPU, run Circlet in WSL 2 ('wsl --install'). To stay on the CPU, pass --device=cpu.";
+
 /**
  * Applies `--device` to this host. An empty list of GPUs means that the CPU computes.
  *
@@ -91,6 +101,8 @@ export async function chooseGpus(
   options?: QueryOptions,
 ): Promise<GpuSelection> {
   if (device === 'cpu') return NO_GPUS;
+  if (isWindows && device === 'gpu') throw new DeviceError(USE_WSL);
+  if (isWindows) return listGpus(environment);
   const selection = await listGpus(environment, options);
   if (selection.gpus.length > 0) return selection;
   if (selection.problem !== null) {

@@ -10,7 +10,11 @@ const OTHER_FOLDER = 'or name another cache folder with XDG_CACHE_HOME';
  * The peak disk space of an installation, in bytes. The CPU build needs a wheel of 0.3 GB and 0.9 GB of libraries. The
  * GPU build needs 1.3 GB of libraries, one CUDA wheel of up to 0.7 GB at a time, and 4.4 GB of CUDA's libraries.
  */
-export const NEEDED_BYTES: Readonly<Record<Flavour, number>> = { cpu: 1_300_000_000, gpu: 8_000_000_000 };
+export const NEEDED_BYTES: Readonly<Record<Flavour | 'windows', number>> = {
+  cpu: 1_300_000_000,
+  gpu: 8_000_000_000,
+  windows: 1_500_000_000,
+};
 
 /** @throws InstallError when the folder's file system has less free space than `neededBytes` */
 export function checkSpace(directory: string, neededBytes: number): void {

@@ -1,15 +1,7 @@
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { abandonedDrafts, acquireLock, keepAlive, ownerTag } from '@circlet/common/shared-cache';
+import { renameSync } from '@circlet/common/system';
 import { InstallError } from '../errors.ts';
 import { checkSpace, diskFull, isFull, makeWritable, NEEDED_BYTES } from './disk.ts';
 import { downloadPinnedWheel, packageIndex } from './download.ts';
@@ -22,11 +14,13 @@ import {
   isInstalled,
   libraryDirectory,
   TENSORFLOW_VERSION,
+  WINDOWS_LIBRARY,
 } from './location.ts';
 import { downloadWheel, findPython } from './pip.ts';
 import { chooseWheel, type Machine, type WheelChoice } from './platform.ts';
 import { unpackWheel } from './unpack.ts';
 import { PINNED_WHEELS, pinnedWheel, type WheelChecksums } from './wheels.ts';
+import { findWindowsPython, type WindowsPython } from './windows-python.ts';
 
 export interface InstallOptions {
   readonly machine: Machine;
@@ -62,7 +56,8 @@ export async function installTensorflow(options: InstallOptions): Promise<string
   if (isInstalled(installation)) {
     return libraryDirectory(installation);
   }
-  const python = await findPython();
+  const linked = machine.platform === 'win32' ? findWindowsPython() : null;
+  const python = linked === null ? await findPython() : linked.withPip;
   // Settings that forbid a download are refused before anything is created.
   if (python === null) packageIndex(pipSettings(process.env));
   const parent = dirname(installation);
@@ -77,13 +72,13 @@ export async function installTensorflow(options: InstallOptions): Promise<string
     await using _lock = await acquireLock(`${installation}.lock`, { onWait, signal });
     if (isInstalled(installation)) return libraryDirectory(installation);
     await removeLeftovers();
-    checkSpace(parent, options.neededBytes ?? NEEDED_BYTES[choice.flavour]);
+    checkSpace(parent, options.neededBytes ?? NEEDED_BYTES[linked === null ? choice.flavour : 'windows']);
     mkdirSync(workFolder);
     using _heartbeat = keepAlive(workFolder);
     report.line(
       `installing TensorFlow ${TENSORFLOW_VERSION} (${choice.flavour}) into ${parent}; this is needed only once`,
     );
-    await downloadAndUnpack(workFolder, choice, python, options);
+    await downloadAndUnpack(workFolder, choice, python, linked, options);
     if (existsSync(installation) && !isInstalled(installation)) renameSync(installation, join(workFolder, 'damaged'));
     renameSync(join(workFolder, 'files'), installation);
     // The files of an installer on another host may have seemed alive before.
@@ -104,6 +99,7 @@ async function downloadAndUnpack(
   workFolder: string,
   choice: WheelChoice,
   python: string | null,
+  linked: WindowsPython | null,
   options: InstallOptions,
 ): Promise<void> {
   const { report, wheels = PINNED_WHEELS } = options;
@@ -112,11 +108,11 @@ async function downloadAndUnpack(
   const files = join(workFolder, 'files');
   const add = async (named: string, wanted: (path: string) => boolean): Promise<void> => {
     const directory = mkdtempSync(join(workFolder, 'wheel-'));
-    const pinned = pinnedWheel(wheels, named, platforms);
+    const pinned = pinnedWheel(wheels, named, platforms, linked?.version);
     const requirement = pinned === null ? named : `${pinned.project}==${pinned.version}`;
     const onBytes = (bytes: number, total: number | null): void =>
       report.progress(`downloading ${requirement}`, bytes, total);
-    const request = { requirement, platforms, directory, onBytes, ...signal };
+    const request = { requirement, platforms, pythonVersion: linked?.version, directory, onBytes, ...signal };
     let wheel: string;
     if (python !== null) wheel = await downloadWheel({ python, ...request });
     else if (pinned !== null) wheel = await downloadPinnedWheel(pinned, request);
@@ -138,6 +134,10 @@ async function downloadAndUnpack(
       'use another pip index',
     );
   }
+  // With its own copy of Python's DLL, the installation outlasts an update of Python.
+  for (const library of linked?.libraries ?? []) {
+    writeFileSync(join(libraryDirectory(files), dirname(WINDOWS_LIBRARY), basename(library)), readFileSync(library));
+  }
   if (choice.flavour === 'gpu') {
     // The GPU library finds CUDA through its run path ../nvidia/*/lib, so the wheels' layout is kept.
     for (const requirement of cudaRequirements(readMetadata(files))) {
@@ -151,6 +151,7 @@ function isLibraryOrLicence(path: string): boolean {
   return (
     /^tensorflow\/libtensorflow_(cc|framework)\.[^/]*$/.test(path) ||
     /^[^/]+\.dist-info\/METADATA$/.test(path) ||
+    path === `tensorflow/${WINDOWS_LIBRARY}` ||
     isLicence(path)
   );
 }

@@ -34,7 +34,11 @@ export function isInstalled(installation: string): boolean {
   return existsSync(join(installation, COMPLETE_MARK)) && hasLibraries(libraryDirectory(installation));
 }
 
+/** The wheel for Windows has all of TensorFlow in this one library. */
+export const WINDOWS_LIBRARY = 'python/_pywrap_tensorflow_common.dll';
+
 export function hasLibraries(directory: string): boolean {
+  if (existsSync(join(directory, WINDOWS_LIBRARY))) return true;
   const files = existsSync(directory) ? readdirSync(directory) : [];
   return ['libtensorflow_cc.', 'libtensorflow_framework.'].every((stem) => files.some((file) => file.startsWith(stem)));
 }

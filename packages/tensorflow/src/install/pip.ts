@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { InstallError } from '../errors.ts';
 import { bytesIn, diskFull, isFullText } from './disk.ts';
 import { compareVersions } from './platform.ts';
+import { pythonTag, WHEEL_PYTHON } from './wheels.ts';
 
 export interface PipRequest {
   /** The Python command that `findPython` returns. */
@@ -11,6 +12,7 @@ export interface PipRequest {
   /** A pinned requirement, such as `tensorflow-cpu==2.21.0`. */
   readonly requirement: string;
   readonly platforms: readonly string[];
+  readonly pythonVersion?: string | undefined;
   /** The folder for the wheel and for pip's temporary files. */
   readonly directory: string;
   /** Called periodically with the bytes downloaded so far. The total is null until pip has printed it. */
@@ -60,11 +62,11 @@ export async function findPython(env: NodeJS.ProcessEnv = process.env): Promise<
  * @throws InstallError
  */
 export async function downloadWheel(request: PipRequest): Promise<string> {
-  const { python, requirement, platforms, directory, onBytes, signal } = request;
+  const { python, requirement, platforms, pythonVersion = WHEEL_PYTHON, directory, onBytes, signal } = request;
   const args = [
     '-m', 'pip', 'download', '--disable-pip-version-check', '--no-input', '--progress-bar', 'off',
-    '--no-deps', '--only-binary=:all:', '--python-version', '3.12', '--implementation', 'cp',
-    '--abi', 'cp312', '--abi', 'abi3', '--abi', 'none',
+    '--no-deps', '--only-binary=:all:', '--python-version', pythonVersion, '--implementation', 'cp',
+    '--abi', pythonTag(pythonVersion), '--abi', 'abi3', '--abi', 'none',
     ...platforms.flatMap((platform) => ['--platform', platform]), '--dest', directory, requirement,
   ]; // prettier-ignore
   let total: number | null = null;

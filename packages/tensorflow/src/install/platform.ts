@@ -47,6 +47,9 @@ export function chooseWheel(machine: Machine): WheelChoice {
   if (platform === 'darwin' && arch === 'arm64') {
     return { name: 'tensorflow', platforms: ['macosx_12_0_arm64'], flavour: 'cpu' };
   }
+  if (platform === 'win32' && arch === 'x64') {
+    return { name: 'tensorflow-cpu', platforms: ['win_amd64'], flavour: 'cpu' };
+  }
   if (platform !== 'linux' || (arch !== 'x64' && arch !== 'arm64')) {
     throw new InstallError(
       `there is no build for ${platform} on ${arch}`,
@@ -90,7 +93,9 @@ export function withFlavour(machine: Machine, flavour: Flavour | undefined): Mac
   if (chooseWheel(wanted).flavour !== flavour) {
     throw new InstallError(
       `there is no GPU build for ${machine.platform} on ${machine.arch}`,
-      'use --flavour=cpu and train with --device=cpu, or select a TensorFlow that was built with CUDA by --dir=FOLDER or --from-python',
+      machine.platform === 'win32'
+        ? "run Circlet in WSL 2 ('wsl --install'), or use --flavour=cpu"
+        : 'use --flavour=cpu and train with --device=cpu, or select a TensorFlow that was built with CUDA by --dir=FOLDER or --from-python',
     );
   }
   return wanted;

@@ -14,6 +14,10 @@ export const PINNED_WHEELS: WheelChecksums = {
     'b07d15737406533898e36c7ef7944b1be18e9028dc521b9229952c537bbc5552',
   'tensorflow-2.21.0-cp312-cp312-macosx_12_0_arm64.whl':
     '56ecd7d47429acbe1df2694d50b75bf9fc3995ac92cb367cd9af6c4780ead712',
+  'tensorflow_cpu-2.21.0-cp310-cp310-win_amd64.whl': 'efedd440b039df65171e85be61eea83b040025a7afc30d642763a7b902c23387',
+  'tensorflow_cpu-2.21.0-cp311-cp311-win_amd64.whl': '6fc992a9c8700e18c178b0525f4e7697e58fce88df0dcb95db4dd3c7ad5f4651',
+  'tensorflow_cpu-2.21.0-cp312-cp312-win_amd64.whl': '13ed4af80e5c5ddd6849323abecb4804eb2770f7570b57fe20208ad1e58c5d12',
+  'tensorflow_cpu-2.21.0-cp313-cp313-win_amd64.whl': 'b1f474fb27ff458d2a349f70bb3314d5bee3daddd9e8d8d8a6edd1cd680c90fe',
   'nvidia_cublas_cu12-12.9.1.4-py3-none-manylinux_2_27_x86_64.whl':
     '453611eb21a7c1f2c2156ed9f3a45b691deda0440ec550860290dc901af5b4c2',
   'nvidia_cuda_cupti_cu12-12.9.79-py3-none-manylinux_2_25_x86_64.whl':
@@ -40,6 +44,13 @@ export const PINNED_WHEELS: WheelChecksums = {
     'e3f1171dbdc83c5932a45f0f4c99180a70de9bd2718c1ab77d14104f6d7147f9',
 };
 
+/** The libraries are taken from the wheels for this Python. Only on Windows must the version be the user's. */
+export const WHEEL_PYTHON = '3.12';
+
+export function pythonTag(version: string): string {
+  return `cp${version.replace('.', '')}`;
+}
+
 export interface PinnedWheel {
   /** The project's name on a package index, such as `tensorflow-cpu`. */
   readonly project: string;
@@ -53,11 +64,13 @@ export function pinnedWheel(
   wheels: WheelChecksums,
   requirement: string,
   platforms: readonly string[],
+  pythonVersion: string = WHEEL_PYTHON,
 ): PinnedWheel | null {
   const [project = ''] = requirement.split(/[<>=!~]/);
-  const architecture = /(?:x86_64|aarch64|arm64)$/.exec(platforms[0] ?? '')?.[0];
+  const architecture = /(?:x86_64|aarch64|arm64|amd64)$/.exec(platforms[0] ?? '')?.[0];
   for (const [file, sha256] of Object.entries(wheels)) {
-    const [name = '', version = ''] = file.split('-');
+    const [name = '', version = '', python] = file.split('-');
+    if (python !== 'py3' && python !== pythonTag(pythonVersion)) continue;
     if (name.replaceAll('_', '-') === project && file.endsWith(`_${architecture}.whl`))
       return { project, version, file, sha256 };
   }

@@ -1,6 +1,8 @@
 import { existsSync, statSync } from 'node:fs';
-import { isAbsolute, join, posix, relative } from 'node:path';
+import { isAbsolute, join, posix } from 'node:path';
+import { relativePath, withSlashes } from '@circlet/common/system';
 import type { Part } from '../../contract.ts';
+import { leadsOutside } from '../../core/data-folder.ts';
 import type { FileFinder } from '../../core/file-finder.ts';
 import { isImageName, isSystemFile, systemPath } from '../../core/file-names.ts';
 import { READER_VERSION } from '../../core/reader-version.ts';
@@ -66,8 +68,8 @@ export function locateRows(rows: readonly TableRow[], search: ImageSearch): stri
 
 /** Returns the path with `/` separators, and relative to the root if it is absolute and inside. */
 function cleanPath(written: string, root: string): string {
-  const path = posix.normalize(written.replace(/^file:\/\//, '').replaceAll('\\', '/'));
-  return path.startsWith(`${root}/`) ? path.slice(root.length + 1) : path;
+  const path = posix.normalize(written.replace(/^file:\/\/(?:\/(?=[A-Za-z]:))?/, '').replaceAll('\\', '/'));
+  return path.startsWith(`${withSlashes(root)}/`) ? path.slice(root.length + 1) : path;
 }
 
 /** Resolves an absolute or `../` path. As for symbolic links, leaving the root needs `outsideLinks`. */
@@ -76,8 +78,8 @@ function outsidePath(row: TableRow, { table, root, tableFolder, outsideLinks }: 
   if (!isAbsolute(path) && !path.startsWith('../')) return null;
   const target = isAbsolute(path) ? path : join(root, tableFolder, path);
   if (!existsSync(target)) return null;
-  const relativePath = relative(root, target);
-  if (outsideLinks || !relativePath.startsWith('../')) return relativePath;
+  const below = relativePath(root, target);
+  if (outsideLinks || !leadsOutside(below)) return below;
   throw new DataTableError(
     table,
     `Row ${row.row} names ${row.path}, which is outside ${root}. Give a folder that holds all images with ` +

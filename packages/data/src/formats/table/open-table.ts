@@ -1,7 +1,8 @@
-import { basename, dirname, relative, resolve } from 'node:path';
+import { basename, dirname, resolve, sep } from 'node:path';
+import { relativePath } from '@circlet/common/system';
 import type { Part } from '../../contract.ts';
 import type { FoundFile, IndexOptions, Listing } from '../../core/build-index.ts';
-import { dataFolder, type LinkOptions } from '../../core/data-folder.ts';
+import { dataFolder, leadsOutside, type LinkOptions } from '../../core/data-folder.ts';
 import { similarClassWarnings, withoutZeroFraction } from '../../core/describe.ts';
 import { FileFinder } from '../../core/file-finder.ts';
 import { isUnsupportedImageName, parentOf, printablePath } from '../../core/file-names.ts';
@@ -74,13 +75,13 @@ export async function openTables(
     descriptions.add(description);
     caveats.push(...warnings);
     hasSplitColumn ||= rows.some(({ part }) => part !== undefined);
-    const tablePart = partOfTable(relative(sourceFolder, resolve(table)));
+    const tablePart = partOfTable(relativePath(sourceFolder, resolve(table)));
     for (const row of rows) row.part ??= tablePart;
-    const belowRoot = relative(root, dirname(resolve(table)));
-    const tableFolder = belowRoot.startsWith('..') ? '' : belowRoot;
+    const belowRoot = relativePath(root, dirname(resolve(table)));
+    const tableFolder = leadsOutside(belowRoot) ? '' : belowRoot;
     const listed = rows.filter(({ row }) => opened.embeddedFile?.(row) === undefined);
     const files = locateRows(listed, { table, root, tableFolder, finder, outsideLinks }).values();
-    const tableName = relative(sourceFolder, resolve(table));
+    const tableName = relativePath(sourceFolder, resolve(table));
     located = located.concat(
       rows.map((row) => {
         const copy = opened.embeddedFile?.(row.row);
@@ -100,18 +101,18 @@ export async function openTables(
   const resolveSplit = resolveSplitRoles(partsOf(located));
   const readCamera = sourcePattern === undefined ? null : patternReader('--camera-pattern', sourcePattern);
   const images = withoutRepeats(located, skipLog, readerVersion).map(({ row, file: name, copy, id }): ListedImage => {
-    const file = copy === undefined ? name : relative(root, copy);
+    const file = copy === undefined ? name : relativePath(root, copy);
     const { label, part, box, landmarks } = row;
     const camera = readCamera === null ? row.camera : readCamera(id)?.identity;
     return { id, file, className: label, source: camera, part: part && resolveSplit(part), box, landmarks };
   });
-  const usedBelow = (base: string): string[] => tables.map((table) => relative(base, resolve(table)));
+  const usedBelow = (base: string): string[] => tables.map((table) => relativePath(base, resolve(table)));
   const used = usedBelow(root).concat(listedFiles);
   if (listing !== undefined && root === sourceFolder) {
     logUnusedFiles(listing.files, used, skipLog);
   } else {
     logUnusedImages(root, used, skipLog);
-    const outside = listing?.files.filter(({ path }) => !resolve(sourceFolder, path).startsWith(`${root}/`)) ?? [];
+    const outside = listing?.files.filter(({ path }) => !resolve(sourceFolder, path).startsWith(root + sep)) ?? [];
     logUnusedFiles(outside, usedBelow(sourceFolder), skipLog);
   }
   // The way to the cache may lead through symbolic links.

@@ -1,5 +1,6 @@
 import { readdirSync, statSync } from 'node:fs';
-import { dirname, relative, resolve } from 'node:path';
+import { dirname, resolve } from 'node:path';
+import { relativePath } from '@circlet/common/system';
 import { dataFolder, type LinkOptions } from '../../core/data-folder.ts';
 import { FormatError, FormatUnsupportedError } from '../../errors.ts';
 import { MAX_WEBDATASET_SHARDS } from '../../limits.ts';
@@ -28,7 +29,7 @@ function expandPath(path: string, options: LinkOptions): string[] {
     const folder = dataFolder(dirname(prefix + first), options);
     return Array.from({ length: count }, (_, i) => {
       const shard = resolve(`${prefix}${String(Number(first) + i).padStart(first.length, '0')}${suffix}`);
-      return folder.pathOf(relative(folder.path, shard));
+      return folder.pathOf(relativePath(folder.path, shard));
     });
   }
   try {

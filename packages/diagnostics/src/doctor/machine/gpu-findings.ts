@@ -20,6 +20,7 @@ export function gpuFindings(
   visible: Pick<GpuSelection, 'gpus' | 'problem'>,
 ): Finding[] {
   if (failure !== null) return [gpu.error(failure)];
+  if (gpus.length === 0 && visible.problem !== null) return [gpu.warning(visible.problem)];
   if (gpus.length === 0) return [gpu.ok('there is no NVIDIA GPU, so training uses the CPU')];
   const used = gpus.filter(({ index }) => visible.gpus.some(({ board }) => board.index === index));
   const problems = visible.problem === null ? [] : [gpu.error(visible.problem)];

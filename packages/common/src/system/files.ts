@@ -1,0 +1,115 @@
+import fs from 'node:fs';
+import { basename, dirname, join, relative, resolve, sep } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { isWindows } from './native.ts';
+
+/** Spells a path of this system with `/`, as names are stored and compared. */
+export function withSlashes(path: string): string {
+  return path.replaceAll(sep, '/');
+}
+
+/** Works like `path.relative`, but with `/`. The result is absolute if the two are on different drives. */
+export function relativePath(from: string, to: string): string {
+  return withSlashes(relative(from, to));
+}
+
+/** Flushes a folder, so that its entries survive a power failure. Windows leaves that to NTFS's journal. */
+export function syncFolder(folder: string): void {
+  if (isWindows) return;
+  const handle = fs.openSync(folder, 'r');
+  try {
+    fs.fsyncSync(handle);
+  } finally {
+    fs.closeSync(handle);
+  }
+}
+
+/** Makes a file's content, or the names in a folder, survive a power failure. Flushing a file does not flush its name. */
+export async function flushPath(path: string): Promise<void> {
+  // Windows flushes only what is open for writing.
+  if (isWindows && isFolder(path)) return;
+  await using handle = await fs.promises.open(path, isWindows ? 'r+' : 'r');
+  await handle.sync();
+}
+
+const RETRY_MS = 50;
+const MAX_RETRIES = 200;
+
+/** Windows refuses a rename while a reader or a virus scanner has the target, or a file of a moved folder, open. */
+function mayPassLater(error: unknown, target: string): boolean {
+  const { code = '' } = error as NodeJS.ErrnoException;
+  return isWindows && ['EPERM', 'EACCES', 'EBUSY'].includes(code) && !isFolder(target);
+}
+
+/** Works like `fs.rename`, but waits up to ten seconds for files that are in use. */
+export async function rename(from: string, to: string): Promise<void> {
+  for (let numRetries = 0; ; numRetries++) {
+    try {
+      return await fs.promises.rename(from, to);
+    } catch (error) {
+      if (numRetries === MAX_RETRIES || !mayPassLater(error, to)) throw error;
+      await sleep(RETRY_MS);
+    }
+  }
+}
+
+/** The synchronous form of {@link rename}. */
+export function renameSync(from: string, to: string): void {
+  for (let numRetries = 0; ; numRetries++) {
+    try {
+      return fs.renameSync(from, to);
+    } catch (error) {
+      if (numRetries === MAX_RETRIES || !mayPassLater(error, to)) throw error;
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, RETRY_MS);
+    }
+  }
+}
+
+/**
+ * Points `link` at a folder beside it. A user of Windows who may not make symbolic links gets a junction. A file system
+ * that has neither, such as exFAT, gets a file with the folder's name, which {@link followLatest} reads.
+ */
+export function linkFolder(folder: string, link: string): void {
+  const draft = `${link}.${process.pid}`;
+  const tryLink = (target: string, type: 'dir' | 'junction'): boolean => {
+    fs.rmSync(draft, { force: true, recursive: true });
+    try {
+      fs.symlinkSync(target, draft, type);
+      return isLink(draft);
+    } catch {
+      return false;
+    }
+  };
+  if (!tryLink(basename(folder), 'dir') && !tryLink(resolve(folder), 'junction')) {
+    fs.writeFileSync(draft, basename(folder));
+  }
+  // Windows cannot rename onto a link to a folder.
+  if (isWindows && isLink(link)) fs.unlinkSync(link);
+  // A copy between systems may have turned the link into a folder, which is kept.
+  else if (!isLink(link) && isFolder(link)) renameSync(link, `${link}-copy-${Date.now()}`);
+  renameSync(draft, link);
+}
+
+const MAX_NAME_BYTES = 255;
+
+/** Follows a part `latest` of a path if it is a file that names a folder beside it. Any other text is returned as it is. */
+export function followLatest(path: string): string {
+  const [, link, rest = ''] = /^(.*?[\\/]latest)([\\/].*)?$/.exec(path) ?? [];
+  if (link === undefined) return path;
+  try {
+    const stats = fs.statSync(link);
+    const name = stats.isFile() && stats.size <= MAX_NAME_BYTES ? fs.readFileSync(link, 'utf8').trim() : '';
+    const folder = join(dirname(link), name);
+    return /^\w[\w.-]*$/.test(name) && isFolder(folder) ? folder + rest : path;
+  } catch {
+    return path;
+  }
+}
+
+function isFolder(path: string): boolean {
+  return fs.existsSync(path) && fs.statSync(path).isDirectory();
+}
+
+function isLink(path: string): boolean {
+  return fs.lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true;
+}
