@@ -1,7 +1,8 @@
 import { EventEmitter } from 'node:events';
+import type { ProcessInfo } from '@circlet/common/system';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { naming } from '../../../vitest.matchers.ts';
-import type { ProcessInfo, ProcessTree } from '../src/processes/process-tree.ts';
+import type { ProcessTree } from '../src/processes/process-tree.ts';
 import { ancestorsOf } from '../src/processes/process-tree.ts';
 import { onStopRequests } from '../src/processes/stop-requests.ts';
 

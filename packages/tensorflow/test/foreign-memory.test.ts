@@ -1,9 +1,11 @@
 import koffi from 'koffi';
 import { describe, expect, it } from 'vitest';
-import { detachView, viewFloats } from '../src/c-api/foreign-memory.ts';
+import { detachView, viewMemory } from '../src/c-api/foreign-memory.ts';
 
 /** This is native memory of the size of a gradient bucket. */
 const LENGTH = 6_000_000;
+
+const viewFloats = (address: bigint | null, length: number) => new Float32Array(viewMemory(address, 4 * length));
 
 describe('a view of foreign memory', () => {
   it('reads and writes the memory, and is empty once detached', () => {

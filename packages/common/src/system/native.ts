@@ -22,8 +22,6 @@ export function shareEnvironment(): void {
   for (const [name, value] of Object.entries(process.env)) if (value) put(name, value);
 }
 
-/** These are RTLD_LAZY, RTLD_GLOBAL and RTLD_NODELETE of dlfcn.h. */
-const DLOPEN_FLAGS = process.platform === 'darwin' ? 0x1 | 0x8 | 0x80 : 0x1 | 0x100 | 0x1000;
 const GET_MODULE_HANDLE_EX_FLAG_PIN = 1;
 
 /** Loads a shared library, so that later ones find it and it is never unloaded. @throws The loader's message. */
@@ -36,7 +34,9 @@ export function pinLibrary(path: string): void {
   }
   const dlopen = cLibrary().func('void *dlopen(str path, int flags)');
   const dlerror = cLibrary().func('str dlerror()');
-  if (dlopen(path, DLOPEN_FLAGS) === null) throw new Error(String(dlerror()));
+  // These are RTLD_LAZY, RTLD_GLOBAL and RTLD_NODELETE of dlfcn.h.
+  const flags = process.platform === 'darwin' ? 0x1 | 0x8 | 0x80 : 0x1 | 0x100 | 0x1000;
+  if (dlopen(path, flags) === null) throw new Error(String(dlerror()));
 }
 
 /** These are LOCK_EX and LOCK_NB of sys/file.h, on both Linux and macOS. */

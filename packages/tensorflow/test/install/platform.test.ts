@@ -26,6 +26,7 @@ describe('chooseWheel', () => {
       'macosx_12_0_arm64',
       'cpu',
     ],
+    ['Windows', { platform: 'win32', glibc: null, nvidiaDriver: true }, 'tensorflow-cpu', 'win_amd64', 'cpu'],
     ['a processor that tells nothing of AVX', { avx: null }, 'tensorflow-cpu', 'manylinux_2_27_x86_64', 'cpu'],
   ])('finds the wheel for %s', (_, machine, name, platform, flavour) => {
     const choice = chooseWheel({ ...linux, ...machine });
@@ -34,7 +35,7 @@ describe('chooseWheel', () => {
   });
 
   it.each<[string, Partial<Machine>, string]>([
-    ['Windows', { platform: 'win32', glibc: null }, naming('win32', 'x64')],
+    ['Windows on Arm', { platform: 'win32', arch: 'arm64', glibc: null }, naming('win32', 'arm64')],
     ['a Mac with an Intel processor', { platform: 'darwin', glibc: null }, naming('darwin', 'x64')],
     ['32-bit ARM', { arch: 'arm' }, naming('linux', 'arm')],
     ['musl', { glibc: null }, naming('glibc', 'musl')],
