@@ -31,7 +31,7 @@ const filled = (shape: readonly number[], value: number): StateTensor => ({
 });
 
 /** A rank whose tensors are all 0, with class weights and what the optimiser keeps. */
-function rank(): Trainer {
+function rank(embeddings = Float32Array.from({ length: 4 * 8 }, (_, at) => Math.sin(at))): Trainer {
   let tensors: ReadonlyMap<string, StateTensor> = new Map(
     [
       ...specs.map(({ name, shape }) => [name, shape] as const),
@@ -41,6 +41,7 @@ function rank(): Trainer {
   );
   return {
     ...fakeTrainer(),
+    embed: () => Promise.resolve(embeddings),
     snapshot: () => Promise.resolve({ step: 0, tensors }),
     loadWeights: (weights) => void (tensors = new Map([...tensors, ...weights])),
     restore(state) {
@@ -81,6 +82,15 @@ it("warns when the file's batch norms were folded into other layers", async () =
   const merged = { ...recipe, model: { ...recipe.model, initialWeights: file } };
   await loadInitialWeights(rank(), group, merged, (level, text) => told.push(`${level}: ${text}`));
   expect(told).toEqual([naming(/^warn: /, file)]);
+});
+
+it('warns when weights for a built-in backbone give different pictures one embedding', async () => {
+  await writeWeights(path, network, new Map(specs.map(({ name, shape }) => [name, filled(shape, 1)])), 'insightface');
+  const [group] = memoryGroups(1, { generation: 1 }) as [Group];
+  const told: string[] = [];
+  const blind = rank(new Float32Array(4 * 8).fill(1));
+  await loadInitialWeights(blind, group, recipe, (level, text) => told.push(`${level}: ${text}`));
+  expect(told).toContainEqual(naming(/^warn: /, 'same embedding'));
 });
 
 it('reports mismatched weights on rank 0', async () => {

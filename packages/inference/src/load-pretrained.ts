@@ -7,7 +7,7 @@ import { tryPictures } from './try-pictures.ts';
 /**
  * Loads the pretrained weights that the recipe (configuration) names, if any.
  *
- * @param isTried - Whether to warn if an ONNX file's network gives different pictures one embedding.
+ * @param isTried - Whether to warn if another framework's weights give different pictures one embedding.
  * @throws WeightsError on a mismatch
  */
 export async function putInitialWeights(
@@ -23,7 +23,6 @@ export async function putInitialWeights(
   trainer.loadWeights(matched.tensors);
   // `numMerged` counts batch norms that an ONNX export folded away. They load as biases, unfit for fine-tuning.
   log(matched.numMerged === 0 ? 'note' : 'warn', describeMatch(file, matched));
-  const warning =
-    isTried && model.onnx !== undefined && file.format === 'ONNX' ? await tryPictures(trainer, model) : null;
+  const warning = isTried && file.metadata['format'] !== 'circlet' ? await tryPictures(trainer, model) : null;
   if (warning !== null) log('warn', warning);
 }
