@@ -1,7 +1,7 @@
 import sharp, { type Sharp } from 'sharp';
 import { describe, expect, it } from 'vitest';
-import { decodeImage } from '../src/image/decode.ts';
-import { maybeDecodeInWasm, maybeDecodeSmallJpeg } from '../src/image/small-jpeg.ts';
+import { decodeImage, decodePixels } from '../src/image/decode.ts';
+import { maybeDecodeInWasm, maybeDecodeSandboxed, maybeDecodeSmallJpeg } from '../src/image/small-jpeg.ts';
 import { maybeOpenTurboJpeg } from '../src/image/turbojpeg.ts';
 
 /** Noise in every channel reveals any difference in how decoders treat colours or edges. */
@@ -18,6 +18,14 @@ function patched(file: Buffer, marker: number, offset: number, value: number): B
   copy[copy.indexOf(Buffer.of(0xff, marker)) + offset] = value;
   return copy;
 }
+
+it('decodes a webcam photo in the sandbox to the usual pixels, and leaves turned and damaged ones to a decoder', async () => {
+  const file = await noise(480, 640).jpeg({ quality: 30 }).toBuffer();
+  const [sandboxed, usual] = [await maybeDecodeSandboxed(file), await decodePixels(file)];
+  expect(Buffer.compare(sandboxed?.values ?? Buffer.of(), usual.values)).toBe(0);
+  const turned = await noise(8, 16).withMetadata({ orientation: 6 }).jpeg().toBuffer();
+  for (const other of [turned, file.subarray(0, 2000)]) expect(await maybeDecodeSandboxed(other)).toBeNull();
+});
 
 describe('maybeDecodeSmallJpeg', () => {
   it.each([

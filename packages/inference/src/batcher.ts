@@ -40,3 +40,8 @@ export function batcher<Input, Output>(
       isRunning = true;
     });
 }
+
+/** Returns the `sizes` of a function that takes any number of inputs up to a limit. */
+export function sizesUpTo(largest: number): number[] {
+  return Array.from({ length: largest }, (_, at) => largest - at);
+}

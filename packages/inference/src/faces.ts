@@ -4,33 +4,40 @@ import { phaseProgress } from '@circlet/common/progress';
 import type { ImageDataset, Pixels } from '@circlet/data';
 import { type Detector, type DetectorFile, smoothWarp, withFaces, yunetFaces } from '@circlet/data/faces';
 import type { Recipe } from '@circlet/recipe';
-import type { DeviceTensor, Engine, Program } from '@circlet/tensorflow';
+import type { DeviceTensor, Engine } from '@circlet/tensorflow';
 import { detectorNetwork } from '@circlet/weights';
 import type { Tensor } from '@tensorflow/tfjs-core';
-import { batcher } from './batcher.ts';
+import { batcher, sizesUpTo } from './batcher.ts';
 
-/** Returns the detector of a file. It compiles a graph for each size of view, at its first use. @throws DetectorError */
-export function faceDetector({ bytes, sha256 }: DetectorFile, engine: Engine): Detector {
+type Run = (image: Pixels) => Promise<Float32Array>;
+
+/**
+ * Returns the detector of a file. It compiles a graph for each size of view, at its first use.
+ * @param concurrency - The number of views of one size that may run at the same time. More than one needs a CPU.
+ * @throws DetectorError
+ */
+export function faceDetector({ bytes, sha256 }: DetectorFile, engine: Engine, concurrency: number = 1): Detector {
   const network = detectorNetwork(bytes);
-  const programs = new Map<string, Program>();
-  const programFor = ({ height, width }: Pixels): Program => {
-    const name = `detect_${height}_${width}`;
-    const program =
-      programs.get(name) ??
-      engine.compile({
-        ...{ name, precision: 'fp32', ports: false, cancellable: false, sequential: true, variables: {} },
-        inputs: { image: { shape: [1, height, width, 3], dtype: 'uint8' } },
-        body: ({ inputs }) => ({ output: network.forward(inputs['image'] as Tensor) }),
-      });
-    programs.set(name, program);
-    return program;
+  const compile = (name: string, { height, width }: Pixels): Run => {
+    const program = engine.compile({
+      ...{ name, precision: 'fp32', ports: false, cancellable: false, sequential: true, variables: {} },
+      inputs: { image: { shape: [1, height, width, 3], dtype: 'uint8' } },
+      frozenInputs: {},
+      body: ({ inputs }) => ({ output: network.forward(inputs['image'] as Tensor) }),
+    });
+    const runOne: Run = async ({ values }) => {
+      using output = (await program.run({ image: values }))['output'] as DeviceTensor;
+      return (await output.read()) as Float32Array;
+    };
+    // Each size has its own queue, so that a small view does not wait for a large tile.
+    return batcher(sizesUpTo(concurrency), (images: readonly Pixels[]) => Promise.all(images.map(runOne)));
   };
-  // A program runs one call at a time.
-  const run = batcher([1], async (images: readonly Pixels[]) => {
-    const image = images[0] as Pixels;
-    using output = (await programFor(image).run({ image: image.values }))['output'] as DeviceTensor;
-    return [(await output.read()) as Float32Array];
-  });
+  const runs = new Map<string, Run>();
+  const run: Run = (image) => {
+    const name = `detect_${image.height}_${image.width}`;
+    if (!runs.has(name)) runs.set(name, compile(name, image));
+    return (runs.get(name) as Run)(image);
+  };
   const detect: Detector['detect'] = async (view, minScore) => {
     const size = network.fixedSize ?? view;
     const scale = Math.min(1, size.height / view.height, size.width / view.width);
@@ -41,7 +48,7 @@ export function faceDetector({ bytes, sha256 }: DetectorFile, engine: Engine): D
       score,
     }));
   };
-  return { sha256, detect };
+  return { sha256, detect, concurrency };
 }
 
 export interface ModelInputOptions {

@@ -75,6 +75,28 @@ interface EngineOptions {
   /** The folder of the TensorFlow library. */
   readonly directory: string;
   readonly threads: number | undefined;
+  /** The number of single images that a frozen network or a detector runs at the same time, in place of batches. */
+  readonly concurrency?: number;
+}
+
+/** These limits include SFace and MobileNetV3, but not ResNet-18. */
+const [MAX_SMALL_WEIGHTS, MAX_SMALL_PIXELS] = [10e6, 256 * 256];
+
+/**
+ * Decides how a loaded model uses its threads. The ops of a small network are too short to repay waking a second thread,
+ * so each thread takes whole images instead (docs/design-notes.md#frozen-graphs).
+ */
+export function divideThreads(
+  { recipe }: FoundModel,
+  tensors: EmbeddingTensors,
+  threads: number | undefined,
+): Omit<EngineOptions, 'directory'> {
+  const [height, width] = recipe.model.inputShape;
+  const numWeights = [...tensors.values()].reduce((sum, { values }) => sum + values.length, 0);
+  const isSmall = numWeights <= MAX_SMALL_WEIGHTS && height * width <= MAX_SMALL_PIXELS;
+  const device = selectedDevice();
+  if (!isSmall || recipe.precision !== 'fp32' || device?.gpu !== null) return { threads };
+  return { threads: 1, concurrency: threads || device.cores };
 }
 
 /** A model's network, with the detector of a face model. */
@@ -97,12 +119,18 @@ export async function loadFrozen(
   tensors: EmbeddingTensors,
   options: EngineOptions,
 ): Promise<FrozenEmbedder> {
-  return await frozenEmbedder(tensorflowEngine(startTensorflow(options)), model.recipe, tensors, model.path);
+  return await frozenEmbedder(
+    tensorflowEngine(startTensorflow(options)),
+    model.recipe,
+    tensors,
+    model.path,
+    options.concurrency,
+  );
 }
 
 /** Starts TensorFlow, and returns the detector of a face model. @throws DetectorError */
-export function detectorOf({ detectorFile }: FoundModel, { directory, threads }: EngineOptions): Detector | undefined {
-  return detectorFile && faceDetector(detectorFile, tensorflowEngine(startTensorflow({ directory, threads })));
+export function detectorOf({ detectorFile }: FoundModel, options: EngineOptions): Detector | undefined {
+  return detectorFile && faceDetector(detectorFile, tensorflowEngine(startTensorflow(options)), options.concurrency);
 }
 
 /** Starts TensorFlow, and builds the network with the random weights of the recipe's seed. */

@@ -1,5 +1,12 @@
 import { messageOf } from '@circlet/common';
-import { CorruptImageError, type ImageLocation, type ImageShape, type ResizeOptions } from '@circlet/data';
+import {
+  type BytesDecoder,
+  CorruptImageError,
+  type ImageLocation,
+  type ImageShape,
+  type Pixels,
+  type ResizeOptions,
+} from '@circlet/data';
 import {
   alignedFace,
   decodePixels,
@@ -7,21 +14,24 @@ import {
   type Face,
   faceSharpness,
   findFaces,
-  maybeJpegTraits,
+  isLargePhoto,
+  maybeDecodeSandboxed,
 } from '@circlet/data/faces';
 import { batcher } from './batcher.ts';
 
-/** A small photo has at most a webcam's pixels. Formats other than JPEG are judged by the size of their file. */
-const [MAX_SMALL_PIXELS, MAX_SMALL_BYTES] = [1280 * 960, 2 ** 19];
+/** At most this many small photos wait for the detector as pixels, and the others as files. */
+const MAX_DECODED_PHOTOS = 64;
 
 interface Photo {
-  readonly bytes: Uint8Array;
+  readonly bytes: Buffer;
   /** The name of the photo in error messages. */
   readonly name: string;
   readonly decoding: ImageLocation['decoding'];
   readonly scope: Parameters<typeof findFaces>[2];
   /** A face that was found earlier, which is aligned without a search. */
   readonly face?: Omit<Face, 'score'> | undefined;
+  /** Saves the time of measuring `sharpness`, which is then NaN. */
+  readonly skipsSharpness?: boolean;
 }
 
 /** A face with the pixels that the model takes. */
@@ -29,34 +39,42 @@ type AlignedFace = Face & { readonly sharpness: number; readonly pixels: Uint8Ar
 
 /**
  * Returns a function that finds and aligns the faces of a photo in memory, to the same pixels as a loader does. Only one
- * large and one small photo are held at a time, and the two take turns at the detector, view by view.
+ * large and one small photo are searched at a time, and neither waits for the other's end.
  * The function throws CorruptImageError.
  */
 export function photoFaces(
   detector: Detector,
+  decoder: Pick<BytesDecoder, 'decode'>,
   shape: ImageShape,
   resize: ResizeOptions,
   minFaceSize?: number,
 ): (photo: Photo, signal?: AbortSignal) => Promise<AlignedFace[]> {
-  const search = async (photos: readonly Photo[]): Promise<AlignedFace[][]> => {
-    const { bytes, name, decoding, scope, face: given } = photos[0] as Photo;
-    const photo = await decodePixels(bytes, decoding, resize).catch((error: unknown) => {
-      throw new CorruptImageError(name, messageOf(error));
-    });
+  const search = async (photos: readonly (Photo & { readonly pixels: Pixels | null })[]): Promise<AlignedFace[][]> => {
+    const { bytes, name, decoding, scope, face: given, skipsSharpness, pixels } = photos[0] as (typeof photos)[number];
+    const photo =
+      pixels ??
+      (await decodePixels(bytes, decoding, resize).catch((error: unknown) => {
+        throw new CorruptImageError(name, messageOf(error));
+      }));
     const faces = given === undefined ? await findFaces(photo, detector, scope, minFaceSize) : [{ ...given, score: 1 }];
     return [
       faces.map((face) => ({
         ...face,
-        sharpness: faceSharpness(photo, face.landmarks),
+        sharpness: skipsSharpness ? NaN : faceSharpness(photo, face.landmarks),
         pixels: alignedFace(photo, face.landmarks, shape).values,
       })),
     ];
   };
   const [small, large] = [batcher([1], search), batcher([1], search)];
-  return (photo, signal) => (isLarge(photo.bytes) ? large : small)(photo, signal);
-}
-
-function isLarge(bytes: Uint8Array): boolean {
-  const jpeg = maybeJpegTraits(bytes);
-  return jpeg === null ? bytes.length > MAX_SMALL_BYTES : jpeg.numPixels > MAX_SMALL_PIXELS;
+  let numWaiting = 0;
+  return async (photo, signal) => {
+    try {
+      const pixels = ++numWaiting > MAX_DECODED_PHOTOS ? null : await maybeDecodeSandboxed(photo.bytes);
+      // A decoder process tries any other file first, so that one that crashes or stalls a decoder never reaches this process.
+      if (pixels === null) await decoder.decode(photo.bytes, photo.name, photo.decoding);
+      return await (isLargePhoto(photo.bytes) ? large : small)({ ...photo, pixels }, signal);
+    } finally {
+      numWaiting--;
+    }
+  };
 }

@@ -1,5 +1,7 @@
 import { readFileSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
+import { setFlagsFromString } from 'node:v8';
 import { missingThresholdHint, readModelThreshold } from '@circlet/checkpoint';
 import { readable, WorkerUsageError } from '@circlet/common';
 import type { Threshold } from '@circlet/common/threshold';
@@ -10,11 +12,12 @@ import type { EmbeddedFace, FaceSearch } from '@circlet/index';
 import { locateTensorflow } from '@circlet/tensorflow';
 import { decodersThatFit, usableCores, usableMemoryBytes } from '@circlet/tensorflow/hardware';
 import { shapeOf } from '@circlet/training/loader';
-import { batcher } from './batcher.ts';
+import { batcher, sizesUpTo } from './batcher.ts';
 import { type Comparison, decide, type DecisionRule } from './compare/decide.ts';
 import { mirrorImages } from './embed/mirror-images.ts';
 import {
   detectorOf,
+  divideThreads,
   type EmbeddingTensors,
   findModel,
   type FoundModel,
@@ -25,6 +28,9 @@ import {
   readEmbeddingTensors,
 } from './open-model.ts';
 import { photoFaces } from './photo-faces.ts';
+
+/** The size of the batches between a single image and a full batch. */
+const SMALL_BATCH = 4;
 
 export interface ResidentModelOptions extends PrecisionFlag {
   readonly model: string;
@@ -92,13 +98,16 @@ export interface ResidentModel extends AsyncDisposable {
     scope: 'main' | 'all',
     options?: EmbedOptions,
   ): Promise<EmbeddedFace[][]>;
-  /** Compiles the graphs for batches of up to this many images. The others are compiled at their first use. */
+  /** Compiles the graphs for batches of up to this many images. That for one image is always ready, and the others are compiled at their first use. */
   warmUp(maxBatch: number): Promise<void>;
 }
 
 /** @throws WorkerUsageError, PluginError, CheckpointError */
 export async function openResidentModel(options: ResidentModelOptions): Promise<ResidentModel> {
   const { threads, maxBatch, onBatch } = options;
+  // V8 counts short-lived pixels against the growth of its small heap, and would collect all of it every few photos.
+  // This is the largest growth that it chooses by itself.
+  setFlagsFromString('--heap-growing-percent=300');
   const found = findModel(options.model, options);
   const { recipe } = found;
   const [shape, dimension] = [shapeOf(recipe), recipe.model.embeddingDimension];
@@ -109,13 +118,21 @@ export async function openResidentModel(options: ResidentModelOptions): Promise<
   const tensors = await readEmbeddingTensors(found.path);
   // The thread that runs an op then does a share of it, and does not only wait for the others.
   process.env['TF_ONEDNN_THREADPOOL_USE_CALLER_THREAD'] ??= '1';
-  const engine = { directory: locateTensorflow().directory, threads };
+  const engine = { directory: locateTensorflow().directory, ...divideThreads(found, tensors, threads) };
   const trainer = { ...(await loadFrozen(found, tensors, engine)), detector: detectorOf(found, engine) };
   const processes = options.decoders ?? decodersThatFit({ cores: usableCores(), memoryBytes: usableMemoryBytes() });
   const decoder = bytesDecoder({ shape, resize: recipe.data.resize, processes });
+  const warmUp = (size: number): Promise<unknown> =>
+    trainer.embed(new Uint8Array(size * shape.height * shape.width * shape.channels), size, size);
+  // TensorFlow packs the weights in its first run, on threads of its own, while this one hashes them.
+  const [, sha256] = await Promise.all([warmUp(1), setImmediate().then(() => modelHash(recipe, tensors))]);
 
-  // Each batch size is a compiled graph. No batch is padded, so a single image costs only its own forward pass.
-  const batchSizes = [maxBatch, ...[4, 1].filter((size) => size < maxBatch)];
+  // Each batch size is a compiled graph, unless the images run side by side.
+  // No batch is padded, so a single image costs only its own forward pass.
+  const batchSizes =
+    engine.concurrency === undefined
+      ? [maxBatch, ...[SMALL_BATCH, 1].filter((size) => size < maxBatch)]
+      : sizesUpTo(maxBatch);
   const forward = batcher(batchSizes, async (images: readonly Uint8Array[]) => {
     const startMs = performance.now();
     const rows_BD = await trainer.embed(Buffer.concat(images), images.length, images.length);
@@ -123,21 +140,26 @@ export async function openResidentModel(options: ResidentModelOptions): Promise<
     return images.map((_, row) => rows_BD.slice(row * dimension, (row + 1) * dimension));
   });
 
-  const alignedFaces = trainer.detector && photoFaces(trainer.detector, shape, recipe.data.resize, options.minFaceSize);
+  const alignedFaces =
+    trainer.detector && photoFaces(trainer.detector, decoder, shape, recipe.data.resize, options.minFaceSize);
 
-  async function facesOf(bytes: Buffer, name: string, scope: 'main' | 'all', settings: EmbedOptions) {
+  async function facesOf(
+    bytes: Buffer,
+    name: string,
+    scope: 'main' | 'all',
+    settings: EmbedOptions,
+    skipsSharpness = false,
+  ) {
     if (alignedFaces === undefined) {
       throw new WorkerUsageError('This model does not look for faces. Train or import it with --faces.');
     }
     const decoding = decodingOf(settings);
-    // A decoder process tries the file first, so that one that crashes or stalls a decoder never reaches this process.
-    await decoder.decode(bytes, name, decoding);
-    return await alignedFaces({ bytes, name, decoding, scope, face: settings.face }, settings.signal);
+    return await alignedFaces({ bytes, name, decoding, scope, face: settings.face, skipsSharpness }, settings.signal);
   }
 
   async function inputOf(bytes: Buffer, name: string, settings: EmbedOptions): Promise<Uint8Array> {
     if (alignedFaces === undefined) return await decoder.decode(bytes, name, decodingOf(settings));
-    const [main, ...others] = await facesOf(bytes, name, 'main', settings);
+    const [main, ...others] = await facesOf(bytes, name, 'main', settings, true);
     if (main === undefined) throw new NoFaceError(name);
     if (others.length > 0) settings.onWarning?.(severalFacesWarning(name));
     return main.pixels;
@@ -155,7 +177,7 @@ export async function openResidentModel(options: ResidentModelOptions): Promise<
   const source = options.source ?? pinnedPath(options.model);
   return {
     thresholdHint: missingThresholdHint(options.source ?? options.model),
-    info: { name: recipe.name, source, sha256: modelHash(recipe, tensors), inputShape, dimension, faces, threshold },
+    info: { name: recipe.name, source, sha256, inputShape, dimension, faces, threshold },
     found,
     tensors,
     trainer,
@@ -166,14 +188,19 @@ export async function openResidentModel(options: ResidentModelOptions): Promise<
     embedFaces: (images, scope, settings = {}) =>
       forEachImage(images, settings, async (bytes, name) => {
         const found = await facesOf(bytes, name, scope, settings);
-        return Promise.all(
-          found.map(async ({ pixels, ...face }) => ({ ...face, embedding: await embedPixels(pixels, settings) })),
-        );
+        const embedded: EmbeddedFace[] = [];
+        // The faces of a crowd join the queue a few at a time, so that other photos get their turns.
+        while (found.length > 0) {
+          const next = found
+            .splice(0, SMALL_BATCH)
+            .map(async ({ pixels, ...face }) => ({ ...face, embedding: await embedPixels(pixels, settings) }));
+          embedded.push(...(await Promise.all(next)));
+        }
+        return embedded;
       }),
     async warmUp(largest) {
-      for (const size of batchSizes.filter((size) => size <= largest)) {
-        await trainer.embed(new Uint8Array(size * shape.height * shape.width * shape.channels), size, size);
-      }
+      if (engine.concurrency !== undefined) return;
+      for (const size of batchSizes.filter((size) => size > 1 && size <= largest)) await warmUp(size);
     },
     async [Symbol.asyncDispose]() {
       await decoder[Symbol.asyncDispose]();

@@ -47,5 +47,6 @@ export async function tryModel({ model }: { readonly model: string }): Promise<s
   const found = findModel(model);
   const engine = { directory: locateTensorflow().directory, threads: 1 };
   using network = await loadFrozen(found, await readEmbeddingTensors(found.path), engine);
-  return await tryPictures(network, found.recipe.model);
+  // The graph for one image is the one that a loaded model starts with, which then finds its kernels in XLA's cache.
+  return await tryPictures({ embed: (pixels, count) => network.embed(pixels, count, 1) }, found.recipe.model);
 }

@@ -15,7 +15,7 @@ it.each([
 ])('runs a detector %s', async (_name, options, fixedSize) => {
   const bytes = standInDetector(options);
   expect(detectorNetwork(bytes).fixedSize).toEqual(fixedSize);
-  const detector = faceDetector(detectorFileOf(bytes), tensorflowEngine(testRuntime()));
+  const detector = faceDetector(detectorFileOf(bytes), tensorflowEngine(testRuntime()), 3);
   const photo = standInPhoto([
     { person: 0, row: 0, column: 0 },
     { person: 1, row: 2, column: 3 },

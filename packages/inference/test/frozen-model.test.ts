@@ -34,6 +34,8 @@ epochs: 1
   using frozen = await frozenEmbedder(engine, recipe, tensors, 'model');
   const expected = [...(await trainer.embed(images, 3, 3))].map((value) => expect.closeTo(value, 5) as number);
   expect([...(await frozen.embed(images, 3, 2))]).toEqual(expected);
+  using sideBySide = await frozenEmbedder(engine, recipe, tensors, 'model', 2);
+  expect([...(await sideBySide.embed(images, 3))]).toEqual(expected);
   tensors.delete('probe.bias');
   await expect(frozenEmbedder(engine, recipe, tensors, 'model')).rejects.toEqual(
     failure('CIRCLET_CHECKPOINT_ARCHITECTURE', 'probe.bias'),

@@ -1,3 +1,4 @@
+import { bytesDecoder } from '@circlet/data';
 import type { Detector } from '@circlet/data/faces';
 import { expect, it } from 'vitest';
 import { photoFaces } from '../src/photo-faces.ts';
@@ -12,7 +13,9 @@ it('answers a small photo while a large one before it is still searched', async 
     sha256: 'a',
     detect: ({ width }) => (width === 640 ? tile : Promise.resolve()).then(() => []),
   };
-  const search = photoFaces(detector, { height: 8, width: 8, channels: 3 }, {});
+  const shape = { height: 8, width: 8, channels: 3 } as const;
+  await using decoder = bytesDecoder({ shape, resize: {}, processes: 1 });
+  const search = photoFaces(detector, decoder, shape, {});
   const find = (side: number) => search({ bytes: blank(side), name: 'photo', decoding: 'viewer', scope: 'all' });
   const large = find(600);
   expect(await find(64)).toEqual([]);

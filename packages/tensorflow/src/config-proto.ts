@@ -40,8 +40,13 @@ const OFF = 2;
  * rewriter_config.proto in tensorflow/core/protobuf.
  *
  * @param channelsFirst - Lets TensorFlow's layout optimizer convert the graph's convolutions from NHWC to NCHW.
+ * @param isOptimized - Turns TensorFlow's graph optimizer off, for a graph that is already folded and fused.
  */
-export function encodeConfigProto(options: SessionOptions, channelsFirst: boolean = false): Uint8Array {
+export function encodeConfigProto(
+  options: SessionOptions,
+  channelsFirst: boolean = false,
+  isOptimized: boolean = false,
+): Uint8Array {
   const { intraOpThreads, interOpThreads, gpuMemoryFraction, gpuMemoryGrowth = true, xla } = options;
   const writer = protobuf.Writer.create();
   const integer = (field: number, value: number): void => void writer.uint32(field << 3).uint32(value);
@@ -67,6 +72,7 @@ export function encodeConfigProto(options: SessionOptions, channelsFirst: boolea
     integer(4, 1); // memory_optimization: NO_MEM_OPT
     integer(9, OFF); // loop_optimization
     integer(12, 1); // meta_optimizer_iterations: ONE
+    if (isOptimized) integer(19, 1); // disable_meta_optimizer
     integer(22, OFF); // implementation_selector
     integer(32, 1); // disable_tfg_optimizer
   });

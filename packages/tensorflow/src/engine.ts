@@ -98,6 +98,12 @@ export interface ProgramDefinition {
    * scheduler's time in a graph of many small ops. It needs `ports` and `cancellable` to be false. Default: false.
    */
   readonly sequential?: boolean;
+  /**
+   * The inputs that every run passes unchanged, such as a trained model's weights. With this key, even if it names none,
+   * a CPU folds constants and packs filters once, which takes up to two more copies of them. It needs `sequential` and no
+   * `variables`, and has an effect only in fp32. The runs of such a graph may overlap.
+   */
+  readonly frozenInputs?: Readonly<Record<string, DeviceTensor>> | undefined;
   /** Whether XLA compiles the ops that the body marks with `fusible()` of `@circlet/ops`. Default: false. */
   readonly xla?: boolean;
   /** These variables are cast to the 16-bit type as one vector, which takes two launches on a GPU instead of one for each. */

@@ -11,6 +11,7 @@ import { locateRuntime } from './install/location.ts';
 import { selectedDevice } from './hardware/select-device.ts';
 import { enableXlaCache } from './xla-cache.ts';
 import { checked } from './status.ts';
+import { tryOr } from './try-or.ts';
 
 export interface RuntimeOptions extends SessionOptions {
   /** The folder with TensorFlow's shared libraries. By default, `locateRuntime` finds it. */
@@ -40,6 +41,19 @@ export interface Device {
 /** Returns the GPUs that TensorFlow has found. Graphs run on the first one, or on the CPU if there is none. */
 export function gpusOf({ devices }: Pick<Runtime, 'devices'>): readonly Device[] {
   return devices.filter(({ type }) => type === 'GPU');
+}
+
+let hasOneDnnOps: boolean | undefined;
+
+/** Tells whether oneDNN is turned on, and this build of TensorFlow has its ops. */
+export function usesOneDnn({ api, context }: Runtime): boolean {
+  const probe = (): boolean => {
+    api.TFE_DeleteOp(checked(api, 'oneDNN', (status) => api.TFE_NewOp(context, '_MklLayerNorm', status)));
+    return true;
+  };
+  return (
+    process.arch === 'x64' && process.env['TF_ENABLE_ONEDNN_OPTS'] === '1' && (hasOneDnnOps ??= tryOr(probe, false))
+  );
 }
 
 /** The TensorFlow library of this process, and its one eager context. */

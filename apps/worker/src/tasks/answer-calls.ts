@@ -17,7 +17,6 @@ export async function answerCalls(options: TaskOptions<'model'>): Promise<void> 
   recordPhase('loading the model');
   await using model = await openResidentModel(options);
   for (const caveat of model.found.caveats) process.stderr.write(`${caveat}\n`);
-  await model.warmUp(1);
   await answerUntilClosed(model.info, async (call: ModelCall) => {
     recordPhase(call.method);
     if (call.method === 'embed') return model.embed(call.images, { firstNumber: call.firstNumber });

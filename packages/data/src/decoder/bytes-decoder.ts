@@ -2,7 +2,8 @@ import type { ImageShape } from '../contract.ts';
 import type { Decoding } from '../core/image-dataset.ts';
 import { CorruptImageError, DecoderCrashedError } from '../errors.ts';
 import type { ResizeOptions } from '../image/decode.ts';
-import { decoderPool } from './pool.ts';
+import { isLargePhoto } from '../image/small-jpeg.ts';
+import { type DecoderPool, decoderPool } from './pool.ts';
 
 /** Decodes image files that are in memory, to the same pixels as the loader does for evaluation. */
 export interface BytesDecoder extends AsyncDisposable {
@@ -25,27 +26,41 @@ export interface BytesDecoderOptions {
 /** @throws DecoderStartError */
 export function bytesDecoder(options: BytesDecoderOptions): BytesDecoder {
   const { height, width, channels } = options.shape;
-  const pool = decoderPool({
-    ...options,
-    augment: {},
-    seed: 0,
-    threads: 1,
-    cachesImages: false,
-    decodeTimeoutMs: 30_000,
-  });
+  const start = (processes: number): DecoderPool =>
+    decoderPool({
+      ...options,
+      processes,
+      augment: {},
+      seed: 0,
+      threads: 1,
+      cachesImages: false,
+      decodeTimeoutMs: 30_000,
+    });
+  const main = start(options.processes);
+  /** This decodes the small photos while large ones occupy the others. It starts when it is first needed. */
+  let spare: DecoderPool | undefined;
+  let numLarge = 0;
   return {
     async decode(bytes, name, decoding = 'viewer') {
       const pixels = new Uint8Array(height * width * channels);
       const location = { kind: 'memory', path: name, contents: bytes, decoding } as const;
       // This is a batch of one image. A null `position` disables augmentation.
       const job = { location, position: null, item: { id: name, classIndex: 0 }, slot: 0 };
-      const [broken] = await pool.decode([job], pixels).catch((error: unknown) => {
-        if (error instanceof DecoderCrashedError) return [{ reason: 'it crashes or stalls the decoder' }];
-        throw error;
-      });
+      const isLarge = isLargePhoto(bytes);
+      const pool = isLarge || numLarge === 0 ? main : (spare ??= start(1));
+      numLarge += Number(isLarge);
+      const [broken] = await pool
+        .decode([job], pixels)
+        .finally(() => (numLarge -= Number(isLarge)))
+        .catch((error: unknown) => {
+          if (error instanceof DecoderCrashedError) return [{ reason: 'it crashes or stalls the decoder' }];
+          throw error;
+        });
       if (broken !== undefined) throw new CorruptImageError(name, broken.reason);
       return pixels;
     },
-    [Symbol.asyncDispose]: () => pool[Symbol.asyncDispose](),
+    async [Symbol.asyncDispose]() {
+      await Promise.all([main, (spare ??= main)].map((pool) => pool[Symbol.asyncDispose]()));
+    },
   };
 }

@@ -2,7 +2,7 @@
 // turned or cut out. Model hashes and the cache include FACE_RULES_VERSION, so a change that moves an upright face's landmarks needs a new one.
 import { type Pixels, toChannels } from '@circlet/pixels';
 import type { Reduced } from '../image/sharp-input.ts';
-import { type SimilarityTransform, smoothWarp } from '../transforms/warp.ts';
+import { prepareSmoothWarp, type SimilarityTransform, smoothWarp } from '../transforms/warp.ts';
 import { areaOf, boxAround, type Face, sharedArea } from './yunet.ts';
 
 export const FACE_RULES_VERSION = 1;
@@ -10,6 +10,8 @@ export const FACE_RULES_VERSION = 1;
 export interface Detector {
   /** The hash of the detector's file. */
   readonly sha256: string;
+  /** The number of views that it can search at the same time. Default: 1. */
+  readonly concurrency?: number;
   /** Returns the faces that score at least `minScore` in an RGB image whose sides are multiples of 32. */
   detect(view: Pixels, minScore: number): Promise<Face[]>;
 }
@@ -51,6 +53,8 @@ const SMALL_FACE_HEIGHT = 30;
 const BYSTANDER_SHARE = 0.6;
 /** The candidates of one pass beyond this number get no closer look, which bounds the time for a photo. */
 const MAX_CLOSE_UPS = 64;
+/** Views are cut on the event loop, which more of them at once would hold for too long. */
+const MAX_VIEWS_AT_ONCE = 4;
 
 interface View extends Pick<Pixels, 'height' | 'width'> {
   /** This maps the photo's coordinates to the view's. */
@@ -84,6 +88,8 @@ export async function findFaces(
     const faces = await detector.detect({ ...pixels, channels: 3, values: toChannels(pixels, 3) }, CANDIDATE_SCORE);
     return faces.map((face) => inPhoto(face, view));
   };
+  // One thread stays free for other photos.
+  const numViewsAtOnce = Math.min(MAX_VIEWS_AT_ONCE, Math.max(1, (detector.concurrency ?? 1) - 1));
   const found: Face[] = [];
   const search = async (views: readonly View[]): Promise<void> => {
     const faces: Face[] = [];
@@ -96,7 +102,9 @@ export async function findFaces(
         (main) => main.score >= SURE_SCORE && prominenceOf(face, photo) < BYSTANDER_SHARE * prominenceOf(main, photo),
       );
     const candidates: Sighting[] = [];
-    for (const view of views) candidates.push(...(await look(view)));
+    for (let at = 0; at < views.length; at += numViewsAtOnce) {
+      candidates.push(...(await Promise.all(views.slice(at, at + numViewsAtOnce).map(look))).flat());
+    }
     let numCloseUps = 0;
     for (const candidate of candidates.sort((a, b) => b.view.width - a.view.width || b.score - a.score)) {
       // A close-up may correct the size a little.
@@ -110,6 +118,7 @@ export async function findFaces(
   };
 
   let scale = Math.min(1, MAX_SIDE / longSide);
+  await prepareSmoothWarp(photo, scale);
   // The overview shows a face that fills the photo, as in a selfie or a tight crop, at a usual size and with a margin.
   const overview = centredView(width / 2, height / 2, (0.75 * MIN_SIDE) / longSide, 0, MIN_SIDE);
   const mayBeTooLarge = Math.min(height, width) * scale > MAX_HEIGHT;

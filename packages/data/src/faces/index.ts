@@ -1,6 +1,6 @@
 // This entry point finds and aligns faces. The caller runs the detector's network, so TensorFlow is not loaded here.
 export { decodePixels } from '../image/decode.ts';
-export { maybeJpegTraits } from '../image/small-jpeg.ts';
+export { isLargePhoto, maybeDecodeSandboxed } from '../image/small-jpeg.ts';
 export { alignedFace } from '../transforms/align/align-face.ts';
 export { faceSharpness } from './sharpness.ts';
 export { smoothWarp } from '../transforms/warp.ts';

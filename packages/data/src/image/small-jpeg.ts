@@ -55,6 +55,28 @@ export async function maybeDecodeSmallJpeg(bytes: Uint8Array, size?: Size): Prom
   return values && { ...frame, channels: 3, values };
 }
 
+/** Beyond this size, WebAssembly would hold the event loop for more than a few milliseconds. */
+const MAX_SANDBOXED_PIXELS = 2 ** 19;
+
+/**
+ * Decodes a small baseline JPEG without EXIF data in WebAssembly, where no file can crash or stall the process.
+ * @returns The same pixels as `decodePixels`, or null for any other or damaged file.
+ */
+export async function maybeDecodeSandboxed(bytes: Uint8Array): Promise<Pixels | null> {
+  const frame = maybeJpegTraits(bytes)?.hasExif === false ? maybeBaselineFrame(bytes) : null;
+  if (frame === null || frame.height * frame.width > MAX_SANDBOXED_PIXELS) return null;
+  return await maybeDecodeInWasm(bytes, frame);
+}
+
+/** A small photo has at most a webcam's pixels. Formats other than JPEG are judged by the size of their file. */
+const [MAX_SMALL_PHOTO_PIXELS, MAX_SMALL_PHOTO_BYTES] = [1280 * 960, 2 ** 19];
+
+/** Tells, without decoding it, whether a photo takes so long that small ones should not wait for it. */
+export function isLargePhoto(bytes: Uint8Array): boolean {
+  const jpeg = maybeJpegTraits(bytes);
+  return jpeg === null ? bytes.length > MAX_SMALL_PHOTO_BYTES : jpeg.numPixels > MAX_SMALL_PHOTO_PIXELS;
+}
+
 /** Decodes a baseline JPEG on a system without libturbojpeg. It returns null for a damaged file. */
 export async function maybeDecodeInWasm(bytes: Uint8Array, frame: Frame): Promise<Pixels | null> {
   const current = await (decoder ??= loadDecoder());

@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import type { Pixels } from '@circlet/pixels';
 
 /** This rotates, scales and translates: x' = a·x − b·y + tx, y' = b·x + a·y + ty. */
@@ -72,9 +73,28 @@ export function smoothWarp(
   size: Pick<Pixels, 'height' | 'width'>,
 ): Pixels {
   const { a, b, tx, ty } = transform;
-  if (Math.hypot(a, b) > 0.5 || Math.min(image.height, image.width) < 2) return warp(image, transform, size);
+  if (!needsHalving(image, Math.hypot(a, b))) return warp(image, transform, size);
   // A pixel x of the halved image lies at 2x + 0.5.
   return smoothWarp(halved(image), { a: 2 * a, b: 2 * b, tx: tx + (a - b) / 2, ty: ty + (a + b) / 2 }, size);
+}
+
+function needsHalving({ height, width }: Pixels, scale: number): boolean {
+  return scale <= 0.5 && Math.min(height, width) >= 2;
+}
+
+/** Halving this many rows of a camera's photo takes about a millisecond. */
+const ROWS_PER_TURN = 32;
+
+/** Makes the halved images that {@link smoothWarp} needs for this scale, and lets the event loop run in between. */
+export async function prepareSmoothWarp(image: Pixels, scale: number): Promise<void> {
+  if (!needsHalving(image, scale)) return;
+  const half = blankHalf(image);
+  for (let row = 0; row < half.height; row += ROWS_PER_TURN) {
+    halveRows(image, half, row, Math.min(half.height, row + ROWS_PER_TURN));
+    await setImmediate();
+  }
+  halves.set(image, half);
+  await prepareSmoothWarp(half, 2 * scale);
 }
 
 const halves = new WeakMap<Pixels, Pixels>();
@@ -83,10 +103,21 @@ const halves = new WeakMap<Pixels, Pixels>();
 function halved(image: Pixels): Pixels {
   const known = halves.get(image);
   if (known !== undefined) return known;
+  const half = blankHalf(image);
+  halveRows(image, half, 0, half.height);
+  halves.set(image, half);
+  return half;
+}
+
+function blankHalf(image: Pixels): Pixels {
+  const [height, width, channels] = [image.height >> 1, image.width >> 1, image.channels];
+  return { height, width, channels, values: new Uint8Array(height * width * channels) };
+}
+
+function halveRows(image: Pixels, { width, values }: Pixels, firstRow: number, endRow: number): void {
   const { channels, values: source } = image;
-  const [height, width, rowLength] = [image.height >> 1, image.width >> 1, image.width * channels];
-  const values = new Uint8Array(height * width * channels);
-  for (let row = 0, to = 0; row < height; row++) {
+  const rowLength = image.width * channels;
+  for (let row = firstRow, to = firstRow * width * channels; row < endRow; row++) {
     for (let col = 0; col < width; col++) {
       for (let from = 2 * (row * rowLength + col * channels), end = from + channels; from < end; from++) {
         const upper = (source[from] as number) + (source[from + channels] as number);
@@ -95,9 +126,6 @@ function halved(image: Pixels): Pixels {
       }
     }
   }
-  const half = { height, width, channels, values };
-  halves.set(image, half);
-  return half;
 }
 
 function bilinear(image: Pixels, x: number, y: number, target: Uint8Array, offset: number, fill: number): void {

@@ -6,7 +6,8 @@ import { checkedInput } from '../checked-input.ts';
 import { encodeConfigProto } from '../config-proto.ts';
 import { DT, numElements } from '../dtypes.ts';
 import { ProgramDefinitionError, RunAbandonedError } from '../errors.ts';
-import { gpusOf, type Runtime } from '../runtime.ts';
+import { freeze } from '../freeze/freeze.ts';
+import { gpusOf, type Runtime, usesOneDnn } from '../runtime.ts';
 import { checked } from '../status.ts';
 import { traceForThisCpu } from '../winograd/choose-algorithm.ts';
 import { addFunction } from './add-function.ts';
@@ -41,14 +42,16 @@ export function compileProgram(
   const traced = traceForThisCpu(runtime, tfjs, definition);
   // The layout optimizer cannot look into a function, and would transpose all its inputs and outputs.
   const add = definition.xla === true && !traced.channelsFirst ? addFunctionSharingClusters : addFunction;
-  add(runtime, functionName, {
-    graph: traced.graph,
-    inputs: traced.inputs,
-    outputs: traced.outputs.map(({ node }) => node),
-    effects: traced.effects,
-  });
+  const body = { ...traced, outputs: traced.outputs.map(({ node }) => node) };
+  const frozenHandles = Object.keys(definition.inputs).map((name) =>
+    traced.isFrozen ? (definition.frozenInputs?.[name] as NativeTensor | undefined)?.handle : undefined,
+  );
+  const changingInputs = Object.entries(definition.inputs).filter((_, at) => frozenHandles[at] === undefined);
+  const frozen = traced.isFrozen ? freeze(runtime, body, frozenHandles) : null;
+  add(runtime, functionName, frozen ?? body);
   traced.graph.delete();
-  const configProto = encodeConfigProto(runtime.options, traced.channelsFirst);
+  frozen?.graph.delete();
+  const configProto = encodeConfigProto(runtime.options, traced.channelsFirst, frozen !== null && usesOneDnn(runtime));
   const isSequential = definition.sequential === true && gpusOf(runtime).length === 0;
   const attributes = isSequential ? [stringAttribute('executor_type', 'SINGLE_THREADED_EXECUTOR')] : [];
   const call = { configProto, attributes };
@@ -60,7 +63,8 @@ export function compileProgram(
   const queues = [...server.queues, ...(tokens === null ? [] : [tokens.resource])];
   // A run blocks one pool thread for the graph, and one for each stream (lane) of collective ops.
   const threads = 1 + new Set(server.ports.map(({ lane }) => lane)).size;
-  const variables = Object.values(definition.variables).map((variable) => (variable as NativeVariable).resource);
+  const variables =
+    frozen?.weights ?? Object.values(definition.variables).map((variable) => (variable as NativeVariable).resource);
   let running = false;
   /** TensorFlow's last call, or null when idle. It may return long after an aborted `run` has rejected. */
   let pendingCall: Promise<void> | null = null;
@@ -79,10 +83,10 @@ export function compileProgram(
       if (options.signal?.aborted === true) {
         throw abandonedError(options.signal);
       }
-      running = true;
+      running = frozen === null;
       const uploads: NativeTensor[] = [];
       try {
-        const values = Object.entries(definition.inputs).map(([name, spec]) => {
+        const values = changingInputs.map(([name, spec]) => {
           const value = checkedInput(definition, name, inputs[name], NativeTensor);
           if (value instanceof NativeTensor) {
             return value.handle;
@@ -115,6 +119,7 @@ export function compileProgram(
       const remove = (): void => {
         server[Symbol.dispose]();
         tokens?.[Symbol.dispose]();
+        frozen?.[Symbol.dispose]();
         checked(api, definition.name, (status) => api.TFE_ContextRemoveFunction(context, functionName, status));
       };
       if (pendingCall === null) {
@@ -127,7 +132,7 @@ export function compileProgram(
 
   /** Makes a call that is already cancelled, so TensorFlow optimizes the graph and creates kernels, but runs none. */
   async function instantiate(): Promise<void> {
-    const dummyInputs = Object.values(definition.inputs).map((spec) => uploadTensor(runtime, spec, zerosOf(spec)));
+    const dummyInputs = changingInputs.map(([, spec]) => uploadTensor(runtime, spec, zerosOf(spec)));
     const release = await runtime.threadBudget.take(1, new AbortController().signal);
     const cancellation = api.TFE_NewCancellationManager();
     api.TFE_CancellationManagerStartCancel(cancellation);
@@ -163,7 +168,7 @@ export function compileProgram(
     const ended = (async () => {
       let release = (): void => undefined;
       try {
-        await previous;
+        if (frozen === null) await previous;
         release = await runtime.threadBudget.take(threads, stop.signal);
         return await execute(inputs, options, { stop: stop.signal, cancellation, fail });
       } finally {
@@ -173,7 +178,8 @@ export function compileProgram(
         api.TFE_DeleteCancellationManager(cancellation);
       }
     })();
-    delayNextRunUntil(ended);
+    // The runs of a frozen graph may overlap, and its removal waits for all of them.
+    delayNextRunUntil(frozen === null ? ended : Promise.allSettled([previous, ended]));
     return unlessAborted(ended, stop.signal);
   }
 

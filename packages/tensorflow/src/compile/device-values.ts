@@ -28,7 +28,9 @@ export class NativeTensor implements DeviceTensor {
   }
 
   async read(): Promise<HostArray> {
-    return (await readHandle(this.#runtime, this.handle)) as HostArray;
+    // A tensor in host memory is ready, and waking another thread would take longer than reading it.
+    const read = gpusOf(this.#runtime).length === 0 ? readHandleSync : readHandle;
+    return (await read(this.#runtime, this.handle)) as HostArray;
   }
 
   [Symbol.dispose](): void {

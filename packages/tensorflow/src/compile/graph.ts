@@ -44,6 +44,8 @@ export interface RecordedOp {
   readonly addSource?: (graph: Graph) => GraphNode;
   /** The type, shape and values of a small constant. */
   readonly constantKey?: string | undefined;
+  /** The values of a constant. */
+  readonly values?: TensorValues;
 }
 
 /** Builds a TensorFlow graph op by op. TensorFlow infers the shapes as the ops are added. */
@@ -154,7 +156,7 @@ export class Graph {
         // The caller may change its array afterwards.
         const copy = values.slice();
         const addSource = (graph: Graph): GraphNode => graph.constant(shape, dtype, copy);
-        this.recorded.push({ operation, type: 'Const', ...NO_INPUTS, addSource, constantKey });
+        this.recorded.push({ operation, type: 'Const', ...NO_INPUTS, addSource, constantKey, values: copy });
       }
       return this.#node({ oper: operation, index: 0 }, 0, true);
     } finally {
@@ -261,7 +263,7 @@ export function boolAttribute(name: string, value: boolean): OpAttribute {
   return { name, type: ATTRIBUTE.BOOL, value };
 }
 
-export function stringAttribute(name: string, value: string): OpAttribute {
+export function stringAttribute(name: string, value: string | readonly string[]): OpAttribute {
   return { name, type: ATTRIBUTE.STRING, value };
 }
 
@@ -288,6 +290,10 @@ function setGraphAttribute(api: CApi, description: Pointer, attribute: OpAttribu
   const { name, value } = attribute;
   switch (attribute.type) {
     case ATTRIBUTE.STRING: {
+      if (isList(value)) {
+        const lengths = BigUint64Array.from(value as string[], (text) => BigInt(Buffer.byteLength(text)));
+        return api.TF_SetAttrStringList(description, name, value as string[], lengths, value.length);
+      }
       const bytes = Buffer.from(value as string, 'utf8');
       return api.TF_SetAttrString(description, name, bytes, bytes.length);
     }

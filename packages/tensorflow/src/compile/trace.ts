@@ -48,6 +48,8 @@ export interface TraceOptions extends Pick<ProgramDefinition, 'precision' | 'can
   readonly emulatesBf16: boolean;
   /** The convolutions that must not use Winograd's algorithm, by their `size` joined with `x`. Default: none. */
   readonly directConvolutions?: ReadonlySet<string>;
+  /** Whether `freeze` will rewrite the graph. Default: false. */
+  readonly isFrozen?: boolean;
 }
 
 /** A 3×3 convolution that Winograd's algorithm can compute, tile by tile and with fewer multiplications. */
@@ -82,6 +84,7 @@ export class Trace implements TensorBinding {
   readonly cancellation: CancellationPoints;
   readonly recomputation: Recomputation;
   readonly xla: XlaClusters;
+  readonly isFrozen: boolean;
   readonly directConvolutions: ReadonlySet<string>;
   /** The convolutions so far that suit Winograd's algorithm, by their `size` joined with `x`. */
   readonly tileableConvolutions: Map<string, TileableConvolution> = new Map();
@@ -102,10 +105,18 @@ export class Trace implements TensorBinding {
 
   constructor(
     api: CApi,
-    { precision, emulatesBf16, cancellable = true, xla = false, directConvolutions = new Set() }: TraceOptions,
+    {
+      precision,
+      emulatesBf16,
+      cancellable = true,
+      xla = false,
+      directConvolutions = new Set(),
+      isFrozen = false,
+    }: TraceOptions,
     callbacks: TraceCallbacks,
   ) {
-    this.graph = new Graph(api, xla);
+    this.graph = new Graph(api, xla || isFrozen);
+    this.isFrozen = isFrozen;
     this.cancellation = new CancellationPoints(this.graph, cancellable);
     this.recomputation = new Recomputation((op, predecessors, original) => this.#addOp(op, predecessors, original));
     this.xla = new XlaClusters(xla);
@@ -249,9 +260,11 @@ export class Trace implements TensorBinding {
     const results = this.runUncast('PartitionedCall', attributes, inputs, outputs.length, awaited.map(operationOf));
     // TensorFlow does not infer the shapes of a call's results; a Reshape costs nothing when it runs.
     const shaped = outputs.flatMap(({ shape, dtype }, index) => {
+      // `freeze` drops the Reshape if it knows that the shape stays.
+      const result = results[index] as GraphNode;
       const dims = this.graph.constant([shape.length], DT.INT32, Int32Array.from(shape));
       const types = [typeAttribute('T', dtype), typeAttribute('Tshape', DT.INT32)];
-      return this.runUncast('Reshape', types, [results[index] as GraphNode, dims], 1);
+      return this.runUncast('Reshape', types, [this.isFrozen ? { ...result, shape } : result, dims], 1);
     });
     this.#calls.set(key, shaped);
     return shaped;

@@ -24,6 +24,8 @@ export interface TracedProgram {
   /** Whether the graph has cancellation points: ops that pass a dummy token through a queue, to allow an abort. */
   readonly hasCancellationPoints: boolean;
   readonly updatesVariables: boolean;
+  /** Whether the graph was recorded for `freeze`. */
+  readonly isFrozen: boolean;
   /** Whether TensorFlow's layout optimizer should convert the graph from NHWC to NCHW. */
   readonly channelsFirst: boolean;
   readonly outputs: readonly { readonly name: string; readonly spec: TensorSpec; readonly node: GraphNode }[];
@@ -74,6 +76,8 @@ export function traceProgram(
       emulatesBf16: runtime.emulatesBf16,
       xla: definition.xla ?? false,
       directConvolutions,
+      isFrozen:
+        definition.frozenInputs !== undefined && definition.precision === 'fp32' && gpusOf(runtime).length === 0,
     },
     { where: () => position.where(), readEager: (id) => readEager(runtime, tfjs, id) },
   );
@@ -138,6 +142,7 @@ export function traceProgram(
         ],
         ports: ordered,
         hasCancellationPoints: queue !== null,
+        isFrozen: trace.isFrozen,
         updatesVariables: effects.length > 0,
         channelsFirst: gpusOf(runtime).length > 0 && prefersChannelsFirst(trace),
         outputs,

@@ -5,22 +5,20 @@ import type { FusedFunctions } from '../compile/fused-functions.ts';
 import { floatAttribute, type GraphNode, typeAttribute } from '../compile/graph.ts';
 import type { Trace } from '../compile/trace.ts';
 import { DT } from '../dtypes.ts';
-import { gpusOf, type Runtime } from '../runtime.ts';
-import { tryOr } from '../try-or.ts';
+import { FUSED_ACTIVATIONS } from '../freeze/rules.ts';
+import { gpusOf, type Runtime, usesOneDnn } from '../runtime.ts';
 
 /** A layer with fewer values stays separate ops, because it would not repay the time of its compilation. */
 const MIN_VALUES = 2 ** 16;
+/** A frozen graph runs far more often than a training step. */
+const MIN_FROZEN_VALUES = 2 ** 13;
 
 type OneDnnLayer = (trace: Trace, inputs: readonly GraphNode[], layer: FusedLayer) => GraphNode[] | null;
 
 /** oneDNN computes these layers two to three times as fast as XLA does. Its sums are float32 for bf16 inputs too. */
 const ONEDNN_LAYERS: Readonly<Record<string, OneDnnLayer>> = {
-  // A build of TensorFlow without oneDNN does not know this op.
   layer_norm: (trace, inputs, { epsilon = 0 }) =>
-    tryOr(
-      () => trace.run('_MklLayerNorm', [typeAttribute('T', DT.FLOAT), floatAttribute('epsilon', epsilon)], inputs, 1),
-      null,
-    ),
+    trace.run('_MklLayerNorm', [typeAttribute('T', DT.FLOAT), floatAttribute('epsilon', epsilon)], inputs, 1),
   // TensorFlow replaces this op with oneDNN's, which has no fp16 kernel on most CPUs.
   softmax: (trace, inputs) =>
     inputs[0]?.dtype === DT.BFLOAT16 ? trace.runUncast('Softmax', [typeAttribute('T', DT.BFLOAT16)], inputs, 1) : null,
@@ -39,13 +37,15 @@ export function addFusedLayer(
   const { name, epsilon = '', inputs: tensors, feedsProducts, body } = layer;
   const trace = tfjs.activeProgram()?.trace;
   if (trace === undefined || trace.xla.isEnabled || gpusOf(runtime).length > 0) return null;
-  if (tensors.every(({ size }) => size < MIN_VALUES)) return null;
+  // `freeze` merges such a call into the convolution before it, so XLA never compiles it.
+  const isMerged = trace.isFrozen && FUSED_ACTIVATIONS.has(name) && usesOneDnn(runtime);
+  const minValues = trace.isFrozen ? MIN_FROZEN_VALUES : MIN_VALUES;
+  if (!isMerged && tensors.every(({ size }) => size < minValues)) return null;
   const inputs = tfjs.backend.getInputTensorIds(tensors).map((id) => trace.node(id));
   const tensorOf = (node: GraphNode): tf.Tensor => tfjs.backend.createOutputTensor(trace.register(node));
   const oneDnnLayer = ONEDNN_LAYERS[name];
   if (oneDnnLayer !== undefined) {
-    const usesOneDnn = process.arch === 'x64' && process.env['TF_ENABLE_ONEDNN_OPTS'] === '1';
-    return usesOneDnn ? (oneDnnLayer(trace, inputs, layer)?.map(tensorOf) ?? null) : null;
+    return usesOneDnn(runtime) ? (oneDnnLayer(trace, inputs, layer)?.map(tensorOf) ?? null) : null;
   }
   const firstOutputType = feedsProducts && inputs[0]?.dtype === trace.productType ? trace.productType : DT.FLOAT;
   return trace

@@ -49,9 +49,8 @@ export function detectorNetwork(bytes: Uint8Array): DetectorNetwork {
     return {
       fixedSize,
       forward(image_1HW3) {
-        // YuNet was trained on BGR images. This product is exact, and `tf.reverse` would take a tenth of the network's time.
-        const reversal = tf.tensor2d([0, 0, 1, 0, 1, 0, 1, 0, 0], [3, 3]);
-        const bgr_1HW3 = tf.reshape(tf.matMul(tf.reshape(image_1HW3, [-1, 3]), reversal), image_1HW3.shape);
+        // YuNet was trained on BGR images.
+        const bgr_1HW3 = tf.reverse(image_1HW3, 3);
         const outputs = run({ [input.name]: valueOf(bgr_1HW3, CHANNELS_LAST) });
         return tf.concat(outputs.map((output) => tf.reshape(tensorOf(output), [-1])));
       },

@@ -1,0 +1,125 @@
+import type { Pointer } from '../c-api/declarations.ts';
+import { type Graph, type GraphNode, typeAttribute } from '../compile/graph.ts';
+import { DT } from '../dtypes.ts';
+import type { OpAttribute, TensorValues } from '../native-binding.ts';
+
+/** A tensor of a graph that is being rewritten. TensorFlow's own graphs can only grow. */
+export interface Expression {
+  readonly op: Op;
+  /** Its position among the op's outputs. */
+  readonly index: number;
+  readonly shape: readonly number[];
+  readonly dtype: number;
+}
+
+export interface Op {
+  readonly type: string;
+  readonly inputs: readonly Expression[];
+  /** For each argument, the number of inputs in its list, or null if it is one tensor. Default: there are no lists. */
+  readonly listLengths?: readonly (number | null)[];
+  readonly attributes: readonly OpAttribute[];
+  readonly numOutputs: number;
+  /** Whether its results can be computed before the first run. */
+  readonly isConstant: boolean;
+  /** A `Const` has values, and the `Placeholder` of a frozen input has its tensor's handle. */
+  readonly values?: TensorValues | undefined;
+  readonly handle?: Pointer | undefined;
+}
+
+export const FLOAT: OpAttribute = typeAttribute('T', DT.FLOAT);
+
+/** Returns the result of a new op, which has the type of its first input. */
+export function apply(
+  type: string,
+  inputs: readonly [Expression, ...Expression[]],
+  shape: readonly number[],
+  attributes: readonly OpAttribute[] = [],
+): Expression {
+  const isConstant = inputs.every(({ op }) => op.isConstant);
+  return { op: { type, inputs, attributes, numOutputs: 1, isConstant }, index: 0, shape, dtype: inputs[0].dtype };
+}
+
+export function vector(values: Float32Array | Int32Array): Expression {
+  const op = { type: 'Const', inputs: [], attributes: [], numOutputs: 1, isConstant: true, values };
+  return { op, index: 0, shape: [values.length], dtype: values instanceof Int32Array ? DT.INT32 : DT.FLOAT };
+}
+
+export function inputOf({ op }: Expression, position: number = 0): Expression {
+  return op.inputs[position] as Expression;
+}
+
+export function attributeOf({ op }: Expression, name: string): unknown {
+  return op.attributes.find((attribute) => attribute.name === name)?.value;
+}
+
+/** Reshapes a tensor with at most one op, however often it was reshaped before. */
+export function reshaped(x: Expression, shape: readonly number[]): Expression {
+  if (x.op.type === 'Reshape') return reshaped(inputOf(x), shape);
+  return x.shape.join() === shape.join() ? x : apply('Reshape', [x, vector(Int32Array.from(shape))], shape);
+}
+
+/**
+ * Returns a function that gives the expression of each node of a recorded graph. Control dependencies are dropped.
+ * @param frozen - The tensors of the placeholders whose values never change.
+ */
+export function expressionsOf(graph: Graph, frozen: ReadonlyMap<Pointer, Pointer>): (node: GraphNode) => Expression {
+  const ops = new Map<Pointer, Op>();
+  const expressionOf = ({ output, shape, dtype }: GraphNode): Expression => {
+    return { op: ops.get(output.oper) as Op, index: output.index, shape, dtype };
+  };
+  for (const { operation, type, inputs: groups, attributes, values } of graph.recorded) {
+    const inputs = groups.flat().map(expressionOf);
+    const handle = frozen.get(operation);
+    // XLA's functions stay in the graph. They transform Winograd's filters, which would take four times the memory.
+    const isFoldable = inputs.length > 0 && type !== 'PartitionedCall' && inputs.every(({ op }) => op.isConstant);
+    const isConstant = isFoldable || (values ?? handle) !== undefined;
+    const numOutputs = graph.api.TF_OperationNumOutputs(operation);
+    const listLengths = groups.map((group) => (Array.isArray(group) ? group.length : null));
+    ops.set(operation, { type, inputs, listLengths, attributes, numOutputs, isConstant, values, handle });
+  }
+  return expressionOf;
+}
+
+/** Returns one result of each op that the outputs need, with every op after its inputs. */
+export function inOrder(outputs: readonly Expression[], isWanted: (op: Op) => boolean): Expression[] {
+  const ordered = new Map<Op, Expression>();
+  // A deep network would overflow the call stack.
+  const stack = outputs.filter(({ op }) => isWanted(op));
+  for (let x = stack.at(-1); x !== undefined; x = stack.at(-1)) {
+    const missing = x.op.inputs.filter(({ op }) => isWanted(op) && !ordered.has(op));
+    if (missing.length > 0) stack.push(...missing);
+    else ordered.set(x.op, stack.pop() as Expression);
+  }
+  return [...ordered.values()];
+}
+
+/**
+ * Returns an expression with the same values as `y`, or undefined if it does not apply.
+ * @param isShared - Tells whether several ops read a tensor, so that merging it into one of them would compute it twice.
+ */
+export type Rule = (y: Expression, isShared: (x: Expression) => boolean) => Expression | undefined;
+
+/** Applies the rules, one after the other, to each op that is not constant, from the inputs to the outputs. */
+export function rewrite(outputs: readonly Expression[], rules: readonly Rule[]): Expression[] {
+  const order = inOrder(outputs, ({ isConstant }) => !isConstant);
+  const numReaders = new Map<Op, number>();
+  for (const { op } of [...outputs, ...order.flatMap((y) => y.op.inputs)]) {
+    numReaders.set(op, (numReaders.get(op) ?? 0) + 1);
+  }
+  const results = new Map<Op, Expression>();
+  const current = (x: Expression): Expression => {
+    const result = results.get(x.op) ?? x;
+    return x.index === 0 && x.op.numOutputs === 1 ? result : { ...x, op: result.op };
+  };
+  const shared = new Set<Op>();
+  const isShared = ({ op }: Expression): boolean => shared.has(op);
+  for (const y of order.filter(({ op }) => op.inputs.length > 0)) {
+    let result: Expression = { ...y, op: { ...y.op, inputs: y.op.inputs.map(current) } };
+    for (const rule of y.op.numOutputs === 1 ? rules : []) result = rule(result, isShared) ?? result;
+    results.set(y.op, result);
+    if (numReaders.get(y.op) === 1) continue;
+    shared.add(result.op);
+    if (result.op.type === 'Reshape') shared.add(inputOf(result).op);
+  }
+  return outputs.map(current);
+}
