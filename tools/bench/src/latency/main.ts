@@ -1,12 +1,15 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { loadModel } from 'circlet';
 import { readFlags, runBench } from '../command-line.ts';
 import { startLineProcess } from '../line-process.ts';
 import { besidePeer, row } from '../report.ts';
 import { runCirclet } from '../run-circlet.ts';
+import { timeBesideLargePhoto } from './large-photo.ts';
+import { timeOps } from './ops.ts';
 
 const USAGE = `Embeds one photo after the other with loadModel, in turn with OpenCV and ONNX Runtime. The times are for one photo, from
 its JPEG's bytes to its embedding. The ratios are the peer's time over Circlet's: above 1, Circlet is faster.
@@ -19,6 +22,8 @@ its JPEG's bytes to its embedding. The ratios are the peer's time over Circlet's
   --photos=N          Photos in each turn (default 30)
   --turns=N           Timed turns of each side (default 3)
   --threads=N,…       Threads of each side (default 1,2)
+  --large             Also time the photos while a face model searches one of 12 megapixels for all faces
+  --ops               Also time the network alone with one thread, by kind of op
   --peer-python=PATH  A Python with onnxruntime and opencv-python-headless (default python3)
   --help              Print this text`;
 
@@ -35,7 +40,7 @@ interface Turn {
 
 function parseOptions(args: readonly string[]) {
   const texts = ['model', 'detector', 'images', 'photos', 'turns', 'threads', 'peer-python'];
-  const flags = readFlags(args, { texts, switches: [], usage: USAGE });
+  const flags = readFlags(args, { texts, switches: ['large', 'ops'], usage: USAGE });
   if (flags === null) return null;
   const [model = '', images = ''] = [flags.text('model'), flags.text('images')];
   if (model === '' || images === '') flags.problems.push('--model and --images are required');
@@ -44,8 +49,18 @@ function parseOptions(args: readonly string[]) {
     turns: flags.count('turns', 3),
     threads: flags.counts('threads', [1, 2]),
   };
+  const [large, ops] = [flags.isSet('large'), flags.isSet('ops')];
+  if (large && flags.text('detector') === undefined) flags.problems.push('--large needs --detector');
   flags.mustBeRight();
-  return { model, images, ...counts, detector: flags.text('detector'), python: flags.text('peer-python') ?? 'python3' };
+  return {
+    model,
+    images,
+    ...counts,
+    large,
+    ops,
+    detector: flags.text('detector'),
+    python: flags.text('peer-python') ?? 'python3',
+  };
 }
 
 /** Returns the CPU seconds of a process and its descendants, apart from the peer. */
@@ -66,7 +81,7 @@ async function timed<Result>(work: () => Promise<Result>): Promise<{ wall: numbe
 await runBench(
   parseOptions,
   USAGE,
-  async ({ model: file, detector, images, photos, turns, threads: counts, python }) => {
+  async ({ model: file, detector, images, photos, turns, threads: counts, large, ops, python }) => {
     const all = readdirSync(images, { recursive: true, encoding: 'utf8' })
       .filter((name) => /\.jpe?g$/i.test(name))
       .sort();
@@ -106,6 +121,8 @@ await runBench(
           ours.push({ ...times, first: result[0] ?? [] });
           peer.send('turn');
           theirs.push((await peer.next()) as unknown as Turn);
+          // ONNX Runtime's threads spin for a while after their last op.
+          await setTimeout(200);
         }
         const [mine = [], other = []] = [ours, theirs].map(([turn]) => Array.from(turn?.first ?? []));
         const cosine = mine.reduce((sum, value, at) => sum + value * (other[at] ?? NaN), 0) / Math.hypot(...other);
@@ -117,6 +134,8 @@ await runBench(
         });
         console.log(row(threads, [...cells, loading.wall, loading.cpu]));
       }
+      if (large) await timeBesideLargePhoto(folder, files, counts.at(-1) as number);
+      if (ops) timeOps(folder, file, python);
     } finally {
       rmSync(folder, { recursive: true });
     }
