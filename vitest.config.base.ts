@@ -10,6 +10,21 @@ import { configDefaults, defineConfig, type Plugin, type ViteUserConfig } from '
 export const SOURCE_CONDITIONS = process.env['NX_TASK_TARGET_TARGET']?.startsWith('test') ? [] : ['@circlet/source'];
 const BUILT_FILE = /\/(?:packages|apps|tools)\/[^/]+\/dist\//;
 
+/** These quick tests use a POSIX shell, signals, file modes or symbolic links, so Windows leaves them out. */
+const POSIX_TESTS = [
+  'apps/coordinator/test/{crash-record,effective-recipe,run-directory,token-file,worker-processes}',
+  'apps/coordinator/test/{failover/state-file,launchers/rendezvous,report/report}',
+  'apps/worker/test/join-keys',
+  'packages/checkpoint/test/interrupted-write',
+  'packages/data/test/{folder,hostile,links,own-data/files}',
+  'packages/diagnostics/test/chaos/host',
+  'packages/index/test/operate',
+  'packages/security/test/page-access',
+  'packages/tensorflow/test/{device,hardware}',
+  'packages/tensorflow/test/install/{download,for-command,pip,pip-settings,unpack}',
+  'test/{e2e/tutorial,package/clone-build,storage/without-sdk}',
+].map((files) => `${files}.test.ts`);
+
 /**
  * Returns the Vitest settings that all projects share. Tests run in forked processes,
  * because native add-ons do not survive worker threads. `.ci/run` sets CIRCLET_TEST_RESULTS to collect counts.
@@ -23,7 +38,9 @@ export function circletVitestConfig(name: string, overrides: ViteUserConfig['tes
   const report = `${name}${isLong ? '-long' : ''}.json`;
   // `.ci/run` names the files whose turn it is not, relative to the workspace.
   const waiting = process.env['CIRCLET_TEST_EXCLUDE']?.match(/\S+/g) ?? [];
-  const excluded = waiting.map((file) => relative('.', fileURLToPath(new URL(file, import.meta.url))));
+  const excluded = [...waiting, ...(process.platform === 'win32' ? POSIX_TESTS : [])].map((file) =>
+    relative('.', fileURLToPath(new URL(file, import.meta.url))).replaceAll('\\', '/'),
+  );
   // Nx sets FORCE_COLOR. Beside a user's NO_COLOR, every child process of a test would print a warning about it.
   if (process.env['NO_COLOR'] !== undefined) delete process.env['FORCE_COLOR'];
   return defineConfig({

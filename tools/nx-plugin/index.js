@@ -128,6 +128,8 @@ function preTasksExecution(_options, { argv }) {
   const flags = nxArgs.join(' ').match(/(?<= )--batch-[\w-]+(?:=\S*| [^-\s]\S*)?/g) ?? [];
   // cmd.exe does not expand an empty variable.
   process.env['CIRCLET_NX_FLAGS'] = flags.join(' ') || ' ';
+  // On Windows, Nx would kill a run five seconds after Ctrl-C, which may be before its checkpoint.
+  if (process.platform === 'win32') process.env['NX_PROCESS_KILL_GRACE_PERIOD'] ??= '120000';
 }
 
 /** @param {string} folder */

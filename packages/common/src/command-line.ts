@@ -9,3 +9,8 @@ export function commandLine(name: string): string {
   const calledAs = process.env['CIRCLET_CALLED_AS'] ?? 'circlet';
   return calledAs === 'nx' ? `npx nx run ${NX_PROJECTS[name] ?? 'coordinator'}:${name}` : `${calledAs} ${name}`;
 }
+
+/** Puts a path with spaces into double quotes, which sh, cmd and PowerShell all understand. */
+export function quotedPath(path: string): string {
+  return path.includes(' ') ? `"${path}"` : path;
+}

@@ -41,5 +41,5 @@ export { type Style, styleFor } from './terminal-style.ts';
 export { isFile, readTextFile } from './text-file.ts';
 export { isCount, isRecord, numElements } from './values.ts';
 export { CIRCLET_VERSION } from './version.ts';
-export { commandLine } from './command-line.ts';
+export { commandLine, quotedPath } from './command-line.ts';
 export { proxySettings, type ProxySettings } from './proxy-settings.ts';

@@ -24,7 +24,7 @@ it('keeps a folder that a copy has made of the link', async () => {
   await using runs = await temporaryFolder();
   for (const name of ['latest/old', 'run/new']) fs.mkdirSync(join(runs.path, name), { recursive: true });
   linkFolder(join(runs.path, 'run'), join(runs.path, 'latest'));
-  const contents = fs.readdirSync(runs.path).flatMap((name) => fs.readdirSync(join(runs.path, name)));
+  const contents = fs.readdirSync(runs.path).flatMap((name) => fs.readdirSync(followLatest(join(runs.path, name))));
   expect(contents).toEqual(['new', 'old', 'new']);
 });
 

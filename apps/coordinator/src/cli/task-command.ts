@@ -2,6 +2,7 @@ import { getEventListeners } from 'node:events';
 import { errorText, EXIT, STOP_SIGNALS } from '@circlet/common';
 import { TensorFlowError } from '@circlet/tensorflow/hardware';
 import type { Caller } from '../caller.ts';
+import { exitWithRunner } from '../processes/stop-requests.ts';
 import { type TaskContext, TaskError } from '../processes/worker-program.ts';
 
 /**
@@ -30,6 +31,7 @@ export async function taskCommand(
     if (!stop.signal.aborted && getEventListeners(stop.signal, 'abort').length === 0) process.exit(EXIT.INTERRUPTED);
     stop.abort();
   };
+  exitWithRunner();
   STOP_SIGNALS.forEach((name) => process.on(name, onSignal));
   try {
     await operation({ signal: stop.signal, onLine: (text) => process.stdout.write(`${text}\n`), sharesStderr: true });

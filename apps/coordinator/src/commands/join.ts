@@ -5,6 +5,7 @@ import { JOIN_FLAGS, superviseWorker, type TaskOptions } from '@circlet/worker/t
 import type { Command } from '../cli/command.ts';
 import { integer } from '../cli/shared-flags.ts';
 import { ensureTensorflow } from '../processes/ensure-tensorflow.ts';
+import { exitWithRunner } from '../processes/stop-requests.ts';
 import { startWorker } from '../processes/worker-program.ts';
 import { threadsOf } from '../settings/defaults.ts';
 import { deviceChoice, MAX_WORKERS, wholeNumber } from '../settings/parse-values.ts';
@@ -41,6 +42,7 @@ async function join({ workers, ...flags }: JoinOptions): Promise<number> {
     // In a process group of its own, a worker gets the terminal's Ctrl-C only once. The IPC channel ends it when this process is killed.
     return startWorker('join', { ...flags, ...own }, { stdio: ['ignore', 'inherit', 'inherit', 'ipc'], ...OWN_GROUP });
   });
+  exitWithRunner();
   STOP_SIGNALS.forEach((signal) => process.on(signal, () => children.forEach((child) => forwardSignal(child, signal))));
   return Math.max(...(await Promise.all(children.map(superviseWorker))));
 }

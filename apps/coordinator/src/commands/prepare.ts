@@ -9,6 +9,7 @@ import { FACE_FLAGS } from '../cli/face-flags.ts';
 import { KIND, LABEL_FLAGS, OUTSIDE_LINKS, PLUGIN } from '../cli/shared-flags.ts';
 import { findFacesInWorker } from '../operations/find-faces.ts';
 import { prepareReporter } from '../output/prepare-progress.ts';
+import { exitWithRunner } from '../processes/stop-requests.ts';
 import { chooseDetector, type FaceFlags } from '../settings/face-detector.ts';
 
 /** Flags of `prepare`, as text. */
@@ -91,6 +92,7 @@ export async function prepare(flags: PrepareFlags): Promise<number> {
   const faces = detector && (await findFacesInWorker(dataset, detector, { valueRange: options.resize.valueRange }));
   faces?.warnings.forEach(print);
   const stop = new AbortController();
+  exitWithRunner();
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => stop.abort());
   const manifest = await prepareWithProgress(faces?.dataset ?? dataset, {
     ...options,

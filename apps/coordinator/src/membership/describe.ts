@@ -1,3 +1,4 @@
+import { quotedPath } from '@circlet/common';
 import type { MembershipState, MemberState } from './state.ts';
 
 /** Names a worker in a message, such as `rank 1 (pid 512 on gpu-01)`. */
@@ -15,7 +16,7 @@ export function describeStep({ hasTrained, step }: MembershipState): string {
 
 /** Returns the flags that resume a run. Without `--run-dir`, a run in a bucket would continue on the local disk. */
 export function resumeFlags(run: string): string {
-  return `--resume=${run}${run.startsWith('s3://') ? ` --run-dir=${run}` : ''}`;
+  return `--resume=${quotedPath(run)}${run.startsWith('s3://') ? ` --run-dir=${run}` : ''}`;
 }
 
 /** Appends to a failure's message how the run can be resumed. */

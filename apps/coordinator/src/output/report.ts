@@ -1,4 +1,4 @@
-import { commandLine, duration, type Style } from '@circlet/common';
+import { commandLine, duration, quotedPath, type Style } from '@circlet/common';
 import { formatScore, formatSpeed } from '@circlet/common/format';
 import { type Threshold, thresholdLines } from '@circlet/common/threshold';
 import {
@@ -224,17 +224,19 @@ export function formatReport(report: Report, directory: string, style: Style, pa
     `${style.bold('Report')}  ${page ?? `${directory}/report.json`}`,
     '',
   );
-  const plugins = (report.plugins ?? []).map((file) => ` --plugin=${file}`).join('');
+  const plugins = (report.plugins ?? []).map((file) => ` --plugin=${quotedPath(file)}`).join('');
   // Without scores, the run's own data cannot be evaluated.
   const [action, data] =
     report.scores === null ? ['Evaluate it on other images', ' --data=PATH'] : ['Evaluate it again', ''];
   lines.push(
     report.complete
-      ? `${action}:  ${commandLine('evaluate')} --model=${report.model}${data}${plugins}`
+      ? `${action}:  ${commandLine('evaluate')} --model=${quotedPath(report.model)}${data}${plugins}`
       : `Resume it:  ${commandLine('launch')} ${resumeFlags(directory)}${plugins}`,
   );
   if (report.threshold !== null) {
-    lines.push(`Compare two images:  ${commandLine('compare')} A.jpg B.jpg --model=${report.model}${plugins}`);
+    lines.push(
+      `Compare two images:  ${commandLine('compare')} A.jpg B.jpg --model=${quotedPath(report.model)}${plugins}`,
+    );
   }
   return lines.join('\n');
 }

@@ -1,4 +1,5 @@
-import { STOP_SIGNALS } from '@circlet/common';
+import { EXIT, STOP_SIGNALS } from '@circlet/common';
+import { isWindows } from '@circlet/common/system';
 import { type Ancestor, ancestorsOf, hostProcessTree, type ProcessTree } from './process-tree.ts';
 
 export interface StopHandlers {
@@ -70,4 +71,17 @@ export function onStopRequests(handlers: StopHandlers, sources: StopSources = {}
     clearInterval(watch);
     STOP_SIGNALS.forEach((signal) => emitter.off(signal, onSignal));
   };
+}
+
+/** Exits when the npx or Nx that started this process has been killed. Only Windows needs that, where no signal is passed on. */
+export function exitWithRunner(): void {
+  if (!isWindows) return;
+  const tree = hostProcessTree(process.platform);
+  const ancestors = ancestorsOf(tree, process.ppid);
+  const watch = setInterval(
+    () => ancestors.every((one) => tree.isAlive(one)) || process.exit(EXIT.INTERRUPTED),
+    1_000,
+  ).unref();
+  // Ctrl-C may end the runner too, while this process stops in order.
+  process.once('SIGINT', () => clearInterval(watch));
 }

@@ -96,7 +96,11 @@ export function runDirectoryAt(
     },
     discardIfEmpty(ending = 'ended') {
       if (holdsResults(directory, ending)) return;
-      rmSync(directory, { recursive: true, force: true });
+      try {
+        rmSync(directory, { recursive: true, force: true });
+      } catch {
+        // Windows keeps a folder with an open file. That must not hide why the run has ended.
+      }
       if (runs?.isMade === true && readdirSync(runs.root).length === 0) rmdirSync(runs.root);
     },
   };

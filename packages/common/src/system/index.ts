@@ -9,6 +9,13 @@ export {
   syncFolder,
   withSlashes,
 } from './files.ts';
-export { cLibrary, isWindows, pinLibrary, shareEnvironment, tryFileLock } from './native.ts';
+export { cLibrary, discardNativeStderr, isWindows, pinLibrary, shareEnvironment, tryFileLock } from './native.ts';
 export { type ProcessInfo, processInfo } from './process-info.ts';
-export { faultOfExitCode, forwardSignal, killGroup, NODE_ENVIRONMENT, OWN_GROUP } from './processes.ts';
+export {
+  availableMemory,
+  faultOfExitCode,
+  forwardSignal,
+  killGroup,
+  NODE_ENVIRONMENT,
+  OWN_GROUP,
+} from './processes.ts';

@@ -9,9 +9,11 @@ export function koffi(): typeof Koffi {
   return createRequire(import.meta.url)('koffi') as typeof Koffi;
 }
 
+let openedLibC: LibraryHandle | undefined;
+
 /** Opens the C library that native libraries use. On Windows, Node itself has another, which is linked into it. */
 export function cLibrary(): LibraryHandle {
-  return koffi().load(isWindows ? 'ucrtbase.dll' : null);
+  return (openedLibC ??= koffi().load(isWindows ? 'ucrtbase.dll' : null));
 }
 
 /** Lets `getenv` see what was assigned to `process.env`. Windows' C library reads the environment only when it is loaded. */
@@ -20,6 +22,20 @@ export function shareEnvironment(): void {
   const put = cLibrary().func('int _wputenv_s(str16 name, str16 value)');
   // An empty value would remove the variable.
   for (const [name, value] of Object.entries(process.env)) if (value) put(name, value);
+}
+
+const [STDERR, STD_ERROR_HANDLE, HANDLE_FLAG_PROTECT_FROM_CLOSE, O_WRONLY] = [2, -12, 2, 1];
+
+/** On Windows, discards what native libraries write to stderr from now on. Node's own stderr stays as it is. */
+export function discardNativeStderr(): void {
+  const [libc, kernel] = [cLibrary(), koffi().load('kernel32.dll')];
+  const setFlags = kernel.func('int SetHandleInformation(void *handle, uint32 mask, uint32 flags)');
+  const handle: unknown = kernel.func('void *GetStdHandle(int which)')(STD_ERROR_HANDLE);
+  // The two C libraries share this handle, and `_dup2` would close it.
+  setFlags(handle, HANDLE_FLAG_PROTECT_FROM_CLOSE, HANDLE_FLAG_PROTECT_FROM_CLOSE);
+  libc.func('int _dup2(int from, int to)')(libc.func('int _open(str path, int flags)')('NUL', O_WRONLY), STDERR);
+  setFlags(handle, HANDLE_FLAG_PROTECT_FROM_CLOSE, 0);
+  kernel.func('int SetStdHandle(int which, void *handle)')(STD_ERROR_HANDLE, handle);
 }
 
 const GET_MODULE_HANDLE_EX_FLAG_PIN = 1;

@@ -1,4 +1,5 @@
-import type { ChildProcess } from 'node:child_process';
+import { type ChildProcess, spawnSync } from 'node:child_process';
+import { totalmem } from 'node:os';
 import { isWindows } from './native.ts';
 
 /** A child of `process.execPath` needs these variables. Without them, Electron would open its application again. */
@@ -23,6 +24,13 @@ export function killGroup(pid: number | undefined): void {
   } catch {
     // The process has just exited.
   }
+}
+
+/** Returns the bytes that a new process could allocate. On macOS, Node counts the file cache as used, which fills all memory. */
+export function availableMemory(): number {
+  if (process.platform !== 'darwin') return process.availableMemory();
+  const percent = Number(spawnSync('/usr/sbin/sysctl', ['-n', 'kern.memorystatus_level'], { encoding: 'utf8' }).stdout);
+  return percent > 0 ? (totalmem() * percent) / 100 : process.availableMemory();
 }
 
 const FAULTS = new Map<number | null, NodeJS.Signals>([

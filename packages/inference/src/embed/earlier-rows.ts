@@ -147,7 +147,7 @@ async function locateRows(
       if (layout !== 'jsonl') return new Float32Array(bytes.buffer);
       return (JSON.parse(Buffer.from(bytes.buffer).toString()) as { embedding: number[] }).embedding;
     },
-    [Symbol.dispose]: () => descriptors.forEach((descriptor) => closeSync(descriptor)),
+    [Symbol.dispose]: () => descriptors.splice(0).forEach((descriptor) => closeSync(descriptor)),
   };
 }
 

@@ -142,6 +142,8 @@ export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependen
     }
     seconds = (performance.now() - startMs) / 1000;
   }
+  // Windows cannot replace a file that is open.
+  earlier[Symbol.dispose]();
   const about = await output.finish();
   const isPartial = items.length < numImages - before;
   // An update tries the unreadable images again, which is no work worth reporting.

@@ -138,6 +138,7 @@ async function writing(
         for (const part of ['embeddings', 'items', 'broken'] as const) {
           await handles[part].truncate(bytes[part]);
           await handles[part].sync();
+          await handles[part].close();
         }
         const partOf = (name: string): string => join(files.unfinished, name);
         const checksums = await checksumsOf({

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { messageOf, recordCall } from '@circlet/common';
-import { isWindows, pinLibrary, shareEnvironment } from '@circlet/common/system';
+import { discardNativeStderr, isWindows, pinLibrary, shareEnvironment } from '@circlet/common/system';
 import koffi, { type LibraryHandle } from 'koffi';
 import { RuntimeLoadError, TensorFlowError } from '../errors.ts';
 import { WINDOWS_LIBRARY } from '../install/location.ts';
@@ -35,7 +35,7 @@ export function openLibrary(directory: string, logLevel: LogLevel): LoadedLibrar
   enlargeNativeStacks();
   try {
     shareEnvironment();
-    const libraries = isWindows ? openDll(directory) : openSharedLibraries(directory, logLevel);
+    const libraries = isWindows ? openDll(directory, logLevel) : openSharedLibraries(directory, logLevel);
     const api = declareCApi((name, result, parameters) => resolveSymbol(libraries, name, result, parameters));
     const allowTf32 = (isAllowed: boolean): boolean => setTf32Switch(libraries.toReversed(), isAllowed);
     return { api: withRecordedCalls(api), directory, version: api.TF_Version(), allowTf32 };
@@ -55,11 +55,13 @@ function openSharedLibraries(directory: string, logLevel: LogLevel): LibraryHand
   return [koffi.load(main, { global: true, lazy: true }), frameworkLib];
 }
 
-function openDll(directory: string): LibraryHandle[] {
+function openDll(directory: string, logLevel: LogLevel): LibraryHandle[] {
   const path = resolve(directory, WINDOWS_LIBRARY);
   // A TensorFlow that pip has installed lacks the copy of Python's DLL.
   const hasPython = readdirSync(dirname(path)).some((name) => /^python3\d+\.dll$/.test(name));
   if (!hasPython) findWindowsPython().libraries.forEach(keepLoaded);
+  // The DLL does not export Abseil's log level, so its log is shown whole or not at all.
+  if (logLevel === 3) discardNativeStderr();
   try {
     keepLoaded(path);
   } catch (cause) {

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { availableParallelism, cpus, loadavg, totalmem } from 'node:os';
+import { availableMemory } from '@circlet/common/system';
 import { type CgroupLimits, cgroupLimits, processorFlags } from '@circlet/tensorflow/hardware';
 import { capability, version } from 'zeromq';
 import type { ClockDrift } from './clock-watch.ts';
@@ -39,7 +40,7 @@ export function machineInfo({ cache, runs, clock }: { cache: string; runs: strin
     load: loadavg()[0] ?? 0,
     limits: cgroupLimits(),
     memoryBytes: totalmem(),
-    availableBytes: process.availableMemory(),
+    availableBytes: availableMemory(),
     openFiles: openFiles(),
     cache: folderInfo(cache),
     runs: folderInfo(runs),

@@ -71,6 +71,8 @@ export function memoryFinding(probed: Probed<MemoryProbe>, shmBytes: number | nu
   }
   const { sharesMemory, bytesPerSecond } = probed.found;
   const rate = `${formatBytes(bytesPerSecond)}/s`;
+  if (process.platform !== 'linux')
+    return shared.ok(`it needs Linux, so two workers all-reduce through sockets at ${rate}`);
   return sharesMemory
     ? shared.ok(`two workers of this host all-reduce through shared memory at ${rate}${size}`)
     : shared.warning(
