@@ -23,6 +23,8 @@ const GROUPS = {
     '*/real-hub.long.*',
     'test/weights/pretrained-vit.*',
   ],
+  windows: ['test/systems/wine.*'],
+  applications: ['test/systems/packed.*', 'test/systems/forced.*'],
   exporters: ['test/onnx/models.long.*'],
   paper: ['test/e2e/paper-recipes.long.*'],
   guides: ['test/docs/commands.long.*', 'test/plugins/commands.long.*', 'tools/bench/test/market/compare.long.*'],
