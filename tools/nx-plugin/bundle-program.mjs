@@ -73,11 +73,11 @@ const requireExternals = {
 const keepModuleUrls = {
   name: 'keep-module-urls',
   setup({ onLoad }) {
-    onLoad({ filter: /[\\/](?:packages|apps)[\\/][^\\/]+[\\/](?:src|dist)[\\/]/ }, async ({ path }) => {
+    onLoad({ filter: /[\\/](?:packages|apps|@circlet)[\\/][^\\/]+[\\/](?:src|dist)[\\/]/ }, async ({ path }) => {
       const text = await readFile(path, 'utf8');
       if (!text.includes('import.meta.')) return undefined;
       const [, name = '', file = ''] =
-        /\/(?:packages|apps)\/([^/]+)\/(?:src|dist)\/(.*)$/.exec(path.replaceAll('\\', '/')) ?? [];
+        /\/(?:packages|apps|@circlet)\/([^/]+)\/(?:src|dist)\/(.*)$/.exec(path.replaceAll('\\', '/')) ?? [];
       const moduleUrl = `new URL('${file.replace(/ts$/, 'js')}', import.meta.resolve('@circlet/${name}'))`;
       return {
         loader: path.endsWith('.ts') ? 'ts' : 'js',
