@@ -124,7 +124,7 @@ describe.skipIf(PREFIX === '')('the packed package, with Node for Windows under 
     await onLinux('embed', ...model, '--images=photos', '--output=rows.npy');
     // Windows reuses the rows of that file, and replaces it with one that has the table's labels.
     expect(
-      await onWindows('embed', ...model, '--images=labels.csv', '--image-root=photos', '--output=rows.npy'),
+      await onWindows('embed', ...model, '--images=labels.csv', '--image-root=P:/', '--output=rows.npy'),
     ).toContain('relabelled');
     await onLinux('index', 'add', 'windows-set', ...model, '--index=linux-index');
     const query = ['search', `--query=${OTHER_PHOTO}`, '--json'];
