@@ -127,12 +127,12 @@ describe.skipIf(PREFIX === '')('the packed package, with Node for Windows under 
       await onWindows('embed', ...model, '--images=labels.csv', '--image-root=P:/', '--output=rows.npy'),
     ).toContain('relabelled');
     await onLinux('index', 'add', 'windows-set', ...model, '--index=linux-index');
-    const query = ['search', `--query=${OTHER_PHOTO}`, '--json'];
+    const query = ['search', `--query=${OTHER_PHOTO}`, '--k=1', '--json'];
     for (const found of [
       await onLinux(...query, ...model, '--index=rows.npy'),
       await onWindows(...query, '--index=linux-index'),
     ]) {
-      expect(Object.values(lastJson<{ neighbours: object[] }>(found).neighbours[0] ?? {})).toContain('CON');
+      expect(found).toContain('"CON"');
     }
   });
 
