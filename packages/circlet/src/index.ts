@@ -24,6 +24,7 @@ export type {
   IdentifyOptions,
   ImageIndex,
   ImageSource,
+  Index,
   IndexItem,
   IndexModel,
   ItemChange,

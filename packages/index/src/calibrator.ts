@@ -4,7 +4,7 @@ import { calibrationAt, chooseThreshold, type Scores } from './choose-threshold.
 import type { Calibration, IdentifyOptions, IndexModel } from './contract.ts';
 import { IndexError, IndexInputError } from './errors.ts';
 import { checkedRate, checkedThreshold } from './inputs.ts';
-import { measureScores } from './measure-scores.ts';
+import { runJob } from './maintenance.ts';
 import type { Store, StoreState } from './store.ts';
 
 const DEFAULT_TARGET = 0.01;
@@ -34,7 +34,8 @@ export function calibrator(store: Store, model: IndexModel): Calibrator {
   async function measure({ target }: StoreState, newTarget: number | null): Promise<Scores> {
     const wanted = Math.ceil(20 / (newTarget ?? target ?? DEFAULT_TARGET));
     const numProbes = Math.min(MAX_PROBES, Math.max(MIN_PROBES, wanted));
-    const measured = (scores = await measureScores(store, model, numProbes, stopping.signal));
+    const { probed, ...found } = await runJob('scores', store, model, numProbes, stopping.signal);
+    const measured = (scores = { ...found, numTrained: (await model.trainedLabels?.(probed))?.length ?? 0 });
     await store.writeScores(model, JSON.stringify(measured), newTarget).catch((error: unknown) => {
       // The stored scores only save other processes the work, so an index on a full or read-only disk still answers.
       if (newTarget !== null || !(error instanceof IndexError)) throw error;

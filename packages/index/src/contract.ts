@@ -36,6 +36,8 @@ export interface IndexModel {
   readonly source?: string | undefined;
   /** The model's threshold for pairs. It helps while the index is too small to calibrate on. */
   readonly threshold?: Threshold | null;
+  /** The values that the model reads as black and white in an image of more than 8 bits. */
+  readonly valueRange?: 'auto' | readonly [black: number, white: number] | undefined;
   embed(images: readonly (Uint8Array | string)[]): Promise<Float32Array[]>;
   /** Whether it is a face model, whose `embedFaces` lets `identify` answer for each face. */
   readonly faces?: boolean;
@@ -214,8 +216,16 @@ export interface Suspect {
 export interface IdentifiedFace
   extends Omit<EmbeddedFace, 'embedding'>, Pick<Identification, 'label' | 'similarity' | 'neighbours'> {}
 
+/** What every store of embeddings can do: a folder, PostgreSQL, or an embeddings file that a server holds in memory. */
+export interface Index<Found = Match> extends AsyncDisposable {
+  /** Returns the number of items. */
+  count(): Promise<number>;
+  /** Returns the nearest items, nearest first. */
+  search(vector: Float32Array, options?: Pick<SearchOptions, 'k'>): Promise<Found[]>;
+}
+
 /** Labelled embeddings on disk or in PostgreSQL. A change has been stored for good when its promise resolves. */
-export interface ImageIndex extends AsyncDisposable {
+export interface ImageIndex extends Index {
   /** The folder, or the URL without its password. */
   readonly location: string;
   /** The model whose embeddings the index holds. */
@@ -242,8 +252,6 @@ export interface ImageIndex extends AsyncDisposable {
   remove(which: number | readonly number[] | { readonly label: string }): Promise<number>;
   /** Returns items in the order of their ids. */
   list(options?: ListOptions): Promise<IndexItem[]>;
-  /** Returns the number of items. */
-  count(): Promise<number>;
   /** Returns an item's image file or crop, or null if the index has none, or the file at its path has changed or gone. */
   image(id: number): Promise<Buffer | null>;
   /** Returns the nearest items, nearest first. */

@@ -1,17 +1,17 @@
 // Measures the scores from which an index's threshold and error rates follow.
 import type { Probe, Scores } from './choose-threshold.ts';
-import type { IndexModel } from './contract.ts';
+import type { IndexItem } from './contract.ts';
 import { type ProbeResult, runProbes } from './probes.ts';
-import type { Store } from './store.ts';
+import type { Store, StoredModel } from './store.ts';
 import { closestFirst, screen } from './suspects.ts';
 
 /** Scores up to `numProbes` items against the whole index. */
 export async function measureScores(
   store: Store,
-  model: IndexModel,
+  model: StoredModel,
   numProbes: number,
   signal?: AbortSignal,
-): Promise<Scores> {
+): Promise<Omit<Scores, 'numTrained'> & { readonly probed: Pick<IndexItem, 'label' | 'digest'>[] }> {
   const { count: countBefore, changes } = await store.state();
   const sample = await store.sample(numProbes);
   // Items may have been added between the two calls, even to an empty index.
@@ -32,7 +32,6 @@ export async function measureScores(
   });
   const [closest] = closestFirst(probes);
   const copied = all.find(({ conflict }) => conflict !== undefined);
-  const trained = (await model.trainedLabels?.(sample.map(({ label, digest }) => ({ label, digest })))) ?? [];
   return {
     count,
     changes,
@@ -42,6 +41,6 @@ export async function measureScores(
     numUnverified: doubles.filter(({ isVerified }) => !isVerified).length,
     closest: closest === undefined ? null : [closest.probe.item.id, closest.rival.nearest.id],
     conflict: copied?.conflict === undefined ? null : [copied.item.id, copied.conflict.id],
-    numTrained: trained.length,
+    probed: sample.map(({ label, digest }) => ({ label, digest })),
   };
 }

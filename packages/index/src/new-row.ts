@@ -44,7 +44,7 @@ export async function newRow(item: NewItem, position: number, model: IndexModel)
   }
   const [face] = faces;
   const region = face === undefined ? box && { box } : { box: face.box, landmarks: face.landmarks };
-  const [crop] = region === undefined ? [] : await cropsOf(bytes, [region]);
+  const [crop] = region === undefined ? [] : await cropsOf(bytes, [region], model);
   const warnings = face === undefined ? [] : [otherFacesWarning(faces), faceFault(face)];
   return {
     ...fields,

@@ -31,13 +31,14 @@ import {
   pathOf,
   unitVector,
 } from './inputs.ts';
-import { isPostgresUrl, openPostgresStore } from './postgres-store.ts';
+import { runJob } from './maintenance.ts';
+import { openStore } from './open-store.ts';
+import { isPostgresUrl } from './postgres-store.ts';
 import { reembed } from './reembed.ts';
 import { boxText, cropsOf, embed, faceFault, imageOf, isFaceModel, seekFacesIn } from './regions.ts';
 import { MIN_DISTANCE, NEIGHBOURS, scoreLabels } from './score-labels.ts';
-import { openSqliteStore, SQLITE_FILE } from './sqlite-store.ts';
+import { SQLITE_FILE } from './sqlite-store.ts';
 import { assertSameModel, type Store } from './store.ts';
-import { findSuspects } from './suspects.ts';
 
 /** The options of {@link openIndex}. */
 export interface OpenIndexOptions {
@@ -56,6 +57,8 @@ export interface OpenIndexOptions {
 type Answer = Pick<Identification, 'label' | 'similarity' | 'neighbours'>;
 
 const DEFAULT_NEIGHBOURS = 10;
+/** Each item that `suspects` checks costs a search of the whole index. */
+const MAX_CHECKED_ITEMS = 20_000;
 
 /** Tells an index from an embeddings file or a folder of images, without opening it. */
 export function isIndex(location: string): boolean {
@@ -75,7 +78,6 @@ export async function openIndex(location: string, options: OpenIndexOptions = {}
   if (typeof location !== 'string' || location === '' || (/^[\w+]+:\/\//.test(location) && !isPostgresUrl(location))) {
     throw new IndexInputError('Expected the location of an index to be a local folder or a postgres:// URL.');
   }
-  const openStore = isPostgresUrl(location) ? openPostgresStore : openSqliteStore;
   const store = await openStore(location, create ? (model ?? null) : null);
   try {
     const stored = (await store.state()).model;
@@ -207,6 +209,7 @@ function indexOn(store: Store, model: IndexModel, onWarning: NonNullable<OpenInd
       const crops = await cropsOf(
         bytes,
         boxes.map((box) => ({ box })),
+        model,
       );
       answers = await Promise.all(crops.map((crop) => identify(crop, options)));
     }
@@ -260,7 +263,7 @@ function indexOn(store: Store, model: IndexModel, onWarning: NonNullable<OpenInd
     count: tracked(async () => (await store.state()).count),
     image: tracked(async (id) => {
       const [item] = await store.list({ after: checkedInteger('an id', id, 1) - 1, limit: 1 });
-      return item?.id === id ? await imageOf(store, item) : null;
+      return item?.id === id ? await imageOf(store, item, model) : null;
     }),
     search: tracked(async (query, options = {}) => {
       const { k, threshold = -1 } = checkedKeys(options, 'k', 'threshold');
@@ -275,7 +278,7 @@ function indexOn(store: Store, model: IndexModel, onWarning: NonNullable<OpenInd
     calibrate: tracked((options = {}) =>
       thresholds.recalibrate(checkedKeys(options, 'falseIdentificationRate').falseIdentificationRate),
     ),
-    suspects: tracked(() => findSuspects(store, model)),
+    suspects: tracked(() => runJob('suspects', store, model, MAX_CHECKED_ITEMS)),
     close,
     [Symbol.asyncDispose]: close,
   };

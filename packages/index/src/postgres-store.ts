@@ -165,6 +165,7 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
 
   return {
     location,
+    address: url,
     state: () => transaction(state),
     add: (model, rows) =>
       transaction(async (sql) => {

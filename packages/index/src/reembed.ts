@@ -22,7 +22,7 @@ export async function reembed(
     for (let first = 0; first < items.length; first += IMAGES_PER_BATCH) {
       const embedding = items.slice(first, first + IMAGES_PER_BATCH).map(async (item) => {
         // After a loss the rest is only read, so that the error soon names all that is lost.
-        const result = await (lost.size === 0 ? embedAgain(store, item, model) : imageOf(store, item));
+        const result = await (lost.size === 0 ? embedAgain(store, item, model) : imageOf(store, item, model));
         if (result === null) lost.add(item.id);
         else if (result instanceof Float32Array) vectors.set(item.id, result);
       });

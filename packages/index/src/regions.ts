@@ -27,8 +27,8 @@ export async function embed(model: IndexModel, image: Uint8Array | string): Prom
 let lastCrop: Promise<unknown> = Promise.resolve();
 
 /** Returns each region as an image file. Images take turns, because each is held at full size. @throws IndexError */
-export function cropsOf(bytes: Uint8Array, regions: readonly Region[]): Promise<Buffer[]> {
-  const crops = lastCrop.then(() => croppedFiles(bytes, regions));
+export function cropsOf(bytes: Uint8Array, regions: readonly Region[], { valueRange }: IndexModel): Promise<Buffer[]> {
+  const crops = lastCrop.then(() => croppedFiles(bytes, regions, { valueRange }));
   lastCrop = crops.catch(() => undefined);
   return crops.catch((cause: unknown) => {
     throw new IndexInputError(`Cannot crop the image: ${messageOf(cause)}.`, { cause });
@@ -55,7 +55,7 @@ export async function seekFacesIn(
   if (known.length > 0) return known;
   const margin = Math.sqrt(areaOf(box)) / 2;
   const around = box.map((edge, at) => Math.max(0, Math.round(at < 2 ? edge - margin : edge + margin)));
-  const [closeUp] = await cropsOf(bytes, [{ box: around }]);
+  const [closeUp] = await cropsOf(bytes, [{ box: around }], model);
   const inPhoto = (points: Box): number[] => points.map((value, at) => value + (around[at % 2] as number));
   const faces = await model.embedFaces(closeUp as Buffer);
   return facesIn(
@@ -90,17 +90,17 @@ async function fileOf(store: Store, item: IndexItem): Promise<{ bytes: Buffer; i
 }
 
 /** Returns an item's image or crop, or null if it is lost. */
-export async function imageOf(store: Store, item: IndexItem): Promise<Buffer | null> {
+export async function imageOf(store: Store, item: IndexItem, model: IndexModel): Promise<Buffer | null> {
   const file = await fileOf(store, item);
   if (file === null || file.isCrop || item.box === undefined) return file?.bytes ?? null;
-  return (await cropsOf(file.bytes, [item]))[0] as Buffer;
+  return (await cropsOf(file.bytes, [item], model))[0] as Buffer;
 }
 
 /** Embeds the same image, face or box with another model. It returns null if that is lost. */
 export async function embedAgain(store: Store, item: IndexItem, model: IndexModel): Promise<Float32Array | null> {
   const { box, landmarks } = item;
   if (box === undefined || landmarks === undefined || !isFaceModel(model)) {
-    const image = await imageOf(store, item);
+    const image = await imageOf(store, item, model);
     return image && (await embed(model, image));
   }
   const file = await fileOf(store, item);

@@ -221,6 +221,7 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
 
   return {
     location,
+    address: location,
     state: () => stateWhileCompacting ?? file.read(state),
     add: (model, rows) =>
       change(() => {

@@ -51,6 +51,8 @@ export type Selection = readonly number[] | { readonly label: string };
 /** Where an index keeps its items. Each method is one transaction, and those that take a model refuse any but the store's. */
 export interface Store {
   readonly location: string;
+  /** Opens the same store again. Unlike `location`, it may hold a password. */
+  readonly address: string;
   state(): Promise<StoreState>;
   add(model: StoredModel, rows: readonly NewRow[]): Promise<number[]>;
   remove(which: Selection): Promise<number>;

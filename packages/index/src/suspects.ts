@@ -18,8 +18,6 @@ const ALIKE_RATIO = 1.1;
 const [MIN_GAP, MIN_UNVERIFIED_GAP] = [1.2, 3];
 /** Mistakes are rare, so more close pairs than two, or than this fraction of the labels, are look-alikes. */
 const MAX_PAIRS = 0.03;
-/** Each checked item costs a search of the whole index. */
-const MAX_CHECKED_ITEMS = 20_000;
 
 type Rival = ProbeResult['rivals'][number];
 
@@ -72,10 +70,15 @@ export function screen(all: readonly ProbeResult[]): Screening {
   return { probes, misfiled, typicalStranger, doubles: candidates.slice(0, numDoubles) };
 }
 
-/** Returns the likely mistakes among up to 20,000 items, which are spread evenly over the labels. */
-export async function findSuspects(store: Store, model: StoredModel): Promise<Suspect[]> {
-  const sample = await store.sample(MAX_CHECKED_ITEMS);
-  const all = await runProbes(store, model, sample, Math.max(sample.length, (await store.state()).count));
+/** Returns the likely mistakes among up to `numProbes` items, which are spread evenly over the labels. */
+export async function findSuspects(
+  store: Store,
+  model: StoredModel,
+  numProbes: number,
+  signal?: AbortSignal,
+): Promise<Suspect[]> {
+  const sample = await store.sample(numProbes);
+  const all = await runProbes(store, model, sample, Math.max(sample.length, (await store.state()).count), signal);
   const { probes, misfiled, typicalStranger, doubles } = screen(all);
   const byLabel = new Map(probes.map(({ item }) => [item.label, [] as ProbeResult[]]));
   for (const probe of probes) byLabel.get(probe.item.label)?.push(probe);

@@ -25,6 +25,25 @@ it('says that an item matches another label, or that its label is another spelli
   expect(heard).toEqual([{ id, kind: 'other-label', message: naming('thing 2') }]);
 });
 
+it("reads a box of a 16-bit image in the model's value range", async () => {
+  await using folder = await temporaryFolder();
+  await using index = await openIndex(folder.path, { model: { ...pixelModel(8), valueRange: [1000, 1510] } });
+  const levels = [
+    ...(await sharp(await photo(1))
+      .greyscale()
+      .raw()
+      .toBuffer()),
+  ];
+  const values = Buffer.from(Uint16Array.from(levels, (level) => 1000 + 2 * level).buffer).swap16();
+  const [path, box] = [join(folder.path, 'scan.pgm'), [0, 0, 64, 32]];
+  writeFileSync(path, Buffer.concat([Buffer.from('P5 64 64 65535\n'), values]));
+  const crop = (await index.image(await index.add(path, { label: 'scan', box }))) as Buffer;
+  expect([...(await sharp(crop).greyscale().raw().toBuffer())]).toEqual(levels.slice(0, 64 * 32));
+  for (const image of [path, await photo(1)]) {
+    expect((await index.identify(image, { boxes: [box] })).similarity).toBe(1);
+  }
+});
+
 it('stores an item once, also if two calls bring it together', async () => {
   await using folder = await temporaryFolder();
   await using index = await openIndex(folder.path, { model: pixelModel(8) });

@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { copyFileSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
@@ -6,7 +7,7 @@ import { expect, it } from 'vitest';
 import { temporaryFolder } from '../../../vitest.folders.ts';
 import { failure } from '../../../vitest.matchers.ts';
 import { openIndex } from '../src/index.ts';
-import { photo, pixelModel, randomVector, range, vectorModel, views } from './support/inputs.ts';
+import { photo, pixelModel, randomVector, range, vectorModel, view, views } from './support/inputs.ts';
 
 const options = { model: vectorModel(16), onWarning: () => undefined };
 /** A release wrote this index, whose 73 items have 16 dimensions. */
@@ -35,6 +36,22 @@ it('reads a file of format 1 as it is, and migrates it whole at the first change
   await index.add(query, { label: 'lost' });
   writeFileSync(file, FORMAT_1);
   expect(await content()).toEqual(before);
+});
+
+it('calibrates and screens a large index in a thread, beside a writer, and passes its errors on', async () => {
+  await using folder = await temporaryFolder();
+  const [first, second] = [join(folder.path, 'first'), join(folder.path, 'second')];
+  await using index = await openIndex(first, { model: vectorModel(64) });
+  const ids = await index.addAll([...views(64, range(0, 170), 3), { vector: view(64, 0, 9), label: 'thing 1' }]);
+  const started = once(process, 'worker');
+  const [suspects] = await Promise.all([index.suspects(), started.then(() => index.rename('thing 9', 'ninth'))]);
+  expect(suspects).toMatchObject([{ kind: 'misfiled', item: { id: ids.at(-1) } }]);
+  expect(await index.identify(view(64, 9, 9))).toMatchObject({ label: 'ninth', basis: 'index' });
+
+  await using other = await openIndex(second, { model: pixelModel(8) });
+  await other.addAll(views(64, range(0, 170), 3));
+  copyFileSync(join(second, 'index.sqlite'), join(first, 'index.sqlite'));
+  await expect(index.suspects()).rejects.toThrow(failure('CIRCLET_INDEX_MODEL'));
 });
 
 it('makes consistent backups under writes, and overwrites none', async () => {

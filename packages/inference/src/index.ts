@@ -13,7 +13,7 @@ export { engineSimilarity } from './evaluate/similarity.ts';
 export { openVerificationSets, type VerificationSet } from './evaluate/verification-set.ts';
 export { faceDetector } from './faces.ts';
 export { findModel } from './open-model.ts';
-export { openIndex } from './search/embedding-index.ts';
+export { openEmbeddingsFile as openIndex } from './search/embedding-index.ts';
 export { resultLines } from './search/result-lines.ts';
 export { putInitialWeights } from './load-pretrained.ts';
 export { tryModel } from './try-pictures.ts';

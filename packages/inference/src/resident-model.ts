@@ -62,6 +62,8 @@ export interface ModelInfo {
   readonly faces: boolean;
   /** The calibrated cosine similarity from which two images count as the same, if the model has one. */
   readonly threshold: Threshold | null;
+  /** The values that the model reads as black and white in an image of more than 8 bits. */
+  readonly valueRange?: 'auto' | readonly [black: number, white: number] | undefined;
 }
 
 interface EmbedOptions {
@@ -177,7 +179,16 @@ export async function openResidentModel(options: ResidentModelOptions): Promise<
   const source = options.source ?? pinnedPath(options.model);
   return {
     thresholdHint: missingThresholdHint(options.source ?? options.model),
-    info: { name: recipe.name, source, sha256, inputShape, dimension, faces, threshold },
+    info: {
+      name: recipe.name,
+      source,
+      sha256,
+      inputShape,
+      dimension,
+      faces,
+      threshold,
+      valueRange: recipe.data.resize.valueRange,
+    },
     found,
     tensors,
     trainer,

@@ -40,8 +40,12 @@ export const CROPPED_FACE: Required<Region> = {
  * Returns regions of an image as files of their own: an aligned JPEG for a face with landmarks, and a PNG for a box.
  * @throws Error if it cannot be read, or a box lies outside it
  */
-export async function croppedFiles(bytes: Uint8Array, regions: readonly Region[]): Promise<Buffer[]> {
-  const whole = await decodePixels(bytes);
+export async function croppedFiles(
+  bytes: Uint8Array,
+  regions: readonly Region[],
+  range: RangeOptions = {},
+): Promise<Buffer[]> {
+  const whole = await decodePixels(bytes, undefined, range);
   const files = regions.map(async ({ landmarks, ...box }) => {
     const { values, ...raw } =
       landmarks === undefined ? cropRegion(whole, box) : alignedFace(whole, landmarks, FACE_FILE_SHAPE);

@@ -1,3 +1,4 @@
+import type { ImageIndex } from '@circlet/index';
 import * as z from 'zod';
 import type { ResidentModel } from '../resident-model.ts';
 import { ROUNDING } from '../search/search.ts';
@@ -6,7 +7,8 @@ import type { ApiMetrics } from './instruments.ts';
 import { MAX_LISTED_ITEMS, MAX_NEIGHBOURS, MAX_REQUEST_IMAGES } from './limits.ts';
 import type { ApiRequest } from './parse-request.ts';
 import { ApiError } from './responses.ts';
-import type { ServedIndex } from './served-index.ts';
+import { isEditable, type ReadOnlyGallery } from './served-index.ts';
+import type { Thumbnails } from './thumbnails.ts';
 
 const id = z.int().min(1).describe('The id of an item.');
 const label = z
@@ -74,11 +76,12 @@ const FaceIdentification = Identification.extend({
 /** Returns the endpoints that read and change the index. An embeddings file or a folder of images has only `/search`. */
 export function indexEndpoints(
   model: Pick<ResidentModel, 'info' | 'embed' | 'embedFaces'>,
-  served: ServedIndex | null,
+  served: ImageIndex | ReadOnlyGallery | null,
+  thumbnails: Thumbnails,
   metrics: ApiMetrics,
 ): Endpoint[] {
   const { dimension, faces } = model.info;
-  const like = served?.like;
+  const like = isEditable(served) ? undefined : served?.like;
   let suspects: Promise<unknown> | undefined;
   const vectorsOf = async ({ images, vectors }: ApiRequest<unknown>, signal: AbortSignal): Promise<Float32Array[]> =>
     vectors.length > 0 ? [...vectors] : model.embed(images, { signal, ...(like && { like }) });
@@ -88,8 +91,8 @@ export function indexEndpoints(
     if (!faces) await model.embed(images, { signal });
     return images[0] as Buffer;
   }
-  function editable(): NonNullable<ServedIndex['editable']> {
-    if (served?.editable !== undefined) return served.editable;
+  function editable(): ImageIndex {
+    if (isEditable(served)) return served;
     throw new ApiError(
       404,
       'This server has no index to enrol in. Start it with --index=NAME, where NAME is a new folder, one that circlet index add has filled, or a postgres:// URL.',
@@ -112,7 +115,7 @@ export function indexEndpoints(
         if (served === null) throw new ApiError(404, 'This server has nothing to search. Start it with --index=PATH.');
         const { k, threshold = -1 } = request.options;
         const found = (await vectorsOf(request, signal)).map(async (vector) => {
-          const matches = await served.search(vector, k, signal);
+          const matches = await served.search(vector, { k });
           const nearest = like ? matches : Matches.parse(matches);
           return { neighbours: nearest.filter(({ similarity }) => similarity >= threshold - ROUNDING) };
         });
@@ -301,9 +304,9 @@ export function indexEndpoints(
       options: z.object({ id }),
       response: 'image/jpeg',
       async answer({ options }) {
-        const jpeg = await editable().thumbnail(options.id);
-        if (jpeg === null) throw new ApiError(404, `The index has no image of an item ${options.id}.`);
-        return jpeg;
+        const bytes = await editable().image(options.id);
+        if (bytes === null) throw new ApiError(404, `The index has no image of an item ${options.id}.`);
+        return await thumbnails.of(bytes, `Item ${options.id}`);
       },
     }),
   ];

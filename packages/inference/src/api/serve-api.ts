@@ -12,8 +12,9 @@ import { openResidentModel } from '../resident-model.ts';
 import { modelEndpoints } from './endpoints.ts';
 import { indexEndpoints } from './index-endpoints.ts';
 import { apiMetrics } from './instruments.ts';
-import { openServedIndex } from './served-index.ts';
+import { isEditable, openServedIndex } from './served-index.ts';
 import { startApiServer } from './server.ts';
+import { thumbnails } from './thumbnails.ts';
 
 /** The options of `circlet api`. */
 export interface ApiOptions extends PrecisionFlag {
@@ -75,14 +76,15 @@ export async function serveApi(options: ApiOptions, { print, stream }: EmbedDepe
   // All graphs are compiled now, so that no request waits for that.
   await model.warmUp(maxBatch);
   // The first identification loads the index's vectors and calibrates it, which no request should wait for either.
-  const first = await index?.editable?.identify(new Float32Array(dimension).fill(1), { k: 1 });
+  const first = isEditable(index) ? await index.identify(new Float32Array(dimension).fill(1), { k: 1 }) : undefined;
   if (first !== undefined) metrics.indexThreshold.set(first.threshold);
   collectDefaultMetrics({ register: metrics.registry });
-  const endpoints = [...modelEndpoints(model), ...indexEndpoints(model, index, metrics)];
+  await using pictures = thumbnails();
+  const endpoints = [...modelEndpoints(model), ...indexEndpoints(model, index, pictures, metrics)];
   const describe = async (): Promise<object> => ({
     model: { name, sha256, inputShape, dimension, faces },
     threshold,
-    index: index && { rows: await index.count(), editable: index.editable !== undefined },
+    index: index && { rows: await index.count(), editable: isEditable(index) },
   });
   const stopping = new AbortController();
   const stopped = once(stopping.signal, 'abort');
@@ -110,7 +112,7 @@ export async function serveApi(options: ApiOptions, { print, stream }: EmbedDepe
   print(`  ${curl} --data-binary @photo.jpg ${origin}/embed`);
   print(`  ${curl} -F a=@a.jpg -F b=@b.jpg ${origin}/compare`);
   if (index !== null) print(`  ${curl} --data-binary @photo.jpg '${origin}/search?k=5'`);
-  if (index?.editable !== undefined) {
+  if (isEditable(index)) {
     print(`  ${curl} -F image=@photo.jpg -F label=blue-mug ${origin}/items`);
     print(`  ${curl} --data-binary @photo.jpg ${origin}/identify`);
     print('Open that address in a browser to identify and enrol photos. /openapi.json describes every route.');

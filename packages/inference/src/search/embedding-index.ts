@@ -32,7 +32,7 @@ export interface EmbeddingsFile extends EmbeddingRows {
 const BLOCK_VALUES = 2 ** 23;
 
 /** Opens an embeddings file, to read `blockValues` numbers at once. @throws WorkerUsageError, EmbeddingsDamagedError */
-export function openIndex(path: string, blockValues: number = BLOCK_VALUES): EmbeddingsFile {
+export function openEmbeddingsFile(path: string, blockValues: number = BLOCK_VALUES): EmbeddingsFile {
   const files = embeddingFiles(path);
   if (!existsSync(path)) {
     throw new WorkerUsageError(`--index: there is no file at ${path}; create one with circlet embed`);

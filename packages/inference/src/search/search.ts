@@ -21,7 +21,7 @@ import {
   type PrecisionFlag,
   readEmbeddingTensors,
 } from '../open-model.ts';
-import { type EmbeddingRows, openIndex, type EmbeddingsFile } from './embedding-index.ts';
+import { type EmbeddingRows, openEmbeddingsFile, type EmbeddingsFile } from './embedding-index.ts';
 import { embedIndex } from './image-index.ts';
 import { resultLines } from './result-lines.ts';
 import { collect, searchQueries, type SearchResult } from './search-queries.ts';
@@ -76,7 +76,7 @@ interface Search extends EmbedDependencies {
 export async function search(flags: SearchFlags, dependencies: EmbedDependencies): Promise<SearchResults> {
   const k = whole('--k', flags.k, 1);
   const threads = optionalInteger('--threads', flags.threads, 1);
-  const index = maybeLayoutOf(flags.index) === null ? null : openIndex(flags.index);
+  const index = maybeLayoutOf(flags.index) === null ? null : openEmbeddingsFile(flags.index);
   const { directory } = locateTensorflow();
   // Queries are read by the same version of the data-loading rules as the index. `about` is the index's metadata.
   const readerVersion = index === null ? undefined : (index.about.data.readerVersion ?? 1);

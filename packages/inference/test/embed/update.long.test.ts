@@ -17,7 +17,7 @@ import { buildNetwork, writeSafetensors } from '@circlet/training';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { workerUsageError } from '../../../../vitest.matchers.ts';
 import { type EmbedFlags, embedImages, type EmbedProgress } from '../../src/embed/embed.ts';
-import { openIndex } from '../../src/search/embedding-index.ts';
+import { openEmbeddingsFile } from '../../src/search/embedding-index.ts';
 
 const RECIPE = `
 name: tiny
@@ -76,7 +76,7 @@ async function expectCurrent(output: string, flags: Partial<EmbedFlags> = {}): P
 }
 
 async function contentsOf(output: string) {
-  const index = openIndex(at(output));
+  const index = openEmbeddingsFile(at(output));
   const values: number[] = [];
   for await (const block of index.blocks()) values.push(...block);
   return { values, items: await index.itemsOf(new Set(Array(index.about.rows).keys())) };
@@ -164,13 +164,13 @@ it('computes in fp32 after a bf16 run, and never mixes precisions in a file', as
   const inBf16 = await contentsOf('e.npy');
   const { embedded, said } = await embed('e.npy');
   expect([embedded, said]).toEqual([5, expect.stringContaining('--precision=bf16')]);
-  expect(openIndex(at('e.npy')).about.precision).toBe('fp32');
+  expect(openEmbeddingsFile(at('e.npy')).about.precision).toBe('fp32');
   expect((await contentsOf('e.npy')).values).not.toEqual(inBf16.values);
 });
 
 it('computes every row of a file that has no digests', async () => {
   await embed('e.npy');
-  const { checksums: _checksums, ...about } = openIndex(at('e.npy')).about;
+  const { checksums: _checksums, ...about } = openEmbeddingsFile(at('e.npy')).about;
   writeFileSync(at('e.npy.json'), JSON.stringify({ ...about, data: { ...about.data, content: undefined } }));
   writeFileSync(at('e.npy.items.jsonl'), readFileSync(at('e.npy.items.jsonl'), 'utf8').replace(/,"digest":"\w+"/g, ''));
   put('photos/a/0.pgm', 70);

@@ -7,7 +7,7 @@ import { jsonLines } from '../../src/embed/json-lines.ts';
 import type { LayoutName } from '../../src/embed/layout.ts';
 import { openEmbeddings } from '../../src/embed/unfinished.ts';
 import { MAX_EMBEDDING_LINE_BYTES } from '../../src/limits.ts';
-import { openIndex } from '../../src/search/embedding-index.ts';
+import { openEmbeddingsFile } from '../../src/search/embedding-index.ts';
 import { allValues, blocksFrom, DIMENSION, settingsOf } from '../embed/support/blocks.ts';
 
 let folder = '';
@@ -38,7 +38,7 @@ async function allOf(
   blockValues?: number,
 ): Promise<{ readonly sizes: number[]; readonly all: number[] }> {
   const blocks: Float32Array[] = [];
-  for await (const block of openIndex(path, blockValues).blocks()) blocks.push(block);
+  for await (const block of openEmbeddingsFile(path, blockValues).blocks()) blocks.push(block);
   return { sizes: blocks.map(({ length }) => length / DIMENSION), all: blocks.flatMap((block) => [...block]) };
 }
 
@@ -57,7 +57,7 @@ describe.each(LAYOUTS)('an index of .%s', (layout) => {
 
   it('knows the images of its rows', async () => {
     const items = blocksFrom(0).flatMap((block) => block.items);
-    const index = openIndex(await write(layout));
+    const index = openEmbeddingsFile(await write(layout));
     const found = await index.itemsOf(new Set([0, 7, 18]));
     expect([...found]).toEqual([0, 7, 18].map((row) => [row, items[row]]));
     expect((await index.itemsOf(new Set())).size).toBe(0);
@@ -68,19 +68,19 @@ describe.each(LAYOUTS)('an index of .%s', (layout) => {
     const path = await write(layout);
     const { size } = statSync(path);
     appendFileSync(path, 'x');
-    expect(() => openIndex(path)).toThrow(damaged(path, size, size + 1));
+    expect(() => openEmbeddingsFile(path)).toThrow(damaged(path, size, size + 1));
   });
 
   it('needs its metadata file', async () => {
     const path = await write(layout);
     writeFileSync(`${path}.json`, '{"rows":1}');
-    expect(() => openIndex(path)).toThrow(damaged(`${path}.json`, 'circlet-embeddings-1'));
+    expect(() => openEmbeddingsFile(path)).toThrow(damaged(`${path}.json`, 'circlet-embeddings-1'));
     writeFileSync(`${path}.json`, '{"rows":');
-    expect(() => openIndex(path)).toThrow(damaged(`${path}.json`, 'JSON'));
+    expect(() => openEmbeddingsFile(path)).toThrow(damaged(`${path}.json`, 'JSON'));
     rmSync(`${path}.json`);
-    expect(() => openIndex(path)).toThrow(workerUsageError('--index', `${path}.json`));
+    expect(() => openEmbeddingsFile(path)).toThrow(workerUsageError('--index', `${path}.json`));
     rmSync(path);
-    expect(() => openIndex(path)).toThrow(workerUsageError('--index', path));
+    expect(() => openEmbeddingsFile(path)).toThrow(workerUsageError('--index', path));
   });
 });
 
@@ -88,7 +88,7 @@ describe('a damaged index', () => {
   it('allocates no memory for more rows than its file can hold', async () => {
     const path = await write('jsonl');
     spoil(`${path}.json`, `"dimension": ${DIMENSION}`, '"dimension": 1000000000000000');
-    expect(() => openIndex(path)).toThrow(damaged(path, 19, 1e15));
+    expect(() => openEmbeddingsFile(path)).toThrow(damaged(path, 19, 1e15));
   });
 
   it.each([
@@ -112,16 +112,18 @@ describe('a damaged index', () => {
   it('is detected if its list of images is incomplete', async () => {
     const path = await write('npy');
     spoil(`${path}.items.jsonl`, '"item":0', '"itEm":0');
-    await expect(openIndex(path).itemsOf(new Set([0]))).rejects.toThrow(damaged(`${path}.items.jsonl`, 'line 1'));
+    await expect(openEmbeddingsFile(path).itemsOf(new Set([0]))).rejects.toThrow(
+      damaged(`${path}.items.jsonl`, 'line 1'),
+    );
     rmSync(`${path}.items.jsonl`);
-    await expect(openIndex(path).itemsOf(new Set([0]))).rejects.toThrow(damaged(`${path}.items.jsonl`));
+    await expect(openEmbeddingsFile(path).itemsOf(new Set([0]))).rejects.toThrow(damaged(`${path}.items.jsonl`));
   });
 
   it('reports the system error if it cannot be read', async () => {
     const path = await write('npy');
     rmSync(`${path}.items.jsonl`);
     mkdirSync(`${path}.items.jsonl`);
-    await expect(openIndex(path).itemsOf(new Set([0]))).rejects.toMatchObject({
+    await expect(openEmbeddingsFile(path).itemsOf(new Set([0]))).rejects.toMatchObject({
       code: 'CIRCLET_WORKER_USAGE',
       message: naming('--index', `${path}.items.jsonl`, 'EISDIR'),
     });

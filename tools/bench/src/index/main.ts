@@ -1,9 +1,11 @@
 import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { fileURLToPath } from 'node:url';
 import { keyedRandom } from '@circlet/data';
 import { type ImageIndex, openIndex } from '@circlet/index';
+import pg from 'pg';
 import { readFlags, runBench } from '../command-line.ts';
 import { startLineProcess } from '../line-process.ts';
 import { besidePeer } from '../report.ts';
@@ -17,8 +19,8 @@ const USAGE = `Measures the size and the search time of an index, beside faiss's
   --pairs=N           Turns of each side (default 5)
   --queries=N         Queries in each turn (default 4)
   --peer-python=PATH  Python that can import faiss
-  --calibrate         Also time the calibration of identify
-  --bursts=N          Also add this many labels of 400 near-copies each, as from a video
+  --calibrate         Also time the calibration of identify, and the event loop's delay meanwhile
+  --bursts=N          With --postgres, then add this many labels of 400 near-copies each, and measure again
   --postgres=URL      Also fill this new index, and measure how many of the exact neighbours it finds`;
 
 const PEER = fileURLToPath(new URL('../../peers/faiss_flat.py', import.meta.url));
@@ -67,6 +69,8 @@ await runBench(
           labels.map((label, at) => ({ vector: vectorOf(label, at % ITEMS_PER_LABEL), label: `product-${label}` })),
         );
       }
+    }
+    async function addBursts(index: ImageIndex): Promise<void> {
       for (let label = numLabels; label < numLabels + numBursts; label++) {
         const frame = (_: unknown, shot: number) => ({ vector: vectorOf(label, shot, 0.1), label: `video-${label}` });
         await index.addAll(Array.from({ length: FRAMES_PER_BURST }, frame));
@@ -101,7 +105,15 @@ await runBench(
           ? ''
           : `; faiss ${(1000 * timing.peerSeconds).toFixed(1)} ms; speedup ${timing.ratio?.toFixed(2)}`;
       console.log(`a search: ${(1000 * timing.seconds).toFixed(1)} ms${versus}`);
-      if (calibrates) console.log(`calibrating: ${(await cpuSeconds(() => index.calibrate())).toFixed(1)} s`);
+      if (calibrates) {
+        const delay = monitorEventLoopDelay({ resolution: 1 });
+        delay.enable();
+        const took = await cpuSeconds(() => index.calibrate());
+        delay.disable();
+        console.log(
+          `calibrating: ${took.toFixed(1)} s; longest delay of the event loop ${(delay.max / 1e6).toFixed(0)} ms`,
+        );
+      }
       const times = (bytes: number): string => (bytes / (4 * dimension * numLabels * ITEMS_PER_LABEL)).toFixed(2);
       console.log(
         `times the vectors' size: file ${times(statSync(file).size)}; peak of the whole process ${times(1024 * process.resourceUsage().maxRSS)}`,
@@ -111,17 +123,42 @@ await runBench(
       await using approximate = await openIndex(postgres, { model });
       if ((await approximate.count()) > 0)
         throw new Error(`${approximate.location} is not empty. Name another ?index=`);
-      await fill(approximate);
+      await withGraphBuiltAfter(postgres, () => fill(approximate));
       const queries = Array.from({ length: numPairs }, (_, turn) => queriesOf(turn)).flat();
-      const [exact, found] = [await nearestIds(index, queries), await nearestIds(approximate, queries)];
-      console.log(
-        `PostgreSQL: ${[1, 5, 10].map((k) => `recall@${k} ${recall(exact, found, k).toFixed(3)}`).join(', ')}`,
+      const report = async (name: string, asked: readonly Float32Array[]): Promise<void> => {
+        const [exact, found] = [await nearestIds(index, asked), await nearestIds(approximate, asked)];
+        console.log(
+          `${name}: ${[1, 5, 10].map((k) => `recall@${k} ${recall(exact, found, k).toFixed(3)}`).join(', ')}`,
+        );
+      };
+      await report('PostgreSQL', queries);
+      if (numBursts === 0) return;
+      await Promise.all([index, approximate].map(addBursts));
+      await report('after the bursts', queries);
+      await report(
+        'of the bursts',
+        Array.from({ length: numBursts }, (_, at) => vectorOf(numLabels + at, FRAMES_PER_BURST)),
       );
     } finally {
       rmSync(folder, { recursive: true });
     }
   },
 );
+
+/** Building the graph at once and in memory, as a restore does, takes a fraction of the time of growing it. */
+async function withGraphBuiltAfter(url: string, fill: () => Promise<void>): Promise<void> {
+  const graph = `circlet_${new URL(url).searchParams.get('index') ?? 'default'}_items_graph`;
+  const client = new pg.Client(url);
+  await client.connect();
+  try {
+    const { rows } = await client.query<{ sql: string }>('SELECT pg_get_indexdef($1::regclass) AS sql', [graph]);
+    await client.query(`DROP INDEX ${graph}`);
+    await fill();
+    await client.query(`SET maintenance_work_mem = '1GB'; SET max_parallel_maintenance_workers = 0; ${rows[0]?.sql}`);
+  } finally {
+    await client.end();
+  }
+}
 
 async function cpuSeconds(work: () => Promise<unknown>): Promise<number> {
   const start = process.cpuUsage();

@@ -4,7 +4,7 @@ import { flatSearch, type Hit } from '@circlet/index';
 import { rememberedLabels } from '@circlet/training/loader';
 import { type EmbeddedItem, maybeLayoutOf } from '../embed/layout.ts';
 import { type LinkFlags, openImages } from '../embed/open-images.ts';
-import { type EmbeddingRows, openIndex } from './embedding-index.ts';
+import { type EmbeddingRows, openEmbeddingsFile } from './embedding-index.ts';
 import { embedIndex, type IndexOptions } from './image-index.ts';
 import { mustHaveMade } from './search.ts';
 import type { Neighbour } from './search-queries.ts';
@@ -13,7 +13,7 @@ import type { Neighbour } from './search-queries.ts';
 const BLOCK_VALUES = 2 ** 18;
 
 /** The embeddings of the images to search. They are read and normalised once and stay in memory for many searches. */
-export interface ResidentIndex extends Disposable {
+export interface ResidentEmbeddings extends Disposable {
   readonly rows: number;
   /** Whether its embeddings include those of the mirror images, so that a query's must too. */
   readonly mirrored: boolean;
@@ -27,8 +27,11 @@ export interface ResidentIndex extends Disposable {
  * Loads a file that `embed` wrote, or embeds a folder or data set.
  * @throws WorkerUsageError if another model made the file; EmbeddingsDamagedError, DataError
  */
-export async function loadResidentIndex(path: string, options: IndexOptions & LinkFlags): Promise<ResidentIndex> {
-  const stored = maybeLayoutOf(path) === null ? null : openIndex(path, BLOCK_VALUES);
+export async function loadResidentEmbeddings(
+  path: string,
+  options: IndexOptions & LinkFlags,
+): Promise<ResidentEmbeddings> {
+  const stored = maybeLayoutOf(path) === null ? null : openEmbeddingsFile(path, BLOCK_VALUES);
   if (stored !== null) mustHaveMade(stored, options.model, options.tensors);
   const index = stored ?? (await embedFolder(path, options));
   const { rows, dimension, mirrored } = index.about;

@@ -1,0 +1,60 @@
+// Calibrating and finding suspects each cost thousands of searches. They run in a thread with a connection of its own, so
+// that a server's requests wait neither for its event loop nor for its store.
+import { once } from 'node:events';
+import { Worker } from 'node:worker_threads';
+import * as errors from './errors.ts';
+import { measureScores } from './measure-scores.ts';
+import type { Store, StoredModel } from './store.ts';
+import { findSuspects } from './suspects.ts';
+
+export const JOBS: { readonly scores: typeof measureScores; readonly suspects: typeof findSuspects } = {
+  scores: measureScores,
+  suspects: findSuspects,
+};
+
+type JobName = keyof typeof JOBS;
+type JobResult<Name extends JobName> = Awaited<ReturnType<(typeof JOBS)[Name]>>;
+
+export interface JobRequest {
+  readonly name: JobName;
+  readonly address: string;
+  readonly model: StoredModel;
+  readonly numProbes: number;
+}
+
+/** An error loses its class between threads, so an index's own errors travel by name. */
+export type JobReply =
+  | { readonly result: unknown }
+  | { readonly error: Exclude<keyof typeof errors, 'IndexError'>; readonly message: string };
+
+/** A job on this many items takes about as long as starting a thread, and yields every few milliseconds. */
+const MAX_INLINE_ITEMS = 500;
+
+/** Runs a job with up to `numProbes` of the store's items as queries. @throws IndexError */
+export async function runJob<Name extends JobName>(
+  name: Name,
+  store: Store,
+  { sha256, dimension, source }: StoredModel,
+  numProbes: number,
+  signal?: AbortSignal,
+): Promise<JobResult<Name>> {
+  const model = { sha256, dimension, source };
+  if ((await store.state()).count <= MAX_INLINE_ITEMS) {
+    return (await JOBS[name](store, model, numProbes, signal)) as JobResult<Name>;
+  }
+  signal?.throwIfAborted();
+  // A thread cannot load TypeScript on Node 20, so tests that run from source use the built file.
+  const entry = new URL(`${import.meta.url.endsWith('.ts') ? '../dist' : '.'}/maintenance-thread.js`, import.meta.url);
+  const workerData: JobRequest = { name, address: store.address, model, numProbes };
+  const thread = new Worker(entry, { workerData, execArgv: [] });
+  // Terminating the thread could leave its lock on the file, so it is asked to stop.
+  const stop = (): void => thread.postMessage('stop');
+  signal?.addEventListener('abort', stop);
+  try {
+    const [[reply]] = await Promise.all([once(thread, 'message') as Promise<[JobReply]>, once(thread, 'exit')]);
+    if ('error' in reply) throw new errors[reply.error](reply.message);
+    return reply.result as JobResult<Name>;
+  } finally {
+    signal?.removeEventListener('abort', stop);
+  }
+}
