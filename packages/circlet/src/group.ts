@@ -5,8 +5,10 @@ import type { PrecisionOption } from './model-options.ts';
 export interface GroupOptions extends CallOptions, PrecisionOption {
   /** The folder of images, which may have subfolders. */
   readonly images: string;
-  /** A model file, or the folder of the run that trained it. The default is `runs/latest`. */
+  /** A model file, or the folder of the run that trained it. The default is the index's model, or `runs/latest`. */
   readonly model?: string;
+  /** The folder or `postgres://` URL of an index that keeps the groups, with their names and corrections. */
+  readonly index?: string;
   /** Asks for a face model, which is SFace by default. */
   readonly faces?: boolean;
   /** The folder for the table and the page. The default is `groups`. */
@@ -27,12 +29,18 @@ export interface GroupedImage {
 
 /** The result of {@link group}. */
 export interface GroupResult {
-  /** The groups, the largest first. Their labels are `group-1`, `group-2` and so on. */
+  /** The groups, the largest first. Their labels are those of the index, or `group-1`, `group-2` and so on. */
   readonly groups: readonly { readonly label: string; readonly images: readonly GroupedImage[] }[];
   /** The images or faces that are in no group. */
   readonly alone: readonly GroupedImage[];
   /** The paths of the photos in which a face model found no face. */
   readonly withoutFace: readonly string[];
+  /** The paths of the photos that are left out, because all their items have been removed from the index. */
+  readonly removed: readonly string[];
+  /** The number of photos that this call embedded. */
+  readonly embedded: number;
+  /** The number of items that it added to the index. */
+  readonly added: number;
   /** The number of corrupt images that were skipped. */
   readonly broken: number;
   /** The absolute path of the images' folder. */

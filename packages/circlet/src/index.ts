@@ -17,6 +17,8 @@ export type {
   EnrolledItem,
   EnrolmentWarning,
   FaceSearch,
+  GroupedPhotos,
+  GroupPhotosOptions,
   Identification,
   IdentifiedBox,
   IdentifiedFace,

@@ -216,6 +216,30 @@ export interface Suspect {
 export interface IdentifiedFace
   extends Omit<EmbeddedFace, 'embedding'>, Pick<Identification, 'label' | 'similarity' | 'neighbours'> {}
 
+/** The options of an index's `group`. */
+export interface GroupPhotosOptions {
+  /** Stops the call. The next one goes on from the photos that have been embedded. */
+  readonly signal?: AbortSignal | undefined;
+  /** Receives the number of files that have been read, and how many of them were skipped. */
+  readonly onProgress?: ((numDone: number, numSkipped: number) => void) | undefined;
+}
+
+/** The result of an index's `group`. Its paths are absolute. */
+export interface GroupedPhotos {
+  /** Each image or face with its label, which is null if it stays alone. */
+  readonly images: readonly (Pick<IndexItem, 'box' | 'landmarks'> & { readonly path: string; readonly label: string | null })[];
+  /** The photos in which a face model found no face. */
+  readonly withoutFace: readonly string[];
+  /** The photos that are left out, because all their items have been removed from the index. */
+  readonly removed: readonly string[];
+  /** The files that could not be read. */
+  readonly skipped: readonly { readonly path: string; readonly reason: string }[];
+  /** The number of photos that this call embedded. */
+  readonly embedded: number;
+  /** The number of items that it added. */
+  readonly added: number;
+}
+
 /** What every store of embeddings can do: a folder, PostgreSQL, or an embeddings file that a server holds in memory. */
 export interface Index<Found = Match> extends AsyncDisposable {
   /** Returns the number of items. */
@@ -236,6 +260,11 @@ export interface ImageIndex extends Index {
   addAll(items: readonly NewItem[]): Promise<number[]>;
   /** Works as `addAll`, but returns each item's warnings, and does not store again what the index has already. */
   enrol(items: readonly NewItem[]): Promise<EnrolledItem[]>;
+  /**
+   * Enrols unlabelled image files, or every face in them. Known labels take their photos, and the rest form the labels
+   * `group-1`, `group-2` and so on, or stay alone. It embeds no photo twice, and changes no item's label.
+   */
+  group(paths: readonly string[], options?: GroupPhotosOptions): Promise<GroupedPhotos>;
   /** Gives a label a new name, which must not be in use, and returns the number of its items. */
   rename(from: string, to: string): Promise<number>;
   /** Gives all items of a label another one, and returns their number. */

@@ -7,6 +7,7 @@
 export type * from './contract.ts';
 export * from './errors.ts';
 export { flatSearch, type Hit } from './flat-search.ts';
+export { groupPhotos } from './group-photos.ts';
 export { groupVectors } from './group-vectors.ts';
 export { markEmbedding } from './inputs.ts';
 export { isIndex, openIndex, type OpenIndexOptions } from './open-index.ts';

@@ -18,6 +18,7 @@ import type {
 } from './contract.ts';
 import { enroller } from './enrol.ts';
 import { IndexInputError } from './errors.ts';
+import { groupPhotos } from './group-photos.ts';
 import {
   checkedBox,
   checkedChange,
@@ -236,6 +237,10 @@ function indexOn(store: Store, model: IndexModel, onWarning: NonNullable<OpenInd
       return id as number;
     }),
     enrol: tracked((items) => enrol(items, { skipsKnown: true })),
+    group: tracked((paths, options) => {
+      if (model.embed === refuseImages) refuseImages();
+      return groupPhotos(paths, model, options, { store, identify: async (vector) => (await identify(vector)).label });
+    }),
     rename: tracked((from, to) => relabelAll(from, to, true)),
     merge: tracked((from, into) => relabelAll(from, into, false)),
     move: tracked((ids, label) => store.relabel(checkedIds(ids), checkedLabel(label), false)),

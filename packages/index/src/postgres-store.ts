@@ -14,6 +14,7 @@ import {
   noIndexError,
   parseItem,
   parseState,
+  type PhotoRow,
   regionJson,
   sampleSql,
   type Selection,
@@ -59,7 +60,7 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
   if (!(timeoutMs > 0 && timeoutMs <= REBUILD_TIMEOUT_MS)) {
     throw new IndexInputError(`Expected a number of seconds, of at most a day, after timeout= in ${location}.`);
   }
-  const [items, stateTable] = [`circlet_${name}_items`, `circlet_${name}_state`];
+  const [items, stateTable, photos] = [`circlet_${name}_items`, `circlet_${name}_state`, `circlet_${name}_photos`];
   const { default: pg } = await import('pg').catch((cause: unknown) => {
     const message = 'postgres:// URLs need an optional dependency. Install it with: npm install pg';
     throw new IndexUnavailableError(message, { cause });
@@ -137,7 +138,7 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
   const opening = transaction(async (sql) => {
     // Servers that start together create the extension and the tables one after another.
     await sql(`SELECT pg_advisory_xact_lock(hashtext('circlet'))`);
-    if ((await sql('SELECT 1 WHERE to_regclass($1) IS NOT NULL', stateTable)).length === 0) {
+    if (!(await hasTable(sql, stateTable))) {
       if (createFor === null) throw noIndexError(location);
       await sql('CREATE EXTENSION IF NOT EXISTS vector');
       await sql(`CREATE TABLE ${stateTable}
@@ -339,14 +340,31 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
         await lockModel(sql, model);
         await sql(`UPDATE ${stateTable} SET model = $1`, modelJson(model));
       }),
+    readPhotos: (after, limit) =>
+      transaction(async (sql) => {
+        const text = `SELECT * FROM ${photos} WHERE digest > $1 ORDER BY digest LIMIT $2`;
+        return (await hasTable(sql, photos)) ? ((await sql(text, after, limit)) as (Row & PhotoRow)[]) : [];
+      }),
+    writePhotos: (rows) =>
+      transaction(async (sql) => {
+        if (!(await hasTable(sql, photos))) await sql(`CREATE TABLE ${photos} (digest text PRIMARY KEY, json text)`);
+        await sql(
+          `INSERT INTO ${photos} SELECT * FROM unnest($1::text[], $2::text[]) ON CONFLICT (digest) DO UPDATE SET json = excluded.json`,
+          ...[rows.map(({ digest }) => digest), rows.map(({ json }) => json)],
+        );
+      }),
     backup: () =>
       Promise.reject(
         new IndexInputError(
-          `PostgreSQL makes its own backups, which are consistent under writes. Run: pg_dump --format=custom --table=${items} --table=${stateTable} --file=index.dump DATABASE`,
+          `PostgreSQL makes its own backups, which are consistent under writes. Run: pg_dump --format=custom --table=${items} --table=${stateTable} --table=${photos} --file=index.dump DATABASE`,
         ),
       ),
     close,
   };
+}
+
+async function hasTable(sql: Sql, name: string): Promise<boolean> {
+  return (await sql('SELECT 1 WHERE to_regclass($1) IS NOT NULL', name)).length > 0;
 }
 
 function modelJson({ sha256, dimension, source }: StoredModel): string {
@@ -375,7 +393,7 @@ const REMEDIES: readonly (readonly [RegExp, string])[] = [
   [/^42501 must be owner/, 'This changes the tables, so run it as the role that owns them.'],
   [
     /^42501 /,
-    "Grant the role SELECT, INSERT, UPDATE and DELETE on the index's two tables, or CREATE on the schema for a new index.",
+    "Grant the role SELECT, INSERT, UPDATE and DELETE on the index's tables, or CREATE on the schema for a new index or its first grouping.",
   ],
   [/^42(?:703|P01) /, 'The tables have been dropped or restored from an earlier version. Open the index again.'],
   [

@@ -57,7 +57,8 @@ export async function scoreLabels(
   });
 }
 
-function similarityTo(photos: readonly Float32Array[], query: Float32Array): number {
+/** Returns the score of a query against the photos of one label. */
+export function similarityTo(photos: readonly Float32Array[], query: Float32Array): number {
   // A photo's support is its similarity to the nearest other photo of the label.
   const supports = photos.map(() => 0);
   for (const [one, photo] of photos.entries()) {

@@ -3,7 +3,7 @@
 // A removed item must leave no trace. `secure_delete` zeroes a row where it lies, but not the stale copies that remain
 // when a B-tree moves rows between pages. So no row ever moves: rows are appended in the order of their ids, a removal
 // shrinks them to NULLs in place, and no column has an SQL index. VACUUM reclaims the space from time to time.
-// A change of label or path may move rows, so the next removal runs VACUUM.
+// A change of a label, a path or the table `photos` may move rows, so the next removal runs VACUUM.
 import { randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { open, rm } from 'node:fs/promises';
@@ -21,6 +21,7 @@ import {
   noIndexError,
   parseItem,
   parseState,
+  type PhotoRow,
   regionJson,
   sampleSql,
   type Selection,
@@ -363,6 +364,17 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
       file.write(() => {
         assertSameModel(location, state().model, model);
         query('UPDATE state SET model = ?', modelJson(model));
+      }),
+    readPhotos: (after, limit) =>
+      file.read(() => {
+        if (number("SELECT count(*) FROM store.sqlite_schema WHERE name = 'photos'") === 0) return [];
+        return query('SELECT * FROM photos WHERE digest > ? ORDER BY digest LIMIT ?', after, limit) as (Row & PhotoRow)[];
+      }),
+    writePhotos: (rows) =>
+      change(() => {
+        query('CREATE TABLE IF NOT EXISTS store.photos (digest TEXT PRIMARY KEY, json TEXT)');
+        for (const { digest, json } of rows) query('REPLACE INTO photos VALUES (?, ?)', digest, json);
+        query('UPDATE state SET edits = edits + ?', rows.length);
       }),
     backup: (target) => writeBackup(file, resolve(target)),
     close() {

@@ -45,6 +45,12 @@ export interface StoreQuery {
   readonly exceptLabel?: string;
 }
 
+/** A row of the table `photos`, which only an index that has grouped photos has. */
+export interface PhotoRow {
+  readonly digest: string;
+  readonly json: string;
+}
+
 /** The items with some ids, or those of a label. */
 export type Selection = readonly number[] | { readonly label: string };
 
@@ -84,6 +90,10 @@ export interface Store {
   writeScores(model: StoredModel, json: string, target: number | null): Promise<void>;
   /** Records another `source` of the store's model. */
   writeSource(model: StoredModel): Promise<void>;
+  /** Returns a page of what {@link writePhotos} stored, in the order of the digests. */
+  readPhotos(after: string, limit: number): Promise<PhotoRow[]>;
+  /** Adds or replaces rows. */
+  writePhotos(rows: readonly PhotoRow[]): Promise<void>;
   backup(folder: string): Promise<void>;
   close(): Promise<void>;
 }

@@ -213,6 +213,19 @@ it('groups every face of a heap, and writes a table that training and an index r
   await expect(groupImages({ ...options, output: at('heap/groups') })).rejects.toThrow('lies among the images');
   await expect(groupImages({ ...options, images: result.table })).rejects.toThrow('is not a folder');
 
+  const kept = { images: at('heap'), index: at('album'), output: at('groups'), threads: 1 };
+  expect(await groupImages({ ...kept, model: at('a') })).toMatchObject({ embedded: 11, added: 11 });
+  await using album = await openIndex(at('album'));
+  const name = 'Lee, "Ann" <c>';
+  await album.rename((await album.list())[0]?.label as string, name);
+  put('twins', [0, 4].map((column) => ({ person: 0, row: 2, column })));
+  const again = await groupImages(kept);
+  expect(again).toMatchObject({ embedded: 1, added: 1, alone: [{ path: 'twins.ppm' }], withoutFace: ['none.ppm'] });
+  expect(again.groups[0]).toMatchObject({ label: name, images: { length: 5 } });
+  expect(readFileSync(again.page, 'utf8')).not.toContain('<c>');
+  writeFileSync(again.table, readFileSync(again.table, 'utf8').replace('"Lee, ""Ann"" <c>"', 'Bob'));
+  await expect(groupImages(kept)).rejects.toThrow('may hold your corrections');
+
   mkdirSync(at('copies'));
   for (const copy of [0, 1, 2]) {
     for (const person of [0, 3]) cpSync(at(`heap/${person}-0.ppm`), at(`copies/${person}-${copy}.ppm`));

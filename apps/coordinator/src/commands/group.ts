@@ -1,5 +1,4 @@
 import { commandLine, formatCount, UsageError } from '@circlet/common';
-import { MODEL } from '@circlet/worker/tasks';
 import type { Command } from '../cli/command.ts';
 import { INDEX_MODEL_FLAGS, indexCommand } from '../cli/index-command.ts';
 import { OUTSIDE_LINKS } from '../cli/shared-flags.ts';
@@ -9,34 +8,43 @@ export const command: Command<GroupFlags & { readonly json?: boolean }> = {
   group: 'Use a model',
   summary: 'Sort unlabelled images or faces into groups',
   description:
-    'Groups the images of a folder, or with a face model every face in them, without a threshold. It writes groups.csv, which train and index add read, and groups.html with the pictures. It changes no image.',
+    'Groups the images of a folder, or with a face model every face in them, without a threshold. It writes groups.csv, which train and index add read, and groups.html with the pictures. It changes no image. With --index, known labels take their new photos, a second run embeds only what is new, and your corrections last.',
   arguments: '[folder...]',
   flags: [
     { name: 'output', value: 'FOLDER', help: 'Folder for the table and the page', default: 'groups' },
     { name: 'faces', help: 'Group faces; without --model it uses SFace (docs/faces.md)' },
-    { name: 'model', value: 'FILE', help: `${MODEL.help}; default: runs/latest` },
-    ...INDEX_MODEL_FLAGS.filter(({ name }) => name !== 'model'),
+    { name: 'index', value: 'FOLDER|URL', help: 'Index that keeps the groups and their names; a missing one is created' },
+    ...INDEX_MODEL_FLAGS,
     { name: 'json', help: 'Print the groups as one JSON object on the last line' },
     OUTSIDE_LINKS,
   ],
-  examples: ['group photos --model=runs/latest', 'group family --faces --output=people'],
+  examples: ['group photos --model=runs/latest', 'group family --faces --index=album'],
   run: (flags, [source, ...others], caller) =>
     indexCommand(
       async (context) => {
         if (source === undefined || others.length > 0)
           throw new UsageError(`Name one folder of images, as in: ${commandLine('group')} photos`);
         const grouping = await group(source, flags, context);
-        const { groups, alone, withoutFace, broken, imageRoot, table, page } = grouping;
+        const { groups, alone, withoutFace, removed, broken, embedded, added, imageRoot, table, page } = grouping;
         const counts = [
           `Groups: ${formatCount(groups.length)}`,
           `in a group: ${formatCount(groups.reduce((sum, { images }) => sum + images.length, 0))}`,
           `alone: ${formatCount(alone.length)}`,
           withoutFace.length > 0 && `photos without a face: ${formatCount(withoutFace.length)}`,
+          removed.length > 0 && `removed from the index earlier: ${formatCount(removed.length)}`,
           broken > 0 && `unreadable: ${formatCount(broken)}`,
         ];
         context.onLine(counts.filter(Boolean).join('; '));
-        context.onLine(`Look at ${page}, and name the groups in ${table}`);
-        context.onLine(`train and index add read that table with --image-root=${imageRoot}`);
+        if (flags.index === undefined) {
+          context.onLine(`Look at ${page}, and name the groups in ${table}`);
+          context.onLine(`train and index add read that table with --image-root=${imageRoot}`);
+        } else {
+          // A URL may hold a password.
+          const index = flags.index.includes('://') ? 'URL' : flags.index;
+          context.onLine(`Photos embedded: ${formatCount(embedded)}; items added to the index: ${formatCount(added)}`);
+          context.onLine(`Name and correct the groups on the page of: ${commandLine('api')} --index=${index}`);
+          context.onLine(`${page} shows them too, and train reads ${table} with --image-root=${imageRoot}`);
+        }
         return grouping;
       },
       flags.json,

@@ -1,47 +1,27 @@
 // Groups unlabelled images, or the faces in them, and writes the groups as a table and a page.
-import { existsSync, mkdirSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import { dirname, join, resolve, sep } from 'node:path';
+import { dirname, join, relative, resolve, sep } from 'node:path';
 import { formatCount, messageOf, readable, UsageError } from '@circlet/common';
-import { relativePath } from '@circlet/common/system';
 import { previewFile } from '@circlet/data';
-import { FINGERPRINT_BYTES, fingerprintOfFile, matchFingerprints } from '@circlet/data/copies';
-import { faceFault, groupVectors } from '@circlet/index';
+import { faceFault, type GroupedPhotos, groupPhotos, type GroupPhotosOptions, openIndex } from '@circlet/index';
 import type { TaskContext } from '../processes/worker-program.ts';
-import { type Group, type GroupedImage, groupsPage, groupsTable } from '../report/groups.ts';
-import { SFACE } from '../settings/pinned-files.ts';
-import { type LoadedModel, loadModel } from './load-model.ts';
-import { embedBatches, type ImageFlags, type IndexFlags, openImages } from './use-index.ts';
+import { type Group, type GroupedImage, groupsPage, groupsTable, tableMark } from '../report/groups.ts';
+import { loadModel } from './load-model.ts';
+import { type ImageFlags, type IndexFlags, modelSource, openImages } from './use-index.ts';
 
-export interface GroupFlags extends Omit<IndexFlags, 'index'>, Pick<ImageFlags, 'outsideLinks'> {
+export interface GroupFlags extends Partial<IndexFlags>, Pick<ImageFlags, 'outsideLinks'> {
   readonly output: string;
 }
 
-export interface Grouping {
+export interface Grouping extends Pick<GroupedPhotos, 'withoutFace' | 'removed' | 'embedded' | 'added'> {
   readonly groups: readonly Group[];
   readonly alone: readonly GroupedImage[];
-  readonly withoutFace: readonly string[];
   readonly broken: number;
   readonly imageRoot: string;
   readonly table: string;
   readonly page: string;
 }
-
-/** An image or a face with its embedding, which has length 1. */
-interface Embedded {
-  readonly image: GroupedImage;
-  readonly vector: Float32Array;
-  readonly isTooSmall: boolean;
-}
-
-interface Photo {
-  readonly path: string;
-  readonly parts: readonly Embedded[];
-  readonly fingerprint: Uint8Array | null;
-}
-
-/** In two photos that look alike, a face or image is a copy of one that it is this similar to. */
-const SAME_PICTURE = 0.9;
 
 /** @throws UsageError, DataError, WorkerUsageError */
 export async function group(source: string, flags: GroupFlags, context: TaskContext): Promise<Grouping> {
@@ -54,112 +34,68 @@ export async function group(source: string, flags: GroupFlags, context: TaskCont
   if (table.startsWith(join(imageRoot, sep))) {
     throw new UsageError(`The output ${dirname(table)} lies among the images. Name another with --output=FOLDER.`);
   }
-  const taken = [table, page].find((path) => existsSync(path));
-  if (taken !== undefined) {
+  const assertReplaceable = (): void => {
+    const [taken, other] = [table, page].filter((path) => existsSync(path));
+    // An index has the corrections, so a table that is still as it was written holds nothing of its own.
+    const isUnedited = other !== undefined && readFileSync(page, 'utf8').includes(tableMark(readFileSync(table, 'utf8')));
+    if (taken === undefined || (flags.index !== undefined && isUnedited)) return;
     throw new UsageError(`${taken} exists, and may hold your corrections. Name a new folder with --output=FOLDER.`);
+  };
+  assertReplaceable();
+  const { images, withoutFace, removed, skipped, ...counts } = await groupFolder(source, flags, context);
+  const inRoot = (path: string): string => relative(imageRoot, path);
+  const byLabel = new Map<string | null, GroupedImage[]>();
+  for (const { label, path, ...region } of images) {
+    const image = { path: inRoot(path), ...region };
+    if (!byLabel.get(label)?.push(image)) byLabel.set(label, [image]);
   }
-  const { photos, broken } = await embedPhotos(source, flags, context);
-  const { originals, copies } = await withoutCopies(photos);
-  const usable = originals.filter(({ part }) => !part.isTooSmall);
-  if (usable.length < originals.length) {
-    context.onLine?.(
-      `Faces that are too small to recognise stay alone: ${formatCount(originals.length - usable.length)}`,
-    );
-  }
-  const rowsOfGroups = await groupVectors(
-    usable.map(({ part }) => part.vector),
-    { photos: usable.map(({ photo }) => photo), signal: context.signal },
-  );
-  const groups = rowsOfGroups
-    .map((rows) => rows.map((row) => usable[row]?.part as Embedded))
-    .map((parts) => [...parts, ...parts.flatMap((part) => copies.get(part) ?? [])])
-    .sort((a, b) => b.length - a.length)
-    .map((parts, at): Group => ({ label: `group-${at + 1}`, images: parts.map(({ image }) => image) }));
-  const grouped = new Set(groups.flatMap(({ images }) => images));
-  const alone = photos.flatMap(({ parts }) => parts.map(({ image }) => image)).filter((image) => !grouped.has(image));
+  const { compare } = new Intl.Collator('en', { numeric: true });
+  const groups = [...byLabel]
+    .flatMap(([label, members]): Group[] => (label === null ? [] : [{ label, images: members }]))
+    .sort((a, b) => b.images.length - a.images.length || compare(a.label, b.label));
+  const alone = byLabel.get(null) ?? [];
+  const numSmall = alone.filter(({ box }) => box !== undefined && faceFault({ box }) !== null).length;
+  if (numSmall > 0) context.onLine?.(`Faces that are too small to recognise stay alone: ${formatCount(numSmall)}`);
 
-  const html = await groupsPage(groups, alone, async ({ path, landmarks }) => {
+  const csv = groupsTable(groups, alone);
+  const html = await groupsPage(groups, alone, flags.index !== undefined, async ({ path, landmarks }) => {
     context.signal.throwIfAborted();
     return await readFile(join(imageRoot, path))
       .then((bytes) => previewFile(bytes, landmarks))
       .catch(() => null);
   });
-  writeFileSync(table, groupsTable(groups, alone), { flag: 'wx' });
-  writeFileSync(page, html, { flag: 'wx' });
-  const withoutFace = photos.filter(({ parts }) => parts.length === 0).map(({ path }) => path);
-  return { groups, alone, withoutFace, broken, imageRoot, table, page };
+  assertReplaceable();
+  writeFileSync(table, csv);
+  writeFileSync(page, html + tableMark(csv));
+  const left = { withoutFace: withoutFace.map(inRoot), removed: removed.map(inRoot), broken: skipped.length };
+  return { groups, alone, ...left, ...counts, imageRoot, table, page };
 }
 
-async function embedPhotos(
-  source: string,
-  { model: given, faces, plugin, threads, device, precision, outsideLinks = false, output }: GroupFlags,
-  context: TaskContext,
-): Promise<{ photos: Photo[]; broken: number }> {
+async function groupFolder(source: string, flags: GroupFlags, context: TaskContext): Promise<GroupedPhotos> {
+  const { index: location, faces, plugin, threads, device, precision, minFaceSize, outsideLinks = false } = flags;
   await using images = await openImages([source], { kind: 'folder', outsideLinks }, context, false);
+  const paths = images.datasets.flatMap((dataset) =>
+    Array.from(dataset.items.keys(), (item) => (dataset.locate(item) as { readonly path: string }).path),
+  );
   try {
-    mkdirSync(output, { recursive: true });
+    mkdirSync(flags.output, { recursive: true });
   } catch (cause) {
     throw new UsageError(`Cannot make the output: ${messageOf(cause)}. Name another with --output=FOLDER.`, { cause });
   }
-  const name = given ?? (faces === true ? SFACE.url : 'runs/latest');
-  const model: LoadedModel = await loadModel(
-    { model: name, plugin, threads, device, precision, maxBatch: 16 },
-    context,
-  );
-  try {
-    if (faces === true && !model.faces) {
-      throw new UsageError(
-        `--faces: ${readable(name, 500)} does not look for faces. Import it with --faces, or omit --model.`,
-      );
-    }
-    const photos: Photo[] = [];
-    for await (const batch of embedBatches(images, model, context, { scope: 'all' })) {
-      for (const { path: file, name: id, bytes, vector, faces: found } of batch) {
-        const path = file === null ? id : relativePath(source, file);
-        const parts = found?.map((face): Embedded => ({
-          image: { path, box: face.box, landmarks: face.landmarks },
-          vector: face.embedding,
-          isTooSmall: faceFault(face)?.kind === 'small-face',
-        })) ?? [{ image: { path }, vector, isTooSmall: false }];
-        photos.push({ path, parts, fingerprint: await fingerprintOfFile(bytes) });
-      }
-    }
-    return { photos, broken: images.count - photos.length };
-  } finally {
-    await model.close();
+  const name = await modelSource(flags, true);
+  await using model = await loadModel({ model: name, plugin, threads, device, precision, minFaceSize, maxBatch: 16 }, context);
+  if (faces === true && !model.faces) {
+    throw new UsageError(
+      `--faces: ${readable(name, 500)} does not look for faces. Import it with --faces, or ${location === undefined ? 'omit' : 'start a new index without'} --model.`,
+    );
   }
-}
-
-/** Returns the distinct images or faces with the number of their photo, and the copies of each. */
-async function withoutCopies(
-  photos: readonly Photo[],
-): Promise<{ originals: { part: Embedded; photo: number }[]; copies: Map<Embedded, Embedded[]> }> {
-  const fingerprints = photos.map(({ fingerprint }) => fingerprint ?? new Uint8Array(FINGERPRINT_BYTES));
-  const firsts = await matchFingerprints(Buffer.concat(fingerprints));
-  const originals: { part: Embedded; photo: number }[] = [];
-  const copies = new Map<Embedded, Embedded[]>();
-  const distinctOf = new Map<number, Embedded[]>();
-  for (const [photo, { parts }] of photos.entries()) {
-    const first = firsts[photo] as number;
-    const distinct = distinctOf.get(first) ?? [];
-    distinctOf.set(first, distinct);
-    // Each earlier face stands for at most one face of this photo.
-    const free = new Set(distinct);
-    for (const part of parts) {
-      const similarity = ({ vector }: Embedded): number =>
-        vector.reduce((sum, value, at) => sum + value * (part.vector[at] as number), 0);
-      const [original] = [...free]
-        .filter((other) => similarity(other) >= SAME_PICTURE)
-        .sort((a, b) => similarity(b) - similarity(a));
-      if (original === undefined) {
-        distinct.push(part);
-        // A face that only a copy shows still belongs to the first photo.
-        originals.push({ part, photo: first });
-      } else {
-        free.delete(original);
-        if (!copies.get(original)?.push(part)) copies.set(original, [part]);
-      }
-    }
-  }
-  return { originals, copies };
+  await using index = location === undefined ? null : await openIndex(location, { model });
+  const options: GroupPhotosOptions = {
+    signal: context.signal,
+    onProgress: (numDone, numBroken) => context.onProgress?.({ numDone, numImages: paths.length, numBefore: 0, numBroken }),
+  };
+  const result = await (index === null ? groupPhotos(paths, model, options) : index.group(paths, options));
+  for (const { path, reason } of result.skipped) context.onLine?.(`Skipped ${readable(relative(source, path), 500)}: ${reason}`);
+  if (result.skipped.length < paths.length) return result;
+  throw new UsageError(`None of the ${formatCount(paths.length)} images could be read. Name a folder of image files.`);
 }

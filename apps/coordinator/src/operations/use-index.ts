@@ -79,8 +79,8 @@ const MAX_SCREENED_ITEMS = 20_000;
 const ITEMS_PER_PAGE = 10_000;
 
 /** Returns the model that the flags mean. A wrong location shows here, before the model takes seconds to load. */
-export async function modelSource({ index: location, model, faces }: IndexFlags, mayBeNew: boolean): Promise<string> {
-  await using existing = await openIndex(location).catch((error: unknown) => {
+export async function modelSource({ index: location, model, faces }: Partial<IndexFlags>, mayBeNew: boolean): Promise<string> {
+  await using existing = location === undefined ? null : await openIndex(location).catch((error: unknown) => {
     if (mayBeNew && error instanceof IndexFormatError) return null;
     throw error;
   });
@@ -302,7 +302,7 @@ export async function openImages(
 }
 
 /** Embeds the images whose positions are not `skipped`, and names each that is unreadable. @throws UsageError if all are */
-export async function* embedBatches(
+async function* embedBatches(
   { datasets, count }: Images,
   model: LoadedModel,
   { signal, onLine, onProgress }: TaskContext,

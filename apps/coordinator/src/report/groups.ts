@@ -1,4 +1,5 @@
 // The table and the page of `circlet group`.
+import { createHash } from 'node:crypto';
 import { escapeHtml, formatCount } from '@circlet/common';
 
 /** An image or a face. Its path is relative to the folder that was grouped. */
@@ -29,16 +30,22 @@ img { width: 100%; aspect-ratio: 1; border-radius: 4px; overflow: hidden }`;
 export function groupsTable(groups: readonly Group[], alone: readonly GroupedImage[]): string {
   const all = [...groups, { label: ALONE, images: alone }];
   const hasFaces = all.some(({ images }) => images[0]?.box !== undefined);
+  const quoted = (text: string): string => `"${text.replaceAll('"', '""')}"`;
   const rows = all.flatMap(({ label, images }) =>
     images.map(({ path, box = [], landmarks }) => [
-      `"${path.replaceAll('"', '""')}"`,
-      label,
+      quoted(path),
+      /^[\w-]+$/.test(label) ? label : quoted(label),
       ...box.map(Math.round),
       ...(landmarks === undefined ? [] : [landmarks.map((value) => value.toFixed(2)).join(' ')]),
     ]),
   );
   const header = ['path', 'label', ...(hasFaces ? ['left', 'top', 'right', 'bottom', 'landmarks'] : [])];
   return [header, ...rows].map((cells) => `${cells.join(',')}\n`).join('');
+}
+
+/** Returns the last line of the page, by which a later run sees whether the table has been edited. */
+export function tableMark(csv: string): string {
+  return `<!-- groups.csv ${createHash('sha256').update(csv).digest('hex')} -->\n`;
 }
 
 /**
@@ -49,6 +56,7 @@ export function groupsTable(groups: readonly Group[], alone: readonly GroupedIma
 export async function groupsPage(
   groups: readonly Group[],
   alone: readonly GroupedImage[],
+  hasIndex: boolean,
   preview: (image: GroupedImage) => Promise<Buffer | null>,
 ): Promise<string> {
   let numPictures = 0;
@@ -62,7 +70,7 @@ export async function groupsPage(
     }
     numPictures += count;
     const size = `${count < images.length ? `${count} of ` : ''}${formatCount(images.length)}`;
-    return `<h2>${title} <small>${size}</small></h2>\n<div>${tags.join('')}</div>`;
+    return `<h2>${escapeHtml(title)} <small>${size}</small></h2>\n<div>${tags.join('')}</div>`;
   }
   const sections: string[] = [];
   for (const { label, images } of groups) {
@@ -78,7 +86,7 @@ export async function groupsPage(
 <title>Groups</title>
 <style>${STYLE}</style>
 <h1>${formatCount(groups.length)} ${groups.length === 1 ? 'group' : 'groups'}</h1>
-<p>To name, merge or correct groups, change their labels in groups.csv.</p>
+<p>To name, merge or correct groups, ${hasIndex ? 'serve their index with circlet api, and open its page' : 'change their labels in groups.csv'}.</p>
 ${sections.join('\n')}
 </html>
 `;

@@ -1,6 +1,6 @@
 // Both stores must pass these tests.
 import { createHash } from 'node:crypto';
-import { rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import sharp from 'sharp';
 import { expect, it } from 'vitest';
@@ -13,6 +13,56 @@ const model = pixelModel(8);
 
 /** @param newLocation - Returns the location of an index that does not exist yet. */
 export function storeSuite(newLocation: () => string): void {
+  it('groups only what is new, and keeps names, merges, splits and removals', async () => {
+    await using folder = await temporaryFolder();
+    let heap = join(folder.path, 'heap');
+    mkdirSync(heap);
+    async function put(things: number[], shots: number[]): Promise<void> {
+      for (const thing of things) {
+        for (const shot of shots) writeFileSync(join(heap, `${thing}-${shot}`), await photo(thing, shot));
+      }
+    }
+    const files = (): string[] => readdirSync(heap).map((name) => join(heap, name));
+    const location = newLocation();
+    await using index = await openIndex(location, { model });
+    const itemsOf = async (thing: number): Promise<IndexItem[]> =>
+      (await index.list()).filter(({ path }) => path?.startsWith(join(heap, `${thing}-`)));
+    const labelsOf = async (thing: number): Promise<string[]> => (await itemsOf(thing)).map(({ label }) => label);
+    const labelOf = async (thing: number): Promise<string> => (await labelsOf(thing))[0] as string;
+    await put(range(1, 7), range(0, 4));
+    await put([7, 8], [0]);
+    writeFileSync(join(heap, 'copy'), await photo(8, 0));
+    await index.add(join(heap, '1-0'), { label: 'known' });
+
+    const stopping = new AbortController();
+    const onProgress = (): void => stopping.abort(new Error('stop'));
+    await expect(index.group(files().slice(0, 9), { signal: stopping.signal, onProgress })).rejects.toThrow('stop');
+    const missing = join(heap, 'missing');
+    expect(await index.group([...files(), missing])).toMatchObject({ embedded: 17, added: 23, skipped: [{ path: missing }] });
+    await index.rename(await labelOf(2), 'named');
+    await index.merge(await labelOf(3), 'named');
+    await index.move((await itemsOf(4)).slice(2).map(({ id }) => id), 'half');
+    await index.remove({ label: await labelOf(5) });
+    const corrected = (await index.list()).map(({ id, label }) => ({ id, label }));
+
+    renameSync(heap, (heap = join(folder.path, 'moved')));
+    await put([1, 2, 3, 7], [4, 5]);
+    writeFileSync(join(heap, '4-small'), await sharp(await photo(4, 3)).resize(48).toBuffer());
+    const second = await index.group(files());
+    expect(second).toMatchObject({ embedded: 9, added: 10, removed: { length: 4 } });
+    expect(await index.list({ limit: corrected.length })).toMatchObject(corrected);
+    expect(await Promise.all([1, 2, 3, 4, 5, 7, 8].map(labelsOf))).toEqual([
+      ...['known', 'named', 'named'].map((label) => Array<string>(6).fill(label)),
+      ['group-3', 'group-3', 'half', 'half', 'half'],
+      [],
+      ['group-6', 'group-6', 'group-6'],
+      [],
+    ]);
+    expect(await index.group(files())).toEqual({ ...second, embedded: 0, added: 0 });
+    await using other = await openIndex(location, { model: pixelModel(7), reembed: true });
+    expect(await other.group(files())).toEqual({ ...second, embedded: 1, added: 0 });
+  });
+
   it('adds, lists and removes items, which last, and never reuses an id', async () => {
     const location = newLocation();
     const metadata = { price: 4.5, tags: ['ü', '杯\0'], nested: { none: null } };

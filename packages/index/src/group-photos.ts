@@ -1,0 +1,160 @@
+// Groups the images or faces of some files. With a store, the groups become labels, and no item changes its label.
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { imageDigest } from '@circlet/data';
+import { fingerprintOfFile } from '@circlet/data/copies';
+import type { GroupedPhotos, GroupPhotosOptions, IndexItem, IndexModel } from './contract.ts';
+import { embedPhotos, isSamePart } from './embed-photos.ts';
+import { IndexImagesError, IndexInputError } from './errors.ts';
+import { checkedKeys, imageBytes } from './inputs.ts';
+import { labelParts, type Member, type Photo } from './label-parts.ts';
+import { type Part, type PhotoRecord, readRecords, writeRecords } from './photo-records.ts';
+import { cropsOf } from './regions.ts';
+import type { NewRow, Store } from './store.ts';
+
+type Item = IndexItem & Part & Pick<Photo, 'fingerprint'>;
+type Entry = readonly [digest: string, PhotoRecord];
+
+interface Target {
+  readonly store: Store;
+  identify(vector: Float32Array): Promise<string | null>;
+}
+
+const ITEMS_PER_PAGE = 5000;
+const PHOTOS_PER_WRITE = 500;
+
+/** Works as an index's `group`. Without a target it stores nothing. @throws IndexError */
+export async function groupPhotos(
+  paths: readonly string[],
+  model: IndexModel,
+  options: GroupPhotosOptions = {},
+  target?: Target,
+): Promise<GroupedPhotos> {
+  const { signal } = checkedKeys(options, 'signal', 'onProgress');
+  if (!Array.isArray(paths as unknown) || paths.some((path) => typeof path !== 'string')) {
+    throw new IndexInputError("Expected a list of image files, as in: group(['a.jpg', 'b.jpg'])");
+  }
+  const store = target?.store;
+  const records = store ? await readRecords(store) : new Map<string, PhotoRecord>();
+  async function save(changed: readonly Entry[]): Promise<void> {
+    for (const [digest, record] of changed) records.set(digest, record);
+    if (store) await writeRecords(store, changed);
+  }
+  const changesBefore = (await store?.state())?.changes;
+  let items = await itemsByPhoto(store, model);
+  const absolute = paths.map((path) => resolve(path));
+  const { files, skipped, numEmbedded } = await embedPhotos(absolute, model, { records, items, save }, options);
+  // Embedding may take hours, in which someone corrects labels.
+  if ((await store?.state())?.changes !== changesBefore) items = await itemsByPhoto(store, model);
+  const pathOf = new Map(files.toReversed().map(({ digest, path }) => [digest, path]));
+  await save(outdatedRecords(records, items, pathOf));
+  const moved = [...pathOf].flatMap(([digest, path]) =>
+    (items.get(digest) ?? []).flatMap(({ id, path: old }) => (old === null || existsSync(old) ? [] : { id, path })),
+  );
+  if (moved.length > 0) await store?.update(moved);
+
+  // Items come first, so that they are the originals of their copies.
+  const photos = new Map<string | number, Photo>();
+  for (const [key, members] of items) {
+    photos.set(key, { members, fingerprint: members.find(({ box }) => !box)?.fingerprint ?? null, isNew: false });
+  }
+  const entries = [...pathOf.keys()].reverse().map((digest): Entry => [digest, records.get(digest) as PhotoRecord]);
+  const waiting = entries.filter(([, { alone }]) => alone.length > 0);
+  for (const [digest, { alone, fingerprint, isNew }] of waiting) {
+    photos.set(digest, { members: [...(items.get(digest) ?? []), ...alone], fingerprint, isNew });
+  }
+  const labels = waiting.some(([, { isNew }]) => isNew)
+    ? await labelParts([...photos.values()], { identify: items.size > 0 ? target?.identify : undefined, signal })
+    : new Map<Member, string>();
+  if (store) await enrol(store, model, waiting, labels, signal);
+
+  const images = files.flatMap(({ path, digest }) =>
+    (photos.get(digest)?.members ?? []).map((member) => {
+      const { box, landmarks, label = labels.get(member) ?? null } = member;
+      return { path, label, ...(box && { box }), ...(landmarks && { landmarks }) };
+    }),
+  );
+  const absent = (wasEnrolled: boolean): string[] =>
+    files
+      .filter(({ digest }) => !photos.has(digest) && wasEnrolled === (records.get(digest)?.enrolled.length !== 0))
+      .map(({ path }) => path);
+  const added = store ? labels.size : 0;
+  return { images, withoutFace: absent(false), removed: absent(true), skipped, embedded: numEmbedded, added };
+}
+
+/** Returns the items by their digests. One without an image is under its id. */
+async function itemsByPhoto(store: Store | undefined, model: IndexModel): Promise<Map<string | number, Item[]>> {
+  const items = new Map<string | number, Item[]>();
+  for (let after: number | undefined = 0; store !== undefined && after !== undefined; ) {
+    const page = await store.list({ after, limit: ITEMS_PER_PAGE });
+    const [ids, labels] = [page.map(({ id }) => id), [...new Set(page.map(({ label }) => label))]];
+    const vectors = new Map((await store.ofLabels(model, labels, 0, ids)).map(({ id, vector }) => [id, vector]));
+    // Another process has removed or relabelled an item, so the page is read again.
+    if (vectors.size < page.length && (await store.list({ after, limit: page.length })).some(differsFrom(page))) continue;
+    const fingerprints = await store.fingerprints(ids);
+    for (const row of page) {
+      const [key, vector] = [row.digest ?? row.id, vectors.get(row.id)];
+      const item = vector && { ...row, vector, fingerprint: fingerprints.get(row.id) ?? null };
+      if (item && !items.get(key)?.push(item)) items.set(key, [item]);
+    }
+    after = ids.at(-1);
+  }
+  return items;
+}
+
+function differsFrom(page: readonly IndexItem[]): (item: IndexItem, at: number) => boolean {
+  return ({ id, label }, at) => id !== page[at]?.id || label !== page[at].label;
+}
+
+/** Returns new records for the photos that have been moved, deleted or enrolled by hand. */
+function outdatedRecords(
+  records: ReadonlyMap<string, PhotoRecord>,
+  items: ReadonlyMap<string | number, readonly Item[]>,
+  pathOf: ReadonlyMap<string, string>,
+): Entry[] {
+  return [...records].flatMap(([digest, record]): Entry[] => {
+    if (record.alone.length === 0) return [];
+    const path = pathOf.get(digest) ?? (record.path as string);
+    if (!pathOf.has(digest) && !existsSync(path)) return [[digest, { ...record, model: null, alone: [] }]];
+    const enrolled = record.alone.filter((part) => items.get(digest)?.some((item) => isSamePart(part, item)));
+    return path === record.path && enrolled.length === 0 ? [] : [[digest, { ...withEnrolled(record, enrolled), path }]];
+  });
+}
+
+function withEnrolled(record: PhotoRecord, parts: readonly Part[]): PhotoRecord {
+  const enrolled = [...record.enrolled, ...parts.map(({ box }) => ({ ...(box && { box }) }))];
+  return { ...record, enrolled, alone: record.alone.filter((part) => !parts.includes(part)) };
+}
+
+/** Stores the parts that have been given a label. A face keeps its crop, so that showing it needs no decoding of its photo. */
+async function enrol(
+  store: Store,
+  model: IndexModel,
+  waiting: readonly Entry[],
+  labels: ReadonlyMap<Member, string>,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  for (let first = 0; first < waiting.length; first += PHOTOS_PER_WRITE) {
+    const [rows, changed]: [NewRow[], Entry[]] = [[], []];
+    for (const [digest, record] of waiting.slice(first, first + PHOTOS_PER_WRITE)) {
+      signal?.throwIfAborted();
+      const [path, parts] = [record.path as string, record.alone.filter((part) => labels.has(part))];
+      const crops = parts[0]?.box === undefined ? [] : await cropsOf(await sameBytes(path, digest), parts, model);
+      for (const [at, part] of parts.entries()) {
+        const [label, image] = [labels.get(part) as string, crops[at] ?? null];
+        const fingerprint = image === null ? record.fingerprint : await fingerprintOfFile(image);
+        rows.push({ ...part, label, metadata: {}, path, digest, image, fingerprint, ...(image && { isChosen: true }) });
+      }
+      if (parts.length > 0 || record.isNew) changed.push([digest, { ...withEnrolled(record, parts), isNew: false }]);
+    }
+    // After a crash between these two, `outdatedRecords` finds the items.
+    if (rows.length > 0) await store.add(model, rows);
+    await writeRecords(store, changed);
+  }
+}
+
+async function sameBytes(path: string, digest: string): Promise<Uint8Array> {
+  const bytes = await imageBytes(path).catch(() => null);
+  if (bytes !== null && imageDigest(bytes) === digest) return bytes;
+  throw new IndexImagesError(`${path} has changed or gone since it was read. Group the photos again, which goes on from here.`);
+}
