@@ -13,6 +13,7 @@ export { openIndex } from './open-index.ts';
 export type {
   AddOptions,
   Calibration,
+  Doubt,
   EmbeddedFace,
   EnrolledItem,
   EnrolmentWarning,

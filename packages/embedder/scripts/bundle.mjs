@@ -7,7 +7,7 @@ const here = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
 const out = here('dist/page');
 mkdirSync(out, { recursive: true });
 await build({
-  entryPoints: { page: here('src/browser/main.ts'), recognise: here('src/browser/recognise.ts') },
+  entryPoints: { page: here('src/browser/main.ts'), recognise: here('src/browser/recognise/main.ts') },
   outdir: out,
   bundle: true,
   format: 'iife',

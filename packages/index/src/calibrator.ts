@@ -80,7 +80,7 @@ export function calibrator(store: Store, model: IndexModel): Calibrator {
         threshold === undefined ? chooseThreshold(measured, goal) : calibrationAt(measured, count, threshold, 'given');
       last = { scores: measured, key, calibration };
     }
-    return { ...last.calibration, warnings: [...last.calibration.warnings] };
+    return structuredClone(last.calibration);
   }
 
   return {

@@ -5,7 +5,7 @@
 // inference with hierarchical data", 2023).
 import { formatCount } from '@circlet/common';
 import { formatRate, type Threshold } from '@circlet/common/threshold';
-import type { Calibration } from './contract.ts';
+import type { Calibration, Doubt } from './contract.ts';
 
 export interface Probe {
   /** The probes of one label share this number. The label itself is not stored, so that a removal leaves no trace. */
@@ -163,18 +163,31 @@ function fallback(
 }
 
 /** Adds the miss rate and the warnings. */
-function report(scores: Scores, point: Omit<Calibration, 'missRate' | 'warnings'>, warnings: string[]): Calibration {
+function report(
+  scores: Scores,
+  point: Omit<Calibration, 'missRate' | 'warnings' | 'doubts'>,
+  warnings: string[],
+): Calibration {
+  const doubts: Doubt[] = [];
+  const doubt = (kind: Doubt['kind'], items: readonly number[], message: string): void => {
+    doubts.push({ kind, message, items });
+    warnings.push(message);
+  };
   const genuine = weighted(probesOf(scores, point.basis), 'genuine');
   const missed = genuine.filter(({ score }) => score < point.threshold);
   const missRate = genuine.length === 0 ? null : totalWeight(missed) / totalWeight(genuine);
   if (missRate !== null && missRate >= HIGH_MISS_RATE && scores.closest !== null) {
-    warnings.push(
+    doubt(
+      'look-alike',
+      scores.closest,
       `${formatRate(missRate)} of photos of enrolled labels are missed. Check that items ${scores.closest.join(' and ')}, the most similar under two labels, are two things. Then enrol more photos, allow more false identifications, or train the model on such images.`,
     );
   }
   if (scores.suspects[0] !== undefined) {
     const more = scores.suspects.length > 1 ? `, and so do ${formatCount(scores.suspects.length - 1)} more pairs` : '';
-    warnings.push(
+    doubt(
+      'same-thing',
+      scores.suspects[0],
       `Items ${scores.suspects[0].join(' and ')} look like one thing under two labels${more}. The threshold leaves them out. List them with: circlet index suspects`,
     );
   }
@@ -183,11 +196,13 @@ function report(scores: Scores, point: Omit<Calibration, 'missRate' | 'warnings'
     // If they are look-alikes after all, as large a share of the strangers has a look-alike in the index.
     rate = Math.min(1, rate + (2 * scores.numUnverified) / new Set(scores.labelProbes.map(({ group }) => group)).size);
     warnings.push(
-      'The stated rate allows for these being two things that look alike. Correct the labels, or enrol a second photo of each.',
+      'The stated rate allows for the suspects being different things that look alike. Correct the labels, or enrol a second photo of each.',
     );
   }
   if (scores.conflict !== null) {
-    warnings.push(
+    doubt(
+      'copy',
+      scores.conflict,
       `Copies of one image have different labels, as items ${scores.conflict.join(' and ')} do. Remove the wrong ones, and calibrate again.`,
     );
   }
@@ -196,5 +211,5 @@ function report(scores: Scores, point: Omit<Calibration, 'missRate' | 'warnings'
       `The model was trained on ${formatCount(scores.numTrained)} of the labels, so the rates are optimistic. Check them with photos that it has not seen.`,
     );
   }
-  return { ...point, falseIdentificationRate: rate, missRate, warnings };
+  return { ...point, falseIdentificationRate: rate, missRate, warnings, doubts };
 }

@@ -78,6 +78,18 @@ export interface NewItem extends AddOptions {
 export interface EnrolmentWarning {
   readonly kind: 'other-label' | 'other-spelling' | 'other-faces' | 'small-face' | 'blurred-face';
   readonly message: string;
+  /** The other label, for the kinds `other-label` and `other-spelling`. */
+  readonly label?: string;
+}
+
+/** A warning of `identify` with the pictures that it means. */
+export interface Doubt {
+  readonly kind: 'look-alike' | 'same-thing' | 'copy' | EnrolmentWarning['kind'];
+  readonly message: string;
+  /** The ids of the items. */
+  readonly items: readonly number[];
+  /** The face of the query, for a warning about that. */
+  readonly box?: readonly number[];
 }
 
 /** The result of enrolling one item. */
@@ -167,6 +179,8 @@ export interface Calibration {
   readonly missRate: number | null;
   /** The reasons to distrust the rates, and what to do about them. */
   readonly warnings: readonly string[];
+  /** Those of the warnings that are about certain items or faces. */
+  readonly doubts: readonly Doubt[];
 }
 
 /** The answer of `identify`. */
@@ -227,7 +241,10 @@ export interface GroupPhotosOptions {
 /** The result of an index's `group`. Its paths are absolute. */
 export interface GroupedPhotos {
   /** Each image or face with its label, which is null if it stays alone. */
-  readonly images: readonly (Pick<IndexItem, 'box' | 'landmarks'> & { readonly path: string; readonly label: string | null })[];
+  readonly images: readonly (Pick<IndexItem, 'box' | 'landmarks'> & {
+    readonly path: string;
+    readonly label: string | null;
+  })[];
   /** The photos in which a face model found no face. */
   readonly withoutFace: readonly string[];
   /** The photos that are left out, because all their items have been removed from the index. */

@@ -26,7 +26,7 @@ export function enroller(
     const { label, similarity } = await identify(row.vector);
     if (label === null || label === row.label) return [];
     const message = `It is enrolled as '${row.label}', but matches '${label}' with a similarity of ${similarity?.toFixed(2)}. If they are one, move the item or merge the labels.`;
-    return [{ kind: 'other-label', message }];
+    return [{ kind: 'other-label', message, label }];
   }
 
   async function checkAndAdd(rows: readonly CheckedRow[], skipsKnown: boolean): Promise<EnrolledItem[]> {
@@ -94,7 +94,7 @@ function otherSpellings(labels: readonly string[], known: readonly string[]): Ma
     const keys = spellingKeys(label);
     const other = keys.map((key) => byKey.get(key)).find((found) => found !== undefined);
     const message = `The new label '${label}' looks like another spelling of '${other}'. If they are one, merge the labels.`;
-    if (other !== undefined) warnings.set(label, [{ kind: 'other-spelling', message }]);
+    if (other !== undefined) warnings.set(label, [{ kind: 'other-spelling', message, label: other }]);
     else for (const key of keys) byKey.set(key, label);
   }
   return warnings;

@@ -85,12 +85,13 @@ export async function groupPhotos(
 /** Returns the items by their digests. One without an image is under its id. */
 async function itemsByPhoto(store: Store | undefined, model: IndexModel): Promise<Map<string | number, Item[]>> {
   const items = new Map<string | number, Item[]>();
-  for (let after: number | undefined = 0; store !== undefined && after !== undefined; ) {
+  for (let after: number | undefined = 0; store !== undefined && after !== undefined;) {
     const page = await store.list({ after, limit: ITEMS_PER_PAGE });
     const [ids, labels] = [page.map(({ id }) => id), [...new Set(page.map(({ label }) => label))]];
     const vectors = new Map((await store.ofLabels(model, labels, 0, ids)).map(({ id, vector }) => [id, vector]));
     // Another process has removed or relabelled an item, so the page is read again.
-    if (vectors.size < page.length && (await store.list({ after, limit: page.length })).some(differsFrom(page))) continue;
+    if (vectors.size < page.length && (await store.list({ after, limit: page.length })).some(differsFrom(page)))
+      continue;
     const fingerprints = await store.fingerprints(ids);
     for (const row of page) {
       const [key, vector] = [row.digest ?? row.id, vectors.get(row.id)];
@@ -156,5 +157,7 @@ async function enrol(
 async function sameBytes(path: string, digest: string): Promise<Uint8Array> {
   const bytes = await imageBytes(path).catch(() => null);
   if (bytes !== null && imageDigest(bytes) === digest) return bytes;
-  throw new IndexImagesError(`${path} has changed or gone since it was read. Group the photos again, which goes on from here.`);
+  throw new IndexImagesError(
+    `${path} has changed or gone since it was read. Group the photos again, which goes on from here.`,
+  );
 }

@@ -38,9 +38,17 @@ const NUM_ASKED = 5;
 const MAX_COMPARED = 8;
 
 /** Returns a known label, or that of a new group, for each member that has none and does not stay alone. */
-export async function labelParts(photos: readonly Photo[], { identify, signal }: LabelOptions): Promise<Map<Member, string>> {
-  const rows = (await withoutCopies(photos)).filter(({ box, landmarks }) => !box || !landmarks || faceFault({ box }) === null);
-  const found = await groupVectors(rows.map(({ vector }) => vector), { photos: rows.map(({ photo }) => photo), signal });
+export async function labelParts(
+  photos: readonly Photo[],
+  { identify, signal }: LabelOptions,
+): Promise<Map<Member, string>> {
+  const rows = (await withoutCopies(photos)).filter(
+    ({ box, landmarks }) => !box || !landmarks || faceFault({ box }) === null,
+  );
+  const found = await groupVectors(
+    rows.map(({ vector }) => vector),
+    { photos: rows.map(({ photo }) => photo), signal },
+  );
   const clusters = found.map((cluster) => cluster.map((row) => rows[row] as Distinct));
   const clustered = new Set(clusters.flat());
   const singles = rows.filter((row) => row.isNew && !clustered.has(row)).map((row) => [row]);
@@ -83,12 +91,18 @@ function nearestLabel(query: Float32Array, items: readonly Distinct[]): string {
     .sort((a, b) => b.similarity - a.similarity);
   const scores = labels.map((label) => {
     const own = nearest.filter((item) => item.label === label).slice(0, MAX_COMPARED);
-    return similarityTo(own.map(({ vector }) => vector), query);
+    return similarityTo(
+      own.map(({ vector }) => vector),
+      query,
+    );
   });
   return labels[scores.indexOf(Math.max(...scores))] as string;
 }
 
-async function labelOfMost(cluster: readonly Distinct[], identify: NonNullable<LabelOptions['identify']>): Promise<string | undefined> {
+async function labelOfMost(
+  cluster: readonly Distinct[],
+  identify: NonNullable<LabelOptions['identify']>,
+): Promise<string | undefined> {
   const asked = cluster.filter((_, at) => at % Math.ceil(cluster.length / NUM_ASKED) === 0);
   const answers = await Promise.all(asked.map(({ vector }) => identify(vector)));
   return answers.find((label) => 2 * answers.filter((other) => other === label).length > asked.length) ?? undefined;

@@ -189,6 +189,13 @@ function indexOn(store: Store, model: IndexModel, onWarning: NonNullable<OpenInd
       label: isNameless(0) ? null : answer.label,
       faces: (answer.faces ?? []).map((face, at) => (isNameless(at) ? { ...face, label: null } : face)),
       warnings: [...answer.warnings, ...faults.flatMap((fault) => fault?.message ?? [])],
+      doubts: [
+        ...answer.doubts,
+        ...found.flatMap(({ box }, at) => {
+          const fault = faults[at];
+          return fault ? { ...fault, items: [], box } : [];
+        }),
+      ],
     };
   }
   async function identifyBoxes(query: Query, given: unknown, options: IdentifyOptions): Promise<Identification> {
@@ -224,6 +231,7 @@ function indexOn(store: Store, model: IndexModel, onWarning: NonNullable<OpenInd
         neighbours,
       })),
       warnings: [...new Set(answers.flatMap(({ warnings }) => warnings))],
+      doubts: [...new Map(answers.flatMap(({ doubts }) => doubts).map((doubt) => [doubt.message, doubt])).values()],
     };
   }
 

@@ -26,7 +26,7 @@ const RECORDS_PER_CALL = 2000;
 /** Returns the records by the digests of their photos. */
 export async function readRecords(store: Store): Promise<Map<string, PhotoRecord>> {
   const records = new Map<string, PhotoRecord>();
-  for (let after: string | undefined = ''; after !== undefined; ) {
+  for (let after: string | undefined = ''; after !== undefined;) {
     const page = await store.readPhotos(after, RECORDS_PER_CALL);
     for (const { digest, json } of page) records.set(digest, JSON.parse(json, decoded) as PhotoRecord);
     after = page.at(-1)?.digest;
@@ -34,7 +34,10 @@ export async function readRecords(store: Store): Promise<Map<string, PhotoRecord
   return records;
 }
 
-export async function writeRecords(store: Store, records: readonly (readonly [digest: string, PhotoRecord])[]): Promise<void> {
+export async function writeRecords(
+  store: Store,
+  records: readonly (readonly [digest: string, PhotoRecord])[],
+): Promise<void> {
   for (let first = 0; first < records.length; first += RECORDS_PER_CALL) {
     const page = records.slice(first, first + RECORDS_PER_CALL);
     await store.writePhotos(page.map(([digest, record]) => ({ digest, json: encoded(record) })));

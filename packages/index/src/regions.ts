@@ -65,7 +65,10 @@ export async function seekFacesIn(
 }
 
 /** Says why a face is too poor to recognise, or returns null. */
-export function faceFault({ box, sharpness = Infinity }: Pick<EmbeddedFace, 'box' | 'sharpness'>): EnrolmentWarning | null {
+export function faceFault({
+  box,
+  sharpness = Infinity,
+}: Pick<EmbeddedFace, 'box' | 'sharpness'>): EnrolmentWarning | null {
   const [left = 0, top = 0, right = 0, bottom = 0] = box;
   const side = Math.round(Math.max(right - left, bottom - top));
   const subject = `The face in the box ${boxText(box)}`;

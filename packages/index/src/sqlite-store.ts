@@ -368,7 +368,8 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
     readPhotos: (after, limit) =>
       file.read(() => {
         if (number("SELECT count(*) FROM store.sqlite_schema WHERE name = 'photos'") === 0) return [];
-        return query('SELECT * FROM photos WHERE digest > ? ORDER BY digest LIMIT ?', after, limit) as (Row & PhotoRow)[];
+        return query('SELECT * FROM photos WHERE digest > ? ORDER BY digest LIMIT ?', after, limit) as (Row &
+          PhotoRow)[];
       }),
     writePhotos: (rows) =>
       change(() => {

@@ -22,7 +22,7 @@ it('says that an item matches another label, or that its label is another spelli
   }
   expect([await kindsOf(60, '11-2'), await kindsOf(61, '12-1'), await kindsOf(62, 'Ann Lea')]).toEqual([[], [], []]);
   const id = await index.add(view(64, 2, 9), { label: 'thing 3' });
-  expect(heard).toEqual([{ id, kind: 'other-label', message: naming('thing 2') }]);
+  expect(heard).toEqual([{ id, kind: 'other-label', message: naming('thing 2'), label: 'thing 2' }]);
 });
 
 it("reads a box of a 16-bit image in the model's value range", async () => {

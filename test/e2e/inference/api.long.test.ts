@@ -5,15 +5,18 @@ import { createServer } from 'node:http';
 import { createRequire } from 'node:module';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
+import { openIndex } from 'circlet';
 import { type Browser, type BrowserContextOptions, chromium as launcher, type Page } from 'playwright-core';
 import sharp from 'sharp';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { findChromium } from '../../../apps/coordinator/test/support/browser.ts';
+import { standInDetector, standInPhoto } from '../../../packages/weights/test/support/stand-in-detector.ts';
 import { naming } from '../../../vitest.matchers.ts';
 import { DEADLINE_MS, getText, until } from '../support/deadline.ts';
 import { writeModel } from '../support/model.ts';
 import { temporaryPlace } from '../support/place.ts';
 import { circlet, type RunningProgram, start } from '../support/program.ts';
+import { run } from '../support/runs.ts';
 
 const TOKEN = 'a-token-for-this-test';
 const READ_TOKEN = 'a-token-that-only-reads';
@@ -77,13 +80,14 @@ it('adds, lists, searches, identifies and removes', async () => {
   const twoLabels = form(a, b);
   twoLabels.append('label', 'other');
   expect(await call('POST', '/items', twoLabels)).toMatchObject({ status: 400 });
-  expect(await call('POST', '/items', form(a))).toEqual({ status: 200, ids: [1], warnings: [] });
-  expect(await call('POST', '/items', form(a))).toEqual({ status: 200, ids: [1], warnings: [] });
+  expect(await call('POST', '/items', form(a))).toEqual({ status: 200, ids: [1], warnings: [], doubts: [] });
+  expect(await call('POST', '/items', form(a))).toEqual({ status: 200, ids: [1], warnings: [], doubts: [] });
   const [vector] = (await call('POST', '/embed', b))['embeddings'] as number[][];
   expect(await call('POST', '/items', JSON.stringify({ vector, label: '7' }))).toEqual({
     status: 200,
     ids: [2],
     warnings: expect.any(Array) as unknown,
+    doubts: expect.any(Array) as unknown,
   });
 
   const [first, second] = [
@@ -156,7 +160,7 @@ describe.skipIf(chromium === null)('in a browser', () => {
     const args = [
       '--disable-gpu',
       '--disable-dev-shm-usage',
-      '--use-fake-device-for-media-stream',
+      '--use-fake-device-for-media-stream=device-count=2',
       '--use-fake-ui-for-media-stream',
     ];
     if (process.getuid?.() === 0) args.push('--no-sandbox');
@@ -166,7 +170,7 @@ describe.skipIf(chromium === null)('in a browser', () => {
 
   async function visit(url: string, options: BrowserContextOptions = {}): Promise<Page> {
     const page = await browser.newPage(options);
-    page.setDefaultTimeout(DEADLINE_MS);
+    page.setDefaultTimeout(30_000);
     await page.goto(url);
     return page;
   }
@@ -219,14 +223,13 @@ describe.skipIf(chromium === null)('in a browser', () => {
     await expectAccessible(page);
 
     page.once('dialog', (dialog) => void dialog.accept());
-    await page.keyboard.press('Tab');
-    await page.keyboard.press('Enter');
+    await page.locator('#neighbours button').press('Enter');
     await shown(page, '#status', '0 items');
     expect(errors).toEqual([]);
     await page.close();
   });
 
-  it('enrols from the camera on a dark phone, with the token in the link', async () => {
+  it('enrols from the second camera on a dark phone, with the token in the link', async () => {
     const phone = {
       viewport: { width: 360, height: 740 },
       isMobile: true,
@@ -235,6 +238,13 @@ describe.skipIf(chromium === null)('in a browser', () => {
     } as const;
     const page = await visit(`${guarded}/#token=${TOKEN}`, phone);
     await page.locator('#photo-camera').tap();
+    await page.locator('#photo-switch').waitFor();
+    const device = (): Promise<string> =>
+      page.evaluate('document.getElementById("photo-video").srcObject.getTracks()[0].label');
+    const first = await device();
+    await page.locator('#photo-switch').tap();
+    await page.locator('#photo-take:focus').waitFor();
+    expect(await device()).not.toBe(first);
     await page.locator('#photo-take').tap();
     await page.locator('#label').fill('x'.repeat(200));
     await page.locator('#enrol button').tap();
@@ -243,6 +253,88 @@ describe.skipIf(chromium === null)('in a browser', () => {
     expect([page.url(), await page.evaluate('document.getElementById("photo-video").srcObject')]).toEqual([
       `${guarded}/`,
       null,
+    ]);
+    await expectAccessible(page);
+    await page.close();
+  });
+
+  it('names, merges, splits and removes by keyboard, and shows only a page of 5,000 labels', async () => {
+    const enrol = (label: string, name: string) =>
+      call('POST', `/items?label=${label}`, readFileSync(at(`images/class-${name}.pgm`)));
+    for (const name of ['01/0', '01/1', '02/0']) await enrol('group-1', name);
+    await enrol('group-2', '01/2');
+    await enrol('twin', '01/0');
+    await using index = await openIndex(at('open'));
+    const counts = async (): Promise<string[]> =>
+      (await index.labels()).map(({ label, count }) => `${label}: ${count}`);
+    const page = await visit(`${open}/#groups`);
+    page.on('dialog', (dialog) => void dialog.accept());
+    const name = 'Zoë & <b>#1';
+    await page.locator('.groups img').nth(3).waitFor();
+    await expectAccessible(page);
+    for (const key of ['Tab', 'Tab']) await page.keyboard.press(key);
+    for (const verb of ['Renamed', 'Merged']) {
+      await page.keyboard.type(`${name}\n`);
+      await shown(page, '#done', verb);
+    }
+    expect(await counts()).toEqual([`${name}: 4`, 'twin: 1']);
+
+    await page.getByRole('link', { name: 'Suspects' }).press('Enter');
+    await page.locator('.suspects img').nth(1).waitFor();
+    await expectAccessible(page);
+    await page.getByRole('button', { name: 'Remove from “twin”' }).press('Enter');
+    await shown(page, '#done', 'Removed');
+    await page.getByRole('link', { name: 'Labels' }).press('Enter');
+    await page.getByRole('link', { name: '4 pictures' }).press('Enter');
+    await page.getByRole('checkbox').nth(2).press('Space');
+    await expectAccessible(page);
+    for (const key of ['Enter', 'Enter']) await page.keyboard.press(key);
+    await shown(page, '#view', '3 pictures');
+    expect(await counts()).toEqual([`${name}: 3`, 'group-1: 1']);
+
+    const vector = new Float32Array(index.model.dimension).fill(1);
+    await index.addAll(Array.from({ length: 5000 }, (_, number) => ({ vector, label: `Café ${number}` })));
+    await page.getByRole('button', { name: 'Remove all' }).press('Enter');
+    await shown(page, '.more', '4,916 left');
+    await page.getByRole('searchbox').fill('cafe_4999');
+    expect(await page.locator('#view li strong').allTextContents()).toEqual(['Café 4999']);
+    await index.remove((await index.list()).map(({ id }) => id));
+    await page.close();
+  });
+
+  it('counts and names the faces of a photo, enrols the one that is clicked, and shows what a warning means', async () => {
+    writeFileSync(at('yunet.onnx'), standInDetector({ side: 640 }));
+    await run(place, [
+      'import',
+      '--weights=model/model.safetensors',
+      '--recipe=model/recipe.yaml',
+      '--detector=yunet.onnx',
+      '--out=faces',
+    ]);
+    const origin = await serve('--index=people', '--model=faces');
+    const ppm = Buffer.from(
+      standInPhoto([
+        { person: 5, row: 3, column: 0 },
+        { person: 0, row: 1, column: 3 },
+      ]),
+    );
+    const [width = 0, height = 0] = ppm.toString('latin1', 3, 20).split(/\s/).map(Number);
+    await sharp(ppm.subarray(-3 * width * height), { raw: { width, height, channels: 3 } }).toFile(at('two.png'));
+    const page = await visit(origin);
+    await shown(page, '#status', '0 items');
+    await page.setInputFiles('#photo-file', at('two.png'));
+    await shown(page, '#answer', '2 faces, 0 named');
+    await page.locator('#photo-frame').click({ position: { x: 16, y: 112 } });
+    await page.keyboard.type('Ann Lee\n');
+    await shown(page, '#photo-faces .chosen', 'Ann Lee');
+    await page.getByRole('radio', { checked: true }).press('ArrowLeft');
+    await page.keyboard.press('Tab');
+    await page.keyboard.type('ann_lee\n');
+    await page.locator('#warnings li', { hasText: 'spelt' }).locator('img').nth(1).waitFor();
+    expect(await page.locator('#photo-faces span').allTextContents()).toEqual(['ann_lee', 'Ann Lee']);
+    expect((await call('GET', '/items', null, origin))['items']).toMatchObject([
+      { label: 'Ann Lee', box: [0, 96, 32, 128] },
+      { label: 'ann_lee', box: [96, 32, 128, 64] },
     ]);
     await expectAccessible(page);
     await page.close();

@@ -218,7 +218,10 @@ it('groups every face of a heap, and writes a table that training and an index r
   await using album = await openIndex(at('album'));
   const name = 'Lee, "Ann" <c>';
   await album.rename((await album.list())[0]?.label as string, name);
-  put('twins', [0, 4].map((column) => ({ person: 0, row: 2, column })));
+  put(
+    'twins',
+    [0, 4].map((column) => ({ person: 0, row: 2, column })),
+  );
   const again = await groupImages(kept);
   expect(again).toMatchObject({ embedded: 1, added: 1, alone: [{ path: 'twins.ppm' }], withoutFace: ['none.ppm'] });
   expect(again.groups[0]).toMatchObject({ label: name, images: { length: 5 } });

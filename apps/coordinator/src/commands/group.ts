@@ -13,7 +13,11 @@ export const command: Command<GroupFlags & { readonly json?: boolean }> = {
   flags: [
     { name: 'output', value: 'FOLDER', help: 'Folder for the table and the page', default: 'groups' },
     { name: 'faces', help: 'Group faces; without --model it uses SFace (docs/faces.md)' },
-    { name: 'index', value: 'FOLDER|URL', help: 'Index that keeps the groups and their names; a missing one is created' },
+    {
+      name: 'index',
+      value: 'FOLDER|URL',
+      help: 'Index that keeps the groups and their names; a missing one is created',
+    },
     ...INDEX_MODEL_FLAGS,
     { name: 'json', help: 'Print the groups as one JSON object on the last line' },
     OUTSIDE_LINKS,

@@ -1,8 +1,9 @@
 // Groups unlabelled images, or the faces in them, and writes the groups as a table and a page.
 import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import { dirname, join, relative, resolve, sep } from 'node:path';
+import { dirname, join, resolve, sep } from 'node:path';
 import { formatCount, messageOf, readable, UsageError } from '@circlet/common';
+import { relativePath } from '@circlet/common/system';
 import { previewFile } from '@circlet/data';
 import { faceFault, type GroupedPhotos, groupPhotos, type GroupPhotosOptions, openIndex } from '@circlet/index';
 import type { TaskContext } from '../processes/worker-program.ts';
@@ -37,13 +38,14 @@ export async function group(source: string, flags: GroupFlags, context: TaskCont
   const assertReplaceable = (): void => {
     const [taken, other] = [table, page].filter((path) => existsSync(path));
     // An index has the corrections, so a table that is still as it was written holds nothing of its own.
-    const isUnedited = other !== undefined && readFileSync(page, 'utf8').includes(tableMark(readFileSync(table, 'utf8')));
+    const isUnedited =
+      other !== undefined && readFileSync(page, 'utf8').includes(tableMark(readFileSync(table, 'utf8')));
     if (taken === undefined || (flags.index !== undefined && isUnedited)) return;
     throw new UsageError(`${taken} exists, and may hold your corrections. Name a new folder with --output=FOLDER.`);
   };
   assertReplaceable();
   const { images, withoutFace, removed, skipped, ...counts } = await groupFolder(source, flags, context);
-  const inRoot = (path: string): string => relative(imageRoot, path);
+  const inRoot = (path: string): string => relativePath(imageRoot, path);
   const byLabel = new Map<string | null, GroupedImage[]>();
   for (const { label, path, ...region } of images) {
     const image = { path: inRoot(path), ...region };
@@ -83,7 +85,10 @@ async function groupFolder(source: string, flags: GroupFlags, context: TaskConte
     throw new UsageError(`Cannot make the output: ${messageOf(cause)}. Name another with --output=FOLDER.`, { cause });
   }
   const name = await modelSource(flags, true);
-  await using model = await loadModel({ model: name, plugin, threads, device, precision, minFaceSize, maxBatch: 16 }, context);
+  await using model = await loadModel(
+    { model: name, plugin, threads, device, precision, minFaceSize, maxBatch: 16 },
+    context,
+  );
   if (faces === true && !model.faces) {
     throw new UsageError(
       `--faces: ${readable(name, 500)} does not look for faces. Import it with --faces, or ${location === undefined ? 'omit' : 'start a new index without'} --model.`,
@@ -92,10 +97,12 @@ async function groupFolder(source: string, flags: GroupFlags, context: TaskConte
   await using index = location === undefined ? null : await openIndex(location, { model });
   const options: GroupPhotosOptions = {
     signal: context.signal,
-    onProgress: (numDone, numBroken) => context.onProgress?.({ numDone, numImages: paths.length, numBefore: 0, numBroken }),
+    onProgress: (numDone, numBroken) =>
+      context.onProgress?.({ numDone, numImages: paths.length, numBefore: 0, numBroken }),
   };
   const result = await (index === null ? groupPhotos(paths, model, options) : index.group(paths, options));
-  for (const { path, reason } of result.skipped) context.onLine?.(`Skipped ${readable(relative(source, path), 500)}: ${reason}`);
+  for (const { path, reason } of result.skipped)
+    context.onLine?.(`Skipped ${readable(relativePath(source, path), 500)}: ${reason}`);
   if (result.skipped.length < paths.length) return result;
   throw new UsageError(`None of the ${formatCount(paths.length)} images could be read. Name a folder of image files.`);
 }

@@ -79,11 +79,17 @@ const MAX_SCREENED_ITEMS = 20_000;
 const ITEMS_PER_PAGE = 10_000;
 
 /** Returns the model that the flags mean. A wrong location shows here, before the model takes seconds to load. */
-export async function modelSource({ index: location, model, faces }: Partial<IndexFlags>, mayBeNew: boolean): Promise<string> {
-  await using existing = location === undefined ? null : await openIndex(location).catch((error: unknown) => {
-    if (mayBeNew && error instanceof IndexFormatError) return null;
-    throw error;
-  });
+export async function modelSource(
+  { index: location, model, faces }: Partial<IndexFlags>,
+  mayBeNew: boolean,
+): Promise<string> {
+  await using existing =
+    location === undefined
+      ? null
+      : await openIndex(location).catch((error: unknown) => {
+          if (mayBeNew && error instanceof IndexFormatError) return null;
+          throw error;
+        });
   const stored = existing?.model.source;
   if (model === undefined && stored !== undefined && isAbsolute(stored) && !existsSync(stored)) {
     throw new UsageError(

@@ -13,6 +13,9 @@ export function camera(side: string, { facingMode = 'user', taken, failed }: Cam
   const open = element(`${side}-camera`, HTMLButtonElement);
   const live = element(`${side}-live`, HTMLDivElement);
   const video = element(`${side}-video`, HTMLVideoElement);
+  const other = document.getElementById(`${side}-switch`);
+  let wanted: MediaTrackConstraints = { facingMode };
+  let cameras: MediaDeviceInfo[] = [];
   let stream: MediaStream | null = null;
 
   function close(): void {
@@ -24,20 +27,42 @@ export function camera(side: string, { facingMode = 'user', taken, failed }: Cam
     open.focus();
   }
 
+  const settings = (): MediaTrackSettings => stream?.getVideoTracks()[0]?.getSettings() ?? {};
+  let isStarting = false;
+  async function start(): Promise<void> {
+    if (isStarting) return;
+    isStarting = true;
+    try {
+      // Many phones cannot run two cameras at once.
+      stream?.getTracks().forEach((track) => track.stop());
+      video.srcObject = stream = await navigator.mediaDevices.getUserMedia({ video: wanted, audio: false });
+      video.dataset['facing'] = settings().facingMode ?? '';
+      await video.play();
+      cameras = (await navigator.mediaDevices.enumerateDevices()).filter(({ kind }) => kind === 'videoinput');
+      if (other !== null) other.hidden = cameras.length < 2;
+      live.hidden = false;
+      open.hidden = true;
+      element(`${side}-take`, HTMLButtonElement).focus();
+    } catch (error) {
+      wanted = { facingMode };
+      close();
+      failed(`The camera cannot be used: ${(error as Error).message}`);
+    } finally {
+      isStarting = false;
+    }
+  }
+
   // Browsers offer the camera only on localhost and over HTTPS.
   open.hidden = !('mediaDevices' in navigator);
-  open.addEventListener('click', () => {
-    navigator.mediaDevices
-      .getUserMedia({ video: { facingMode }, audio: false })
-      .then(async (opened) => {
-        stream = opened;
-        video.srcObject = opened;
-        await video.play();
-        live.hidden = false;
-        open.hidden = true;
-        element(`${side}-take`, HTMLButtonElement).focus();
-      })
-      .catch((error: unknown) => failed(`The camera cannot be used: ${(error as Error).message}`));
+  open.addEventListener('click', () => void start());
+  other?.addEventListener('click', () => {
+    // A phone lists each of its lenses, so it switches by side. A computer's cameras have none.
+    const { facingMode: facing, deviceId } = settings();
+    const next = cameras[(cameras.findIndex((device) => device.deviceId === deviceId) + 1) % cameras.length];
+    wanted = facing
+      ? { facingMode: facing === 'user' ? 'environment' : 'user' }
+      : { deviceId: { exact: next?.deviceId ?? '' } };
+    void start();
   });
   element(`${side}-take`, HTMLButtonElement).addEventListener('click', () => {
     createImageBitmap(video)

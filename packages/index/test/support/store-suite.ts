@@ -38,16 +38,28 @@ export function storeSuite(newLocation: () => string): void {
     const onProgress = (): void => stopping.abort(new Error('stop'));
     await expect(index.group(files().slice(0, 9), { signal: stopping.signal, onProgress })).rejects.toThrow('stop');
     const missing = join(heap, 'missing');
-    expect(await index.group([...files(), missing])).toMatchObject({ embedded: 17, added: 23, skipped: [{ path: missing }] });
+    expect(await index.group([...files(), missing])).toMatchObject({
+      embedded: 17,
+      added: 23,
+      skipped: [{ path: missing }],
+    });
     await index.rename(await labelOf(2), 'named');
     await index.merge(await labelOf(3), 'named');
-    await index.move((await itemsOf(4)).slice(2).map(({ id }) => id), 'half');
+    await index.move(
+      (await itemsOf(4)).slice(2).map(({ id }) => id),
+      'half',
+    );
     await index.remove({ label: await labelOf(5) });
     const corrected = (await index.list()).map(({ id, label }) => ({ id, label }));
 
     renameSync(heap, (heap = join(folder.path, 'moved')));
     await put([1, 2, 3, 7], [4, 5]);
-    writeFileSync(join(heap, '4-small'), await sharp(await photo(4, 3)).resize(48).toBuffer());
+    writeFileSync(
+      join(heap, '4-small'),
+      await sharp(await photo(4, 3))
+        .resize(48)
+        .toBuffer(),
+    );
     const second = await index.group(files());
     expect(second).toMatchObject({ embedded: 9, added: 10, removed: { length: 4 } });
     expect(await index.list({ limit: corrected.length })).toMatchObject(corrected);

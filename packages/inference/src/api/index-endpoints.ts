@@ -37,6 +37,17 @@ const Suspects = z.object({
     }),
   ),
 });
+const doubts = z
+  .array(
+    z.object({
+      kind: z.string(),
+      message: z.string(),
+      items: z.array(id),
+      label: label.optional().describe('The other label that it means.'),
+      box: box.optional(),
+    }),
+  )
+  .describe('Those of the warnings that are about certain items or faces, so that a client can show their pictures.');
 const Answer = z.object({
   label: label.nullable().describe('It is null for a stranger.'),
   similarity: z
@@ -54,6 +65,7 @@ const Identification = Answer.extend({
   falseIdentificationRate: z.number().nullable().describe('The expected fraction of strangers that get a label.'),
   missRate: z.number().nullable().describe('The expected fraction of enrolled things that get none or a wrong one.'),
   warnings: z.array(z.string()),
+  doubts,
 });
 const FaceIdentification = Identification.extend({
   faces: z
@@ -183,6 +195,7 @@ export function indexEndpoints(
       response: z.object({
         ids: z.array(id),
         warnings: z.array(z.string()).describe('They say what is doubtful about the items, which are enrolled anyway.'),
+        doubts,
       }),
       async answer(request, signal) {
         const index = editable();
@@ -201,6 +214,7 @@ export function indexEndpoints(
         return {
           ids: enrolled.map((item) => item.id),
           warnings: enrolled.flatMap((item, at) => item.warnings.map(({ message }) => `Image ${at + 1}: ${message}`)),
+          doubts: enrolled.flatMap((item) => item.warnings.map((warning) => ({ ...warning, items: [item.id] }))),
         };
       },
     }),

@@ -1,0 +1,91 @@
+// The index's labels, which all views share.
+import { groupLabel, groupNumber } from '@circlet/common/group-label';
+import { announce, counted, fill } from './dom.ts';
+import { call } from './server.ts';
+
+export interface LabelCount {
+  readonly label: string;
+  readonly count: number;
+}
+
+const MAX_SUGGESTIONS = 20;
+const { compare } = new Intl.Collator(undefined, { numeric: true });
+/** A search ignores case, accents and what separates words. */
+const plain = (text: string): string =>
+  text
+    .normalize('NFKD')
+    .replace(/[\p{M}\p{P}\p{Z}]/gu, '')
+    .toLowerCase();
+
+let labels: (LabelCount & { readonly key: string })[] = [];
+
+export const linkTo = (label: string): string => `#${new URLSearchParams({ label })}`;
+export const isGroup = (label: string): boolean => groupNumber(label) !== null;
+export const countOf = (name: string): number => labels.find(({ label }) => label === name)?.count ?? 0;
+
+/** Fetches the labels again, and shows their numbers. */
+export async function refreshLabels(): Promise<void> {
+  const answer = await call<{ labels: LabelCount[] }>('GET', 'labels');
+  labels = answer.labels.map((one) => ({ ...one, key: plain(one.label) })).sort((a, b) => compare(a.label, b.label));
+  fill(
+    'status',
+    counted(
+      labels.reduce((sum, { count }) => sum + count, 0),
+      'item',
+    ),
+  );
+  fill('labels-count', namedLabels().length.toLocaleString('en'));
+  fill('groups-count', unnamedGroups().length.toLocaleString('en'));
+}
+
+export function namedLabels(search = ''): LabelCount[] {
+  const sought = plain(search);
+  return labels.filter(({ label, key }) => key.includes(sought) && !isGroup(label));
+}
+
+/** Returns the groups, the largest first. */
+export function unnamedGroups(): LabelCount[] {
+  return labels.filter(({ label }) => isGroup(label)).sort((a, b) => b.count - a.count);
+}
+
+export async function newGroupLabel(): Promise<string> {
+  await refreshLabels();
+  return groupLabel(1 + labels.reduce((last, { label }) => Math.max(last, groupNumber(label) ?? 0), 0));
+}
+
+/** Offers labels in the inputs. A browser is slow with thousands of options, so it gets only a few. */
+export function suggest(offered: readonly { readonly label: string }[]): void {
+  const names = new Set(offered.slice(0, MAX_SUGGESTIONS).map(({ label }) => label));
+  fill('labels', ...[...names].map((name) => new Option(name)));
+}
+
+/** Renames a label, or merges it into one that exists if the user agrees. It returns whether it did. */
+export async function renameOrMerge(from: string, to: string): Promise<boolean> {
+  await refreshLabels();
+  const merges = countOf(to) > 0;
+  const sized = (label: string): string => `“${label}” (${counted(countOf(label), 'picture')})`;
+  if (from === to || (merges && !confirm(`Merge ${sized(from)} into ${sized(to)}?`))) return false;
+  await call('POST', merges ? 'labels/merge' : 'labels/rename', { from, to });
+  await refreshLabels();
+  announce(merges ? `Merged “${from}” into “${to}”.` : `Renamed “${from}” to “${to}”.`);
+  return true;
+}
+
+/** Gives items another label. If a request fails, those before it stay done. */
+export async function moveItems(ids: readonly number[], label: string): Promise<true> {
+  for (const id of ids) await call('POST', `items/${id}/move`, { label });
+  await refreshLabels();
+  announce(`Moved ${counted(ids.length, 'picture')} to “${label}”.`);
+  return true;
+}
+
+/** Erases some items of a label, or all of them, if the user agrees. It returns whether it did. */
+export async function removeItems(label: string, ids?: readonly number[]): Promise<boolean> {
+  const what = `${counted(ids?.length ?? countOf(label), 'picture')} of “${label}”`;
+  if (!confirm(`Erase ${what} from the index? Your own files stay.`)) return false;
+  if (ids === undefined) await call('DELETE', 'items', { label });
+  for (const id of ids ?? []) await call('DELETE', `items/${id}`);
+  await refreshLabels();
+  announce(`Removed ${what}.`);
+  return true;
+}

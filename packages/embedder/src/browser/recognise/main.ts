@@ -1,0 +1,122 @@
+// This is the page of `circlet api`. It connects to the server, takes photos, and shows the view that the URL's fragment names.
+import { camera } from '../camera.ts';
+import { element } from '../element.ts';
+import { groupsView, labelsView, labelView, note, suspectsView } from './collection.ts';
+import { attempt, byId, type Child, counted, fill, onUse, show } from './dom.ts';
+import { enrol, refreshAnswer, usePhoto } from './identify.ts';
+import { isGroup, namedLabels, refreshLabels, suggest } from './labels.ts';
+import { call, TOKEN_KEY } from './server.ts';
+
+interface View {
+  readonly tab: string;
+  readonly title: string;
+  readonly waiting?: string;
+  content(): Child[] | Promise<Child[]>;
+}
+
+const NOT_EDITABLE =
+  'To identify and enrol, start the server with --index=NAME, where NAME is a new folder or an index.';
+const VIEWS: readonly View[] = [
+  { tab: '#labels', title: 'Labels', content: labelsView },
+  { tab: '#groups', title: 'Groups without a name', content: groupsView },
+  {
+    tab: '#suspects',
+    title: 'Likely mistakes',
+    waiting: 'Checking the pictures. A large index takes minutes …',
+    content: suspectsView,
+  },
+];
+
+let isEditable = false;
+/** Numbers the changes of view, so that a slow one does not replace a later one. */
+let latest = 0;
+
+/** Returns the view of the collection that the URL names. Without one, the page identifies photos. */
+function currentView(): View | undefined {
+  const label = new URLSearchParams(location.hash.slice(1)).get('label');
+  if (label === null) return VIEWS.find(({ tab }) => tab === location.hash);
+  return { tab: isGroup(label) ? '#groups' : '#labels', title: label, content: () => labelView(label, showView) };
+}
+
+async function showView(): Promise<void> {
+  if (!isEditable) return;
+  const [view, turn] = [currentView(), ++latest];
+  for (const link of byId('tabs').querySelectorAll('a')) {
+    link.setAttribute('aria-current', String(link.hash === (view?.tab ?? '#identify')));
+  }
+  show('photo-view', view === undefined);
+  show('view', view !== undefined);
+  fill('view-title', view?.title ?? '');
+  fill('view-content', note(view?.waiting ?? 'Loading …'));
+  byId('view-title').focus();
+  let content: Child[] = [];
+  try {
+    await refreshLabels();
+    if (view === undefined) await refreshAnswer();
+    else content = await view.content();
+  } finally {
+    if (turn === latest) fill('view-content', ...content);
+  }
+}
+
+async function connect(): Promise<void> {
+  const { index } = await call<{ index: { rows: number; editable: boolean } | null }>('GET', '.');
+  isEditable = index?.editable === true;
+  if (!isEditable) fill('status', `The index has ${counted(index?.rows ?? 0, 'item')}. ${NOT_EDITABLE}`);
+  show('login', false);
+  show('tabs', isEditable);
+  show('app', true);
+  await showView();
+}
+
+function take(photo: Blob | undefined): void {
+  if (photo === undefined) return;
+  if (currentView() !== undefined) location.hash = '#identify';
+  void attempt(() => usePhoto(photo, isEditable));
+}
+
+function jpegOf(frame: ImageBitmap): Promise<Blob> {
+  const canvas = new OffscreenCanvas(frame.width, frame.height);
+  canvas.getContext('2d')?.drawImage(frame, 0, 0);
+  return canvas.convertToBlob({ type: 'image/jpeg', quality: 0.92 });
+}
+
+const file = element('photo-file', HTMLInputElement);
+onUse(byId('login'), async () => {
+  sessionStorage.setItem(TOKEN_KEY, element('token', HTMLInputElement).value.trim());
+  await connect();
+  file.focus();
+});
+onUse(byId('enrol'), enrol);
+file.addEventListener('change', () => {
+  take(file.files?.[0]);
+  file.value = '';
+});
+for (const type of ['dragover', 'dragleave', 'drop'] as const) {
+  addEventListener(type, (event) => {
+    event.preventDefault();
+    document.body.classList.toggle('dragging', type === 'dragover');
+    if (type === 'drop') take(event.dataTransfer?.files[0]);
+  });
+}
+document.addEventListener('paste', (event) => take(event.clipboardData?.files[0]));
+document.addEventListener('input', ({ target }) => {
+  if (target instanceof HTMLInputElement && target.list !== null) suggest(namedLabels(target.value));
+});
+addEventListener('hashchange', () => {
+  if (!byId('photo-live').hidden) byId('photo-close').click();
+  void attempt(showView);
+});
+camera('photo', {
+  facingMode: 'environment',
+  taken: (frame) => void attempt(async () => take(await jpegOf(frame))),
+  failed: (reason) => fill('problem', reason),
+});
+
+// No server receives a URL's fragment. The token leaves the address bar and the history, and stays with this tab.
+const [, linkedToken] = /^#token=(.+)$/.exec(location.hash) ?? [];
+if (linkedToken !== undefined) {
+  sessionStorage.setItem(TOKEN_KEY, decodeURIComponent(linkedToken));
+  history.replaceState(null, '', location.pathname);
+}
+void attempt(connect);
