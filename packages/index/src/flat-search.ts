@@ -43,9 +43,18 @@ interface Block {
   readonly dots: (endByte: number, beginByte: number, outputByte: number) => void;
 }
 
-export function flatSearch(dimension: number, blockBytes: number = BLOCK_BYTES): FlatSearch {
+export function requireWasm(): NonNullable<typeof wasm> {
   if (wasm === undefined) throw new IndexUnavailableError('Searching needs WebAssembly. Run Node without --jitless.');
-  const { Module, Instance } = wasm;
+  return wasm;
+}
+
+/** Returns the code of `local += bytes`. */
+export function advance(local: number, bytes: number): Code {
+  return [...localGet(local), ...i32Const(bytes), 0x6a, ...localSet(local)];
+}
+
+export function flatSearch(dimension: number, blockBytes: number = BLOCK_BYTES): FlatSearch {
+  const { Module, Instance } = requireWasm();
   const width = STEP * Math.ceil(dimension / STEP);
   const rowsPerBlock = Math.ceil(blockBytes / (4 * width));
   const rowsPerTile = Math.ceil(TILE_BYTES / (4 * width));
@@ -132,14 +141,8 @@ function keepBest(hits: Hit[], k: number): Hit[] {
 function dotsKernel(queryByte: number, rowBytes: number): Code {
   const [OUTPUT, QUERY, SUMS] = [2, 3, [4, 5, 6, 7]] as const;
   const [f32x4Mul, v128Zero] = [simd(0xe6), simd(0x0c, ...new Uint8Array(16))];
-  const [f32Add, i32Add, i32LtU, f32Store] = [0x92, 0x6a, 0x49, [0x38, 2, 0]];
+  const [f32Add, i32LtU, f32Store] = [0x92, 0x49, [0x38, 2, 0]];
   const f32x4ExtractLane = (lane: number): Code => simd(0x1f, lane);
-  const advance = (local: number, bytes: number): Code => [
-    ...localGet(local),
-    ...i32Const(bytes),
-    i32Add,
-    ...localSet(local),
-  ];
   const step = SUMS.flatMap((sum, at) => [
     ...[...localGet(AT), ...v128Load(16 * at), ...localGet(QUERY), ...v128Load(16 * at), ...f32x4Mul],
     ...[...localGet(sum), ...f32x4Add, ...localSet(sum)],

@@ -1,7 +1,9 @@
-// Groups embeddings without a threshold. Each is averaged with its mutual nearest neighbours, average linkage builds a
-// tree on the neighbour graph, and the tree is cut where the mean silhouette is highest (Rousseeuw, 1987).
+// Groups embeddings without a given threshold. A rough clustering of a sample shows what different things have in common,
+// which is whitened away, and how similar they get by chance, which sets the threshold of the final clustering.
 import { setImmediate } from 'node:timers/promises';
-import { flatSearch } from './flat-search.ts';
+import { keyedRandom } from '@circlet/data';
+import { addTo, clusterRows, type Graph, graphOf } from './cluster-rows.ts';
+import type { Pause } from './neighbour-graph.ts';
 import { dot } from './score-labels.ts';
 
 interface GroupVectorsOptions {
@@ -10,36 +12,24 @@ interface GroupVectorsOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** A step of the tree, which joins the clusters of two rows. */
-interface Merge {
-  readonly rows: readonly [number, number];
-  readonly similarity: number;
-}
+type Pair = readonly [number, number];
 
-/** The mean similarity between two sets of unit vectors is the dot product of their sums, divided by their sizes. */
-interface Cluster {
-  readonly sum: Float32Array;
-  size: number;
-}
-
-interface Branch extends Cluster {
-  readonly row: number;
-  readonly photos: Set<number>;
-  readonly links: Set<Branch>;
-  /** The lowest similarity of the merges that made it. */
-  similarity: number;
-}
-
-/** Lets the event loop run now and then, and throws if the call was aborted. */
-type Pause = () => Promise<void>;
-
-const NEIGHBOURS = 16;
-const MAX_AVERAGED_NEIGHBOURS = 6;
-const QUERIES_PER_SEARCH = 256;
-/** Each cut that is tried has this fraction of the clusters of the one before. */
-const CUT_RATIO = 0.9;
-/** A cut is judged by the silhouettes of at most this many rows, which are spread evenly. */
-const MAX_JUDGED_ROWS = 5000;
+const [SAMPLE_ROWS, SAMPLE_PAIRS] = [5000, 50_000];
+/** The rough thresholds lie this far along the way from the least similar pairs to typical matches. */
+const [ROUGH_MERGE, ROUGH_VOTE] = [0.8, 0.65];
+const HUGE_SHARE = 0.4;
+/** Where few things occur twice, nearest neighbours are no matches. A match lies at least this far along the way to 1. */
+const MIN_MATCH = 0.7;
+/** Whitening halves the variance of a direction that has this many times the mean, or this share of the total if that is more. */
+const [HALVED_VARIANCE, MIN_HALVED_SHARE] = [8, 1 / 48];
+/** With far fewer clusters than this, a direction belongs to one thing, and is hardly whitened. */
+const PRIOR_CLUSTERS = 50;
+/** A smaller collection gets the threshold for this many things. */
+const MIN_THINGS = 10;
+/** The threshold lies at most this far along the way from strangers to 1. */
+const MAX_THRESHOLD = 0.9;
+/** One neighbour is less evidence than a cluster's mean, so it must be this much of the way from the threshold to 1. */
+const VOTE_MARGIN = 0.14;
 const MS_PER_TURN = 100;
 
 /** Returns the groups of unit vectors as lists of rows, the largest first. A doubtful row is in none. */
@@ -47,7 +37,7 @@ export async function groupVectors(
   vectors: readonly Float32Array[],
   { photos = [...vectors.keys()], signal }: GroupVectorsOptions = {},
 ): Promise<number[][]> {
-  // A silhouette needs a pair, and something to tell it from.
+  // A group needs a pair, and something to tell it from.
   if (vectors.length < 3) return [];
   let turnMs = performance.now();
   const pause: Pause = async () => {
@@ -56,220 +46,98 @@ export async function groupVectors(
     await setImmediate();
     turnMs = performance.now();
   };
-  const neighbours = await nearestRows(vectors, pause);
-  const averaged = averageWithNeighbours(vectors, neighbours, photos);
-  const merges = await averageLinkage(averaged, neighbours, photos, pause);
+  const random = keyedRandom(0);
+  const sampled = [...vectors.keys()].filter(() => random.unit() * vectors.length < SAMPLE_ROWS);
+  const sampleOf = <Value>(values: readonly Value[]): Value[] => sampled.map((row) => values[row] as Value);
+  const pairs = Array.from({ length: SAMPLE_PAIRS }, (): Pair => [random.below(sampled.length), random.below(sampled.length)]);
+  const sample = sampleOf(vectors);
+  const rough = await roughClusters(await graphOf(sample, sampleOf(photos), pause), pairs, pause);
 
-  const rows = [...vectors.keys()];
-  const judged = rows.filter((row) => row % Math.ceil(rows.length / MAX_JUDGED_ROWS) === 0);
-  let best = { score: 0, roots: [] as number[], laterMerges: [] as Merge[] };
-  for (let count = vectors.length; (count = Math.floor(CUT_RATIO * count)) >= 2;) {
+  const dimension = (vectors[0] as Float32Array).length;
+  const centres = rough.map((rows) => unit(rows.map((row) => sample[row] as Float32Array).reduce(addTo, new Float32Array(dimension))));
+  const graph = await graphOf(await whitened(vectors, centres, pause), photos, pause);
+
+  const clusterOf = new Map(rough.flatMap((rows, at) => rows.map((row) => [row, at])));
+  const strangers = pairs.filter(([a, b]) => clusterOf.get(a) !== clusterOf.get(b));
+  const [before, after] = [similaritiesOf(strangers, sample), similaritiesOf(strangers, sampleOf(graph.vectors))];
+  // The rows outside the sample show a new thing as often as those in it are alone (Good and Turing).
+  const numUnseen = rough.filter(({ length }) => length === 1).length * (vectors.length / sample.length - 1);
+  // The largest of n normal values lies about √(2 ln n) deviations above their median.
+  const numDeviations = Math.sqrt(2 * Math.log(Math.max(MIN_THINGS, rough.length + numUnseen)));
+  const median = quantile(after, 0.5);
+  const byChance = median + numDeviations * Math.max(deviation(after), (1 - median) / Math.sqrt(dimension));
+  // Things that come in families, such as one brand's cartons, spread widely before whitening and keep a long tail after it.
+  const byKinship = Math.min(median + numDeviations * deviation(before), between(median, typicalMatch(graph), 0.5));
+  const merge = Math.min(between(median, 1, MAX_THRESHOLD), Math.max(byChance, byKinship));
+
+  const clusters = await clusterRows(graph, { merge, vote: between(merge, 1, VOTE_MARGIN) }, pause);
+  return clusters.filter(({ length }) => length > 1).sort((a, b) => b.length - a.length);
+}
+
+async function roughClusters(graph: Graph, pairs: readonly Pair[], pause: Pause): Promise<number[][]> {
+  const low = quantile(similaritiesOf(pairs, graph.vectors), 0.02);
+  const high = Math.max(typicalMatch(graph), between(low, 1, MIN_MATCH));
+  const vote = between(low, high, ROUGH_VOTE);
+  const fine = await clusterRows(graph, { merge: between(low, high, ROUGH_MERGE), vote }, pause);
+  // A class that dominates the sample stays whole, or the pairs between its pieces would pass for typical strangers.
+  const coarse = await clusterRows(graph, { merge: vote, vote }, pause);
+  const huge = coarse.filter(({ length }) => length > HUGE_SHARE * graph.vectors.length);
+  const taken = new Set(huge.flat());
+  return [...huge, ...fine.map((rows) => rows.filter((row) => !taken.has(row))).filter(({ length }) => length > 0)];
+}
+
+/**
+ * Shrinks the directions that many of the centres share. Each cluster counts once, because whitening by all vectors would
+ * shrink the direction of a huge class, and split it.
+ */
+async function whitened(vectors: readonly Float32Array[], centres: readonly Float32Array[], pause: Pause): Promise<Float32Array[]> {
+  const axes = Array.from(vectors[0] as Float32Array, (_, axis) => Float32Array.from(centres, (centre) => centre[axis] as number));
+  const weight = 1 / Math.max(HALVED_VARIANCE / axes.length, MIN_HALVED_SHARE) / (centres.length + PRIOR_CLUSTERS);
+  // These hold the Cholesky factor L of I + weight · CᵀC, where C has the centres as rows. `solve` multiplies by L⁻¹ in place.
+  const [lower, diagonal]: [Float32Array[], number[]] = [[], []];
+  function solve(values: Float32Array): Float32Array {
+    for (let at = 0; at < values.length; at++) {
+      values[at] = ((values[at] as number) - dot(lower[at] as Float32Array, values)) / (diagonal[at] as number);
+    }
+    return values;
+  }
+  for (const [at, axis] of axes.entries()) {
     await pause();
-    const numMerges = Math.min(merges.length, vectors.length - count);
-    const roots = rootsAfter(merges.slice(0, numMerges), vectors.length);
-    const laterMerges = merges.slice(numMerges);
-    const score = silhouettes(judged, averaged, roots, neighbours, laterMerges).reduce((sum, value) => sum + value, 0);
-    if (score > best.score) best = { score, roots, laterMerges };
+    const row = solve(Float32Array.from(axes.slice(0, at), (other) => weight * dot(axis, other)));
+    lower.push(row);
+    diagonal.push(Math.sqrt(1 + weight * dot(axis, axis) - dot(row, row)));
   }
-  if (best.score === 0) return [];
-  const scores = silhouettes(rows, averaged, best.roots, neighbours, best.laterMerges);
-  const isClose = closeRows(vectors, best.roots);
-  const groups = new Map<number, number[]>();
-  for (const [row, root] of best.roots.entries()) {
-    if ((scores[row] as number) > 0 && isClose[row] && !groups.get(root)?.push(row)) groups.set(root, [row]);
-  }
-  return [...groups.values()].filter((group) => group.length > 1).sort((a, b) => b.length - a.length);
-}
-
-/** Returns each vector's nearest other rows, nearest first. */
-async function nearestRows(vectors: readonly Float32Array[], pause: Pause): Promise<number[][]> {
-  const search = flatSearch((vectors[0] as Float32Array).length);
-  vectors.forEach((vector, row) => search.add(row, vector));
-  const found: number[][] = [];
-  for (let first = 0; first < vectors.length; first += QUERIES_PER_SEARCH) {
+  const result: Float32Array[] = [];
+  for (const vector of vectors) {
     await pause();
-    const queries = vectors
-      .slice(first, first + QUERIES_PER_SEARCH)
-      .map((vector, at) => ({ vector, except: new Set([first + at]) }));
-    found.push(...search.nearest(queries, NEIGHBOURS).map((hits) => hits.map(({ id }) => id)));
+    result.push(unit(solve(vector.slice())));
   }
-  return found;
+  return result;
 }
 
-/** This is query expansion. It evens out the density, so that one cut fits both tight and loose classes. */
-function averageWithNeighbours(
-  vectors: readonly Float32Array[],
-  neighbours: readonly number[][],
-  photos: readonly number[],
-): Float32Array[] {
-  // In a small set, six neighbours would span several classes.
-  const count = Math.min(MAX_AVERAGED_NEIGHBOURS, Math.floor(Math.sqrt(vectors.length)) - 1);
-  const nearest = neighbours.map((rows) => rows.slice(0, count));
-  return vectors.map((vector, row) => {
-    const sum = vector.slice();
-    for (const other of nearest[row] as number[]) {
-      if (photos[other] === photos[row] || !nearest[other]?.includes(row)) continue;
-      const neighbour = vectors[other] as Float32Array;
-      addTo(sum, neighbour, Math.max(0, dot(vector, neighbour)));
-    }
-    const length = Math.sqrt(dot(sum, sum));
-    return sum.map((value) => value / length);
-  });
+/** Returns the upper quartile of the similarities to the nearest neighbour. The lower ones may be those of strangers. */
+function typicalMatch({ similarities }: Graph): number {
+  return quantile(similarities.map(([nearest = 0]) => nearest), 0.75);
 }
 
-/** Returns the merges, the most similar first. It follows chains of nearest neighbours, as SciPy's `linkage` does. */
-async function averageLinkage(
-  vectors: readonly Float32Array[],
-  neighbours: readonly number[][],
-  photos: readonly number[],
-  pause: Pause,
-): Promise<Merge[]> {
-  const merges: Merge[] = [];
-  let branches = vectors.map((vector, row): Branch => {
-    const photo = photos[row] as number;
-    return { row, sum: vector.slice(), size: 1, photos: new Set([photo]), links: new Set(), similarity: Infinity };
-  });
-  for (let graph = neighbours; ;) {
-    for (const [at, branch] of branches.entries()) {
-      for (const other of graph[at] as number[]) link(branch, branches[other] as Branch);
-    }
-    for (const start of branches) {
-      const chain: Branch[] = [];
-      while (start.links.size > 0 || chain.length > 0) {
-        if (chain.length === 0) chain.push(start);
-        const last = chain.at(-1) as Branch;
-        const next = nearestLinked(last);
-        if (next === undefined) chain.pop();
-        else if (!chain.includes(next)) chain.push(next);
-        else {
-          chain.length = chain.indexOf(next);
-          merges.push(merge(last, next));
-          if (merges.length % QUERIES_PER_SEARCH === 0) await pause();
-        }
-      }
-    }
-    const left = branches.filter(({ size }) => size > 0);
-    if (left.length === 1 || left.length === branches.length) break;
-    // The graph has fallen apart, as it does around a long burst of photos. The parts' means give it new links.
-    branches = left;
-    graph = await nearestRows(
-      left.map(({ sum, size }) => sum.map((value) => value / size)),
-      pause,
-    );
-  }
-  return merges.sort((a, b) => b.similarity - a.similarity);
+function similaritiesOf(pairs: readonly Pair[], vectors: readonly Float32Array[]): number[] {
+  return pairs.map(([a, b]) => dot(vectors[a] as Float32Array, vectors[b] as Float32Array));
 }
 
-function link(a: Branch, b: Branch): void {
-  a.links.add(b);
-  b.links.add(a);
+function between(from: number, to: number, fraction: number): number {
+  return from + fraction * (to - from);
 }
 
-/** Returns the most similar linked branch that shares no photo, and drops the links to nearer ones that do. */
-function nearestLinked(branch: Branch): Branch | undefined {
-  let [best, highest]: [Branch | undefined, number] = [undefined, -Infinity];
-  for (const other of branch.links) {
-    const similarity = dot(branch.sum, other.sum) / other.size;
-    if (best !== undefined && similarity <= highest) continue;
-    const [small, large] = branch.size < other.size ? [branch, other] : [other, branch];
-    if ([...small.photos].some((photo) => large.photos.has(photo))) {
-      branch.links.delete(other);
-      other.links.delete(branch);
-    } else [best, highest] = [other, similarity];
-  }
-  return best;
+function quantile(values: readonly number[], fraction: number): number {
+  return Float32Array.from(values).sort()[Math.floor(fraction * values.length)] ?? 0;
 }
 
-/** Empties the smaller branch into the larger. */
-function merge(a: Branch, b: Branch): Merge {
-  const [into, from] = a.size > b.size || (a.size === b.size && a.row < b.row) ? [a, b] : [b, a];
-  into.similarity = Math.min(a.similarity, b.similarity, dot(a.sum, b.sum) / (a.size * b.size));
-  addTo(into.sum, from.sum);
-  into.size += from.size;
-  from.size = 0;
-  for (const photo of from.photos) into.photos.add(photo);
-  for (const other of from.links) {
-    other.links.delete(from);
-    if (other !== into) link(into, other);
-  }
-  from.links.clear();
-  from.photos.clear();
-  return { rows: [into.row, from.row], similarity: into.similarity };
+function deviation(values: readonly number[]): number {
+  const mean = values.reduce((sum, value) => sum + value / values.length, 0);
+  return Math.sqrt(values.reduce((sum, value) => sum + (value - mean) ** 2 / values.length, 0));
 }
 
-/** Returns for each row the one that stands for its cluster. */
-function rootsAfter(merges: readonly Merge[], numRows: number): number[] {
-  const roots = Array.from({ length: numRows }, (_, row) => row);
-  for (const { rows } of merges.toReversed()) roots[rows[1]] = roots[rows[0]] as number;
-  return roots;
-}
-
-function clustersOf(vectors: readonly Float32Array[], roots: readonly number[]): Map<number, Cluster> {
-  const clusters = new Map<number, Cluster>();
-  for (const [row, root] of roots.entries()) {
-    const [vector, cluster] = [vectors[row] as Float32Array, clusters.get(root)];
-    if (cluster === undefined) clusters.set(root, { sum: vector.slice(), size: 1 });
-    else {
-      addTo(cluster.sum, vector);
-      cluster.size++;
-    }
-  }
-  return clusters;
-}
-
-/** Returns a member's mean similarity to the other members. */
-function cohesion(vector: Float32Array, { sum, size }: Cluster): number {
-  return (dot(vector, sum) - 1) / (size - 1);
-}
-
-/** A row's nearest other cluster is sought among those of its neighbours, and the one that its own would join next. */
-function silhouettes(
-  judged: readonly number[],
-  vectors: readonly Float32Array[],
-  roots: readonly number[],
-  neighbours: readonly number[][],
-  laterMerges: readonly Merge[],
-): number[] {
-  const clusters = clustersOf(vectors, roots);
-  const partners = new Map<number, number>();
-  for (const { rows } of laterMerges.toReversed()) partners.set(rows[0], rows[1]).set(rows[1], rows[0]);
-  return judged.map((row) => {
-    const [vector, root] = [vectors[row] as Float32Array, roots[row] as number];
-    const own = clusters.get(root) as Cluster;
-    const rivals = new Set([...(neighbours[row] as number[]), partners.get(root) ?? row].map((other) => roots[other]));
-    rivals.delete(root);
-    if (own.size === 1 || rivals.size === 0) return 0;
-    let nearest = -1;
-    for (const rival of rivals) {
-      const { sum, size } = clusters.get(rival as number) as Cluster;
-      nearest = Math.max(nearest, dot(vector, sum) / size);
-    }
-    const [inside, outside] = [1 - cohesion(vector, own), 1 - nearest];
-    // The floor keeps rounding errors between equal vectors from counting as structure.
-    return (outside - inside) / Math.max(inside, outside, 1e-4);
-  });
-}
-
-/** Tells for each row whether its similarity to its cluster is more like a typical member's than like a random pair's. */
-function closeRows(vectors: readonly Float32Array[], roots: readonly number[]): boolean[] {
-  const clusters = clustersOf(vectors, roots);
-  const total = new Float32Array((vectors[0] as Float32Array).length);
-  let [withinSum, numWithin] = [0, 0];
-  for (const { sum, size } of clusters.values()) {
-    addTo(total, sum);
-    withinSum += dot(sum, sum);
-    numWithin += size ** 2;
-  }
-  const between = (dot(total, total) - withinSum) / (roots.length ** 2 - numWithin);
-  const cohesions = roots.map((root, row) => {
-    const cluster = clusters.get(root) as Cluster;
-    return cluster.size === 1 ? -Infinity : cohesion(vectors[row] as Float32Array, cluster);
-  });
-  const sorted = cohesions.filter(Number.isFinite).sort((a, b) => a - b);
-  const typical = sorted[sorted.length >> 1] ?? 1;
-  return cohesions.map((value) => value > (typical + between) / 2);
-}
-
-function addTo(sum: Float32Array, vector: Float32Array, weight = 1): void {
-  for (let at = 0; at < sum.length; at++) sum[at] = (sum[at] as number) + weight * (vector[at] as number);
+function unit(vector: Float32Array): Float32Array {
+  const length = Math.sqrt(dot(vector, vector));
+  return vector.map((value) => value / length);
 }

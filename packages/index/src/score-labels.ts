@@ -77,6 +77,7 @@ export function similarityTo(photos: readonly Float32Array[], query: Float32Arra
   return similarity > 1 - MIN_DISTANCE ? 1 : Math.max(-1, similarity);
 }
 
+/** `b` may be longer than `a`. */
 export function dot(a: Float32Array, b: Float32Array): number {
   let sum = 0;
   for (let axis = 0; axis < a.length; axis++) sum += (a[axis] as number) * (b[axis] as number);

@@ -12,10 +12,10 @@ const DISTINCT_RATIO = 1.5;
 /** Two labels whose photos are not even this much farther from the other are listed, whatever the other labels score. */
 const ALIKE_RATIO = 1.1;
 /**
- * A pair of labels is set aside if its score is this many scales of the tail above all others. More is asked where neither label has
- * a second photo, since nothing then shows whether the model tells them apart.
+ * A pair of labels is set aside if its score is this many scales of the tail above all others. More is asked where they have
+ * too few photos to show whether the model tells them apart.
  */
-const [MIN_GAP, MIN_UNVERIFIED_GAP] = [1.2, 3];
+const [MIN_GAP, MIN_UNVERIFIED_GAP] = [0.5, 2];
 /** Mistakes are rare, so more close pairs than two, or than this fraction of the labels, are look-alikes. */
 const MAX_PAIRS = 0.03;
 
@@ -112,7 +112,7 @@ export function closestFirst(probes: readonly ProbeResult[]): Finding[] {
 
 /**
  * Returns how many times as far the photos of a finding's two labels typically are from the other label as from their own. A photo
- * that scores below `minOwn` with its own label shows nothing, and the result is null if no other is left.
+ * that scores below `minOwn` with its own label shows nothing, and the result is null if too few are left to tell.
  */
 function pairRatio(probes: readonly ProbeResult[], { probe: { item }, rival }: Finding, minOwn: number): number | null {
   const sides = [item.label, rival.label].map((label, at, labels) => {
@@ -127,7 +127,10 @@ function pairRatio(probes: readonly ProbeResult[], { probe: { item }, rival }: F
   });
   // A label with more photos gives higher scores, so the higher side of each kind is compared.
   const own = Math.max(...sides.map((side) => side.own));
-  return own === -Infinity ? null : distanceOf(Math.max(...sides.map((side) => side.other))) / distanceOf(own);
+  if (own === -Infinity) return null;
+  const ratio = distanceOf(Math.max(...sides.map((side) => side.other))) / distanceOf(own);
+  // A label's only photo may be an unusual one of the other's thing, so it cannot show that the two differ.
+  return ratio > DISTINCT_RATIO && sides.some((side) => side.own === -Infinity) ? null : ratio;
 }
 
 function median(values: readonly number[]): number {

@@ -1,6 +1,9 @@
 import { keyedRandom } from '@circlet/data';
 import { describe, expect, it } from 'vitest';
 import { groupVectors } from '../src/group-vectors.ts';
+import { neighbourGraph } from '../src/neighbour-graph.ts';
+import { dot } from '../src/score-labels.ts';
+import { randomVector, range } from './support/inputs.ts';
 
 /** Returns unit vectors of classes with the given sizes, and the rows of each class. */
 function classes(sizes: readonly number[], noise: number, shared = 0): { vectors: Float32Array[]; rows: number[][] } {
@@ -17,6 +20,16 @@ function classes(sizes: readonly number[], noise: number, shared = 0): { vectors
   return { vectors, rows };
 }
 
+it.each([[3, 8], [301, 33]])('finds the neighbours of %d vectors of %d dimensions as sorting does', async (count, dimension) => {
+  const vectors = range(0, count).map((key) => randomVector(dimension, key));
+  const { neighbours, similarities } = await neighbourGraph(vectors, 5, () => Promise.resolve());
+  for (const [row, vector] of vectors.entries()) {
+    const all = vectors.map((other) => dot(vector, other));
+    const best = all.toSorted((a, b) => b - a).slice(1, 6).map((value): unknown => expect.closeTo(value, 3));
+    expect([neighbours[row]?.map((other) => all[other]), similarities[row]]).toEqual([best, best]);
+  }
+});
+
 describe('groupVectors', () => {
   it.each([
     ['loose classes', 0.7, 0],
@@ -30,6 +43,21 @@ describe('groupVectors', () => {
   it('leaves strangers alone', async () => {
     const { vectors, rows } = classes([12, 10, 9, 8, 7, 1, 1, 1, 1, 1, 1], 0.4);
     expect(await groupVectors(vectors)).toEqual(rows.slice(0, 5));
+  });
+
+  it.each([
+    ['one huge class', [300, 4, 2], 10],
+    ['mostly strangers', [9, 2], 200],
+    ['only strangers', [], 100],
+  ])('groups a collection of %s', async (_name, sizes, numStrangers) => {
+    const { vectors, rows } = classes([...sizes, ...Array<number>(numStrangers).fill(1)], 0.6);
+    expect(await groupVectors(vectors)).toEqual(rows.slice(0, sizes.length));
+  });
+
+  it('joins two long bursts of one thing', async () => {
+    const { vectors } = classes([2, 9, 9, 9, 9], 0.4);
+    const frames = range(0, 40).map((frame) => vectors[frame % 2] as Float32Array);
+    expect((await groupVectors([...frames, ...vectors]))[0]).toEqual(range(0, 42));
   });
 
   it('groups a handful, and nothing of fewer than three', async () => {

@@ -11,7 +11,6 @@ from scipy.cluster.hierarchy import fcluster, linkage
 from scipy.spatial.distance import squareform
 from sklearn.cluster import DBSCAN, AgglomerativeClustering
 from sklearn.metrics.cluster import contingency_matrix
-from sklearn.neighbors import radius_neighbors_graph
 
 
 def f_scores(classes, groups):
@@ -32,7 +31,7 @@ sets = []
 for given in json.load(sys.stdin):
     with open(given["file"], encoding="utf-8") as lines:
         rows = [json.loads(line) for line in lines]
-    vectors = np.array([row["embedding"] for row in rows])
+    vectors = np.array([row["embedding"] for row in rows], np.float32)
     vectors /= np.linalg.norm(vectors, axis=1, keepdims=True)
     classes = np.unique([row["class"] for row in rows], return_inverse=True)[1]
     sets.append((classes, np.maximum(0, 1 - vectors @ vectors.T), np.array(given["groups"])))
@@ -45,12 +44,21 @@ best = max(thresholds, key=lambda t: np.sum([f_scores(s[0], fcluster(tree, t, "d
 peer = AgglomerativeClustering(None, metric="precomputed", linkage="average", distance_threshold=best)
 report(f"average linkage, distance {best:.2f}", [f_scores(classes, peer.fit_predict(d)) for classes, d, _ in sets])
 
-graphs = [radius_neighbors_graph(d, thresholds[-1], mode="distance", metric="precomputed") for _, d, _ in sets]
-tried = {
-    f"DBSCAN, distance {t:.2f}, core of {core}": [
-        f_scores(s[0], DBSCAN(t, min_samples=core, metric="precomputed").fit_predict(graph)) for s, graph in zip(sets, graphs)
-    ]
-    for t in thresholds
-    for core in (2, 3)
-}
+
+
+def dbscan_scores(classes, distances):
+    """Returns the scores at each setting. Once one group has nine tenths of the images, wider distances are not tried."""
+    scores = {}
+    for core in (2, 3):
+        largest = 0
+        for t in thresholds:
+            if largest < 0.9 * len(classes):
+                groups = DBSCAN(t, min_samples=core, metric="precomputed").fit_predict(distances)
+                largest = np.bincount(groups[groups >= 0], minlength=1).max()
+            scores[f"DBSCAN, distance {t:.2f}, core of {core}"] = f_scores(classes, groups)
+    return scores
+
+
+by_set = [dbscan_scores(classes, distances) for classes, distances, _ in sets]
+tried = {setting: [scores[setting] for scores in by_set] for setting in by_set[0]}
 report(*max(tried.items(), key=lambda entry: np.sum(entry[1])))

@@ -1,3 +1,4 @@
+import { groupNumber } from '@circlet/common/group-label';
 import {
   type ClassSides,
   classSizes,
@@ -82,6 +83,12 @@ export function chooseSplit(
   };
   const own = splitByParts(dataset);
   if (own !== null) return choice({}, own, `The data has its own split, with ${describe(own.unseen)} for evaluation.`);
+  if ((fixed.unseenEvery ?? fixed.unseenBy) === undefined && isMostlyGroups(dataset)) {
+    const rule = { unseenEvery: 0, unseenBy: 'name' } as const;
+    const reason =
+      'Most images are in unnamed groups, on which the model that made them would look unbeatable. So all are trained, and the trained model is kept. Score it on labeled images with evaluate, or hold groups out with --set=data.unseenEvery=4.';
+    return choice(rule, holdOut(dataset, rule, 'test'), reason);
+  }
   if (fixed.unseenEvery !== undefined || fixed.unseenBy !== undefined) {
     const { unseenEvery = SIDES.test.every, unseenBy = 'name' } = fixed;
     const isByName = unseenBy === 'name' && unseenEvery > 0;
@@ -209,6 +216,12 @@ function firstUsable(
 
 export function countImages(sizes: Int32Array): number {
   return sizes.reduce((sum, size) => sum + size, 0);
+}
+
+/** Tells whether most labels are still those that `circlet group` gave. */
+function isMostlyGroups(dataset: ImageDataset): boolean {
+  const sizes = classSizes(dataset).filter((_, index) => groupNumber(dataset.classes[index] as string) !== null);
+  return 2 * countImages(sizes) > dataset.items.length;
 }
 
 function trySplit(split: () => DatasetSplit): DatasetSplit | null {

@@ -41,6 +41,12 @@ it.each([numbered, words])('never holds out a class that it trained when there w
   }
 });
 
+it('holds nothing out while most images are in unnamed groups', () => {
+  const groups = Array.from({ length: 20 }, (_, index) => `group-${index + 1}`);
+  expect(sidesOf([...groups, ...numbered(5)])).toMatchObject({ seen: { length: 25 }, test: [] });
+  expect(sidesOf([...groups, ...numbered(30)]).test).not.toEqual([]);
+});
+
 it('keeps the held-out and the validation classes when others are added before them', () => {
   const [before, after] = [sidesOf(numbered(60)), sidesOf([...numbered(60), 'a', 'b'])];
   expect(before.test).toHaveLength(15);

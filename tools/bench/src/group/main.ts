@@ -11,17 +11,20 @@ const USAGE = `Scores the groups of circlet group beside scikit-learn's, as pair
 
   --embeddings=FILES  JSON Lines files of circlet embed, with commas between them. Each peer gets one threshold for all
   --peer-python=PATH  Python that can import scikit-learn (default python3)
-  --vectors=N         Without files, times this many made-up vectors of 128 dimensions, eight of each class (default 100000)`;
+  --vectors=N         Without files, times this many made-up vectors (default 100000). The nth class has 1/n of the
+                      first one's images, down to one
+  --dimension=N       Their length (default 384)`;
 
 const PEER = fileURLToPath(new URL('../../peers/sklearn_groups.py', import.meta.url));
 
 function parse(args: readonly string[]) {
-  const flags = readFlags(args, { texts: ['embeddings', 'peer-python', 'vectors'], switches: [], usage: USAGE });
+  const flags = readFlags(args, { texts: ['embeddings', 'peer-python', 'vectors', 'dimension'], switches: [], usage: USAGE });
   if (flags === null) return null;
   const options = {
     files: flags.text('embeddings')?.split(','),
     python: flags.text('peer-python') ?? 'python3',
     numVectors: flags.count('vectors', 100_000),
+ dimension: flags.count('dimension', 384),
   };
   flags.mustBeRight();
   return options;
@@ -32,17 +35,22 @@ function unit(values: readonly number[]): Float32Array {
   return Float32Array.from(values, (value) => value / length);
 }
 
-await runBench(parse, USAGE, async ({ files, python, numVectors }) => {
+await runBench(parse, USAGE, async ({ files, python, numVectors, dimension }) => {
   if (files === undefined) {
     const random = keyedRandom(0);
     const noisy = (values: number[]): number[] => values.map((value) => value + random.between(-1, 1));
-    const centres = Array.from({ length: Math.ceil(numVectors / 8) }, () => noisy(Array<number>(128).fill(0)));
-    const vectors = Array.from({ length: numVectors }, (_, row) => unit(noisy(centres[row >> 3] as number[])));
+    const vectors: Float32Array[] = [];
+    let numRepeated = 0;
+    for (let rank = 1; vectors.length < numVectors; rank++) {
+      const [centre, size] = [noisy(Array<number>(dimension).fill(0)), Math.ceil(numVectors / 12 / rank)];
+      for (let at = 0; at < size; at++) vectors.push(unit(noisy(centre)));
+      numRepeated += Number(size > 1);
+    }
     const before = process.cpuUsage();
     const groups = await groupVectors(vectors);
     const { user, system } = process.cpuUsage(before);
     const [seconds, megabytes] = [(user + system) / 1e6, process.resourceUsage().maxRSS / 1024];
-    console.log(`${groups.length} groups in ${seconds.toFixed(1)} s of CPU time and ${megabytes.toFixed(0)} MiB`);
+    console.log(`${groups.length} groups of ${numRepeated} in ${seconds.toFixed(1)} s of CPU time and ${megabytes.toFixed(0)} MiB`);
     return;
   }
   const sets = [];

@@ -1,0 +1,141 @@
+// Clusters unit vectors at a given similarity: by average linkage on their neighbour graph, and then by their neighbours' votes.
+import { neighbourGraph, type Pause } from './neighbour-graph.ts';
+import { dot } from './score-labels.ts';
+
+/** Vectors with the photo of each, and with its nearest other rows and their similarities, nearest first. */
+export interface Graph {
+  readonly vectors: readonly Float32Array[];
+  readonly photos: readonly number[];
+  readonly neighbours: readonly (readonly number[])[];
+  readonly similarities: readonly (readonly number[])[];
+}
+
+interface Thresholds {
+  /** Two clusters merge if the mean similarity between them exceeds this. */
+  readonly merge: number;
+  /** A neighbour votes if its similarity exceeds this. A row that has no such neighbour stays alone. */
+  readonly vote: number;
+}
+
+/** The mean similarity between two sets of unit vectors is the dot product of their sums, divided by their sizes. */
+interface Cluster {
+  readonly sum: Float32Array;
+  readonly rows: number[];
+  readonly photos: Set<number>;
+  readonly links: Set<Cluster>;
+}
+
+const NEIGHBOURS = 16;
+const NUM_VOTES = 2;
+/** A vote weighs its similarity above the threshold to this power, so that a few near neighbours outweigh many far ones. */
+const VOTE_POWER = 3;
+
+export async function graphOf(vectors: readonly Float32Array[], photos: readonly number[], pause: Pause): Promise<Graph> {
+  return { vectors, photos, ...(await neighbourGraph(vectors, NEIGHBOURS, pause)) };
+}
+
+/** Returns the rows of each cluster, also of those with only one. Two rows of one photo never share a cluster. */
+export async function clusterRows(graph: Graph, { merge, vote }: Thresholds, pause: Pause): Promise<number[][]> {
+  const { photos, neighbours, similarities } = graph;
+  const clusterOf = Array<Cluster | undefined>(photos.length);
+  for (const cluster of await averageLinkage(graph, merge, pause)) for (const row of cluster.rows) clusterOf[row] = cluster;
+  // Average linkage leaves fragments at the edge of a large class, and lets strangers into small ones.
+  for (let round = 0; round < NUM_VOTES; round++) {
+    for (const [row, photo] of photos.entries()) {
+      if (row % 1024 === 0) await pause();
+      clusterOf[row]?.photos.delete(photo);
+      const votes = new Map<Cluster, number>();
+      for (const [at, other] of (neighbours[row] as number[]).entries()) {
+        const [cluster, excess] = [clusterOf[other], (similarities[row]?.[at] as number) - vote];
+        if (excess > 0 && cluster?.photos.has(photo) === false) votes.set(cluster, (votes.get(cluster) ?? 0) + excess ** VOTE_POWER);
+      }
+      clusterOf[row] = [...votes].sort((a, b) => b[1] - a[1])[0]?.[0];
+      clusterOf[row]?.photos.add(photo);
+    }
+  }
+  const rowsOf = new Map<Cluster | number, number[]>();
+  for (const [row, key = row] of clusterOf.entries()) if (!rowsOf.get(key)?.push(row)) rowsOf.set(key, [row]);
+  return [...rowsOf.values()];
+}
+
+/** It follows chains of nearest neighbours, as SciPy's `linkage` does. */
+async function averageLinkage(graph: Graph, threshold: number, pause: Pause): Promise<Cluster[]> {
+  const all = graph.vectors.map((vector, row): Cluster => {
+    return { sum: vector.slice(), rows: [row], photos: new Set([graph.photos[row] as number]), links: new Set() };
+  });
+  const isCrowded = (row: number): boolean => (graph.similarities[row]?.[NEIGHBOURS - 1] ?? -1) > threshold;
+  let [open, { neighbours, similarities }] = [all, graph];
+  while (open.length > 1) {
+    for (const [at, cluster] of open.entries()) {
+      for (const [rank, other] of (neighbours[at] as number[]).entries()) {
+        if ((similarities[at]?.[rank] as number) > threshold) link(cluster, open[other] as Cluster);
+      }
+    }
+    for (const start of open) {
+      const chain: Cluster[] = [];
+      while (start.links.size > 0 || chain.length > 0) {
+        if (chain.length === 0) chain.push(start);
+        const last = chain.at(-1) as Cluster;
+        const next = nearestLinked(last, threshold);
+        if (next === undefined) chain.pop();
+        else if (!chain.includes(next)) chain.push(next);
+        else {
+          chain.length = chain.indexOf(next);
+          join(last, next);
+          await pause();
+        }
+      }
+    }
+    if (open.every(({ rows }) => rows.length > 0)) break;
+    // A long burst of photos has no neighbour outside itself. The means of such clusters give them new links.
+    open = open.filter(({ rows }) => rows.some(isCrowded));
+    const means = open.map(({ sum, rows }) => sum.map((value) => value / rows.length));
+    ({ neighbours, similarities } = await neighbourGraph(means, NEIGHBOURS, pause));
+  }
+  return all.filter(({ rows }) => rows.length > 0);
+}
+
+function link(a: Cluster, b: Cluster): void {
+  a.links.add(b);
+  b.links.add(a);
+}
+
+/** Returns the most similar linked cluster that may merge with this one, and drops links to those that may not. */
+function nearestLinked(cluster: Cluster, threshold: number): Cluster | undefined {
+  let [best, highest]: [Cluster | undefined, number] = [undefined, threshold];
+  for (const other of cluster.links) {
+    const similarity = dot(cluster.sum, other.sum) / (cluster.rows.length * other.rows.length);
+    if (similarity > threshold && similarity <= highest) continue;
+    const [small, large] = bySize(cluster, other);
+    if (similarity > threshold && ![...small.photos].some((photo) => large.photos.has(photo))) {
+      [best, highest] = [other, similarity];
+    } else {
+      cluster.links.delete(other);
+      other.links.delete(cluster);
+    }
+  }
+  return best;
+}
+
+function bySize(a: Cluster, b: Cluster): [smaller: Cluster, larger: Cluster] {
+  return a.rows.length < b.rows.length ? [a, b] : [b, a];
+}
+
+/** Empties the smaller cluster into the larger. */
+function join(a: Cluster, b: Cluster): void {
+  const [from, into] = bySize(a, b);
+  addTo(into.sum, from.sum);
+  for (const row of from.rows.splice(0)) into.rows.push(row);
+  for (const photo of from.photos) into.photos.add(photo);
+  for (const other of from.links) {
+    other.links.delete(from);
+    if (other !== into) link(into, other);
+  }
+  from.links.clear();
+  from.photos.clear();
+}
+
+export function addTo(sum: Float32Array, vector: Float32Array): Float32Array {
+  for (let at = 0; at < sum.length; at++) (sum[at] as number) += vector[at] as number;
+  return sum;
+}

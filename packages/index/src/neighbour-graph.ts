@@ -1,0 +1,104 @@
+// Finds the nearest neighbours of all vectors among themselves. It compares each pair once, in 16-bit integers, which are
+// accurate to about 1e-4 and of which a SIMD instruction multiplies twice as many as floats.
+import { assemble, AT, type Code, i32Const, localGet, localSet, loop, simd, v128Load, WASM_PAGE_BYTES } from '@circlet/common/wasm';
+import { advance, requireWasm } from './flat-search.ts';
+
+/** The kernel multiplies a row with this many queries at once, four to a register. */
+const NUM_QUERIES = 24;
+/** The products of this many rows stay in the cache until they are read. */
+const ROWS_PER_CALL = 256;
+/** The product of two unit vectors then stays below 2³¹. */
+const SCALE = 2 ** 15 - 1;
+
+/** Each row's best neighbours so far, in descending order, and the product that a further one must exceed. */
+interface Best {
+  readonly k: number;
+  readonly rows_NK: Int32Array;
+  readonly products_NK: Int32Array;
+  readonly floors_N: Int32Array;
+}
+
+/** Lets the event loop run now and then, and throws if the call was aborted. */
+export type Pause = () => Promise<void>;
+
+/** Returns the `k` other rows with the largest dot product for each vector, nearest first. No vector may be longer than 1. */
+export async function neighbourGraph(vectors: readonly Float32Array[], k: number, pause: Pause): Promise<{ neighbours: number[][]; similarities: number[][] }> {
+  const { Module, Instance } = requireWasm();
+  // A word holds two dimensions. The memory has the queries, interleaved by word, then the products, then all rows.
+  const [count, numWords] = [vectors.length, Math.ceil((vectors[0]?.length ?? 1) / 2)];
+  const productsAt = NUM_QUERIES * numWords;
+  const rowAt = (row: number): number => productsAt + NUM_QUERIES * ROWS_PER_CALL + row * numWords;
+  const code = assemble(Math.ceil((4 * rowAt(count)) / WASM_PAGE_BYTES), { dots: dotsKernel(4 * productsAt) });
+  const { dots, mem } = new Instance(new Module(code)).exports as {
+    dots: (endByte: number, beginByte: number, outputByte: number) => void;
+    mem: { buffer: ArrayBuffer };
+  };
+  const [words, values] = [new Int32Array(mem.buffer), new Int16Array(mem.buffer)];
+  vectors.forEach((vector, row) => values.set(vector.map((value) => Math.round(SCALE * value)), 2 * rowAt(row)));
+
+  const lowest = (length: number): Int32Array => new Int32Array(length).fill(-(2 ** 31));
+  const best: Best = { k, rows_NK: lowest(count * k), products_NK: lowest(count * k), floors_N: lowest(count) };
+  const products_RQ = words.subarray(productsAt, rowAt(0));
+  for (let first = 0; first < count; first += NUM_QUERIES) {
+    await pause();
+    for (let query = 0; query < Math.min(NUM_QUERIES, count - first); query++) {
+      const from = rowAt(first + query);
+      for (let at = 0; at < numWords; at++) words[at * NUM_QUERIES + query] = words[from + at] as number;
+    }
+    for (let begin = first + 1; begin < count; begin += ROWS_PER_CALL) {
+      const end = Math.min(count, begin + ROWS_PER_CALL);
+      dots(4 * rowAt(end), 4 * rowAt(begin), 4 * productsAt);
+      collect(best, products_RQ, first, begin, end);
+    }
+  }
+  const listsOf = (values_NK: Int32Array, divisor: number): number[][] =>
+    vectors.map((_, row) => Array.from(values_NK.subarray(row * k, row * k + Math.min(k, count - 1)), (value) => value / divisor));
+  return { neighbours: listsOf(best.rows_NK, 1), similarities: listsOf(best.products_NK, SCALE ** 2) };
+}
+
+function collect(best: Best, products_RQ: Int32Array, firstQuery: number, begin: number, end: number): void {
+  const { floors_N } = best;
+  for (let row = begin; row < end; row++) {
+    const offset = (row - begin) * NUM_QUERIES - firstQuery;
+    const endQuery = Math.min(row, firstQuery + NUM_QUERIES);
+    for (let query = firstQuery; query < endQuery; query++) {
+      const product = products_RQ[offset + query] as number;
+      if (product > (floors_N[query] as number)) insert(best, query, row, product);
+      if (product > (floors_N[row] as number)) insert(best, row, query, product);
+    }
+  }
+}
+
+function insert({ k, rows_NK, products_NK, floors_N }: Best, row: number, neighbour: number, product: number): void {
+  const last = row * k + k - 1;
+  let at = last;
+  for (; at > row * k && (products_NK[at - 1] as number) < product; at--) {
+    products_NK[at] = products_NK[at - 1] as number;
+    rows_NK[at] = rows_NK[at - 1] as number;
+  }
+  products_NK[at] = product;
+  rows_NK[at] = neighbour;
+  floors_N[row] = products_NK[last] as number;
+}
+
+/** Returns the code of `dots`, which stores the products of each row and all queries. */
+function dotsKernel(queriesBytes: number): Code {
+  const [OUTPUT, QUERY, WORD] = [2, 3, 4];
+  const sums = Array.from({ length: NUM_QUERIES / 4 }, (_, at) => WORD + 1 + at);
+  const [i32x4Dot, i32x4Add, load32Splat, i32LtU] = [simd(0xba), simd(0xae), simd(0x09, 2, 0), 0x49];
+  const v128Zero = simd(0x0c, ...new Uint8Array(16));
+  const v128Store = (offset: number): Code => simd(0x0b, 4, offset);
+  const step = sums.flatMap((sum, at) => [
+    ...[...localGet(WORD), ...localGet(QUERY), ...v128Load(16 * at), ...i32x4Dot],
+    ...[...localGet(sum), ...i32x4Add, ...localSet(sum)],
+  ]);
+  return loop(0, [
+    ...[...sums.flatMap((sum) => [...v128Zero, ...localSet(sum)]), ...i32Const(0), ...localSet(QUERY)],
+    // do { step } while (QUERY < the queries' end)
+    ...[0x03, 0x40, ...localGet(AT), ...load32Splat, ...localSet(WORD), ...step],
+    ...[...advance(AT, 4), ...advance(QUERY, 4 * NUM_QUERIES)],
+    ...[...localGet(QUERY), ...i32Const(queriesBytes), i32LtU, 0x0d, 0, 0x0b],
+    ...sums.flatMap((sum, at) => [...localGet(OUTPUT), ...localGet(sum), ...v128Store(16 * at)]),
+    ...advance(OUTPUT, 4 * NUM_QUERIES),
+  ]);
+}
