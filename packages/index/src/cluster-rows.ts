@@ -30,7 +30,11 @@ const NUM_VOTES = 2;
 /** A vote weighs its similarity above the threshold to this power, so that a few near neighbours outweigh many far ones. */
 const VOTE_POWER = 3;
 
-export async function graphOf(vectors: readonly Float32Array[], photos: readonly number[], pause: Pause): Promise<Graph> {
+export async function graphOf(
+  vectors: readonly Float32Array[],
+  photos: readonly number[],
+  pause: Pause,
+): Promise<Graph> {
   return { vectors, photos, ...(await neighbourGraph(vectors, NEIGHBOURS, pause)) };
 }
 
@@ -38,7 +42,8 @@ export async function graphOf(vectors: readonly Float32Array[], photos: readonly
 export async function clusterRows(graph: Graph, { merge, vote }: Thresholds, pause: Pause): Promise<number[][]> {
   const { photos, neighbours, similarities } = graph;
   const clusterOf = Array<Cluster | undefined>(photos.length);
-  for (const cluster of await averageLinkage(graph, merge, pause)) for (const row of cluster.rows) clusterOf[row] = cluster;
+  for (const cluster of await averageLinkage(graph, merge, pause))
+    for (const row of cluster.rows) clusterOf[row] = cluster;
   // Average linkage leaves fragments at the edge of a large class, and lets strangers into small ones.
   for (let round = 0; round < NUM_VOTES; round++) {
     for (const [row, photo] of photos.entries()) {
@@ -47,7 +52,8 @@ export async function clusterRows(graph: Graph, { merge, vote }: Thresholds, pau
       const votes = new Map<Cluster, number>();
       for (const [at, other] of (neighbours[row] as number[]).entries()) {
         const [cluster, excess] = [clusterOf[other], (similarities[row]?.[at] as number) - vote];
-        if (excess > 0 && cluster?.photos.has(photo) === false) votes.set(cluster, (votes.get(cluster) ?? 0) + excess ** VOTE_POWER);
+        if (excess > 0 && cluster?.photos.has(photo) === false)
+          votes.set(cluster, (votes.get(cluster) ?? 0) + excess ** VOTE_POWER);
       }
       clusterOf[row] = [...votes].sort((a, b) => b[1] - a[1])[0]?.[0];
       clusterOf[row]?.photos.add(photo);

@@ -49,12 +49,17 @@ export async function groupVectors(
   const random = keyedRandom(0);
   const sampled = [...vectors.keys()].filter(() => random.unit() * vectors.length < SAMPLE_ROWS);
   const sampleOf = <Value>(values: readonly Value[]): Value[] => sampled.map((row) => values[row] as Value);
-  const pairs = Array.from({ length: SAMPLE_PAIRS }, (): Pair => [random.below(sampled.length), random.below(sampled.length)]);
+  const pairs = Array.from({ length: SAMPLE_PAIRS }, (): Pair => [
+    random.below(sampled.length),
+    random.below(sampled.length),
+  ]);
   const sample = sampleOf(vectors);
   const rough = await roughClusters(await graphOf(sample, sampleOf(photos), pause), pairs, pause);
 
   const dimension = (vectors[0] as Float32Array).length;
-  const centres = rough.map((rows) => unit(rows.map((row) => sample[row] as Float32Array).reduce(addTo, new Float32Array(dimension))));
+  const centres = rough.map((rows) =>
+    unit(rows.map((row) => sample[row] as Float32Array).reduce(addTo, new Float32Array(dimension))),
+  );
   const graph = await graphOf(await whitened(vectors, centres, pause), photos, pause);
 
   const clusterOf = new Map(rough.flatMap((rows, at) => rows.map((row) => [row, at])));
@@ -90,8 +95,14 @@ async function roughClusters(graph: Graph, pairs: readonly Pair[], pause: Pause)
  * Shrinks the directions that many of the centres share. Each cluster counts once, because whitening by all vectors would
  * shrink the direction of a huge class, and split it.
  */
-async function whitened(vectors: readonly Float32Array[], centres: readonly Float32Array[], pause: Pause): Promise<Float32Array[]> {
-  const axes = Array.from(vectors[0] as Float32Array, (_, axis) => Float32Array.from(centres, (centre) => centre[axis] as number));
+async function whitened(
+  vectors: readonly Float32Array[],
+  centres: readonly Float32Array[],
+  pause: Pause,
+): Promise<Float32Array[]> {
+  const axes = Array.from(vectors[0] as Float32Array, (_, axis) =>
+    Float32Array.from(centres, (centre) => centre[axis] as number),
+  );
   const weight = 1 / Math.max(HALVED_VARIANCE / axes.length, MIN_HALVED_SHARE) / (centres.length + PRIOR_CLUSTERS);
   // These hold the Cholesky factor L of I + weight · CᵀC, where C has the centres as rows. `solve` multiplies by L⁻¹ in place.
   const [lower, diagonal]: [Float32Array[], number[]] = [[], []];
@@ -117,7 +128,10 @@ async function whitened(vectors: readonly Float32Array[], centres: readonly Floa
 
 /** Returns the upper quartile of the similarities to the nearest neighbour. The lower ones may be those of strangers. */
 function typicalMatch({ similarities }: Graph): number {
-  return quantile(similarities.map(([nearest = 0]) => nearest), 0.75);
+  return quantile(
+    similarities.map(([nearest = 0]) => nearest),
+    0.75,
+  );
 }
 
 function similaritiesOf(pairs: readonly Pair[], vectors: readonly Float32Array[]): number[] {

@@ -1,6 +1,17 @@
 // Finds the nearest neighbours of all vectors among themselves. It compares each pair once, in 16-bit integers, which are
 // accurate to about 1e-4 and of which a SIMD instruction multiplies twice as many as floats.
-import { assemble, AT, type Code, i32Const, localGet, localSet, loop, simd, v128Load, WASM_PAGE_BYTES } from '@circlet/common/wasm';
+import {
+  assemble,
+  AT,
+  type Code,
+  i32Const,
+  localGet,
+  localSet,
+  loop,
+  simd,
+  v128Load,
+  WASM_PAGE_BYTES,
+} from '@circlet/common/wasm';
 import { advance, requireWasm } from './flat-search.ts';
 
 /** The kernel multiplies a row with this many queries at once, four to a register. */
@@ -22,7 +33,11 @@ interface Best {
 export type Pause = () => Promise<void>;
 
 /** Returns the `k` other rows with the largest dot product for each vector, nearest first. No vector may be longer than 1. */
-export async function neighbourGraph(vectors: readonly Float32Array[], k: number, pause: Pause): Promise<{ neighbours: number[][]; similarities: number[][] }> {
+export async function neighbourGraph(
+  vectors: readonly Float32Array[],
+  k: number,
+  pause: Pause,
+): Promise<{ neighbours: number[][]; similarities: number[][] }> {
   const { Module, Instance } = requireWasm();
   // A word holds two dimensions. The memory has the queries, interleaved by word, then the products, then all rows.
   const [count, numWords] = [vectors.length, Math.ceil((vectors[0]?.length ?? 1) / 2)];
@@ -34,7 +49,12 @@ export async function neighbourGraph(vectors: readonly Float32Array[], k: number
     mem: { buffer: ArrayBuffer };
   };
   const [words, values] = [new Int32Array(mem.buffer), new Int16Array(mem.buffer)];
-  vectors.forEach((vector, row) => values.set(vector.map((value) => Math.round(SCALE * value)), 2 * rowAt(row)));
+  vectors.forEach((vector, row) =>
+    values.set(
+      vector.map((value) => Math.round(SCALE * value)),
+      2 * rowAt(row),
+    ),
+  );
 
   const lowest = (length: number): Int32Array => new Int32Array(length).fill(-(2 ** 31));
   const best: Best = { k, rows_NK: lowest(count * k), products_NK: lowest(count * k), floors_N: lowest(count) };
@@ -52,7 +72,9 @@ export async function neighbourGraph(vectors: readonly Float32Array[], k: number
     }
   }
   const listsOf = (values_NK: Int32Array, divisor: number): number[][] =>
-    vectors.map((_, row) => Array.from(values_NK.subarray(row * k, row * k + Math.min(k, count - 1)), (value) => value / divisor));
+    vectors.map((_, row) =>
+      Array.from(values_NK.subarray(row * k, row * k + Math.min(k, count - 1)), (value) => value / divisor),
+    );
   return { neighbours: listsOf(best.rows_NK, 1), similarities: listsOf(best.products_NK, SCALE ** 2) };
 }
 

@@ -20,12 +20,18 @@ function classes(sizes: readonly number[], noise: number, shared = 0): { vectors
   return { vectors, rows };
 }
 
-it.each([[3, 8], [301, 33]])('finds the neighbours of %d vectors of %d dimensions as sorting does', async (count, dimension) => {
+it.each([
+  [3, 8],
+  [301, 33],
+])('finds the neighbours of %d vectors of %d dimensions as sorting does', async (count, dimension) => {
   const vectors = range(0, count).map((key) => randomVector(dimension, key));
   const { neighbours, similarities } = await neighbourGraph(vectors, 5, () => Promise.resolve());
   for (const [row, vector] of vectors.entries()) {
     const all = vectors.map((other) => dot(vector, other));
-    const best = all.toSorted((a, b) => b - a).slice(1, 6).map((value): unknown => expect.closeTo(value, 3));
+    const best = all
+      .toSorted((a, b) => b - a)
+      .slice(1, 6)
+      .map((value): unknown => expect.closeTo(value, 3));
     expect([neighbours[row]?.map((other) => all[other]), similarities[row]]).toEqual([best, best]);
   }
 });

@@ -170,7 +170,7 @@ describe.skipIf(chromium === null)('in a browser', () => {
 
   async function visit(url: string, options: BrowserContextOptions = {}): Promise<Page> {
     const page = await browser.newPage(options);
-    page.setDefaultTimeout(30_000);
+    page.setDefaultTimeout(DEADLINE_MS);
     await page.goto(url);
     return page;
   }
@@ -249,6 +249,7 @@ describe.skipIf(chromium === null)('in a browser', () => {
     await page.locator('#label').fill('x'.repeat(200));
     await page.locator('#enrol button').tap();
     await shown(page, '#answer', 'xxx');
+    await page.locator('#neighbours').scrollIntoViewIfNeeded();
     await pictureShown(page);
     expect([page.url(), await page.evaluate('document.getElementById("photo-video").srcObject')]).toEqual([
       `${guarded}/`,

@@ -177,7 +177,7 @@ it('groups every face of a heap, and writes a table that training and an index r
   const put = (name: string, faces: Parameters<typeof standInPhoto>[0], background = 0): void =>
     writeFileSync(at(`heap/${name}.ppm`), standInPhoto(faces, background));
   const namesOf = (person: number): string[] => [0, 1, 2].map((photo) => `${person}-${photo}.ppm`);
-  for (const person of [0, 3, 5]) {
+  for (const person of [0, 4, 5]) {
     for (const photo of [0, 1, 2]) put(`${person}-${photo}`, [{ person, row: photo + 1, column: person }]);
   }
   const both = 'more/a,b "b" <c>';
@@ -187,13 +187,13 @@ it('groups every face of a heap, and writes a table that training and an index r
   ]);
   put('none', []);
   writeFileSync(at('heap/broken.jpg'), 'no image');
-  cpSync(at('heap/3-0.ppm'), at('heap/more/copy.ppm'));
+  cpSync(at('heap/4-0.ppm'), at('heap/more/copy.ppm'));
   const files = readdirSync(at('heap'), { recursive: true });
 
   const result = await json<GroupResult>('group', 'heap', '--model=a', '--threads=1');
   expect(result.groups.map(({ images }) => images.map(({ path }) => path).sort()).sort()).toEqual([
     [...namesOf(0), `${both}.ppm`],
-    [...namesOf(3), 'more/copy.ppm'],
+    [...namesOf(4), 'more/copy.ppm'],
     [...namesOf(5), `${both}.ppm`],
   ]);
   expect(result).toMatchObject({ alone: [], withoutFace: ['none.ppm'], broken: 1 });
@@ -231,7 +231,7 @@ it('groups every face of a heap, and writes a table that training and an index r
 
   mkdirSync(at('copies'));
   for (const copy of [0, 1, 2]) {
-    for (const person of [0, 3]) cpSync(at(`heap/${person}-0.ppm`), at(`copies/${person}-${copy}.ppm`));
+    for (const person of [0, 4]) cpSync(at(`heap/${person}-0.ppm`), at(`copies/${person}-${copy}.ppm`));
   }
   const copies = await groupImages({ ...options, images: at('copies'), output: at('no-groups') });
   expect(copies.groups).toEqual([]);

@@ -3,7 +3,7 @@ import { type BytesDecoder, bytesDecoder, pictureSheet } from '@circlet/data';
 /** Makes the pictures of items in a decoder process, so that a client's own bytes are never served. */
 export interface Thumbnails extends AsyncDisposable {
   /** Returns a small square JPEG file. @param name - What an error calls the image. */
-  of(bytes: Uint8Array, name: string): Promise<Buffer>;
+  of(bytes: Buffer, name: string): Promise<Buffer>;
 }
 
 const SHAPE = { height: 192, width: 192, channels: 3 } as const;

@@ -18,13 +18,17 @@ const USAGE = `Scores the groups of circlet group beside scikit-learn's, as pair
 const PEER = fileURLToPath(new URL('../../peers/sklearn_groups.py', import.meta.url));
 
 function parse(args: readonly string[]) {
-  const flags = readFlags(args, { texts: ['embeddings', 'peer-python', 'vectors', 'dimension'], switches: [], usage: USAGE });
+  const flags = readFlags(args, {
+    texts: ['embeddings', 'peer-python', 'vectors', 'dimension'],
+    switches: [],
+    usage: USAGE,
+  });
   if (flags === null) return null;
   const options = {
     files: flags.text('embeddings')?.split(','),
     python: flags.text('peer-python') ?? 'python3',
     numVectors: flags.count('vectors', 100_000),
- dimension: flags.count('dimension', 384),
+    dimension: flags.count('dimension', 384),
   };
   flags.mustBeRight();
   return options;
@@ -50,7 +54,9 @@ await runBench(parse, USAGE, async ({ files, python, numVectors, dimension }) =>
     const groups = await groupVectors(vectors);
     const { user, system } = process.cpuUsage(before);
     const [seconds, megabytes] = [(user + system) / 1e6, process.resourceUsage().maxRSS / 1024];
-    console.log(`${groups.length} groups of ${numRepeated} in ${seconds.toFixed(1)} s of CPU time and ${megabytes.toFixed(0)} MiB`);
+    console.log(
+      `${groups.length} groups of ${numRepeated} in ${seconds.toFixed(1)} s of CPU time and ${megabytes.toFixed(0)} MiB`,
+    );
     return;
   }
   const sets = [];

@@ -1,7 +1,7 @@
 // The view that names what a photo shows, and enrols it or one of its faces.
 import { element } from '../element.ts';
 import { announce, button, byId, counted, fill, show, tag } from './dom.ts';
-import { refreshLabels, removeItems, suggest } from './labels.ts';
+import { isGroup, refreshLabels, removeItems, suggest } from './labels.ts';
 import { itemTile, picturesOf, setSource, tile, tileById } from './pictures.ts';
 import { call, type Item } from './server.ts';
 
@@ -42,7 +42,7 @@ const DOUBTS = {
   'other-faces': 'Of several faces, this one was enrolled.',
   'small-face': 'This face is too small to recognise.',
   'blurred-face': 'This face is blurred.',
-  'same-thing': 'These two may be one under two labels.',
+  'same-thing': 'These enrolled pictures match, but their labels differ.',
   'look-alike': 'These two look alike, so fewer photos get a name.',
   copy: 'One picture has two labels.',
 };
@@ -115,7 +115,7 @@ async function identify(ofEnrolment: readonly Doubt[] = []): Promise<void> {
   const result = await ask<Identification>('identify');
   if (result === undefined) return;
   faces = result.faces ?? [];
-  const numNamed = (result.faces ?? [result]).filter(({ label }) => label !== null).length;
+  const numNamed = (result.faces ?? [result]).filter(({ label }) => label !== null && !isGroup(label)).length;
   byId('answer').classList.toggle('known', numNamed > 0);
   if (result.faces?.length === 0) {
     fill('answer', 'No face');
