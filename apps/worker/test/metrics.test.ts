@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { parseGpuReadings } from '../src/telemetry/gpu-metrics.ts';
 import { workerMetrics } from '../src/telemetry/metrics.ts';
 import { totalsOf } from '../src/telemetry/send-totals.ts';
-import { quantilesOf } from '../src/telemetry/similarity-quantiles.ts';
+import { quantilesOf } from '../src/telemetry/step-reports.ts';
 
 describe('quantiles of similarities', () => {
   it('interpolate linearly over the pairs of all anchors', () => {

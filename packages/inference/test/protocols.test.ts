@@ -7,7 +7,7 @@ import { tensorflowEngine } from '@circlet/tensorflow';
 import { describe, expect, it } from 'vitest';
 import { workerUsageError } from '../../../vitest.matchers.ts';
 import { mirrorImages } from '../src/embed/mirror-images.ts';
-import { writeCurve } from '../src/evaluate/curve-file.ts';
+import { writeCurve } from '../src/evaluate/evaluate.ts';
 import { itemsOfPart, measuredItems, queriesAndGallery } from '../src/evaluate/measured-items.ts';
 import { kList, reRankingOf } from '../src/evaluate/protocol-flags.ts';
 import { protocolOf, type ProtocolOptions } from '../src/evaluate/protocols.ts';

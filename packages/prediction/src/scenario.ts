@@ -1,7 +1,6 @@
 import type { Cluster, Strategy } from './cluster.ts';
 import type { StepProfile } from './profile.ts';
 import { simulate, type SimulatedStep } from './simulate.ts';
-import { expectedMaximum } from './stragglers.ts';
 
 /** The input of a prediction: a measured step, a cluster and an all-reduce strategy. */
 export interface Scenario {
@@ -11,6 +10,11 @@ export interface Scenario {
   /** The standard deviation of a rank's compute time over the steps, as a fraction of it. */
   readonly spread: number;
 }
+
+/** The integral covers this many standard deviations on each side. Beyond that, the normal density is below 1e-14. */
+const NUM_DEVIATIONS = 8;
+
+const INTEGRATION_STEPS = 4_000;
 
 /** A cluster scales well if each worker reaches this fraction of the speed that it has when it trains alone. */
 export const GOOD_EFFICIENCY = 0.95;
@@ -33,4 +37,28 @@ export function aloneSeconds({ profile, strategy }: Pick<Scenario, 'profile' | '
 /** Returns the expected factor by which the slowest rank's compute time exceeds the profile's. */
 export function slownessOf({ cluster, spread }: Pick<Scenario, 'cluster' | 'spread'>): number {
   return 1 + spread * expectedMaximum(cluster.workers);
+}
+
+/**
+ * Returns the expected maximum of `count` standard normal values, E[max] = ∫ x d(Φ(x)ᶜᵒᵘⁿᵗ), by the trapezoidal rule.
+ * It is 0.56 for 2 values and 2.5 for 100. This models stragglers, because a step ends with its slowest rank.
+ */
+export function expectedMaximum(count: number): number {
+  const width = (2 * NUM_DEVIATIONS) / INTEGRATION_STEPS;
+  let below = 0;
+  let expected = 0;
+  let before = density(-NUM_DEVIATIONS);
+  for (let step = 1; step <= INTEGRATION_STEPS; step++) {
+    const x = step * width - NUM_DEVIATIONS;
+    const here = density(x);
+    const upTo = Math.min(1, below + ((before + here) / 2) * width);
+    expected += (x - width / 2) * (upTo ** count - below ** count);
+    below = upTo;
+    before = here;
+  }
+  return count === 1 ? 0 : expected;
+}
+
+function density(x: number): number {
+  return Math.exp((-x * x) / 2) / Math.sqrt(2 * Math.PI);
 }

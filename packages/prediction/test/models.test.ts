@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Cluster, Strategy } from '../src/index.ts';
 import { simulate } from '../src/simulate.ts';
-import { expectedMaximum } from '../src/stragglers.ts';
+import { expectedMaximum } from '../src/scenario.ts';
 import { halvingDoublingSeconds, ringSeconds, twoLevelSeconds } from './support/closed-forms.ts';
 import { bucket, clusterOf, ethernet, profileOf, RESNET100_BYTES, strategyOf } from './support/scenarios.ts';
 

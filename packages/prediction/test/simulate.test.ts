@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { failure, naming } from '../../../vitest.matchers.ts';
 import { ScenarioError } from '../src/errors.ts';
 import { simulate } from '../src/simulate.ts';
-import { expectedMaximum } from '../src/stragglers.ts';
+import { expectedMaximum } from '../src/scenario.ts';
 import { anyCluster, anyProfile, anyStrategy, bucket, clusterOf, profileOf, strategyOf } from './support/scenarios.ts';
 
 /** Sums of floating point in another order. */

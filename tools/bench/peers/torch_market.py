@@ -1,4 +1,4 @@
-"""Peer: a whole training and evaluation on a data set with Market-1501's layout, as src/market/recipe.ts describes it for Circlet.
+"""Peer: a whole training and evaluation on a data set with Market-1501's layout, as src/market/runs.ts describes it for Circlet.
 
 It trains ResNet50 with a BNNeck and class-level Circle loss on batches of 16 identities with 4 images each, saves a checkpoint after
 each epoch, and evaluates the queries against the gallery. It uses channels_last and fused Adam, and decodes in its own process, which

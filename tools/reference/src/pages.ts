@@ -1,7 +1,8 @@
+import { ENVIRONMENT_VARIABLES } from '../../../apps/coordinator/src/environment-variables.ts';
+import { ERRORS } from '../../../apps/coordinator/src/error-codes.ts';
 import { commandsPage } from './commands.ts';
-import { environmentPage } from './environment.ts';
-import { errorsPage } from './errors.ts';
 import { limitsPage } from './limits.ts';
+import { code, groupBy, page, table } from './markdown.ts';
 import { metricsPage } from './metrics.ts';
 import { recipePage } from './recipe.ts';
 
@@ -14,3 +15,27 @@ export const PAGES: Readonly<Record<string, () => string | Promise<string>>> = {
   'metrics.md': metricsPage,
   'recipe.md': recipePage,
 };
+
+function environmentPage(): string {
+  const rows = Object.entries(ENVIRONMENT_VARIABLES).flatMap(([name, help]) =>
+    help === null ? [] : [[code(name), help]],
+  );
+  return page('Environment variables', code('apps/coordinator/src/environment-variables.ts'), [
+    "These are Circlet's own variables. `circlet explain-env` shows what it reads from a launcher such as Slurm or torchrun.",
+    table(['Variable', 'Description'], rows),
+  ]);
+}
+
+function errorsPage(): string {
+  const errors = Object.entries(ERRORS).toSorted(([a], [b]) => (a < b ? -1 : 1));
+  return page('Error codes', code('apps/coordinator/src/error-codes.ts'), [
+    'Every error has a stable `code`. Match on the code, because the wording of a message may change.',
+    ...groupBy(errors, ([name]) => name.split('_')[1] ?? '').flatMap(([area, rows]) => [
+      `## ${area}`,
+      table(
+        ['Code', 'Cause', 'Remedy'],
+        rows.map(([name, { cause, remedy }]) => [code(name), cause, remedy]),
+      ),
+    ]),
+  ]);
+}

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
-import type { ControlMessage } from '@circlet/protocol';
-import type { RunDirectory } from '../run-folder/run-directory.ts';
+import type { ControlBodies, ControlMessage } from '@circlet/protocol';
+import { describe } from '../membership/describe.ts';
 import {
   isInGeneration,
   isTraining,
@@ -10,12 +10,12 @@ import {
 } from '../membership/state.ts';
 import { DEFAULT_TIMEOUTS } from '../membership/timeouts.ts';
 import type { Reporter } from '../output/reporter.ts';
+import type { RunDirectory } from '../run-folder/run-directory.ts';
 import { WORKER_LOSS_CODES } from '../telemetry/cluster-metrics.ts';
 import type { CoordinatorMetrics } from '../telemetry/metrics.ts';
 import { type FlightMember, flightRecordName, flightRecords } from './flight-records.ts';
 import { longLimitSeconds } from './hang/deadline.ts';
 import type { Hang } from './hang/find-hang.ts';
-import { startWatch } from './hang/start-watch.ts';
 import { hangText } from './hang/hang-text.ts';
 import { hangWatch } from './hang/hang-watch.ts';
 
@@ -154,4 +154,36 @@ function stuckRanksOf({ cause, chain }: Hang): StuckRanks {
 /** Returns the first number that no file has. After a failover the folder may already hold some. */
 function nextRecordNumber(folder: string): number {
   for (let number = 1; ; number++) if (!existsSync(`${folder}/${flightRecordName(number)}`)) return number;
+}
+
+/**
+ * Watches the time in which nobody trains, because workers open their data, build their graphs or restore a checkpoint.
+ * These phases have no usual length, so they hang only when no worker's heartbeat has changed for a long time.
+ */
+interface StartWatch {
+  receive(id: string, heartbeat: ControlBodies['heartbeat'], nowMs: number): void;
+  /** Returns the description of a hang once it has reached the limit, and otherwise null. */
+  tick(state: MembershipState, nowMs: number): string | null;
+}
+
+function startWatch(limitSeconds: number): StartWatch {
+  const positions = new Map<string, string>();
+  let movedMs: number | null = null;
+  return {
+    receive(id, { phase, step, shareDone }, nowMs) {
+      const position = `${phase} ${step} ${shareDone}`;
+      if (positions.get(id) !== position) movedMs = nowMs;
+      positions.set(id, position);
+    },
+    tick(state, nowMs) {
+      if (positions.size > state.members.length) positions.clear();
+      // A worker with a `standing` only waits for the others.
+      const busy = state.members.find(({ standing, finished }) => standing === null && finished === null);
+      if (busy === undefined || isTraining(state)) movedMs = null;
+      const seconds = (nowMs - (movedMs ??= nowMs)) / 1000;
+      if (busy === undefined || seconds < limitSeconds) return null;
+      movedMs = nowMs;
+      return `no worker has made progress for ${seconds.toFixed(0)} s, and ${describe(busy)} is in the phase '${busy.activity}'`;
+    },
+  };
 }

@@ -1,10 +1,14 @@
+import { existsSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { RunFolder } from '@circlet/checkpoint';
+import { DOUBTFUL_FACES_FILE, type RunFolder, TRAINING_RECORD_FILE } from '@circlet/checkpoint';
 import type { Group } from '@circlet/collective';
+import { replaceFile } from '@circlet/common';
 import { engineSimilarity } from '@circlet/inference';
 import { type ControlBodies, REFUSED_FILE } from '@circlet/protocol';
 import { isPairLevel } from '@circlet/recipe';
 import { planShards, stepBallot, type Trainer, type Wishes } from '@circlet/training';
+import type { TrainingData } from '@circlet/training/loader';
 import type { BuiltWorker } from '../build-worker.ts';
 import type { BackgroundSaves } from '../checkpoint/background-saves.ts';
 import { generationCheckpoints } from '../checkpoint/checkpoints.ts';
@@ -13,16 +17,15 @@ import type { ControlLink } from '../control/control-link.ts';
 import { announceCompiling } from '../control/heartbeat-status.ts';
 import { untilRecorded } from '../control/until-recorded.ts';
 import { precompileForResize } from '../elastic/precompile.ts';
-import { recordSkippedBatch, type RankState } from '../elastic/rank-state.ts';
+import { type RankState, recordSkippedBatch } from '../elastic/rank-state.ts';
 import type { ReplicaCheck } from '../elastic/replica-check.ts';
 import { densityReporter } from '../telemetry/dashboard/density-reporter.ts';
 import { retrievals } from '../telemetry/dashboard/retrievals.ts';
 import { recordSteps } from '../telemetry/record-steps.ts';
 import { type StepObservers, stepReporting } from '../telemetry/step-reports.ts';
-import { type EvaluationMemory, evaluateStep, forgetSteps, type HeldOutScores } from './evaluation.ts';
+import { evaluateStep, type EvaluationMemory, forgetSteps, type HeldOutScores } from './evaluation.ts';
 import { finishTraining } from './finish.ts';
 import { stepPhases } from './phases.ts';
-import { saveTrainingRecord } from './save-record.ts';
 import { train } from './train.ts';
 import { periodicValidation } from './validation.ts';
 import { withVerification } from './verification.ts';
@@ -207,4 +210,34 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
   const skippedImages = data.skipped.map(({ id, reason }) => `${id}: ${reason}`);
   observers.timeline?.flush();
   return { step, modelPath, trainSeconds, complete, skippedImages };
+}
+
+/**
+ * Saves what the run trains on, before its first checkpoint. A run that is under way has its record already, unless it
+ * resumes one that kept none. Training goes on without a record, since a full disk must not end it.
+ */
+async function saveTrainingRecord(
+  data: TrainingData,
+  runFolder: RunFolder,
+  {
+    step,
+    signal,
+    warn,
+  }: { readonly step: number; readonly signal: AbortSignal; readonly warn: (text: string) => void },
+): Promise<void> {
+  const save = (name: string, json: string): Promise<string> =>
+    runFolder.saveFile(name, (path) => replaceFile(path, (partial) => writeFile(partial, json)), signal);
+  if (data.doubtfulFaces !== undefined && !existsSync(join(runFolder.path, DOUBTFUL_FACES_FILE))) {
+    await save(DOUBTFUL_FACES_FILE, JSON.stringify(data.doubtfulFaces, null, 2)).catch((error: Error) => {
+      signal.throwIfAborted();
+      warn(`the doubtful photos cannot be listed: ${error.message}`);
+    });
+  }
+  if (step > 0 && (!existsSync(runFolder.path) || existsSync(join(runFolder.path, TRAINING_RECORD_FILE)))) return;
+  try {
+    await save(TRAINING_RECORD_FILE, JSON.stringify(await data.trainingRecord()));
+  } catch (error) {
+    signal.throwIfAborted();
+    warn(`the model will have no record of what it was trained on: ${(error as Error).message}`);
+  }
 }

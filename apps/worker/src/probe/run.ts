@@ -1,7 +1,11 @@
-import type { Rendezvous } from './group.ts';
-import { probeMemory } from './memory.ts';
+import { probeGroup, type Rendezvous } from './group.ts';
 import { probeTensorflow } from './tensorflow.ts';
 import { probeTraining, type TrialSettings } from './training.ts';
+
+/** The buffer has 16 MB, as much as about a dozen gradient buckets. */
+const ELEMENTS = 4_000_000;
+
+const ROUNDS = 5;
 
 /**
  * Runs one of `circlet doctor`'s tests of this host (a probe), and sends the parent process the result or the error. In
@@ -27,4 +31,33 @@ export async function runProbe(what: string, settings = '{}'): Promise<void> {
     const { code, message } = error as Error & { code?: unknown };
     await send({ failed: { code: typeof code === 'string' ? code : '', message } });
   }
+}
+
+/** The result of `circlet doctor`'s test of an all-reduce between two workers on one host. */
+interface MemoryProbe {
+  /** Whether the two workers can use shared memory. */
+  readonly sharesMemory: boolean;
+  /** The buffer's size divided by the duration of the all-reduce. */
+  readonly bytesPerSecond: number;
+}
+
+/**
+ * Times an all-reduce with one other probe process. The fastest round counts, because other load only slows it down.
+ *
+ * @throws ConnectError, PeerLostError
+ */
+async function probeMemory(rendezvous: Rendezvous): Promise<MemoryProbe> {
+  await using group = await probeGroup(rendezvous);
+  const buffer = new Float32Array(ELEMENTS).fill(1);
+  let fastest = Infinity;
+  for (let round = 0; round < ROUNDS; round++) {
+    const begin = performance.now();
+    await group.allReduce(buffer, { name: 'doctor' });
+    fastest = Math.min(fastest, performance.now() - begin);
+  }
+  const expected = 2 ** ROUNDS;
+  if (!buffer.every((value) => value === expected))
+    throw new Error('the all-reduce between two workers of this host gives a wrong result');
+  await group.barrier({ name: 'end' });
+  return { sharesMemory: group.sharesMemory, bytesPerSecond: buffer.byteLength / (fastest / 1000) };
 }

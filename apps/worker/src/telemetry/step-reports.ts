@@ -1,6 +1,8 @@
 import type { RetrievalScores } from '@circlet/evaluation';
 import { secondsWaited } from '@circlet/prediction';
+import { SIMILARITY_QUANTILES } from '@circlet/protocol';
 import type { Recipe } from '@circlet/recipe';
+import type { AnchorSimilarities } from '@circlet/training';
 import type { TrainingData } from '@circlet/training/loader';
 import type { ControlLink } from '../control/control-link.ts';
 import { scoresMessage } from '../loop/evaluation.ts';
@@ -8,7 +10,6 @@ import type { StepResult } from '../loop/step-result.ts';
 import type { TrainingLoop } from '../loop/train.ts';
 import type { FlightRecord } from './flight-record.ts';
 import type { WorkerMetrics } from './metrics.ts';
-import { quantilesOf } from './similarity-quantiles.ts';
 import type { StepTimeline } from './step-timeline.ts';
 import type { StepTimingReporter } from './step-timing/report-step-timing.ts';
 
@@ -104,4 +105,18 @@ function communicationTimes({ seconds, exchanges }: StepResult['pending']) {
     hiddenSeconds: seconds.allReduceHidden,
     waitedSeconds: seconds.gatherWait + secondsWaited(exchanges) + seconds.allReduceWait,
   };
+}
+
+/** Returns the linearly interpolated quantiles of a sample's positive or negative similarities, if it has any. */
+export function quantilesOf(
+  sample: readonly AnchorSimilarities[] | null,
+  kind: keyof AnchorSimilarities,
+): readonly number[] {
+  const sorted = Float64Array.from((sample ?? []).flatMap((anchor) => anchor[kind])).sort();
+  if (sorted.length === 0) return [];
+  return SIMILARITY_QUANTILES.map((quantile) => {
+    const at = quantile * (sorted.length - 1);
+    const [low = 0, high = 0] = [sorted[Math.floor(at)], sorted[Math.ceil(at)]];
+    return low + (high - low) * (at - Math.floor(at));
+  });
 }

@@ -3,13 +3,12 @@
 import type { FeedMessage } from '../feed/messages.ts';
 import { pageColours } from './colours.ts';
 import { connect, type LinkState } from './connection.ts';
-import { byId, setAttribute, setText } from './element.ts';
-import { isOver, type Part, pageState } from './page-state.ts';
+import { byId, element, setAttribute, setText } from './element.ts';
+import { isOver, pageState, type PageState, type Part } from './page-state.ts';
 import { circle } from './panels/circle.ts';
 import { controls, NOT_THE_TOKEN } from './panels/controls.ts';
 import { curves } from './panels/curves.ts';
 import { events } from './panels/events.ts';
-import { footer } from './panels/footer.ts';
 import { gallery } from './panels/gallery.ts';
 import { headline } from './panels/headline.ts';
 import { ring } from './panels/ring.ts';
@@ -111,3 +110,16 @@ const connection = connect({
     buttons.unlock(problem, () => connection.reconnect());
   },
 });
+
+/** Shows the run's folder and the address of its Prometheus metrics. */
+function footer(): (page: PageState) => void {
+  const root = byId('foot');
+  return ({ live }) => {
+    const run = live?.run ?? null;
+    if (run === null) return;
+    root.replaceChildren(
+      element('p', {}, 'The run is saved in ', element('code', {}, run.folder)),
+      element('p', {}, 'Prometheus metrics are at ', element('code', {}, run.metrics)),
+    );
+  };
+}

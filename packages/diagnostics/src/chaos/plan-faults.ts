@@ -1,4 +1,3 @@
-import { type Random, seededRandom } from './random.ts';
 import type { Entry, Fault, FaultKind, Schedule } from './schedule.ts';
 
 /** One fault that `circlet chaos` will inject into a training run. Its `victim` is the index of the worker it hits. */
@@ -65,4 +64,24 @@ function drawFault(kind: FaultKind, random: Random): Fault {
     default:
       return { kind, victim };
   }
+}
+
+/** A seeded random number generator for fault plans. */
+interface Random {
+  /** Returns an integer from 0 to `end` − 1. */
+  below(end: number): number;
+  pick<T>(choices: readonly [T, ...T[]] | readonly T[]): T;
+}
+
+/** Creates a Mulberry32 generator, whose 32 bits of state suffice for a few thousand draws. */
+function seededRandom(seed: number): Random {
+  let state = seed >>> 0;
+  const next = (): number => {
+    state = (state + 0x6d2b79f5) >>> 0;
+    let mixed = Math.imul(state ^ (state >>> 15), state | 1);
+    mixed ^= mixed + Math.imul(mixed ^ (mixed >>> 7), mixed | 61);
+    return ((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32;
+  };
+  const below = (end: number): number => Math.floor(next() * end);
+  return { below, pick: (choices) => choices[below(choices.length)] as (typeof choices)[number] };
 }

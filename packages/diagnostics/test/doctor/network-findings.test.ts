@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { naming } from '../../../../vitest.matchers.ts';
 import { decodeMessage, encodeMessage, type HostCard } from '../../src/doctor/network/messages.ts';
 import { networkFindings } from '../../src/doctor/network/network-findings.ts';
-import { roundsOf } from '../../src/doctor/network/rounds.ts';
+import { roundsOf } from '../../src/doctor/network/lead.ts';
 import type { Attempt, Edge, Measured } from '../../src/doctor/network/try-edge.ts';
 
 const card = (number: number, change: Partial<HostCard> = {}): HostCard => ({

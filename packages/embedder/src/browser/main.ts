@@ -1,9 +1,10 @@
 import { formatErrorRates } from '@circlet/common/threshold';
-import { similarity } from '../similarity.ts';
+import '@tensorflow/tfjs-backend-cpu';
+import '@tensorflow/tfjs-backend-webgl';
+import { env, type io, setBackend } from '@tensorflow/tfjs-core';
 import { loadEmbedder } from '../load-embedder.ts';
-import { chooseBackend } from './choose-backend.ts';
+import { similarity } from '../similarity.ts';
 import { element } from './element.ts';
-import { embeddedModel } from './embedded-model.ts';
 import { imageSide } from './image-side.ts';
 
 const status = element('status', HTMLParagraphElement);
@@ -57,3 +58,33 @@ start().catch((error: unknown) => {
   status.textContent = `This page does not work here: ${(error as Error).message}`;
   document.body.dataset['state'] = 'failed';
 });
+
+/** Selects tfjs's WebGL backend, or its CPU backend if that fails. Returns a description for the page. */
+async function chooseBackend(): Promise<string> {
+  env().set('PROD', true); // This silences tfjs's advice in the console.
+  const isWebgl = await setBackend('webgl').catch(() => false);
+  if (!isWebgl) {
+    await setBackend('cpu');
+    return 'the CPU, slowly: this browser has no WebGL';
+  }
+  const isFloat32 = env().getBool('WEBGL_RENDER_FLOAT32_ENABLED');
+  return isFloat32 ? 'the graphics card (WebGL)' : 'the graphics card (WebGL), in half precision: less exact';
+}
+
+/** Returns a tfjs IO handler for the model inlined in the page. Loading frees the base64 weights from the DOM. */
+function embeddedModel(): io.IOHandler {
+  return {
+    load() {
+      const { textContent } = document.getElementById('model') as HTMLElement;
+      const model = JSON.parse(textContent) as Omit<io.ModelArtifacts, 'weightData'>;
+      const parts = [...document.querySelectorAll('script.weights')].map((part) => {
+        const bytes = Uint8Array.from(atob(part.textContent), (character) => character.charCodeAt(0));
+        part.remove();
+        return bytes;
+      });
+      const weights = new Uint8Array(parts.reduce((total, { length }) => total + length, 0));
+      parts.reduce((at, part) => (weights.set(part, at), at + part.length), 0);
+      return Promise.resolve({ ...model, weightData: weights.buffer });
+    },
+  };
+}

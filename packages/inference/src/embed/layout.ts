@@ -1,6 +1,4 @@
 import { WorkerUsageError } from '@circlet/common';
-import { NPY_HEADER_BYTES, npyHeader } from './npy.ts';
-import { SAFETENSORS_HEADER_BYTES, safetensorsHeader } from './safetensors.ts';
 
 // Shapes: B = rows of a block, D = dimension.
 
@@ -25,6 +23,17 @@ export interface Layout {
   /** Returns the bytes of these images' rows. */
   encode(items: readonly EmbeddedItem[], rows_BD: Float32Array): Uint8Array;
 }
+
+/** The header has a fixed size, so that the number of rows can be written last. */
+const SAFETENSORS_HEADER_BYTES = 1024;
+
+/**
+ * The header of NumPy's file format, version 1.0 (numpy/lib/format.py), has the magic, version, length, and a Python
+ * dictionary padded to a multiple of 64 bytes. Its size is fixed here, so that the number of rows can be written last.
+ */
+const NPY_HEADER_BYTES = 128;
+
+const NPY_MAGIC = Buffer.from('\x93NUMPY', 'latin1');
 
 export const LAYOUTS: Readonly<Record<LayoutName, Layout>> = {
   npy: { headerBytes: NPY_HEADER_BYTES, header: npyHeader, encode: bytesOf },
@@ -58,4 +67,27 @@ function jsonLines(items: readonly EmbeddedItem[], rows_BD: Float32Array): Uint8
     return `${JSON.stringify({ ...item, embedding })}\n`;
   });
   return Buffer.from(lines.join(''));
+}
+
+/** Returns the header of a row-major float32 array of shape [rows, dimension]. */
+export function npyHeader(rows: number, dimension: number): Buffer {
+  const text = `{'descr': '<f4', 'fortran_order': False, 'shape': (${rows}, ${dimension}), }`;
+  const start = NPY_MAGIC.length + 4;
+  const bytes = Buffer.alloc(NPY_HEADER_BYTES, ' ');
+  NPY_MAGIC.copy(bytes);
+  bytes.writeUInt8(1, NPY_MAGIC.length);
+  bytes.writeUInt8(0, NPY_MAGIC.length + 1);
+  bytes.writeUInt16LE(NPY_HEADER_BYTES - start, NPY_MAGIC.length + 2);
+  bytes.write(text, start, 'latin1');
+  bytes.write('\n', NPY_HEADER_BYTES - 1, 'latin1');
+  return bytes;
+}
+
+/** Returns the header of one float32 tensor [rows, dimension]: the JSON's length, then the space-padded JSON. */
+function safetensorsHeader(rows: number, dimension: number, metadata: Readonly<Record<string, string>>): Buffer {
+  const tensor = { dtype: 'F32', shape: [rows, dimension], data_offsets: [0, 4 * rows * dimension] };
+  const bytes = Buffer.alloc(SAFETENSORS_HEADER_BYTES, ' ');
+  bytes.writeBigUInt64LE(BigInt(SAFETENSORS_HEADER_BYTES - 8));
+  bytes.write(JSON.stringify({ __metadata__: metadata, embeddings: tensor }), 8);
+  return bytes;
 }

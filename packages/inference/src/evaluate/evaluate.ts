@@ -4,7 +4,7 @@ import { phaseProgress } from '@circlet/common/progress';
 import { thresholdLines, unfitWarning } from '@circlet/common/threshold';
 import { imageLoader, unusedLevelWarnings } from '@circlet/data';
 import { type CopyCounts, distinctImages } from '@circlet/data/copies';
-import type { ReRanking, RocCurve } from '@circlet/evaluation';
+import { curvePoints, type ReRanking, type RocCurve } from '@circlet/evaluation';
 import { locateTensorflow } from '@circlet/tensorflow';
 import { shapeOf } from '@circlet/training/loader';
 import { skippedImages } from '../embed/embed-images.ts';
@@ -21,8 +21,8 @@ import {
   readEmbeddingTensors,
 } from '../open-model.ts';
 import { assertCalibratable, saveThreshold } from './calibrate.ts';
-import { writeCurve } from './curve-file.ts';
 import { type DataSelection, openEvaluationData, selectImages } from './evaluation-data.ts';
+import { writeOutput } from './output-file.ts';
 import { type DistractorOptions, distractorShareOf, kList, reRankingOf } from './protocol-flags.ts';
 import { protocolOf } from './protocols.ts';
 import { scoreLines } from './score-lines.ts';
@@ -227,4 +227,13 @@ async function inPhase<T>(
 ): Promise<T> {
   using progress = phaseProgress(terminal, title);
   return await run(progress.onShare);
+}
+
+/**
+ * Writes the points of the ROC curve (false and true accepts) and the DET curve (false accepts and rejects) as CSV.
+ * Without a curve, it writes only the header. @throws WorkerUsageError
+ */
+export function writeCurve(path: string, curve: RocCurve | undefined): void {
+  const rows = curve === undefined ? [] : curvePoints(curve).map((point) => Object.values(point).join(','));
+  writeOutput('--curve', path, ['threshold,falseAccept,trueAccept,falseReject', ...rows, ''].join('\n'));
 }

@@ -5,8 +5,7 @@ import { join } from 'node:path';
 import { readSafetensors } from '@circlet/training';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { workerUsageError } from '../../../../vitest.matchers.ts';
-import { type LayoutName, layoutOf } from '../../src/embed/layout.ts';
-import { npyHeader } from '../../src/embed/npy.ts';
+import { type LayoutName, layoutOf, npyHeader } from '../../src/embed/layout.ts';
 import { openEmbeddings } from '../../src/embed/unfinished.ts';
 import { allValues, blocksFrom, DIMENSION, settingsOf } from './support/blocks.ts';
 

@@ -1,16 +1,17 @@
-import { sheetsOf } from '../chart/svg.ts';
+import { formatPairCounts, formatRate, type OperatingPoint, type Threshold } from '@circlet/common/threshold';
 import type { Picture } from '../chart/picture.ts';
+import { sheetsOf } from '../chart/svg.ts';
 import { markup, type Markup } from '../markup.ts';
-import { counted, duration } from '../numbers.ts';
+import { counted, duration, score } from '../numbers.ts';
+import { rawPixelsOf } from '../raw-pixels.ts';
 import { recipeDifference } from '../recipe-difference.ts';
 import type { RunFacts } from '../run-facts.ts';
-import { embeddingSection } from './embedding-section.ts';
+import { conventionItems } from './conventions.ts';
 import { effortSection } from './effort-section.ts';
 import { figureOf, pageOf } from './frame.ts';
 import { ENDINGS, figures, headline } from './headline.ts';
 import { scoresSection } from './scores-section.ts';
-import { runTable } from './table.ts';
-import { thresholdSection } from './threshold-section.ts';
+import { runTable, type TableRow } from './table.ts';
 
 export interface PageOptions {
   /** The style sheet with the dashboard's colors. */
@@ -111,4 +112,54 @@ function difference(runs: readonly RunFacts[]): Markup {
     cells: values.map((value) => (value === null ? '–' : markup`<code>${value}</code>`)),
   }));
   return runTable('Where the recipes differ', runs, rows);
+}
+
+/** Shows the verification metrics over all pairs of held-out images, and how they are computed. */
+function embeddingSection(runs: readonly RunFacts[]): Markup {
+  const known = runs.flatMap(({ name, summary }) => (summary === null ? [] : [{ name, summary }]));
+  const [first] = known;
+  if (first === undefined) {
+    return markup`<section class="card"><h2>Verification on held-out images</h2><p class="aside">Run <code>circlet report</code> to compute the ROC and CMC curves, similarity distributions, embedding maps and retrievals from the run’s model.</p></section>`;
+  }
+  const columns = [
+    ...known.map(({ name, summary }) => ({ name: runs.length === 1 ? 'this model' : name, scores: summary.scores })),
+    ...rawPixelsOf(known.map(({ name, summary: { rawPixels } }) => ({ name, rawPixels }))),
+  ];
+  const rows = [
+    { name: 'Area under the ROC curve', cells: columns.map(({ scores }) => score(scores.rocAuc)) },
+    { name: 'Equal error rate', cells: columns.map(({ scores }) => score(scores.equalErrorRate)) },
+    ...first.summary.scores.tarAtFar.map(({ far }, index) => ({
+      name: `TAR at FAR ${far.toExponential(0)}`,
+      cells: columns.map(({ scores }) => {
+        const entry = scores.tarAtFar[index];
+        return `${score(entry?.tar)}${entry?.resolvable === false ? ' (too few pairs)' : ''}`;
+      }),
+    })),
+  ];
+  const { images, ofImages, classes, scores } = first.summary;
+  const sampled = images < ofImages ? `, sampled from ${ofImages.toLocaleString('en')} images` : '';
+  return markup`<section class="card"><h2>Verification on held-out images</h2>${runTable('Verification of all pairs', columns, rows)}<ul class="aside"><li>The table covers ${counted(images, 'image')} of ${counted(classes, 'class', 'classes')}${sampled}.</li>${conventionItems(scores.conventions)}</ul></section>`;
+}
+
+/** Shows the operating points of each run that has a threshold. */
+function thresholdSection(runs: readonly RunFacts[]): Markup | null {
+  const tables = runs.flatMap(({ name, threshold }) =>
+    threshold == null ? [] : [thresholdTable(threshold, runs.length === 1 ? null : name)],
+  );
+  if (tables.length === 0) return null;
+  return markup`<section class="card"><h2>Threshold</h2><p class="aside">Two images count as the same if the cosine similarity of their embeddings is at least the threshold.</p>${tables}</section>`;
+}
+
+function thresholdTable(threshold: Threshold, run: string | null): Markup {
+  const row = (name: string, point: OperatingPoint): TableRow => ({
+    name,
+    cells: [String(point.value), formatRate(point.falseAcceptRate), formatRate(point.falseRejectRate)],
+  });
+  const columns = ['Threshold', 'False accepts', 'False rejects'].map((name) => ({ name }));
+  const table = runTable(run === null ? 'Threshold' : `Threshold of ${run}`, columns, [
+    row('Balanced (default)', threshold),
+    ...threshold.stricter.map((point) => row(`For ${formatRate(point.targetFalseAcceptRate)} false accepts`, point)),
+  ]);
+  const notes = [`It was calibrated on ${formatPairCounts(threshold)}.`, threshold.method, ...threshold.warnings];
+  return markup`${run === null ? null : markup`<h3 class="aside">${run}</h3>`}${table}<ul class="aside">${notes.map((text) => markup`<li>${text}</li>`)}</ul>`;
 }

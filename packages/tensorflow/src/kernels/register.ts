@@ -1,4 +1,4 @@
-import { registerMissingGradients } from '@circlet/ops';
+import { conv2d, registerMissingGradients } from '@circlet/ops';
 import * as tf from '@tensorflow/tfjs-core';
 import { BACKEND_NAME, type TfjsBackend } from '../backend/backend-contract.ts';
 import type { FusedFunctions } from '../compile/fused-functions.ts';
@@ -11,12 +11,11 @@ import {
   typeAttribute,
 } from '../compile/graph.ts';
 import { DT } from '../dtypes.ts';
+import { gpusOf, type Runtime } from '../runtime.ts';
 import { batchNormKernels } from './batch-norm.ts';
 import { bitHashKernel } from './bit-hash.ts';
 import { collectiveKernels } from './collectives.ts';
-import { depthwiseKernels } from './depthwise.ts';
 import { explicitPaddingKernels } from './explicit-padding.ts';
-import { gpusOf, type Runtime } from '../runtime.ts';
 import { backendType, type Kernel, kernelFunction, overrideKernel } from './kernel.ts';
 import { stridedPointwiseKernels } from './strided-pointwise.ts';
 import { winogradKernels } from './winograd.ts';
@@ -140,3 +139,21 @@ const unsortedSegmentSum: Kernel = ({ x, segmentIds }, attributes, backend) => {
   ];
   return backend.executeSingleOutput('UnsortedSegmentSum', opAttributes, [input, segmentIds as tf.TensorInfo, count]);
 };
+
+/** TensorFlow's depthwise kernel ignores its `dilations`, so a dilated convolution is composed of undilated ones. */
+function depthwiseKernels(): void {
+  const dilated = kernelFunction(({ x, filter }, attributes) => {
+    const [height, width, groups] = (filter as tf.Tensor4D).shape;
+    return conv2d(x as tf.Tensor4D, tf.reshape(filter as tf.Tensor, [height, width, 1, -1]), {
+      stride: 1,
+      // `explicitPaddingKernels` has already applied any other padding.
+      padding: attributes['pad'] as 'same' | 'valid',
+      groups,
+      dilation: attributes['dilations'] as number | [number, number],
+    });
+  });
+  overrideKernel(tf.DepthwiseConv2dNative, (original) => (call) => {
+    const isDilated = [call.attrs?.['dilations'] ?? 1].flat().some((rate) => rate !== 1);
+    return isDilated ? dilated(call) : original(call);
+  });
+}

@@ -1,8 +1,7 @@
-import { type ImageDataset, type ImageLoader, placeOfStep, type PlannedSampler } from '@circlet/data';
+import { type ImageDataset, type ImageLoader, type Item, placeOfStep, type PlannedSampler } from '@circlet/data';
 import type { RankShards } from '../plan/micro-batch-plan.ts';
 import type { TrainingBatch } from '../trainer.ts';
 import type { FeatureCache } from './feature-cache.ts';
-import { type ReplacedImage, replacedImages } from './replaced-images.ts';
 
 /** This many batches are prefetched. */
 export const AHEAD = 3;
@@ -93,4 +92,36 @@ export function rankBatches(options: RankBatchesOptions): RankBatches {
       return Int32Array.from(planned);
     },
   };
+}
+
+/** A corrupt image, and the image that was trained in its place. */
+export interface ReplacedImage {
+  /** The position in the global sample order since the start of training. */
+  readonly position: number;
+  readonly image: string;
+  readonly replacement: string;
+  readonly reason: string;
+}
+
+/**
+ * Finds the replaced images of a micro-batch, by comparing its planned items with the loaded ones.
+ *
+ * @param firstPosition The micro-batch's first position in the global sample order.
+ * @param skipped The corrupt images found so far, with their reasons.
+ */
+export function replacedImages(
+  firstPosition: number,
+  planned: Int32Array,
+  loaded: Int32Array,
+  items: { at(index: number): Pick<Item, 'id'> | undefined },
+  skipped: readonly { readonly id: string; readonly reason: string }[],
+): ReplacedImage[] {
+  return [...planned].flatMap((itemIndex, index) => {
+    const loadedIndex = loaded[index] as number;
+    if (loadedIndex === itemIndex) return [];
+    const image = (items.at(itemIndex) as Item).id;
+    const replacement = (items.at(loadedIndex) as Item).id;
+    const reason = skipped.find(({ id }) => id === image)?.reason ?? '';
+    return [{ position: firstPosition + index, image, replacement, reason }];
+  });
 }

@@ -5,7 +5,7 @@ import type { JsonValue } from '@circlet/checkpoint';
 import { samplerState } from '@circlet/data';
 import { parseRecipe } from '@circlet/recipe';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { replacedImages } from '../../src/loader/replaced-images.ts';
+import { replacedImages } from '../../src/loader/rank-batches.ts';
 import { openTrainingData } from '../../src/loader/training-data.ts';
 
 const items = ['a', 'b', 'c', 'd'].map((id) => ({ id }));

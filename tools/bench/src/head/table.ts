@@ -1,10 +1,12 @@
+import { mkdtemp, open, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { initialClassWeights } from '@circlet/loss';
 import { mostMegabytes, mustHaveOneLoss, slowest } from '../rank-steps.ts';
-import { columns, geometricMean, type Pair, row, type Summary, summarise } from '../report.ts';
+import { columns, geometricMean, type Pair, row, summarise, type Summary } from '../report.ts';
 import { WARM_UP_STEPS } from '../step/training-step.ts';
-import { classWeightsFile } from './class-weights-file.ts';
 import { type HeadConfiguration, MAX_PEER_CLASSES, nameOf } from './configuration.ts';
-import type { HeadTask } from './head-step.ts';
-import { mustBeLossesOf } from './losses.ts';
+import { type HeadTask, SEED } from './head-step.ts';
 import type { HeadOptions } from './options.ts';
 import { type HeadRankStep, startOurs, startPeer } from './teams.ts';
 
@@ -28,6 +30,12 @@ export interface HeadReport extends Pick<HeadOptions, 'batch' | 'dimension' | 's
   readonly rows: readonly HeadRow[];
   readonly versions: { readonly node: string; readonly ours: string; readonly peer: string | null };
 }
+
+/** Float32 sums in a different order may differ by this fraction after a few steps. */
+const TOLERANCE = 1e-3;
+
+/** This many rows are drawn and written at a time. */
+const BLOCK = 4096;
 
 /** Times all configurations and prints them as they come. */
 export async function timeHeads(options: HeadOptions): Promise<HeadReport> {
@@ -128,4 +136,49 @@ async function timeConfiguration(configuration: HeadConfiguration, options: Head
     peerLosses: peer === null ? null : peerSteps.map(([first]) => first?.loss ?? NaN),
     versions: { ours: ours.version, peer: peer?.version ?? null },
   };
+}
+
+/**
+ * Writes Circlet's initial class weights to a row-major float32 file for PyTorch. Disposing of the result deletes it.
+ */
+export async function classWeightsFile({
+  classes,
+  dimension,
+}: Pick<HeadTask, 'classes' | 'dimension'>): Promise<AsyncDisposable & { readonly path: string }> {
+  const directory = await mkdtemp(join(tmpdir(), 'circlet-bench-'));
+  const path = join(directory, 'class-weights');
+  const file = await open(path, 'wx');
+  for (let firstClass = 0; firstClass < classes; firstClass += BLOCK) {
+    const numRows = Math.min(BLOCK, classes - firstClass);
+    const values = initialClassWeights({ dimension, numClasses: classes, seed: SEED, firstClass, numRows });
+    await file.writeFile(new Uint8Array(values.buffer));
+  }
+  await file.close();
+  return { path, [Symbol.asyncDispose]: () => rm(directory, { recursive: true, force: true }) };
+}
+
+/**
+ * Checks a head's losses against those of the dense head. A sharded head must match at every step. A sampled head sees
+ * fewer classes, so its first loss must be smaller, but still the larger part of the dense one.
+ *
+ * @param losses - The loss of every step, from the first.
+ * @param whole - The dense head's losses from the same weights, or null to skip the check.
+ */
+export function mustBeLossesOf(
+  configuration: HeadConfiguration,
+  losses: readonly number[],
+  whole: readonly number[] | null,
+): void {
+  if (whole === null) return;
+  const isRight =
+    configuration.head === 'sampled'
+      ? (loss: number, expected: number, step: number) =>
+          loss > 0 && (step > 0 || (loss < expected * (1 + TOLERANCE) && loss > expected / 2))
+      : (loss: number, expected: number) => Math.abs(loss / expected - 1) < TOLERANCE;
+  const wrong = losses.findIndex((loss, step) => !isRight(loss, whole[step] ?? NaN, step));
+  if (wrong >= 0) {
+    throw new Error(
+      `${nameOf(configuration)}: the loss at step ${wrong} is ${losses[wrong]}, the whole head's ${whole[wrong]}: the figures would mean nothing`,
+    );
+  }
 }

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { initialClassWeights } from '@circlet/loss';
 import { describe, expect, it } from 'vitest';
-import { classWeightsFile } from '../../src/head/class-weights-file.ts';
+import { classWeightsFile } from '../../src/head/table.ts';
 import { labelOf, SEED } from '../../src/head/head-step.ts';
 import { pixel } from '../../src/loss-step.ts';
 

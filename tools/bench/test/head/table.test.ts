@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { mustBeLossesOf } from '../../src/head/losses.ts';
-import { headRow, tableRow } from '../../src/head/table.ts';
+import { headRow, mustBeLossesOf, tableRow } from '../../src/head/table.ts';
 import type { HeadRankStep } from '../../src/head/teams.ts';
 import { errorWith } from '../support/messages.ts';
 

@@ -3,12 +3,11 @@ import { hostAndPort, isIPv6Address, readable, tcpAddress } from '@circlet/proto
 import { Router } from 'zeromq';
 import type { Finding } from '../finding.ts';
 import { MAX_GUEST_BYTES } from '../limits.ts';
-import { type OwnAddress, ownAddress } from './address.ts';
+import { ownAddress, type OwnAddress } from './address.ts';
 import { startEcho } from './echo.ts';
+import { type Guest, guestOf, type Host } from './host.ts';
 import { decodeMessage, type DoctorMessage, encodeMessage, type HostCard } from './messages.ts';
 import { networkFindings } from './network-findings.ts';
-import { type Guest, guestOf, type Host } from './host.ts';
-import { roundsOf } from './rounds.ts';
 import { type Edge, tryEdge } from './try-edge.ts';
 import { within } from './within.ts';
 
@@ -122,4 +121,20 @@ async function tryAll(hosts: readonly Host[]): Promise<Edge[]> {
   }
   // Sorting makes the output independent of the order of the tests.
   return edges.toSorted((a, b) => a.from - b.from || a.to - b.to);
+}
+
+/**
+ * Schedules every pair of N hosts once, like a round-robin tournament. The pairs of a round share no host, so their
+ * transfers do not compete. There are N − 1 rounds, or N if N is odd.
+ */
+export function roundsOf(numHosts: number): (readonly [number, number])[][] {
+  const numSlots = numHosts + (numHosts % 2);
+  return Array.from({ length: Math.max(0, numSlots - 1) }, (_, round) => {
+    const last = numSlots - 1;
+    const pairs = Array.from({ length: numSlots / 2 }, (_unused, index): readonly [number, number] =>
+      index === 0 ? [round, last] : [(round + index) % last, (round - index + last) % last],
+    );
+    // With an odd number of hosts one slot is empty, and its partner sits out the round.
+    return pairs.filter(([a, b]) => a < numHosts && b < numHosts && a !== b);
+  }).filter((pairs) => pairs.length > 0);
 }

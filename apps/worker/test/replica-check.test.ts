@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { judgeReplicas } from '../src/elastic/replica-verdict.ts';
+import { judgeReplicas } from '../src/elastic/replica-check.ts';
 
 /** One letter for each rank, by replica; a * behind it: healed lately. */
 function judge(replicas: string) {
