@@ -32,7 +32,7 @@ optimizer:
   weightDecay: 5.0e-4 # borrowed: deepinsight/insightface, recognition/arcface_mxnet/sample_config.py
   clipNorm: 5 # borrowed: deepinsight/insightface, recognition/arcface_torch; arcface_mxnet does not clip
   clipHead: false # borrowed: deepinsight/insightface, recognition/arcface_torch/train_v2.py, which clips the backbone alone
-  headDecayFloor: 0.005 # ours: it keeps the rows of rare classes from vanishing (docs/benchmarks.md, "Rare classes")
+  headDecayFloor: 0.005 # ours: it keeps the rows of rare classes from vanishing (tools/bench/README.md, "Rare classes")
 schedule:
   kind: step # paper
   milestones: [0.5, 0.7, 0.9] # paper
