@@ -11,7 +11,7 @@ type Box = readonly number[];
 type Region = Pick<IndexItem, 'box' | 'landmarks'>;
 type FaceModel = IndexModel & Required<Pick<IndexModel, 'embedFaces'>>;
 
-/** Faces of fewer pixels than this resemble each other more than their owners (docs/benchmarks.md#recognition). */
+/** Smaller faces resemble each other more than their owners (docs/benchmarks.md#small-and-blurred-faces). */
 const MIN_FACE_PIXELS = 32;
 const MIN_SHARPNESS = 0.4;
 
