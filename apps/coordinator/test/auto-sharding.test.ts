@@ -13,8 +13,16 @@ function formed(shardedHead: boolean): MembershipState {
     const body = { circletVersion: '1.0.0', host: id, pid: 1, slot: -1, instance: id };
     return hear(state, id, { kind: 'join', body });
   }, start);
-  const standing = { generation: 0, hasState: false, step: 0, batches: 0, refused: [], endpoints: [], arithmetic: [] };
-  const body = { ...standing, metricsAddress: '', shardedHead };
+  const waitingReport = {
+    generation: 0,
+    hasState: false,
+    step: 0,
+    batches: 0,
+    refused: [],
+    endpoints: [],
+    arithmetic: [],
+  };
+  const body = { ...waitingReport, metricsAddress: '', shardedHead };
   return ids.reduce((state, id) => hear(state, id, { kind: 'available', body }), joined);
 }
 

@@ -24,7 +24,7 @@ describe('step', () => {
   });
   const ids = fc.constantFrom('a', 'b', 'c');
   const generations = fc.nat(3);
-  const standing = {
+  const waitingReport = {
     hasState: true,
     step: 1,
     batches: 1,
@@ -42,7 +42,7 @@ describe('step', () => {
     ids.map((id): MembershipEvent => ({ kind: 'disconnected', id, nowMs: 0 })),
     fc
       .tuple(ids, generations)
-      .map(([id, generation]) => message(id, { kind: 'available', body: { ...standing, generation } })),
+      .map(([id, generation]) => message(id, { kind: 'available', body: { ...waitingReport, generation } })),
     fc
       .tuple(ids, generations)
       .map(([id, generation]) => message(id, { kind: 'suspect', body: { ...suspect, generation } })),

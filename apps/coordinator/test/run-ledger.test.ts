@@ -115,8 +115,8 @@ describe('runLedger', () => {
     const run = change === null ? folder : before;
     using ledger = runLedger({ ...options, resumed: { run, ledger: ledgerOf(run) }, takenOver: killed });
     // The worker trained one step while disconnected, and now trains the last two.
-    const standing = { generation: 1, hasState: true, step: 4, batches: 4, refused: [] };
-    ledger.account({ ...standing, endpoints: [], arithmetic: [], metricsAddress: '' });
+    const waitingReport = { generation: 1, hasState: true, step: 4, batches: 4, refused: [] };
+    ledger.account({ ...waitingReport, endpoints: [], arithmetic: [], metricsAddress: '' });
     for (const at of [4, 5]) ledger.message({ kind: 'progress', body: { ...emptyProgress, step: at, batch: at } });
     const finished = { step: 6, modelPath: '', trainSeconds: 1, complete: true, skippedImages: [] };
     ledger.end({ kind: 'complete', finished });

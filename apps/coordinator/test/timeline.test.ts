@@ -16,7 +16,7 @@ function member(id: string, rank: number): MemberState {
     id,
     rank,
     join,
-    standing: null,
+    waitingReport: null,
     ready: null,
     finished: null,
     hasTrained: true,

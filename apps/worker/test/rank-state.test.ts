@@ -28,7 +28,7 @@ async function trainerAt3(isSound: boolean): Promise<{ readonly trainer: Trainer
  *
  * @param members whether the replica of each of the others is right
  */
-async function joined(members: readonly boolean[], standings = members.map(initialRankState)) {
+async function joined(members: readonly boolean[], rankStates = members.map(initialRankState)) {
   const holders = await Promise.all(members.map(trainerAt3));
   const newcomer = fakeTrainer();
   const trainers = [...holders.map(({ trainer }) => trainer), newcomer];
@@ -40,11 +40,11 @@ async function joined(members: readonly boolean[], standings = members.map(initi
     const ended = new AbortController().signal;
     const keepEvidence = (seen: ReplicaEvidence) => Promise.resolve(`evidence ${evidence.push(seen)}`);
     const none = () => Promise.reject(new Error('somebody has the state'));
-    const standing = standings[rank] ?? initialRankState();
+    const rankState = rankStates[rank] ?? initialRankState();
     const care = {
       trainer,
       group,
-      rankState: standing,
+      rankState,
       gpuName: '',
       ended,
       onDifference: () => undefined,
@@ -52,7 +52,7 @@ async function joined(members: readonly boolean[], standings = members.map(initi
     };
     const { settle } = replicaCheck(care);
     const how = { settle, restoreCheckpoint: none, initialize: none, onProgress: () => undefined };
-    await syncRankState(standing, trainer, group, { ...record, rank, receivers: [holders.length] }, how).catch(
+    await syncRankState(rankState, trainer, group, { ...record, rank, receivers: [holders.length] }, how).catch(
       (error: unknown) => {
         // The others wait for it until its process ends; where nobody is believed, all come to that by themselves.
         if (error instanceof ReplicaUnsoundError) group.abort('it has ended');
@@ -77,8 +77,8 @@ describe('a worker whose weights the other ranks cannot continue from', () => {
   it('starts over where there is no checkpoint', async () => {
     const { trainer } = await trainerAt3(true);
     const [group] = memoryGroups(1, { generation: 2 }) as [Group];
-    const standing = { ...initialRankState(), hasState: true };
-    standing.progress.position = STEP;
+    const rankState = { ...initialRankState(), hasState: true };
+    rankState.progress.position = STEP;
     const record = {
       generation: 2,
       rank: 0,
@@ -89,13 +89,13 @@ describe('a worker whose weights the other ranks cannot continue from', () => {
       receivers: [],
       resumePath: '',
     };
-    await syncRankState(standing, trainer, group, record, {
+    await syncRankState(rankState, trainer, group, record, {
       settle: () => Promise.reject(new Error('nobody gets a copy')),
       restoreCheckpoint: () => Promise.resolve(null),
       initialize: () => Promise.resolve(),
       onProgress: () => undefined,
     });
-    expect([trainer.step, standing.progress.position, standing.hasState]).toEqual([0, 0, true]);
+    expect([trainer.step, rankState.progress.position, rankState.hasState]).toEqual([0, 0, true]);
   });
 });
 
@@ -114,10 +114,10 @@ describe('a rank that is a step behind', () => {
       const { restore } = trainer;
       await restore({ step: STEP - rank, tensors: new Map() });
       trainer.restore = (state) => restore(state).then(() => group.abort('the source is lost'));
-      const standing = { ...initialRankState(), hasState: true };
-      standing.progress.position = trainer.step;
-      await Promise.allSettled([syncRankState(standing, trainer, group, { ...record, rank }, how)]);
-      return [trainer.step, standing.progress.position];
+      const rankState = { ...initialRankState(), hasState: true };
+      rankState.progress.position = trainer.step;
+      await Promise.allSettled([syncRankState(rankState, trainer, group, { ...record, rank }, how)]);
+      return [trainer.step, rankState.progress.position];
     });
     expect((await Promise.all(places))[1]).toEqual([STEP, STEP]);
   });
@@ -150,9 +150,9 @@ describe('a new rank', () => {
   });
 
   it('causes the quarantine of a rank that has diverged for the second time', async () => {
-    const standings = [initialRankState(), initialRankState(), initialRankState()];
-    await joined([false, true, true], standings);
-    const { evidence, codes } = await joined([false, true, true], standings);
+    const rankStates = [initialRankState(), initialRankState(), initialRankState()];
+    await joined([false, true, true], rankStates);
+    const { evidence, codes } = await joined([false, true, true], rankStates);
     expect(evidence).toMatchObject([{ verdict: 'set aside', ranks: [0] }]);
     expect(codes[0]).toBe('CIRCLET_WORKER_REPLICA_UNSOUND');
   });

@@ -48,8 +48,8 @@ function told(
 }
 
 function inShort(effect: MembershipEffect): string {
-  if (effect.kind === 'say') return `say ${effect.message}`;
-  return effect.kind === 'stand' ? `stand ${effect.generation}` : effect.kind;
+  if (effect.kind === 'send') return `send ${effect.message}`;
+  return effect.kind === 'reportAvailable' ? `reportAvailable ${effect.generation}` : effect.kind;
 }
 
 const training: MembershipEvent[] = [{ kind: 'built' }, record(1), ready(1), { kind: 'commit', generation: 1 }];
@@ -71,11 +71,11 @@ describe("the worker's membership state machine", () => {
       { kind: 'commit', generation: 3 },
       finished,
     ]);
-    const formed = ['form', 'say ready', 'train'];
+    const formed = ['form', 'send ready', 'train'];
     expect(effects).toEqual([
-      ...['stand 0', ...formed, 'cancel', 'stand 1'],
-      ...[...formed, 'askToRegroup', 'dissolve', 'stand 2'],
-      ...[...formed, 'say finished', 'go'],
+      ...['reportAvailable 0', ...formed, 'cancel', 'reportAvailable 1'],
+      ...[...formed, 'askToRegroup', 'closeGroup', 'reportAvailable 2'],
+      ...[...formed, 'send finished', 'exit'],
     ]);
     expect(state).toEqual({ stage: 'finished', generation: 3 });
   });
@@ -87,7 +87,7 @@ describe("the worker's membership state machine", () => {
       { kind: 'broken', rank: 1, reason: 'gone' },
       { kind: 'abandon', generation: 1, reason: 'gone' },
     ]);
-    expect(effects.slice(-2)).toEqual(['say suspect', 'cancel']);
+    expect(effects.slice(-2)).toEqual(['send suspect', 'cancel']);
     expect(state.stage).toBe('unwinding');
   });
 
@@ -113,7 +113,7 @@ describe("the worker's membership state machine", () => {
       { kind: 'goodbye' },
       record(2),
     ]);
-    expect(effects.slice(-5)).toEqual(['say leaving', 'askToRegroup', 'dissolve', 'stand 1', 'go']);
+    expect(effects.slice(-5)).toEqual(['send leaving', 'askToRegroup', 'closeGroup', 'reportAvailable 1', 'exit']);
   });
 
   it('never reports itself available twice for a generation, and never returns to an earlier one', () => {
@@ -134,8 +134,10 @@ describe("the worker's membership state machine", () => {
     fc.assert(
       fc.property(fc.array(events, { maxLength: 60 }), (sequence) => {
         const { effects } = told([{ kind: 'built' }, ...sequence]);
-        const stands = effects.filter((effect) => effect.startsWith('stand')).map((text) => Number(text.slice(6)));
-        expect(stands).toEqual([...new Set(stands)].sort((a, b) => a - b));
+        const reported = effects
+          .filter((effect) => effect.startsWith('reportAvailable'))
+          .map((text) => Number(text.split(' ')[1]));
+        expect(reported).toEqual([...new Set(reported)].sort((a, b) => a - b));
       }),
     );
   });

@@ -29,7 +29,7 @@ export interface LedgerKeeper {
   /** Records the replacements of corrupt images. Only the first for each position of a generation counts. */
   replaced(images: ControlBodies['imagesReplaced']['images']): void;
   /** Records the missing steps up to a worker's count of `batches`. Their reports were lost with a failed rank. */
-  account(standing: Pick<ControlBodies['available'], 'batches' | 'refused'>): void;
+  account(report: Pick<ControlBodies['available'], 'batches' | 'refused'>): void;
   /** Writes buffered steps that are older than ten minutes. Call it periodically. */
   tick(): void;
   /** Writes all buffered steps, and syncs the file to disk. */

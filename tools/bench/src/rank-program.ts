@@ -27,26 +27,26 @@ export async function serveRank<Task extends Told, Account extends RankAccount>(
   prepare: (engine: Engine, group: Group, task: Task) => RankWork<Account>,
 ): Promise<void> {
   const lines = createInterface({ input: process.stdin })[Symbol.asyncIterator]();
-  const say = (answer: object): void => void process.stdout.write(`${JSON.stringify(answer)}\n`);
+  const reply = (answer: object): void => void process.stdout.write(`${JSON.stringify(answer)}\n`);
   const [host] = process.argv.slice(2);
   const lanes = await bindLanes(host === undefined ? {} : { host });
-  say({ endpoints: lanes.endpoints });
+  reply({ endpoints: lanes.endpoints });
   const task = JSON.parse(String((await lines.next()).value)) as Task;
   const { rank, endpoints, threads } = task;
   await using group = await connectGroup(lanes, { job, generation: 1, rank, endpoints });
   const { directory } = locateRuntime();
   await using engine = tensorflowEngine(startRuntime({ directory, intraOpThreads: threads, interOpThreads: 2 }));
   await using work = prepare(engine, group, task);
-  say({ version: engine.description });
+  reply({ version: engine.description });
   for (let line = await lines.next(); line.done !== true; line = await lines.next()) {
     if (line.value === 'hash') {
-      say({ hash: await work.weightsHash() });
+      reply({ hash: await work.weightsHash() });
       continue;
     }
     await group.barrier({ name: 'turn' });
     const beginMs = performance.now();
-    const said = await work.run();
-    say({ ...said, seconds: (performance.now() - beginMs) / 1000, peakBytes: peakBytes() });
+    const result = await work.run();
+    reply({ ...result, seconds: (performance.now() - beginMs) / 1000, peakBytes: peakBytes() });
   }
 }
 

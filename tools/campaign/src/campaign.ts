@@ -9,7 +9,7 @@ export interface CampaignOptions {
   readonly workers?: number | undefined;
   /** The folder for failing inputs, which is created on the first failure. */
   readonly found: string;
-  readonly say: (line: string) => void;
+  readonly print: (line: string) => void;
 }
 
 export interface CampaignResult {

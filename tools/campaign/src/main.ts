@@ -15,7 +15,7 @@ async function run({ campaigns, replay, ...options }: Options): Promise<boolean>
   }
   let isGood = true;
   for (const campaign of campaigns) {
-    const result = await campaign.run({ ...options, say: (line) => console.log(line) });
+    const result = await campaign.run({ ...options, print: (line) => console.log(line) });
     console.log(`\n${result.report}`);
     isGood &&= result.isGood;
   }

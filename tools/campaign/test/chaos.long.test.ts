@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { endurance } from '../src/chaos/endurance.ts';
 import { runChaos } from '../src/chaos/run-chaos.ts';
 
-const options = { size: 0, seed: 7, found: '', say: () => undefined };
+const options = { size: 0, seed: 7, found: '', print: () => undefined };
 
 describe('the campaigns of faults', { timeout: 600_000 }, () => {
   it('keep every promise in a slice of the endurance, with real processes', async () => {

@@ -203,18 +203,18 @@ function newFolder(keep: string | undefined): string {
 /** Prints progress, and logs `vitals` (each process's memory, descriptors and threads), which reveal leaks. */
 function progressOf({ json = false }: ChaosFlags, folder: string, steps: number): TrialProgress {
   const style = styleFor(process.stdout, process.env);
-  const say = (text: string): void => {
+  const print = (text: string): void => {
     if (!json) process.stdout.write(`${text}\n`);
   };
   let lastMs = performance.now();
   return {
-    say,
+    say: print,
     step(run, done) {
       if (performance.now() - lastMs < PROGRESS_MS) return;
       lastMs = performance.now();
-      say(style.dim(`step ${String(done).padStart(6)} of ${steps}${run === 'undisturbed' ? ', no faults yet' : ''}`));
+      print(style.dim(`step ${String(done).padStart(6)} of ${steps}${run === 'undisturbed' ? ', no faults yet' : ''}`));
     },
-    fault: (outcome) => say(formatFault(outcome, style)),
+    fault: (outcome) => print(formatFault(outcome, style)),
     vitals(all) {
       const lines = all.map((one) => `${JSON.stringify(one)}\n`).join('');
       writeFileSync(join(folder, 'vitals.jsonl'), lines, { flag: 'a' });

@@ -15,7 +15,7 @@ import { runTask } from '../operations/use-model.ts';
 import { figureFacts } from '../figures/figure-data.ts';
 import { GRADIENTS_FILE, readGradients } from '../figures/gradients-file.ts';
 import { type FigurePlan, type Level, planFigures } from '../figures/plan.ts';
-import { type Standing, standingOf } from '../figures/run-status.ts';
+import { type RunStatus, runStatusOf } from '../figures/run-status.ts';
 import { trainRun } from '../figures/train-run.ts';
 import { figureProgress, type FigureProgress } from '../figures/figure-progress.ts';
 import { readRun } from '../report/read-run.ts';
@@ -78,7 +78,7 @@ interface Settings {
   readonly device: DeviceChoice;
   readonly plan: FigurePlan;
   /** The status of each planned run, by name. A finished run is `kept`, and is not trained again. */
-  readonly standings: ReadonlyMap<string, Standing>;
+  readonly statuses: ReadonlyMap<string, RunStatus>;
 }
 
 /** A sweep has at most this many values of γ or of the margin. */
@@ -127,26 +127,26 @@ async function parseSettings(flags: FigureFlags): Promise<Settings> {
   const plan = planFigures({ recipe, level, gammas, margins });
   const out = resolve(flags.out);
   assertReplaceable(join(out, 'report'));
-  const standings = new Map(plan.runs.map((run) => [run.name, standingOf(join(out, run.name), run.recipe)]));
-  const training = plan.runs.find(({ name }) => standings.get(name) === 'training');
+  const statuses = new Map(plan.runs.map((run) => [run.name, runStatusOf(join(out, run.name), run.recipe)]));
+  const training = plan.runs.find(({ name }) => statuses.get(name) === 'training');
   if (training !== undefined && flags.skipTraining !== true) {
     throw new UsageError(
       `--out: a run is still training in ${join(out, training.name)}. Wait until it ends, stop it, ` +
         'or choose another folder.',
     );
   }
-  return { out, numWorkers, device, plan, standings };
+  return { out, numWorkers, device, plan, statuses };
 }
 
 /** Trains one run at a time, so that each has the whole machine. A failed run is reported, and the rest continue. */
 async function trainAll(
-  { out, numWorkers, device, plan, standings }: Settings,
+  { out, numWorkers, device, plan, statuses }: Settings,
   progress: FigureProgress,
 ): Promise<{ readonly isStopped: boolean; readonly hasFailed: boolean }> {
   let hasFailed = false;
   for (const run of plan.runs) {
     const folder = join(out, run.name);
-    if (standings.get(run.name) === 'kept') {
+    if (statuses.get(run.name) === 'kept') {
       progress.kept(run, readRun(folder));
       continue;
     }
@@ -162,7 +162,7 @@ async function trainAll(
 }
 
 function completeRuns({ out, plan }: Settings): ReadonlyMap<string, RunFacts> {
-  const complete = plan.runs.filter((run) => standingOf(join(out, run.name), run.recipe) === 'kept');
+  const complete = plan.runs.filter((run) => runStatusOf(join(out, run.name), run.recipe) === 'kept');
   return new Map(complete.map(({ name }) => [name, readRun(join(out, name))]));
 }
 
@@ -170,8 +170,8 @@ function completeRuns({ out, plan }: Settings): ReadonlyMap<string, RunFacts> {
 function numbersOf({ gradients, ...facts }: FigureFacts): string {
   const { states, losses } = gradients;
   const atStates = losses.map(({ name, atStates: at }) => ({ name, ...at }));
-  const said = claims(facts.robustness, facts.balance);
-  return `${JSON.stringify({ format: 1, gradients: { states, losses: atStates }, ...facts, claims: said }, null, 1)}\n`;
+  const statements = claims(facts.robustness, facts.balance);
+  return `${JSON.stringify({ format: 1, gradients: { states, losses: atStates }, ...facts, claims: statements }, null, 1)}\n`;
 }
 
 /** @throws UsageError */

@@ -78,8 +78,7 @@ function stateOf(member: MemberState, { phase }: MembershipState): WorkerState {
   if (member.finished !== null) return 'finished';
   if (member.isLeaving) return 'leaving';
   if (isInGeneration(member)) return phase === 'preparing' ? 'joining' : 'training';
-  // A worker has a `standing` only while it is ready and waits for the next process group.
-  return member.standing === null ? 'joining' : 'waiting';
+  return member.waitingReport === null ? 'joining' : 'waiting';
 }
 
 /** Returns whether the run could drain one of its workers now and still have enough. */

@@ -32,7 +32,12 @@ export function decodeState(path: string, bytes: Buffer, circlet: string): Durab
   }
   if (sha256(body) !== expected) throw new StateDamagedError(path, 'its checksum does not match its header');
   // The same release wrote it and the checksum matches, so it needs no schema.
-  return JSON.parse(body.toString('utf8'), decodeNotFinite) as DurableState;
+  return JSON.parse(withCurrentKeys(body.toString('utf8')), decodeNotFinite) as DurableState;
+}
+
+/** Stored states may call a member's `waitingReport` by its other name, `standing`. */
+function withCurrentKeys(json: string): string {
+  return json.replaceAll(/(?<=[{,])"standing":/g, '"waitingReport":');
 }
 
 function quoted(value: unknown): string {

@@ -12,14 +12,14 @@ import { STATE_FILE_NAME } from '../run-folder/file-names.ts';
  * The status of a run that `circlet figures` trains to redraw the paper's plots. `kept` means finished. An unfinished
  * run is `training` while its workers are alive, even if their command was killed, and `begun` otherwise.
  */
-export type Standing = 'absent' | 'begun' | 'training' | 'kept';
+export type RunStatus = 'absent' | 'begun' | 'training' | 'kept';
 
 /**
  * Returns how far the run in a folder has got.
  *
  * @throws UsageError when the folder holds other files or a run of another recipe, which are never overwritten
  */
-export function standingOf(folder: string, recipe: Recipe): Standing {
+export function runStatusOf(folder: string, recipe: Recipe): RunStatus {
   if (!existsSync(folder) || readdirSync(folder).length === 0) return 'absent';
   const path = join(folder, 'recipe.yaml');
   if (!existsSync(path)) {

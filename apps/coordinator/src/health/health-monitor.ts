@@ -177,8 +177,7 @@ function startWatch(limitSeconds: number): StartWatch {
     },
     tick(state, nowMs) {
       if (positions.size > state.members.length) positions.clear();
-      // A worker with a `standing` only waits for the others.
-      const busy = state.members.find(({ standing, finished }) => standing === null && finished === null);
+      const busy = state.members.find(({ waitingReport, finished }) => waitingReport === null && finished === null);
       if (busy === undefined || isTraining(state)) movedMs = null;
       const seconds = (nowMs - (movedMs ??= nowMs)) / 1000;
       if (busy === undefined || seconds < limitSeconds) return null;

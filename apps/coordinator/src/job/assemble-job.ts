@@ -78,7 +78,7 @@ export function assembleJob(context: JobContext, endpoints: JobEndpoints, prefix
     },
     // `record` flushes the ledger to disk, and `account` adds steps that a worker trained but never reported.
     record: () => ledger.record(),
-    account: (standing) => ledger.account(standing),
+    account: (report) => ledger.account(report),
     restart(slot) {
       context.job?.workers?.restart(slot);
       failover.save(membership.state);

@@ -15,8 +15,8 @@ export interface MembershipDriverDependencies {
   readonly log: (event: string, fields: Readonly<Record<string, unknown>>) => void;
   /** Flushes all reported steps to the ledger on disk. */
   readonly record: () => void;
-  /** Adds to the ledger the steps that a surviving worker has trained but not reported. `standing` has its step. */
-  readonly account: (standing: ControlBodies['available']) => void;
+  /** Adds to the ledger the steps that a surviving worker has trained but not reported. */
+  readonly account: (report: ControlBodies['available']) => void;
   /** Restarts a worker of this host. `slot` is its index, which it keeps across restarts. */
   readonly restart: (slot: number) => void;
   /** Records in the ledger the start of a generation, if one starts between the two states. */
@@ -51,7 +51,7 @@ export function driveMembership(
       case 'record':
         return record();
       case 'account':
-        return account(effect.standing);
+        return account(effect.waitingReport);
       case 'restart':
         return restart(effect.slot);
       case 'end':

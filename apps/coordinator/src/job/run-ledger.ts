@@ -20,8 +20,8 @@ import {
 export interface LedgerEvents {
   message(message: ControlMessage): void;
   changed(before: MembershipState, after: MembershipState): void;
-  /** Adds the steps that a surviving worker has trained but that were never reported. `standing` is its progress. */
-  account(standing: ControlBodies['available']): void;
+  /** Adds the steps that a surviving worker has trained but that were never reported. */
+  account(report: ControlBodies['available']): void;
   tick(): void;
   /** Flushes all reported steps to disk. */
   record(): void;
@@ -101,7 +101,7 @@ export function tellLedger(keeper: LedgerKeeper, recipe: Recipe, folder: string)
     changed(old, after) {
       if (hasCommitted(old, after)) beginGeneration(keeper, recipe, folder, after);
     },
-    account: (standing) => keeper.account(standing),
+    account: (report) => keeper.account(report),
     tick: () => keeper.tick(),
     record: () => keeper.record(),
     end: ({ kind }) => keeper.end(kind === 'complete' || kind === 'stopped' ? kind : 'failed'),

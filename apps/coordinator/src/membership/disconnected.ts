@@ -21,7 +21,7 @@ export function lossOfDisconnected(
   nowMs: number,
 ): Loss | null {
   const { silenceMs, buildingSilenceMs, coordinatorWaitMs } = settings;
-  const { connectionMs, rank, standing } = member;
+  const { connectionMs, rank, waitingReport } = member;
   const connected = members.filter(
     (other) => !other.isAway && (hasCurrentWeights(other) || !hasCurrentWeights(member)),
   );
@@ -31,14 +31,14 @@ export function lossOfDisconnected(
   const isAlone = connected.length === 0;
   const awayMs = nowMs - (isAlone ? connectionMs : firstMs);
   // If no other worker is connected, this one gets as long as it keeps retrying. One that is still compiling its graphs
-  // cannot reconnect, so it gets longer. It has no rank yet, and has not reported its state (`standing`).
+  // cannot reconnect, so it gets longer. It has no rank yet, and has not reported its state.
   const patienceMs = isAlone ? Math.max(silenceMs, coordinatorWaitMs) : silenceMs;
-  if (awayMs <= (rank < 0 && standing === null ? buildingSilenceMs : patienceMs)) return null;
+  if (awayMs <= (rank < 0 && waitingReport === null ? buildingSilenceMs : patienceMs)) return null;
   const how = `has not come back within ${(awayMs / 1000).toFixed(0)} s`;
   return { code: 'CIRCLET_COORDINATOR_WORKER_SILENT', how, isGone: false };
 }
 
 /** Returns whether this worker has current weights to copy. A generation is the process group that is training. */
 export function hasCurrentWeights(member: MemberState): boolean {
-  return member.hasTrained && !member.isOutdated && (isInGeneration(member) || member.standing?.hasState === true);
+  return member.hasTrained && !member.isOutdated && (isInGeneration(member) || member.waitingReport?.hasState === true);
 }

@@ -32,8 +32,7 @@ export function keepSpares(state: MembershipState): Decision {
   const { settings, phase, members } = state;
   const isFull = members.filter(isInGeneration).length >= settings.maxWorkers;
   if (phase !== 'running' || !isFull) return { state, effects: [] };
-  // A worker has a `standing`, its report of its step and weights, only while it waits for the next generation.
-  const waiting = members.filter(({ standing, isLeaving }) => standing !== null && !isLeaving);
+  const waiting = members.filter(({ waitingReport, isLeaving }) => waitingReport !== null && !isLeaving);
   const reason = `the run already has its maximum of ${workers(settings.maxWorkers)}`;
   return {
     state: { ...state, spares: waiting.map(({ id }) => id) },

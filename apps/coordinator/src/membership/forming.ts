@@ -6,11 +6,9 @@ import { assignRanks } from './sharded-head.ts';
 import { andThen, type Decision, isInGeneration, log, type MembershipState, type MemberState, send } from './state.ts';
 
 /**
- * A worker that can join the next generation (process group). Its `standing` is its report of its step, the batches
- * that it has consumed, and whether it has weights (`hasState`). Its `join.slot` is its fixed index among the workers
- * that the coordinator started, or −1. `isAway` means that it is disconnected.
+ * A worker that can join the next generation (process group), because it has reported its step and whether it has weights.
  */
-type Candidate = MemberState & { readonly standing: NonNullable<MemberState['standing']> };
+type Candidate = MemberState & { readonly waitingReport: NonNullable<MemberState['waitingReport']> };
 
 /** Lists the workers that can join the next generation: those with weights first, then by rank, slot and arrival. */
 export function candidatesOf(state: MembershipState, nowMs: number): Candidate[] {
@@ -18,7 +16,7 @@ export function candidatesOf(state: MembershipState, nowMs: number): Candidate[]
     .filter(isCandidate)
     .filter((member) => !member.isLeaving && !member.isAway && !isAside(state, member, nowMs));
   const orderOf = (member: Candidate, arrival: number): number[] => [
-    member.standing.hasState ? 0 : 1,
+    member.waitingReport.hasState ? 0 : 1,
     member.rank < 0 ? Infinity : member.rank,
     member.join.slot < 0 ? Infinity : member.join.slot,
     arrival,
@@ -49,7 +47,7 @@ export function formIfPossible(state: MembershipState, nowMs: number): Decision 
   // If one worker has finished, all have done the last step, and the others were only delayed while exiting.
   if (state.members.some(({ finished }) => finished !== null)) return concludeIfFinished(state);
   const chosen = candidatesOf(state, nowMs).slice(0, settings.maxWorkers);
-  const leaving = state.members.filter(({ isLeaving, standing }) => isLeaving && standing !== null);
+  const leaving = state.members.filter(({ isLeaving, waitingReport }) => isLeaving && waitingReport !== null);
   // One worker can save the checkpoint before a stop, unless the head is sharded.
   const minWorkersNow = state.stopping && !settings.isFixed ? 1 : settings.minWorkers;
   const required = state.hasTrained ? minWorkersNow : settings.numWorkers;
@@ -63,7 +61,7 @@ export function formIfPossible(state: MembershipState, nowMs: number): Decision 
   }
   // Too few workers would remain, so those that were asked to leave stay to save a checkpoint.
   const savers = [...chosen, ...leaving].filter(isCandidate);
-  const leaverHasWeights = leaving.some(({ standing }) => standing?.hasState === true);
+  const leaverHasWeights = leaving.some(({ waitingReport }) => waitingReport?.hasState === true);
   const lacksRank = settings.isFixed && savers.length < settings.numWorkers;
   if (state.hasTrained && lacksRank && (leaverHasWeights || state.stopping)) {
     const failure = failureWith(state, 'a worker was asked to stop before another had received its class weights');
@@ -98,11 +96,16 @@ function prepare(state: MembershipState, nowMs: number, candidates: readonly Can
   const receivers = laggingRanks(chosen);
   // With a sharded head no rank has another's class weights, so all must restore a checkpoint.
   const source = isFixed && receivers.length > 0 ? -1 : sourceOf(chosen);
-  const standing = chosen[source]?.standing;
-  const { step, batches } = standing ?? { step: 0, batches: 0 };
+  const waitingReport = chosen[source]?.waitingReport;
+  const { step, batches } = waitingReport ?? { step: 0, batches: 0 };
   const record = {
     generation,
-    members: chosen.map(({ join: { host, pid }, standing: { endpoints } }, rank) => ({ rank, host, pid, endpoints })),
+    members: chosen.map(({ join: { host, pid }, waitingReport: { endpoints } }, rank) => ({
+      rank,
+      host,
+      pid,
+      endpoints,
+    })),
     step,
     batches,
     source,
@@ -114,14 +117,16 @@ function prepare(state: MembershipState, nowMs: number, candidates: readonly Can
     const rank = rankOf.get(member.id) ?? -1;
     return rank < 0
       ? { ...member, rank }
-      : { ...member, rank, standing: null, ready: null, hasSettled: false, activity: 'forming the group' };
+      : { ...member, rank, waitingReport: null, ready: null, hasSettled: false, activity: 'forming the group' };
   });
   return {
     state: { ...state, phase: 'preparing', generation, prepared: record, members, sinceMs: nowMs },
     effects: [
       // The ledger (the log of trained samples) catches up (`account`) and is flushed (`record`) before this state is
       // saved, because a coordinator that takes over will not ask for these steps again.
-      ...(standing === undefined ? [] : [{ kind: 'account', standing } as const, { kind: 'record' } as const]),
+      ...(waitingReport === undefined
+        ? []
+        : [{ kind: 'account', waitingReport } as const, { kind: 'record' } as const]),
       ...chosen.map(({ id }, rank) => send(id, 'prepare', { ...record, rank })),
       log('generation formed', { generation, workers: chosen.length, reason: formationReason(state, record) }),
     ],
@@ -139,12 +144,12 @@ function formationReason(
 }
 
 /** Returns whether a disconnected worker could join the next generation as soon as it reconnects. */
-function isAwaited({ isAway, standing, finished }: MemberState): boolean {
-  return isAway && standing !== null && finished === null;
+function isAwaited({ isAway, waitingReport, finished }: MemberState): boolean {
+  return isAway && waitingReport !== null && finished === null;
 }
 
 function isCandidate(member: MemberState): member is Candidate {
-  return member.standing !== null && member.finished === null;
+  return member.waitingReport !== null && member.finished === null;
 }
 
 /** Returns the run's checkpoint folder, whose newest complete checkpoint is used, or else the one it resumed from. */
@@ -154,14 +159,16 @@ function checkpointsOf({ lastCheckpoint, settings }: MembershipState): string {
 
 /** Returns the rank that has trained furthest, or −1 when no rank has weights. */
 function sourceOf(chosen: readonly Candidate[]): number {
-  const furthest = Math.max(...chosen.map(({ standing }) => (standing.hasState ? standing.batches : -1)));
-  return chosen.findIndex(({ standing }) => standing.hasState && standing.batches === furthest);
+  const furthest = Math.max(
+    ...chosen.map(({ waitingReport }) => (waitingReport.hasState ? waitingReport.batches : -1)),
+  );
+  return chosen.findIndex(({ waitingReport }) => waitingReport.hasState && waitingReport.batches === furthest);
 }
 
 /** Returns the ranks that lack the weights of the furthest rank. */
 function laggingRanks(chosen: readonly Candidate[]): number[] {
-  const furthest = chosen[sourceOf(chosen)]?.standing;
-  return chosen.flatMap(({ standing: { hasState, step, batches } }, rank) =>
+  const furthest = chosen[sourceOf(chosen)]?.waitingReport;
+  return chosen.flatMap(({ waitingReport: { hasState, step, batches } }, rank) =>
     hasState && step === furthest?.step && batches === furthest.batches ? [] : [rank],
   );
 }

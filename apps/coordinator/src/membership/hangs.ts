@@ -54,8 +54,8 @@ export function onStandstill(state: MembershipState, event: Standstill): Decisio
 
 function isStuck(state: MembershipState, member: MemberState, late: Standstill['late']): boolean {
   if (late !== 'all') return isInGeneration(member) && member.rank === late && !member.isAway;
-  // Between generations, the workers that are still starting count too. One with a `standing` only waits.
-  return state.phase === 'forming' ? member.standing === null && member.finished === null : isInGeneration(member);
+  // Between generations, the workers that are still starting count too.
+  return state.phase === 'forming' ? member.waitingReport === null && member.finished === null : isInGeneration(member);
 }
 
 /** Drops workers, and replaces local processes at once. Otherwise they would rejoin with the thread or decoder that is stuck. */

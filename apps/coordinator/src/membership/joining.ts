@@ -49,7 +49,7 @@ function admit(state: MembershipState, id: string, nowMs: number, join: ControlB
     id,
     rank: -1,
     join,
-    standing: null,
+    waitingReport: null,
     ready: null,
     finished: null,
     hasTrained: false,
@@ -125,7 +125,7 @@ export function refuse(
 
 /**
  * Handles a worker that can join the next generation (process group, like a torchelastic rendezvous round), because it
- * is new or has left its last one. Its report is kept as its `standing`: its step, and whether it has weights.
+ * is new or has left its last one. Its report is kept as its `waitingReport`: its step, and whether it has weights.
  */
 export function onAvailable(
   state: MembershipState,
@@ -135,9 +135,9 @@ export function onAvailable(
 ): Decision {
   const expected = member.rank < 0 ? 0 : state.generation;
   if (report.generation !== expected) return { state, effects: [] };
-  const standing = { ...report, hasState: report.hasState && !member.isOutdated };
-  return checkNumerics(state, member, standing, (alike) =>
-    andThen(fixIfSharded(alike, report), (next) => onCandidate(next, member, nowMs, standing)),
+  const waitingReport = { ...report, hasState: report.hasState && !member.isOutdated };
+  return checkNumerics(state, member, waitingReport, (alike) =>
+    andThen(fixIfSharded(alike, report), (next) => onCandidate(next, member, nowMs, waitingReport)),
   );
 }
 
@@ -157,10 +157,10 @@ function onCandidate(
   state: MembershipState,
   member: MemberState,
   nowMs: number,
-  standing: ControlBodies['available'],
+  waitingReport: ControlBodies['available'],
 ): Decision {
-  const step = standing.hasState ? Math.max(state.step, standing.step) : state.step;
-  const updated = withMember({ ...state, step }, { ...member, standing, ready: null, hasSettled: false });
+  const step = waitingReport.hasState ? Math.max(state.step, waitingReport.step) : state.step;
+  const updated = withMember({ ...state, step }, { ...member, waitingReport, ready: null, hasSettled: false });
   switch (state.phase) {
     case 'forming':
     case 'draining':
@@ -184,7 +184,7 @@ export function onLeaving(state: MembershipState, member: MemberState, nowMs: nu
   };
   // A worker without weights can leave at once. But if the coordinator started it and training has not begun, the run
   // would wait for it forever, so the run stops.
-  if (!isInGeneration(member) && member.standing?.hasState !== true) {
+  if (!isInGeneration(member) && member.waitingReport?.hasState !== true) {
     if (!state.hasTrained && state.settings.restartsWorkers && join.slot >= 0) {
       return andThen(marked, (next) => onStop(next, `${reason}, and without that worker there are too few`));
     }

@@ -67,10 +67,10 @@ function commit(state: MembershipState, nowMs: number, ranks: readonly MemberSta
     : committed;
 }
 
-/** A worker outside the new group misses its steps. Its last report (`standing`) then stops offering its weights. */
+/** A worker outside the new group misses its steps. Its last report then stops offering its weights. */
 function markOutdated(member: MemberState): MemberState {
-  if (member.standing?.hasState !== true) return member;
-  return { ...member, isOutdated: true, standing: { ...member.standing, hasState: false } };
+  if (member.waitingReport?.hasState !== true) return member;
+  return { ...member, isOutdated: true, waitingReport: { ...member.waitingReport, hasState: false } };
 }
 
 /** Refuses a new worker whose data, step or graphs differ. Before the first step, a difference ends the run. */

@@ -63,7 +63,7 @@ export function onReconnected(
   const back = { ...member, isAway: false, connectionMs: nowMs };
   const updated = withMember(state, back);
   // `account` adds this progress report to the ledger. It reads only `batches` and `refused` (non-finite batches).
-  const standing = {
+  const waitingReport = {
     generation,
     batches,
     refused,
@@ -79,7 +79,7 @@ export function onReconnected(
       send(member.id, 'welcomeBack', { sequence: member.heard, peerTimeoutMs: peerTimeoutMs(state.settings) }),
       // The ledger gets the steps that were trained while disconnected, or that a killed coordinator had not written.
       ...(isTraining(state) && isInGeneration(back) && generation === state.generation
-        ? [{ kind: 'account', standing } as const, { kind: 'record' } as const]
+        ? [{ kind: 'account', waitingReport } as const, { kind: 'record' } as const]
         : []),
       ...pendingOrders(updated, back),
       ...logReconnect(member),

@@ -23,8 +23,7 @@ export function reshard(state: MembershipState, numHere: number): Decision {
   const members = state.members.map((member) => ({
     ...member,
     isOutdated: true,
-    // `standing` is a waiting worker's report of its step and of whether it holds weights.
-    standing: member.standing === null ? null : { ...member.standing, hasState: false },
+    waitingReport: member.waitingReport === null ? null : { ...member.waitingReport, hasState: false },
   }));
   const reason = `no replacement came within ${Math.round(settings.waitMs / 1000)} s`;
   return {

@@ -15,7 +15,7 @@ export interface MemberState {
   readonly rank: number;
   readonly join: ControlBodies['join'];
   /** The worker's step and whether it has weights. It is set only while the worker waits for the next generation. */
-  readonly standing: ControlBodies['available'] | null;
+  readonly waitingReport: ControlBodies['available'] | null;
   /** The worker's answer to the last `prepare` message, which invites it into a generation. */
   readonly ready: ControlBodies['ready'] | null;
   readonly finished: ControlBodies['finished'] | null;
@@ -261,7 +261,7 @@ export type Effect =
   /** Flushes all reported steps to the ledger before the following effects. */
   | { readonly kind: 'record' }
   /** Adds to the ledger the steps that a surviving worker has trained but that were never reported. */
-  | { readonly kind: 'account'; readonly standing: ControlBodies['available'] }
+  | { readonly kind: 'account'; readonly waitingReport: ControlBodies['available'] }
   /** Kills a slot's process if it still runs, and starts another one. */
   | { readonly kind: 'restart'; readonly slot: number }
   | { readonly kind: 'log'; readonly event: string; readonly fields: Readonly<Record<string, unknown>> }
@@ -311,8 +311,8 @@ export function initialState(settings: MembershipSettings): MembershipState {
 }
 
 /** Returns whether a worker is a member of the generation that is being prepared or is running. */
-export function isInGeneration({ rank, standing, finished }: MemberState): boolean {
-  return rank >= 0 && standing === null && finished === null;
+export function isInGeneration({ rank, waitingReport, finished }: MemberState): boolean {
+  return rank >= 0 && waitingReport === null && finished === null;
 }
 
 /** Returns whether a generation is training, which includes its last step while it drains. */

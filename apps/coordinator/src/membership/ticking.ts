@@ -85,7 +85,7 @@ function checkMinWorkers(state: MembershipState, nowMs: number): Decision {
   }
   if (canReshard(state, numHere)) return andThen(reshard(state, numHere), (next) => formIfPossible(next, nowMs));
   // With a sharded head (`isFixed`), no checkpoint can be saved, because the lost worker's class weights are missing.
-  const canSave = !settings.isFixed && candidatesOf(state, nowMs).some(({ standing }) => standing.hasState);
+  const canSave = !settings.isFixed && candidatesOf(state, nowMs).some(({ waitingReport }) => waitingReport.hasState);
   // The remaining workers are saving, or are about to.
   if (state.stopping && (canSave || state.phase !== 'forming')) return { state: waited, effects: [] };
   const reason = `the run has had only ${workers(numHere)} of at least ${settings.minWorkers} for ${Math.round(settings.waitMs / 1000)} s`;

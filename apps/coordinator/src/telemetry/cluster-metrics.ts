@@ -135,11 +135,10 @@ function isAbandoned(before: MembershipState, after: MembershipState): boolean {
 }
 
 function stateLabelOf(member: MemberState, state: MembershipState): MemberStateLabel {
-  const { isLeaving, finished, standing, rank, hasTrained } = member;
+  const { isLeaving, finished, waitingReport, rank, hasTrained } = member;
   if (finished !== null) return 'finished';
   if (isLeaving) return 'leaving';
-  // A worker has a `standing` (its reported step) only while it waits for the next generation.
-  if (standing !== null) return 'waiting';
+  if (waitingReport !== null) return 'waiting';
   if (rank < 0 && !hasTrained) return 'building';
   return isTraining(state) ? 'training' : 'preparing';
 }

@@ -69,6 +69,12 @@ describe('the failover state file', () => {
     expect(decodeState('x', encodeState(odd, RELEASE), RELEASE)).toEqual(odd);
   });
 
+  it("reads a member's report under its other name", () => {
+    const stored = (member: object) => ({ membership: { members: [member] } }) as unknown as DurableState;
+    const bytes = encodeState(stored({ standing: { step: 3 } }), RELEASE);
+    expect(decodeState('x', bytes, RELEASE)).toEqual(stored({ waitingReport: { step: 3 } }));
+  });
+
   it('is refused when any byte is changed or missing', () => {
     const whole = encodeState(state(), RELEASE);
     fc.assert(

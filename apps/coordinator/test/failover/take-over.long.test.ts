@@ -7,10 +7,10 @@ import { type Incident, KillableRun, recipe, STEPS } from '../support/killable-r
 const drained: Incident = (run) => {
   const id = 'newcomer';
   const join = { circletVersion: '1.0.0', host: 'there', pid: 7, slot: -1, instance: 'newcomer' };
-  const standing = { generation: 0, hasState: false, step: 0, batches: 0, refused: [] };
+  const waitingReport = { generation: 0, hasState: false, step: 0, batches: 0, refused: [] };
   run.nowMs += 20_000;
   run.dispatch({ kind: 'message', id, nowMs: run.nowMs, message: { kind: 'join', body: join } });
-  const available = { ...standing, endpoints: ['at-newcomer'], arithmetic: [], metricsAddress: '' };
+  const available = { ...waitingReport, endpoints: ['at-newcomer'], arithmetic: [], metricsAddress: '' };
   run.dispatch({ kind: 'message', id, nowMs: run.nowMs, message: { kind: 'available', body: available } });
   run.dispatch({ kind: 'disconnected', id, nowMs: run.nowMs });
 };

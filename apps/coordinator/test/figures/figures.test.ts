@@ -11,7 +11,7 @@ import type { DurableState } from '../../src/failover/durable-state.ts';
 import { stateFile } from '../../src/failover/state-file.ts';
 import { figureFacts } from '../../src/figures/figure-data.ts';
 import { planFigures } from '../../src/figures/plan.ts';
-import { standingOf } from '../../src/figures/run-status.ts';
+import { runStatusOf } from '../../src/figures/run-status.ts';
 import { hostProcessTree } from '../../src/processes/process-tree.ts';
 import { initialState } from '../../src/membership/state.ts';
 import { figureProgress } from '../../src/figures/figure-progress.ts';
@@ -52,15 +52,15 @@ function stateWith(processes: DurableState['processes']): DurableState {
 describe('the status of a run', () => {
   it('is absent, begun or kept', async () => {
     const text = formatRecipe(recipe);
-    expect(standingOf(join(out, 'absent'), recipe)).toBe('absent');
+    expect(runStatusOf(join(out, 'absent'), recipe)).toBe('absent');
     mkdirSync(join(out, 'empty'));
-    expect(standingOf(join(out, 'empty'), recipe)).toBe('absent');
-    expect(standingOf(await put('begun', { recipe: text, hasEnded: false }), recipe)).toBe('begun');
+    expect(runStatusOf(join(out, 'empty'), recipe)).toBe('absent');
+    expect(runStatusOf(await put('begun', { recipe: text, hasEnded: false }), recipe)).toBe('begun');
     const kept = await put('kept', { recipe: text });
-    expect(standingOf(kept, recipe)).toBe('kept');
+    expect(runStatusOf(kept, recipe)).toBe('kept');
     const report = join(kept, 'report.json');
     writeFileSync(report, readFileSync(report, 'utf8').replace('"complete":true', '"complete":false'));
-    expect(standingOf(kept, recipe)).toBe('begun');
+    expect(runStatusOf(kept, recipe)).toBe('begun');
   });
 
   it('is training while a worker is alive, even if its coordinator was killed', async () => {
@@ -68,17 +68,17 @@ describe('the status of a run', () => {
     const began = hostProcessTree(process.platform).info(process.pid)?.began ?? '';
     const state = stateFile(folder, 1, CIRCLET_VERSION, () => undefined);
     state.write(stateWith([{ slot: 0, pid: process.pid, began }]));
-    expect(standingOf(folder, recipe)).toBe('training');
+    expect(runStatusOf(folder, recipe)).toBe('training');
     // Another process has reused the pid.
     state.write(stateWith([{ slot: 0, pid: process.pid, began: 'long ago' }]));
-    expect(standingOf(folder, recipe)).toBe('begun');
+    expect(runStatusOf(folder, recipe)).toBe('begun');
   });
 
   it('is an error for another recipe or other files, which stay untouched', async () => {
     const folder = await put('other', { recipe: formatRecipe(applyOverrides(recipe, { epochs: 5 })) });
-    expect(() => standingOf(folder, recipe)).toThrow(usageError('--out', folder, 'epochs', 5, 12));
+    expect(() => runStatusOf(folder, recipe)).toThrow(usageError('--out', folder, 'epochs', 5, 12));
     writeFileSync(join(out, 'notes.txt'), '');
-    expect(() => standingOf(out, recipe)).toThrow(usageError('--out', out));
+    expect(() => runStatusOf(out, recipe)).toThrow(usageError('--out', out));
   });
 });
 

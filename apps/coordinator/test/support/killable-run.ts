@@ -165,7 +165,7 @@ export class KillableRun {
       send: (to, kind, body) => this.#send(to, kind, body),
       log: () => undefined,
       record: () => this.#deed(() => keeper.record()),
-      account: (standing) => this.#deed(() => keeper.account(standing)),
+      account: (report) => this.#deed(() => keeper.account(report)),
       restart: () => undefined,
       begin: (before, after) => {
         const agreed = agreedPlan(after);

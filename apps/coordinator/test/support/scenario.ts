@@ -252,7 +252,7 @@ function describeEffect(effect: Effect): string {
     case 'record':
       return 'record';
     case 'account': {
-      const { step: at, batches, refused } = effect.standing;
+      const { step: at, batches, refused } = effect.waitingReport;
       return `account at=${at}/${batches}${refused.length > 0 ? ` refused=${refused.map(({ batch }) => batch).join()}` : ''}`;
     }
     case 'restart':
@@ -282,12 +282,12 @@ function describeState({ phase, generation, members, restarts, health }: Members
 }
 
 function describeMember(member: MemberState): string {
-  const { id, rank, standing, finished, isLeaving, isAway } = member;
+  const { id, rank, waitingReport, finished, isLeaving, isAway } = member;
   const place = isInGeneration(member)
     ? `=${rank}`
     : finished !== null
       ? ':finished'
-      : standing === null
+      : waitingReport === null
         ? ':building'
         : ':available';
   return `${id}${place}${isLeaving ? ' (leaving)' : ''}${isAway ? ' (away)' : ''}`;

@@ -66,10 +66,9 @@ export async function runMembership(dependencies: MembershipDependencies): Promi
   };
   const perform = (effect: MembershipEffect): void => {
     switch (effect.kind) {
-      case 'say':
+      case 'send':
         return link.send(effect.message, effect.body);
-      case 'stand':
-        // This worker tells the coordinator that it can join the next generation.
+      case 'reportAvailable':
         return void reportAvailable(effect.generation).catch(end);
       case 'form':
         return form(effect.record);
@@ -79,13 +78,12 @@ export async function runMembership(dependencies: MembershipDependencies): Promi
         current?.controller.abort(new AbandonedError(state.generation, effect.reason));
         current?.work.abort(effect.reason);
         return void unwind();
-      case 'dissolve':
+      case 'closeGroup':
         return void unwind();
       case 'askToRegroup':
         wantsToRegroup = true;
         return;
-      case 'go':
-        // The state machine has ended, so the worker can exit.
+      case 'exit':
         return end();
     }
   };

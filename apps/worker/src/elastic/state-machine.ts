@@ -45,23 +45,23 @@ type SentKind = 'ready' | 'suspect' | 'leaving' | 'finished';
 
 /** Sends a message to the coordinator. */
 type SendEffect = {
-  [K in SentKind]: { readonly kind: 'say'; readonly message: K; readonly body: ControlBodies[K] };
+  [K in SentKind]: { readonly kind: 'send'; readonly message: K; readonly body: ControlBodies[K] };
 }[SentKind];
 
 export type MembershipEffect =
   | SendEffect
   /** Tells the coordinator that this worker is free for a new generation, and how far it has trained. */
-  | { readonly kind: 'stand'; readonly generation: number }
+  | { readonly kind: 'reportAvailable'; readonly generation: number }
   | { readonly kind: 'form'; readonly record: ControlBodies['prepare'] }
   | { readonly kind: 'train' }
   /** Aborts the running work of forming the group or training. An `unwound` event follows. */
   | { readonly kind: 'cancel'; readonly reason: string }
   /** Closes a generation that is already idle. An `unwound` event follows. */
-  | { readonly kind: 'dissolve' }
+  | { readonly kind: 'closeGroup' }
   /** Sets the flag, exchanged with the gradients, that makes all ranks leave the generation after the step. */
   | { readonly kind: 'askToRegroup' }
   /** Ends the state machine, so that the worker can exit. */
-  | { readonly kind: 'go' };
+  | { readonly kind: 'exit' };
 
 export interface MembershipDecision {
   readonly state: MembershipState;
@@ -82,7 +82,7 @@ export function step(state: MembershipState, event: MembershipEvent): Membership
   switch (event.kind) {
     case 'built':
       return stage === 'building'
-        ? { state: { ...state, stage: 'waiting' }, effects: [{ kind: 'stand', generation: 0 }] }
+        ? { state: { ...state, stage: 'waiting' }, effects: [{ kind: 'reportAvailable', generation: 0 }] }
         : unchanged(state);
     case 'prepare': {
       const { record } = event;
@@ -91,7 +91,7 @@ export function step(state: MembershipState, event: MembershipEvent): Membership
     }
     case 'formed':
       if (stage !== 'forming') return unchanged(state);
-      return { state: { ...state, stage: 'ready' }, effects: [{ kind: 'say', message: 'ready', body: event.ready }] };
+      return { state: { ...state, stage: 'ready' }, effects: [{ kind: 'send', message: 'ready', body: event.ready }] };
     case 'commit':
       if (stage !== 'ready' || event.generation !== generation) return unchanged(state);
       return { state: { ...state, stage: 'training' }, effects: [{ kind: 'train' }] };
@@ -107,30 +107,30 @@ export function step(state: MembershipState, event: MembershipEvent): Membership
       return {
         state: { ...state, stage: 'unwinding' },
         effects: [
-          { kind: 'say', message: 'suspect', body: { generation, rank, reason } },
+          { kind: 'send', message: 'suspect', body: { generation, rank, reason } },
           { kind: 'cancel', reason },
         ],
       };
     }
     case 'drained':
       if (stage !== 'training') return unchanged(state);
-      return { state: { ...state, stage: 'unwinding' }, effects: [{ kind: 'dissolve' }] };
+      return { state: { ...state, stage: 'unwinding' }, effects: [{ kind: 'closeGroup' }] };
     case 'unwound':
       if (stage !== 'unwinding') return unchanged(state);
-      return { state: { ...state, stage: 'waiting' }, effects: [{ kind: 'stand', generation }] };
+      return { state: { ...state, stage: 'waiting' }, effects: [{ kind: 'reportAvailable', generation }] };
     case 'finished':
       if (stage !== 'training') return unchanged(state);
       return {
         state: { ...state, stage: 'finished' },
-        effects: [{ kind: 'say', message: 'finished', body: event.finished }, { kind: 'go' }],
+        effects: [{ kind: 'send', message: 'finished', body: event.finished }, { kind: 'exit' }],
       };
     case 'leave':
       if (stage === 'finished' || stage === 'gone') return unchanged(state);
-      return { state, effects: [{ kind: 'say', message: 'leaving', body: { reason: event.reason } }] };
+      return { state, effects: [{ kind: 'send', message: 'leaving', body: { reason: event.reason } }] };
     case 'goodbye':
       // The coordinator dismisses a worker only between two generations.
       if (isMember || stage === 'finished' || stage === 'gone') return unchanged(state);
-      return { state: { ...state, stage: 'gone' }, effects: [{ kind: 'go' }] };
+      return { state: { ...state, stage: 'gone' }, effects: [{ kind: 'exit' }] };
   }
 }
 

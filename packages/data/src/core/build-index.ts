@@ -192,15 +192,15 @@ function labelImages(
   // A split may have held nothing but unidentified images.
   const resolveSplit = resolveSplitRoles(new Set(identified.flatMap((label) => label?.part ?? [])));
   const hasLostImages = skipLog.skipped.some(({ reason }) => reason === 'unknownLabel');
-  const said = description === null ? [] : [description];
+  const descriptions = description === null ? [] : [description];
   return {
     labels: hasLostImages
       ? identified.map((label) => label && { ...label, part: label.part && resolveSplit(label.part) })
       : identified,
-    layout: [labeling.description, ...(isGuess ? [] : said)].join('; '),
+    layout: [labeling.description, ...(isGuess ? [] : descriptions)].join('; '),
     isByFolders: labeling.isByFolders,
-    notes: isGuess ? [] : said,
-    caveats: isGuess ? said : [],
+    notes: isGuess ? [] : descriptions,
+    caveats: isGuess ? descriptions : [],
   };
 }
 

@@ -21,7 +21,7 @@ const VERDICT = /^(Passed|Failed): /;
 /** Runs `circlet chaos`, forwards its progress, and returns its verdict as the report. */
 export async function runChaos(
   { schedule, steps, workers, flags = [] }: Faults,
-  { seed, say }: CampaignOptions,
+  { seed, print }: CampaignOptions,
 ): Promise<CampaignResult> {
   const folder = mkdtempSync(join(tmpdir(), 'circlet-schedule-'));
   try {
@@ -32,7 +32,7 @@ export async function runChaos(
     const report: string[] = [];
     createInterface({ input: child.stdout }).on('line', (line) => {
       if (report.length > 0 || VERDICT.test(line)) report.push(line);
-      else say(line);
+      else print(line);
     });
     const code = await new Promise<number | null>((resolve, reject) => {
       child.on('error', reject);

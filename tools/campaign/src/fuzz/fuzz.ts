@@ -22,8 +22,8 @@ export const fuzz: Campaign = {
     for (const name of options.parts ?? names) {
       const parser = (await loadParser(name)) as FuzzedParser;
       const result = await fuzzParser(parser, Math.max(1, Math.round(parser.inputs * options.size)), options);
-      options.say(formatRow(result));
-      result.failures.forEach(({ problem, path }) => options.say(`  ${problem}\n    --replay=${path}`));
+      options.print(formatRow(result));
+      result.failures.forEach(({ problem, path }) => options.print(`  ${problem}\n    --replay=${path}`));
       results.push(result);
     }
     return { isGood: results.every(({ failures }) => failures.length === 0), report: formatTable(results) };

@@ -2,7 +2,7 @@ import { initialState, type MembershipState } from '@circlet/coordinator/simulat
 
 /** The coordinator's record of a worker that is training. */
 const SAMPLE_MEMBER: MembershipState['members'][number] = {
-  ...{ id: 'w1', rank: 0, standing: null, ready: null, finished: null, hasTrained: true, asideUntilMs: 0 },
+  ...{ id: 'w1', rank: 0, waitingReport: null, ready: null, finished: null, hasTrained: true, asideUntilMs: 0 },
   ...{
     isOutdated: false,
     isLeaving: false,

@@ -53,7 +53,7 @@ export function feed(task: Task, hangMs: number = HANG_MS): Promise<Feeding> {
       clearInterval(watching);
       rmSync(place, { recursive: true, force: true });
       const how = signal === null ? `exited with code ${code}` : `was killed by ${signal}`;
-      const said =
+      const output =
         complaint
           .trim()
           .split('\n')
@@ -62,7 +62,7 @@ export function feed(task: Task, hangMs: number = HANG_MS): Promise<Feeding> {
         ? null
         : hang
           ? `did nothing more for ${hangMs / 1000} s`
-          : `${how}${said === '' ? '' : ` saying "${said.trim()}"`}`;
+          : `${how}${output === '' ? '' : ` saying "${output.trim()}"`}`;
       resolve({ failures, tally, end });
     });
   });

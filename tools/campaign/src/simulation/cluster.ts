@@ -36,7 +36,7 @@ export interface Cluster {
   /** Records that a fault has hit a worker. */
   disturbed(): void;
   /** Adds a listener that receives the kind of every control message. */
-  onSaid(listener: (kind: string) => void): void;
+  onMessage(listener: (kind: string) => void): void;
 }
 
 export interface ClusterTally {
@@ -78,7 +78,7 @@ export function startCluster({ seed, settings, plant, tell, fail }: ClusterOptio
   const isFinite = (batch: number): boolean =>
     settings.refusedOf === 0 || randomOf(seed, 'batch', batch).below(settings.refusedOf) > 0;
   const tally: ClusterTally = { runs: 0, steps: 0, generations: 0, checkpoints: 0, outcomes: {} };
-  const saidListeners: ((kind: string) => void)[] = [];
+  const messageListeners: ((kind: string) => void)[] = [];
   const spoilt = new Map<number, { soundness: Soundness; times: number }>();
   let workers: SimulatedWorker[] = [];
   let coordinator: SimulatedCoordinator;
@@ -207,13 +207,13 @@ export function startCluster({ seed, settings, plant, tell, fail }: ClusterOptio
           if (after.generation > before.generation) tally.generations++;
           if (event.kind === 'tick') liveness.tick();
         },
-        said(who, id, kind, body) {
+        sent(who, id, kind, body) {
           if (kind === 'heartbeat') return;
           if (kind === 'prepare') invariants.prepared(body as ControlBodies['prepare']);
           if (kind === 'checkpointSaved') tally.checkpoints++;
           if (kind !== 'progress')
             tell(() => `${who === 'worker' ? `${id} says` : `${id} is told`} ${kind}${generationIn(body)}`);
-          saidListeners.forEach((listener) => listener(kind));
+          messageListeners.forEach((listener) => listener(kind));
         },
         logged: (event, fields) => tell(() => `decided: ${event} ${JSON.stringify(fields)}`),
       },
@@ -278,7 +278,7 @@ export function startCluster({ seed, settings, plant, tell, fail }: ClusterOptio
     join: (soundness) => start(-1, soundness),
     spoil: ({ slot }, soundness, times) => void spoilt.set(slot, { soundness, times }),
     disturbed: () => liveness.disturbed(),
-    onSaid: (listener) => void saidListeners.push(listener),
+    onMessage: (listener) => void messageListeners.push(listener),
   };
 }
 

@@ -37,7 +37,7 @@ export interface CoordinatorObserver {
   /** Is called for each event, with the states before and after it and the number of its effects. */
   decided(event: MembershipEvent, before: MembershipState, after: MembershipState, numEffects: number): void;
   /** Is called for each message that the coordinator receives or sends. */
-  said(who: 'coordinator' | 'worker', id: string, kind: string, body: unknown): void;
+  sent(who: 'coordinator' | 'worker', id: string, kind: string, body: unknown): void;
   logged(event: string, fields: Readonly<Record<string, unknown>>): void;
 }
 
@@ -77,7 +77,7 @@ export function startCoordinator(dependencies: CoordinatorDependencies): Simulat
   const membership = driveMembership(initialState(settings), {
     send(to, kind, body) {
       numEffects++;
-      observe.said('coordinator', to, kind, body);
+      observe.sent('coordinator', to, kind, body);
       if (plant === 'commit-once' && kind === 'commit' && membership.state.generation > 1) return;
       if (connections.get(to)?.down(kind, body) === false) gone(to);
     },
@@ -89,9 +89,9 @@ export function startCoordinator(dependencies: CoordinatorDependencies): Simulat
       numEffects++;
       ledger.record();
     },
-    account(standing) {
+    account(report) {
       numEffects++;
-      if (plant !== 'forget-survivors') ledger.account(standing);
+      if (plant !== 'forget-survivors') ledger.account(report);
     },
     restart(slot) {
       numEffects++;
@@ -116,7 +116,7 @@ export function startCoordinator(dependencies: CoordinatorDependencies): Simulat
     clock.after(ALL_CUT_MS, () => dispatch({ kind: 'tick', nowMs: clock.nowMs }));
   };
   const received = (id: string, message: ControlMessage): void => {
-    observe.said('worker', id, message.kind, message.body);
+    observe.sent('worker', id, message.kind, message.body);
     const heard = plant === 'no-fence' ? asOfNow(message, membership.state) : message;
     if (isHeard(membership.state, id, heard.kind)) ledger.message(heard);
     if (plant === 'commit-once-one-is-ready' && heard.kind === 'ready') {

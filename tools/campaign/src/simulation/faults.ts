@@ -17,7 +17,7 @@ export function befall(
     cluster.disturbed();
     happened[fault.kind] = (happened[fault.kind] ?? 0) + 1;
   };
-  cluster.onSaid((kind) => {
+  cluster.onMessage((kind) => {
     if (waiting.length === 0) return;
     const due = waiting.filter(({ when }) => when === kind);
     if (due.length === 0) return;

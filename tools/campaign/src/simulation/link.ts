@@ -22,14 +22,14 @@ export function simulatedLink(
 ): SimulatedLink {
   const inbox = controlInbox();
   let isClosed = false;
-  let hasSaidLastWords = false;
+  let hasSentFinalMessage = false;
   const connection = connect({
     heard: (message) => inbox.receive(message),
     disconnected: () => inbox.end(new LeftBehindError('the connection to the coordinator was lost')),
   });
   const send = (kind: string, body: unknown): void => {
     connection.up({ kind, body } as unknown as ControlMessage);
-    hasSaidLastWords ||= kind === 'failed' || kind === 'finished';
+    hasSentFinalMessage ||= kind === 'failed' || kind === 'finished';
   };
   const beat = (): void => {
     if (isClosed || inbox.ended.aborted) return;
@@ -44,7 +44,7 @@ export function simulatedLink(
     },
     send,
     async close() {
-      if (hasSaidLastWords) {
+      if (hasSentFinalMessage) {
         await Promise.race([inbox.expect('goodbye').catch(() => undefined), process.sleep(GOODBYE_MS)]);
       }
       isClosed = true;

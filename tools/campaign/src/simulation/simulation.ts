@@ -25,7 +25,7 @@ export const simulation: Campaign = {
   name: 'simulation',
   about: 'a simulated cluster under random faults, in virtual time',
 
-  async run({ size, seed, workers, found, say }) {
+  async run({ size, seed, workers, found, print }) {
     // The simulation creates thousands of errors for lost peers, whose stack traces would only cost time.
     Error.stackTraceLimit = 0;
     const coverage = watchCoverage();
@@ -42,9 +42,9 @@ export const simulation: Campaign = {
       tally.add(schedule, result);
       if (result.problem !== null) {
         numFailures++;
-        say(await reportFailure(schedule, result, found, workers));
+        print(await reportFailure(schedule, result, found, workers));
       }
-      if ((number + 1) % PROGRESS_INTERVAL === 0) say(`${number + 1} schedules, ${numFailures} failures`);
+      if ((number + 1) % PROGRESS_INTERVAL === 0) print(`${number + 1} schedules, ${numFailures} failures`);
     }
     const { user, system } = process.cpuUsage(begin);
     const seconds = (performance.now() - beginMs) / 1000;

@@ -19,7 +19,7 @@ export interface SimulatedTraining {
   readonly trainer: SimulatedTrainer;
   readonly group: Group;
   readonly link: SimulatedLink;
-  readonly standing: RankState;
+  readonly rankState: RankState;
   readonly signal: AbortSignal;
   readonly saves: SimulatedSaves;
   readonly disk: Disk;
@@ -45,9 +45,9 @@ const EVALUATION_MS = 300;
  * and checkpoints.
  */
 export async function trainSimulated(training: SimulatedTraining): Promise<ControlBodies['finished'] | null> {
-  const { process, trainer, group, link, standing, signal, wishes, totalSteps } = training;
+  const { process, trainer, group, link, rankState, signal, wishes, totalSteps } = training;
   const { inbox } = link;
-  const { progress } = standing;
+  const { progress } = rankState;
   const checkpoints = checkpointsOf(training);
   const ending = await train({
     trainer,
@@ -60,7 +60,7 @@ export async function trainSimulated(training: SimulatedTraining): Promise<Contr
       link.send('progress', { ...NO_SCORES, step, batch, epoch });
     },
     onSkipped(refused) {
-      recordSkippedBatch(standing, refused);
+      recordSkippedBatch(rankState, refused);
       const { step, batch, pending } = refused;
       const { loss, gradientNorm } = pending;
       link.send('batchRefused', { step, batch, rank: group.rank, loss, gradientNorm, images: [] });
@@ -107,7 +107,7 @@ const NO_SCORES = {
  * Models the worker's checkpoints: all ranks agree, the ledger is flushed first, and rank 0 writes in the background.
  */
 function checkpointsOf(training: SimulatedTraining): Parameters<typeof train>[0]['checkpoints'] {
-  const { process, trainer, group, link, standing, signal, saves, disk, folder, checkpointEvery } = training;
+  const { process, trainer, group, link, rankState, signal, saves, disk, folder, checkpointEvery } = training;
   const written = (): Promise<void> => unlessAborted(saves.writing ?? Promise.resolve(), signal);
   return {
     isDue: (step) => step > 0 && step % checkpointEvery === 0,
@@ -115,7 +115,7 @@ function checkpointsOf(training: SimulatedTraining): Parameters<typeof train>[0]
       const isLast = occasion === 'complete' || occasion === 'stopped';
       if (isLast) await written();
       if ((await broadcastScalar(group, 'checkpoint', saves.writing === null ? 1 : 0)) === 0) return;
-      const { position } = standing.progress;
+      const { position } = rankState.progress;
       const saved = { step: trainer.step, replica: trainer.held, progress: { position } };
       const draft = group.rank === 0 ? disk.draft(folder, saved) : null;
       await untilRecorded({ send: link.send, expect: link.inbox.expect }, group.generation, position, signal);

@@ -98,7 +98,7 @@ export function startWorker(
   const leaving = new AbortController();
   let hasBuilt = false;
   let connectionId = '';
-  let standing = initialRankState();
+  let rankState = initialRankState();
   const trainerDependencies: TrainerDependencies = {
     process,
     history,
@@ -115,7 +115,7 @@ export function startWorker(
     soundness,
     trainer,
     get position() {
-      return standing.progress.position;
+      return rankState.progress.position;
     },
     get hasBuilt() {
       return hasBuilt;
@@ -188,7 +188,7 @@ export function startWorker(
 
   async function takePart(link: SimulatedLink, welcome: ControlBodies['welcome']): Promise<void> {
     const own = initialRankState();
-    standing = own;
+    rankState = own;
     if (soundness === 'flapping') throw new OwnFailure('flaps');
     const saves: SimulatedSaves = { writing: null };
     let binding = 0;
@@ -223,7 +223,7 @@ export function startWorker(
   function generationOf(
     link: SimulatedLink,
     welcome: ControlBodies['welcome'],
-    own: typeof standing,
+    own: typeof rankState,
     saves: SimulatedSaves,
     record: ControlBodies['prepare'],
     signal: AbortSignal,
@@ -273,7 +273,7 @@ export function startWorker(
         const { disk } = world;
         const { totalSteps, stepsPerEpoch, checkpointEvery } = facts;
         return trainSimulated({
-          ...{ process, trainer, group: group as Group, link, standing: own, signal, saves, disk, wishes },
+          ...{ process, trainer, group: group as Group, link, rankState: own, signal, saves, disk, wishes },
           ...{ totalSteps, stepsPerEpoch, checkpointEvery, folder },
           writeMs: world.writeMs,
           onDiffer: (problem) => observe.problem('equal replicas', problem),

@@ -34,7 +34,7 @@ const ACKNOWLEDGE_MS = 5_000;
  * @throws PortInUseError
  */
 export async function leadExamination(options: LeadOptions): Promise<readonly Finding[]> {
-  const { bind, numHosts, patienceMs, card, say } = options;
+  const { bind, numHosts, patienceMs, card, say: print } = options;
   // With `mandatory`, an undeliverable message fails instead of being dropped.
   const limits = { linger: 1_000, sendTimeout: 0, maxMessageSize: MAX_GUEST_BYTES };
   const socket = new Router({ ipv6: isIPv6Address(bind), mandatory: true, ...limits });
@@ -71,10 +71,10 @@ export async function leadExamination(options: LeadOptions): Promise<readonly Fi
         const guest = guestOf(id, message, (address) => send(id, { kind: 'try', address }));
         guests.set(id, guest);
         const who = readable(`${message.card.name} (${message.card.address})`, 300);
-        say(`${who} has joined, ${guests.size + 1} of ${numHosts} hosts`);
+        print(`${who} has joined, ${guests.size + 1} of ${numHosts} hosts`);
         arrived();
       } else if (message === null) {
-        say('a peer sent a message that this release does not understand; use the same release on all hosts');
+        print('a peer sent a message that this release does not understand; use the same release on all hosts');
       } else if (message.kind === 'tried') {
         guests.get(id)?.tried(message.attempt);
       } else if (message.kind === 'heard') {
@@ -87,7 +87,7 @@ export async function leadExamination(options: LeadOptions): Promise<readonly Fi
   });
   try {
     const all = new Promise<void>((resolve) => (arrived = () => void (guests.size === numHosts - 1 && resolve())));
-    say(`waiting for ${numHosts - 1} more: ${commandLine('doctor')} --peer=${tcpAddress(shown, port)}`);
+    print(`waiting for ${numHosts - 1} more: ${commandLine('doctor')} --peer=${tcpAddress(shown, port)}`);
     await within(all, patienceMs, undefined);
     // Sorting makes the output independent of the order of arrival.
     const inOrder = [...guests.values()].toSorted((one, other) => (one.card.address < other.card.address ? -1 : 1));

@@ -52,14 +52,14 @@ export const doctorParser: FuzzedParser = {
       },
       isPastHeader: (input) => /^\{"doctor":1,"message":\{/.test(Buffer.from(input).toString()),
       feed(input) {
-        const said = decodeMessage(input);
-        if (said === null) return;
+        const message = decodeMessage(input);
+        if (message === null) return;
         const findings =
-          said.kind === 'verdict'
-            ? said.findings
+          message.kind === 'verdict'
+            ? message.findings
             : networkFindings(
-                said.kind === 'hello' ? [said.card, said.card] : [CARD, CARD],
-                said.kind === 'tried' ? [{ from: 0, to: 1, attempt: said.attempt }] : [],
+                message.kind === 'hello' ? [message.card, message.card] : [CARD, CARD],
+                message.kind === 'tried' ? [{ from: 0, to: 1, attempt: message.attempt }] : [],
                 2,
               );
         for (const line of formatFindings(findings, PLAIN).split('\n')) {
