@@ -39,7 +39,7 @@ export { progressBar, type ProgressDisplay, progressDisplay, type ProgressStream
 export { listSome, readable } from './readable.ts';
 export { type Style, styleFor } from './terminal-style.ts';
 export { isFile, readTextFile } from './text-file.ts';
-export { isCount, isRecord, numElements } from './values.ts';
+export { isCount, isRecord, median, numElements } from './values.ts';
 export { CIRCLET_VERSION } from './version.ts';
 export { commandLine, quotedPath } from './command-line.ts';
 export { proxySettings, type ProxySettings } from './proxy-settings.ts';

@@ -19,3 +19,11 @@ export function cubic(distance: number, a: number): number {
   if (x <= 1) return ((a + 2) * x - (a + 3)) * x * x + 1;
   return x < 2 ? a * (((x - 5) * x + 8) * x - 4) : 0;
 }
+
+/** Returns the median, or NaN for no values. `middle` chooses between the two middle values of an even count. */
+export function median(values: readonly number[], middle: 'mean' | 'lower' | 'upper' = 'mean'): number {
+  const sorted = values.toSorted((a, b) => a - b);
+  const lower = sorted[(sorted.length - 1) >> 1] ?? NaN;
+  const upper = sorted[sorted.length >> 1] ?? NaN;
+  return { lower, upper, mean: (lower + upper) / 2 }[middle];
+}

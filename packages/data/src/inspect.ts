@@ -1,3 +1,4 @@
+import { median } from '@circlet/common';
 import type { ImageShape, Item } from './contract.ts';
 import { copyGroups } from './copies/find-copies.ts';
 import type { ImageDataset } from './core/image-dataset.ts';
@@ -118,9 +119,12 @@ export async function typicalImageSize(dataset: ImageDataset): Promise<ImageSize
       // Training reports a corrupt image when it reads it.
     }
   }
-  const median = (side: keyof ImageSize): number =>
-    sizes.map((size) => size[side]).sort((a, b) => a - b)[sizes.length >> 1] as number;
-  return sizes.length === 0 ? null : { height: median('height'), width: median('width') };
+  const medianOf = (side: keyof ImageSize): number =>
+    median(
+      sizes.map((size) => size[side]),
+      'upper',
+    );
+  return sizes.length === 0 ? null : { height: medianOf('height'), width: medianOf('width') };
 }
 
 const SPLIT_ORDER: readonly string[] = ['train', 'held-out', 'validation', 'test', 'query', 'gallery'];

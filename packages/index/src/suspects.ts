@@ -1,5 +1,6 @@
 // Tells the mistakes in an index from its real look-alikes. One misfiled photo, or one thing under two labels, looks like a
 // stranger with a very high score, and would raise the threshold for everyone. Real look-alikes must raise it.
+import { median } from '@circlet/common';
 import { distanceOf, MIN_LABELS, tailExponent } from './choose-threshold.ts';
 import type { Suspect } from './contract.ts';
 import { type ProbeResult, runProbes } from './probes.ts';
@@ -121,8 +122,8 @@ function pairRatio(probes: readonly ProbeResult[], { probe: { item }, rival }: F
       ({ rivals }) => rivals.find((other) => other.label === labels[1 - at])?.similarity ?? -1,
     );
     return {
-      own: median(photos.flatMap(({ own }) => (own !== null && own >= minOwn ? own : []))),
-      other: median(toOther),
+      own: typicalScore(photos.flatMap(({ own }) => (own !== null && own >= minOwn ? own : []))),
+      other: typicalScore(toOther),
     };
   });
   // A label with more photos gives higher scores, so the higher side of each kind is compared.
@@ -133,8 +134,8 @@ function pairRatio(probes: readonly ProbeResult[], { probe: { item }, rival }: F
   return ratio > DISTINCT_RATIO && sides.some((side) => side.own === -Infinity) ? null : ratio;
 }
 
-function median(values: readonly number[]): number {
-  return values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)] ?? -Infinity;
+function typicalScore(values: readonly number[]): number {
+  return values.length === 0 ? -Infinity : median(values, 'upper');
 }
 
 function pairKey({ item }: ProbeResult, rival: Rival): string {

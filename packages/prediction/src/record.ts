@@ -1,3 +1,4 @@
+import { median } from '@circlet/common';
 import { isFactor } from './power-sgd.ts';
 import type { Exchange, StepProfile } from './profile.ts';
 
@@ -118,14 +119,6 @@ function withoutWaiting({ dataSeconds, gradientSeconds, applySeconds, exchanges 
     applySeconds,
     exchanges: exchanges.map(({ endSeconds: _, ...op }) => ({ ...op, readySeconds: computedUntil(op.readySeconds) })),
   };
-}
-
-function median(values: readonly number[]): number {
-  const sorted = values.toSorted((a, b) => a - b);
-  const middle = sorted.length >> 1;
-  return sorted.length % 2 === 1
-    ? (sorted[middle] as number)
-    : ((sorted[middle - 1] as number) + (sorted[middle] as number)) / 2;
 }
 
 /** Rounds to a microsecond, to keep the file readable. */

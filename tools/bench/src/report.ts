@@ -1,3 +1,7 @@
+import { median } from '@circlet/common';
+
+export { median };
+
 /** One turn of Circlet and of the peer, which is usually PyTorch. The peer's time is missing if it does not run. */
 export interface Pair {
   readonly seconds: number;
@@ -48,15 +52,6 @@ export function besidePeer(seconds: readonly number[], peerSeconds: readonly num
 export function geometricMean(ratios: readonly number[]): number | null {
   if (ratios.length === 0) return null;
   return Math.exp(ratios.reduce((sum, ratio) => sum + Math.log(ratio), 0) / ratios.length);
-}
-
-/** Returns the median of at least one value. */
-export function median(values: readonly number[]): number {
-  const sorted = values.toSorted((a, b) => a - b);
-  const middle = sorted.length >> 1;
-  return sorted.length % 2 === 1
-    ? (sorted[middle] as number)
-    : ((sorted[middle - 1] as number) + (sorted[middle] as number)) / 2;
 }
 
 /** Formats a table row with a name and its numbers. */

@@ -1,6 +1,6 @@
-import { duration, type Style } from '@circlet/common';
+import { duration, median, type Style } from '@circlet/common';
 import type { FaultOutcome } from './inject-faults.ts';
-import { type Growth, median } from './growth.ts';
+import type { Growth } from './growth.ts';
 import { formatValue } from './promises.ts';
 import { describeFault } from './schedule.ts';
 import type { TrialResult } from './trial.ts';

@@ -1,3 +1,4 @@
+import { median } from '@circlet/common';
 import type { Vitals } from './vitals.ts';
 
 const MIB = 1_048_576;
@@ -50,17 +51,11 @@ export function growthOf(all: readonly Vitals[]): Growth[] {
       const quarter = values.length / 4;
       const isEnough = values.length >= MIN_SAMPLES;
       const early = isEnough
-        ? median(values.slice(Math.floor(quarter), Math.ceil(2 * quarter)))
+        ? median(values.slice(Math.floor(quarter), Math.ceil(2 * quarter)), 'upper')
         : (values[0] as number);
-      const late = isEnough ? median(values.slice(Math.floor(3 * quarter))) : (values.at(-1) as number);
+      const late = isEnough ? median(values.slice(Math.floor(3 * quarter)), 'upper') : (values.at(-1) as number);
       const scale = unit === 'MiB' ? MIB : 1;
       return { who, name, unit, early: early / scale, late: late / scale, isGrown: isEnough && late - early > slack };
     });
   });
-}
-
-/** Returns the upper median, or NaN for no values. */
-export function median(values: readonly number[]): number {
-  const sorted = values.toSorted((a, b) => a - b);
-  return sorted[Math.floor(sorted.length / 2)] ?? NaN;
 }

@@ -1,3 +1,4 @@
+import { median } from '@circlet/common';
 import { DEFAULT_TIMEOUTS, isEvaluating } from '../../membership/timeouts.ts';
 
 /**
@@ -60,10 +61,10 @@ export function phaseDeadlines(initialMicroBatches: number = 1, floorSeconds: nu
   const expected = (known: Duration): number => known.seconds * Math.max(1, shards / known.shards);
   const seconds = (phase: string): number => {
     if (phase === 'compiling') return Math.max(floorSeconds, COMPILING_SECONDS);
-    const sorted = (recent.get(phase) ?? []).map(expected).sort((a, b) => a - b);
-    const median = sorted[(sorted.length - 1) >> 1];
-    const firstStep = isFirst || median === undefined ? first.get(phase) : undefined;
-    const known = [median, firstStep && expected(firstStep)].filter((each) => each !== undefined);
+    const durations = (recent.get(phase) ?? []).map(expected);
+    const usual = durations.length === 0 ? undefined : median(durations, 'lower');
+    const firstStep = isFirst || usual === undefined ? first.get(phase) : undefined;
+    const known = [usual, firstStep && expected(firstStep)].filter((each) => each !== undefined);
     return Math.max(floorSeconds, known.length === 0 ? UNKNOWN_SECONDS : FACTOR * Math.max(...known));
   };
   return {

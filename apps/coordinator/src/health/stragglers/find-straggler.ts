@@ -1,3 +1,4 @@
+import { median } from '@circlet/common';
 import type { Cause } from '../../output/report.ts';
 import type { RankTimings } from './rank-timings.ts';
 
@@ -42,13 +43,13 @@ function slowRank(paces: readonly RankTimings[], minRatio: number): Straggler | 
     (dataSeconds + computeSeconds) / steps;
   const slowest = paces.reduce((a, b) => (localSeconds(b) > localSeconds(a) ? b : a));
   const others = paces.filter((pace) => pace !== slowest);
-  const typical = median(paces.map(localSeconds));
+  const typical = lowerMedian(paces.map(localSeconds));
   const ratio = localSeconds(slowest) / typical;
   const isNoticeable = localSeconds(slowest) - typical >= MIN_STEP_FRACTION * (slowest.seconds / slowest.steps);
   if (!(ratio >= minRatio) || !isNoticeable) return null;
   const perStep = (of: (pace: RankTimings) => number, pace: RankTimings): number => of(pace) / pace.steps;
   const excess = (of: (pace: RankTimings) => number): number =>
-    perStep(of, slowest) - median(others.map((pace) => perStep(of, pace)));
+    perStep(of, slowest) - lowerMedian(others.map((pace) => perStep(of, pace)));
   const data = ({ dataSeconds }: RankTimings): number => dataSeconds;
   const compute = ({ computeSeconds }: RankTimings): number => computeSeconds;
   const { rank, host } = slowest;
@@ -57,10 +58,10 @@ function slowRank(paces: readonly RankTimings[], minRatio: number): Straggler | 
     const fraction = (pace: RankTimings): number => pace.dataSeconds / pace.seconds;
     const text =
       `${where} waits for data ${percent(fraction(slowest))} of its time, ` +
-      `and the others ${percent(median(others.map(fraction)))}: image decoding there does not keep up`;
+      `and the others ${percent(lowerMedian(others.map(fraction)))}: image decoding there does not keep up`;
     return { rank, cause: 'input', who: `rank ${rank}`, ratio, text };
   }
-  const times = perStep(compute, slowest) / median(others.map((pace) => perStep(compute, pace)));
+  const times = perStep(compute, slowest) / lowerMedian(others.map((pace) => perStep(compute, pace)));
   const slower = `${where} takes ${times.toFixed(1)} times as long as the median to compute`;
   const isHost = isBusier(slowest, others);
   const why = isHost ? 'its host is busy with something else' : 'its device or its cores are slower';
@@ -78,10 +79,10 @@ function isBusier({ host, load }: RankTimings, others: readonly RankTimings[]): 
   const elsewhere = others.filter((other) => other.host !== host);
   if (elsewhere.length === 0) return false;
   const computing = ({ computeSeconds, steps }: RankTimings): number => computeSeconds / steps;
-  const sameHostSeconds = median(others.filter((other) => other.host === host).map(computing));
-  if (sameHostSeconds < STAY_RATIO * median(elsewhere.map(computing))) return false;
+  const sameHostSeconds = lowerMedian(others.filter((other) => other.host === host).map(computing));
+  if (sameHostSeconds < STAY_RATIO * lowerMedian(elsewhere.map(computing))) return false;
   const exceeds = (of: (one: typeof load) => number, threshold: number): boolean =>
-    of(load) >= threshold && of(load) >= 1.5 * median(elsewhere.map((other) => of(other.load)));
+    of(load) >= threshold && of(load) >= 1.5 * lowerMedian(elsewhere.map((other) => of(other.load)));
   return (
     exceeds(({ load: runnable, cores }) => runnable / cores, BUSY.loadPerCore) ||
     exceeds(({ cpuPressure }) => cpuPressure, BUSY.cpuPressure) ||
@@ -118,7 +119,7 @@ function slowEdge(paces: readonly RankTimings[]): Straggler | null {
   );
   const others = edges.filter((edge) => edge !== slowest).map(({ bytesPerSecond }) => bytesPerSecond);
   if (slowest === null || others.length === 0 || slowest.busyShare < MIN_BUSY_FRACTION) return null;
-  const typical = median(others);
+  const typical = lowerMedian(others);
   const ratio = typical / slowest.bytesPerSecond;
   if (ratio < EDGE_RATIO) return null;
   const { rank, to } = slowest;
@@ -138,8 +139,8 @@ export function bytesOnEdge(exchangedBytes: number, numRanks: number): number {
 }
 
 /** Returns the lower median, so that of two ranks the faster one is the reference. It is NaN for no values. */
-function median(values: readonly number[]): number {
-  return values.toSorted((a, b) => a - b)[(values.length - 1) >> 1] ?? NaN;
+function lowerMedian(values: readonly number[]): number {
+  return median(values, 'lower');
 }
 
 function percent(fraction: number): string {
