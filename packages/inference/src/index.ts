@@ -19,3 +19,4 @@ export { putInitialWeights } from './load-pretrained.ts';
 export { tryModel } from './try-pictures.ts';
 export { keepForSummary } from './summary/kept-embeddings.ts';
 export { checkLabels, type LabelCheck, type LabelCheckOptions } from './evaluate/check-labels.ts';
+export { classScatter, whitening } from './whitening.ts';

@@ -1,11 +1,10 @@
 import { formatScore } from '@circlet/common/format';
 import type { Item } from '@circlet/data';
-import { type Embedded, engineSimilarity } from '@circlet/inference';
+import { classScatter, type Embedded, engineSimilarity, whitening } from '@circlet/inference';
 import { projectionWeights, readWeightsOf, type Weights } from '@circlet/training';
 import type { HeldOut } from '@circlet/training/loader';
 import { type EvaluationContext, featuresOf, type HeldOutScores, scoreFeatures } from '../loop/evaluation.ts';
 import { isWorseThan, METRIC_NAMES, metricOf } from '../loop/validation.ts';
-import { classScatter, whitening } from './whitening.ts';
 
 // A run may end with other weights than those of its last step. Each candidate is a backbone and the linear layer
 // after it (the projection). Every rank calls these functions and embeds its share, and only rank 0 gets the candidates.

@@ -7,12 +7,12 @@ import {
   EMBED_FLAGS,
   EVALUATE_FLAGS,
   integer,
-  JOIN_FLAGS,
   MODEL,
   PLUGIN,
   SEARCH_FLAGS,
   TASK_THREADS,
-} from './flags.ts';
+} from '@circlet/inference/flags';
+import { JOIN_FLAGS } from './join-flags.ts';
 import type { TaskName, TaskRequest } from './messages.ts';
 
 const OUT: Flag = { name: 'out', value: 'FILE', help: 'File to write', isRequired: true };

@@ -1,6 +1,6 @@
 import type { SimilarityBlock } from '@circlet/evaluation';
 import { expect, it } from 'vitest';
-import { classScatter, whitening } from '../src/selection/whitening.ts';
+import { classScatter, whitening } from '../src/whitening.ts';
 
 const D = 4;
 const LABELS = ['a', 'b', 'a', 'c', 'b', 'a', 'c', 'b', 'd'];
