@@ -83,9 +83,13 @@ export class OutOfMemoryError extends CircletError {
   readonly code = 'CIRCLET_WORKER_OUT_OF_MEMORY';
 
   constructor(cause: Error, advice: string) {
-    // The further lines of TensorFlow's message only describe its graph.
-    super(`ran out of memory (${cause.message.split('\n', 1).join()}); ${advice}`, { cause });
+    super(`${describeOutOfMemory(cause)}; ${advice}`, { cause });
   }
+}
+
+/** Quotes the error's first line. The further lines of TensorFlow's message only describe its graph. */
+export function describeOutOfMemory(cause: Error): string {
+  return `ran out of memory (${cause.message.split('\n', 1).join()})`;
 }
 
 /** This worker's weights differ from the majority's again, so its host's memory or processor is faulty. */

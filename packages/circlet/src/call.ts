@@ -51,21 +51,9 @@ export async function withListener<Args extends unknown[], Result>(
     } catch (error) {
       failure.abort(error);
     }
-  }).catch(withPluginsOption);
+  });
   failure.signal.throwIfAborted();
   return result;
-}
-
-/** Rethrows an error. If it advises the flag `--plugin`, the advice names the library's option instead. */
-export function withPluginsOption(error: unknown): never {
-  if (error instanceof Error && 'code' in error && error.code === 'CIRCLET_PLUGIN_MISSING') {
-    const reworded = (text: string): string =>
-      text.replace(/ --plugin=FILE\.$/m, ' the option plugins.').replace(/ --plugin=(.*)$/m, (_, files: string) => {
-        return ` { plugins: ${JSON.stringify(files.split(' --plugin='))} }`;
-      });
-    Object.assign(error, { stack: reworded(error.stack ?? ''), message: reworded(error.message) });
-  }
-  throw error;
 }
 
 /** Runs an operation on a model, and adds the lines that it printed to its result. */

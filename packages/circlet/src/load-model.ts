@@ -1,7 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import type { Threshold } from '@circlet/common/threshold';
 import type { EmbeddedFace, FaceSearch } from '@circlet/index';
-import { type CallOptions, loadCore, withPluginsOption } from './call.ts';
+import { type CallOptions, loadCore } from './call.ts';
 import type { CompareOptions, CompareResult } from './compare.ts';
 import type { PrecisionOption } from './model-options.ts';
 
@@ -71,7 +71,5 @@ export async function loadModel(
   }
   const { signal, plugins, ...options } = given;
   const model = source instanceof URL && source.protocol === 'file:' ? fileURLToPath(source) : source;
-  return core
-    .loadModel(core.loadModelOptions({ ...options, model, plugin: plugins }), { signal })
-    .catch(withPluginsOption);
+  return core.loadModel(core.loadModelOptions({ ...options, model, plugin: plugins }), { signal });
 }

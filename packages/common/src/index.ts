@@ -34,7 +34,7 @@ export {
   startCrashRecord,
   stopCrashRecord,
 } from './crash-record.ts';
-export { isAlive, POOL_THREADS, programPath, STOP_SIGNALS, WORKER_PIPES } from './programs.ts';
+export { isAlive, NOTE_PREFIX, POOL_THREADS, programPath, STOP_SIGNALS, WORKER_PIPES } from './programs.ts';
 export { progressBar, type ProgressDisplay, progressDisplay, type ProgressStream } from './progress.ts';
 export { listSome, readable } from './readable.ts';
 export { type Style, styleFor } from './terminal-style.ts';

@@ -18,6 +18,9 @@ export function programPath(name: 'coordinator' | 'worker'): string {
 /** The `stdio` entries for a spawned worker's stdout, stderr and IPC channel. Node makes a socket pair for each. */
 export const WORKER_PIPES = ['pipe', 'pipe', 'ipc'] as const;
 
+/** A worker starts a line of its output with this if the user should see it without `--verbose`. */
+export const NOTE_PREFIX = 'Note: ';
+
 /** Returns whether this host has a process with that ID, whichever user owns it. */
 export function isAlive(processId: number): boolean {
   try {

@@ -26,10 +26,13 @@ export class EmbedderImageError extends EmbedderError {
   readonly code = 'CIRCLET_EMBEDDER_IMAGE';
   /** The index of the image in the input. */
   readonly index: number;
+  /** What is wrong with the image. The message puts the index before it. */
+  readonly problem: string;
 
   constructor(index: number, problem: string, options?: ErrorOptions) {
     super(`image ${index}: ${readable(problem, MAX_CHARACTERS)}`, options);
     this.name = 'EmbedderImageError';
+    this.problem = readable(problem, MAX_CHARACTERS);
     this.index = index;
   }
 }

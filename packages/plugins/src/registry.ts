@@ -41,7 +41,10 @@ export function pluginDefinition(
   const found = ofType.find((definition) => definition.name === name);
   if (found !== undefined) return found;
   const known = [...ofType.map((definition) => definition.name), ...builtIn].join(', ') || 'none';
-  const remedy = recorded.length > 0 ? passPlugins(recorded) : `Known are: ${known}. Pass its file with --plugin=FILE.`;
+  const remedy =
+    recorded.length > 0
+      ? passPlugins(recorded)
+      : `Known are: ${known}. Pass its file with --plugin=FILE, or in a program with the option plugins.`;
   throw new PluginMissingError(
     `the ${type} ${readable(name, 80)} is neither built in nor defined by a loaded plugin. ${remedy}`,
   );
@@ -80,5 +83,9 @@ export function mustMatchPlugins(
 
 function passPlugins(recorded: readonly string[]): string {
   const flags = readable(recorded.map((file) => `--plugin=${file}`).join(' '), 500);
-  return `A stored or received recipe never loads code. If you trust the run's plugins, pass them or your copies: ${flags}`;
+  const option = readable(JSON.stringify(recorded), 500);
+  return (
+    "A stored or received recipe never loads code. If you trust the run's plugins, pass them or your copies, " +
+    `in a program as { plugins: ${option} } and to a command as: ${flags}`
+  );
 }

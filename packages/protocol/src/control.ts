@@ -43,7 +43,7 @@ export interface ControlBodies {
   readonly evaluation: FieldsWithOptional<circlet.control.Evaluation, 'threshold' | 'choice'>;
   readonly checkpointSaved: Fields<circlet.control.CheckpointSaved>;
   readonly heartbeat: Fields<circlet.control.Heartbeat>;
-  readonly failed: FieldsWithOptional<circlet.control.Failed, 'nextMemoryPlan'>;
+  readonly failed: FieldsWithOptional<circlet.control.Failed, 'nextMemoryPlan' | 'summary'>;
   readonly crashed: Fields<circlet.control.Crashed>;
   readonly finished: Fields<circlet.control.Finished>;
   readonly note: Fields<circlet.control.Note>;

@@ -88,7 +88,14 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
   }),
   checkpointSaved: fc.record({ step: u32, path: text }),
   heartbeat: fc.record({ step: u32, phase: text, residentBytes: fc.maxSafeNat(), shareDone: double }),
-  failed: fc.record({ code: text, message: text, step: u32, userError: fc.boolean(), nextMemoryPlan: u32 }),
+  failed: fc.record({
+    code: text,
+    message: text,
+    step: u32,
+    userError: fc.boolean(),
+    nextMemoryPlan: u32,
+    summary: text,
+  }),
   finished: fc.record({
     step: u32,
     modelPath: text,

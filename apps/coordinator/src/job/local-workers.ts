@@ -1,3 +1,4 @@
+import { NOTE_PREFIX } from '@circlet/common';
 import { peerTimeoutMs } from '../membership/timeouts.ts';
 import type { Reporter } from '../output/reporter.ts';
 import type { JobSecurity } from '../security/job-security.ts';
@@ -60,7 +61,7 @@ export function startLocalWorkers(
   const run = { threads: recipe.threads, hasTrained: () => membership.state.hasTrained };
   const start: typeof startWorkers =
     group === null ? startWorkers : (...args) => group.startWorkers(...args, { ...run, token: memberToken() || null });
-  const shownRangeNotes = new Set<string>();
+  const shownNotes = new Set<string>();
   return start(
     { numWorkers, ...connection, ...workerOptions, ...(adopted === undefined ? {} : { adopted }) },
     {
@@ -76,9 +77,8 @@ export function startLocalWorkers(
       crashed: (crash) => observer.crashed(crash),
       line: (slot, text) => {
         if (verbose) reporter.note(`worker ${slot}: ${text}`);
-        // A worker's decoders state the range of images of more than 8 bits, which concerns the user.
-        else if (text.includes('data.resize.valueRange sets') && !shownRangeNotes.has(text)) {
-          shownRangeNotes.add(text);
+        else if (text.startsWith(NOTE_PREFIX) && !shownNotes.has(text)) {
+          shownNotes.add(text);
           reporter.note(text);
         }
       },

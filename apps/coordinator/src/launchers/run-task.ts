@@ -182,9 +182,9 @@ async function offerOf({ rank, size }: Task, flags: RunTaskFlags, signal: AbortS
 /** Turns a fault of this node into an error whose exit code makes the job retry. */
 function asTaskError(error: unknown, { rank }: Task): unknown {
   if (error instanceof NodeFaultError) return error;
-  const { code, message } = error as { code?: string; message: string };
+  const { code, message, url } = error as { code?: string; message: string; url?: string };
   const isOffline = code === 'CIRCLET_HUB_OFFLINE';
-  const [model] = isOffline || code === 'CIRCLET_HUB_UNAVAILABLE' ? (/hf:\/\/\S+/.exec(message) ?? []) : [];
+  const model = isOffline || code === 'CIRCLET_HUB_UNAVAILABLE' ? url : undefined;
   const advice =
     model === undefined ? '' : ` ${onLoginNode(`${commandLine('import')} --weights=${model} --out=runs/pretrained`)}`;
   if (isOffline) return Object.assign(error as Error, { message: `${message}${advice}` });

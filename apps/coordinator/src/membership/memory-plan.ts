@@ -12,15 +12,14 @@ import { type Decision, log, type MembershipState, type MemberState, send } from
 export function retryWithLessMemory(
   state: MembershipState,
   { join: { host } }: MemberState,
-  { message, nextMemoryPlan = 0 }: ControlBodies['failed'],
+  { message, summary, nextMemoryPlan = 0 }: ControlBodies['failed'],
 ): Decision | null {
   const { settings, members, stopping } = state;
   const memoryPlans = settings.memoryPlans?.slice(nextMemoryPlan) ?? [];
   const [plan] = memoryPlans;
   if (nextMemoryPlan === 0 || plan === undefined || stopping) return null;
   const { numShards, checkpointing } = plan;
-  // The message ends in advice for a run that cannot retry, which is cut off here.
-  const reason = `a worker on ${host} ${message.replace(/\); [^;]*$/, ')')}`;
+  const reason = `a worker on ${host} ${summary || message}`;
   return {
     // No step has been applied, so the run waits for all of its workers again.
     state: {

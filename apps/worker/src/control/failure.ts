@@ -1,6 +1,6 @@
 import type { ControlBodies } from '@circlet/protocol';
 import { gpuMemoryAdvice, LESS_MEMORY, parseStoredRecipe } from '@circlet/recipe';
-import { isUserError, OutOfMemoryError } from '../errors.ts';
+import { describeOutOfMemory, isUserError, OutOfMemoryError } from '../errors.ts';
 import { PlanTooLargeError } from '../fit-memory.ts';
 
 type Failure = Omit<ControlBodies['failed'], 'step'>;
@@ -23,7 +23,7 @@ export function gpuFailureOf(
   // A memory plan sets the number of micro-batches (`numShards`) and activation checkpointing. The first is in use.
   const [plan = { numShards, checkpointing: false }] = memoryPlans;
   const failure = failureOf(thrown, gpuMemoryAdvice(parseStoredRecipe(recipe), plan));
-  return memoryPlans.length > 1 ? { ...failure, nextMemoryPlan: 1 } : failure;
+  return memoryPlans.length > 1 ? { ...failure, nextMemoryPlan: 1, summary: describeOutOfMemory(thrown) } : failure;
 }
 
 /**

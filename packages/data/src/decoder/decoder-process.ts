@@ -1,6 +1,7 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { NOTE_PREFIX } from '@circlet/common';
 import { NODE_ENVIRONMENT } from '@circlet/common/system';
 import { DecoderStartError } from '../errors.ts';
 import { type FailedJob, type DecoderSettings, type FromDecoder, type ToDecoder } from './messages.ts';
@@ -86,7 +87,7 @@ const printedNotes = new Set<string>();
 
 /** Every way of using a model decodes through these processes, so this one place tells the user how images were read. */
 function printOnce(note: string): void {
-  if (!printedNotes.has(note)) process.stderr.write(`${note}\n`);
+  if (!printedNotes.has(note)) process.stderr.write(`${NOTE_PREFIX}${note}\n`);
   printedNotes.add(note);
 }
 

@@ -1,4 +1,5 @@
 import type { Pixels } from '@circlet/pixels';
+import { EmbedderImageError } from '../errors.ts';
 import { type EmbedderImage, imagePixels } from '../image-pixels.ts';
 import { type ShownPixels, shownPixels } from '../shown-pixels.ts';
 import { camera } from './camera.ts';
@@ -55,7 +56,7 @@ export function imageSide(side: string, { aspect, embed, changed }: ImageSideOpt
         cutting.hidden = false;
         await show();
       })
-      .catch((error: unknown) => failed((error as Error).message.replace(/^image 0: /, '')));
+      .catch((error: Error) => failed(error instanceof EmbedderImageError ? error.problem : error.message));
   }
 
   function failed(reason: string): void {

@@ -22,11 +22,21 @@ export class HubNotFoundError extends HubError {
   readonly code = 'CIRCLET_HUB_NOT_FOUND';
 }
 
-export class HubOfflineError extends HubError {
+/** The Hub cannot be asked for the model at `url`, which another host may be able to fetch. */
+abstract class HubUnreachableError extends HubError {
+  readonly url: string;
+
+  constructor(url: string, message: string, options?: ErrorOptions) {
+    super(message, options);
+    this.url = url;
+  }
+}
+
+export class HubOfflineError extends HubUnreachableError {
   readonly code = 'CIRCLET_HUB_OFFLINE';
 }
 
-export class HubUnavailableError extends HubError {
+export class HubUnavailableError extends HubUnreachableError {
   readonly code = 'CIRCLET_HUB_UNAVAILABLE';
 }
 

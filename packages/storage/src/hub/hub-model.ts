@@ -116,6 +116,7 @@ export class HubModel {
     if (cached !== undefined) return cached;
     if (this.#settings.isOffline) {
       throw new HubOfflineError(
+        this.url,
         `${file} of ${this.url} is not in the cache, and HF_HUB_OFFLINE or TRANSFORMERS_OFFLINE forbids a download. ${this.#howToFetch()}`,
       );
     }
@@ -198,6 +199,7 @@ export class HubModel {
           ? `Wait until the rate limit has passed${token === null ? ' or set HF_TOKEN for a higher one' : ''}`
           : 'Check the network, HTTPS_PROXY and HF_ENDPOINT';
       return new HubUnavailableError(
+        this.url,
         `${file} of ${this.url} could not be downloaded from ${endpoint} (${cause.message}). ${remedy}, and run the command again. ${this.#howToFetch()}`,
         { cause },
       );
