@@ -20,14 +20,14 @@ function member(id: string, rank: number): MemberState {
     ready: null,
     finished: null,
     hasTrained: true,
-    asideUntilMs: 0,
+    quarantinedUntilMs: 0,
     isLeaving: false,
     isOutdated: false,
     hasSettled: false,
     activity: '',
-    lastBeatMs: 0,
+    lastHeartbeatMs: 0,
     heard: 0,
-    isAway: false,
+    isDisconnected: false,
     connectionMs: 0,
   };
 }

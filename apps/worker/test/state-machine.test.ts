@@ -59,13 +59,13 @@ describe("the worker's membership state machine", () => {
     const { state, effects } = told([
       ...training,
       { kind: 'abandon', generation: 1, reason: 'lost' },
-      { kind: 'unwound' },
+      { kind: 'groupClosed' },
       record(2),
       ready(2),
       { kind: 'commit', generation: 2 },
       { kind: 'drain', generation: 2 },
       { kind: 'drained' },
-      { kind: 'unwound' },
+      { kind: 'groupClosed' },
       record(3),
       ready(3),
       { kind: 'commit', generation: 3 },
@@ -88,11 +88,15 @@ describe("the worker's membership state machine", () => {
       { kind: 'abandon', generation: 1, reason: 'gone' },
     ]);
     expect(effects.slice(-2)).toEqual(['send suspect', 'cancel']);
-    expect(state.stage).toBe('unwinding');
+    expect(state.stage).toBe('closing');
   });
 
   it.each<[string, MembershipEvent[], MembershipEvent]>([
-    ['an old record', [...training, { kind: 'abandon', generation: 1, reason: '' }, { kind: 'unwound' }], record(1)],
+    [
+      'an old record',
+      [...training, { kind: 'abandon', generation: 1, reason: '' }, { kind: 'groupClosed' }],
+      record(1),
+    ],
     ['the commit of another generation', training.slice(0, 3), { kind: 'commit', generation: 2 }],
     ['an abandoned generation before its own', [...training], { kind: 'abandon', generation: 0, reason: '' }],
     ['a drain before it trains', training.slice(0, 3), { kind: 'drain', generation: 1 }],
@@ -109,7 +113,7 @@ describe("the worker's membership state machine", () => {
       { kind: 'leave', reason: 'SIGTERM' },
       { kind: 'drain', generation: 1 },
       { kind: 'drained' },
-      { kind: 'unwound' },
+      { kind: 'groupClosed' },
       { kind: 'goodbye' },
       record(2),
     ]);
@@ -126,7 +130,7 @@ describe("the worker's membership state machine", () => {
       generation.map((g): MembershipEvent => ({ kind: 'drain', generation: g })),
       fc.constantFrom<MembershipEvent>(
         { kind: 'drained' },
-        { kind: 'unwound' },
+        { kind: 'groupClosed' },
         { kind: 'broken', rank: -1, reason: '' },
         finished,
       ),

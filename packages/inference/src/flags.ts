@@ -205,7 +205,7 @@ export const SEARCH_FLAGS: readonly Flag[] = [
   {
     name: 'index',
     value: 'PATH',
-    help: 'Embeddings file that embed wrote, or a folder or data set to embed first',
+    help: 'Index that index add filled, embeddings file that embed wrote, or a folder or data set to embed first',
     isRequired: true,
   },
   { name: 'query', value: 'PATH', help: 'Query images: one image, a folder or a data set', isRequired: true },

@@ -40,9 +40,9 @@ const embed = (items: Int32Array): Promise<Embedded> => {
   return Promise.resolve({ embeddings_ND, items_N });
 };
 
-async function run(share: DistractorShare | undefined, { of = dataset, model = 'm1', formerModel = '' } = {}) {
+async function run(share: DistractorShare | undefined, { of = dataset, model = 'm1', legacyModelHash = '' } = {}) {
   const { items, score } = distractorsProtocol(share)(of);
-  return score({ ...(await embed(items)), dimension: 3, dataset: of, embed, model, formerModel });
+  return score({ ...(await embed(items)), dimension: 3, dataset: of, embed, model, legacyModelHash });
 }
 
 const folder = mkdtempSync(join(tmpdir(), 'circlet-counts-'));
@@ -114,7 +114,9 @@ describe('MegaFace in several processes', () => {
     const share: DistractorShare = { kind: 'merge', files: [older, files[0], files[1]] };
     await expect(run(share, { model: 'm2' })).rejects.toThrow(workerUsageError('--merge', older, '--flip'));
     // Only the older file may name the model by its hash without the plugin.
-    await expect(run(share, { model: 'm2', formerModel: 'm1' })).rejects.toThrow(workerUsageError('--merge', files[0]));
+    await expect(run(share, { model: 'm2', legacyModelHash: 'm1' })).rejects.toThrow(
+      workerUsageError('--merge', files[0]),
+    );
   });
 
   it('refuses a damaged counts file in one sentence', async () => {

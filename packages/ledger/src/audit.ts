@@ -100,8 +100,8 @@ function planFindings(plan: PositionPlan, generations: readonly GenerationHistor
 
 function coverageFindings(recipe: Recipe, plan: PositionPlan, history: History): Finding[] {
   const { surviving, generations } = history;
-  const refused = surviving.filter(({ kind }) => kind === 'refused').map(({ positions }) => positions);
-  const expected = expectedCoverage(recipe, plan, generations.at(-1) as GenerationHistory, sizeOf(refused));
+  const skipped = surviving.filter(({ kind }) => kind === 'refused').map(({ positions }) => positions);
+  const expected = expectedCoverage(recipe, plan, generations.at(-1) as GenerationHistory, sizeOf(skipped));
   const covered = surviving.map(({ positions }) => positions);
   const { gaps, duplicates, beyond } = coverageOf(covered, expected.end);
   const findingsOf = (kind: Finding['kind'], ranges: readonly Range[], what: string): Finding[] =>
@@ -121,9 +121,9 @@ function expectedCoverage(
   recipe: Recipe,
   plan: PositionPlan,
   last: GenerationHistory,
-  numRefused: number,
+  numSkipped: number,
 ): ExpectedCoverage {
-  const end = plan.totalSteps * plan.globalBatch + numRefused;
+  const end = plan.totalSteps * plan.globalBatch + numSkipped;
   const { ended, endStep, endPosition } = last;
   if (ended === 'complete' && endStep >= plan.totalSteps) return { end, findings: [] };
   if (ended === 'complete' && recipe.validation.earlyStop !== null) return { end: endPosition, findings: [] };

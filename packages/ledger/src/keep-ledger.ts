@@ -158,8 +158,8 @@ export function keepLedger(dependencies: LedgerKeeperDependencies): LedgerKeeper
       if (current === null) return;
       for (let batch = current.position / current.globalBatch; batch < batches; batch++) {
         const { step } = current;
-        const refusal = refused.find((other) => other.batch === batch);
-        if (refusal !== undefined) keeper.refused({ ...refusal, step });
+        const skippedBatch = refused.find((other) => other.batch === batch);
+        if (skippedBatch !== undefined) keeper.refused({ ...skippedBatch, step });
         else keeper.trained({ step, batch });
       }
     },

@@ -36,10 +36,10 @@ export interface PositionPlan {
 export type NotFinite = 'loss' | 'gradient';
 
 /** Returns which of the loss and the gradient made a batch be skipped. */
-export function notFiniteOf(refused: { readonly loss: number; readonly gradientNorm: number }): NotFinite[] {
+export function notFiniteOf(skipped: { readonly loss: number; readonly gradientNorm: number }): NotFinite[] {
   return [
-    ...(Number.isFinite(refused.loss) ? [] : (['loss'] as const)),
-    ...(Number.isFinite(refused.gradientNorm) ? [] : (['gradient'] as const)),
+    ...(Number.isFinite(skipped.loss) ? [] : (['loss'] as const)),
+    ...(Number.isFinite(skipped.gradientNorm) ? [] : (['gradient'] as const)),
   ];
 }
 

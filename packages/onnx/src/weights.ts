@@ -49,7 +49,7 @@ export function onnxWeights(graph: OnnxGraph): Map<string, OnnxWeight> {
     nodes.flatMap((node) => [...subgraphsOf(node).flatMap((branch) => withBranches(branch.nodes)), node]);
   const nodes = withBranches(graph.nodes);
   const consumers = consumersOf(nodes);
-  const constants = mustBeConstant(nodes);
+  const constants = assertConstant(nodes);
   const weights = new Map<string, OnnxWeight>();
   for (const [name, { dtype, shape }] of graph.initializers) {
     const readers = consumers.get(name) ?? [];
@@ -65,7 +65,7 @@ export function onnxWeights(graph: OnnxGraph): Map<string, OnnxWeight> {
 }
 
 /** Returns the tensors from which shapes, axes and the like are computed. */
-function mustBeConstant(nodes: readonly OnnxNode[]): Set<string> {
+function assertConstant(nodes: readonly OnnxNode[]): Set<string> {
   const names = new Set<string>();
   for (const node of nodes.toReversed()) {
     if (node.opType === 'Shape' || node.opType === 'Size') continue;

@@ -20,7 +20,7 @@ export function mostMegabytes<Account extends RankAccount>(
 }
 
 /** Throws unless all ranks report the same loss. */
-export function mustHaveOneLoss(ranks: readonly RankAccount[]): void {
+export function assertSameLoss(ranks: readonly RankAccount[]): void {
   if (!ranks.every(({ loss }) => Number.isFinite(loss) && loss === ranks[0]?.loss)) {
     throw new Error(
       `the ranks' losses are ${ranks.map(({ loss }) => loss).join(', ')}: the figures would mean nothing`,

@@ -15,8 +15,14 @@ export const INDEX: Flag = {
   isRequired: true,
 };
 
+export const INDEX_MODEL: Flag = {
+  name: 'model',
+  value: 'FILE',
+  help: `${MODEL.help}; default: the index’s model, or runs/latest for a new index`,
+};
+
 export const INDEX_MODEL_FLAGS: readonly Flag[] = [
-  { name: 'model', value: 'FILE', help: `${MODEL.help}; default: the index’s model, or runs/latest for a new index` },
+  INDEX_MODEL,
   ...LOAD_MODEL_FLAGS.filter(({ name }) => name !== 'model' && name !== 'max-batch'),
 ];
 

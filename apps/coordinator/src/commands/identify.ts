@@ -1,11 +1,13 @@
 import { commandLine, readable, UsageError } from '@circlet/common';
 import type { Identification, IdentifyOptions } from '@circlet/index';
+import { MODEL } from '@circlet/worker/tasks';
 import type { Command } from '../cli/command.ts';
 import {
   BOX,
   calibrationLines,
   FALSE_IDENTIFICATION_RATE,
   INDEX,
+  INDEX_MODEL,
   INDEX_MODEL_FLAGS,
   indexCommand,
   parseBox,
@@ -30,7 +32,8 @@ export const command: Command<
     { name: 'k', value: 'N', help: 'Number of neighbours in the JSON', default: '10', parse: integer(1) },
     { name: 'json', help: 'Print the answers, with neighbours and error rates, as one JSON object on the last line' },
     OUTSIDE_LINKS,
-    ...INDEX_MODEL_FLAGS,
+    { ...INDEX_MODEL, help: `${MODEL.help}; default: the index’s model` },
+    ...INDEX_MODEL_FLAGS.filter((flag) => flag !== INDEX_MODEL),
   ],
   examples: [
     'identify photo.jpg --index=products',

@@ -94,12 +94,12 @@ function optionsOf({ state }: Predecessor, flags: TakeOverFlags): JobOptions {
   const { job, membership } = state;
   const { settings } = membership;
   const { numWorkers, numShards, resumePath, circletVersion } = settings;
-  const { minWorkers, maxWorkers, dwellMs, waitMs, coordinatorWaitMs, isFixed } = settings;
-  const { mostFailures = DEFAULT_MAX_FAILURES } = settings;
+  const { minWorkers, maxWorkers, dwellMs, waitMs, coordinatorWaitMs, hasFixedSize } = settings;
+  const { maxFailures = DEFAULT_MAX_FAILURES } = settings;
   return {
     recipe: parseStoredRecipe(settings.recipe),
     ...{ numWorkers, numShards, resumePath, circletVersion },
-    membership: { minWorkers, maxWorkers, dwellMs, waitMs, coordinatorWaitMs, mostFailures, isFixed },
+    membership: { minWorkers, maxWorkers, dwellMs, waitMs, coordinatorWaitMs, maxFailures, hasFixedSize },
     timeouts: parseTimeouts(flags, process.env, settings),
     runs: { root: job.runsRoot ?? '', path: job.runsRoot === null ? settings.runDirectory : undefined },
     resumedRun: job.resumedRun,

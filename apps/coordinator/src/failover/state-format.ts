@@ -35,9 +35,20 @@ export function decodeState(path: string, bytes: Buffer, circlet: string): Durab
   return JSON.parse(withCurrentKeys(body.toString('utf8')), decodeNotFinite) as DurableState;
 }
 
-/** Stored states may call a member's `waitingReport` by its other name, `standing`. */
+/** Stored states may have other names for these keys. */
+const KEY_ALIASES: Readonly<Record<string, string>> = {
+  standing: 'waitingReport',
+  isAway: 'isDisconnected',
+  isFixed: 'hasFixedSize',
+  asideUntilMs: 'quarantinedUntilMs',
+  lastBeatMs: 'lastHeartbeatMs',
+  letGo: 'dismissedSlots',
+  mostFailures: 'maxFailures',
+};
+const ALIASED_KEY = new RegExp(`(?<=[{,]")(?:${Object.keys(KEY_ALIASES).join('|')})(?=":)`, 'g');
+
 function withCurrentKeys(json: string): string {
-  return json.replaceAll(/(?<=[{,])"standing":/g, '"waitingReport":');
+  return json.replaceAll(ALIASED_KEY, (key) => KEY_ALIASES[key] as string);
 }
 
 function quoted(value: unknown): string {

@@ -51,7 +51,7 @@ export function assembleJob(context: JobContext, endpoints: JobEndpoints, prefix
     nowMs: () => performance.now(),
     onPosition: metrics.cluster.ledger,
   });
-  const isReopened = options.reopens === true && options.resumedRun !== null;
+  const isReopened = options.resumesInPlace === true && options.resumedRun !== null;
   const history = keepHistory({ folder, isReopened, before: inherited, totals: metrics.totals, nowMs: Date.now, warn });
   const tensorboard = tensorboardLog({ folder, resumedRun: options.resumedRun, warn });
   const file = stateFile(folder, incarnation, options.circletVersion, warn);
@@ -146,5 +146,5 @@ function initialMembership({ options, predecessor }: JobContext, runDirectory: s
     trace: trace !== null,
     ...timeouts,
   };
-  return initialState(settings.isFixed ? withFixedSize(settings, numWorkers) : settings);
+  return initialState(settings.hasFixedSize ? withFixedSize(settings, numWorkers) : settings);
 }

@@ -51,7 +51,7 @@ export async function conclude(
     case 'cancelled':
       reporter.note(
         'The run was stopped before the first step, ' +
-          `so nothing was trained${options.reopens === true ? '' : ' and nothing is kept'}.`,
+          `so nothing was trained${options.resumesInPlace === true ? '' : ' and nothing is kept'}.`,
       );
       return EXIT.OK;
     case 'complete':

@@ -110,8 +110,8 @@ function throttled(run: () => void): () => void {
 export function sendHeartbeats({ membership, control }: Job, round?: number): void {
   const { members, step, phase } = membership.state;
   const numParts = round === undefined ? 1 : reportIntervalMs(members.length) / reportIntervalMs(1);
-  members.forEach(({ id, isAway }, index) => {
-    if (isAway || (index + (round ?? 0)) % numParts > 0) return;
+  members.forEach(({ id, isDisconnected }, index) => {
+    if (isDisconnected || (index + (round ?? 0)) % numParts > 0) return;
     control.send(id, 'heartbeat', { step, phase, residentBytes: 0, shareDone: 0 });
   });
 }

@@ -83,8 +83,10 @@ export function failoverWriter(dependencies: FailoverWriterDependencies): Failov
       else batch.sends.push(() => send(to, kind, body));
     },
     acknowledge(state) {
-      // `heard` is the sequence number of a worker's last received message, and `isAway` means disconnected.
-      const due = state.members.filter(({ id, heard, isAway }) => !isAway && heard > (acknowledged.get(id) ?? 0));
+      // `heard` is the sequence number of a worker's last received message.
+      const due = state.members.filter(
+        ({ id, heard, isDisconnected }) => !isDisconnected && heard > (acknowledged.get(id) ?? 0),
+      );
       if (isSuperseded || due.length === 0 || !write(state)) return;
       for (const { id, heard } of due) {
         acknowledged.set(id, heard);

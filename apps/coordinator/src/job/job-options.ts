@@ -64,7 +64,7 @@ export interface JobOptions {
   /** This is set when a launcher, such as Slurm or torchrun, has started this process. */
   readonly scheduled?: ScheduledJob | undefined;
   /** Whether the run folder may hold an earlier attempt at this run, which is continued in place. */
-  readonly reopens?: boolean;
+  readonly resumesInPlace?: boolean;
 }
 
 /** A job that a launcher has started, as its coordinator sees it. */
@@ -113,9 +113,9 @@ export interface MembershipOptions {
   /** How long a worker tries to reconnect to a lost coordinator. */
   readonly coordinatorWaitMs: number;
   /** A host or local worker is barred for a while (quarantined) after this many failures. 0 turns that off. */
-  readonly mostFailures: number;
+  readonly maxFailures: number;
   /** Whether the head is sharded. The run then does not grow, and all workers go back to a checkpoint when one is lost. */
-  readonly isFixed: boolean;
+  readonly hasFixedSize: boolean;
 }
 
 /** Returns the recipe as the workers get it and the run's folder keeps it. */

@@ -80,7 +80,7 @@ export function observeRun(
     // Every rank reports the batch, and only the first report is announced.
     if (!skipped.record(message)) return;
     directory.log('batch refused', { step, batch });
-    metrics.refused();
+    metrics.batchSkipped();
     reporter.warn(
       `step ${step} was skipped: ${notFiniteOf(message).join(' and ')} not finite. ` +
         `No worker applied batch ${batch}, and ${REFUSED_FILE} lists its images.`,

@@ -15,16 +15,16 @@ import { createRunDirectory, type RunDirectory, runDirectoryAt } from '../run-fo
 // coordinator can replace a killed one. Each coordinator of a run has a number, its `incarnation`.
 
 /**
- * Returns the run folder. It is a new one, unless an earlier attempt is continued in place (`reopens`) or this
+ * Returns the run folder. It is a new one, unless an earlier attempt is continued in place or this
  * coordinator takes over the folder of a killed one (`predecessor`).
  * @throws UsageError
  */
 export function openRunDirectory(
-  { runs, recipe, circletVersion, reopens }: JobOptions,
+  { runs, recipe, circletVersion, resumesInPlace }: JobOptions,
   predecessor: Predecessor | null,
 ): RunDirectory {
   const now = (): Date => new Date();
-  if (reopens === true && runs.path !== undefined) return reopen(runDirectoryAt(runs.path, null, now));
+  if (resumesInPlace === true && runs.path !== undefined) return reopen(runDirectoryAt(runs.path, null, now));
   if (predecessor === null) return createRunDirectory({ ...runs, recipeName: recipe.name, now });
   const { incarnation, state } = predecessor;
   const { runDirectory } = state.membership.settings;

@@ -4,12 +4,12 @@ import { notFiniteOf } from '@circlet/ledger';
 import { type ControlBodies, REFUSED_FILE } from '@circlet/protocol';
 import { tryParseJson } from '../run-folder/json-file.ts';
 
-type Refusal = ControlBodies['batchRefused'];
+type SkippedBatch = ControlBodies['batchRefused'];
 
 /** Logs skipped non-finite batches to `refused.jsonl` in the run folder, with one line for each rank. */
 export interface SkippedBatchLog {
   /** Writes a rank's report to disk unless it is a duplicate. Returns whether it is the first report of this batch. */
-  record(refusal: Refusal): boolean;
+  record(skipped: SkippedBatch): boolean;
   readonly count: number;
 }
 
@@ -32,9 +32,9 @@ export function skippedBatchLog(folder: string, warn: (text: string) => void, is
     }
   };
   return {
-    record(refusal) {
-      const { step, batch, rank, loss, gradientNorm, images } = refusal;
-      const notFinite = notFiniteOf(refusal);
+    record(skipped) {
+      const { step, batch, rank, loss, gradientNorm, images } = skipped;
+      const notFinite = notFiniteOf(skipped);
       // JSON has no NaN.
       const values = { loss: String(loss), gradientNorm: String(gradientNorm) };
       const line = `${JSON.stringify({ step, batch, rank, notFinite, ...values, images })}\n`;

@@ -11,7 +11,7 @@ export const CUT_OFF: Loss = {
 };
 
 /**
- * Decides whether to give up on a disconnected (`isAway`) worker, and returns the reason as a `Loss`. If a worker that
+ * Decides whether to give up on a disconnected worker, and returns the reason as a `Loss`. If a worker that
  * can continue without it has stayed connected, the fault is this worker's. Otherwise the coordinator itself was cut
  * off, stopped or replaced, and all workers get time to reconnect.
  */
@@ -23,7 +23,7 @@ export function lossOfDisconnected(
   const { silenceMs, buildingSilenceMs, coordinatorWaitMs } = settings;
   const { connectionMs, rank, waitingReport } = member;
   const connected = members.filter(
-    (other) => !other.isAway && (hasCurrentWeights(other) || !hasCurrentWeights(member)),
+    (other) => !other.isDisconnected && (hasCurrentWeights(other) || !hasCurrentWeights(member)),
   );
   const firstMs = Math.min(...connected.map((other) => other.connectionMs));
   // Another worker stayed connected. `connectionMs` is when a worker connected or, if it is away, disconnected.

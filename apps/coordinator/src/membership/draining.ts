@@ -15,11 +15,11 @@ export function drain(state: MembershipState, nowMs: number, reason: string): De
   };
 }
 
-/** Drains the generation to admit waiting workers, after `dwellMs` of training, unless the world size `isFixed`. */
+/** Drains the generation to admit waiting workers, after `dwellMs` of training, unless the world size `hasFixedSize`. */
 export function drainForNewcomers(state: MembershipState, nowMs: number): Decision {
   const { settings, stopping, phase, sinceMs } = state;
   const unchanged = { state, effects: [] };
-  if (phase !== 'running' || stopping || settings.isFixed || nowMs - sinceMs < settings.dwellMs) return unchanged;
+  if (phase !== 'running' || stopping || settings.hasFixedSize || nowMs - sinceMs < settings.dwellMs) return unchanged;
   // After the last step only evaluation and saving remain, so there is no step to drain after.
   if (state.step >= (agreedPlan(state)?.totalSteps ?? Infinity)) return unchanged;
   const numFreeRanks = settings.maxWorkers - state.members.filter(isInGeneration).length;

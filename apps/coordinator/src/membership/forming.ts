@@ -1,7 +1,7 @@
 import { dirname } from 'node:path';
 import type { ControlBodies } from '@circlet/protocol';
 import { concludeIfFinished, fail, failureWith, onStop } from './ending.ts';
-import { asideUntilMs, placeOf } from './quarantine.ts';
+import { quarantinedUntilMs, placeOf } from './quarantine.ts';
 import { assignRanks } from './sharded-head.ts';
 import { andThen, type Decision, isInGeneration, log, type MembershipState, type MemberState, send } from './state.ts';
 
@@ -14,7 +14,7 @@ type Candidate = MemberState & { readonly waitingReport: NonNullable<MemberState
 export function candidatesOf(state: MembershipState, nowMs: number): Candidate[] {
   const eligible = state.members
     .filter(isCandidate)
-    .filter((member) => !member.isLeaving && !member.isAway && !isAside(state, member, nowMs));
+    .filter((member) => !member.isLeaving && !member.isDisconnected && !isAside(state, member, nowMs));
   const orderOf = (member: Candidate, arrival: number): number[] => [
     member.waitingReport.hasState ? 0 : 1,
     member.rank < 0 ? Infinity : member.rank,
@@ -29,14 +29,14 @@ export function candidatesOf(state: MembershipState, nowMs: number): Candidate[]
 
 /** Returns whether a worker is quarantined, either itself or as a new worker on a slot or host that keeps failing. */
 export function isAside({ health }: MembershipState, member: MemberState, nowMs: number): boolean {
-  const { asideUntilMs: workerUntilMs, hasTrained, join } = member;
-  return nowMs < (hasTrained ? workerUntilMs : Math.max(workerUntilMs, asideUntilMs(health, placeOf(join))));
+  const { quarantinedUntilMs: workerUntilMs, hasTrained, join } = member;
+  return nowMs < (hasTrained ? workerUntilMs : Math.max(workerUntilMs, quarantinedUntilMs(health, placeOf(join))));
 }
 
 /**
  * Forms the next generation (a process group with fixed members) once every member of the last one has left it or is
- * lost. The first generation waits for all of the run's workers. `settings.isFixed` means that the class weights (the
- * head) are sharded over the ranks, which fixes the world size.
+ * lost. The first generation waits for all of the run's workers. A run whose class weights (the head) are
+ * sharded over the ranks has a fixed world size.
  */
 export function formIfPossible(state: MembershipState, nowMs: number): Decision {
   const { settings } = state;
@@ -49,7 +49,7 @@ export function formIfPossible(state: MembershipState, nowMs: number): Decision 
   const chosen = candidatesOf(state, nowMs).slice(0, settings.maxWorkers);
   const leaving = state.members.filter(({ isLeaving, waitingReport }) => isLeaving && waitingReport !== null);
   // One worker can save the checkpoint before a stop, unless the head is sharded.
-  const minWorkersNow = state.stopping && !settings.isFixed ? 1 : settings.minWorkers;
+  const minWorkersNow = state.stopping && !settings.hasFixedSize ? 1 : settings.minWorkers;
   const required = state.hasTrained ? minWorkersNow : settings.numWorkers;
   if (chosen.length >= required) return andThen(release(state, leaving), (next) => prepare(next, nowMs, chosen));
   if (!state.hasTrained && leaving.length > 0) {
@@ -62,7 +62,7 @@ export function formIfPossible(state: MembershipState, nowMs: number): Decision 
   // Too few workers would remain, so those that were asked to leave stay to save a checkpoint.
   const savers = [...chosen, ...leaving].filter(isCandidate);
   const leaverHasWeights = leaving.some(({ waitingReport }) => waitingReport?.hasState === true);
-  const lacksRank = settings.isFixed && savers.length < settings.numWorkers;
+  const lacksRank = settings.hasFixedSize && savers.length < settings.numWorkers;
   if (state.hasTrained && lacksRank && (leaverHasWeights || state.stopping)) {
     const failure = failureWith(state, 'a worker was asked to stop before another had received its class weights');
     return fail(state, failure.code, failure.message);
@@ -72,13 +72,13 @@ export function formIfPossible(state: MembershipState, nowMs: number): Decision 
     : { state: { ...state, phase: 'forming' }, effects: [] };
 }
 
-/** Dismisses workers that were asked to leave. `letGo` keeps their slots until their processes have exited. */
+/** Dismisses workers that were asked to leave. `dismissedSlots` keeps their slots until their processes have exited. */
 export function release(state: MembershipState, leaving: readonly MemberState[]): Decision {
   const ids = leaving.map(({ id }) => id);
   const members = state.members.filter(({ id }) => !ids.includes(id));
   const reason = 'it was asked to leave';
   return {
-    state: { ...state, members, letGo: [...state.letGo, ...leaving.map(({ join }) => join.slot)] },
+    state: { ...state, members, dismissedSlots: [...state.dismissedSlots, ...leaving.map(({ join }) => join.slot)] },
     effects: leaving.flatMap(({ id, rank, join: { host, pid } }) => [
       send(id, 'goodbye', {}),
       log('worker left', { rank, host, pid, joined: members.length, reason }),
@@ -88,14 +88,14 @@ export function release(state: MembershipState, leaving: readonly MemberState[])
 
 /** Starts a generation. Lagging ranks (`receivers`) copy the weights of rank `source`; −1 means a checkpoint. */
 function prepare(state: MembershipState, nowMs: number, candidates: readonly Candidate[]): Decision {
-  const { isFixed, numWorkers } = state.settings;
+  const { hasFixedSize, numWorkers } = state.settings;
   const generation = state.generation + 1;
-  // With a sharded head (`isFixed`), workers keep their ranks, unless re-sharding has changed the world size.
-  const keepsRanks = isFixed && (state.prepared?.members.length ?? numWorkers) === numWorkers;
+  // With a sharded head, workers keep their ranks, unless re-sharding has changed the world size.
+  const keepsRanks = hasFixedSize && (state.prepared?.members.length ?? numWorkers) === numWorkers;
   const chosen = keepsRanks ? assignRanks(candidates, numWorkers).flatMap((member) => member ?? []) : candidates;
   const receivers = laggingRanks(chosen);
   // With a sharded head no rank has another's class weights, so all must restore a checkpoint.
-  const source = isFixed && receivers.length > 0 ? -1 : sourceOf(chosen);
+  const source = hasFixedSize && receivers.length > 0 ? -1 : sourceOf(chosen);
   const waitingReport = chosen[source]?.waitingReport;
   const { step, batches } = waitingReport ?? { step: 0, batches: 0 };
   const record = {
@@ -144,8 +144,8 @@ function formationReason(
 }
 
 /** Returns whether a disconnected worker could join the next generation as soon as it reconnects. */
-function isAwaited({ isAway, waitingReport, finished }: MemberState): boolean {
-  return isAway && waitingReport !== null && finished === null;
+function isAwaited({ isDisconnected, waitingReport, finished }: MemberState): boolean {
+  return isDisconnected && waitingReport !== null && finished === null;
 }
 
 function isCandidate(member: MemberState): member is Candidate {
@@ -185,7 +185,8 @@ export function countWorkers(state: MembershipState, nowMs: number): { numHere: 
     (member) => !member.isLeaving && member.finished === null && !isAside(state, member, nowMs),
   );
   const restarting = state.restarts.filter(
-    ({ slot, atMs }) => nowMs >= asideUntilMs(health, placeOf({ slot, host: '' })) && nowMs - atMs < settings.waitMs,
+    ({ slot, atMs }) =>
+      nowMs >= quarantinedUntilMs(health, placeOf({ slot, host: '' })) && nowMs - atMs < settings.waitMs,
   );
   return { numHere: present.length, isEnough: present.length + restarting.length >= settings.minWorkers };
 }

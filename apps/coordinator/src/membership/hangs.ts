@@ -40,7 +40,7 @@ export function onStandstill(state: MembershipState, event: Standstill): Decisio
     return fail(state, code, `${what}: ${reason}`);
   }
   const dropped = new Set(stuck);
-  const keepsWeights = settings.isFixed
+  const keepsWeights = settings.hasFixedSize
     ? stuck.length === 0
     : state.members.some((member) => !dropped.has(member) && hasCurrentWeights(member));
   const standstill = {
@@ -53,7 +53,7 @@ export function onStandstill(state: MembershipState, event: Standstill): Decisio
 }
 
 function isStuck(state: MembershipState, member: MemberState, late: Standstill['late']): boolean {
-  if (late !== 'all') return isInGeneration(member) && member.rank === late && !member.isAway;
+  if (late !== 'all') return isInGeneration(member) && member.rank === late && !member.isDisconnected;
   // Between generations, the workers that are still starting count too.
   return state.phase === 'forming' ? member.waitingReport === null && member.finished === null : isInGeneration(member);
 }

@@ -54,13 +54,13 @@ function admit(state: MembershipState, id: string, nowMs: number, join: ControlB
     finished: null,
     hasTrained: false,
     isOutdated: false,
-    asideUntilMs: 0,
+    quarantinedUntilMs: 0,
     isLeaving: false,
     hasSettled: false,
     activity: 'joined',
-    lastBeatMs: nowMs,
+    lastHeartbeatMs: nowMs,
     heard: 0,
-    isAway: false,
+    isDisconnected: false,
     connectionMs: nowMs,
   };
   const members = [...state.members, member];
@@ -87,15 +87,15 @@ export function welcome(state: MembershipState, id: string, join: ControlBodies[
   });
 }
 
-/** Predicts the worker's rank and world size in the next process group. `isFixed` means that the head is sharded. */
+/** Predicts the worker's rank and world size in the next process group. */
 function predictRank(
   { settings, members, hasTrained }: MembershipState,
   join: ControlBodies['join'],
 ): Pick<ControlBodies['welcome'], 'rank' | 'worldSize'> {
-  const { numWorkers, maxWorkers, isFixed } = settings;
+  const { numWorkers, maxWorkers, hasFixedSize } = settings;
   const { slot } = join;
   if (!hasTrained) return { rank: Math.min(slot < 0 ? members.length : slot, numWorkers - 1), worldSize: numWorkers };
-  if (isFixed) {
+  if (hasFixedSize) {
     const newcomer = { rank: -1, join };
     const rank = assignRanks([...members, newcomer], numWorkers).indexOf(newcomer);
     return { rank: rank < 0 ? numWorkers - 1 : rank, worldSize: numWorkers };
@@ -144,7 +144,7 @@ export function onAvailable(
 /** Fixes the world size if a worker shards the class weights. Workers decide that, as only they see the classes. */
 function fixIfSharded(state: MembershipState, { shardedHead }: ControlBodies['available']): Decision {
   const { settings } = state;
-  if (shardedHead !== true || settings.isFixed || state.generation > 0) return { state, effects: [] };
+  if (shardedHead !== true || settings.hasFixedSize || state.generation > 0) return { state, effects: [] };
   const { numWorkers } = settings;
   return {
     state: { ...state, settings: withFixedSize(settings, numWorkers) },
@@ -197,7 +197,7 @@ export function onLeaving(state: MembershipState, member: MemberState, nowMs: nu
 export function drainForLeavers(state: MembershipState, nowMs: number, reason: string): Decision {
   const staying = state.members.filter((member) => isInGeneration(member) && !member.isLeaving).length;
   const isEnough = staying + candidatesOf(state, nowMs).length >= state.settings.minWorkers;
-  return isEnough && !state.settings.isFixed
+  return isEnough && !state.settings.hasFixedSize
     ? drain(state, nowMs, 'a worker was asked to leave')
     : onStop(state, `${reason}, and without that worker there are too few`);
 }

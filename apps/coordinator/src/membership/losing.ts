@@ -3,7 +3,14 @@ import { describe, describeStep, withResumeHint } from './describe.ts';
 import { CUT_OFF, hasCurrentWeights } from './disconnected.ts';
 import { concludeIfFinished, end, fail } from './ending.ts';
 import { countWorkers, formIfPossible } from './forming.ts';
-import { asideUntilMs, QUARANTINE_MS, DEFAULT_MAX_FAILURES, placeOf, restartMs, withFailure } from './quarantine.ts';
+import {
+  quarantinedUntilMs,
+  QUARANTINE_MS,
+  DEFAULT_MAX_FAILURES,
+  placeOf,
+  restartMs,
+  withFailure,
+} from './quarantine.ts';
 import {
   andThen,
   type Decision,
@@ -63,9 +70,9 @@ export function onExited(state: MembershipState, slot: number, how: string, nowM
  */
 export function onDisconnected(state: MembershipState, id: string, nowMs: number): Decision {
   const member = state.members.find((other) => other.id === id);
-  if (member === undefined || member.finished !== null || member.isAway) return { state, effects: [] };
+  if (member === undefined || member.finished !== null || member.isDisconnected) return { state, effects: [] };
   return hasCurrentWeights(member) || isLocalWorker(state, member)
-    ? { state: withMember(state, { ...member, isAway: true, connectionMs: nowMs }), effects: [] }
+    ? { state: withMember(state, { ...member, isDisconnected: true, connectionMs: nowMs }), effects: [] }
     : lose(state, member, nowMs, CUT_OFF);
 }
 
@@ -123,10 +130,10 @@ function isLostAgain({ hasTrained, lostAtStart }: MembershipState, slot: number)
   return !hasTrained && lostAtStart.includes(slot);
 }
 
-/** Handles the exit of a process that is not a member: it never joined, was lost, or was asked to leave (`letGo`). */
+/** Handles the exit of a process that is not a member: it never joined, was lost, or was asked to leave. */
 function onLostProcess(state: MembershipState, slot: number, how: string, nowMs: number): Decision {
-  if (state.letGo.includes(slot)) {
-    return { state: { ...state, letGo: state.letGo.filter((other) => other !== slot) }, effects: [] };
+  if (state.dismissedSlots.includes(slot)) {
+    return { state: { ...state, dismissedSlots: state.dismissedSlots.filter((other) => other !== slot) }, effects: [] };
   }
   const reason = `worker ${slot}, before it joined, ${how}${describeStep(state)}`;
   // The failure was already counted when the worker stopped responding.
@@ -167,7 +174,7 @@ export function onSuspect(
     ? 'it listens on its own host only, because it reached the coordinator through the loopback; start it with --host=ADDRESS'
     : 'the other workers have repeatedly failed to reach it';
   const quarantined: Decision = {
-    state: withMember({ ...state, blamed: null }, { ...culprit, asideUntilMs: nowMs + QUARANTINE_MS }),
+    state: withMember({ ...state, blamed: null }, { ...culprit, quarantinedUntilMs: nowMs + QUARANTINE_MS }),
     effects: [log('set aside', { place: describe(culprit), seconds, reason: why })],
   };
   return andThen(quarantined, (next) => abandon(next, nowMs, text));
@@ -230,12 +237,12 @@ function countFailure(state: MembershipState, join: Place, nowMs: number, code?:
     return { ...state, lostAtStart: [...state.lostAtStart, join.slot] };
   }
   const place = placeOf(join);
-  const { mostFailures = DEFAULT_MAX_FAILURES } = state.settings;
-  const limit = code === DIVERGED_AGAIN ? Math.min(1, mostFailures) : mostFailures;
+  const { maxFailures = DEFAULT_MAX_FAILURES } = state.settings;
+  const limit = code === DIVERGED_AGAIN ? Math.min(1, maxFailures) : maxFailures;
   const restarts = state.restarts.filter(({ slot }) => placeOf({ slot, host: '' }) !== place);
   const isNeeded = !countWorkers({ ...state, restarts }, nowMs).isEnough;
   const { health, step } = state;
-  return { ...state, health: withFailure(health, place, nowMs, { step, isNeeded, mostFailures: limit }) };
+  return { ...state, health: withFailure(health, place, nowMs, { step, isNeeded, maxFailures: limit }) };
 }
 
 function withRestart({ restarts }: MembershipState, next: Omit<Restart, 'isStarted'>): MembershipState['restarts'] {
@@ -249,8 +256,8 @@ function logQuarantine(
   nowMs: number,
   code?: string,
 ): Effect[] {
-  const untilMs = asideUntilMs(after.health, place);
-  if (untilMs <= nowMs || untilMs === asideUntilMs(before.health, place)) return [];
+  const untilMs = quarantinedUntilMs(after.health, place);
+  if (untilMs <= nowMs || untilMs === quarantinedUntilMs(before.health, place)) return [];
   const seconds = Math.round((untilMs - nowMs) / 1000);
   const reason = code === DIVERGED_AGAIN ? 'its weights have diverged again' : 'it has failed repeatedly';
   return [log('set aside', { place, seconds, reason })];

@@ -8,7 +8,7 @@ export interface FailureRecord {
   /** The run's step at the last failure. */
   readonly step: number;
   /** The end of the quarantine. Until then no new worker of this place joins a generation, but running ones stay. */
-  readonly asideUntilMs: number;
+  readonly quarantinedUntilMs: number;
 }
 
 /** By default, this many failures within ten minutes quarantine a slot or host for five minutes. */
@@ -26,8 +26,8 @@ export function placeOf({ slot, host }: { readonly slot: number; readonly host: 
   return slot >= 0 ? `slot ${slot}` : `host ${host}`;
 }
 
-export function asideUntilMs(all: readonly FailureRecord[], place: string): number {
-  return all.find((health) => health.place === place)?.asideUntilMs ?? 0;
+export function quarantinedUntilMs(all: readonly FailureRecord[], place: string): number {
+  return all.find((health) => health.place === place)?.quarantinedUntilMs ?? 0;
 }
 
 /**
@@ -35,25 +35,25 @@ export function asideUntilMs(all: readonly FailureRecord[], place: string): numb
  * not count. If the run needs the place (`isNeeded`), progress since its last failure also resets the count, because a
  * quarantine would halt training.
  *
- * @param mostFailures - The number of failures that cause a quarantine. With 0, none is counted.
+ * @param maxFailures - The number of failures that cause a quarantine. With 0, none is counted.
  */
 export function withFailure(
   all: readonly FailureRecord[],
   place: string,
   nowMs: number,
-  { step, isNeeded, mostFailures }: { step: number; isNeeded: boolean; mostFailures: number },
+  { step, isNeeded, maxFailures }: { step: number; isNeeded: boolean; maxFailures: number },
 ): readonly FailureRecord[] {
-  if (mostFailures === 0) return all;
-  const known = all.find((health) => health.place === place) ?? { place, failuresMs: [], step, asideUntilMs: 0 };
+  if (maxFailures === 0) return all;
+  const known = all.find((health) => health.place === place) ?? { place, failuresMs: [], step, quarantinedUntilMs: 0 };
   const isForgiven = isNeeded && step > known.step;
   // Returning to a checkpoint and failing again is no progress.
   const furthest = Math.max(step, known.step);
   const recent = known.failuresMs.filter((atMs) => !isForgiven && nowMs - atMs < WINDOW_MS);
   const failuresMs = [...recent, nowMs];
-  const isQuarantined = failuresMs.length >= mostFailures;
+  const isQuarantined = failuresMs.length >= maxFailures;
   const health = isQuarantined
-    ? { place, failuresMs: [], step: furthest, asideUntilMs: nowMs + QUARANTINE_MS }
-    : { place, failuresMs, step: furthest, asideUntilMs: known.asideUntilMs };
+    ? { place, failuresMs: [], step: furthest, quarantinedUntilMs: nowMs + QUARANTINE_MS }
+    : { place, failuresMs, step: furthest, quarantinedUntilMs: known.quarantinedUntilMs };
   return [...all.filter((other) => other.place !== place), health];
 }
 
@@ -62,5 +62,5 @@ export function restartMs(all: readonly FailureRecord[], place: string, nowMs: n
   const health = all.find((other) => other.place === place);
   const numFailures = Math.max(1, health?.failuresMs.length ?? 1);
   const backOffMs = Math.min(MAX_BACK_OFF_MS, BACK_OFF_MS * 2 ** (numFailures - 1));
-  return Math.max(nowMs + backOffMs, health?.asideUntilMs ?? 0);
+  return Math.max(nowMs + backOffMs, health?.quarantinedUntilMs ?? 0);
 }

@@ -20,12 +20,17 @@ import { peerTimeoutMs } from './timeouts.ts';
 /**
  * Continues from the saved state of a dead coordinator. Like all handlers here, it returns the next state and the
  * effects to perform. The state was saved before its messages were sent, so workers may have missed some. All members
- * (workers) count as disconnected (`isAway`) until they reconnect. They then resend their unacknowledged messages, and
+ * (workers) count as disconnected until they reconnect. They then resend their unacknowledged messages, and
  * get the current orders again. `alive` lists the slots (fixed indices of local workers) whose processes still run.
  */
 export function onTakenOver(state: MembershipState, alive: readonly number[], nowMs: number): Decision {
   const { settings, hasTrained } = state;
-  const members = state.members.map((member) => ({ ...member, isAway: true, connectionMs: nowMs, lastBeatMs: nowMs }));
+  const members = state.members.map((member) => ({
+    ...member,
+    isDisconnected: true,
+    connectionMs: nowMs,
+    lastHeartbeatMs: nowMs,
+  }));
   const isAlive = (slot: number): boolean => alive.includes(slot);
   const hasJoined = (slot: number): boolean => members.some(({ join }) => join.slot === slot);
   // A process may have been started without being recorded, so it gets time to join before its slot is restarted.
@@ -60,7 +65,7 @@ export function onReconnected(
     const reason = "the new coordinator's state is older than this worker's";
     return { state, effects: [send(member.id, 'leftBehind', { reason })] };
   }
-  const back = { ...member, isAway: false, connectionMs: nowMs };
+  const back = { ...member, isDisconnected: false, connectionMs: nowMs };
   const updated = withMember(state, back);
   // `account` adds this progress report to the ledger. It reads only `batches` and `refused` (non-finite batches).
   const waitingReport = {
@@ -109,13 +114,13 @@ function pendingOrders(state: MembershipState, member: MemberState): Effect[] {
 
 /** Repeats the welcome for a worker whose join was received but whose answer was lost. */
 export function onJoinedAgain(state: MembershipState, member: MemberState, nowMs: number): Decision {
-  const back = { ...member, isAway: false, connectionMs: nowMs, lastBeatMs: nowMs };
+  const back = { ...member, isDisconnected: false, connectionMs: nowMs, lastHeartbeatMs: nowMs };
   return { state: withMember(state, back), effects: [welcome(state, member.id, member.join), ...logReconnect(member)] };
 }
 
 /** Logs a reconnection, unless the break was too short to be noticed. */
-function logReconnect({ isAway, rank, join: { host } }: MemberState): Effect[] {
-  return isAway ? [log('worker came back', { rank, host })] : [];
+function logReconnect({ isDisconnected, rank, join: { host } }: MemberState): Effect[] {
+  return isDisconnected ? [log('worker came back', { rank, host })] : [];
 }
 
 /** Informs a worker that reconnects after the run has ended. */

@@ -7,14 +7,21 @@ import { type Decision, log, type MembershipSettings, type MembershipState, type
  */
 export function withFixedSize(settings: MembershipSettings, numWorkers: number): MembershipSettings {
   const { minWorkers, minReshardWorkers = minWorkers } = settings;
-  return { ...settings, isFixed: true, numWorkers, minWorkers: numWorkers, maxWorkers: numWorkers, minReshardWorkers };
+  return {
+    ...settings,
+    hasFixedSize: true,
+    numWorkers,
+    minWorkers: numWorkers,
+    maxWorkers: numWorkers,
+    minReshardWorkers,
+  };
 }
 
 /** Tells whether the head can be split over the `numHere` remaining workers, once no replacement has come. */
 export function canReshard({ settings, phase, stopping, members }: MembershipState, numHere: number): boolean {
-  const { isFixed, minWorkers, minReshardWorkers = minWorkers } = settings;
+  const { hasFixedSize, minWorkers, minReshardWorkers = minWorkers } = settings;
   const isEnding = stopping || members.some(({ finished }) => finished !== null);
-  return isFixed && phase === 'forming' && !isEnding && numHere >= minReshardWorkers;
+  return hasFixedSize && phase === 'forming' && !isEnding && numHere >= minReshardWorkers;
 }
 
 /** Shrinks the run to `numHere` workers. Their class ranges change, so all of them must restore a checkpoint. */

@@ -24,18 +24,18 @@ export interface MemberState {
   /** Whether training has continued without the worker. Its weights then count as stale until it joins a generation. */
   readonly isOutdated: boolean;
   /** The end of the worker's quarantine, which it gets when the others cannot reach it. */
-  readonly asideUntilMs: number;
+  readonly quarantinedUntilMs: number;
   /** Whether the worker was asked to leave. */
   readonly isLeaving: boolean;
   /** Whether the worker has reported all steps before a checkpoint, and waits for the ledger to be flushed. */
   readonly hasSettled: boolean;
   /** The worker's current phase, from its last heartbeat. */
   readonly activity: string;
-  readonly lastBeatMs: number;
+  readonly lastHeartbeatMs: number;
   /** The sequence number of the last message received from the worker, which resends unacknowledged ones. */
   readonly heard: number;
   /** Whether the worker is disconnected, because of the network or because it has not yet reached a new coordinator. */
-  readonly isAway: boolean;
+  readonly isDisconnected: boolean;
   /** When the worker connected or, if it is away, disconnected. */
   readonly connectionMs: number;
 }
@@ -87,7 +87,7 @@ export interface MembershipState {
   /** The ids of workers that wait because the generation is full. */
   readonly spares: readonly string[];
   /** The slots of workers that were asked to leave, and whose processes have not exited yet. */
-  readonly letGo: readonly number[];
+  readonly dismissedSlots: readonly number[];
   /** The worker that the others could not reach while forming a generation, and how many times in a row. */
   readonly blamed: { readonly id: string; readonly times: number } | null;
   /** The furthest step that has hung, and the number of hangs in a row between which the run has gained nothing. */
@@ -130,13 +130,13 @@ export interface MembershipSettings {
   /** How long the run waits with fewer than `minWorkers` before it ends. */
   readonly waitMs: number;
   /** This many failures within ten minutes quarantine a host or slot for five. The default is 3, and 0 turns it off. */
-  readonly mostFailures?: number;
+  readonly maxFailures?: number;
   /**
    * Whether the classifier's weights (the head) are sharded, so that each rank has rows that no other has. Workers then
    * keep their ranks, and all restore the last checkpoint when one is lost. The world size changes only by re-sharding,
    * when no replacement has come within `waitMs`.
    */
-  readonly isFixed: boolean;
+  readonly hasFixedSize: boolean;
   /** The fewest workers that a sharded head is re-sharded over. Absent: it is never re-sharded. */
   readonly minReshardWorkers?: number;
   /** Whether the coordinator started the workers that have slots, and restarts them. */
@@ -301,7 +301,7 @@ export function initialState(settings: MembershipSettings): MembershipState {
     restarts: [],
     lostAtStart: [],
     spares: [],
-    letGo: [],
+    dismissedSlots: [],
     blamed: null,
     standstill: null,
     tooFewSinceMs: null,

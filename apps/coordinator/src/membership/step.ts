@@ -62,7 +62,7 @@ function onMessage(
   // Workers resend unacknowledged messages, so a sequence number up to the last one received (`heard`) is a repeat.
   if (sequence > 0 && sequence <= known.heard) return { state, effects: [] };
   const activity = message.kind === 'heartbeat' ? message.body.phase : known.activity;
-  const member = { ...known, activity, lastBeatMs: nowMs, heard: Math.max(known.heard, sequence) };
+  const member = { ...known, activity, lastHeartbeatMs: nowMs, heard: Math.max(known.heard, sequence) };
   const updated = withMember(state, member);
   switch (message.kind) {
     case 'comeBack':

@@ -39,12 +39,12 @@ export function onTick(state: MembershipState, nowMs: number): Decision {
 
 function lossOf(state: MembershipState, member: MemberState, nowMs: number): Loss | null {
   const { settings, phase, generation, sinceMs } = state;
-  const { finished, isAway, rank, lastBeatMs, activity } = member;
+  const { finished, isDisconnected, rank, lastHeartbeatMs, activity } = member;
   if (finished !== null) return null;
-  if (isAway) return lossOfDisconnected(state, member, nowMs);
+  if (isDisconnected) return lossOfDisconnected(state, member, nowMs);
   const code = 'CIRCLET_COORDINATOR_WORKER_SILENT';
   const isBusy = rank < 0 || phase === 'preparing' || isEvaluating(activity) || activity === 'compiling';
-  const silentMs = nowMs - lastBeatMs;
+  const silentMs = nowMs - lastHeartbeatMs;
   if (silentMs > (isBusy ? settings.buildingSilenceMs : settings.silenceMs)) {
     return { code, how: `has sent no heartbeat for ${(silentMs / 1000).toFixed(0)} s`, isGone: false };
   }
@@ -84,8 +84,9 @@ function checkMinWorkers(state: MembershipState, nowMs: number): Decision {
     return { state: waited, effects: tooFewSinceMs === null ? [log('waiting for workers', wait)] : [] };
   }
   if (canReshard(state, numHere)) return andThen(reshard(state, numHere), (next) => formIfPossible(next, nowMs));
-  // With a sharded head (`isFixed`), no checkpoint can be saved, because the lost worker's class weights are missing.
-  const canSave = !settings.isFixed && candidatesOf(state, nowMs).some(({ waitingReport }) => waitingReport.hasState);
+  // With a sharded head, no checkpoint can be saved, because the lost worker's class weights are missing.
+  const canSave =
+    !settings.hasFixedSize && candidatesOf(state, nowMs).some(({ waitingReport }) => waitingReport.hasState);
   // The remaining workers are saving, or are about to.
   if (state.stopping && (canSave || state.phase !== 'forming')) return { state: waited, effects: [] };
   const reason = `the run has had only ${workers(numHere)} of at least ${settings.minWorkers} for ${Math.round(settings.waitMs / 1000)} s`;

@@ -208,7 +208,7 @@ export async function coordinate(
     chosenWith: plan?.chosenWith ?? (earlier?.resume && earlier.chosenWith) ?? undefined,
     bind,
     scheduled: scheduled && { ...scheduled, group },
-    reopens: earlier !== null,
+    resumesInPlace: earlier !== null,
     local: command === 'launch' ? localWorkers(recipe, numWorkers, gpus, flags, group) : null,
     access: accessOptions(flags, isOneHost ? null : bind),
     metrics: pageAccess(flags, flags.metricsPort),
@@ -317,8 +317,8 @@ function membershipOptions(
     dwellMs: 1000 * flags.minDwell,
     waitMs: 1000 * flags.workerWait,
     coordinatorWaitMs: 1000 * flags.coordinatorWait,
-    mostFailures: flags.maxFailures,
-    isFixed: recipe.head.sharded,
+    maxFailures: flags.maxFailures,
+    hasFixedSize: recipe.head.sharded,
   };
 }
 

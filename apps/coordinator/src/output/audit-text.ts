@@ -17,7 +17,7 @@ const MAX_LINES = 20;
  * `refused` lists the batches skipped as non-finite, and `replaced` the corrupt images for which others were trained.
  */
 export function formatAudit(audit: Audit, style: Style): string {
-  const { plan, generations, findings, refused, replaced, tornBytes, abandonedPositions } = audit;
+  const { plan, generations, findings, refused: skipped, replaced, tornBytes, abandonedPositions } = audit;
   const abandoned = `${abandonedPositions} samples were trained after the checkpoint that the run resumed from`;
   return [
     style.bold(verdict(audit)),
@@ -28,13 +28,13 @@ export function formatAudit(audit: Audit, style: Style): string {
     row('trained', `${audit.steps} steps and ${audit.trainedPositions} samples are in the weights`),
     ...(abandonedPositions === 0 ? [] : [row('abandoned', abandoned)]),
     ...(tornBytes === 0 ? [] : [row('torn', `${tornBytes} bytes of a partly written record were skipped`)]),
-    ...(plan === null ? [] : shortened(refused.map((batch) => refusedLine(plan, batch)))),
+    ...(plan === null ? [] : shortened(skipped.map((batch) => skippedLine(plan, batch)))),
     ...shortened(imageLines(replaced)),
   ].join('\n');
 }
 
-function verdict({ isProven, findings, refused, steps }: Audit): string {
-  if (isProven) return `Proven: every planned sample was trained exactly once${exceptFor(refused)}.`;
+function verdict({ isProven, findings, refused: skipped, steps }: Audit): string {
+  if (isProven) return `Proven: every planned sample was trained exactly once${exceptFor(skipped)}.`;
   const isExactSoFar = findings.every(({ kind }) => kind === 'unfinished');
   return isExactSoFar && steps > 0
     ? `Not proven: training has not finished. Every sample of the first ${steps} steps was trained exactly once.`
@@ -47,7 +47,7 @@ function exceptFor({ length }: Audit['refused']): string {
   return `, except for ${batches} skipped and made up for at the end`;
 }
 
-function refusedLine(plan: PositionPlan, { positions, notFinite }: RecordOf<'refused'>): string {
+function skippedLine(plan: PositionPlan, { positions, notFinite }: RecordOf<'refused'>): string {
   return row('non-finite', `${describePositions(plan, positions)}: ${notFinite.join(' and ')} not finite`);
 }
 

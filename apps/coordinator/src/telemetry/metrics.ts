@@ -19,7 +19,7 @@ export interface CoordinatorMetrics {
   /** Counts a rejected unauthorized peer. */
   stranger(reason: StrangerReason): void;
   /** Counts a batch that was skipped because its loss or gradient was not finite. */
-  refused(): void;
+  batchSkipped(): void;
   collapsed(isCollapsed: boolean): void;
   checkpoint(outcome: 'saved' | 'failed' | 'left out'): void;
   evaluation(evaluation: ControlBodies['evaluation']): void;
@@ -161,7 +161,7 @@ export function coordinatorMetrics(): CoordinatorMetrics {
       stragglers.set({ straggler: String(straggler.rank), cause: straggler.cause }, straggler.ratio);
     },
     collapsed: (isCollapsed) => collapsed.set(Number(isCollapsed)),
-    refused: () => skippedBatches.inc(),
+    batchSkipped: () => skippedBatches.inc(),
     checkpoint: (outcome) => checkpoints.inc({ outcome }),
     evaluation({ what, scores: values }) {
       if (what === 'verification') {

@@ -68,7 +68,7 @@ export function settingsOf(numWorkers: number): MembershipSettings {
     maxWorkers: 8,
     dwellMs: 10_000,
     waitMs: 60_000,
-    isFixed: false,
+    hasFixedSize: false,
     restartsWorkers: true,
     circletVersion: '1.0.0',
     job: 'job',
@@ -91,7 +91,7 @@ function moreSettings(words: readonly string[]): Partial<MembershipSettings> {
     ...(max === undefined ? {} : { maxWorkers: Number(max) }),
     ...(dwell === undefined ? {} : { dwellMs: Number(dwell) }),
     ...(resume === undefined ? {} : { resumePath: resume }),
-    ...(failures === undefined ? {} : { mostFailures: Number(failures) }),
+    ...(failures === undefined ? {} : { maxFailures: Number(failures) }),
   };
 }
 
@@ -273,8 +273,12 @@ function describeEffect(effect: Effect): string {
 const SHOWN = new Set(['worldSize', 'generation', 'batches', 'reason', 'code', 'message', 'sequence']);
 
 function describeState({ phase, generation, members, restarts, health }: MembershipState, nowMs: number): string {
-  const aside = health.filter(({ asideUntilMs }) => asideUntilMs > nowMs).map(({ place }) => ` aside: ${place}`);
-  aside.push(...members.filter(({ asideUntilMs }) => asideUntilMs > nowMs).map(({ id }) => ` aside: ${id}`));
+  const aside = health
+    .filter(({ quarantinedUntilMs }) => quarantinedUntilMs > nowMs)
+    .map(({ place }) => ` aside: ${place}`);
+  aside.push(
+    ...members.filter(({ quarantinedUntilMs }) => quarantinedUntilMs > nowMs).map(({ id }) => ` aside: ${id}`),
+  );
   const again = restarts.map(({ slot, atMs, isStarted }) =>
     isStarted ? ` starting: slot ${slot}` : ` again: slot ${slot} in ${atMs - nowMs} ms`,
   );
@@ -282,7 +286,7 @@ function describeState({ phase, generation, members, restarts, health }: Members
 }
 
 function describeMember(member: MemberState): string {
-  const { id, rank, waitingReport, finished, isLeaving, isAway } = member;
+  const { id, rank, waitingReport, finished, isLeaving, isDisconnected } = member;
   const place = isInGeneration(member)
     ? `=${rank}`
     : finished !== null
@@ -290,7 +294,7 @@ function describeMember(member: MemberState): string {
       : waitingReport === null
         ? ':building'
         : ':available';
-  return `${id}${place}${isLeaving ? ' (leaving)' : ''}${isAway ? ' (away)' : ''}`;
+  return `${id}${place}${isLeaving ? ' (leaving)' : ''}${isDisconnected ? ' (away)' : ''}`;
 }
 
 export const emptyReady: ControlBodies['ready'] = {

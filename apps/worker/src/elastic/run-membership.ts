@@ -44,7 +44,7 @@ interface ActiveGeneration {
  * Takes this worker from one generation to the next, until training has finished or the coordinator dismisses it. It
  * feeds events to the state machine's pure `step` function and performs the effects that it returns. `link` is the
  * connection to the coordinator. A generation is `drained` when all ranks agree to end it after a step (to regroup),
- * and `unwound` once its task has ended and its process group is closed.
+ * and `groupClosed` once its task has ended and its process group is closed.
  *
  * @throws Why the control connection ended, or any failure but a collective op's, which ends only the generation.
  */
@@ -77,9 +77,9 @@ export async function runMembership(dependencies: MembershipDependencies): Promi
       case 'cancel':
         current?.controller.abort(new AbandonedError(state.generation, effect.reason));
         current?.work.abort(effect.reason);
-        return void unwind();
+        return void closeGroup();
       case 'closeGroup':
-        return void unwind();
+        return void closeGroup();
       case 'askToRegroup':
         wantsToRegroup = true;
         return;
@@ -122,12 +122,12 @@ export async function runMembership(dependencies: MembershipDependencies): Promi
     });
   }
 
-  async function unwind(): Promise<void> {
+  async function closeGroup(): Promise<void> {
     const generation = current as ActiveGeneration;
     await generation.activity;
     await generation.work.end(false);
     current = null;
-    dispatch({ kind: 'unwound' });
+    dispatch({ kind: 'groupClosed' });
   }
 
   const askToLeave = (): void => dispatch({ kind: 'leave', reason: String(leave.reason) });

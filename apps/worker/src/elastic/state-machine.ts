@@ -1,13 +1,13 @@
 import type { ControlBodies } from '@circlet/protocol';
 
 /**
- * A worker builds its model, waits for a process group, forms it and trains. `unwinding` closes a group that has ended.
+ * A worker builds its model, waits for a process group, forms it and trains. It closes a group that has ended.
  *
  *     building ─▶ waiting ─▶ forming ─▶ ready ─▶ training ─▶ finished
  *                    ▲          │         │         │
- *                    └──────────┴─ unwinding ◀──────┘       abandoned, broken or drained
+ *                    └──────────┴─── closing ◀──────┘       abandoned, broken or drained
  */
-export type Stage = 'building' | 'waiting' | 'forming' | 'ready' | 'training' | 'unwinding' | 'finished' | 'gone';
+export type Stage = 'building' | 'waiting' | 'forming' | 'ready' | 'training' | 'closing' | 'finished' | 'dismissed';
 
 /**
  * The state of a worker in an elastic run, which is a series of generations. A generation is one fixed set of workers,
@@ -34,7 +34,7 @@ export type MembershipEvent =
   /** All ranks agreed to leave the generation after the step. */
   | { readonly kind: 'drained' }
   /** The worker has stopped its work for the generation, and has closed the process group. */
-  | { readonly kind: 'unwound' }
+  | { readonly kind: 'groupClosed' }
   | { readonly kind: 'finished'; readonly finished: ControlBodies['finished'] }
   /** The process received a signal that asks it to leave. */
   | { readonly kind: 'leave'; readonly reason: string }
@@ -54,9 +54,9 @@ export type MembershipEffect =
   | { readonly kind: 'reportAvailable'; readonly generation: number }
   | { readonly kind: 'form'; readonly record: ControlBodies['prepare'] }
   | { readonly kind: 'train' }
-  /** Aborts the running work of forming the group or training. An `unwound` event follows. */
+  /** Aborts the running work of forming the group or training. A `groupClosed` event follows. */
   | { readonly kind: 'cancel'; readonly reason: string }
-  /** Closes a generation that is already idle. An `unwound` event follows. */
+  /** Closes a generation that is already idle. A `groupClosed` event follows. */
   | { readonly kind: 'closeGroup' }
   /** Sets the flag, exchanged with the gradients, that makes all ranks leave the generation after the step. */
   | { readonly kind: 'askToRegroup' }
@@ -68,6 +68,7 @@ export interface MembershipDecision {
   readonly effects: readonly MembershipEffect[];
 }
 
+/** Returns the state of a worker that has just started. */
 export function initialMembership(): MembershipState {
   return { stage: 'building', generation: 0 };
 }
@@ -78,7 +79,7 @@ export function initialMembership(): MembershipState {
  */
 export function step(state: MembershipState, event: MembershipEvent): MembershipDecision {
   const { stage, generation } = state;
-  const isMember = stage === 'forming' || stage === 'ready' || stage === 'training';
+  const isInGroup = stage === 'forming' || stage === 'ready' || stage === 'training';
   switch (event.kind) {
     case 'built':
       return stage === 'building'
@@ -99,13 +100,13 @@ export function step(state: MembershipState, event: MembershipEvent): Membership
       if (stage !== 'training' || event.generation !== generation) return unchanged(state);
       return { state, effects: [{ kind: 'askToRegroup' }] };
     case 'abandon':
-      if (!isMember || event.generation !== generation) return unchanged(state);
-      return { state: { ...state, stage: 'unwinding' }, effects: [{ kind: 'cancel', reason: event.reason }] };
+      if (!isInGroup || event.generation !== generation) return unchanged(state);
+      return { state: { ...state, stage: 'closing' }, effects: [{ kind: 'cancel', reason: event.reason }] };
     case 'broken': {
-      if (!isMember) return unchanged(state);
+      if (!isInGroup) return unchanged(state);
       const { rank, reason } = event;
       return {
-        state: { ...state, stage: 'unwinding' },
+        state: { ...state, stage: 'closing' },
         effects: [
           { kind: 'send', message: 'suspect', body: { generation, rank, reason } },
           { kind: 'cancel', reason },
@@ -114,9 +115,9 @@ export function step(state: MembershipState, event: MembershipEvent): Membership
     }
     case 'drained':
       if (stage !== 'training') return unchanged(state);
-      return { state: { ...state, stage: 'unwinding' }, effects: [{ kind: 'closeGroup' }] };
-    case 'unwound':
-      if (stage !== 'unwinding') return unchanged(state);
+      return { state: { ...state, stage: 'closing' }, effects: [{ kind: 'closeGroup' }] };
+    case 'groupClosed':
+      if (stage !== 'closing') return unchanged(state);
       return { state: { ...state, stage: 'waiting' }, effects: [{ kind: 'reportAvailable', generation }] };
     case 'finished':
       if (stage !== 'training') return unchanged(state);
@@ -125,12 +126,12 @@ export function step(state: MembershipState, event: MembershipEvent): Membership
         effects: [{ kind: 'send', message: 'finished', body: event.finished }, { kind: 'exit' }],
       };
     case 'leave':
-      if (stage === 'finished' || stage === 'gone') return unchanged(state);
+      if (stage === 'finished' || stage === 'dismissed') return unchanged(state);
       return { state, effects: [{ kind: 'send', message: 'leaving', body: { reason: event.reason } }] };
     case 'goodbye':
       // The coordinator dismisses a worker only between two generations.
-      if (isMember || stage === 'finished' || stage === 'gone') return unchanged(state);
-      return { state: { ...state, stage: 'gone' }, effects: [{ kind: 'exit' }] };
+      if (isInGroup || stage === 'finished' || stage === 'dismissed') return unchanged(state);
+      return { state: { ...state, stage: 'dismissed' }, effects: [{ kind: 'exit' }] };
   }
 }
 

@@ -28,7 +28,7 @@ export interface WorkerMetrics extends Pick<CollectiveMetrics, 'collective' | 'w
   setRank(rank: number, generation: number): void;
   step(step: StepMetrics): void;
   /** Counts a batch that was skipped because its loss or gradient was not finite. */
-  refused(): void;
+  batchSkipped(): void;
   /** Counts a connection, message or HTTP request that was rejected as unauthorized or malformed. */
   stranger(reason: StrangerReason): void;
   /** Counts a checkpoint that was saved, failed or was skipped (`left out`). `seconds` is the time it took to save. */
@@ -88,7 +88,7 @@ export function workerMetrics(): WorkerMetrics {
   const rate = gauge('circlet_worker_learning_rate', 'Learning rate of the last step.');
   const images = counter('circlet_worker_images_total', 'Images that this worker has trained on.');
   const steps = counter('circlet_worker_steps_total', 'Optimizer steps that this worker applied.');
-  const refused = counter(
+  const skippedBatches = counter(
     'circlet_worker_steps_refused_total',
     'Steps that were skipped because the loss or gradient was not finite.',
   );
@@ -159,7 +159,7 @@ export function workerMetrics(): WorkerMetrics {
       images.inc(step.images);
       steps.inc();
     },
-    refused: () => refused.inc(),
+    batchSkipped: () => skippedBatches.inc(),
     stranger: (reason) => strangers.inc({ reason }),
     checkpoint(outcome, seconds) {
       checkpoints.inc({ outcome });

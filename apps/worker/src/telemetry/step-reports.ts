@@ -76,7 +76,7 @@ export function stepReporting(
       });
     },
     onSkipped({ step, batch, pending: { loss, gradientNorm }, microBatches }) {
-      metrics.refused();
+      metrics.batchSkipped();
       const { items } = data.split.train;
       const trained = microBatches.flatMap((microBatch) =>
         [...microBatch.items].map((item) => items.at(item)?.id ?? ''),

@@ -169,39 +169,54 @@ function labelImages(
   options: IndexOptions,
   skipLog: SkipLog,
 ): LabeledImages {
-  const { readerVersion = READER_VERSION, layout = 'classes', classLevel = 'auto' } = options;
   const labeling = labelingOf(root, images, options);
-  const found = images.map(({ path }) => {
-    const label = labeling.labelOf(path);
-    if (typeof label !== 'string') return label;
-    skipLog.add(label, path);
+  const pathLabels = images.map(({ path }) => {
+    const labelOrSkipReason = labeling.labelOf(path);
+    if (typeof labelOrSkipReason !== 'string') return labelOrSkipReason;
+    skipLog.add(labelOrSkipReason, path);
     return undefined;
   });
-  const isGuess = classLevel === 'auto' && readerVersion >= 3 && layout !== 'classes';
-  const folders = labeling.isByFolders ? [...new Set(found.flatMap((label) => label?.className ?? []))] : [];
-  const { classOf, description } = readFolders(folders, isGuess || classLevel !== 'auto' ? classLevel : 'last');
-  const classOfFolder = new Map(folders.map((folder) => [folder, classOf(folder)]));
+  const { classOfFolder, descriptions, isGuess } = classesOfFolders(labeling, pathLabels, options);
   const isUnknown = unknownLabelTest(options);
-  const identified = found.map((label) => {
+  const labels = pathLabels.map((label) => {
     if (label === undefined) return undefined;
     const className = classOfFolder.get(label.className) ?? label.className;
     if (!isUnknown(className)) return className === label.className ? label : { ...label, className };
     skipLog.add('unknownLabel', className);
     return undefined;
   });
-  // A split may have held nothing but unidentified images.
-  const resolveSplit = resolveSplitRoles(new Set(identified.flatMap((label) => label?.part ?? [])));
-  const hasLostImages = skipLog.skipped.some(({ reason }) => reason === 'unknownLabel');
-  const descriptions = description === null ? [] : [description];
+  const hasUnknownLabels = skipLog.skipped.some(({ reason }) => reason === 'unknownLabel');
   return {
-    labels: hasLostImages
-      ? identified.map((label) => label && { ...label, part: label.part && resolveSplit(label.part) })
-      : identified,
+    labels: hasUnknownLabels ? withRemainingSplits(labels) : labels,
     layout: [labeling.description, ...(isGuess ? [] : descriptions)].join('; '),
     isByFolders: labeling.isByFolders,
+    // A guess is shown as a warning, and the user's own choice as a note.
     notes: isGuess ? [] : descriptions,
     caveats: isGuess ? descriptions : [],
   };
+}
+
+/**
+ * Decides which level of nested folders is the class: in `PERSON/VISIT/x.jpg`, it may be the person or the visit.
+ * Without `--class-level`, reader version 3 guesses the level, and earlier versions take the innermost folder.
+ */
+function classesOfFolders(
+  labeling: Labeling,
+  labels: LabeledImages['labels'],
+  { readerVersion = READER_VERSION, layout = 'classes', classLevel = 'auto' }: IndexOptions,
+): { classOfFolder: Map<string, string>; descriptions: string[]; isGuess: boolean } {
+  const isGuess = classLevel === 'auto' && readerVersion >= 3 && layout !== 'classes';
+  const level = classLevel === 'auto' && !isGuess ? 'last' : classLevel;
+  const folders = labeling.isByFolders ? [...new Set(labels.flatMap((label) => label?.className ?? []))] : [];
+  const { classOf, description } = readFolders(folders, level);
+  const classOfFolder = new Map(folders.map((folder) => [folder, classOf(folder)]));
+  return { classOfFolder, descriptions: description === null ? [] : [description], isGuess };
+}
+
+/** Assigns the splits' roles again, because a split that held only unidentified images has disappeared. */
+function withRemainingSplits(labels: LabeledImages['labels']): LabeledImages['labels'] {
+  const resolveSplit = resolveSplitRoles(new Set(labels.flatMap((label) => label?.part ?? [])));
+  return labels.map((label) => label && { ...label, part: label.part && resolveSplit(label.part) });
 }
 
 function labelingOf(root: string, images: readonly FoundFile[], options: IndexOptions): Labeling {

@@ -23,7 +23,7 @@ export interface FaultOutcome extends Recovery {
 export interface InjectionOptions {
   readonly run: LaunchedRun;
   /** Gives access to the run's processes and disk, which the faults act on. */
-  readonly scene: FaultTarget;
+  readonly target: FaultTarget;
   readonly plan: readonly PlannedFault[];
   readonly workers: number;
   /** A run that has not recovered after this time counts as stuck. */
@@ -37,78 +37,84 @@ const NO_RECOVERY: Recovery = { noticedMs: null, resumedMs: null, wholeMs: null 
 
 /** Injects each planned fault into a training run at its step. Returns the outcomes, at the latest when it ends. */
 export async function injectFaults(options: InjectionOptions): Promise<FaultOutcome[]> {
-  const { run, plan, scene, workers, report } = options;
+  const { run, plan, target, workers, report } = options;
   const outcomes: Promise<FaultOutcome>[] = [];
   const groupFaults: Promise<FaultOutcome>[] = [];
   const coordinatorFaults: Promise<FaultOutcome>[] = [];
-  const finish = async (outcome: FaultOutcome): Promise<FaultOutcome> => {
+  const reported = async (outcome: FaultOutcome): Promise<FaultOutcome> => {
     await report(outcome);
     return outcome;
   };
   for (const planned of plan) {
     const { step, fault, waitsForAll } = planned;
+    // With `waitsForAll`, a fault strikes only a healthy run: the earlier faults are over, and all workers are back.
     if (waitsForAll) await Promise.all(outcomes);
     // Corrupting a message or dropping a link needs connected ranks, so a broken group (generation) must form again.
     const needsLinks = fault.kind === 'corrupt' || fault.kind === 'drop';
     if (needsLinks) await Promise.all(groupFaults);
     if (fault.kind === 'coordinator') await Promise.all(coordinatorFaults);
     const victim = 'victim' in fault ? (fault.victim as number) : null;
+    // `until` returns false if the run ends before the condition holds.
     const isDue = await run.until(
       (view) =>
         view.steps >= step &&
         (!waitsForAll || view.workers === workers) &&
         (!needsLinks || view.workers >= Math.min(2, workers)) &&
-        (victim === null || scene.processOf(victim) !== null),
+        (victim === null || target.processOf(victim) !== null),
     );
     if (!isDue) {
-      outcomes.push(finish({ planned, step: run.view.steps, ...NO_RECOVERY, result: { kind: 'not reached' } }));
+      outcomes.push(reported({ planned, step: run.view.steps, ...NO_RECOVERY, result: { kind: 'not reached' } }));
       continue;
     }
-    let performed: () => void = () => undefined;
-    const isPerformed = new Promise<void>((resolve) => (performed = resolve));
-    const outcome = injectAndWatch(options, planned, performed);
+    let onInjected: () => void = () => undefined;
+    const injected = new Promise<void>((resolve) => (onInjected = resolve));
+    const outcome = injectAndWatch(options, planned, onInjected);
     if (breaksGeneration(fault)) groupFaults.push(outcome);
     if (fault.kind === 'coordinator') coordinatorFaults.push(outcome);
-    outcomes.push(outcome.then(finish));
+    outcomes.push(outcome.then(reported));
     // The next fault waits for this one. For example, a corrupt message must be sent before its worker is killed.
-    await isPerformed;
+    await injected;
   }
   return Promise.all(outcomes);
 }
 
+/** Injects one fault, and waits until the run has recovered, has ended or is stuck. */
 async function injectAndWatch(
-  { run, scene, workers, patienceMs }: InjectionOptions,
+  { run, target, workers, patienceMs }: InjectionOptions,
   planned: PlannedFault,
-  performed: () => void,
+  onInjected: () => void,
 ): Promise<FaultOutcome> {
   const step = run.view.steps;
   const watch = watchRecovery(planned.fault, workers, run.view.generation, performance.now());
   let onRecovered: () => void = () => undefined;
   const recovered = new Promise<void>((resolve) => (onRecovered = resolve));
   // The listener is added first, because events can arrive before the injection has returned.
-  const stop = run.onEvent((event, view) => {
+  const removeListener = run.onEvent((event, view) => {
     watch.event(event, view, performance.now());
     if (watch.isDone) onRecovered();
   });
   try {
-    const done = await performFault(planned, scene).finally(performed);
-    if (done.kind !== 'done') return { planned, step, ...NO_RECOVERY, result: done };
+    const injection = await performFault(planned, target).finally(onInjected);
+    if (injection.kind !== 'done') return { planned, step, ...NO_RECOVERY, result: injection };
     // `over` resolves when the fault's duration has passed, and `what` describes the fault.
-    void done.over.then(() => watch.over());
-    const patience = new AbortController();
-    const inTime = await Promise.race([
-      recovered.then(() => 'back' as const),
-      run.ended.then(({ code }) => (code === 0 ? 'complete' : 'the run has ended')),
-      sleep(patienceMs, `training made no progress within ${patienceMs / 1000} s`, { signal: patience.signal }),
+    void injection.over.then(() => watch.over());
+    const timeout = new AbortController();
+    const { what } = injection;
+    const result = await Promise.race<FaultOutcome['result']>([
+      recovered.then(() => ({ kind: 'recovered', what })),
+      run.ended.then(({ code }) =>
+        code === 0 ? { kind: 'not reached' } : { kind: 'stuck', what, reason: 'the run has ended' },
+      ),
+      sleep(patienceMs, undefined, { signal: timeout.signal }).then(() => ({
+        kind: 'stuck',
+        what,
+        reason: `training made no progress within ${patienceMs / 1000} s`,
+      })),
     ]);
-    patience.abort();
-    await done.over;
-    if (inTime === 'complete') return { planned, step, ...watch.recovery, result: { kind: 'not reached' } };
-    const { what } = done;
-    const result =
-      inTime === 'back' ? ({ kind: 'recovered', what } as const) : ({ kind: 'stuck', what, reason: inTime } as const);
+    timeout.abort();
+    await injection.over;
     return { planned, step, ...watch.recovery, result };
   } finally {
-    stop();
+    removeListener();
   }
 }

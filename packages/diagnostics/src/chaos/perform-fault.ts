@@ -29,21 +29,21 @@ export type Injection =
 const DUTY_CYCLE_MS = 50;
 
 /** Injects one fault now. `fault.victim` is a worker's slot, and `draw` a random number that picks a bit or a link. */
-export async function performFault({ fault, draw }: PlannedFault, scene: FaultTarget): Promise<Injection> {
+export async function performFault({ fault, draw }: PlannedFault, target: FaultTarget): Promise<Injection> {
   if (fault.kind === 'fill') {
-    if (scene.ownDisk === null) {
+    if (target.ownDisk === null) {
       return { kind: 'impossible', reason: 'a separate file system needs a mount namespace (unshare --user --mount)' };
     }
-    const { bytes, free } = fillDisk(scene.ownDisk);
+    const { bytes, free } = fillDisk(target.ownDisk);
     const over = sleep(fault.forMs).then(free);
     return { kind: 'done', what: `no space is left beyond the ${bytes} bytes in use`, over };
   }
   if (fault.kind === 'coordinator') {
-    const replacement = scene.replaceCoordinator();
+    const replacement = target.replaceCoordinator();
     if (replacement === null) return { kind: 'failed', reason: 'the run has just ended' };
     return { kind: 'done', what: `SIGKILL to process ${replacement.killed}`, over: replacement.replaced };
   }
-  const pid = scene.processOf(fault.victim as number);
+  const pid = target.processOf(fault.victim as number);
   if (pid === null) return { kind: 'failed', reason: `worker ${fault.victim} has no process` };
   switch (fault.kind) {
     case 'kill':
@@ -56,7 +56,7 @@ export async function performFault({ fault, draw }: PlannedFault, scene: FaultTa
       return { kind: 'done', what: `process ${pid}`, over: slowDown(pid, fault.share, fault.forMs) };
     case 'corrupt':
     case 'drop': {
-      const answer = await askInside(scene.inside, pid, { kind: fault.kind, draw });
+      const answer = await askInside(target.inside, pid, { kind: fault.kind, draw });
       if (answer?.kind === 'done')
         return { kind: 'done', what: `process ${pid}: ${answer.what}`, over: Promise.resolve() };
       return { kind: 'failed', reason: answer?.kind === 'failed' ? answer.reason : `process ${pid} does not answer` };

@@ -106,7 +106,7 @@ export async function holdTrial(options: TrialOptions): Promise<TrialResult | nu
   const outcomes = await injectFaults({
     ...options,
     run,
-    scene: {
+    target: {
       inside,
       ownDisk,
       processOf: (slot) => run.view.members.find((pid) => slotOf(pid) === slot) ?? null,

@@ -24,7 +24,7 @@ it.each([
   const run = ending(code);
   const outcomes = await injectFaults({
     run,
-    scene: { inside: '', ownDisk: null, processOf: () => null, replaceCoordinator: () => run.replaceCoordinator() },
+    target: { inside: '', ownDisk: null, processOf: () => null, replaceCoordinator: () => run.replaceCoordinator() },
     plan: [{ step: 97, fault: { kind: 'coordinator' }, waitsForAll: false, draw: 0 }],
     workers: 2,
     patienceMs: 60_000,

@@ -28,7 +28,7 @@ async function startProcess(mark: string): Promise<ChildProcess & { readonly pid
 }
 
 describe.skipIf(process.platform !== 'linux')('injecting faults into processes', () => {
-  const scene = (pid: number | null): FaultTarget => ({
+  const target = (pid: number | null): FaultTarget => ({
     inside: folder,
     ownDisk: null,
     processOf: () => pid,
@@ -42,25 +42,25 @@ describe.skipIf(process.platform !== 'linux')('injecting faults into processes',
 
   it('suspends, continues and kills a process', async () => {
     const child = await startProcess('none');
-    const stopped = await performFault(planned({ kind: 'stop', victim: 0, forMs: 500 }), scene(child.pid));
+    const stopped = await performFault(planned({ kind: 'stop', victim: 0, forMs: 500 }), target(child.pid));
     // Without a turn of the event loop, in which its time could be over before it has taken the signal.
     const pause = new Int32Array(new SharedArrayBuffer(4));
     for (let looks = 0; looks < 24_000 && stateOf(child.pid) !== 'T'; looks++) Atomics.wait(pause, 0, 0, 5);
     expect(stateOf(child.pid)).toBe('T');
     if (stopped.kind === 'done') await stopped.over;
     await becomes(child.pid, false);
-    await performFault(planned({ kind: 'stop', victim: 0, forMs: null }), scene(child.pid));
+    await performFault(planned({ kind: 'stop', victim: 0, forMs: null }), target(child.pid));
     await becomes(child.pid, true);
-    await performFault(planned({ kind: 'continue', victim: 0 }), scene(child.pid));
+    await performFault(planned({ kind: 'continue', victim: 0 }), target(child.pid));
     await becomes(child.pid, false);
     const ended = once(child, 'exit');
-    await performFault(planned({ kind: 'kill', victim: 0 }), scene(child.pid));
+    await performFault(planned({ kind: 'kill', victim: 0 }), target(child.pid));
     expect(await ended).toEqual([null, 'SIGKILL']);
   });
 
   it('slows a process to about the given fraction, and releases it', async () => {
     const child = await startProcess('none');
-    const done = await performFault(planned({ kind: 'slow', victim: 0, share: 0.3, forMs: 300 }), scene(child.pid));
+    const done = await performFault(planned({ kind: 'slow', victim: 0, share: 0.3, forMs: 300 }), target(child.pid));
     if (done.kind === 'done') await done.over;
     expect(done.kind).toBe('done');
     await becomes(child.pid, false);
@@ -69,16 +69,16 @@ describe.skipIf(process.platform !== 'linux')('injecting faults into processes',
   });
 
   it('reports a fault that cannot be injected, with its target', async () => {
-    expect(await performFault(planned({ kind: 'kill', victim: 3 }), scene(null))).toEqual({
+    expect(await performFault(planned({ kind: 'kill', victim: 3 }), target(null))).toEqual({
       kind: 'failed',
       reason: naming('worker 3'),
     });
-    expect(await performFault(planned({ kind: 'corrupt', victim: 3 }), scene(process.pid))).toEqual({
+    expect(await performFault(planned({ kind: 'corrupt', victim: 3 }), target(process.pid))).toEqual({
       kind: 'failed',
       reason: naming(process.pid),
     });
-    expect(await performFault(planned({ kind: 'coordinator' }), scene(null))).toMatchObject({ kind: 'failed' });
-    expect(await performFault(planned({ kind: 'fill', forMs: 100 }), scene(null))).toMatchObject({
+    expect(await performFault(planned({ kind: 'coordinator' }), target(null))).toMatchObject({ kind: 'failed' });
+    expect(await performFault(planned({ kind: 'fill', forMs: 100 }), target(null))).toMatchObject({
       kind: 'impossible',
     });
   });

@@ -9,13 +9,17 @@ import { type Embedded, labelled } from '../embed/embed-items.ts';
 import type { HeldOutStatus } from './held-out-status.ts';
 import { maybeCamerasOf } from './measured-items.ts';
 
+// Shapes: N = embedded images, D = embedding dimension. `items_N` has each embedding's index in the data set.
+
 const TRAINED_WARNING = 'The model was trained on some of these classes, so expect more errors on new classes.';
 const UNKNOWN_WARNING =
   'If the model was trained on some of these classes, which is unknown, expect more errors on new classes.';
 
 /**
- * Calibrates the cosine similarity from which two images count as the same. With query and gallery splits (`part`), a
- * same-class pair needs two cameras and a class that has a query. That excludes Market-1501's background images.
+ * Calibrates the decision threshold, which is the cosine similarity from which two images count as the same.
+ *
+ * In re-identification data, which has query and gallery splits, a same-class pair counts only if two cameras took it
+ * and its class has a query. That excludes Market-1501's background images.
  *
  * @param hasTrainedClasses - Whether the model was trained on some of these classes, which adds a warning.
  * @returns Null unless there are both same-class and different-class pairs.
@@ -32,21 +36,24 @@ export function calibrateOnImages(
     const { part, classIndex } = dataset.items.at(index) as Item;
     if (part === 'query') queryClasses.add(classIndex);
   }
-  const cameras = queryClasses.size === 0 ? null : maybeCamerasOf(dataset, embedded.items_N);
-  const isSamePairValid = (first: number, second: number): boolean =>
-    queryClasses.size === 0 ||
-    (queryClasses.has(rows.labels[first]) && (cameras === null || cameras[first] !== cameras[second]));
+  const hasQueries = queryClasses.size > 0;
+  const cameras = hasQueries ? maybeCamerasOf(dataset, embedded.items_N) : null;
+  const isSamePairValid = (first: number, second: number): boolean => {
+    if (!hasQueries) return true;
+    const isSameCamera = cameras !== null && cameras[first] === cameras[second];
+    return queryClasses.has(rows.labels[first]) && !isSameCamera;
+  };
   const threshold = calibrateThreshold({ ...rows, isSamePairValid });
   if (threshold === null || !hasTrainedClasses) return threshold;
   return { ...threshold, hasTrainedClasses, warnings: [...threshold.warnings, TRAINED_WARNING] };
 }
 
-/** Refuses what `evaluate --save-threshold` cannot do, before anything is embedded. @throws WorkerUsageError */
+/** Checks that `evaluate --save-threshold` can work, before anything is embedded. @throws WorkerUsageError */
 export function assertCalibratable(
   model: string,
   flags: {
     readonly flip: boolean;
-    readonly isOfImages: boolean;
+    readonly scoresSingleImages: boolean;
     readonly status: HeldOutStatus;
     readonly includeTrained: boolean;
   },
@@ -56,7 +63,7 @@ export function assertCalibratable(
       '--save-threshold calibrates the embeddings that compare uses, which are not mirrored. Leave out --flip and --sphereface.',
     );
   }
-  if (!flags.isOfImages) {
+  if (!flags.scoresSingleImages) {
     throw new WorkerUsageError(
       '--save-threshold needs labelled images or a list of image pairs, and this protocol scores templates, videos or distractors. Use --protocol=retrieval, verification or re-identification.',
     );
@@ -66,8 +73,10 @@ export function assertCalibratable(
       `--save-threshold would break the checksum of the checkpoint ${dirname(model)}. Copy its model.safetensors and the run's recipe.yaml to a new folder, and name that with --model.`,
     );
   }
+  // `heldOut` is null if it is unknown whether the model was trained on these classes. Its own training data is then suspect.
   const { heldOut, isOwnData, warning } = flags.status;
-  if (heldOut === true || (heldOut === null && !isOwnData) || flags.includeTrained) return;
+  const mayBeTrainedOn = heldOut === false || (heldOut === null && isOwnData);
+  if (!mayBeTrainedOn || flags.includeTrained) return;
   const stored = readModelThreshold(model);
   if (stored !== null && stored.hasTrainedClasses !== true) {
     throw new WorkerUsageError(
@@ -105,11 +114,13 @@ export async function saveThreshold(model: string, evaluated: EvaluatedImages): 
       `--save-threshold found no same pair or no different pair in ${dataset.name}. Give --data with several classes that have at least two images each.`,
     );
   }
-  const doubts = status.heldOut === true ? [] : [status.heldOut === null ? UNKNOWN_WARNING : TRAINED_WARNING];
+  const warnings = [...calibrated.warnings];
+  if (status.heldOut === false) warnings.push(TRAINED_WARNING);
+  if (status.heldOut === null) warnings.push(UNKNOWN_WARNING);
   const threshold = {
     ...calibrated,
     ...(status.heldOut === false && { hasTrainedClasses: true }),
-    warnings: [...calibrated.warnings, ...doubts],
+    warnings,
   };
   await writeModelThreshold(realpathSync(model), threshold);
   return threshold;

@@ -52,22 +52,29 @@ export function distractorsProtocol(share: DistractorShare | undefined): Protoco
       );
     }
     if (share?.kind === 'merge') return { items: probes, score: mergeCounts(share.files, dataset, distractors) };
-    const range = share === undefined ? { first: 0, count: distractors.length } : rangeOf(share, distractors.length);
-    const score: Score<DistractorScores | CountedPart> =
-      share === undefined
-        ? async (input) => scoresOf(input, await count(input, distractors, range))
-        : countedPart(share, distractors, range);
-    return { items: probes, numFurther: range.count, score };
+    if (share === undefined) {
+      const all = { first: 0, count: distractors.length };
+      const score: Score<DistractorScores> = async (input) =>
+        scoresOf(input, await countRange(input, distractors, all));
+      return { items: probes, numEmbeddedLater: all.count, score };
+    }
+    const range = rangeOf(share, distractors.length);
+    return { items: probes, numEmbeddedLater: range.count, score: countAndSavePart(share, distractors, range) };
   };
 }
 
 type Score<S> = Scoring<S>['score'];
 
-function countedPart(share: CountedPartOptions, distractors: Int32Array, range: DistractorRange): Score<CountedPart> {
+/** Returns the job of `--part`, which counts one range of the distractors and writes the counts to a file. */
+function countAndSavePart(
+  share: CountedPartOptions,
+  distractors: Int32Array,
+  range: DistractorRange,
+): Score<CountedPart> {
   assertWritable('--counts', share.counts);
   return async (input) => {
-    const data = await dataOfPart(input.dataset, distractors, [range]);
-    const counts = await count(input, distractors, range);
+    const data = await imagesDigest(input.dataset, distractors, [range]);
+    const counts = await countRange(input, distractors, range);
     writeCounts(share.counts, { model: input.model, data }, counts);
     const numProbes = input.items_N.length;
     return {
@@ -80,8 +87,8 @@ function countedPart(share: CountedPartOptions, distractors: Int32Array, range: 
   };
 }
 
-/** Identifies the images that the counts of some ranges of distractors depend on. */
-async function dataOfPart(
+/** Returns the data set's fingerprint and the hashes of the probes and of each range's images, separated by spaces. */
+async function imagesDigest(
   dataset: ImageDataset,
   distractors: Int32Array,
   ranges: readonly DistractorRange[],
@@ -117,22 +124,30 @@ function mergeCounts(
   const all = counts as DistractorCounts;
   mustCountAll(all.ranges, numDistractors);
   return async (input) => {
-    const lacksContent = (data: string): boolean => data === dataset.fingerprint;
+    // An older file identifies its data only by the data set's fingerprint, without the images' contents.
+    const isLegacyDigest = (data: string): boolean => data === dataset.fingerprint;
     for (const [file, { model, data, ranges }] of origins) {
-      if (!lacksContent(data) && data !== (await dataOfPart(dataset, distractors, ranges))) throw otherData(file);
-      if (model === input.model || (lacksContent(data) && model === input.formerModel)) continue;
-      throw new WorkerUsageError(
-        `--merge: the counts in ${file} come from another model or --flip setting; count that part again with the same model and flags`,
-      );
+      if (!isLegacyDigest(data) && data !== (await imagesDigest(dataset, distractors, ranges))) throw otherData(file);
+      const isSameModel = model === input.model || (isLegacyDigest(data) && model === input.legacyModelHash);
+      if (!isSameModel) {
+        throw new WorkerUsageError(
+          `--merge: the counts in ${file} come from another model or --flip setting; count that part again with the same model and flags`,
+        );
+      }
     }
     const scores = scoresOf(input, all);
-    const isUnchecked = [...origins.values()].some(({ data }) => lacksContent(data));
+    const isUnchecked = [...origins.values()].some(({ data }) => isLegacyDigest(data));
     const conventions = { ...scores.conventions, ...(isUnchecked && { warning: UNCHECKED }) };
     return { ...scores, conventions, numBrokenElsewhere: numDistractors - scores.numDistractors };
   };
 }
 
-async function count(input: ProtocolInput, distractors: Int32Array, range: DistractorRange): Promise<DistractorCounts> {
+/** Embeds a range of the distractors block by block, and counts how many of them outrank each true match. */
+async function countRange(
+  input: ProtocolInput,
+  distractors: Int32Array,
+  range: DistractorRange,
+): Promise<DistractorCounts> {
   const end = range.first + range.count;
   async function* blocks(): AsyncGenerator<DistractorBlock> {
     for (let begin = range.first; begin < end; begin += BLOCK) {

@@ -104,16 +104,20 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
     'Looking for trained classes',
     (onShare) => selectImages(fullDataset, source, model, options, onShare),
   );
-  // The protocol gives the images to embed first (`items`), how many more `score` embeds itself (`numFurther`), and the
-  // pairs that a threshold can be calibrated on (`calibration`). Shapes: N = images, D = embedding dimension.
-  const { items: listed, numFurther = 0, calibration, score } = protocol(dataset);
+  // The protocol lists the images to embed first, and `score` may embed more. `calibration` has the pairs that a
+  // threshold can be calibrated on. Shapes: N = images, D = embedding dimension.
+  const { items: listed, numEmbeddedLater = 0, calibration, score } = protocol(dataset);
   if (sphereface && typeof calibration !== 'object') {
     throw new WorkerUsageError('--sphereface needs listed pairs of images. Pass --pairs, or leave the flag out.');
   }
   const status = await statusOf(listed);
   const calibrates = options.saveThreshold === true;
   const mirroring = sphereface ? 'append' : flip ? 'add' : 'none';
-  const calibrationFlags = { flip: mirroring !== 'none', isOfImages: calibration !== undefined, includeTrained };
+  const calibrationFlags = {
+    flip: mirroring !== 'none',
+    scoresSingleImages: calibration !== undefined,
+    includeTrained,
+  };
   if (calibrates) assertCalibratable(model.path, { ...calibrationFlags, status });
   // An unwritable file is reported now, before hours of embedding.
   if (options.curve !== undefined) writeCurve(options.curve, undefined);
@@ -138,12 +142,12 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
   const shape = shapeOf(recipe);
   const { resize, maxBroken } = recipe.data;
   // A protocol that embeds further images by itself may take any of them.
-  const searched = { items: numFurther === 0 ? items : undefined, print, stream: options.terminal };
+  const searched = { items: numEmbeddedLater === 0 ? items : undefined, print, stream: options.terminal };
   const input = await asModelInput(dataset, { ...searched, recipe, detector: trainer.detector });
   await using loader = imageLoader(input, { shape, seed: recipe.seed, resize, prefetch: 0, maxBroken });
   const network = mirroring === 'none' ? trainer : withMirrorImages(trainer, shape, mirroring);
   const dimension = recipe.model.embeddingDimension * (mirroring === 'append' ? 2 : 1);
-  const numImages = items.length + numFurther;
+  const numImages = items.length + numEmbeddedLater;
   const progress = progressLine(options.terminal);
   let numEmbedded = 0;
   const embed = async (wanted: Int32Array): Promise<Embedded> => {
@@ -175,7 +179,7 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
       get model() {
         return modelHash(recipe, tensors) + flipSuffix;
       },
-      get formerModel() {
+      get legacyModelHash() {
         return hashWithoutPlugin(recipe, tensors) + flipSuffix;
       },
     }),

@@ -33,7 +33,7 @@ export interface ProtocolInput extends Embedded {
   /** Identifies the model. Embeddings are comparable only if this is equal. */
   readonly model: string;
   /** The same without the source of a backbone's plugin, as older files have it. The default is `model`. */
-  readonly formerModel?: string;
+  readonly legacyModelHash?: string;
 }
 
 export type AnyScores =
@@ -54,7 +54,7 @@ export interface Scoring<S = AnyScores> {
   /** The indices of the images in the data set. */
   readonly items: Int32Array;
   /** The number of further images that `score` embeds itself. The default is 0. */
-  readonly numFurther?: number;
+  readonly numEmbeddedLater?: number;
   /** The pairs for calibrating a similarity threshold: `labels` forms them by class, or a list names images of the data set. */
   readonly calibration?: 'labels' | DatasetPairs;
   /** Computes the metrics. It may add a ROC `curve`, and `numBrokenElsewhere` (other processes' corrupt images). */

@@ -2,7 +2,7 @@ import { mkdtemp, open, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { initialClassWeights } from '@circlet/loss';
-import { mostMegabytes, mustHaveOneLoss, slowest } from '../rank-steps.ts';
+import { mostMegabytes, assertSameLoss, slowest } from '../rank-steps.ts';
 import { columns, geometricMean, type Pair, row, summarise, type Summary } from '../report.ts';
 import { WARM_UP_STEPS } from '../step/training-step.ts';
 import { type HeadConfiguration, MAX_PEER_CLASSES, nameOf } from './configuration.ts';
@@ -56,7 +56,7 @@ export async function timeHeads(options: HeadOptions): Promise<HeadReport> {
     const { classes, head } = configuration;
     const reference = timed.peerLosses ?? whole.get(classes) ?? (head === 'sampled' ? null : timed.row.losses);
     if (reference !== null) whole.set(classes, reference);
-    mustBeLossesOf(configuration, timed.row.losses, reference);
+    assertHeadLosses(configuration, timed.row.losses, reference);
     rows.push(timed.row);
     console.log(tableRow(timed.row));
   }
@@ -126,7 +126,7 @@ async function timeConfiguration(configuration: HeadConfiguration, options: Head
   const peerSteps: (readonly HeadRankStep[])[] = [];
   for (let step = 0; step < WARM_UP_STEPS + pairs; step++) {
     const ranks = await ours.step();
-    mustHaveOneLoss(ranks);
+    assertSameLoss(ranks);
     steps.push(ranks);
     if (peer !== null) peerSteps.push(await peer.step());
   }
@@ -164,7 +164,7 @@ export async function classWeightsFile({
  * @param losses - The loss of every step, from the first.
  * @param whole - The dense head's losses from the same weights, or null to skip the check.
  */
-export function mustBeLossesOf(
+export function assertHeadLosses(
   configuration: HeadConfiguration,
   losses: readonly number[],
   whole: readonly number[] | null,

@@ -61,7 +61,7 @@ async function timeReading(
   for (let index = -1; index < options.pairs; index++) {
     const own = await ours.epoch(index < 0);
     const theirs = (await peer?.epoch(index < 0)) ?? null;
-    mustBeSameWork(own, theirs, options.images);
+    assertSameWork(own, theirs, options.images);
     if (index < 0) continue;
     pairs.push({ seconds: own.seconds, peerSeconds: theirs?.seconds ?? null });
     cpuPairs.push({ seconds: own.cpuSeconds, peerSeconds: theirs?.cpuSeconds ?? null });
@@ -90,7 +90,7 @@ async function timeReading(
 }
 
 /** Throws if a side skipped images, or if the two sides' pixels differ. */
-export function mustBeSameWork(
+export function assertSameWork(
   own: Pick<Epoch, 'images' | 'mean'>,
   theirs: typeof own | null,
   numImages: number,

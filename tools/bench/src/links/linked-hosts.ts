@@ -39,7 +39,7 @@ export async function whyNoLinkedHosts(): Promise<string | null> {
 }
 
 /** Throws that reason, if there is one. */
-export async function mustHaveLinkedHosts(): Promise<void> {
+export async function assertHostsLinked(): Promise<void> {
   const obstacle = await whyNoLinkedHosts();
   if (obstacle !== null) throw new Error(`no rate-limited links between hosts can be made here: ${obstacle}`);
 }

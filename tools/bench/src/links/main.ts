@@ -1,10 +1,10 @@
 import { runBench } from '../command-line.ts';
-import { mustHaveLinkedHosts } from './linked-hosts.ts';
+import { assertHostsLinked } from './linked-hosts.ts';
 import { parseOptions, USAGE } from './options.ts';
 import { timeLinks } from './table.ts';
 
 await runBench(parseOptions, USAGE, async (options) => {
-  await mustHaveLinkedHosts();
+  await assertHostsLinked();
   const report = await timeLinks(options);
   if (report.geomean !== null) {
     console.log(`${report.geomean.toFixed(3)} times Gloo's speed (geometric mean over the table; above 1 is faster)`);

@@ -1,5 +1,5 @@
 import { startRanks } from '../rank-processes.ts';
-import { mostMegabytes, mustHaveOneLoss, type RankAccount } from '../rank-steps.ts';
+import { mostMegabytes, assertSameLoss, type RankAccount } from '../rank-steps.ts';
 import { type BesidePeer, besidePeer, columns, geometricMean, median, row } from '../report.ts';
 import { WARM_UP_STEPS } from '../step/training-step.ts';
 import type { PairsOptions } from './options.ts';
@@ -59,7 +59,7 @@ export async function timePairs(options: PairsOptions): Promise<PairsReport> {
 
 /** Summarizes one configuration, and throws if the variants or their ranks disagree on the loss. */
 export function pairsRow(name: string, own: Steps, all: Steps): PairsRow {
-  [...own, ...all].forEach(mustHaveOneLoss);
+  [...own, ...all].forEach(assertSameLoss);
   own.forEach(([first], step) => {
     const [loss = NaN, expected = NaN] = [first?.loss, all[step]?.[0]?.loss];
     if (Math.abs(loss - expected) <= ROUNDING * expected) return;

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { Prediction } from '@circlet/prediction';
 import { type LinkedHosts, startLinkedHosts } from '../links/linked-hosts.ts';
-import { mustHaveOneLoss, slowest } from '../rank-steps.ts';
+import { assertSameLoss, slowest } from '../rank-steps.ts';
 import { columns, median } from '../report.ts';
 import { nameOf } from '../step/configuration.ts';
 import { WARM_UP_STEPS } from '../step/training-step.ts';
@@ -90,7 +90,7 @@ async function timeSteps(
   const turns: (readonly RankStep[])[] = [];
   while (turns.length < options.steps) {
     const step = await ranks.step();
-    mustHaveOneLoss(step);
+    assertSameLoss(step);
     turns.push(step);
   }
   await ranks.mustHaveEqualReplicas();

@@ -1,5 +1,5 @@
 import { readFlags, runBench } from '../command-line.ts';
-import { mustHaveLinkedHosts } from '../links/linked-hosts.ts';
+import { assertHostsLinked } from '../links/linked-hosts.ts';
 import { columns, row } from '../report.ts';
 import { timeCollectives } from './collectives.ts';
 import { runOnNodes } from './run.ts';
@@ -38,7 +38,7 @@ function parseOptions(args: readonly string[]) {
 }
 
 await runBench(parseOptions, USAGE, async ({ computeMs, collectives, nodes, pairs, peerPython, train, classes }) => {
-  if (collectives || train) await mustHaveLinkedHosts();
+  if (collectives || train) await assertHostsLinked();
   if (collectives) {
     console.log(`${''.padEnd(16)}   seconds      Gloo    × Gloo`);
     for (const [part, { seconds, peerSeconds, ratio }] of Object.entries(

@@ -18,7 +18,7 @@ const TOLERANCE = {
 };
 
 /** Checks that both sides computed the same first step from the same weights and images, and throws if they did not. */
-export function mustAgree(configuration: StepConfiguration, ours: Outcome, peer: Outcome): void {
+export function assertAgreement(configuration: StepConfiguration, ours: Outcome, peer: Outcome): void {
   for (const [name, tolerance] of Object.entries(TOLERANCE[configuration.precision])) {
     const [own, theirs] = [ours[name as keyof Outcome], peer[name as keyof Outcome]];
     if (own === null && theirs === null) continue;

@@ -1,6 +1,6 @@
 import { gpusOf, locateRuntime, startRuntime, tensorflowEngine } from '@circlet/tensorflow';
 import { median, type Pair, row, type Summary, summarise } from '../report.ts';
-import { mustAgree } from './agreement.ts';
+import { assertAgreement } from './agreement.ts';
 import { type Mode, nameOf, type StepConfiguration } from './configuration.ts';
 import { deviceIdle } from './device-idle.ts';
 import { embeddingStep } from './embedding-step.ts';
@@ -50,7 +50,7 @@ export async function timeSteps(configuration: StepConfiguration, options: StepO
     await idle?.wait();
     const answer = await peer?.step();
     // Only the first step is compared, because rounding errors grow quickly in an untrained network.
-    if (index === 0 && answer !== undefined) mustAgree(configuration, outcome, answer);
+    if (index === 0 && answer !== undefined) assertAgreement(configuration, outcome, answer);
   }
   console.log('pair               circlet      peer     ratio');
   const pairs: Pair[] = [];

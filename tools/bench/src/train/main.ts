@@ -1,6 +1,6 @@
 import { processorHasBf16 } from '@circlet/tensorflow';
 import { runBench } from '../command-line.ts';
-import { mustHaveLinkedHosts } from '../links/linked-hosts.ts';
+import { assertHostsLinked } from '../links/linked-hosts.ts';
 import { BF16_LEFT_OUT } from '../step/configuration.ts';
 import { parseOptions, USAGE } from './options.ts';
 import { timeTraining } from './table.ts';
@@ -9,7 +9,7 @@ await runBench(
   (args) => parseOptions(args, processorHasBf16()),
   USAGE,
   async (options) => {
-    if (options.linkMegabits !== null) await mustHaveLinkedHosts();
+    if (options.linkMegabits !== null) await assertHostsLinked();
     if (options.leavesBf16Out) console.log(BF16_LEFT_OUT);
     const report = await timeTraining(options);
     if (report.geomean !== null) {

@@ -1,7 +1,7 @@
 import { type LinkedHosts, startLinkedHosts } from '../links/linked-hosts.ts';
-import { mostMegabytes, mustHaveOneLoss, slowest } from '../rank-steps.ts';
+import { mostMegabytes, assertSameLoss, slowest } from '../rank-steps.ts';
 import { columns, geometricMean, median, type Pair, row, summarise, type Summary } from '../report.ts';
-import { mustAgree, type Outcome } from '../step/agreement.ts';
+import { assertAgreement, type Outcome } from '../step/agreement.ts';
 import { isPairLevel, nameOf, type StepConfiguration } from '../step/configuration.ts';
 import { WARM_UP_STEPS } from '../step/training-step.ts';
 import type { TrainOptions } from './options.ts';
@@ -132,14 +132,14 @@ async function timeConfiguration(configuration: StepConfiguration, options: Trai
     const [own, theirs] = [await ours.step(), await peers?.step()];
     // A pair-level loss is not compared, because PyTorch's ranks see only their own pairs.
     if (step === 0 && theirs !== undefined && !isPairLevel(configuration)) {
-      mustAgree(configuration, outcomeOf(own), outcomeOf(theirs));
+      assertAgreement(configuration, outcomeOf(own), outcomeOf(theirs));
     }
   }
   const turns: (readonly RankStep[])[] = [];
   const peerTurns: (readonly RankStep[])[] = [];
   for (let pair = 0; pair < options.pairs; pair++) {
     const ranks = await ours.step();
-    mustHaveOneLoss(ranks);
+    assertSameLoss(ranks);
     turns.push(ranks);
     if (peers !== null) peerTurns.push(await peers.step());
   }

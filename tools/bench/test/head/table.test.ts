@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { headRow, mustBeLossesOf, tableRow } from '../../src/head/table.ts';
+import { headRow, assertHeadLosses, tableRow } from '../../src/head/table.ts';
 import type { HeadRankStep } from '../../src/head/teams.ts';
 import { errorWith } from '../support/messages.ts';
 
@@ -37,19 +37,19 @@ describe('the check of losses', () => {
   const whole = [4, 3, 2];
 
   it("accepts a sharded head's losses that equal the dense head's up to rounding", () => {
-    expect(() => mustBeLossesOf(configuration, [4.001, 3, 1.999], whole)).not.toThrow();
-    expect(() => mustBeLossesOf(configuration, [4, 3.01, 2], whole)).toThrow(
+    expect(() => assertHeadLosses(configuration, [4.001, 3, 1.999], whole)).not.toThrow();
+    expect(() => assertHeadLosses(configuration, [4, 3.01, 2], whole)).toThrow(
       errorWith('Error', 'sharded 100×2', 'step 1', 3.01, 3),
     );
-    expect(() => mustBeLossesOf(configuration, [4, NaN, 2], whole)).toThrow(errorWith('Error', 'step 1', NaN));
-    expect(() => mustBeLossesOf(configuration, [9], null)).not.toThrow();
+    expect(() => assertHeadLosses(configuration, [4, NaN, 2], whole)).toThrow(errorWith('Error', 'step 1', NaN));
+    expect(() => assertHeadLosses(configuration, [9], null)).not.toThrow();
   });
 
   it("accepts a sampled head's losses that start below the dense head's", () => {
     const sampled = { ...configuration, head: 'sampled' } as const;
-    expect(() => mustBeLossesOf(sampled, [3.5, 5, 1], whole)).not.toThrow();
-    expect(() => mustBeLossesOf(sampled, [4.1, 1, 1], whole)).toThrow(errorWith('Error', 'step 0', 4.1));
-    expect(() => mustBeLossesOf(sampled, [1, 1, 1], whole)).toThrow(errorWith('Error', 'step 0', 1));
-    expect(() => mustBeLossesOf(sampled, [3.5, 0, 1], whole)).toThrow(errorWith('Error', 'step 1', 0));
+    expect(() => assertHeadLosses(sampled, [3.5, 5, 1], whole)).not.toThrow();
+    expect(() => assertHeadLosses(sampled, [4.1, 1, 1], whole)).toThrow(errorWith('Error', 'step 0', 4.1));
+    expect(() => assertHeadLosses(sampled, [1, 1, 1], whole)).toThrow(errorWith('Error', 'step 0', 1));
+    expect(() => assertHeadLosses(sampled, [3.5, 0, 1], whole)).toThrow(errorWith('Error', 'step 1', 0));
   });
 });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { parseOptions } from '../../src/input/options.ts';
-import { describeWaiting, mustBeSameWork } from '../../src/input/table.ts';
+import { describeWaiting, assertSameWork } from '../../src/input/table.ts';
 import { errorWith, usageError } from '../support/messages.ts';
 
 describe('the options of bench:input', () => {
@@ -24,16 +24,16 @@ describe('the check of both sides', () => {
   const epoch = (images: number, mean: number | null) => ({ seconds: 1, images, mean });
 
   it("passes equal work, with or without the pixels' mean", () => {
-    mustBeSameWork(epoch(64, 120.2), epoch(64, 120.9), 64);
-    mustBeSameWork(epoch(64, null), epoch(64, null), 64);
-    mustBeSameWork(epoch(64, 120), null, 64);
+    assertSameWork(epoch(64, 120.2), epoch(64, 120.9), 64);
+    assertSameWork(epoch(64, null), epoch(64, null), 64);
+    assertSameWork(epoch(64, 120), null, 64);
   });
 
   it('refuses images left out, on either side, and other pixels', () => {
-    expect(() => mustBeSameWork(epoch(63, null), null, 64)).toThrow(errorWith('Error', 64, 63));
-    expect(() => mustBeSameWork(epoch(64, null), epoch(128, null), 64)).toThrow(errorWith('Error', 64, 128));
-    expect(() => mustBeSameWork(epoch(64, 120), epoch(64, 110), 64)).toThrow(errorWith('Error', 120));
-    expect(() => mustBeSameWork(epoch(64, 120), epoch(64, null), 64)).toThrow(errorWith('Error', 120));
+    expect(() => assertSameWork(epoch(63, null), null, 64)).toThrow(errorWith('Error', 64, 63));
+    expect(() => assertSameWork(epoch(64, null), epoch(128, null), 64)).toThrow(errorWith('Error', 64, 128));
+    expect(() => assertSameWork(epoch(64, 120), epoch(64, 110), 64)).toThrow(errorWith('Error', 120));
+    expect(() => assertSameWork(epoch(64, 120), epoch(64, null), 64)).toThrow(errorWith('Error', 120));
   });
 });
 

@@ -1,14 +1,14 @@
 import { expect, it } from 'vitest';
-import { mustAgree } from '../../src/step/agreement.ts';
+import { assertAgreement } from '../../src/step/agreement.ts';
 import { errorWith } from '../support/messages.ts';
 
 const step = { network: 'r18', batch: 8, precision: 'fp32' } as const;
 const ours = { loss: 220.6789, gradientNorm: 1599.35 };
 
 it('accepts a first step that differs only by rounding', () => {
-  expect(() => mustAgree(step, ours, { loss: 220.7, gradientNorm: 1605 })).not.toThrow();
+  expect(() => assertAgreement(step, ours, { loss: 220.7, gradientNorm: 1605 })).not.toThrow();
   const evaluation = { loss: 15736.8, gradientNorm: null };
-  expect(() => mustAgree(step, evaluation, evaluation)).not.toThrow();
+  expect(() => assertAgreement(step, evaluation, evaluation)).not.toThrow();
 });
 
 it.each([
@@ -16,5 +16,5 @@ it.each([
   ['the same loss of another gradient', { ...ours, gradientNorm: 1500 }, [1599.35, 1500]],
   ['no loss', { ...ours, loss: NaN }, ['loss', NaN]],
 ])('refuses %s', (_, peer, says) => {
-  expect(() => mustAgree(step, ours, peer)).toThrow(errorWith('Error', ...says));
+  expect(() => assertAgreement(step, ours, peer)).toThrow(errorWith('Error', ...says));
 });

@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type FuzzedParser, mustHold, type OpenParser, SMALL } from './fuzzed-parser.ts';
+import { type FuzzedParser, assertInvariant, type OpenParser, SMALL } from './fuzzed-parser.ts';
 
 class DocumentedError extends Error {}
 
@@ -18,7 +18,7 @@ export const FAULTY_PARSERS: readonly FuzzedParser[] = [
   faulty('faulty-lines', () => {
     throw new DocumentedError('one line\nand another');
   }),
-  faulty('faulty-promise', () => mustHold(false, 'two and two are not four')),
+  faulty('faulty-promise', () => assertInvariant(false, 'two and two are not four')),
   faulty('faulty-rejection', () => void Promise.reject(new Error('nobody waits for this'))),
   faulty('faulty-array', () => void new Float32Array(1_000_000)),
   faulty('faulty-buffer', () => void Buffer.allocUnsafe(4_000_000)),
@@ -27,7 +27,7 @@ export const FAULTY_PARSERS: readonly FuzzedParser[] = [
   }),
   faulty('faulty-memory', () => {
     const kept = Array.from({ length: 5_000 }, () => Buffer.alloc(60_000, 1));
-    mustHold(kept.length > 0, 'never');
+    assertInvariant(kept.length > 0, 'never');
   }),
   faulty('faulty-hang', () => {
     for (;;);

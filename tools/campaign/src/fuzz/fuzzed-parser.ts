@@ -52,7 +52,7 @@ export class BrokenPromise extends Error {
   }
 }
 
-export function mustHold(condition: boolean, problem: string): void {
+export function assertInvariant(condition: boolean, problem: string): void {
   if (!condition) throw new BrokenPromise(problem);
 }
 

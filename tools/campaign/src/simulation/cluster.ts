@@ -76,7 +76,7 @@ export function startCluster({ seed, settings, plant, tell, fail }: ClusterOptio
   const disk = simulatedDisk();
   const recipe = { ...base, maxSteps: settings.totalSteps };
   const isFinite = (batch: number): boolean =>
-    settings.refusedOf === 0 || randomOf(seed, 'batch', batch).below(settings.refusedOf) > 0;
+    settings.notFiniteOneIn === 0 || randomOf(seed, 'batch', batch).below(settings.notFiniteOneIn) > 0;
   const tally: ClusterTally = { runs: 0, steps: 0, generations: 0, checkpoints: 0, outcomes: {} };
   const messageListeners: ((kind: string) => void)[] = [];
   const spoilt = new Map<number, { soundness: Soundness; times: number }>();
@@ -183,7 +183,7 @@ export function startCluster({ seed, settings, plant, tell, fail }: ClusterOptio
     spoilt.clear();
     const { isLaunched, numWorkers, minWorkers, maxWorkers, dwellMs, waitMs } = settings;
     const membership: MembershipSettings = {
-      ...{ numWorkers, minWorkers, maxWorkers, dwellMs, waitMs, isFixed: false, restartsWorkers: isLaunched },
+      ...{ numWorkers, minWorkers, maxWorkers, dwellMs, waitMs, hasFixedSize: false, restartsWorkers: isLaunched },
       ...{ circletVersion: 'simulated', job: 'job', recipe: '', runDirectory: `run-${tally.runs}`, resumePath },
       ...{
         numShards: Math.max(64, maxWorkers),
@@ -234,7 +234,7 @@ export function startCluster({ seed, settings, plant, tell, fail }: ClusterOptio
     tell(() => `run ${tally.runs} ended: ${outcome.kind}${outcome.kind === 'failed' ? ` (${outcome.message})` : ''}`);
     liveness.progressed();
     ({ ledger } = coordinator);
-    if (outcome.kind === 'failed') mustBeAllowed(outcome);
+    if (outcome.kind === 'failed') assertAllowed(outcome);
     if (outcome.kind === 'complete') {
       invariants.completed(ledger);
       isComplete = true;
@@ -253,7 +253,7 @@ export function startCluster({ seed, settings, plant, tell, fail }: ClusterOptio
   }
 
   /** Checks that a run failed for a valid reason: too few workers for too long, or defective workers. */
-  function mustBeAllowed({ message, code }: Extract<Outcome, { kind: 'failed' }>): void {
+  function assertAllowed({ message, code }: Extract<Outcome, { kind: 'failed' }>): void {
     const { hasTrained } = coordinator.state;
     if (!hasTrained || code === 'CIRCLET_TENSORFLOW_FAILED') return;
     if (!/of at least \d+ for \d+ s/.test(message) || liveness.hasHadEnoughFor(settings.waitMs)) {

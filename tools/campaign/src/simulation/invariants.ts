@@ -105,7 +105,7 @@ export function watchInvariants(dependencies: InvariantsDependencies): Invariant
     const isFirstWord = event.message.kind === 'available' && generation === 0 && (member?.rank ?? -1) < 0;
     if (member === undefined || isFirstWord || generation === before.generation) return;
     // Updating a worker's last heartbeat does not count as an effect.
-    const heard = before.members.map((one) => (one === member ? { ...one, lastBeatMs: event.nowMs } : one));
+    const heard = before.members.map((one) => (one === member ? { ...one, lastHeartbeatMs: event.nowMs } : one));
     if (numEffects > 0 || JSON.stringify({ ...before, members: heard }) !== JSON.stringify(after)) {
       fail(
         'fence',

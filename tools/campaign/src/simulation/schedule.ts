@@ -24,7 +24,7 @@ export interface ClusterSettings {
   readonly computeMs: number;
   readonly buildMs: number;
   /** One in this many batches has a loss that is not finite, or none if this is 0. */
-  readonly refusedOf: number;
+  readonly notFiniteOneIn: number;
 }
 
 export const FAULT_KINDS = [
@@ -96,7 +96,7 @@ export function drawSchedule(seed: number, size?: number): Schedule {
     checkpointEvery: 2 + random.below(6),
     computeMs: random.pick([30, 200, 800, 1_500]),
     buildMs: random.pick([200, 2_000, 8_000]),
-    refusedOf: random.isTrue(0.3) ? 7 + random.below(20) : 0,
+    notFiniteOneIn: random.isTrue(0.3) ? 7 + random.below(20) : 0,
   };
   // Most faults start after the first step, because losing a worker before it ends a launched run.
   const firstMs = random.isTrue(0.1) ? 0 : cluster.buildMs + 1_500;

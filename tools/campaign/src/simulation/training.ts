@@ -59,9 +59,9 @@ export async function trainSimulated(training: SimulatedTraining): Promise<Contr
       const epoch = (step + 1) / training.stepsPerEpoch;
       link.send('progress', { ...NO_SCORES, step, batch, epoch });
     },
-    onSkipped(refused) {
-      recordSkippedBatch(rankState, refused);
-      const { step, batch, pending } = refused;
+    onSkipped(skipped) {
+      recordSkippedBatch(rankState, skipped);
+      const { step, batch, pending } = skipped;
       const { loss, gradientNorm } = pending;
       link.send('batchRefused', { step, batch, rank: group.rank, loss, gradientNorm, images: [] });
     },

@@ -11,7 +11,7 @@ import {
 import { decodeProgress } from '@circlet/worker/parsers';
 import type { Random } from '../../random.ts';
 import { mutateBytes } from '../byte-mutations.ts';
-import { type FuzzedParser, mustHold, SMALL } from '../fuzzed-parser.ts';
+import { type FuzzedParser, assertInvariant, SMALL } from '../fuzzed-parser.ts';
 import { joinParts, splitParts } from '../parts.ts';
 import { mutateTree, printTree, treeOf } from '../value-tree.ts';
 import { mutateSafetensors, sampleFiles } from './safetensors.ts';
@@ -55,14 +55,14 @@ export const checkpointParser: FuzzedParser = {
         writeFileSync(join(folder, 'latest'), latest);
         FILES.forEach((name, index) => writeFileSync(join(step, name), files[index] ?? Buffer.alloc(0)));
         const reference = await latestCheckpoint(folder);
-        mustHold(reference.path === step, `another folder was taken for the latest: ${reference.path}`);
-        mustHold((await listCheckpoints(folder)).length === 1, 'a checkpoint was listed that is not there');
+        assertInvariant(reference.path === step, `another folder was taken for the latest: ${reference.path}`);
+        assertInvariant((await listCheckpoints(folder)).length === 1, 'a checkpoint was listed that is not there');
         const { step: applied, epoch, recipe, metadata, model } = await readCheckpoint(reference.path);
-        mustHold(Number.isSafeInteger(applied) && applied >= 0, `its step is ${applied}`);
-        mustHold(Number.isFinite(epoch) && typeof recipe === 'string', 'epoch or recipe are not of their kind');
-        mustHold(model instanceof Map, 'its model is no map');
+        assertInvariant(Number.isSafeInteger(applied) && applied >= 0, `its step is ${applied}`);
+        assertInvariant(Number.isFinite(epoch) && typeof recipe === 'string', 'epoch or recipe are not of their kind');
+        assertInvariant(model instanceof Map, 'its model is no map');
         const { position } = decodeProgress(metadata['progress'], applied);
-        mustHold(Number.isSafeInteger(position) && position >= 0, `its position is ${position}`);
+        assertInvariant(Number.isSafeInteger(position) && position >= 0, `its position is ${position}`);
       },
       isDocumented: (error) => error instanceof CheckpointError,
     };

@@ -8,7 +8,7 @@ import {
   ProtocolError,
 } from '@circlet/protocol';
 import { mutateBytes } from '../byte-mutations.ts';
-import { type FuzzedParser, mustHold, SMALL } from '../fuzzed-parser.ts';
+import { type FuzzedParser, assertInvariant, SMALL } from '../fuzzed-parser.ts';
 import type { Random } from '../../random.ts';
 import { type Field, mutateFields, readFields, writeFields } from '../wire-format.ts';
 
@@ -38,10 +38,13 @@ export const controlParser: FuzzedParser = {
       isPastHeader: (input) => input[0] === 0x08 && input[1] === PROTOCOL_VERSION,
       feed(input) {
         const { kind, body } = decodeControl(input);
-        mustHold(Object.hasOwn(BODIES, kind), `a message of the kind ${kind} came out, which there is not`);
-        mustHold(typeof body === 'object', 'a message without a body came out');
+        assertInvariant(Object.hasOwn(BODIES, kind), `a message of the kind ${kind} came out, which there is not`);
+        assertInvariant(typeof body === 'object', 'a message without a body came out');
         // Any decoded message must encode again.
-        mustHold(decodeControl(encodeControl(kind, body as never)).kind === kind, 'a message became another kind');
+        assertInvariant(
+          decodeControl(encodeControl(kind, body as never)).kind === kind,
+          'a message became another kind',
+        );
       },
       isDocumented: (error) => error instanceof ProtocolError,
     };

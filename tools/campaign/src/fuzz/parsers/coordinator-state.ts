@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { type DurableState, KEYS_FILE, readPredecessor, stateFile, writeKeys } from '@circlet/coordinator/parsers';
 import { mutateBytes } from '../byte-mutations.ts';
-import { type FuzzedParser, mustHold, SMALL } from '../fuzzed-parser.ts';
+import { type FuzzedParser, assertInvariant, SMALL } from '../fuzzed-parser.ts';
 import { joinParts, splitParts } from '../parts.ts';
 import type { Random } from '../../random.ts';
 import { SAMPLE_MEMBERSHIP } from '../sample-membership.ts';
@@ -64,8 +64,8 @@ export const coordinatorStateParser: FuzzedParser = {
         writeFileSync(state, stored);
         writeFileSync(keys, kept);
         const found = readPredecessor(place, RELEASE);
-        mustHold(isDeepStrictEqual(found.state, written), 'a state became another one');
-        mustHold(found.kept?.keys.member.publicKey.length === 40, 'its keys are none');
+        assertInvariant(isDeepStrictEqual(found.state, written), 'a state became another one');
+        assertInvariant(found.kept?.keys.member.publicKey.length === 40, 'its keys are none');
       },
       isDocumented: (error) =>
         /^CIRCLET_COORDINATOR_STATE_/.test(String((error as { code?: unknown }).code)) &&

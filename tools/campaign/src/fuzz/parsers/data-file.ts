@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path';
 import { DataError, type DatasetKind, openDataset } from '@circlet/data';
 import { imageReader } from '@circlet/data/parsers';
 import type { FuzzedParser, ParserLimits } from '../fuzzed-parser.ts';
-import { mustHold } from '../fuzzed-parser.ts';
+import { assertInvariant } from '../fuzzed-parser.ts';
 import { splitParts } from '../parts.ts';
 import type { Random } from '../../random.ts';
 import { imageProblem } from './image.ts';
@@ -69,12 +69,12 @@ export async function readSet(path: string, kind: DatasetKind): Promise<void> {
   await using dataset = await openDataset(path, { kind });
   using reader = imageReader({});
   for (const [index, item] of [...dataset.items].slice(0, 4).entries()) {
-    mustHold(item.classIndex < dataset.classes.length && item.id.length > 0, 'an image has no class or no name');
+    assertInvariant(item.classIndex < dataset.classes.length && item.id.length > 0, 'an image has no class or no name');
     try {
       await reader.stored(dataset.locate(index));
     } catch (error) {
       const problem = imageProblem(error);
-      mustHold(problem === null, problem ?? '');
+      assertInvariant(problem === null, problem ?? '');
     }
   }
 }

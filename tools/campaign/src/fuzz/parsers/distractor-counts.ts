@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { readCounts, writeCounts } from '@circlet/worker/parsers';
 import { mutateBytes } from '../byte-mutations.ts';
-import { type FuzzedParser, mustHold, SMALL } from '../fuzzed-parser.ts';
+import { type FuzzedParser, assertInvariant, SMALL } from '../fuzzed-parser.ts';
 import { mutateTree, printTree, treeOf } from '../value-tree.ts';
 
 /** Fuzzes the distractor counts that another process wrote, which are a gzipped line of JSON followed by numbers. */
@@ -37,8 +37,8 @@ export const distractorCountsParser: FuzzedParser = {
       feed(input) {
         writeFileSync(path, input);
         const { origin, counts } = readCounts(path);
-        mustHold(typeof origin.model === 'string' && typeof origin.data === 'string', 'its origin is no text');
-        mustHold([...counts.sizes, counts.numZero].every(Number.isSafeInteger), 'a count is no whole number');
+        assertInvariant(typeof origin.model === 'string' && typeof origin.data === 'string', 'its origin is no text');
+        assertInvariant([...counts.sizes, counts.numZero].every(Number.isSafeInteger), 'a count is no whole number');
       },
       isDocumented: (error) => (error as { code?: unknown }).code === 'CIRCLET_WORKER_USAGE',
     };

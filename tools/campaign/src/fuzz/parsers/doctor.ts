@@ -6,7 +6,7 @@ import {
   networkFindings,
 } from '@circlet/coordinator/parsers';
 import { mutateBytes } from '../byte-mutations.ts';
-import { type FuzzedParser, mustHold, SMALL } from '../fuzzed-parser.ts';
+import { type FuzzedParser, assertInvariant, SMALL } from '../fuzzed-parser.ts';
 import { mutateTree, printTree, treeOf } from '../value-tree.ts';
 import { sentenceProblem } from '../verdict.ts';
 
@@ -63,7 +63,7 @@ export const doctorParser: FuzzedParser = {
                 2,
               );
         for (const line of formatFindings(findings, PLAIN).split('\n')) {
-          mustHold(sentenceProblem(line) === null, `a finding is no sentence: ${sentenceProblem(line)}`);
+          assertInvariant(sentenceProblem(line) === null, `a finding is no sentence: ${sentenceProblem(line)}`);
         }
       },
       isDocumented: () => false,

@@ -10,7 +10,7 @@ import {
 } from '@circlet/worker/parsers';
 import type { Random } from '../../random.ts';
 import { mutateBytes } from '../byte-mutations.ts';
-import { type FuzzedParser, mustHold, SMALL } from '../fuzzed-parser.ts';
+import { type FuzzedParser, assertInvariant, SMALL } from '../fuzzed-parser.ts';
 import { joinParts, splitParts } from '../parts.ts';
 import { mutateTree, printTree, treeOf } from '../value-tree.ts';
 import { problemOf, sentenceProblem } from '../verdict.ts';
@@ -57,12 +57,12 @@ export const embeddingsParser: FuzzedParser = {
         const { rows, dimension, model } = index.about;
         let values = 0;
         for await (const block of index.blocks()) values += block.length;
-        mustHold(values === rows * dimension, 'there are other rows than its description says');
+        assertInvariant(values === rows * dimension, 'there are other rows than its description says');
         const [query] = (await index.itemsOf(new Set(rows === 0 ? [] : [0]))).values();
         for (const line of query === undefined ? [] : resultLines([{ query, neighbours: [] }])) {
-          mustHold(sentenceProblem(line) === null, `a result is no line: ${sentenceProblem(line)}`);
+          assertInvariant(sentenceProblem(line) === null, `a result is no line: ${sentenceProblem(line)}`);
         }
-        mustBeSought(model.path);
+        assertSearchable(model.path);
       },
       isDocumented,
     };
@@ -70,12 +70,12 @@ export const embeddingsParser: FuzzedParser = {
 };
 
 /** Looks for the model that the description names. A missing one must also get a well-formed message. */
-function mustBeSought(path: string): void {
+function assertSearchable(path: string): void {
   try {
     findModel(path);
   } catch (error) {
     const problem = problemOf(error, { isDocumented });
-    mustHold(problem === null, `of its model it says what is no sentence: ${problem}`);
+    assertInvariant(problem === null, `of its model it says what is no sentence: ${problem}`);
   }
 }
 

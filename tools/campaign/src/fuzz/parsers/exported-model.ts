@@ -6,7 +6,7 @@ import { folder } from '@circlet/embedder/folder';
 import { exportNetwork } from '@circlet/weights';
 import { env } from '@tensorflow/tfjs-core';
 import { mutateBytes } from '../byte-mutations.ts';
-import { type FuzzedParser, mustHold, SMALL } from '../fuzzed-parser.ts';
+import { type FuzzedParser, assertInvariant, SMALL } from '../fuzzed-parser.ts';
 import { joinParts, splitParts } from '../parts.ts';
 import { mutateTree, printTree, type Tree, treeOf } from '../value-tree.ts';
 import type { Random } from '../../random.ts';
@@ -62,8 +62,8 @@ export const exportedModelParser: FuzzedParser = {
         try {
           const [row] = await embedder.embed([IMAGE]);
           const length = Math.hypot(...(row ?? []));
-          mustHold(Math.abs(length - 1) < 1e-3, `an embedding of length ${length}`);
-          mustHold(row?.length === embedder.dimension, 'an embedding has another dimension than the model says');
+          assertInvariant(Math.abs(length - 1) < 1e-3, `an embedding of length ${length}`);
+          assertInvariant(row?.length === embedder.dimension, 'an embedding has another dimension than the model says');
         } finally {
           embedder.dispose();
         }

@@ -1,7 +1,7 @@
 import { mkdirSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join, sep } from 'node:path';
 import { DataError, openFolder } from '@circlet/data';
-import { type FuzzedParser, mustHold, SMALL } from '../fuzzed-parser.ts';
+import { type FuzzedParser, assertInvariant, SMALL } from '../fuzzed-parser.ts';
 import type { Random } from '../../random.ts';
 
 /**
@@ -75,16 +75,16 @@ export const folderParser: FuzzedParser = {
         const realRoot = realpathSync(root);
         dataset.items.forEach((item, index) => {
           const location = dataset.locate(index);
-          mustHold(
+          assertInvariant(
             location.kind === 'file' && location.path.startsWith(`${root}${sep}`),
             'an image lies outside the folder',
           );
-          mustHold(
+          assertInvariant(
             outsideLinks || realpathSync(location.path).startsWith(`${realRoot}${sep}`),
             'a link leads out of the folder',
           );
-          mustHold(!item.id.split('/').includes('..'), 'a name leads out of the folder');
-          mustHold(item.classIndex < dataset.classes.length, 'an image has no class');
+          assertInvariant(!item.id.split('/').includes('..'), 'a name leads out of the folder');
+          assertInvariant(item.classIndex < dataset.classes.length, 'an image has no class');
         });
       },
       isDocumented: (error) => error instanceof DataError,

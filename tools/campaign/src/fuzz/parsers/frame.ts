@@ -1,6 +1,6 @@
 import { decodeFrame, encodeFrame, FRAME, FRAME_VERSION, type FrameHeader, ProtocolError } from '@circlet/protocol';
 import { edge, mutateBytes } from '../byte-mutations.ts';
-import { type FuzzedParser, mustHold, SMALL } from '../fuzzed-parser.ts';
+import { type FuzzedParser, assertInvariant, SMALL } from '../fuzzed-parser.ts';
 import type { Random } from '../../random.ts';
 
 const FIXED_BYTES = 36;
@@ -20,11 +20,11 @@ export const frameParser: FuzzedParser = {
     feed(input) {
       const header = decodeFrame(input);
       const { name, ...numbers } = header;
-      mustHold(
+      assertInvariant(
         Object.values(numbers).every((value) => Number.isInteger(value) && value >= 0 && value < 2 ** 32),
         'a field of the header is no number of 32 bits',
       );
-      mustHold(Buffer.byteLength(name) <= 3 * 1024, 'the name is longer than its limit');
+      assertInvariant(Buffer.byteLength(name) <= 3 * 1024, 'the name is longer than its limit');
     },
     isDocumented: (error) => error instanceof ProtocolError,
   }),

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { pageStyle, readGradients } from '@circlet/coordinator/parsers';
 import { composeFigures } from '@circlet/report';
 import { mutateBytes } from '../byte-mutations.ts';
-import { type FuzzedParser, mustHold, SMALL } from '../fuzzed-parser.ts';
+import { type FuzzedParser, assertInvariant, SMALL } from '../fuzzed-parser.ts';
 import { mutateTree, printTree, treeOf } from '../value-tree.ts';
 
 /** This text would become an element of the page if it were not escaped. */
@@ -46,7 +46,7 @@ export const gradientsParser: FuzzedParser = {
         const facts = { facts: [], gradients: readGradients(path), robustness: [], balance: [], missing: [] };
         const { page, pictures } = composeFigures(facts, style);
         for (const text of [page, ...pictures.map(({ svg }) => svg)]) {
-          mustHold(!text.includes('<i '), 'the name of a loss became an element of the page');
+          assertInvariant(!text.includes('<i '), 'the name of a loss became an element of the page');
         }
       },
       isDocumented: (error) => (error as { code?: unknown }).code === 'CIRCLET_COORDINATOR_USAGE',

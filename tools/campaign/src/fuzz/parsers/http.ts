@@ -4,7 +4,7 @@ import { actionRoutes, livePageRoutes } from '@circlet/coordinator/parsers';
 import { servePage, textPage } from '@circlet/security';
 import type { Random } from '../../random.ts';
 import { mutateBytes } from '../byte-mutations.ts';
-import { type FuzzedParser, mustHold, SMALL } from '../fuzzed-parser.ts';
+import { type FuzzedParser, assertInvariant, SMALL } from '../fuzzed-parser.ts';
 import { joinParts, splitParts } from '../parts.ts';
 import { SAMPLE_MEMBERSHIP } from '../sample-membership.ts';
 import { mutateTree, printTree, treeOf } from '../value-tree.ts';
@@ -58,15 +58,18 @@ export const httpParser: FuzzedParser = {
         done = [];
         const answer = await answerTo(pages[isForToken ? 1 : 0]?.origin ?? '', request);
         const hasToken = request.includes(TOKEN);
-        mustHold(done.length === 0 || hasToken, `somebody without the token had it do ${done.join()}`);
-        mustHold(done.length === 0 || request.includes('POST'), `a request that only reads had it do ${done.join()}`);
-        mustHold(
+        assertInvariant(done.length === 0 || hasToken, `somebody without the token had it do ${done.join()}`);
+        assertInvariant(
+          done.length === 0 || request.includes('POST'),
+          `a request that only reads had it do ${done.join()}`,
+        );
+        assertInvariant(
           !isForToken || hasToken || !answer.includes(METRICS),
           'somebody without the token has read of the run',
         );
         for (const [, code] of answer.matchAll(/^HTTP\/1\.1 ([2-5]\d+)/gm)) {
           const status = Number(code);
-          mustHold(status === 200 || REFUSALS.includes(status), `it answered ${status}`);
+          assertInvariant(status === 200 || REFUSALS.includes(status), `it answered ${status}`);
           if (status !== 200) throw new RefusedError(`${status} ${answer.trimEnd().split('\n').at(-1) ?? ''}`);
         }
       },

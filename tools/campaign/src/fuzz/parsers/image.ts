@@ -2,7 +2,7 @@ import { crc32, deflateSync } from 'node:zlib';
 import { decodeImage } from '@circlet/data/parsers';
 import sharp from 'sharp';
 import { edge, mutateBytes } from '../byte-mutations.ts';
-import { type FuzzedParser, mustHold } from '../fuzzed-parser.ts';
+import { type FuzzedParser, assertInvariant } from '../fuzzed-parser.ts';
 import type { Random } from '../../random.ts';
 import { sentenceProblem } from '../verdict.ts';
 
@@ -43,7 +43,7 @@ export const imageParser: FuzzedParser = {
       },
       async feed(input) {
         const pixels = await decodeImage(input, SHAPE, {});
-        mustHold(pixels.length === 8 * 8 * 3, 'an image has not its shape');
+        assertInvariant(pixels.length === 8 * 8 * 3, 'an image has not its shape');
       },
       isDocumented: (error) => imageProblem(error) === null,
     };

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { decodeJoinToken, encodeJoinToken, SecurityError } from '@circlet/security';
 import { mutateBytes } from '../byte-mutations.ts';
-import { type FuzzedParser, mustHold, SMALL } from '../fuzzed-parser.ts';
+import { type FuzzedParser, assertInvariant, SMALL } from '../fuzzed-parser.ts';
 import type { Random } from '../../random.ts';
 
 const PREFIX = 'circlet1-';
@@ -27,7 +27,7 @@ export const joinTokenParser: FuzzedParser = {
       make: (random) => Buffer.from(random.isTrue(0.1) ? text : mutateToken(text, random)),
       isPastHeader: (input) => Buffer.from(input).toString().trim().startsWith(PREFIX),
       feed(input) {
-        mustHold(
+        assertInvariant(
           isDeepStrictEqual(decodeJoinToken(Buffer.from(input).toString()), token),
           'a token became another one',
         );

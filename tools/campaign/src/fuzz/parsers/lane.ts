@@ -2,7 +2,7 @@ import { CollectiveError, ConnectError } from '@circlet/collective';
 import { readLane } from '@circlet/collective/parsers';
 import { encodeFrame, FRAME, type FrameHeader, ProtocolError } from '@circlet/protocol';
 import { mutateBytes, noise } from '../byte-mutations.ts';
-import { type FuzzedParser, mustHold, SMALL } from '../fuzzed-parser.ts';
+import { type FuzzedParser, assertInvariant, SMALL } from '../fuzzed-parser.ts';
 import { joinParts, splitParts } from '../parts.ts';
 import type { Random } from '../../random.ts';
 import { headerOf, isFrame, mutateFrame } from './frame.ts';
@@ -41,19 +41,19 @@ export const laneParser: FuzzedParser = {
         { ...EXPECTED, ...PLAIN },
         {
           greeted(rank) {
-            mustHold(EXPECTED.ranks.includes(rank), 'a rank was greeted that nobody expects');
+            assertInvariant(EXPECTED.ranks.includes(rank), 'a rank was greeted that nobody expects');
             greeted.add(rank);
           },
           frame({ header, payload, free }) {
-            mustHold(failure === undefined, 'a frame came after the lane had failed');
-            mustHold(greeted.has(header.rank), 'a frame of a rank that has not named itself was let in');
-            mustHold(header.generation === EXPECTED.generation, 'a frame of another generation was let in');
-            mustHold(payload.byteOffset % 4 === 0, 'a payload is not aligned');
+            assertInvariant(failure === undefined, 'a frame came after the lane had failed');
+            assertInvariant(greeted.has(header.rank), 'a frame of a rank that has not named itself was let in');
+            assertInvariant(header.generation === EXPECTED.generation, 'a frame of another generation was let in');
+            assertInvariant(payload.byteOffset % 4 === 0, 'a payload is not aligned');
             free();
           },
           aborted: () => undefined,
           failed(problem) {
-            mustHold(failure === undefined, 'the lane failed twice');
+            assertInvariant(failure === undefined, 'the lane failed twice');
             failure = problem instanceof Error ? problem : new ConnectError(0, 1, `${problem.stranger} came instead`);
           },
         },

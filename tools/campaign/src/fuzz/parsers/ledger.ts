@@ -9,7 +9,7 @@ import {
 } from '@circlet/coordinator/parsers';
 import { parseRecipe, presetText } from '@circlet/recipe';
 import { mutateBytes } from '../byte-mutations.ts';
-import { type FuzzedParser, mustHold, SMALL } from '../fuzzed-parser.ts';
+import { type FuzzedParser, assertInvariant, SMALL } from '../fuzzed-parser.ts';
 import type { Random } from '../../random.ts';
 import { mutateTree, printTree, treeOf } from '../value-tree.ts';
 import { sentenceProblem } from '../verdict.ts';
@@ -33,20 +33,20 @@ export const ledgerParser: FuzzedParser = {
       feed(input) {
         const bytes = Buffer.from(input);
         const stored = readLedger(LEDGER, bytes);
-        mustHold(stored.wholeBytes + stored.tornBytes <= bytes.length, 'more bytes were read than there are');
+        assertInvariant(stored.wholeBytes + stored.tornBytes <= bytes.length, 'more bytes were read than there are');
         const problem = stored.damage === null ? null : sentenceProblem(stored.damage.problem);
-        mustHold(problem === null, `of damage it says what is no sentence: ${problem}`);
+        assertInvariant(problem === null, `of damage it says what is no sentence: ${problem}`);
         // The records that were read must be a prefix of those that were written.
         let chain = NO_CHAIN;
         const lines = stored.records.map((record) => ({
           line: encodeRecord(chain, record).line.length,
           next: (chain = encodeRecord(chain, record).chain),
         }));
-        mustHold(lines.length === stored.records.length, 'records were lost');
+        assertInvariant(lines.length === stored.records.length, 'records were lost');
         const { findings, isProven } = auditLedger(recipe, stored);
-        mustHold(isProven === (findings.length === 0), 'an audit with findings is a proof');
+        assertInvariant(isProven === (findings.length === 0), 'an audit with findings is a proof');
         for (const { text } of findings)
-          mustHold(sentenceProblem(text) === null, `a finding is no sentence: ${sentenceProblem(text)}`);
+          assertInvariant(sentenceProblem(text) === null, `a finding is no sentence: ${sentenceProblem(text)}`);
       },
       isDocumented: (error) => error instanceof LedgerVersionError,
     };

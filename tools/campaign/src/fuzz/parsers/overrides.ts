@@ -1,6 +1,6 @@
 import { applyOverrides, parseRecipe, presetText, RecipeError } from '@circlet/recipe';
 import { mutateBytes } from '../byte-mutations.ts';
-import { type FuzzedParser, mustHold } from '../fuzzed-parser.ts';
+import { type FuzzedParser, assertInvariant } from '../fuzzed-parser.ts';
 
 const SETTINGS: readonly string[] = [
   ...[
@@ -60,8 +60,8 @@ export const overridesParser: FuzzedParser = {
           return [setting.slice(0, Math.max(0, at)), setting.slice(at + 1)] as const;
         });
         const result = applyOverrides(recipe, Object.fromEntries(entries));
-        mustHold(!('polluted' in {}), 'the prototype of all objects was changed');
-        mustHold(result.losses.length < 1_000, 'a list grew beyond what was written');
+        assertInvariant(!('polluted' in {}), 'the prototype of all objects was changed');
+        assertInvariant(result.losses.length < 1_000, 'a list grew beyond what was written');
       },
       isDocumented: (error) => error instanceof RecipeError,
       hasManyLines: true,

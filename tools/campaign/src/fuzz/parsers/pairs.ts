@@ -1,6 +1,6 @@
 import { EvaluationError, locatePairs, parsePairList } from '@circlet/evaluation';
 import { mutateBytes } from '../byte-mutations.ts';
-import { type FuzzedParser, mustHold, SMALL } from '../fuzzed-parser.ts';
+import { type FuzzedParser, assertInvariant, SMALL } from '../fuzzed-parser.ts';
 import type { Random } from '../../random.ts';
 
 const NAMES = ['Abel_Pacheco', 'Abdel Madi Shabneh', 'x', '__proto__', 'Größe'];
@@ -19,8 +19,8 @@ export const pairsParser: FuzzedParser = {
     feed(input) {
       const list = parsePairList(Buffer.from(input).toString());
       const { images, pairs, same } = locatePairs(list, PATHS, 'data');
-      mustHold(pairs.length === 2 * list.pairs.length && same.length === list.pairs.length, 'pairs were lost');
-      mustHold(
+      assertInvariant(pairs.length === 2 * list.pairs.length && same.length === list.pairs.length, 'pairs were lost');
+      assertInvariant(
         images.every((at) => at < PATHS.length) && pairs.every((at) => at < images.length),
         'an image is not there',
       );

@@ -1,6 +1,6 @@
 import { parseProfile, predict, PredictionError } from '@circlet/prediction';
 import { mutateBytes } from '../byte-mutations.ts';
-import { type FuzzedParser, mustHold, SMALL } from '../fuzzed-parser.ts';
+import { type FuzzedParser, assertInvariant, SMALL } from '../fuzzed-parser.ts';
 import { mutateTree, printTree, treeOf } from '../value-tree.ts';
 
 const SAMPLE = {
@@ -57,7 +57,7 @@ export const profileParser: FuzzedParser = {
             addBytesPerSecond: 1e10,
           },
         });
-        mustHold(typeof prediction === 'object', 'there is no prediction');
+        assertInvariant(typeof prediction === 'object', 'there is no prediction');
       },
       isDocumented: (error) => error instanceof PredictionError,
     };

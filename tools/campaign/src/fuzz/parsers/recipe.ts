@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { formatRecipe, parseRecipe, presetNames, presetText, RecipeError } from '@circlet/recipe';
 import { mutateBytes } from '../byte-mutations.ts';
-import { type FuzzedParser, mustHold } from '../fuzzed-parser.ts';
+import { type FuzzedParser, assertInvariant } from '../fuzzed-parser.ts';
 import type { Random } from '../../random.ts';
 import { mutateTree, printTree, treeOf } from '../value-tree.ts';
 
@@ -37,8 +37,8 @@ export const recipeParser: FuzzedParser = {
       isPastHeader: (_input, error) => !(error instanceof Error && error.message.includes('not YAML')),
       feed(input) {
         const recipe = parseRecipe(Buffer.from(input).toString());
-        mustHold(!('polluted' in {}), 'the prototype of all objects was changed');
-        mustHold(
+        assertInvariant(!('polluted' in {}), 'the prototype of all objects was changed');
+        assertInvariant(
           isDeepStrictEqual(parseRecipe(formatRecipe(recipe)), recipe),
           'the recipe is another one when it is printed and read again',
         );

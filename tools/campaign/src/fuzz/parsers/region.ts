@@ -2,7 +2,7 @@ import { openSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { openRegion } from '@circlet/collective/parsers';
 import { mutateBytes } from '../byte-mutations.ts';
-import { type FuzzedParser, mustHold, SMALL } from '../fuzzed-parser.ts';
+import { type FuzzedParser, assertInvariant, SMALL } from '../fuzzed-parser.ts';
 
 /**
  * These are shared-memory addresses as another rank sends them. `PID` and `FILE` stand for this process and a file that
@@ -38,7 +38,7 @@ export const regionParser: FuzzedParser = {
       feed(input) {
         const endpoint = Buffer.from(input).toString().replace('PID', String(process.pid));
         const region = openRegion(endpoint.replace('FILE', String(file)).replace('EMPTY', String(empty)));
-        mustHold(region === null, 'memory was taken for another rank’s that is none');
+        assertInvariant(region === null, 'memory was taken for another rank’s that is none');
       },
       isDocumented: () => false,
     };

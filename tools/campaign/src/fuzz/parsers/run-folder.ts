@@ -4,7 +4,7 @@ import { readRun, resumePoint, writeReport } from '@circlet/coordinator/parsers'
 import { presetText } from '@circlet/recipe';
 import type { Random } from '../../random.ts';
 import { mutateBytes } from '../byte-mutations.ts';
-import { type FuzzedParser, mustHold, SMALL } from '../fuzzed-parser.ts';
+import { type FuzzedParser, assertInvariant, SMALL } from '../fuzzed-parser.ts';
 import { joinParts, splitParts } from '../parts.ts';
 import { mutateTree, printTree, treeOf } from '../value-tree.ts';
 
@@ -38,10 +38,10 @@ export const runFolderParser: FuzzedParser = {
         const parts = splitParts(input);
         names.forEach((name, index) => writeFileSync(join(folder, name), parts[index] ?? Buffer.alloc(0)));
         const { workers } = resumePoint(folder, place);
-        mustHold((workers ?? 0) <= 1_024, `a resumed run would have ${workers} workers`);
+        assertInvariant((workers ?? 0) <= 1_024, `a resumed run would have ${workers} workers`);
         const options = { folder: join(place, 'report'), hourlyPrice: 2.5, withPng: false, now: new Date(0) };
         const page = readFileSync(await writeReport([readRun(folder)], options), 'utf8');
-        mustHold(!page.includes('<i '), 'text of a run became an element of its report');
+        assertInvariant(!page.includes('<i '), 'text of a run became an element of its report');
       },
       isDocumented: (error) => (error as { code?: unknown }).code === 'CIRCLET_COORDINATOR_USAGE',
     };

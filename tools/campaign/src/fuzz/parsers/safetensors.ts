@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { CheckpointError, readSafetensors, writeSafetensors } from '@circlet/checkpoint';
 import type { Random } from '../../random.ts';
 import { edge, mutateBytes } from '../byte-mutations.ts';
-import { type FuzzedParser, mustHold, SMALL } from '../fuzzed-parser.ts';
+import { type FuzzedParser, assertInvariant, SMALL } from '../fuzzed-parser.ts';
 import { mutateTree, printTree, type Tree, treeOf } from '../value-tree.ts';
 
 export const safetensorsParser: FuzzedParser = {
@@ -34,7 +34,7 @@ export const safetensorsParser: FuzzedParser = {
         const { tensors } = await readSafetensors(path);
         for (const [name, { shape, values }] of tensors) {
           const length = shape.reduce((product, size) => product * size, 1);
-          mustHold(length === values.length, `tensor ${name} has not the values of its shape`);
+          assertInvariant(length === values.length, `tensor ${name} has not the values of its shape`);
         }
       },
       isDocumented: (error) => error instanceof CheckpointError,

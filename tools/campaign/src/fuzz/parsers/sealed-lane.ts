@@ -2,7 +2,7 @@ import { CollectiveError } from '@circlet/collective';
 import { readLane } from '@circlet/collective/parsers';
 import { encodeFrame, FRAME, type FrameHeader, ProtocolError } from '@circlet/protocol';
 import { frameSealer, sealInspector, unsealed } from '@circlet/security';
-import { type FuzzedParser, mustHold, SMALL } from '../fuzzed-parser.ts';
+import { type FuzzedParser, assertInvariant, SMALL } from '../fuzzed-parser.ts';
 import { splitParts } from '../parts.ts';
 import { isFrame } from './frame.ts';
 import { EXPECTED, mutateMessages, socketOf, validMessages } from './lane.ts';
@@ -34,10 +34,10 @@ export const sealedLaneParser: FuzzedParser = {
       const messages = splitParts(input).map((message) => splitParts(message));
       const sealers = new Map(EXPECTED.ranks.map((rank) => [rank, frameSealer(keyOf(rank))]));
       // An accepted frame must be in the input, with exactly the tag of the sender's next frame.
-      const mustBeNext = (header: FrameHeader, payload: Uint8Array): void => {
+      const assertNextFrame = (header: FrameHeader, payload: Uint8Array): void => {
         const seal = sealers.get(header.rank)?.seal(encodeFrame(header), payload) ?? new Uint8Array(0);
         const isThere = messages.some(([head, body]) => head?.equals(seal) === true && body?.equals(payload) === true);
-        mustHold(isThere, 'a frame was let in that no member sealed for this place');
+        assertInvariant(isThere, 'a frame was let in that no member sealed for this place');
       };
       let failure: Error | undefined;
       const expected = {
@@ -46,9 +46,9 @@ export const sealedLaneParser: FuzzedParser = {
         inspector: (rank: number) => sealInspector(keyOf(rank)),
       } as const;
       await readLane(socketOf(messages), expected, {
-        greeted: (rank) => mustBeNext(helloOf(rank), new Uint8Array(0)),
-        frame: ({ header, payload }) => mustBeNext(header, payload),
-        aborted: () => mustHold(false, 'an ABORT was let in that no member sealed'),
+        greeted: (rank) => assertNextFrame(helloOf(rank), new Uint8Array(0)),
+        frame: ({ header, payload }) => assertNextFrame(header, payload),
+        aborted: () => assertInvariant(false, 'an ABORT was let in that no member sealed'),
         failed: (problem) => (failure = problem instanceof Error ? problem : new Error('a stranger ended the lane')),
       });
       if (failure !== undefined) throw failure;

@@ -2,7 +2,7 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { join } from 'node:path';
 import { embeddingFiles, type EmbeddingSettings, openEmbeddings, openIndex } from '@circlet/worker/parsers';
 import { mutateBytes } from '../byte-mutations.ts';
-import { type FuzzedParser, mustHold, SMALL } from '../fuzzed-parser.ts';
+import { type FuzzedParser, assertInvariant, SMALL } from '../fuzzed-parser.ts';
 import { joinParts, splitParts } from '../parts.ts';
 import type { Random } from '../../random.ts';
 import { mutateTree, printTree, treeOf } from '../value-tree.ts';
@@ -37,18 +37,18 @@ export const unfinishedEmbeddingsParser: FuzzedParser = {
         FILES.forEach((name, index) => writeFileSync(join(unfinished, name), parts[index] ?? Buffer.alloc(0)));
         {
           await using output = await openEmbeddings(path, settingsOf(layout));
-          mustHold(output.next <= 2, `it goes on behind the last image, at ${output.next}`);
+          assertInvariant(output.next <= 2, `it goes on behind the last image, at ${output.next}`);
           for (let item = output.next; item < 2; item++) await output.append(blockOf(item));
           await output.finish();
         }
-        mustHold(
+        assertInvariant(
           readdirSync(folder).every((name) => name.startsWith('e.')),
           'it has written something else',
         );
         const index = openIndex(path);
         let values = 0;
         for await (const block of index.blocks()) values += block.length;
-        mustHold(values === index.about.rows * DIMENSION, 'there are other rows than its description says');
+        assertInvariant(values === index.about.rows * DIMENSION, 'there are other rows than its description says');
       },
       isDocumented: (error) => /^CIRCLET_WORKER_/.test(String((error as { code?: unknown }).code)),
     };

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { contentDigest, DataError, openDataset, prepareDataset } from '@circlet/data';
 import { encodeRecord } from '@circlet/data/parsers';
 import { edge, mutateBytes } from '../byte-mutations.ts';
-import { type FuzzedParser, mustHold } from '../fuzzed-parser.ts';
+import { type FuzzedParser, assertInvariant } from '../fuzzed-parser.ts';
 import { joinParts, splitParts } from '../parts.ts';
 import type { Random } from '../../random.ts';
 import { mutateTree, printTree, treeOf } from '../value-tree.ts';
@@ -41,7 +41,7 @@ export const unfinishedSetParser: FuzzedParser = {
         const parts = splitParts(input);
         FILES.forEach((name, index) => writeFileSync(join(folder, name), parts[index] ?? Buffer.alloc(0)));
         const manifest = await prepareDataset(dataset, { folder });
-        mustHold((manifest?.images ?? 0) <= IMAGES.length, 'it has more images than its source');
+        assertInvariant((manifest?.images ?? 0) <= IMAGES.length, 'it has more images than its source');
         await readSet(folder, 'prepared');
       },
       isDocumented: (error) => error instanceof DataError,

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { CheckpointError } from '@circlet/checkpoint';
 import { readWeights, WeightsError, type WeightsFile } from '@circlet/weights';
 import type { Random } from '../../random.ts';
-import { type FuzzedParser, mustHold } from '../fuzzed-parser.ts';
+import { type FuzzedParser, assertInvariant } from '../fuzzed-parser.ts';
 
 export interface FuzzedWeights {
   readonly name: string;
@@ -38,7 +38,7 @@ export function fuzzedWeights({ name, reads, sources, firstBytes, open, use }: F
           const file = await readWeights(path);
           for (const [tensor, { shape, values }] of file.tensors) {
             const length = shape.reduce((product, size) => product * size, 1);
-            mustHold(length === values.length, `tensor ${tensor} has not the values of its shape`);
+            assertInvariant(length === values.length, `tensor ${tensor} has not the values of its shape`);
           }
           await use?.(file);
         },

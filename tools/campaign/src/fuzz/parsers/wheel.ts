@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { lstatSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { cudaRequirements, InstallError, unpackWheel } from '@circlet/tensorflow/parsers';
-import { type FuzzedParser, mustHold } from '../fuzzed-parser.ts';
+import { type FuzzedParser, assertInvariant } from '../fuzzed-parser.ts';
 import type { Random } from '../../random.ts';
 import { mutateZip } from '../zip-mutations.ts';
 import type { ZipEntry } from '../zip-writer.ts';
@@ -29,10 +29,10 @@ export const wheelParser: FuzzedParser = {
           cudaRequirements(Buffer.from(input).toString('latin1'));
         } finally {
           // Whatever the outcome, unpacking must create nothing outside its folder, and no links inside it.
-          mustHold(readdirSync(place).join() === 'in', 'something was written two folders above');
+          assertInvariant(readdirSync(place).join() === 'in', 'something was written two folders above');
           const beside = readdirSync(join(place, 'in')).filter((name) => name !== 'files' && name !== 'x.whl');
-          mustHold(beside.length === 0, `something was written beside the folder: ${beside.join()}`);
-          mustHold(holdsNoLinks(directory), 'a link was made');
+          assertInvariant(beside.length === 0, `something was written beside the folder: ${beside.join()}`);
+          assertInvariant(holdsNoLinks(directory), 'a link was made');
         }
       },
       isDocumented: (error) => error instanceof InstallError,

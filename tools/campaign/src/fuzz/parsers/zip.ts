@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { DataError, openZip } from '@circlet/data';
 import { imageReader } from '@circlet/data/parsers';
 import type { Random } from '../../random.ts';
-import { type FuzzedParser, mustHold } from '../fuzzed-parser.ts';
+import { type FuzzedParser, assertInvariant } from '../fuzzed-parser.ts';
 import { mutateZip } from '../zip-mutations.ts';
 import { zip, type ZipEntry } from '../zip-writer.ts';
 import { imageProblem, sampleImages } from './image.ts';
@@ -48,13 +48,13 @@ export const zipParser: FuzzedParser = {
         await using dataset = await openZip(path, { allowEmptyClasses: true });
         using reader = imageReader({});
         for (const [index, item] of [...dataset.items].slice(0, 4).entries()) {
-          mustHold(item.classIndex < dataset.classes.length, 'an image has no class');
+          assertInvariant(item.classIndex < dataset.classes.length, 'an image has no class');
           try {
             const pixels = await reader.read(dataset.locate(index), SHAPE);
-            mustHold(pixels.length === 48, 'an image has not its shape');
+            assertInvariant(pixels.length === 48, 'an image has not its shape');
           } catch (error) {
             const problem = imageProblem(error);
-            mustHold(problem === null, problem ?? '');
+            assertInvariant(problem === null, problem ?? '');
           }
         }
       },
