@@ -1,5 +1,5 @@
 // Finds what a graph expects of its images: which input takes them, and whether the graph scales them itself.
-import { consumersOf, type OnnxGraph, type OnnxNode, type OnnxTensor, producersOf, readsOf } from './graph.ts';
+import { type OnnxGraph, type OnnxNode, type OnnxTensor, producersOf, readsOf } from './graph.ts';
 
 /** The range of pixels that a graph takes, where its first nodes or its input's type show it. */
 export interface InputRange {
@@ -7,12 +7,17 @@ export interface InputRange {
   readonly white: 1 | 255;
   /** Says how the graph shows it, as in `its input has an integer type`. */
   readonly reason: string;
+  /** Whether the graph subtracts a mean, and does not only rescale. */
+  readonly isCentred: boolean;
   /** The tensors that hold the numbers of the scaling. */
   readonly constants: readonly string[];
 }
 
-/** These ops move or convert pixels, and keep their range. */
-const KEEPS_RANGE = /^(Cast|Gather|Identity|Pad|Reshape|Resize|Slice|Squeeze|Transpose|Unsqueeze)$/;
+/** A tensor that holds (pixels − mean) / std. Both are averages over its channels. */
+type Scaling = readonly [mean: number, std: number];
+
+/** These ops move or convert their first input, and keep its range. */
+const KEEPS_RANGE = /^(Cast|Clip|Expand|Gather|Identity|Pad|Reshape|Resize|Slice|Split|Squeeze|Transpose|Unsqueeze)$/;
 /** A graph that subtracts or divides by this much cannot be meant for values of about 1. */
 const MIN_PIXEL_LEVELS = 20;
 
@@ -34,52 +39,81 @@ export function imagePart(graph: OnnxGraph): OnnxGraph {
  * Follows the first input through the arithmetic before the first layer, which amounts to (x − mean) / std. Returns null
  * if that does not tell the range, as in most graphs, which take normalized images.
  */
-export function inputRange({ nodes, initializers, inputs: [input] }: OnnxGraph): InputRange | null {
-  const [consumers, producers] = [consumersOf(nodes), producersOf(nodes)];
+export function inputRange(graph: OnnxGraph): InputRange | null {
+  const { scalings, constants } = scalingsOfFirstLayers(graph);
+  const [white, ...others] = new Set(scalings.map(whiteOf));
+  const isInteger = graph.inputs[0]?.isInteger === true;
+  const [mean, std] = averageOf(scalings);
+  const shown = (value: number): number => Number(value.toPrecision(3 + Number(value > 100)));
+  const range = {
+    reason: `its graph begins with (x − ${shown(mean)}) / ${shown(std)}`,
+    isCentred: mean > 0,
+    constants,
+  };
+  if (white != null && others.length === 0 && (white === 255 || !isInteger)) return { ...range, white };
+  return isInteger ? { ...range, white: 255, reason: 'its input has an integer type' } : null;
+}
+
+function whiteOf([mean, std]: Scaling): InputRange['white'] | null {
+  const isInside = (low: number, value: number, high: number): boolean => value >= low && value <= high;
+  if (isInside(MIN_PIXEL_LEVELS, mean, 255) || (isInside(MIN_PIXEL_LEVELS, std, 256) && mean >= 0)) return 255;
+  const isUnit = (isInside(0.25, mean, 0.75) && isInside(0, std, 0.6)) || (mean === 0 && isInside(254, 1 / std, 256));
+  return isUnit ? 1 : null;
+}
+
+/** Returns the scaling of the pixels wherever a layer reads them. The channels may be split and joined on their way. */
+function scalingsOfFirstLayers(graph: OnnxGraph): { scalings: Scaling[]; constants: string[] } {
+  const producers = producersOf(graph.nodes);
   const constants: string[] = [];
   /** Returns the mean of a constant with one value for all channels or one for each, and NaN for any other tensor. */
   const numberOf = (name = '', seen = constants, depth = 0): number => {
-    const node = producers.get(name);
-    if (node !== undefined && KEEPS_RANGE.test(node.opType) && depth < 4)
-      return numberOf(node.inputs[0], seen, depth + 1);
+    const node = depth < 4 ? producers.get(name) : undefined;
+    if (node?.opType === 'Sqrt') return Math.sqrt(numberOf(node.inputs[0], seen, depth + 1));
+    if (node !== undefined && KEEPS_RANGE.test(node.opType)) return numberOf(node.inputs[0], seen, depth + 1);
     const { value, value_float: single } =
       node?.opType === 'Constant' ? node.attributes : ({} as OnnxNode['attributes']);
-    const values = [
-      ...((initializers.get(name) ?? (value as OnnxTensor | undefined))?.values?.slice(0, 4) ?? [Number(single)]),
-    ];
-    if (![1, 3].includes(values.length)) return NaN;
+    const values = (graph.initializers.get(name) ?? (value as OnnxTensor | undefined))?.values ?? [Number(single)];
+    const distinct = new Set<number>();
+    for (const each of values) if (distinct.add(each).size > 3) return NaN;
     seen.push(name);
-    return values.reduce((sum, each) => sum + each) / values.length;
+    return meanOf([...distinct]);
   };
 
-  let [tensor, mean, std] = [input?.name ?? '', 0, 1];
-  for (let left = nodes.length; left > 0; left--) {
-    const [node, ...others] = (consumers.get(tensor) ?? []).filter(({ opType }) => opType !== 'Shape');
-    if (node === undefined || others.length > 0) break;
-    const { opType, inputs } = node;
-    if (opType === 'BatchNormalization') {
-      // MXNet's networks begin with one, whose running statistics are those of the pixels.
-      const [shift, variance] = [numberOf(inputs[3], []), numberOf(inputs[4], [])];
-      if (Number.isFinite(shift + variance)) [mean, std] = [mean + shift * std, std * Math.sqrt(variance)];
-      break;
-    }
-    if (!KEEPS_RANGE.test(opType)) {
-      const isArithmetic = /^(Add|Mul)$/.test(opType) || (/^(Sub|Div)$/.test(opType) && inputs[0] === tensor);
-      const operand = isArithmetic ? numberOf(inputs.find((name) => name !== tensor)) : NaN;
-      if (!Number.isFinite(operand)) break;
-      if (opType === 'Add' || opType === 'Sub') mean += (opType === 'Sub' ? operand : -operand) * std;
-      else std *= opType === 'Div' ? operand : 1 / operand;
-    }
-    tensor = node.outputs[0] ?? '';
-  }
+  const pixels = new Map<string, Scaling>([[graph.inputs[0]?.name ?? '', [0, 1]]]);
+  /** Returns the scaling of a node's outputs, or null if they are no longer pixels. */
+  const follow = ({ opType, inputs }: OnnxNode, read: readonly Scaling[]): Scaling | null => {
+    const isFirst = pixels.has(inputs[0] ?? '');
+    if (KEEPS_RANGE.test(opType) && isFirst) return read[0] as Scaling;
+    if (opType === 'Concat' && read.length === inputs.length) return averageOf(read);
+    const isArithmetic = /^(Add|Mul)$/.test(opType) || (/^(Sub|Div)$/.test(opType) && isFirst);
+    const operand = isArithmetic && read.length === 1 ? numberOf(inputs[Number(isFirst)]) : NaN;
+    if (!Number.isFinite(operand)) return null;
+    const [mean, std] = read[0] as Scaling;
+    if (opType === 'Add' || opType === 'Sub') return [mean + (opType === 'Sub' ? operand : -operand) * std, std];
+    return [mean, opType === 'Div' ? std * operand : std / operand];
+  };
 
-  const [shownMean, shownStd] = [mean, std].map((value) => Number(value.toPrecision(3 + Number(value > 100))));
-  const reason = `its graph begins with (x − ${shownMean}) / ${shownStd}`;
-  const isInside = (low: number, value: number, high: number): boolean => value >= low && value <= high;
-  if (isInside(MIN_PIXEL_LEVELS, mean, 255) || (isInside(MIN_PIXEL_LEVELS, std, 256) && mean >= 0)) {
-    return { white: 255, reason, constants };
+  const scalings: Scaling[] = [];
+  for (const node of graph.nodes) {
+    const read = node.inputs.map((name) => pixels.get(name)).filter((scaling) => scaling !== undefined);
+    if (read.length === 0 || node.opType === 'Shape') continue;
+    const next = follow(node, read);
+    if (next !== null) node.outputs.forEach((name) => pixels.set(name, next));
+    else if (node.opType !== 'BatchNormalization') scalings.push(...read);
+    else {
+      // MXNet's networks begin with one, whose running statistics are those of the pixels.
+      const [mean, std] = read[0] as Scaling;
+      const [shift, variance] = [numberOf(node.inputs[3], []), numberOf(node.inputs[4], [])];
+      scalings.push(Number.isFinite(shift + variance) ? [mean + shift * std, std * Math.sqrt(variance)] : [mean, std]);
+    }
   }
-  if (input?.isInteger === true) return { white: 255, reason: 'its input has an integer type', constants };
-  const isUnit = (isInside(0.25, mean, 0.75) && isInside(0, std, 0.6)) || (mean === 0 && isInside(254, 1 / std, 256));
-  return isUnit ? { white: 1, reason, constants } : null;
+  return { scalings, constants };
+}
+
+function averageOf(scalings: readonly Scaling[]): Scaling {
+  return [meanOf(scalings.map(([mean]) => mean)), meanOf(scalings.map(([, std]) => std))];
+}
+
+function meanOf(values: readonly number[]): number {
+  return values.reduce((sum, each) => sum + each, 0) / values.length;
 }

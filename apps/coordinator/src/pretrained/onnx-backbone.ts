@@ -8,6 +8,7 @@ import { statedPreprocessing } from '../settings/model-metadata.ts';
 import type { Architecture } from './architecture.ts';
 import {
   imageNetPreprocessing,
+  inGrey,
   type Preprocessing,
   timmPreprocessing,
   transformersPreprocessing,
@@ -57,7 +58,8 @@ export async function describeOnnx(
   const file = await readOnnxModel(isHubUrl(source) ? new HubModel(source, options) : source);
   const [height, width, channels] = declaredShape(file);
   const inMetadata = preprocessingInMetadata(file.metadata, [height ?? 224, width ?? 224, channels], options.log);
-  const inFiles = inMetadata ?? (channels === 3 ? configured : null);
+  const found = inMetadata ?? configured;
+  const inFiles = found !== null && channels === 1 ? inGrey(found) : found;
   // A graph that scales its own input has its configuration's normalization built in. Circlet's metadata is exact.
   const range = statedPreprocessing(file.metadata) === null ? file.images.range : null;
   const stated = range === null ? inFiles : unnormalized(inFiles ?? imageNetPreprocessing(channels), range.white);
@@ -116,6 +118,12 @@ export async function describeOnnx(
     );
     if (ownScaling !== null) {
       log('note', ownScaling);
+      if (range?.isCentred === false && !hasNormalization && inFiles?.normalization.mean.some((each) => each !== 0)) {
+        log(
+          'warn',
+          "The model's configuration subtracts a mean, but its graph does not, and Circlet follows the graph. If the model needs that mean, set data.normalization with --set.",
+        );
+      }
     } else if (stated === null && hasNormalization) {
       log('note', 'The model states no preprocessing, so images are normalized as the recipe or the flags say.');
     } else if (stated === null) {
@@ -174,7 +182,7 @@ function preprocessingInMetadata(
   const own = statedPreprocessing(metadata);
   if (own !== null) return { ...own, inputShape };
   const key = ['pretrained_cfg', 'preprocessor_config'].find((each) => each in metadata);
-  if (key === undefined || inputShape[2] !== 3) return null;
+  if (key === undefined) return null;
   const onProblem = warnOfProblem(`the model's metadata ${key}`, log);
   let config: unknown;
   try {

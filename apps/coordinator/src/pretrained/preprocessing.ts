@@ -12,7 +12,8 @@ export interface Preprocessing extends Pick<DataRecipe, 'resize' | 'normalizatio
 export type OnProblem = (problem: string) => void;
 
 const side = z.int().positive();
-const perChannel = z.union([z.array(z.number()).length(3), z.number().transform((value) => [value, value, value])]);
+const forAllChannels = z.union([z.number(), z.tuple([z.number()]).transform(([value]) => value)]);
+const perChannel = z.union([z.array(z.number()).length(3), forAllChannels.transform((value) => [value, value, value])]);
 const rectangle = z.object({ height: side, width: side });
 
 const timmSchema = z.object({
@@ -77,6 +78,12 @@ export function imageNetPreprocessing(channels: 1 | 3): Preprocessing {
 /** Returns the preprocessing of a network that scales its own input, and takes pixels from 0 to `white`. */
 export function unnormalized(base: Preprocessing, white: number): Preprocessing {
   return { ...base, normalization: { ...base.normalization, ...inPixels([0], [1], 255 / white) } };
+}
+
+/** Returns the same preprocessing for a network that takes grey images, which get the mean over the channels. */
+export function inGrey({ normalization, ...rest }: Preprocessing): Preprocessing {
+  const average = (values: readonly number[]): number[] => [values.reduce((sum, each) => sum + each) / values.length];
+  return { ...rest, normalization: inPixels(average(normalization.mean), average(normalization.deviation), 1) };
 }
 
 /** Reports each key that the schema refuses, and reads the others. Returns undefined if an essential one is among them. */

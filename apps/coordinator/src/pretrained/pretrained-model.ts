@@ -26,6 +26,8 @@ const MAX_CONFIG_BYTES = 16 * 2 ** 20;
 const ONNX_FILES = ['onnx/vision_model.onnx', 'model.onnx', 'onnx/model.onnx'];
 
 const PROCESSOR_FILE = 'preprocessor_config.json';
+/** Since version 5 of transformers, a processor of images and text keeps the same keys in this file. */
+const JOINT_PROCESSOR_FILE = 'processor_config.json';
 const OPEN_CLIP_FILES = ['open_clip_config.json', 'preprocess_cfg.json'];
 
 /** A model on the Hugging Face Hub, in a folder with the same files, or in an ONNX file. */
@@ -125,16 +127,26 @@ export async function openPretrained(source: string, options: PretrainedOptions)
   const library =
     config?.['architecture'] !== undefined ? 'timm' : config?.['model_type'] !== undefined ? 'transformers' : null;
   const architecture = config === null ? null : architectureOf(config);
+  // An offline cache may know nothing of the rarer files.
+  const readRare = (file: string) => read(file, () => hub?.fetchBeside(file).catch(() => null));
   const readPreprocessing = async (): Promise<Preprocessing | null> => {
-    // Early versions of timm wrote the keys of pretrained_cfg at the top level.
-    if (library === 'timm') return timmPreprocessing(config?.['pretrained_cfg'] ?? config, onProblem('config.json'));
-    return transformersPreprocessing(await read(PROCESSOR_FILE), config?.['model_type'], onProblem(PROCESSOR_FILE));
+    // Early versions of timm wrote the keys of pretrained_cfg at the top level, and so do users who save it themselves.
+    const timm = config?.['pretrained_cfg'] ?? config;
+    if (library === 'timm' || (library === null && isRecord(timm) && 'input_size' in timm && 'mean' in timm)) {
+      return timmPreprocessing(timm, onProblem('config.json'));
+    }
+    const own = await read(PROCESSOR_FILE);
+    const keys = own ?? (await readRare(JOINT_PROCESSOR_FILE))?.['image_processor'];
+    return transformersPreprocessing(
+      keys,
+      config?.['model_type'],
+      onProblem(own ? PROCESSOR_FILE : JOINT_PROCESSOR_FILE),
+    );
   };
   const asOnnx = async (file: string): Promise<PretrainedModel> => {
     let preprocessing = await readPreprocessing();
     for (const name of OPEN_CLIP_FILES) {
-      // An offline cache may know nothing of these files.
-      const keys = preprocessing === null ? await read(name, () => hub?.fetchBeside(name).catch(() => null)) : null;
+      const keys = preprocessing === null ? await readRare(name) : null;
       if (keys !== null) preprocessing = openClipPreprocessing(keys, onProblem(name));
     }
     return { source: hub === null ? realWeightsPath(file) : file, architecture: null, preprocessing };
@@ -158,7 +170,7 @@ export async function openPretrained(source: string, options: PretrainedOptions)
 /** An ONNX file's configuration lies beside it, or as on the hub beside the folder `onnx`. */
 function configFolder(folder: string): string {
   return basename(folder) === 'onnx' &&
-    firstIn(folder, ['config.json', PROCESSOR_FILE, ...OPEN_CLIP_FILES]) === undefined
+    firstIn(folder, ['config.json', PROCESSOR_FILE, JOINT_PROCESSOR_FILE, ...OPEN_CLIP_FILES]) === undefined
     ? dirname(folder)
     : folder;
 }

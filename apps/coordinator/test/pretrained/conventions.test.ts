@@ -50,6 +50,24 @@ describe('a graph that scales its own input', () => {
     expect(scalars).toHaveLength(front[0]?.[0] === 'BatchNormalization' ? 2 : 0);
   });
 
+  it('is recognized behind a swap of its channels', async () => {
+    const model = standInModel({
+      front: [['Identity'], ['Sub', [127.5]]],
+      edit({ node }) {
+        const attribute = [{ name: 'axis', type: 2, i: 1 }];
+        const split = { opType: 'Split', input: ['data'], output: ['r', 'g', 'b'], attribute };
+        node.splice(0, 1, split, { opType: 'Concat', input: ['b', 'g', 'r'], output: ['t0'], attribute });
+      },
+    });
+    expect([(await recipeOf(model)).data.normalization, warnings]).toEqual([BYTES, []]);
+  });
+
+  it('does not overrule the mean of its configuration in silence', async () => {
+    const files = { 'preprocess_cfg.json': { mean: 0.5, std: 0.5 } };
+    const { data } = await recipeOf(standInModel({ front: [['Div', [255]]] }), files);
+    expect([data.normalization, warnings]).toEqual([BYTES, [naming('data.normalization')]]);
+  });
+
   it('is not seen in a small correction of normalized images', async () => {
     const { data } = await recipeOf(standInModel({ front: [['Mul', [0.458]], ['Add', [-0.03]]] })); // prettier-ignore
     expect(data.normalization).toEqual((await recipeOf(PLAIN)).data.normalization);
@@ -94,6 +112,11 @@ describe('a preprocessing file', () => {
       { 'preprocess_cfg.json': { size: [112, 112], mode: 'RGB', mean: 0.5, std: 0.5, interpolation: 'bilinear' } },
       { normalization: half, resize: { kernel: 'pil-bilinear', fit: 'cover' } },
     ],
+    [
+      { 'processor_config.json': { image_processor: { size: 112, image_mean: [0.5], image_std: [0.5] } } },
+      { normalization: half },
+    ],
+    [{ 'config.json': { input_size: [3, 112, 112], mean: 0.5, std: 0.5 } }, { normalization: half }],
   ])('is followed (%#)', async (files, data) => {
     expect((await recipeOf(PLAIN, files)).data).toMatchObject(data);
     expect(warnings).toEqual([]);
