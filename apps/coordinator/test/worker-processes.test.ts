@@ -5,7 +5,7 @@ import { naming } from '../../../vitest.matchers.ts';
 import { hostProcessTree } from '../src/processes/process-tree.ts';
 import { startWorkers } from '../src/processes/worker-processes.ts';
 
-const tree = hostProcessTree(process.platform);
+const tree = hostProcessTree();
 
 describe('a worker of a coordinator that was killed', () => {
   it('is monitored by the next coordinator, and killed with its children', async () => {

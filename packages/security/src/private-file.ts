@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { writePartial } from '@circlet/common';
-import { isWindows, renameSync } from '@circlet/common/system';
+import { HAS_FILE_MODES, renameSync } from '@circlet/common/system';
 
 /** The kubelet keeps a Secret's files in a folder of such a name. Only their pod sees them, and it cannot change their mode. */
 const KUBELET_FOLDER = /\/\.\.\d{4}(_\d\d){5}\.\d+\//;
@@ -24,8 +24,7 @@ export function readPrivateFile(path: string): PrivateFile {
 }
 
 function isOpenToOthers(path: string): boolean {
-  // Windows has no such modes. A file inherits its folder's access list, which in a user's profile is private.
-  if (isWindows) return false;
+  if (!HAS_FILE_MODES) return false;
   const { mode, uid } = statSync(path);
   // Root hands a secret to another user through a group, as Kubernetes' `fsGroup` does.
   const isSharedByRoot = uid === 0 && process.getuid?.() !== 0;

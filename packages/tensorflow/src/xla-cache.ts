@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, rmSync, statfsSync, statSync } from 'node:fs';
 import { cpus } from 'node:os';
 import { join } from 'node:path';
-import { isWindows } from '@circlet/common/system';
+import { HAS_UTF8_ENVIRONMENT } from '@circlet/common/system';
 import protobuf from 'protobufjs/minimal.js';
 import { cacheDirectory } from './install/location.ts';
 import { processorFlags } from './hardware/cpu-flags.ts';
@@ -53,8 +53,8 @@ function describeGpu({ name, capability, tf32, directory }: GpuTarget): string {
 
 /** Creates the folder, and removes old and truncated entries. It returns false if the folder cannot be used. */
 function isUsable(directory: string): boolean {
-  // TF_XLA_FLAGS is split at whitespace, and Windows hands it over in a code page that TensorFlow takes for UTF-8.
-  if ((isWindows ? /[^!-~]/ : /\s/).test(directory)) return false;
+  // TF_XLA_FLAGS is split at whitespace.
+  if ((HAS_UTF8_ENVIRONMENT ? /\s/ : /[^!-~]/).test(directory)) return false;
   try {
     mkdirSync(directory, { recursive: true });
     const { bavail, bsize } = statfsSync(directory);

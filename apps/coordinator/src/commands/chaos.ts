@@ -2,6 +2,7 @@ import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } fro
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { EXIT, readTextFile, styleFor, UsageError } from '@circlet/common';
+import { HAS_PROC } from '@circlet/common/system';
 import {
   againWithOwnDisk,
   brokenPromises,
@@ -107,7 +108,7 @@ export async function chaos(flags: ChaosFlags): Promise<number> {
 
 /** @throws UsageError */
 function parseSettings(flags: ChaosFlags): Settings {
-  if (process.platform !== 'linux') {
+  if (!HAS_PROC) {
     throw new UsageError(`expected Linux, whose /proc shows what processes hold, got ${process.platform}`);
   }
   const workers = wholeNumber('--workers', flags.workers, 2, MAX_CHAOS_WORKERS);

@@ -55,7 +55,7 @@ function pidNamespace(): string {
  * Removes the tokens of killed coordinators. Those of other hosts, which may share this home folder, cannot be checked.
  */
 function removeAbandoned(folder: string, prefix: string): void {
-  const { info } = hostProcessTree(process.platform);
+  const { info } = hostProcessTree();
   try {
     for (const name of readdirSync(folder)) {
       const [, pid] = name.startsWith(prefix) ? (/^(\d+)\.token$/.exec(name.slice(prefix.length)) ?? []) : [];

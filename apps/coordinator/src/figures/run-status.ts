@@ -45,6 +45,6 @@ export function runStatusOf(folder: string, recipe: Recipe): RunStatus {
 function isTraining(folder: string): boolean {
   if (!readdirSync(folder).some((name) => STATE_FILE_NAME.test(name))) return false;
   const { state } = readState(folder, CIRCLET_VERSION);
-  const tree = hostProcessTree(process.platform);
+  const tree = hostProcessTree();
   return state.processes.some((worker) => tree.isAlive(worker));
 }

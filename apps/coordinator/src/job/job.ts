@@ -104,7 +104,7 @@ export function createJobContext(options: JobOptions, reporter: Reporter, predec
     incarnation: (predecessor?.incarnation ?? 0) + 1,
     // An unreadable ledger is refused here, before the first file is written.
     resumed: run === null ? null : { run, ledger: ledgerOf(run) },
-    tree: hostProcessTree(process.platform),
+    tree: hostProcessTree(),
     timeline: options.trace === null ? null : runTimeline(options.trace),
     onStranger: countStrangers({
       count: metrics.stranger,

@@ -126,7 +126,7 @@ function startTaskWorkers(
   plugins: FollowOptions['plugins'],
 ): WorkerProcesses {
   return startWorkers(
-    { ...workers, plugins, environment: process.env, joinToken: () => token, tree: hostProcessTree(process.platform) },
+    { ...workers, plugins, environment: process.env, joinToken: () => token, tree: hostProcessTree() },
     {
       exited: (slot, how, bySignal, lastLines) => channel.send({ kind: 'exited', slot, how, bySignal, lastLines }),
       crashed: (crash) => channel.send({ kind: 'crashed', crash }),

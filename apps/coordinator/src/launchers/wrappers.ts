@@ -14,7 +14,7 @@ const ALIVE = /^(?:RUNNING|CONFIGURING|RESIZING|SIGNALING|SUSPENDED|STOPPED|)$/;
 
 /** Returns a warning if a wrapper may keep this process from saving a checkpoint on preemption, and otherwise null. */
 export function wrapperWarning(task: Task | null, environment: NodeJS.ProcessEnv): string | null {
-  const runner = ancestorsOf(hostProcessTree(process.platform), process.ppid).at(-1);
+  const runner = ancestorsOf(hostProcessTree(), process.ppid).at(-1);
   // A container ends with its first process. Other runs that were started by hand outlive their wrappers.
   const isScheduled = (task !== null && task.launcher !== '--node-rank') || runner?.pid === 1;
   if (!isScheduled) return null;
@@ -53,7 +53,7 @@ function ancestorKilledBySigterm(taskPid: string | undefined): string | null {
 export function watchSlurmJob(task: Task, environment: NodeJS.ProcessEnv, stop: TaskStop): Disposable | null {
   const job = environment['SLURM_JOB_ID'];
   if (task.rank !== 0 || job === undefined) return null;
-  if (ancestorsOf(hostProcessTree(process.platform), process.ppid).length === 0) return null;
+  if (ancestorsOf(hostProcessTree(), process.ppid).length === 0) return null;
   const ask = (): void => {
     execFile('squeue', ['-h', '-t', 'all', '-j', job, '-o', '%A %T'], { timeout: POLL_MS }, (_error, stdout) => {
       // The id of an array's last job selects the whole array.

@@ -37,12 +37,11 @@ export function ancestorsOf(tree: ProcessTree, parent: number): Ancestor[] {
   return chain.slice(0, runners);
 }
 
-export function hostProcessTree(platform: NodeJS.Platform): ProcessTree {
-  const info = (pid: number): ProcessInfo | null => processInfo(pid, platform);
+export function hostProcessTree(): ProcessTree {
   return {
-    info,
-    isAlive: ({ pid, began }) => info(pid)?.began === began,
-    numOomKills: platform === 'linux' ? numOomKills : () => 0,
+    info: (pid) => processInfo(pid),
+    isAlive: ({ pid, began }) => processInfo(pid)?.began === began,
+    numOomKills,
   };
 }
 

@@ -1,5 +1,5 @@
 import { EXIT, STOP_SIGNALS } from '@circlet/common';
-import { isWindows } from '@circlet/common/system';
+import { HAS_SIGNALS } from '@circlet/common/system';
 import { type Ancestor, ancestorsOf, hostProcessTree, type ProcessTree } from './process-tree.ts';
 
 export interface StopHandlers {
@@ -37,7 +37,7 @@ const SAME_HANGUP_MS = 10_000;
  * @returns A function that stops listening.
  */
 export function onStopRequests(handlers: StopHandlers, sources: StopSources = {}): () => void {
-  const { process: emitter = process, tree = hostProcessTree(process.platform) } = sources;
+  const { process: emitter = process, tree = hostProcessTree() } = sources;
   const { nowMs = () => performance.now(), intervalMs = 1_000, isScheduled = false } = sources;
   let requests = 0;
   let lastMs = -Infinity;
@@ -75,8 +75,8 @@ export function onStopRequests(handlers: StopHandlers, sources: StopSources = {}
 
 /** Exits when the npx or Nx that started this process has been killed. Only Windows needs that, where no signal is passed on. */
 export function exitWithRunner(): void {
-  if (!isWindows) return;
-  const tree = hostProcessTree(process.platform);
+  if (HAS_SIGNALS) return;
+  const tree = hostProcessTree();
   const ancestors = ancestorsOf(tree, process.ppid);
   const watch = setInterval(
     () => ancestors.every((one) => tree.isAlive(one)) || process.exit(EXIT.INTERRUPTED),

@@ -65,7 +65,7 @@ describe('the status of a run', () => {
 
   it('is training while a worker is alive, even if its coordinator was killed', async () => {
     const folder = await put('training', { recipe: formatRecipe(recipe), hasEnded: false });
-    const began = hostProcessTree(process.platform).info(process.pid)?.began ?? '';
+    const began = hostProcessTree().info(process.pid)?.began ?? '';
     const state = stateFile(folder, 1, CIRCLET_VERSION, () => undefined);
     state.write(stateWith([{ slot: 0, pid: process.pid, began }]));
     expect(runStatusOf(folder, recipe)).toBe('training');

@@ -1,3 +1,4 @@
+import { HAS_PROC } from '@circlet/common/system';
 import koffi from 'koffi';
 
 /** The calls of the C library that shared memory needs and Node does not offer. */
@@ -22,7 +23,7 @@ let libc: LibC | null | undefined;
 
 /** Returns null on systems other than Linux. */
 export function loadLibC(): LibC | null {
-  libc ??= process.platform === 'linux' ? open() : null;
+  libc ??= HAS_PROC ? open() : null;
   return libc;
 }
 

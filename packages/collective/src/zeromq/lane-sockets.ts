@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { availableParallelism } from 'node:os';
+import { HAS_ABSTRACT_SOCKETS } from '@circlet/common/system';
 import { isIPv6Address, tcpAddress } from '@circlet/protocol';
 import { type ConnectionWatch, heartbeat, watchConnections } from '@circlet/security';
 import { context, Pull } from 'zeromq';
@@ -129,8 +130,7 @@ export async function bindLanes(options: BindOptions = {}): Promise<BoundLanes> 
 
 function address(lane: string, host: string | undefined): string {
   if (host !== undefined) return tcpAddress(host, '*');
-  // Linux's abstract socket names have no file, so nothing is left behind if the process dies.
-  return process.platform === 'linux'
+  return HAS_ABSTRACT_SOCKETS
     ? `ipc://@circlet-${process.pid}-${randomBytes(8).toString('hex')}-${lane}`
     : 'tcp://127.0.0.1:*';
 }

@@ -1,7 +1,7 @@
 import fs from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isWindows } from './native.ts';
+import { isWindows } from './features.ts';
 
 /** Spells a path of this system with `/`, as names are stored and compared. */
 export function withSlashes(path: string): string {

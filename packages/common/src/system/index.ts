@@ -1,5 +1,13 @@
 // This module holds what differs between Linux, macOS and Windows, and between Node and Electron.
 export {
+  HAS_ABSTRACT_SOCKETS,
+  HAS_FILE_MODES,
+  HAS_PROC,
+  HAS_SIGNALS,
+  HAS_UTF8_ENVIRONMENT,
+  isWindows,
+} from './features.ts';
+export {
   flushPath,
   followLatest,
   linkFolder,
@@ -9,7 +17,7 @@ export {
   syncFolder,
   withSlashes,
 } from './files.ts';
-export { cLibrary, discardNativeStderr, isWindows, pinLibrary, shareEnvironment, tryFileLock } from './native.ts';
+export { cLibrary, discardNativeStderr, pinLibrary, shareEnvironment, tryFileLock } from './native.ts';
 export { type ProcessInfo, processInfo } from './process-info.ts';
 export {
   availableMemory,
@@ -19,3 +27,4 @@ export {
   NODE_ENVIRONMENT,
   OWN_GROUP,
 } from './processes.ts';
+export { PIP_CONFIG_NAME, pipConfigFolders, PYTHON_PROGRAM } from './python.ts';

@@ -1,8 +1,7 @@
 import { createRequire } from 'node:module';
 import { constants } from 'node:os';
 import type { default as Koffi, LibraryHandle } from 'koffi';
-
-export const isWindows: boolean = process.platform === 'win32';
+import { isWindows } from './features.ts';
 
 /** Loads the foreign function interface, which most commands never need. */
 export function koffi(): typeof Koffi {

@@ -1,6 +1,6 @@
 import { type ChildProcess, spawnSync } from 'node:child_process';
 import { totalmem } from 'node:os';
-import { isWindows } from './native.ts';
+import { isWindows } from './features.ts';
 
 /** A child of `process.execPath` needs these variables. Without them, Electron would open its application again. */
 export const NODE_ENVIRONMENT: NodeJS.ProcessEnv = 'electron' in process.versions ? { ELECTRON_RUN_AS_NODE: '1' } : {};

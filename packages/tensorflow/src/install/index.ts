@@ -1,5 +1,5 @@
 import { errorText } from '@circlet/common';
-import { isWindows } from '@circlet/common/system';
+import { PYTHON_PROGRAM } from '@circlet/common/system';
 import { DeviceError, TensorFlowError } from '../errors.ts';
 import { chooseGpus, isDeviceChoice } from '../hardware/gpus.ts';
 import { installedGpus } from '../hardware/nvidia-smi.ts';
@@ -50,9 +50,7 @@ async function installChoice(choice: InstallChoice, signal: AbortSignal): Promis
     throw new DeviceError(`--flavour: expected cpu or gpu, got '${flavour}'`);
   }
   const directory =
-    choice.fromPython === true
-      ? await findPythonTensorflow(process.env['PYTHON'] || (isWindows ? 'python' : 'python3'))
-      : choice.dir;
+    choice.fromPython === true ? await findPythonTensorflow(process.env['PYTHON'] || PYTHON_PROGRAM) : choice.dir;
   if (directory !== undefined) {
     writeChoice({ directory });
   } else if (flavour !== undefined) {

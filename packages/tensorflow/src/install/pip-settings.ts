@@ -1,9 +1,9 @@
 // A machine without pip may still have pip's settings, which name the mirror and the certificates of its network.
 import { existsSync, readFileSync } from 'node:fs';
-import { devNull, homedir } from 'node:os';
-import { delimiter, join } from 'node:path';
+import { devNull } from 'node:os';
+import { join } from 'node:path';
 import { expandHome, messageOf } from '@circlet/common';
-import { isWindows } from '@circlet/common/system';
+import { PIP_CONFIG_NAME, pipConfigFolders } from '@circlet/common/system';
 import { InstallError } from '../errors.ts';
 
 /** Returns the value of one of pip's options, such as `index-url`, or undefined if it is unset or empty. */
@@ -23,24 +23,10 @@ export function pipSettings(env: NodeJS.ProcessEnv): PipSettings {
 function configFiles(env: NodeJS.ProcessEnv): string[] {
   const named = env['PIP_CONFIG_FILE'];
   if (named === devNull) return [];
-  const { system, user } = configFolders(env);
+  const { system, user } = pipConfigFolders(env);
   const isNamed = named !== undefined && existsSync(named);
   const folders = [...system, ...(isNamed ? [] : user), ...(env['VIRTUAL_ENV'] ? [env['VIRTUAL_ENV']] : [])];
-  return [...folders.map((folder) => join(folder, isWindows ? 'pip.ini' : 'pip.conf')), ...(isNamed ? [named] : [])];
-}
-
-function configFolders(env: NodeJS.ProcessEnv): { system: string[]; user: string[] } {
-  const below = (...parents: (string | undefined)[]): string[] =>
-    parents.flatMap((one) => (one ? join(one, 'pip') : []));
-  if (isWindows) return { system: below(env['ProgramData']), user: below(homedir(), env['APPDATA']) };
-  const home = env['HOME'] || homedir();
-  const isMac = process.platform === 'darwin';
-  const system = isMac
-    ? below('/Library/Application Support')
-    : [...below(...(env['XDG_CONFIG_DIRS'] || '/etc/xdg').split(delimiter)), '/etc'];
-  const macFolder = join(home, 'Library/Application Support/pip');
-  const configHome = (!isMac && env['XDG_CONFIG_HOME']) || join(home, '.config');
-  return { system, user: [join(home, '.pip'), isMac && existsSync(macFolder) ? macFolder : join(configHome, 'pip')] };
+  return [...folders.map((folder) => join(folder, PIP_CONFIG_NAME)), ...(isNamed ? [named] : [])];
 }
 
 /** Parses a file of Python's configparser into pairs such as `['global.index-url', URL]`. */

@@ -1,4 +1,5 @@
 import { commandLine, formatBytes } from '@circlet/common';
+import { HAS_PROC } from '@circlet/common/system';
 import { check, type Finding } from '../finding.ts';
 import { grouped } from '../grouped.ts';
 import type { MemoryProbe, Probed, TensorflowProbe } from './worker-probe.ts';
@@ -71,8 +72,7 @@ export function memoryFinding(probed: Probed<MemoryProbe>, shmBytes: number | nu
   }
   const { sharesMemory, bytesPerSecond } = probed.found;
   const rate = `${formatBytes(bytesPerSecond)}/s`;
-  if (process.platform !== 'linux')
-    return shared.ok(`it needs Linux, so two workers all-reduce through sockets at ${rate}`);
+  if (!HAS_PROC) return shared.ok(`it needs Linux, so two workers all-reduce through sockets at ${rate}`);
   return sharesMemory
     ? shared.ok(`two workers of this host all-reduce through shared memory at ${rate}${size}`)
     : shared.warning(
