@@ -18,8 +18,11 @@ const FEATURE_MULTIPLE = 16;
  */
 export function defaultOutput(graph: OnnxGraph, { types }: Plan): string {
   // One number for each image is a length or a quality, as AdaFace and MagFace return beside their embeddings.
-  const wide = graph.outputs.filter((name) => numElements(types.get(name)?.shape.slice(1) ?? []) > 1);
-  const matrices = wide.filter((name) => types.get(name)?.shape.length === 2);
+  const widthOf = (name: string): number => numElements(types.get(name)?.shape.slice(1) ?? []);
+  const wide = graph.outputs.filter((name) => widthOf(name) > 1 && types.get(name)?.dtype === 'float32');
+  // A few numbers are rather attributes or visibilities, so they come last.
+  const isNarrow = (name: string): number => Number(widthOf(name) < FEATURE_MULTIPLE);
+  const matrices = wide.filter((name) => types.get(name)?.shape.length === 2).sort((a, b) => isNarrow(a) - isNarrow(b));
   const named = (pattern: RegExp): string | undefined => matrices.find((name) => pattern.test(name));
   const unlikeScores = matrices.find((name) => !CLASSIFIER_NAME.test(name));
   const output =

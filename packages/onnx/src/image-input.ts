@@ -18,6 +18,18 @@ type Scaling = readonly [mean: number, std: number];
 
 /** These ops move or convert their first input, and keep its range. */
 const KEEPS_RANGE = /^(Cast|Clip|Expand|Gather|Identity|Pad|Reshape|Resize|Slice|Split|Squeeze|Transpose|Unsqueeze)$/;
+/** Exporters leave this arithmetic on constants unfolded, such as `255 * mean` or Keras's `max(sqrt(variance), ε)`. */
+const CONSTANT_OPS = new Map<string, (a: number, b: number) => number>([
+  ['Add', (a, b) => a + b],
+  ['Sub', (a, b) => a - b],
+  ['Mul', (a, b) => a * b],
+  ['Div', (a, b) => a / b],
+  ['Max', Math.max],
+  ['Neg', (a) => -a],
+  ['Reciprocal', (a) => 1 / a],
+  ['Sqrt', Math.sqrt],
+]);
+const MAX_CONSTANT_DEPTH = 6;
 /** A graph that subtracts or divides by this much cannot be meant for values of about 1. */
 const MIN_PIXEL_LEVELS = 20;
 
@@ -56,7 +68,9 @@ export function inputRange(graph: OnnxGraph): InputRange | null {
 
 function whiteOf([mean, std]: Scaling): InputRange['white'] | null {
   const isInside = (low: number, value: number, high: number): boolean => value >= low && value <= high;
-  if (isInside(MIN_PIXEL_LEVELS, mean, 255) || (isInside(MIN_PIXEL_LEVELS, std, 256) && mean >= 0)) return 255;
+  // A graph that only divides, and not by 255, expects its caller to subtract a mean, as Caffe's `scale: 0.017` does.
+  const minStd = mean === 0 ? 254 : MIN_PIXEL_LEVELS;
+  if (isInside(MIN_PIXEL_LEVELS, mean, 255) || (isInside(minStd, std, 256) && mean >= 0)) return 255;
   const isUnit = (isInside(0.25, mean, 0.75) && isInside(0, std, 0.6)) || (mean === 0 && isInside(254, 1 / std, 256));
   return isUnit ? 1 : null;
 }
@@ -67,8 +81,12 @@ function scalingsOfFirstLayers(graph: OnnxGraph): { scalings: Scaling[]; constan
   const constants: string[] = [];
   /** Returns the mean of a constant with one value for all channels or one for each, and NaN for any other tensor. */
   const numberOf = (name = '', seen = constants, depth = 0): number => {
-    const node = depth < 4 ? producers.get(name) : undefined;
-    if (node?.opType === 'Sqrt') return Math.sqrt(numberOf(node.inputs[0], seen, depth + 1));
+    const node = depth < MAX_CONSTANT_DEPTH ? producers.get(name) : undefined;
+    const compute = CONSTANT_OPS.get(node?.opType ?? '');
+    if (node !== undefined && compute !== undefined) {
+      const [a = NaN, b = NaN] = node.inputs.slice(0, 2).map((input) => numberOf(input, seen, depth + 1));
+      return compute(a, b);
+    }
     if (node !== undefined && KEEPS_RANGE.test(node.opType)) return numberOf(node.inputs[0], seen, depth + 1);
     const { value, value_float: single } =
       node?.opType === 'Constant' ? node.attributes : ({} as OnnxNode['attributes']);

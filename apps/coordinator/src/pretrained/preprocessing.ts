@@ -17,7 +17,7 @@ const perChannel = z.union([z.array(z.number()).length(3), forAllChannels.transf
 const rectangle = z.object({ height: side, width: side });
 
 const timmSchema = z.object({
-  input_size: z.tuple([z.literal(3), side, side]),
+  input_size: z.tuple([z.literal([1, 3]), side, side]),
   interpolation: z.enum(['bilinear', 'bicubic', 'lanczos']).default('bicubic'),
   crop_pct: z.number().min(0.5).max(1).default(0.875),
   crop_mode: z.enum(['center', 'squash']).default('center'),
@@ -39,6 +39,7 @@ const transformersSchema = z.object({
   feature_extractor_type: z.string().optional(),
   do_resize: z.boolean().default(true),
   size: z.union([side, z.object({ shortest_edge: side }), rectangle]).optional(),
+  default_to_square: z.boolean().nullish(),
   resample: z.literal([1, 2, 3]).optional(),
   do_center_crop: z.boolean().nullish(),
   crop_size: z.union([side.transform((height) => ({ height, width: height })), rectangle]).nullish(),
@@ -52,13 +53,16 @@ const transformersSchema = z.object({
   do_flip_channel_order: z.boolean().optional(),
   do_flip_channels: z.boolean().optional(),
   rescale_offset: z.boolean().default(false),
-  include_top: z.boolean().default(false),
+  include_top: z.boolean().optional(),
   image_mean: perChannel.nullish(),
   image_std: perChannel.nullish(),
 });
 
 /** These steps of a processor change nothing that an embedding depends on. */
 const HARMLESS_STEPS = ['do_convert_rgb', 'do_reduce_labels', 'do_convert_annotations'];
+
+/** These processors take a single `size` for the shorter side. The others take it for a square. */
+const KEEPS_ASPECT = /^(bit|(chinese_?)?clip|convnext|dinov2|levit|mobile|poolformer|resnet|vit_?hybrid)/i;
 
 /** PIL's numbers for its filters. */
 const PIL_KERNELS = { 1: 'pil-lanczos', 2: 'pil-bilinear', 3: 'pil-bicubic' } as const;
@@ -138,10 +142,12 @@ export function transformersPreprocessing(
     if (isUnknown && value === true) onProblem(`${readable(key, 100)} is true`);
   }
   // The processor's class decides the defaults, and whether a single number means a square or the shorter side.
-  const processor = config.image_processor_type ?? config.feature_extractor_type ?? String(modelType);
+  const processor =
+    config.image_processor_type ?? config.feature_extractor_type ?? (typeof modelType === 'string' ? modelType : '');
   const isVit = /^vit/i.test(processor);
   const isConvNext = /^(convnext|resnet)/i.test(processor);
   const isMobileVit = /^mobilevit/i.test(processor);
+  const isPoolFormer = /^poolformer/i.test(processor);
 
   const isCropped =
     !isConvNext && (config.do_center_crop ?? /^(bit|dinov2|clip|deit|levit|mobile|poolformer)/i.test(processor));
@@ -149,12 +155,19 @@ export function transformersPreprocessing(
   const size = config.size ?? config.crop_size ?? { height: 224, width: 224 };
   const shorterSide = typeof size === 'number' ? size : 'shortest_edge' in size ? size.shortest_edge : null;
   const resized = shorterSide === null ? rectangle.parse(size) : { height: shorterSide, width: shorterSide };
+  const isSquare = config.default_to_square ?? !(processor === '' ? isCropped : KEEPS_ASPECT.test(processor));
   const isStretched =
-    shorterSide === null || (isVit && typeof size === 'number') || (isConvNext && shorterSide >= CONVNEXT_STRETCH_SIZE);
+    shorterSide === null ||
+    (isSquare && typeof size === 'number') ||
+    (isConvNext && shorterSide >= CONVNEXT_STRETCH_SIZE);
+  // A network has one input size, so Circlet always resizes, and then stretches or crops.
+  if (!isStretched && !isCropped && !isConvNext) onProblem('size is a shorter side, and do_center_crop is not true');
+  if (!config.do_resize && isCropped) onProblem('do_resize is false, and do_center_crop is true');
   const { height, width } = isCropped ? (config.crop_size ?? { height: 224, width: 224 }) : resized;
   // These processors resize to more than `size`, and crop to it.
-  const enlarges = (isConvNext && !isStretched) || /^(levit|poolformer)/i.test(processor);
-  let cropFraction = enlarges ? (config.crop_pct ?? 0.875) : height / resized.height;
+  const enlarges = (isConvNext && !isStretched) || isPoolFormer || /^levit/i.test(processor);
+  if (enlarges && shorterSide === null) onProblem('size is not a shorter side');
+  let cropFraction = enlarges ? (config.crop_pct ?? (isPoolFormer ? 0.9 : 0.875)) : height / resized.height;
   if (cropFraction < 0.5 || cropFraction > 1) {
     onProblem(`crop_size is ${height} for a size of ${resized.height}`);
     cropFraction = 1;
@@ -169,7 +182,7 @@ export function transformersPreprocessing(
   }
   // EfficientNet's subtracts 1 after rescaling, and for `include_top` divides by the std once more.
   const offset = config.do_rescale && config.rescale_offset ? 1 : 0;
-  const again = config.include_top ? config.image_std : null;
+  const again = (config.include_top ?? /^efficientnet/i.test(processor)) ? config.image_std : null;
   const normalization = inPixels(
     mean.map((value) => value + offset),
     again?.map((value, channel) => value * (std[channel] ?? 1)) ?? std,

@@ -68,8 +68,23 @@ describe('a graph that scales its own input', () => {
     expect([data.normalization, warnings]).toEqual([BYTES, [naming('data.normalization')]]);
   });
 
-  it('is not seen in a small correction of normalized images', async () => {
-    const { data } = await recipeOf(standInModel({ front: [['Mul', [0.458]], ['Add', [-0.03]]] })); // prettier-ignore
+  it('is recognized where its constants are computed', async () => {
+    const model = standInModel({
+      front: [['Mul', [255]]],
+      edit({ node }) {
+        const inputs = node[0]?.input as string[];
+        node.unshift({ opType: 'Reciprocal', input: inputs.splice(1, 1, 'scale'), output: ['scale'] });
+      },
+    });
+    expect([(await recipeOf(model)).data.normalization, warnings]).toEqual([BYTES, []]);
+  });
+
+  // prettier-ignore
+  it.each<[string, Layer[]]>([
+    ['a small correction of normalized images', [['Mul', [0.458]], ['Add', [-0.03]]]],
+    ['a scale that leaves the mean to the caller', [['Mul', [0.017]]]],
+  ])('is not seen in %s', async (_, front) => {
+    const { data } = await recipeOf(standInModel({ front }));
     expect(data.normalization).toEqual((await recipeOf(PLAIN)).data.normalization);
   });
 
@@ -117,6 +132,18 @@ describe('a preprocessing file', () => {
       { normalization: half },
     ],
     [{ 'config.json': { input_size: [3, 112, 112], mean: 0.5, std: 0.5 } }, { normalization: half }],
+    [
+      {
+        'preprocessor_config.json': {
+          feature_extractor_type: 'DeiTFeatureExtractor',
+          size: 128,
+          crop_size: 112,
+          image_mean: 0.5,
+          image_std: 0.5,
+        },
+      },
+      { resize: { fit: 'fill', cropFraction: 0.875 } },
+    ],
   ])('is followed (%#)', async (files, data) => {
     expect((await recipeOf(PLAIN, files)).data).toMatchObject(data);
     expect(warnings).toEqual([]);
@@ -125,6 +152,7 @@ describe('a preprocessing file', () => {
   it.each([
     ['resample', 'preprocessor_config.json', { size: 112, image_mean: 0.5, image_std: 0.5, resample: 0 }],
     ['do_pad', 'preprocessor_config.json', { size: 112, image_mean: 0.5, image_std: 0.5, do_pad: true }],
+    ['do_center_crop', 'preprocessor_config.json', { size: crop.size, image_mean: 0.5, image_std: 0.5 }],
     [
       'crop_mode',
       'config.json',
@@ -151,6 +179,18 @@ describe('the embedding', () => {
       },
     });
     expect((await recipeOf(model)).model).toMatchObject({ onnx: { output: 'fc1' }, embeddingDimension: 16 });
+  });
+
+  it('is not a few attributes that are listed first', async () => {
+    const model = standInModel({
+      edit({ node, initializer, output }) {
+        initializer.push({ name: 'four', dims: [4], dataType: 7, int64Data: [0, 1, 2, 3] });
+        const attribute = [{ name: 'axis', type: 2, i: 1 }];
+        node.push({ opType: 'Gather', input: ['fc1', 'four'], output: ['visibility'], attribute });
+        output.unshift({ name: 'visibility' });
+      },
+    });
+    expect((await recipeOf(model)).model.onnx?.output).toBe('fc1');
   });
 
   it('comes from the image half of CLIP, without the weights of the other', async () => {
