@@ -42,7 +42,7 @@ export interface Item {
 export interface Sampler {
   readonly stepsPerEpoch: number;
   /** Returns the item indices of one micro-batch. `step` counts from 0 within the epoch. */
-  shard(epoch: number, step: number, shard: number): Int32Array;
+  shard(epoch: number, step: number, microBatch: number): Int32Array;
 }
 
 export interface ImageShape {

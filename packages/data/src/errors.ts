@@ -254,9 +254,9 @@ export class TooFewImagesError extends DataError {
 export class BatchNotDivisibleError extends DataError {
   readonly code = 'CIRCLET_DATA_BATCH_NOT_DIVISIBLE';
 
-  constructor(globalBatch: number, shardSize: number) {
+  constructor(globalBatch: number, microBatchSize: number) {
     super(
-      `sampler: the global batch size ${globalBatch} is not a multiple of the micro-batch size ${shardSize}; change one of them`,
+      `sampler: the global batch size ${globalBatch} is not a multiple of the micro-batch size ${microBatchSize}; change one of them`,
     );
   }
 }

@@ -1,11 +1,11 @@
 import { galleryChart } from './chart/gallery-chart.ts';
-import { lineChart, type Line } from './chart/line-chart.ts';
-import { mapChart } from './chart/map-chart.ts';
-import type { Picture } from './chart/picture.ts';
-import { sheetDefinition } from './chart/tiles.ts';
-import type { Gallery, GalleryRow, ImageMap, ModelSummary, PairScores } from './model-summary.ts';
+import { type Line, lineChart } from './chart/line-chart.ts';
+import { CHART_WIDTH, type Drawing, type Picture } from './chart/picture.ts';
+import { sheetDefinition, tileOf } from './chart/tiles.ts';
+import { markup } from './markup.ts';
+import type { Gallery, GalleryRow, ImageMap, ModelSummary, PairScores, Places } from './model-summary.ts';
 import { counted, figure, percent, score } from './numbers.ts';
-import { SERIES_STYLES } from './palette.ts';
+import { type Palette, SERIES_STYLES } from './palette.ts';
 import { type RawPixels, rawPixelsOf } from './raw-pixels.ts';
 import type { RunFacts } from './run-facts.ts';
 
@@ -13,6 +13,12 @@ interface Summarised {
   readonly name: string;
   readonly summary: ModelSummary;
 }
+
+const MAP_PADDING = 16;
+
+const MAP_HEIGHT = 560;
+
+const THUMBNAIL_SIZE = 20;
 
 /** Plots held-out results: the ROC and CMC curves of all runs, then each run's distributions, maps and retrievals. */
 export function embeddingPictures(runs: readonly RunFacts[]): readonly Picture[] {
@@ -174,4 +180,29 @@ function exponent(value: number): string {
 
 function percentOf(fraction: number): string {
   return `${Number((100 * fraction).toPrecision(2))} %`;
+}
+
+/** Draws a 2D projection of embeddings, with a thumbnail at each point. `id` names the thumbnails' sprite sheet. */
+function mapChart(
+  { classes, sheet }: ImageMap,
+  points: Places,
+  labels: readonly [x: string, y: string],
+  id: string,
+  palette: Palette,
+): Drawing {
+  const x = scaled(points.x, MAP_PADDING + 14, CHART_WIDTH - MAP_PADDING - THUMBNAIL_SIZE);
+  // The y axis points upward.
+  const y = scaled(points.y, MAP_HEIGHT - MAP_PADDING - THUMBNAIL_SIZE - 14, MAP_PADDING);
+  const tiles = classes.map((name, index) =>
+    tileOf(id, sheet, index, { x: x[index] ?? 0, y: y[index] ?? 0, side: THUMBNAIL_SIZE, name }),
+  );
+  const content = markup`<rect x="0.5" y="0.5" width="${CHART_WIDTH - 1}" height="${MAP_HEIGHT - 1}" rx="8" fill="none" stroke="${palette('hairline')}"/>${tiles}<g font-size="11.5" fill="${palette('muted')}"><text x="${CHART_WIDTH / 2}" y="${MAP_HEIGHT - 7}" text-anchor="middle">${labels[0]}</text><text transform="translate(14 ${MAP_HEIGHT / 2}) rotate(-90)" text-anchor="middle">${labels[1]}</text></g>`;
+  return { width: CHART_WIDTH, height: MAP_HEIGHT, content };
+}
+
+function scaled(values: readonly number[], from: number, to: number): readonly number[] {
+  const min = values.reduce((a, b) => Math.min(a, b), Infinity);
+  const max = values.reduce((a, b) => Math.max(a, b), -Infinity);
+  const span = max - min;
+  return values.map((value) => (span > 0 ? from + ((value - min) / span) * (to - from) : (from + to) / 2));
 }

@@ -1,11 +1,13 @@
-import { CIRCLET_VERSION, recordPhase } from '@circlet/common';
+import { CIRCLET_VERSION, recordPhase, STOP_SIGNALS } from '@circlet/common';
 import { pageAccess, pageWarning } from '@circlet/security';
 import { readJoinToken, waitForFile } from '../control/join-keys.ts';
 import { killSelf } from '../kill-self.ts';
-import { leaveOnSignals } from '../leave-on-signals.ts';
 import type { TaskName, TaskOptions, TaskProgress, TaskRequest, TaskResult } from './messages.ts';
 
 type OnProgress = (progress: TaskProgress) => void;
+
+/** npx, Nx and the worker's own parent process pass a Ctrl-C on, so one key press arrives several times within this interval. */
+const SAME_PRESS_MS = 500;
 
 const print = (line: string): void => void process.stdout.write(`${line}\n`);
 const warn = (line: string): void => void process.stderr.write(`${line}\n`);
@@ -83,4 +85,29 @@ async function join(options: TaskOptions<'join'>): Promise<number> {
   const token = readJoinToken({ file: tokenFile, environment: process.env, warn: printWarning });
   const settings = { coordinator, host, data, threads, decoders, slot, peerTimeoutMs, metrics, patienceMs };
   return joinRun({ ...settings, token, leave, print: printLine, printWarning, circletVersion: CIRCLET_VERSION });
+}
+
+/**
+ * Who started a worker, which decides what a signal means to it.
+ *
+ * - `user`: SIGTERM, SIGHUP and Ctrl-C ask it to leave the run in order. A second Ctrl-C ends it at once.
+ * - `coordinator`: only SIGTERM asks it to leave. The coordinator handles the terminal's signals.
+ * - `task` (a node's process in a scheduler's job): it ignores all three. A scheduler such as Slurm signals every
+ *   process, and the worker's parent stops the run.
+ */
+type Starter = 'user' | 'coordinator' | 'task';
+
+/** Returns an AbortSignal that fires when an OS signal asks the worker to leave. SIGTERM never kills it outright. */
+function leaveOnSignals(starter: Starter): AbortSignal {
+  const leave = new AbortController();
+  let askedAtMs = Infinity;
+  for (const signal of STOP_SIGNALS) {
+    process.on(signal, () => {
+      if (starter === 'task' || (starter === 'coordinator' && signal !== 'SIGTERM')) return;
+      if (signal === 'SIGINT' && performance.now() - askedAtMs > SAME_PRESS_MS) killSelf(signal);
+      askedAtMs = Math.min(askedAtMs, performance.now());
+      leave.abort(`received ${signal}`);
+    });
+  }
+  return leave.signal;
 }

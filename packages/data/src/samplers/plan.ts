@@ -54,7 +54,7 @@ export interface PkPlan extends WeightedPlan {
 /** Returns the item indices of a step's global batch, in order. */
 export type GlobalBatchOf = (epoch: number, step: number) => Int32Array;
 
-/** Builds a sampler whose micro-batches (shards) are contiguous slices of the global batch. */
+/** Builds a sampler whose micro-batches are contiguous slices of the global batch. */
 export function plannedSampler(
   plan: SamplerPlan,
   globalBatch: number,
@@ -62,35 +62,40 @@ export function plannedSampler(
   notes: readonly string[],
   globalBatchOf: GlobalBatchOf,
 ): PlannedSampler {
-  const { shardSize } = plan;
-  const numShards = globalBatch / shardSize;
+  const { shardSize: microBatchSize } = plan;
+  const numMicroBatches = globalBatch / microBatchSize;
   // The last global batch is cached, because a worker asks for its micro-batches one after another.
   let last: { readonly epoch: number; readonly step: number; readonly batch: Int32Array } | null = null;
   return {
     plan,
     notes,
-    numShards,
-    shardSize,
+    numShards: numMicroBatches,
+    shardSize: microBatchSize,
     globalBatch,
     stepsPerEpoch,
     numPositions: stepsPerEpoch * globalBatch,
-    shard(epoch, step, shard) {
+    shard(epoch, step, microBatch) {
       assertInRange('epoch', epoch, Number.MAX_SAFE_INTEGER);
       assertInRange('step', step, stepsPerEpoch);
-      assertInRange('shard', shard, numShards);
+      assertInRange('shard', microBatch, numMicroBatches);
       if (last?.epoch !== epoch || last.step !== step) last = { epoch, step, batch: globalBatchOf(epoch, step) };
-      return last.batch.slice(shard * shardSize, (shard + 1) * shardSize);
+      return last.batch.slice(microBatch * microBatchSize, (microBatch + 1) * microBatchSize);
     },
   };
 }
 
 /** @throws DataOptionsError, BatchNotDivisibleError */
-export function checkBatch(sizes: Record<string, number>, seed: number, globalBatch: number, shardSize: number): void {
+export function checkBatch(
+  sizes: Record<string, number>,
+  seed: number,
+  globalBatch: number,
+  microBatchSize: number,
+): void {
   const check = checkOptions();
   check.integer('seed', seed, 0);
   for (const [name, value] of Object.entries(sizes)) check.integer(name, value, 1);
   check.throwIfInvalid();
-  if (globalBatch % shardSize !== 0) throw new BatchNotDivisibleError(globalBatch, shardSize);
+  if (globalBatch % microBatchSize !== 0) throw new BatchNotDivisibleError(globalBatch, microBatchSize);
 }
 
 /** Returns the weight of a class. */
