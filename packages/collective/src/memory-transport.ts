@@ -18,6 +18,7 @@ export interface MemoryTransport extends Transport {
   vanish(): void;
 }
 
+/** Returns one transport for each of `size` ranks that live in this process and pass their messages through queues. */
 export function memoryTransports(size: number): MemoryTransport[] {
   /** Each rank has an inbox for each source, which is a lane of the ring or a lane of one peer. */
   const inboxes = Array.from({ length: size }, () => new Map<string, Inbox>());

@@ -10,7 +10,13 @@ import { type Hosts, ringsOf } from './topology.ts';
 // An all-gather and a reduce-scatter in two levels. Each rank owns one block of the buffer. A column holds the blocks of
 // the ranks with one local rank, host by host, and only those ranks move it between the hosts. So each block enters a
 // host once, after at most ⌈log₂ H⌉ hops between H hosts. If hosts differ in size, the smallest decides the number of
-// columns, and the blocks of surplus ranks join them in turn.
+// columns, and the blocks of surplus ranks join them in turn. With two hosts of three and two ranks:
+//
+//                 column 0        column 1
+//     host A      ranks 0 and 2   rank 1        Rank 2 is a surplus rank.
+//     host B      rank 3          rank 4        Ranks 0 and 3 exchange column 0, and ranks 1 and 4 column 1.
+//
+// `local` lists the ranks of this host, and `across` those that exchange this rank's column.
 
 export interface TwoLevelSetting<C extends GatherCodec> {
   readonly hosts: Hosts;
@@ -31,8 +37,10 @@ export async function twoLevelAllGather(
   const blockOf = (rank: number): Float32Array => buffer.subarray(blocks[rank]?.begin, blocks[rank]?.end);
   if (local.length > numColumnsOf(hosts)) await gatherWithinHost(context, local, local.map(blockOf), codec);
   const { columns, own, parts, segments } = columnsOf(context.self, blockOf, setting);
+  // Each column is gathered across the hosts, and then all columns are gathered within each host.
   if (own !== undefined) await bruckAllGather(context, across, new TensorList(own.tensors), own.cells, codec);
   if (local.length > 1) await phases.allGather(subRing(context, local, 0), parts, segments);
+  // The columns that were copied together are copied back into the buffer.
   for (const { views, tensors } of columns.filter(({ views, tensors }) => tensors !== views)) {
     let offset = 0;
     for (const view of views) view.set((tensors[0] as Float32Array).subarray(offset, (offset += view.length)));
@@ -50,6 +58,7 @@ export async function twoLevelReduceScatter(
   const { local, across } = ringsOf(hosts, context.self);
   const blockOf = (rank: number): Float32Array => buffer.subarray(blocks[rank]?.begin, blocks[rank]?.end);
   const { own, parts, segments } = columnsOf(context.self, blockOf, setting);
+  // Each column is summed within each host, and then across the hosts. Every host ends with its own cell of it.
   if (local.length > 1) await phases.reduceScatter(subRing(context, local, 0), parts, segments);
   const numColumns = numColumnsOf(hosts);
   const localRank = local.indexOf(context.self);
@@ -60,6 +69,7 @@ export async function twoLevelReduceScatter(
     cells[localRank]?.set(column.at(own.cells[across.indexOf(context.self)] as Segment));
   }
   if (local.length > numColumns) await gatherWithinHost(context, local, cells, codec);
+  // A cell may also hold the blocks of surplus ranks, so this rank cuts out its own.
   const before = inColumn(local.slice(0, localRank), localRank % numColumns, numColumns);
   const begin = lengthOf(before.map(blockOf));
   return (cells[localRank % numColumns] as Float32Array).slice(begin, begin + blockOf(context.self).length);

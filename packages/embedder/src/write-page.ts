@@ -40,6 +40,7 @@ export async function writePage(path: string, { parts = PARTS, ...options }: Pag
   }
 }
 
+/** Writes the page that compares two images as one HTML file, with its script, styles and model inlined. */
 async function write(path: string, { folder, name, colours, parts }: Required<PageOptions>): Promise<void> {
   const read = (part: string): string => readFileSync(new URL(part, parts), 'utf8');
   const [program, style] = [read('page.js'), `${colours}\n${read('page.css')}`];
@@ -83,6 +84,7 @@ export function recognitionPage(colours: string): string {
   return `${start}${read('recognise.html')}<script>${program}</script>\n</body>\n</html>\n`;
 }
 
+/** Returns the start of a page. Its content security policy allows only this script and style, and `permissions`. */
 function head(title: string, style: string, program: string, permissions: readonly string[] = []): string {
   const policy = [
     "default-src 'none'",

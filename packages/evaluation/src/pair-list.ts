@@ -76,6 +76,7 @@ export function parsePairList(text: string): PairList {
 
 const HEADER = 'FOLDS PAIRS';
 
+/** Parses one line of LFW's format: `NAME N1 N2` for the same person, or `NAME1 N1 NAME2 N2` for two people. */
 function parsePair(line: number, content: string): ListedPair {
   // A regular expression that trims around tabs would take quadratic time on a line of only whitespace.
   const columns = content.includes('\t')

@@ -100,6 +100,7 @@ function resizeWidth({ height, width, channels, values }: Pixels, outSize: numbe
   return { height, width: outSize, channels, values: result };
 }
 
+/** Resizes along the height only, as one pass of PIL's separable filter, in fixed-point arithmetic. */
 function resizeHeight({ height, width, channels, values }: Pixels, outSize: number, filter: Filter): Pixels {
   const { first, count, weights, numWeights } = weightsFor(height, outSize, filter);
   const stride = width * channels;

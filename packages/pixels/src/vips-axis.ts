@@ -96,6 +96,7 @@ function boxShrink({ count, stride, length, step, width }: Lines, values: Uint8A
   return { length: outLength, values: result };
 }
 
+/** Shrinks along one axis with an interpolation kernel, rounding exactly as libvips does. */
 function kernelShrink(
   { count, stride, length, step, width }: Lines,
   values: Uint8Array,

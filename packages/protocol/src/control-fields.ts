@@ -18,6 +18,7 @@ export function numFields(bytes: Uint8Array): number | null {
   return count(bytes, 0, bytes.length, MAX_DEPTH);
 }
 
+/** Counts the protobuf fields in a byte range and `depth` levels below it. Returns null if the range is no message. */
 function count(bytes: Uint8Array, begin: number, end: number, depth: number): number | null {
   let fields = 0;
   let at = begin;

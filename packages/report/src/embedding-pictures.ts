@@ -127,6 +127,7 @@ function meanOf(fractions: readonly number[]): number {
   return fractions.reduce((sum, fraction, index) => sum + fraction * (x[index] ?? 0), 0);
 }
 
+/** Returns the PCA and UMAP plots of the held-out embeddings. */
 function maps(map: ImageMap, sheetId: string): Picture[] {
   const numImages = map.classes.length;
   if (numImages === 0) return [];

@@ -90,6 +90,7 @@ export function numberFromEnvironment(name: string, fallback: number): number {
   throw new StorageUsageError(`${name}: expected a number of at least 0, got '${text}'`);
 }
 
+/** Loads the AWS SDK, which may not be installed, and configures it from the user's AWS settings. */
 async function loadSdk(): Promise<Sdk> {
   // Bundlers do not follow this function, so the SDK stays out of the programs.
   const load = createRequire(import.meta.url);

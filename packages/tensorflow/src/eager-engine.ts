@@ -141,6 +141,7 @@ function eagerProgram(definition: ProgramDefinition, withBackend: OnBackend): Pr
   };
 }
 
+/** Runs a program's function eagerly with tfjs, and then applies the updates that it made to its variables. */
 function runBody(
   definition: ProgramDefinition,
   inputValues: Readonly<Record<string, HostArray | DeviceTensor>>,
@@ -180,6 +181,7 @@ function runBody(
   }
 }
 
+/** Returns what a program's function may read and assign. Assignments are collected in `updates`, and not yet applied. */
 function scopeOf(
   definition: ProgramDefinition,
   inputs: Readonly<Record<string, tf.Tensor>>,

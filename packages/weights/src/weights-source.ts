@@ -81,6 +81,7 @@ const TORCH_TAR = Buffer.from('sys_info\0');
 
 const isZip = (first: Buffer): boolean => first.subarray(0, 4).toString('latin1') === 'PK\x03\x04';
 
+/** Recognises a weights file's format by its first bytes, and explains common wrong downloads. */
 function formatOf(path: string, first: Buffer): WeightsFormat {
   if (isZip(first) || (first[0] === 0x80 && first.includes(TORCH_PICKLES))) return 'PyTorch';
   if (first[8] === 0x7b /* { */) return 'safetensors';

@@ -40,6 +40,7 @@ const FLAGS = {
   help: { type: 'boolean' },
 } as const;
 
+/** Sets up the environment of the simulated GPUs from the flags, and returns the exit code. */
 async function main(): Promise<number> {
   const { values, positionals } = parseArgs({ options: FLAGS, allowPositionals: true });
   if (values.help === true) {

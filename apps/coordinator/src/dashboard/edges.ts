@@ -6,7 +6,7 @@ import { addTimings, type Member, NO_STRAGGLER } from '../health/stragglers/watc
 /** Tracks the throughput and waits of each link (edge) of the all-reduce ring, and whether it is slow. */
 export interface RingWatch {
   /** Adds a rank's step timings (`pace`). `ring` lists the workers of the current process group. */
-  pace(ring: readonly Member[], rank: number, pace: ControlBodies['pace']): void;
+  pace(ring: readonly Member[], rank: number, timing: ControlBodies['pace']): void;
   /** Adds a rank's status, which lists the peers that it is waiting for. */
   whereabouts(numRanks: number, rank: number, whereabouts: ControlBodies['whereabouts']): void;
   /** Forgets everything, because a new process group numbers its ranks differently. */
@@ -28,13 +28,13 @@ export function ringWatch(): RingWatch {
   const updateEma = (averages: Map<number, number>, rank: number, sample: number): void =>
     void averages.set(rank, (1 - EMA_WEIGHT) * (averages.get(rank) ?? 0) + EMA_WEIGHT * sample);
   return {
-    pace(ring, rank, pace) {
-      const { seconds, exchangedBytes, edges } = pace;
+    pace(ring, rank, timing) {
+      const { seconds, exchangedBytes, edges } = timing;
       const member = ring.find((one) => one.rank === rank);
       if (member === undefined) return;
       if (seconds > 0) rates.set(rank, exchangedBytes / seconds);
       updateEma(busy, rank, edges.find(({ to }) => to === (rank + 1) % ring.length)?.share ?? 0);
-      detector = addTimings(detector, ring, member.id, pace).state;
+      detector = addTimings(detector, ring, member.id, timing).state;
     },
     whereabouts(numRanks, rank, { waiting }) {
       const previousRank = (rank + numRanks - 1) % numRanks;

@@ -76,6 +76,7 @@ export function stepTimelines(dependencies: StepTimelinesDependencies): StepTime
   };
 }
 
+/** Puts all ranks' traces of one step on the coordinator's clock. Returns null if none can be converted. */
 function buildTimeline(
   traces: ReadonlyMap<number, Trace>,
   readings: ReadonlyMap<number, readonly ClockReading[]>,

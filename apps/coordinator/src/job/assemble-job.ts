@@ -120,6 +120,7 @@ export function assembleJob(context: JobContext, endpoints: JobEndpoints, prefix
   return context.job;
 }
 
+/** Returns the first state of elastic training, which is inherited if this coordinator replaces a killed one. */
 function initialMembership({ options, predecessor }: JobContext, runDirectory: string): MembershipState {
   const timeouts = { ...options.timeouts, ...silenceTimeouts(options.timeouts) };
   if (predecessor !== null) {

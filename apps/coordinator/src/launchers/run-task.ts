@@ -151,6 +151,7 @@ function defaultSecret({ rank, port }: Task, { security, runs, runDir }: RunTask
   return sharedSecret(resolve(isFolder ? join(runDir, SECRET_FILE) : join(runs, `${SECRET_FILE}-${port}`)), rank === 0);
 }
 
+/** Returns what this node offers to the job's leader: its cores and GPUs, or the problem that makes it unusable. */
 async function offerOf({ rank, size }: Task, flags: RunTaskFlags, signal: AbortSignal): Promise<Offer> {
   const status = existsSync('/proc/self/status') ? readFileSync('/proc/self/status', 'utf8') : '';
   const offer: Offer = {

@@ -43,6 +43,7 @@ export function onJoin(state: MembershipState, id: string, nowMs: number, join: 
   return andThen(settlePrecision(state, join), (next) => admit(next, id, nowMs, join));
 }
 
+/** Adds a worker to the members, still without a rank, and sends it the run's settings. */
 function admit(state: MembershipState, id: string, nowMs: number, join: ControlBodies['join']): Decision {
   const { settings } = state;
   const member: MemberState = {

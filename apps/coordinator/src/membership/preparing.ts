@@ -38,6 +38,7 @@ export function onReady(
   return commit(updated, nowMs, ranks);
 }
 
+/** Starts training in the prepared process group, once all of its ranks are ready and agree. */
 function commit(state: MembershipState, nowMs: number, ranks: readonly MemberState[]): Decision {
   const { generation, hasTrained } = state;
   const members = state.members.map((member) =>

@@ -36,6 +36,7 @@ export interface Inspection {
 const MAX_EXAMPLES = 5;
 const MAX_WRONG_LABELS = 10;
 
+/** Formats the result of `circlet inspect`: the data set's size and layout, a table of its splits, and warnings. */
 export function inspectionLines(inspection: Inspection): string[] {
   const { name, layout, images, classes, cameras, pairs, splits, splitNote, trainedClasses, caveats, copies, sheet } =
     inspection;

@@ -12,6 +12,7 @@ export type Mapping = Readonly<Record<string, unknown>>;
 /** Means and standard deviations within this many grey levels count as equal, so that rounded values get no warning. */
 const PIXEL_TOLERANCE = 0.5;
 
+/** Fills in the architecture and preprocessing that the recipe leaves open from the pretrained model's configuration. */
 export function filledRecipe(
   document: Mapping,
   flags: RecipeFlags,
@@ -45,6 +46,7 @@ export function filledRecipe(
   return withDefaults({ ...preprocessing.resize, shrinkOnLoad });
 }
 
+/** Warns where the recipe's backbone or preprocessing differs from what the pretrained weights expect. */
 export function reportDifferences(
   { source, architecture, preprocessing }: PretrainedModel,
   recipe: WrittenRecipe,

@@ -83,7 +83,9 @@ export function backgroundSaves(dependencies: BackgroundSavesDependencies): Back
       const inOrder = current === null ? written : Promise.allSettled([current.ended, written]).then(() => written);
       const ended = inOrder.then(
         async (saved) => {
-          [failuresInRow, notBeforeMs, failure] = [0, -Infinity, null];
+          failuresInRow = 0;
+          notBeforeMs = -Infinity;
+          failure = null;
           await onSaved(saved, (nowMs() - beganMs) / 1000);
         },
         (error: unknown) => failed(step, isLast, error),

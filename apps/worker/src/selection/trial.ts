@@ -42,6 +42,7 @@ export interface TrialResult {
 /** Each speed comes from at least this many measurements. */
 const MIN_TIMINGS = 3;
 
+/** Runs the pretrained backbone on a few images, so that `circlet train` can plan with its measured speed. */
 export async function runTrial(options: TrialOptions): Promise<TrialResult> {
   const { labels, maxSeconds, threads } = options;
   const recipe = applyOverrides(parseWrittenRecipe(options.recipe, options.plugin), {}, options.precision);

@@ -61,6 +61,7 @@ export function endWithParent(): void {
   killSelf('SIGKILL');
 }
 
+/** Joins a coordinator's run as one worker, and returns the exit code when the worker has left it. */
 async function join(options: TaskOptions<'join'>): Promise<number> {
   const { coordinator, tokenFile, host, data, threads, decoders, slot = -1, peerTimeoutMs } = options;
   // Only a worker that a coordinator started has a slot, which is its index among those workers. The starter `task` is

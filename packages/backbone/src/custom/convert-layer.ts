@@ -130,6 +130,7 @@ function convOrDense(layer: TfjsLayer, config: Readonly<Record<string, unknown>>
   };
 }
 
+/** Converts a tfjs-layers BatchNormalization layer to a forward function that uses Circlet's batch norm ops. */
 function batchNorm(
   path: string,
   config: Readonly<Record<string, unknown>>,

@@ -124,6 +124,7 @@ function problemOf(network: Network, { inputShape, embeddingDimension }: Backbon
     : 'has no trainable parameter. Add a layer with weights, or unfreeze one.';
 }
 
+/** Runs a plugin's forward pass, and rejects mistakes that would silently spoil training, such as an undeclared weight. */
 function checkedForward(
   definition: Definition,
   network: Network,

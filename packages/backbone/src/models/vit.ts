@@ -283,6 +283,7 @@ function layerNorm(table: NetworkTable, path: string, settings: Settings): Layer
     ops.layerNorm(x, parameterOf(context, scale) as Tensor1D, parameterOf(context, offset) as Tensor1D, epsilon);
 }
 
+/** Fills in the defaults of a ViT's options, and reports all invalid ones at once. */
 function checkedSettings(options: VitOptions): Settings {
   const { size = 'small', patchSize = 14, inputShape = [224, 224, 3], layerScale = true, registers = 0 } = options;
   const { layerNormEpsilon = 1e-6, pooling = 'class', widthMultiplier = 1, recompute = [] } = options;

@@ -93,6 +93,7 @@ export function fastestCipher(): Cipher {
 const GET_TAG = 0x10;
 const SET_TAG = 0x11;
 
+/** Encrypts a message with OpenSSL on a pool thread, or decrypts it if it has an authentication tag. */
 async function pooledAead(openSsl: OpenSsl, message: AeadMessage, output: Buffer): Promise<AeadResult | null> {
   const { cipher, key, nonce, associatedData, header, payload, tag } = message;
   const { init, update, control, final } = openSsl;

@@ -50,6 +50,7 @@ const ACCESS = 0x100000 | 0x400 | 0x10;
 /** These offsets of 64-bit Windows are in winternl.h's PROCESS_BASIC_INFORMATION, PEB and RTL_USER_PROCESS_PARAMETERS. */
 const AT = { peb: 8, parent: 40, parameters: 0x20, commandLine: 0x70 };
 
+/** Returns a function that reads a process's information through the Win32 API, since Windows has no /proc. */
 function windowsReader(): Reader {
   const kernel = koffi().load('kernel32.dll');
   const open = kernel.func('void *OpenProcess(uint32 access, int inherit, uint32 pid)');

@@ -23,7 +23,7 @@ export interface BytesDecoderOptions {
   readonly processes: number;
 }
 
-/** @throws DecoderStartError */
+/** Starts the decoder processes. @throws DecoderStartError */
 export function bytesDecoder(options: BytesDecoderOptions): BytesDecoder {
   const { height, width, channels } = options.shape;
   const start = (processes: number): DecoderPool =>
@@ -39,7 +39,7 @@ export function bytesDecoder(options: BytesDecoderOptions): BytesDecoder {
   const main = start(options.processes);
   /** This decodes the small photos while large ones occupy the others. It starts when it is first needed. */
   let spare: DecoderPool | undefined;
-  let numLarge = 0;
+  let numLargeInWork = 0;
   return {
     async decode(bytes, name, decoding = 'viewer') {
       const pixels = new Uint8Array(height * width * channels);
@@ -47,11 +47,13 @@ export function bytesDecoder(options: BytesDecoderOptions): BytesDecoder {
       // This is a batch of one image. A null `position` disables augmentation.
       const job = { location, position: null, item: { id: name, classIndex: 0 }, slot: 0 };
       const isLarge = isLargePhoto(bytes);
-      const pool = isLarge || numLarge === 0 ? main : (spare ??= start(1));
-      numLarge += Number(isLarge);
+      const pool = isLarge || numLargeInWork === 0 ? main : (spare ??= start(1));
+      if (isLarge) numLargeInWork++;
       const [broken] = await pool
         .decode([job], pixels)
-        .finally(() => (numLarge -= Number(isLarge)))
+        .finally(() => {
+          if (isLarge) numLargeInWork--;
+        })
         .catch((error: unknown) => {
           if (error instanceof DecoderCrashedError) return [{ reason: 'it crashes or stalls the decoder' }];
           throw error;

@@ -76,6 +76,7 @@ async function loadPlugins({ plugins }: DecoderSettings): Promise<void> {
 /** Tasks run in turn and share this buffer, since the page faults of a new one are costly. */
 let taskBuffer = new Uint8Array(0);
 
+/** Decodes and augments a task's images into one buffer, and lists those that are corrupt. */
 async function decodeAll(
   jobs: readonly DecodeJob[],
   settings: DecoderSettings,

@@ -98,6 +98,7 @@ function byteAt(descriptor: number, offset: number): number {
   return value[0] as number;
 }
 
+/** Makes a data set of the file's pairs. It has no identities, so only the two images of a matching pair share a class. */
 function datasetOf(path: string, images: readonly PickleBytes[], same: Uint8Array): ImageDataset {
   const name = basename(path);
   const digits = String(images.length - 1).length;

@@ -48,6 +48,7 @@ export async function openTar(path: string, options: TarOptions): Promise<ImageD
   return { ...dataset, notes: [...dataset.notes, `${basename(path)} is read from its uncompressed copy ${tar}`] };
 }
 
+/** Indexes a tar file that holds a folder of images, without unpacking it. */
 async function openPackedFolder(path: string, tar: string, options: TarOptions): Promise<ImageDataset> {
   // A later member replaces an earlier one of the same name, as it does when the archive is unpacked.
   const files = new Map<string, TarFile>();

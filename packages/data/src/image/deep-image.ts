@@ -30,6 +30,7 @@ export async function maybeReadDeepImage(bytes: Uint8Array, decoding: Decoding):
   );
 }
 
+/** Decodes an image of more than 8 bits and keeps its values. Returns null for 8-bit images and other colour spaces. */
 async function readWithSharp(bytes: Uint8Array, decoding: Decoding): Promise<Reduced<DeepImage> | null> {
   const image = openWithSharp(bytes, decoding);
   const { space, depth, channels, bitsPerSample = 16 } = await image.metadata();

@@ -70,6 +70,7 @@ function normalizeLine(line: string): string {
   return line.replace(/#.*/, '').trim().split(/\s+/).join(' ');
 }
 
+/** Parses one line of a fault schedule: a fault at one step, a repeated fault, or a number of random faults. */
 function parseEntry(line: number, words: string, limits: ScheduleLimits, refuse: Refuse): Entry {
   const at = WHEN.at.exec(words);
   if (at !== null) {

@@ -85,6 +85,7 @@ export async function checkLabels(options: LabelCheckOptions, terminal: Progress
   return { checked: embedded.items_N.length, images, page };
 }
 
+/** Returns an HTML page that shows each image with a doubtful label beside its nearest neighbours. */
 async function pageOf(
   dataset: ImageDataset,
   embedded: Embedded,

@@ -33,6 +33,7 @@ export function scoreLines(scores: AnyScores): string[] {
   ];
 }
 
+/** Returns the rows of metrics and the counts that `evaluate` prints for each protocol. */
 function tableOf(scores: AnyScores): { metrics: Row[]; counts: Record<string, number> } {
   const margins: Margins = 'margins' in scores ? scores.margins : {};
   const withMargin = (title: string, value: number, key: string): Row => [title, scoreText(value, margins[key])];

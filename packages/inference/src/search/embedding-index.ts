@@ -121,7 +121,8 @@ async function* listedBlocks(path: string, about: EmbeddingsAbout, rowsPerBlock:
     total++;
     if (++numRows < rowsPerBlock) continue;
     yield block;
-    [block, numRows] = [new Float32Array(rowsPerBlock * dimension), 0];
+    block = new Float32Array(rowsPerBlock * dimension);
+    numRows = 0;
   }
   if (numRows > 0) yield block.slice(0, numRows * dimension);
   if (total !== rows) throw new EmbeddingsDamagedError(path, `it should have ${rows} lines, it has ${total}`);

@@ -25,6 +25,7 @@ function labelsOf(term: string, numUnnamed: number): string[] {
   return (term.match(/\.\.\.|[a-z]/gi) ?? []).flatMap((label) => (label === '...' ? unnamed : [label]));
 }
 
+/** Computes ONNX's Einsum, like `torch.einsum`. A label is one letter of the equation, and names an axis. */
 function einsum(equation: string, values: readonly Value[]): Value {
   const { terms, output } = parse(equation);
   const numUnnamed = values.map(({ shape }, index) => shape.length - labelsOf(terms[index] ?? '', 0).length);

@@ -29,6 +29,7 @@ export function withRecordedCalls(api: CApi): CApi {
   return { ...api, ...Object.fromEntries(RECORDED.map((name) => [name, recorded(name, api[name] as AnyCall)])) };
 }
 
+/** Wraps a C function, and its `async` form, which koffi runs on a pool thread and ends with a callback. */
 function recorded(name: string, native: AnyCall): AnyCall {
   const begin = (): (() => void) => recordCall(operation === name ? name : `${name}(${operation})`);
   const call = (...args: unknown[]): unknown => {

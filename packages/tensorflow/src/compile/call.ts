@@ -67,6 +67,7 @@ export function call(
   }
 }
 
+/** Creates an eager TensorFlow op with its device, attributes and inputs. The caller executes and deletes it. */
 function createOp(runtime: Runtime, name: string, inputs: readonly Pointer[], options: CallOptions): Pointer {
   const { api, context } = runtime;
   const op = checked(api, name, (status) => api.TFE_NewOp(context, name, status));

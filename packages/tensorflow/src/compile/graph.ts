@@ -286,6 +286,7 @@ export function floatAttribute(name: string, value: number): OpAttribute {
   return { name, type: ATTRIBUTE.FLOAT, value };
 }
 
+/** Sets an attribute of a graph node with the C function for its type, which differs for a list and a single value. */
 function setGraphAttribute(api: CApi, description: Pointer, attribute: OpAttribute): void {
   const { name, value } = attribute;
   switch (attribute.type) {

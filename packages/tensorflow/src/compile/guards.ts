@@ -62,6 +62,7 @@ export function guarded<T>(position: TracePosition & { kernels: string[] }, name
   }
 }
 
+/** Patches tfjs's engine to track the running kernel and to report unused gradients. Returns the function that undoes it. */
 function guardEngine(position: TracePosition & { kernels: string[] }, names: TensorNames): () => void {
   const engine = tf.engine() as unknown as GuardedEngine;
   const runKernelFunc = engine.runKernelFunc.bind(engine);

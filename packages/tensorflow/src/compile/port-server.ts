@@ -82,7 +82,8 @@ export function createPortServer(runtime: Runtime, program: string, nodes: reado
         throw error;
       };
       exchanges.push(turn.then(([tensors]) => exchange(runtime, port, tensors, collectives, signal, report), skip));
-      [lastDequeue, lastTurn] = [outbound, turn.then(noop)];
+      lastDequeue = outbound;
+      lastTurn = turn.then(noop);
     }
     return [lastDequeue.then(noop), lastTurn, ...exchanges];
   };

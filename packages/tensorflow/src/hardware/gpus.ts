@@ -61,6 +61,7 @@ export async function listGpus(environment: NodeJS.ProcessEnv, options?: QueryOp
   return { gpus, numInstalled, problem: null };
 }
 
+/** Finds the GPU that one entry of CUDA_VISIBLE_DEVICES names, by its index, the start of its UUID or a MIG slice's name. */
 function findGpu(entry: string, installed: readonly Gpu[], environment: NodeJS.ProcessEnv): Gpu | undefined {
   // The older form of a MIG slice's name, MIG-<GPU's UUID>/<GPU instance>/<compute instance>, is not in nvidia-smi's listing.
   const [, parent] = /^MIG-(GPU-[^/]+)\/\d+\/\d+$/.exec(entry) ?? [];

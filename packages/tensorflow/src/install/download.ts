@@ -82,7 +82,8 @@ export function packageIndex(setting: PipSettings): { readonly url: URL; readonl
   }
   const url = new URL(named.replace(/\/*$/, '/'));
   const credentials = unescape(`${url.username}:${url.password}`);
-  [url.username, url.password] = ['', ''];
+  url.username = '';
+  url.password = '';
   return {
     url,
     headers: credentials === ':' ? {} : { authorization: `Basic ${Buffer.from(credentials).toString('base64')}` },

@@ -42,6 +42,7 @@ export async function exitCodeOf(install: (signal: AbortSignal) => Promise<void>
   }
 }
 
+/** Stores the user's choice of a TensorFlow build, and downloads that build if it is missing. */
 async function installChoice(choice: InstallChoice, signal: AbortSignal): Promise<void> {
   const report = progressReporter(process.stdout);
   const machine = probeMachine();

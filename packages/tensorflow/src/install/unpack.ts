@@ -44,6 +44,7 @@ export async function unpackWheel(request: UnpackRequest): Promise<number> {
   }
 }
 
+/** Extracts the wanted files of a Python wheel, and checks them against its RECORD, the list of their hashes. */
 async function unpackEntries(zip: ZipFile, { directory, wanted, onBytes, signal }: UnpackRequest): Promise<number> {
   if (zip.entryCount > MAX_WHEEL_ENTRIES) {
     throw new Error(`it says that it has ${zip.entryCount} files, more than ${MAX_WHEEL_ENTRIES}`);

@@ -21,6 +21,7 @@ export function bitHashKernel(tfjs: TfjsBackend): Kernel {
   };
 }
 
+/** Adds graph nodes that hash the bits of a flat tensor, as a weighted int64 sum over its rows and columns. */
 function hashNode(graph: Graph, flat: GraphNode): GraphNode {
   const length = numElements(flat.shape);
   const columns = Math.min(length, BIT_HASH_ROW);

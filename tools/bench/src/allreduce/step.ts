@@ -34,7 +34,8 @@ export async function timeStep(group: Group, { type, numWords }: StepTask): Prom
   const pattern = (factor: number): Uint32Array =>
     Uint32Array.from({ length: 7 }, (_, index) => wordOf(factor * index));
   if (input.length !== numWords) {
-    [input, gradients] = [new Float32Array(numWords), new Float32Array(numWords)];
+    input = new Float32Array(numWords);
+    gradients = new Float32Array(numWords);
     bytesOf(input).fill(bytesOf(pattern(1)));
   }
   const copy = await cpuTimeOf(group, () => Promise.resolve(gradients.set(input)));

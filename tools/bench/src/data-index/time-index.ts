@@ -17,6 +17,7 @@ export interface IndexTimes {
 const BATCH = 256;
 const BATCHES = 1_000;
 
+/** Writes a synthetic data set, and measures the time and memory that opening it and sampling from it take. */
 export async function timeIndex(options: IndexOptions): Promise<IndexTimes> {
   const folder = mkdtempSync(join(tmpdir(), 'circlet-index-'));
   try {

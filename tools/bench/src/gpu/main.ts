@@ -21,6 +21,7 @@ async function printCounts({ json }: GpuOptions): Promise<void> {
   if (json) console.log(JSON.stringify({ counts }));
 }
 
+/** Runs the GPU benchmark: the scaling over workers first, and then the measurements of one GPU. */
 async function bench(options: GpuOptions): Promise<void> {
   if (options.counts) return printCounts(options);
   const scaling = await timeScaling(options);

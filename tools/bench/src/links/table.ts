@@ -58,6 +58,7 @@ export async function timeLinks(options: LinksBenchOptions): Promise<LinksReport
   };
 }
 
+/** Times the all-reduce at one link speed, with the plain ring and with the planned algorithm, beside PyTorch's Gloo. */
 async function timeRate(
   options: LinksBenchOptions,
   hosts: LinkedHosts,

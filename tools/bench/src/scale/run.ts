@@ -59,6 +59,7 @@ export async function runOnNodes(numClasses: number): Promise<RunReport> {
   }
 }
 
+/** Trains on simulated nodes, and measures the bytes that each of them sends in a step. */
 async function trainOnNodes(launch: readonly string[]): Promise<Omit<RunReport, 'headBytes' | 'lossesAlone'>> {
   await using nodes = await startLinkedHosts(NUM_NODES);
   const workers = NUM_NODES * PER_NODE;

@@ -92,6 +92,7 @@ export function parseOptions(args: readonly string[]): StepOptions | null {
   return options;
 }
 
+/** Returns the one configuration that the flags describe, or null if they name none. */
 function singleConfiguration({ problems, text, isSet, count }: Flags, mode: Mode): StepConfiguration | null {
   if (!['net', 'depth', 'precision', 'batch', 'batch-size', 'recompute'].some(isSet)) return null;
   if (isSet('net') && isSet('depth')) {

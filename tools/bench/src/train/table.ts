@@ -123,6 +123,7 @@ function outcomeOf(ranks: readonly RankStep[]): Outcome {
   return { loss, gradientNorm: ranks[0]?.gradientNorm ?? null };
 }
 
+/** Times the training steps of Circlet and of PyTorch in turns, after checking that their first steps agree. */
 async function timeConfiguration(configuration: StepConfiguration, options: TrainOptions, hosts: LinkedHosts | null) {
   await using ours = await startOurs(configuration, options, hosts);
   await using peers = await startOthers(configuration, options, hosts);

@@ -53,6 +53,7 @@ async function perform(task: Task, folder: string): Promise<Tally | null> {
   return await feedRange(parser, open, task);
 }
 
+/** Feeds a range of generated inputs to a parser, and sends its failures to the parent process. */
 async function feedRange(
   parser: FuzzedParser,
   open: OpenParser,

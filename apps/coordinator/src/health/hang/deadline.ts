@@ -32,10 +32,10 @@ const MIN_LIMIT_SECONDS = 300;
 /** Compiling, evaluating and saving report little progress, and their length is hard to predict. */
 const LONG_LIMIT_SECONDS = 3_600;
 
-/** A phase's duration on a worker that had `shards` micro-batches in a step. */
+/** A phase's duration on a worker that had `microBatches` micro-batches in a step. */
 interface Duration {
   readonly seconds: number;
-  readonly shards: number;
+  readonly microBatches: number;
 }
 
 /**
@@ -56,9 +56,9 @@ export function phaseDeadlines(initialMicroBatches: number = 1, floorSeconds: nu
   const recent = new Map<string, readonly Duration[]>();
   /** Each phase's longest duration in the first step of a generation. */
   const first = new Map<string, Duration>();
-  let shards = initialMicroBatches;
+  let microBatches = initialMicroBatches;
   let isFirst = true;
-  const expected = (known: Duration): number => known.seconds * Math.max(1, shards / known.shards);
+  const expected = (known: Duration): number => known.seconds * Math.max(1, microBatches / known.microBatches);
   const seconds = (phase: string): number => {
     if (phase === 'compiling') return Math.max(floorSeconds, COMPILING_SECONDS);
     const durations = (recent.get(phase) ?? []).map(expected);
@@ -70,7 +70,7 @@ export function phaseDeadlines(initialMicroBatches: number = 1, floorSeconds: nu
   return {
     observe(durations) {
       for (const { phase, seconds } of durations) {
-        const duration = { seconds, shards };
+        const duration = { seconds, microBatches };
         const longest = first.get(phase);
         if (!isFirst) recent.set(phase, [...(recent.get(phase) ?? []), duration].slice(-WINDOW));
         else if (longest === undefined || seconds > expected(longest)) first.set(phase, duration);
@@ -78,7 +78,7 @@ export function phaseDeadlines(initialMicroBatches: number = 1, floorSeconds: nu
       isFirst = false;
     },
     regrouped(microBatchesPerWorker) {
-      shards = microBatchesPerWorker;
+      microBatches = microBatchesPerWorker;
       isFirst = true;
     },
     seconds,

@@ -5,7 +5,7 @@ import { FLOOR_SECONDS } from './deadline.ts';
 /** A rank's wait for `peer` (negative: for all ranks) in collective op number `sequence` of the stream `lane`. */
 export type Waiting = ControlBodies['whereabouts']['waiting'][number];
 
-/** A rank's last status report (`whereabouts`): its phase, its step and the collective ops that it waits in. */
+/** A rank's last status report: its phase, its step and the collective ops that it waits in. */
 export interface RankStatus {
   readonly rank: number;
   /** The age of the report. */

@@ -1,9 +1,9 @@
 import type { ControlBodies } from '@circlet/protocol';
 import { FLOOR_SECONDS, phaseDeadlines } from './deadline.ts';
-import { findHang, type Hang, isMessageLost, sameCause } from './find-hang.ts';
+import { findHang, type Hang, isMessageLost, type RankStatus, sameCause } from './find-hang.ts';
 
 /**
- * Checks every second whether training hangs, from each worker's `whereabouts`: its current phase and the collective
+ * Checks every second whether training hangs, from each worker's status: its current phase and the collective
  * ops that it waits in. The cause is a late rank that the others wait for, or a message lost on the network. A late
  * rank is `busy` if it still reports but stays in one phase for too long, and `silent` if it has stopped reporting.
  */
@@ -33,56 +33,75 @@ export interface HangListeners {
 /** A hang from a lost message is permanent after this multiple of the time that it took to detect. */
 const LOST_MESSAGE_FACTOR = 2;
 
-/** Watches a run with `numShards` micro-batches in a step. A pause shorter than `floorSeconds` is never a hang. */
+/** Watches a run with `numMicroBatches` micro-batches in a step. A pause shorter than `floorSeconds` is never a hang. */
 export function hangWatch(
-  numShards: number,
+  numMicroBatches: number,
   { began, becamePermanent, lasts, ended, compiles }: HangListeners,
   floorSeconds: number = FLOOR_SECONDS,
 ): HangWatch {
-  const deadlines = phaseDeadlines(numShards, floorSeconds);
-  let workers = '';
+  const deadlines = phaseDeadlines(numMicroBatches, floorSeconds);
+  /** The IDs of the workers that trained last, which reveal a new process group. */
+  let groupIds = '';
   const statuses = new Map<string, { readonly whereabouts: ControlBodies['whereabouts']; readonly atMs: number }>();
   let current: Hang | null = null;
   /** How long the current hang had lasted when a lost message was first seen in it. */
   let lostAtSeconds = Infinity;
   /** How long the current hang had lasted when it was last called permanent. */
   let gaveUpAtSeconds = 0;
-  let isCompilingKnown = false;
+  let isCompilationReported = false;
+  /** Returns the seconds after which a hang counts as permanent. */
   const limitOf = (hang: Hang): number => {
     if (isMessageLost(hang)) return LOST_MESSAGE_FACTOR * lostAtSeconds;
     // The heartbeat timeout drops a silent rank.
     return hang.cause.kind === 'busy' ? deadlines.limitSeconds(hang.cause.phase) : Infinity;
   };
+
+  /** Tells the listener once, until no rank is compiling any more. */
+  function reportSlowCompilation(ranks: readonly RankStatus[]): void {
+    const compiling = ranks.filter(({ whereabouts }) => whereabouts.phase === 'compiling');
+    if (compiling.length === 0) isCompilationReported = false;
+    const slow = compiling.find(({ whereabouts }) => whereabouts.idleSeconds >= floorSeconds);
+    if (slow === undefined || isCompilationReported) return;
+    isCompilationReported = true;
+    compiles?.(slow.rank);
+  }
+
+  /** Compares this second's hang with the previous one, and tells the listeners what has changed. */
+  function update(hang: Hang | null): void {
+    const previous = current;
+    current = hang;
+    if (hang === null) {
+      lostAtSeconds = Infinity;
+      gaveUpAtSeconds = 0;
+      if (previous === null) return;
+      ended(previous);
+      return lasts(0);
+    }
+    if (isMessageLost(hang)) lostAtSeconds = Math.min(lostAtSeconds, hang.seconds);
+    if (previous === null || !isSameHang(previous, hang)) began(hang);
+    if (hang.seconds >= Math.max(limitOf(hang), 2 * gaveUpAtSeconds)) {
+      gaveUpAtSeconds = hang.seconds;
+      becamePermanent(hang);
+    }
+    lasts(hang.seconds);
+  }
+
   return {
     receive: (id, whereabouts, atMs) => void statuses.set(id, { whereabouts, atMs }),
     applied: ({ seconds }) => deadlines.observe(seconds),
     tick(training, nowMs) {
-      const now = training.map(({ id }) => id).join();
-      if (now !== '' && now !== workers) {
-        workers = now;
-        deadlines.regrouped(Math.ceil(numShards / training.length));
+      const ids = training.map(({ id }) => id).join();
+      if (ids !== '' && ids !== groupIds) {
+        groupIds = ids;
+        deadlines.regrouped(Math.ceil(numMicroBatches / training.length));
       }
-      const views = training.flatMap(({ id, rank }) => {
+      const ranks = training.flatMap(({ id, rank }): RankStatus[] => {
         const latest = statuses.get(id);
         if (latest === undefined) return [];
         return [{ rank, ageSeconds: (nowMs - latest.atMs) / 1000, whereabouts: latest.whereabouts }];
       });
-      const compiling = views.filter(({ whereabouts }) => whereabouts.phase === 'compiling');
-      const slow = compiling.find(({ whereabouts }) => whereabouts.idleSeconds >= floorSeconds);
-      if (slow !== undefined && !isCompilingKnown) compiles?.(slow.rank);
-      isCompilingKnown = slow !== undefined || (isCompilingKnown && compiling.length > 0);
-      const hang = findHang(views, (phase) => deadlines.seconds(phase), floorSeconds);
-      const before = current;
-      current = hang;
-      if (before !== null && hang === null) ended(before);
-      if (hang === null) [lostAtSeconds, gaveUpAtSeconds] = [Infinity, 0];
-      else if (isMessageLost(hang)) lostAtSeconds = Math.min(lostAtSeconds, hang.seconds);
-      if (hang !== null && (before === null || !isSameHang(before, hang))) began(hang);
-      if (hang !== null && hang.seconds >= Math.max(limitOf(hang), 2 * gaveUpAtSeconds)) {
-        gaveUpAtSeconds = hang.seconds;
-        becamePermanent(hang);
-      }
-      if (hang !== null || before !== null) lasts(hang?.seconds ?? 0);
+      reportSlowCompilation(ranks);
+      update(findHang(ranks, (phase) => deadlines.seconds(phase), floorSeconds));
     },
     latest(id, nowMs) {
       const latest = statuses.get(id);

@@ -30,38 +30,38 @@ const BUSY = { loadPerCore: 1.25, cpuPressure: 0.3, cpuSteal: 0.05 };
  * Finds the straggler over a round of steps, or returns null. The all-reduce makes every rank's step equally long, so
  * ranks are compared by their local time: waiting for data, and computing. If those are alike, a link may be slow.
  *
- * @param paces - The timings of all ranks over the same steps.
+ * @param timings - The timings of all ranks over the same steps.
  * @param ratio - The slowdown relative to the median from which a rank is a straggler.
  */
-export function findStraggler(paces: readonly RankTimings[], ratio: number = ENTER_RATIO): Straggler | null {
-  if (paces.length < 2) return null;
-  return slowRank(paces, ratio) ?? slowEdge(paces);
+export function findStraggler(timings: readonly RankTimings[], ratio: number = ENTER_RATIO): Straggler | null {
+  if (timings.length < 2) return null;
+  return slowRank(timings, ratio) ?? slowEdge(timings);
 }
 
-function slowRank(paces: readonly RankTimings[], minRatio: number): Straggler | null {
+function slowRank(timings: readonly RankTimings[], minRatio: number): Straggler | null {
   const localSeconds = ({ dataSeconds, computeSeconds, steps }: RankTimings): number =>
     (dataSeconds + computeSeconds) / steps;
-  const slowest = paces.reduce((a, b) => (localSeconds(b) > localSeconds(a) ? b : a));
-  const others = paces.filter((pace) => pace !== slowest);
-  const typical = lowerMedian(paces.map(localSeconds));
+  const slowest = timings.reduce((a, b) => (localSeconds(b) > localSeconds(a) ? b : a));
+  const others = timings.filter((timing) => timing !== slowest);
+  const typical = lowerMedian(timings.map(localSeconds));
   const ratio = localSeconds(slowest) / typical;
   const isNoticeable = localSeconds(slowest) - typical >= MIN_STEP_FRACTION * (slowest.seconds / slowest.steps);
   if (!(ratio >= minRatio) || !isNoticeable) return null;
-  const perStep = (of: (pace: RankTimings) => number, pace: RankTimings): number => of(pace) / pace.steps;
-  const excess = (of: (pace: RankTimings) => number): number =>
-    perStep(of, slowest) - lowerMedian(others.map((pace) => perStep(of, pace)));
+  const perStep = (of: (timing: RankTimings) => number, timing: RankTimings): number => of(timing) / timing.steps;
+  const excess = (of: (timing: RankTimings) => number): number =>
+    perStep(of, slowest) - lowerMedian(others.map((timing) => perStep(of, timing)));
   const data = ({ dataSeconds }: RankTimings): number => dataSeconds;
   const compute = ({ computeSeconds }: RankTimings): number => computeSeconds;
   const { rank, host } = slowest;
   const where = `rank ${rank} on ${host}`;
   if (excess(data) > excess(compute)) {
-    const fraction = (pace: RankTimings): number => pace.dataSeconds / pace.seconds;
+    const fraction = (timing: RankTimings): number => timing.dataSeconds / timing.seconds;
     const text =
       `${where} waits for data ${percent(fraction(slowest))} of its time, ` +
       `and the others ${percent(lowerMedian(others.map(fraction)))}: image decoding there does not keep up`;
     return { rank, cause: 'input', who: `rank ${rank}`, ratio, text };
   }
-  const times = perStep(compute, slowest) / lowerMedian(others.map((pace) => perStep(compute, pace)));
+  const times = perStep(compute, slowest) / lowerMedian(others.map((timing) => perStep(compute, timing)));
   const slower = `${where} takes ${times.toFixed(1)} times as long as the median to compute`;
   const isHost = isBusier(slowest, others);
   const why = isHost ? 'its host is busy with something else' : 'its device or its cores are slower';
@@ -102,15 +102,15 @@ function describeLoad({ load: { load, cores, cpuPressure, cpuSteal } }: RankTimi
  * Finds a slow link (edge) of the all-reduce ring. All links carry the same bytes in a step, so a slow one is busy for
  * longer. A link's rate is its bytes divided by its busy time.
  */
-function slowEdge(paces: readonly RankTimings[]): Straggler | null {
-  const edges = paces.flatMap(({ rank, host, seconds, exchangedBytes, busySeconds }) =>
+function slowEdge(timings: readonly RankTimings[]): Straggler | null {
+  const edges = timings.flatMap(({ rank, host, seconds, exchangedBytes, busySeconds }) =>
     // A rank that sends to several peers sends them unequal shares, so only its busiest link compares with the others'.
     [...busySeconds]
       .toSorted(([, a], [, b]) => b - a)
       .slice(0, 1)
       .map(([to, busy]) => ({
         ...{ rank, host, to, busyShare: busy / seconds },
-        bytesPerSecond: bytesOnEdge(exchangedBytes, paces.length) / busy,
+        bytesPerSecond: bytesOnEdge(exchangedBytes, timings.length) / busy,
       })),
   );
   const slowest = edges.reduce<(typeof edges)[number] | null>(
@@ -123,7 +123,7 @@ function slowEdge(paces: readonly RankTimings[]): Straggler | null {
   const ratio = typical / slowest.bytesPerSecond;
   if (ratio < EDGE_RATIO) return null;
   const { rank, to } = slowest;
-  const ends = `${slowest.host} to ${paces.find((pace) => pace.rank === to)?.host ?? 'another host'}`;
+  const ends = `${slowest.host} to ${timings.find((timing) => timing.rank === to)?.host ?? 'another host'}`;
   const text = `${edgeName(rank, to)} (${ends}) carries ${gigabytes(slowest.bytesPerSecond)} where the others carry ${gigabytes(typical)}: all ranks wait for it`;
   return { rank, cause: 'network', who: edgeName(rank, to), ratio, text };
 }

@@ -7,8 +7,8 @@ import { addTimings, type Member, NO_STRAGGLER, type AnnouncedStraggler } from '
 
 /** Reports stragglers (slow ranks that all others wait for) to the user, the metrics, events.jsonl and the report. */
 export interface StragglerObserver {
-  /** Adds the step timings (`pace`) of the worker `from`, which is one of the process group's `members`. */
-  pace(members: readonly Member[], from: string, pace: TimingReport): void;
+  /** Adds the step timings of the worker `from`, which is one of the process group's `members`. */
+  pace(members: readonly Member[], from: string, timing: TimingReport): void;
   /** All stragglers so far, for the report. The current one has no `lastStep`. */
   readonly seen: readonly ReportedStraggler[];
 }
@@ -27,8 +27,8 @@ export function observeStragglers(
   };
   return {
     seen,
-    pace(members, from, pace) {
-      const { state: next, change } = addTimings(state, members, from, pace);
+    pace(members, from, timing) {
+      const { state: next, change } = addTimings(state, members, from, timing);
       state = next;
       if (change === null) return;
       const { before, step } = change;

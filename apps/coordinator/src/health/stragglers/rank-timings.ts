@@ -34,18 +34,18 @@ export function emptyTimings(rank: number, host: string): RankTimings {
   return { rank, host, ...sums, busySeconds: new Map(), load };
 }
 
-export function accumulateTimings(sums: RankTimings, pace: TimingReport): RankTimings {
+export function accumulateTimings(sums: RankTimings, timing: TimingReport): RankTimings {
   const busySeconds = new Map(sums.busySeconds);
-  pace.edges.forEach(({ to, share }) => busySeconds.set(to, (busySeconds.get(to) ?? 0) + share * pace.seconds));
-  const { load, cores, cpuPressure, cpuSteal } = pace;
+  timing.edges.forEach(({ to, share }) => busySeconds.set(to, (busySeconds.get(to) ?? 0) + share * timing.seconds));
+  const { load, cores, cpuPressure, cpuSteal } = timing;
   return {
     ...sums,
-    steps: sums.steps + pace.steps,
-    lastStep: pace.lastStep,
-    seconds: sums.seconds + pace.seconds,
-    dataSeconds: sums.dataSeconds + pace.dataSeconds,
-    computeSeconds: sums.computeSeconds + pace.computeSeconds,
-    exchangedBytes: sums.exchangedBytes + pace.exchangedBytes,
+    steps: sums.steps + timing.steps,
+    lastStep: timing.lastStep,
+    seconds: sums.seconds + timing.seconds,
+    dataSeconds: sums.dataSeconds + timing.dataSeconds,
+    computeSeconds: sums.computeSeconds + timing.computeSeconds,
+    exchangedBytes: sums.exchangedBytes + timing.exchangedBytes,
     busySeconds,
     load: { load, cores: Math.max(1, cores), cpuPressure, cpuSteal },
   };

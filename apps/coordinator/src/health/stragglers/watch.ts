@@ -72,6 +72,7 @@ export function addTimings(
   return round.every(coversRound) ? judgeRound({ ...state, sums: new Map() }, round) : incomplete;
 }
 
+/** Judges one round of all ranks' timings. A straggler is announced or cleared only after several rounds in a row. */
 function judgeRound(state: DetectorState, round: readonly RankTimings[]): DetectorUpdate {
   const { announced } = state;
   const step = Math.max(...round.map(({ lastStep }) => lastStep));

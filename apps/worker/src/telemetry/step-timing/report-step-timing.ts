@@ -5,7 +5,7 @@ import type { HostLoad } from './host-load.ts';
 import type { SendQueues } from './send-queues.ts';
 
 /** The report: timings summed since the last one, the host's load, and how busy each TCP link was (`edges`). */
-type Pace = ControlBodies['pace'];
+type TimingReport = ControlBodies['pace'];
 
 /** Reports this rank's step timings regularly, from which the coordinator finds stragglers and their causes. */
 export interface StepTimingReporter {
@@ -18,7 +18,7 @@ export interface StepTimingReporter {
 }
 
 export interface StepTimingDependencies {
-  readonly send: (pace: Pace) => void;
+  readonly send: (report: TimingReport) => void;
   readonly load: () => HostLoad;
   readonly queues: Pick<SendQueues, 'take'>;
   readonly nowMs: () => number;

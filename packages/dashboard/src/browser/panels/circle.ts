@@ -234,6 +234,7 @@ function drawTarget(context: CanvasRenderingContext2D, colours: Colours, x: numb
   context.fill();
 }
 
+/** Draws the tick labels and the axis titles, s_n and s_p, of the similarity plot. */
 function drawLabels(context: CanvasRenderingContext2D, colours: Colours, x: Scale, y: Scale, minimum: number): void {
   const font = 'Inter, system-ui, sans-serif';
   context.fillStyle = colours.of('muted');

@@ -88,6 +88,7 @@ function edgeLabels({ bytesPerSecond, busy, waiting }: EdgeFacts): string[] {
   ];
 }
 
+/** Draws the all-reduce ring, with a node for each rank and an arc for each network link (edge) to the next rank. */
 function drawRing(
   ranks: readonly WorkerFacts[],
   edges: readonly EdgeFacts[],

@@ -25,7 +25,8 @@ export function fileSource(descriptor: number, length: number): ByteSource {
           if (numRead === 0) throw new RangeError('the file became shorter');
           filled += numRead;
         }
-        [start, window] = [offset, buffer];
+        start = offset;
+        window = buffer;
       }
       return window.subarray(offset - start, offset - start + bytes);
     },

@@ -98,6 +98,7 @@ async function readBatch(
   return batch;
 }
 
+/** Returns an image as the prepared set will hold it: as decoded pixels, or as its original file. */
 async function imageToStore(
   reader: ImageReader,
   location: ImageLocation,

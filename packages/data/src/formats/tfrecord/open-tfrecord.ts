@@ -93,6 +93,7 @@ interface FoundImage {
   readonly label: string;
 }
 
+/** Walks through the records of a TFRecord file, and yields the image that each one holds. */
 async function* examplesOf(path: string): AsyncGenerator<FoundImage> {
   await using file = await openWindow(path);
   const formatError = (offset: number, reason: string, fault?: FormatFault): FormatError =>

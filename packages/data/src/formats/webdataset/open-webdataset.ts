@@ -103,6 +103,7 @@ interface Sample {
   readonly fields: Set<string>;
 }
 
+/** Yields the samples of a WebDataset tar file. A sample is a run of files whose names share a key. */
 async function* samplesOf(path: string): AsyncGenerator<Sample> {
   await using file = await openWindow(path);
   // The cast stops TypeScript from narrowing the variable to null.

@@ -102,6 +102,7 @@ interface RunningProbe {
   next<T>(): Promise<T>;
 }
 
+/** Starts a worker process that measures this host, and sends its results as IPC messages. */
 function startProbe(args: readonly string[], environment: NodeJS.ProcessEnv, patienceMs: number): RunningProbe {
   const child = spawn(process.execPath, [programPath('worker'), 'probe', ...args], {
     stdio: ['ignore', 'ignore', 'pipe', 'ipc'],

@@ -51,6 +51,7 @@ function addressFinding({ address, interfaceName, virtual, isGiven }: HostCard, 
       );
 }
 
+/** Reports where the hosts differ in their versions of Circlet, TensorFlow, cuDNN or Node, or in their processors. */
 function versionFindings(cards: readonly HostCard[], names: readonly string[]): Finding[] {
   const versions = check('versions');
   const describeDifference = (what: string, value: (card: HostCard) => string | null): string | null => {

@@ -10,8 +10,11 @@ import { type FuzzedParser, assertInvariant, SMALL } from '../fuzzed-parser.ts';
 import { mutateTree, printTree, treeOf } from '../value-tree.ts';
 import { sentenceProblem } from '../verdict.ts';
 
+// This fuzzes the messages that the hosts of `circlet doctor` exchange while they test their network.
+
 const FINDING = { check: 'memory', severity: 'error', text: 'too little' } as const;
 
+/** A host describes itself with this in its first message. */
 const CARD = {
   ...{ name: 'h1', address: '10.0.0.1', interfaceName: 'eth0', mtu: 1500, virtual: ['docker0 172.17.0.1'] },
   ...{ isGiven: false, circlet: '0.1.0', node: 'v22.13.0', tensorflow: '2.21.0', processor: 'x64 avx2' },
@@ -31,6 +34,7 @@ const SAMPLES: readonly DoctorMessage[] = [
   { kind: 'heard' },
 ];
 
+/** This terminal style adds no colours. */
 const PLAIN = { bold: String, dim: String, accent: String, warning: String };
 
 export const doctorParser: FuzzedParser = {

@@ -113,6 +113,7 @@ function lineOf(body: string, chain: string): string {
   return `{"chain":"${chain}",${body.slice(1)}\n`;
 }
 
+/** Returns a ledger file with up to three random changes, whose hash chain is usually still valid. */
 function mutateLedger(records: readonly LedgerRecord[], random: Random): Buffer {
   let bodies = records.map((record) => JSON.stringify(record));
   for (let left = random.below(4); left > 0; left--) {

@@ -39,6 +39,7 @@ const EXTREMES: readonly ((bytes: number) => string)[] = [
   (bytes) => '\n'.repeat(bytes),
 ];
 
+/** Returns a random list of pairs in LFW's format, with up to two damaged lines. */
 function listOf(random: Random): Buffer {
   const [folds, each] = [2, 1 + random.below(3)];
   const rows = Array.from({ length: 2 * folds * each }, (_, index) => {
