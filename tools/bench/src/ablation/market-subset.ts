@@ -1,27 +1,50 @@
 import { copyFileSync, mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** Copies the images of Market-1501's first identities. Junk images and distractors are left out. */
-export function copyMarketSubset(market: string, into: string, numTrained: number, numHeldOut: number): void {
-  const firstIdentities = (folder: string, count: number): ReadonlySet<number> => {
-    const all = new Set(readdirSync(join(market, folder)).map((name) => parseInt(name, 10)));
-    return new Set(
-      [...all]
-        .filter((identity) => identity > 0)
-        .sort((a, b) => a - b)
-        .slice(0, count),
-    );
-  };
-  const heldOut = firstIdentities('query', numHeldOut);
+const [TRAIN, QUERY, GALLERY] = ['bounding_box_train', 'query', 'bounding_box_test'] as const;
+
+/** Returns a folder's identities in ascending order, without junk images and distractors. */
+function identitiesOf(folder: string): number[] {
+  const all = new Set(readdirSync(folder).map((name) => parseInt(name, 10)));
+  return [...all].filter((identity) => identity > 0).sort((a, b) => a - b);
+}
+
+function imagesOf(folder: string, identities: readonly number[]): string[] {
+  return readdirSync(folder).filter((name) => identities.includes(parseInt(name, 10)));
+}
+
+function copyImages(from: string, into: string, names: readonly string[]): void {
+  mkdirSync(into, { recursive: true });
+  for (const name of names) copyFileSync(join(from, name), join(into, name));
+}
+
+/** Copies the images of Market-1501's first training identities, and of the test identities that follow `numSkipped`. */
+export function copyMarketSubset(
+  market: string,
+  into: string,
+  numTrained: number,
+  numHeldOut: number,
+  numSkipped: number = 0,
+): void {
+  const heldOut = identitiesOf(join(market, QUERY)).slice(numSkipped, numSkipped + numHeldOut);
   const kept = {
-    bounding_box_train: firstIdentities('bounding_box_train', numTrained),
-    query: heldOut,
-    bounding_box_test: heldOut,
+    [TRAIN]: identitiesOf(join(market, TRAIN)).slice(0, numTrained),
+    [QUERY]: heldOut,
+    [GALLERY]: heldOut,
   };
   for (const [folder, identities] of Object.entries(kept)) {
-    mkdirSync(join(into, folder), { recursive: true });
-    for (const name of readdirSync(join(market, folder))) {
-      if (identities.has(parseInt(name, 10))) copyFileSync(join(market, folder, name), join(into, folder, name));
-    }
+    copyImages(join(market, folder), join(into, folder), imagesOf(join(market, folder), identities));
   }
+}
+
+/** Makes a set for tuning, whose held-out identities are further training identities. Each has one query for each camera. */
+export function copyTuningSubset(market: string, into: string, numTrained: number, numHeldOut: number): void {
+  const from = join(market, TRAIN);
+  const identities = identitiesOf(from);
+  const heldOut = imagesOf(from, identities.slice(numTrained, numTrained + numHeldOut)).sort();
+  // A name begins with the identity and the camera, as in 0002_c1.
+  const queries = new Map(heldOut.map((name) => [name.slice(0, 7), name]));
+  copyImages(from, join(into, TRAIN), imagesOf(from, identities.slice(0, numTrained)));
+  copyImages(from, join(into, QUERY), [...queries.values()]);
+  copyImages(from, join(into, GALLERY), heldOut);
 }

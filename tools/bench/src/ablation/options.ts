@@ -6,12 +6,13 @@ export interface AblationOptions {
   readonly variants: readonly string[];
   readonly data: string;
   readonly out: string;
-  readonly seed: number;
+  readonly seeds: readonly number[];
   /** Further flags of every launch. */
   readonly launchFlags: readonly string[];
 }
 
-export const USAGE: string = `Trains variants of a recipe on 200 identities of Market-1501, and evaluates each on 100 others.
+export const USAGE: string = `Trains variants of a recipe on 200 identities of Market-1501, and evaluates each on 200 others.
+The study of the losses first tunes each variant on 100 further identities. A repeated command keeps the finished runs.
 
   npx nx run bench:ablation --study=losses --data=Market-1501
 
@@ -19,7 +20,7 @@ export const USAGE: string = `Trains variants of a recipe on 200 identities of M
   --data=FOLDER      Market-1501, with bounding_box_train, query and bounding_box_test
   --variants=A,B     Train only these variants (default: all)
   --pretrained=PATH  Use these weights in place of the recipe's
-  --seed=N           Seed of the runs (default 1)
+  --seed=N,…         Seeds of the reported runs (default 1,2,3)
   --out=FOLDER       Folder for the images, runs and logs (default runs/ablation)
   --help             Show this text`;
 
@@ -39,7 +40,7 @@ export function parseOptions(args: readonly string[]): AblationOptions | null {
   if (study !== undefined && variants.some((name) => !known.includes(name))) {
     flags.problems.push(`--variants must be among ${known.join(', ')}`);
   }
-  const seed = flags.count('seed', 1);
+  const seeds = flags.counts('seed', [1, 2, 3]);
   flags.mustBeRight();
   const launchFlags = pretrained === undefined ? [] : [`--pretrained=${pretrained}`];
   return {
@@ -47,7 +48,7 @@ export function parseOptions(args: readonly string[]): AblationOptions | null {
     variants,
     data: data as string,
     out: flags.text('out') ?? 'runs/ablation',
-    seed,
+    seeds,
     launchFlags,
   };
 }
