@@ -1,5 +1,5 @@
 import { basename } from 'node:path';
-import { runFolderClient } from '@circlet/checkpoint';
+import { type RunFolder, runFolderClient } from '@circlet/checkpoint';
 import { WorkerUsageError } from '@circlet/common';
 import type { ImageDataset } from '@circlet/data';
 import { openVerificationSets, type VerificationSet } from '@circlet/inference';
@@ -33,6 +33,7 @@ import { openTrainingData, type TrainingData } from '@circlet/training/loader';
 import type { ControlLink } from './control/control-link.ts';
 import { fileRequests } from './control/file-requests.ts';
 import { assertPlanFits, availableGpuBytes } from './fit-memory.ts';
+import { attachTeacher } from './teacher.ts';
 import { watchGpus } from './telemetry/gpu-metrics.ts';
 import { measurePeakFlops } from './telemetry/peak-flops.ts';
 import { type WorkerMetrics, workerMetrics } from './telemetry/metrics.ts';
@@ -111,12 +112,14 @@ export async function buildWorker(
   const page = await serveMetrics(metrics, options.metrics);
   setPhase(0, 'opening the data');
   const source = options.data ?? recipe.data.source ?? '';
-  const findFaces = (photos: ImageDataset, items?: Int32Array) => {
-    setPhase(0, 'finding the faces');
-    const runFolder = runFolderClient(
+  const openRunFolder = (): RunFolder =>
+    runFolderClient(
       welcome.runDirectory,
       fileRequests(link, () => undefined),
     );
+  const findFaces = (photos: ImageDataset, items?: Int32Array) => {
+    setPhase(0, 'finding the faces');
+    const runFolder = openRunFolder();
     const engine = tensorflowEngine(startTensorflow(settings));
     return findTrainingFaces(photos, recipe, { runFolder, engine, items, onShare: setShareDone });
   };
@@ -147,6 +150,8 @@ export async function buildWorker(
   setPhase(0, 'starting TensorFlow');
   const runtime = gpuRuntime ?? startTensorflow(settings);
   const engine = tensorflowEngine(runtime);
+  if (recipe.teacher != null) setPhase(0, 'loading the teacher');
+  const teacher = recipe.teacher && (await attachTeacher(data, recipe, openRunFolder(), engine).catch(closePage));
   const isGpu = gpusOf(runtime).length > 0;
   metrics.setPeakFlops(await measurePeakFlops(engine, recipe.precision, isGpu));
   const gpus = isGpu ? watchGpus(device?.gpu?.board.index, metrics.parts.gpus.read) : null;
@@ -170,6 +175,7 @@ export async function buildWorker(
     notes: [
       isHeadOpen && recipe.head.sharded ? SHARDED_NOTE : null,
       ...verificationSets.flatMap(({ warnings }) => warnings),
+      teacher?.warning ?? null,
       isGpu ? compilationNote(cudaFacts()) : null,
     ].filter((note) => note !== null),
     compute: computeOf(runtime, recipe, decoders),
@@ -195,6 +201,7 @@ export async function buildWorker(
     },
     async [Symbol.asyncDispose]() {
       gpus?.[Symbol.dispose]();
+      teacher?.[Symbol.dispose]();
       await trainer?.[Symbol.asyncDispose]();
       for (const images of [data, ...verificationSets]) await images[Symbol.asyncDispose]();
       await page[Symbol.asyncDispose]();

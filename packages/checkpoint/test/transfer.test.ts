@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -54,6 +55,21 @@ async function save(folder: RunFolder, content: CheckpointContent): Promise<Chec
 }
 
 describe('without a shared disk', () => {
+  it('a worker downloads the teacher, and rejects one that has changed', async () => {
+    const files = { weights: join(run, 'teacher.safetensors'), recipe: join(run, 'teacher.yaml') };
+    const bytes = Buffer.alloc(2.5 * CHUNK_BYTES, 'weights');
+    await writeFile(files.weights, bytes);
+    await writeFile(files.recipe, 'name: teacher');
+    const sha256 = createHash('sha256').update(bytes).digest('hex');
+    const worker = remoteWorker(runFolderServer({ runDirectory: run, resumePath: '', teacher: () => files }).answer);
+    const teacher = await worker.openTeacher(sha256);
+    expect([teacher.recipe, readFileSync(teacher.path).equals(bytes)]).toEqual(['name: teacher', true]);
+    await teacher[Symbol.asyncDispose]();
+    expect([existsSync(teacher.path), existsSync(files.weights)]).toEqual([false, true]);
+    await writeFile(files.weights, 'other weights');
+    await expect(worker.openTeacher(sha256)).rejects.toThrow(/teacher has changed/);
+  });
+
   it('a checkpoint reaches the run folder in a bounded window, and another worker reads it back', async () => {
     const answer = server();
     let [inFlight, mostInFlight] = [0, 0];

@@ -21,6 +21,10 @@ export interface TrainOptions extends CallOptions, LabelOptions {
   readonly set?: Readonly<Record<string, unknown>>;
   /** Pretrained weights: a PyTorch or safetensors file, any network as an ONNX file, a run's folder, or `hf://OWNER/NAME`. */
   readonly pretrained?: string;
+  /** A trained model whose embeddings this one learns (knowledge distillation): anything that `loadModel` takes. */
+  readonly teacher?: string;
+  /** Learns from the teacher alone, so that the images need no labels. */
+  readonly unlabeled?: boolean;
   /** The output or inner tensor of an ONNX file that is the embedding. The default is its output, before the classifier. */
   readonly onnxOutput?: string;
   /** The mean that normalizes pixels from 0 to 1, as in torchvision. The default is the recipe's or the pretrained model's. */

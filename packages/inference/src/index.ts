@@ -12,7 +12,7 @@ export { scoreUnseen, withoutCopies } from './evaluate/score-held-out.ts';
 export { engineSimilarity } from './evaluate/similarity.ts';
 export { openVerificationSets, type VerificationSet } from './evaluate/verification-set.ts';
 export { faceDetector } from './faces.ts';
-export { findModel } from './open-model.ts';
+export { findModel, readEmbeddingTensors } from './open-model.ts';
 export { openEmbeddingsFile as openIndex } from './search/embedding-index.ts';
 export { resultLines } from './search/result-lines.ts';
 export { putInitialWeights } from './load-pretrained.ts';

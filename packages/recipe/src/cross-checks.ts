@@ -4,6 +4,7 @@ import { builtInLoss, isPairLevel, isPluginLoss } from './loss-schema.ts';
 import type { MemoryRecipe } from './losses/shared-options.ts';
 import { DATA_KINDS, type ModelRecipe, type Recipe } from './recipe.ts';
 import { backboneKeys } from './schema.ts';
+import { teacherProblems } from './teacher.ts';
 
 // Checks that the keys of a recipe (the training config) fit together. A pair-level loss compares samples with each
 // other. A class-level loss compares them with the head, the matrix of class weights, which workers may shard by class.
@@ -174,6 +175,7 @@ export function crossProblems(recipe: Recipe): string[] {
     (data.weight ?? 1) > 1 && sources.length === 1,
     'data.weight: a weight needs a second data set; add one with another --data, or raise --epochs instead',
   );
+  problems.push(...teacherProblems(recipe));
   checkFineTuning(recipe, reportIf);
   if (recipe.deterministic) checkDeterminism(recipe, reportIf);
   return problems;

@@ -86,6 +86,10 @@ const data = z.strictObject({
     ),
   imageRoot: optionalText.describe("Folder that holds the images of a table; null: the table's folder."),
   options: optionsSchema.optional().describe('The options of a data set that a plugin defines.'),
+  unlabeled: z
+    .boolean()
+    .optional()
+    .describe('Also reads images that have no class. It needs a teacher, and no other loss. Default: false.'),
   outsideLinks: z
     .boolean()
     .default(false)

@@ -36,6 +36,7 @@ export type {
   Recipe,
   ResizeKernel,
   ScheduleRecipe,
+  TeacherRecipe,
   ValidationRecipe,
   WrittenRecipe,
 } from './recipe.ts';
@@ -44,3 +45,4 @@ export { scheduledSteps, totalSteps, whitensAgain } from './training-length.ts';
 export { cachesFeatures } from './cached-features.ts';
 export { readYaml } from './yaml.ts';
 export { withPretrainedInput } from './pretrained-input.ts';
+export { teacherLoss } from './teacher.ts';

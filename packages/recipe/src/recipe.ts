@@ -47,12 +47,24 @@ export interface Recipe {
     /** Whether batch norm's running statistics are averaged too. */
     readonly buffers?: boolean | undefined;
   } | null;
+  readonly teacher?: TeacherRecipe | null | undefined;
   readonly freezeBackbone: { readonly steps: number };
   readonly validation: ValidationRecipe;
   readonly checkpoints: CheckpointsRecipe;
   readonly collective: CollectiveRecipe;
   readonly threads: number | null;
   readonly deterministic: boolean;
+}
+
+/** The model from which a run learns (knowledge distillation). */
+export interface TeacherRecipe {
+  readonly model: string;
+  /** If this is absent, it is `cosine` for equal dimensions and `similarity` for others. */
+  readonly loss?: 'cosine' | 'similarity' | undefined;
+  readonly weight: number;
+  /** The coordinator sets these two from the teacher's files. */
+  readonly dimension?: number | undefined;
+  readonly sha256?: string | undefined;
 }
 
 /** A recipe as the user wrote it, whose `auto` values are not yet resolved. */
@@ -159,6 +171,8 @@ export interface DataRecipe {
   readonly cameraPattern: string | null;
   readonly columns: Readonly<Record<string, string | number>> | string;
   readonly imageRoot: string | null;
+  /** Whether images need no class, because only a teacher is learned from. */
+  readonly unlabeled?: boolean | undefined;
   /** Whether symbolic links may point outside the dataset's folder. */
   readonly outsideLinks: boolean;
   /** Every n-th class, folder or image (see `unseenBy`) is held out for validation. 0 holds out none. */

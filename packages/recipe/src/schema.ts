@@ -5,6 +5,7 @@ import { dataSchema, dataSchemaWithPlugins } from './data-schema.ts';
 import { lossSchema } from './loss-schema.ts';
 import { optionsSchema, pluginLossSchema } from './plugin-schema.ts';
 import { DATA_KINDS, type ModelRecipe, type WrittenRecipe } from './recipe.ts';
+import { teacherSchema } from './teacher.ts';
 import { optimizerSchema, scheduleSchema } from './update-schema.ts';
 import { count, nonNegative, nonNegativeInt, optionalCount, optionalText, positive } from './value-schemas.ts';
 
@@ -173,8 +174,10 @@ const recipe = z.strictObject({
   model: model.describe('The network that maps an image to an embedding.'),
   losses: z
     .array(lossSchema)
-    .min(1)
-    .describe('Losses whose weighted sum is minimized. Class-level losses share one matrix of class weights.'),
+    .describe(
+      'Losses whose weighted sum is minimized. Class-level losses share one matrix of class weights. Only a run with a teacher may have none.',
+    ),
+  teacher: teacherSchema.nullable().optional().describe('The model to distil. null turns distillation off.'),
   head: z
     .strictObject({
       sharded: z
@@ -365,7 +368,7 @@ export function recipeSchemaWithPlugins(): z.ZodType<WrittenRecipe> {
   const options = optionsSchema.default({});
   return recipe.extend({
     model: model.extend({ backbone: name, options }),
-    losses: z.array(pluginLossSchema).min(1),
+    losses: z.array(pluginLossSchema),
     data: dataSchemaWithPlugins().prefault({}),
   });
 }

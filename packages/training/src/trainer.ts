@@ -86,6 +86,8 @@ export type FeatureExtractor = (images: Uint8Array, count: number, batchSize?: n
 /** A batch of pixels, or of what `Trainer.stem` made of them. */
 export interface TrainingBatch extends Omit<ImageBatch, 'images'> {
   readonly images: Uint8Array | Float32Array;
+  /** If the recipe has a teacher, these are its embeddings of the images, one row for each. */
+  readonly teacher?: Float32Array;
 }
 
 /** A rank's votes on one step, as flags such as "stop after it". The all-reduce combines them with a logical OR. */

@@ -1,4 +1,5 @@
 import { UsageError } from '@circlet/common';
+import { countImages } from './choose-split.ts';
 import type { Mode, Situation } from './situation.ts';
 
 const PROBE_BATCH = 64;
@@ -28,9 +29,16 @@ export function chooseBatch(
   const sizes = trainSizes.filter((size) => size >= 2).sort();
   const median = sizes[sizes.length >> 1] as number;
   // A linear probe gets one worker, because each worker would run the frozen backbone over all images for itself.
-  const numWorkers = fixed.workers ?? (isProbe ? 1 : Math.max(1, Math.min(numDevices, sizes.length)));
+  const maxWorkers = fixed.unlabeled === true ? countImages(trainSizes) : sizes.length;
+  const numWorkers = fixed.workers ?? (isProbe ? 1 : Math.max(1, Math.min(numDevices, maxWorkers)));
   // On a CPU, the activations of 32 images take about 3 GB.
   const targetSize = isProbe ? PROBE_BATCH : numGpus === 0 ? 32 : 64 * numWorkers;
+  if (fixed.unlabeled === true) {
+    const size = Math.min(targetSize, maxWorkers);
+    const usualSize = size < numWorkers ? size : size - (size % numWorkers);
+    const P = fixed.batchSize ?? usualSize;
+    return { P, K: 1, usualSize, numWorkers, reason: `Each batch has ${P} images, in shuffled order.` };
+  }
   const usual = batchOfAbout(targetSize, sizes.length, median, numWorkers, minK);
   const { P, K } = fixed.batchSize === undefined ? usual : batchOfExactly(fixed.batchSize, sizes.length, median, minK);
   const numSingle = trainSizes.length - sizes.length;

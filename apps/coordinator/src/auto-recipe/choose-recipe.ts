@@ -63,8 +63,8 @@ interface RunPlan {
 }
 
 function planRun(situation: Situation, mode: Mode): RunPlan {
-  const { split } = situation;
-  const validation = split.numHeldOut === 0 ? null : chooseValidation(split);
+  const { split, fixed } = situation;
+  const validation = split.numHeldOut === 0 || fixed.unlabeled === true ? null : chooseValidation(split);
   const { trainSizes } = validation ?? split;
   const batch = chooseBatch(situation, trainSizes, mode);
   const model = validation === null ? situation.pretrained.model : withWhitening(situation);
@@ -92,7 +92,8 @@ function describeRun(
   { mode, model, validation, batch, length }: RunPlan,
   whyMode: string,
 ): RecipeChoice {
-  const { split, pretrained, imageSize, fixed } = situation;
+  const { split, pretrained, imageSize, fixed, teacher } = situation;
+  const isLabeled = fixed.unlabeled !== true;
   const { P, K, numWorkers } = batch;
   const { steps, epochs, caches } = length;
   const [isProbe, isQuick] = [mode === 'probe', mode === 'quick'];
@@ -125,7 +126,17 @@ function describeRun(
     isProbe && steps === 1 && model.whitening === true && (fixed.epochs ?? fixed.steps) === undefined;
   const training = [
     ['Batches', batch.reason],
-    ['Loss', 'Pair-level Circle loss has no class weights to learn first, so it works with any number of classes.'],
+    ...(isLabeled
+      ? [
+          [
+            'Loss',
+            'Pair-level Circle loss has no class weights to learn first, so it works with any number of classes.',
+          ] as const,
+        ]
+      : []),
+    ...(teacher === undefined
+      ? []
+      : [['Teacher', `The model learns the similarities that ${teacher.model} sees within each batch.`] as const]),
     ['Length', `AdamW runs ${describeLength(situation, length)} at ${learningRate} with cosine decay.`],
   ] as const;
   return {
@@ -135,12 +146,16 @@ function describeRun(
       description: `Pretrained ${model.backbone}, ${isProbe ? 'frozen under a linear probe' : 'fine-tuned'}, as circlet train chose it.`,
       // Batches of a few classes would spoil the pretrained statistics.
       model: { ...model, linearProbe: isProbe, batchNorm: 'frozen' },
-      losses: [{ kind: 'pair-circle', ...(isQuick ? { gamma: 32, margin: 0.25 } : { gamma: 80, margin: 0.4 }) }],
+      losses: isLabeled
+        ? [{ kind: 'pair-circle', ...(isQuick ? { gamma: 32, margin: 0.25 } : { gamma: 80, margin: 0.4 }) }]
+        : [],
+      // Pulling each embedding to the teacher's would first undo what the pretrained model knows.
+      ...(teacher !== undefined && { teacher: { model: teacher.model, loss: 'similarity' } }),
       data: {
         ...pretrained.data,
         ...(validation ?? split).rule,
         resize,
-        sampler: { P, K },
+        sampler: isLabeled ? { P, K } : 'shuffled',
         augmentation: isProbe || caches ? {} : { flip: 0.5, ...(fixed.faces !== true && { randomResizedCrop }) },
         ...(caches && { cacheFeatures: true }),
       },
@@ -149,16 +164,19 @@ function describeRun(
       schedule: { kind: 'cosine', warmupSteps: isProbe ? 0 : Math.round(steps / (isQuick ? 10 : 20)) },
       epochs,
       precision: 'auto',
-      validation: {
-        ...length.validation,
-        ...(validation === null && { earlyStop: null }),
-        metric: 'mapAtR',
-        classEvery: validation?.classEvery,
-        by: validation?.by,
-        keepPretrained: true,
-        pretrainedInput,
-        interpolate: !isProbe,
-      },
+      // Without labels, the held-out images must not pick the model that they score.
+      validation: !isLabeled
+        ? {}
+        : {
+            ...length.validation,
+            ...(validation === null && { earlyStop: null }),
+            metric: 'mapAtR',
+            classEvery: validation?.classEvery,
+            by: validation?.by,
+            keepPretrained: true,
+            pretrainedInput,
+            interpolate: !isProbe,
+          },
       checkpoints: { everySteps: isProbe ? steps : length.validation.everySteps, keep: 1 },
     },
     reasons: [
@@ -220,7 +238,7 @@ function describeLength({ split, fixed }: Situation, { steps, epochs, validation
   const stepsRun = Math.min(steps, fixed.steps ?? steps);
   if (stepsRun === 1) return 'one step';
   const epochsRun = Number(((epochs * stepsRun) / steps).toPrecision(2));
-  const stopsEarly = validation.earlyStop !== null && split.numHeldOut > 0;
+  const stopsEarly = validation.earlyStop !== null && split.numHeldOut > 0 && fixed.unlabeled !== true;
   return `${stopsEarly ? 'up to ' : ''}${stepsRun} steps (${epochsRun} epoch${epochsRun === 1 ? '' : 's'})`;
 }
 

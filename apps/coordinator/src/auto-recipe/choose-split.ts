@@ -114,6 +114,24 @@ export function chooseSplit(
   return choice(rule, split, reason);
 }
 
+/** Without labels there is nothing to score, so all images are trained, unless the data has a split of its own. */
+export function unlabeledSplit(dataset: ImageDataset): SplitChoice {
+  const { train, unseen } = splitByParts(dataset) ?? { train: dataset, unseen: null };
+  const reason =
+    unseen === null
+      ? 'All images are trained, without labels. Score the model on labeled images with evaluate.'
+      : `The data has its own split, with ${describe(unseen)} for evaluation.`;
+  const numHeldOut = unseen?.items.length ?? 0;
+  return {
+    rule: { unseenEvery: 0 },
+    train,
+    trainSizes: classSizes(train),
+    numHeldOut,
+    inherited: NO_ANCESTORS,
+    reason,
+  };
+}
+
 /**
  * Chooses the images that pick the best model: training classes if some can be spared, or else training images. What
  * the starting model was trained on is never among them, because that model would look unbeatable there.

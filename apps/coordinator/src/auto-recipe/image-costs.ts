@@ -21,11 +21,13 @@ export interface ImageCosts {
   readonly heldOut: number;
   /** The pretrained model embeds it at its own input size. */
   readonly ownInput: number;
+  /** The teacher embeds it once. */
+  readonly teacher: number;
 }
 
 /** Scales the trial's times to an input size and to the run's devices. */
 export function imageCosts(
-  { pretrained: { model }, speed, numGpus, numDevices = Math.max(1, numGpus) }: Situation,
+  { pretrained: { model }, speed, teacher: taught, numGpus, numDevices = Math.max(1, numGpus) }: Situation,
   { mode, numWorkers }: { readonly mode: Mode; readonly numWorkers: number },
   inputShape: ModelRecipe['inputShape'],
   lower: LowerLayers,
@@ -36,14 +38,15 @@ export function imageCosts(
   const decode = speed.decodeSeconds / devices;
   const whole = decode + scaled(speed.embedSeconds);
   const ownInput = decode + scaled(speed.embedSeconds, model.inputShape);
-  if (mode === 'probe') return { once: whole, pass: 0, training: 0, heldOut: whole, ownInput };
+  const teacher = (taught?.seconds ?? 0) / devices;
+  if (mode === 'probe') return { once: whole, pass: 0, training: 0, heldOut: whole, ownInput, teacher };
   const [stem, gradient] = [scaled(speed.stem?.seconds ?? 0), scaled(speed.gradientSeconds)];
   if (lower === 'cached') {
     const pass = Math.max(scaled(UPPER_FRACTION * speed.embedSeconds), gradient / 3);
     const heldOut = whole + (speed.stem?.isExact === true ? pass : whole);
-    return { once: decode + stem, pass, training: gradient, heldOut, ownInput };
+    return { once: decode + stem, pass, training: gradient, heldOut, ownInput, teacher };
   }
   // The trial of a quick run has frozen the lower layers.
   const factor = mode === 'quick' && lower === 'trained' ? UNFROZEN_COST : 1;
-  return { once: 0, pass: whole, training: decode + factor * (stem + gradient), heldOut: 2 * whole, ownInput };
+  return { once: 0, pass: whole, training: decode + factor * (stem + gradient), heldOut: 2 * whole, ownInput, teacher };
 }

@@ -19,7 +19,7 @@ export interface RunShape {
   readonly embedded: { readonly train: number; readonly validation: number; readonly test: number };
 }
 
-type Phase = 'caching' | 'whitening' | 'training' | 'validation' | 'evaluation' | 'report' | 'decoding';
+type Phase = 'caching' | 'whitening' | 'teacher' | 'training' | 'validation' | 'evaluation' | 'report' | 'decoding';
 
 /** Returns the seconds that each phase of a run is expected to take. */
 export function phaseSeconds(run: RunShape, cost: ImageCosts, speed: Situation['speed']): Record<Phase, number> {
@@ -38,6 +38,7 @@ export function phaseSeconds(run: RunShape, cost: ImageCosts, speed: Situation['
   return {
     caching: (numCached + validation) * cost.once,
     whitening: numWhitenings * train * cost.pass,
+    teacher: Math.min(numWorkers * numImages, numDrawn) * cost.teacher,
     training: numDrawn * cost.training + (isProbe ? 0 : steps * speed.applySeconds),
     validation: numValidated * (numCandidates * cost.pass + cost.ownInput),
     evaluation: test * cost.heldOut,

@@ -27,6 +27,8 @@ export interface Situation {
     readonly isAssumed?: boolean;
   };
   readonly framings: Trial['framings'];
+  /** The model to distil, and the time that it takes to load and embed one image. */
+  readonly teacher?: { readonly model: string; readonly seconds: number } | undefined;
   /** The values that the user has set with flags, which the chosen recipe keeps. */
   readonly fixed: {
     readonly mode?: Mode | undefined;
@@ -40,6 +42,8 @@ export interface Situation {
     /** Whether the images are aligned faces, which are neither framed nor cropped. */
     readonly faces?: boolean | undefined;
     readonly whitening?: boolean | undefined;
+    /** Whether the run learns from its teacher alone. */
+    readonly unlabeled?: boolean | undefined;
     /** Whether the ViT's pooling is given, as by a model that was trained with it. */
     readonly pooling?: boolean | undefined;
     /** Whether a setting, such as augmentation, may rule out the cache of the frozen layers. */

@@ -117,6 +117,17 @@ export async function runTrial(
   }
 }
 
+/** Returns the seconds in which the teacher loads and embeds one image at its own input size. */
+export async function timeTeacher(
+  situation: Untried,
+  pretrained: Situation['pretrained'],
+  settings: TrialSettings,
+): Promise<number> {
+  const fixed = { mode: 'probe', inputShape: pretrained.model.inputShape, framing: {} } as const;
+  const { speed } = await runTrial({ ...situation, pretrained, graph: undefined, fixed }, settings);
+  return speed.decodeSeconds + speed.embedSeconds;
+}
+
 function comparesFramings({ pretrained, fixed }: Untried): boolean {
-  return !keepsWholePicture(pretrained.data.resize) && fixed.framing === undefined;
+  return !keepsWholePicture(pretrained.data.resize) && fixed.framing === undefined && fixed.unlabeled !== true;
 }

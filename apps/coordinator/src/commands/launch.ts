@@ -60,6 +60,12 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
         help: 'Pretrained weights: a PyTorch or safetensors file, any network as ONNX, a run’s folder, or hf://OWNER/NAME',
       },
       ...PRETRAINED_FLAGS,
+      {
+        name: 'teacher',
+        value: 'MODEL',
+        help: 'Trained model whose embeddings this one learns (knowledge distillation): anything that --model takes',
+      },
+      { name: 'unlabeled', help: 'Learn from the teacher alone, so that the images need no labels' },
       { name: 'lr', value: 'RATE', help: 'Peak learning rate', parse: recipeValue },
       {
         name: 'batch-size',

@@ -16,6 +16,7 @@ import { command as launch } from './launch.ts';
 
 const FLAGS_OF_LAUNCH: readonly string[] = [
   ...['lr', 'weight-decay', 'image-size', 'precision', 'epochs', 'steps', 'seed', 'set', 'plugin'],
+  ...['teacher', 'unlabeled'],
   ...['threads', 'device', 'decoders', 'resume', 'runs', 'run-dir'],
   ...['hosts', 'standalone', 'nodes', 'node-rank', 'rendezvous', 'rendezvous-timeout'],
   ...[...PRETRAINED_FLAGS, ...FACE_FLAGS, ...LABEL_FLAGS, ...TIMEOUT_FLAGS, ...OUTPUT_FLAGS].map(({ name }) => name),

@@ -20,6 +20,7 @@ import { formatJobRecipe } from './job-options.ts';
 import { driveMembership } from './membership-driver.ts';
 import { observeRun } from './observe-run.ts';
 import type { RunDirectory } from '../run-folder/run-directory.ts';
+import { recipeFileOf } from '../settings/stored-model.ts';
 import { openRunDirectory } from './run-files.ts';
 import { runLedger } from './run-ledger.ts';
 
@@ -110,7 +111,9 @@ export function assembleJob(context: JobContext, endpoints: JobEndpoints, prefix
   });
   const { runUrl } = state().settings;
   const mirror = runUrl === undefined ? null : runMirror(folder, runUrl, prefixLock);
-  const files = runFolderServer({ runDirectory: folder, resumePath: options.resumePath, mirror });
+  const weights = recipe.teacher?.model;
+  const teacher = weights === undefined ? undefined : () => ({ weights, recipe: recipeFileOf(weights, '--teacher') });
+  const files = runFolderServer({ runDirectory: folder, resumePath: options.resumePath, mirror, teacher });
   const parts = { ...context, mirror, membership, ledger, observer, stragglers, history, tensorboard, live, health };
   context.job = {
     ...{ ...parts, ...endpoints, directory, pictures, stateFile: file, failover, workers: null },

@@ -134,8 +134,9 @@ export function isAlreadyDone(
   const open = [
     written.head.sharded === 'auto' && 'head.sharded',
     written.precision === 'auto' && 'precision',
-    // The detector is known by its hash, wherever it was found.
+    // The detector and the teacher are known by their hashes, wherever they were found.
     'data.detector',
+    'teacher.model',
     written.collective.bf16Buckets === undefined && 'collective.bf16Buckets.megabytes',
   ];
   const stored = readStoredRecipe(recipeFile);

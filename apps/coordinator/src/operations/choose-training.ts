@@ -2,21 +2,29 @@
 import { existsSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { commandLine, expandHome, messageOf, UsageError } from '@circlet/common';
-import { classSizes, labelOptionsOf, openDataset, sampleValueRange, typicalImageSize } from '@circlet/data';
+import {
+  classSizes,
+  type ImageDataset,
+  labelOptionsOf,
+  openDataset,
+  sampleValueRange,
+  typicalImageSize,
+} from '@circlet/data';
 import { findOverlap } from '@circlet/data/record';
 import { usePlugins } from '@circlet/plugins';
 import { chooseGpus } from '@circlet/tensorflow/hardware';
-import { rememberedLabels } from '@circlet/training/loader';
-import { trainingRecordOf } from '@circlet/training/record';
+import { rememberedLabels, suggestUnlabeled } from '@circlet/training/loader';
+import { ancestorsRecord } from '@circlet/training/record';
 import { chooseRecipe, type RecipeChoice } from '../auto-recipe/choose-recipe.ts';
-import { chooseSplit } from '../auto-recipe/choose-split.ts';
+import { chooseSplit, type SplitChoice, unlabeledSplit } from '../auto-recipe/choose-split.ts';
 import { graphTraits } from '../auto-recipe/graph-traits.ts';
 import type { Situation } from '../auto-recipe/situation.ts';
-import { needsTrial, runTrial, withoutTrial } from '../auto-recipe/trial.ts';
+import { needsTrial, runTrial, timeTeacher, withoutTrial } from '../auto-recipe/trial.ts';
 import { framingOf, holdOutRuleOf, modeOf, positive } from '../auto-recipe/user-choices.ts';
 import type { Caller } from '../caller.ts';
 import { DEFAULT_RECIPE, type LAUNCH_DEFAULTS, type LaunchFlags } from './coordinate.ts';
 import { findFacesInWorker } from './find-faces.ts';
+import { findTeacher } from './teacher.ts';
 import { ensureTensorflow } from '../processes/ensure-tensorflow.ts';
 import { autoPrecision, threadsOf } from '../settings/defaults.ts';
 import { imageSizeOf, overridesOf, writtenRecipe } from '../settings/effective-recipe.ts';
@@ -53,7 +61,7 @@ export async function chooseTraining(
   const mode = modeOf(flags.mode, overrides);
   const batchSize = flags.batchSize === undefined ? undefined : wholeNumber('--batch-size', flags.batchSize, 4);
   const [epochs, steps] = [overrides['epochs'], overrides['maxSteps']].map(positive);
-  const { workers, plugin = [], set = [] } = flags;
+  const { workers, plugin = [], set = [], unlabeled = false } = flags;
   const size = flags.imageSize === undefined ? undefined : imageSizeOf(flags.imageSize);
   const group = scheduled?.group;
   // A recipe for the GPUs of other machines needs none here, unless they are to be timed.
@@ -73,12 +81,16 @@ export async function chooseTraining(
     outsideLinks,
     kind: data.kind,
     pluginOptions: data.options,
-  });
-  const record = await trainingRecordOf(expandHome(flags.pretrained ?? DEFAULT_MODEL), source);
+    ...(unlabeled && { allowLooseImages: true, allowEmptyClasses: true }),
+  }).catch((error: unknown) => suggestUnlabeled(error, flags.teacher !== undefined && !unlabeled));
+  const teacher = flags.teacher === undefined ? undefined : (await findTeacher(flags.teacher, log)).file;
+  const record = await ancestorsRecord([expandHome(flags.pretrained ?? DEFAULT_MODEL), teacher], source);
   const inherited = record === null ? undefined : await findOverlap(record, dataset);
-  const split = chooseSplit(dataset, holdOutRuleOf(overrides), inherited);
+  const splitOf = (images: ImageDataset): SplitChoice =>
+    unlabeled ? unlabeledSplit(images) : chooseSplit(images, holdOutRuleOf(overrides), inherited);
+  const split = splitOf(dataset);
   // `coordinate` chooses the detector again, and says where it is from.
-  const detector = await chooseDetector(flags, [flags.pretrained, source], () => undefined, data);
+  const detector = await chooseDetector(flags, [flags.pretrained, teacher, source], () => undefined, data);
   const imageSize = detector === null ? await typicalImageSize(dataset) : { height: 112, width: 112 };
   if (imageSize === null) {
     throw new UsageError(
@@ -110,6 +122,7 @@ export async function chooseTraining(
       : (run ?? (graph?.takesAnySize === false ? described : null))?.model.inputShape,
     framing: detector !== null ? { fit: 'fill' } : framing,
     faces: detector !== null,
+    unlabeled,
     whitening: overrides['model.whitening'] === 'false' ? false : undefined,
     pooling: run !== null || isSet(/^model\.(vit|embeddingDimension)\b/),
     uncached:
@@ -131,6 +144,7 @@ export async function chooseTraining(
   const givenThreads = flags.threads === undefined ? null : wholeNumber('--threads', flags.threads, 1);
   const threads = threadsOf(givenThreads ?? group?.own.threads ?? null, flags.threads, 1).value;
   let trial = withoutTrial(threads);
+  let teacherSeconds = trial.speed.embedSeconds;
   let downloadMs = 0;
   // --check often writes a recipe for another machine, so it needs TensorFlow and the weights only with --minutes.
   if (needsTrial(situation) && (flags.check !== true || flags.minutes !== undefined)) {
@@ -143,20 +157,27 @@ export async function chooseTraining(
     const signal = scheduled?.stop.signal ?? caller?.signal ?? new AbortController().signal;
     const settings = { device: flags.device, threads, valueRange: resize.valueRange, signal };
     const faces = detector && (await findFacesInWorker(dataset, detector, settings));
-    const rule = holdOutRuleOf(overrides);
-    const tried = faces === null ? situation : { ...situation, split: chooseSplit(faces.dataset, rule, inherited) };
+    const tried = faces === null ? situation : { ...situation, split: splitOf(faces.dataset) };
     log('note', 'Trying the pretrained model on some of the images.');
-    trial = await runTrial(tried, {
+    const trialSettings = {
       precision: precision ?? autoPrecision(null, gpus).value,
       threads,
       gpu: group?.own.gpus[0] ?? gpus[0]?.id,
       plugins: namedPlugins(flags),
       signal,
-    });
+    };
+    trial = await runTrial(tried, trialSettings);
+    if (teacher !== undefined && budgetSeconds < Infinity)
+      teacherSeconds = await timeTeacher(tried, sectionsOfRun(teacher), trialSettings);
   }
   // The first download of the model and of TensorFlow does not count against the budget.
   const spentSeconds = trial.speed.isAssumed === true ? 0 : (performance.now() - begun - downloadMs) / 1000;
-  const choice = chooseRecipe({ ...situation, ...trial, budgetSeconds: Math.max(1, budgetSeconds - spentSeconds) });
+  const choice = chooseRecipe({
+    ...situation,
+    ...trial,
+    teacher: teacher === undefined ? undefined : { model: teacher, seconds: teacherSeconds },
+    budgetSeconds: Math.max(1, budgetSeconds - spentSeconds),
+  });
   const sizes = classSizes(dataset).sort();
   const found = `${dataset.name} has ${dataset.items.length} images in ${sizes.length} classes of ${[...new Set([sizes[0], sizes.at(-1)])].join(' to ')} images each.`;
   const why =

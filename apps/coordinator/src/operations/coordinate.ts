@@ -9,6 +9,7 @@ import {
   missingWeights,
   parseWrittenRecipe,
   type Recipe,
+  teacherLoss,
   withoutGraph,
 } from '@circlet/recipe';
 import { pageAccess, pageWarning } from '@circlet/security';
@@ -33,6 +34,7 @@ import { ensureTensorflow } from '../processes/ensure-tensorflow.ts';
 import { type FaceFlags, withDetector } from '../settings/face-detector.ts';
 import { deviceChoice, listenAddress, wholeNumber } from '../settings/parse-values.ts';
 import { withPlugins } from '../settings/recipe-plugins.ts';
+import { withTeacher } from './teacher.ts';
 import { parseTimeouts, type TimeoutFlags } from './timeout-flags.ts';
 import { formatJobRecipe, type JobOptions, type ScheduledJob, type TaskGroup } from '../job/job-options.ts';
 import { runJob } from '../job/run-job.ts';
@@ -164,8 +166,10 @@ export async function coordinate(
     withWeights: command === 'launch' && flags.check !== true,
     log,
   });
-  const origins = [resume?.run, earlier?.folder, flags.recipe, unresolved.model.initialWeights, unresolved.data.source];
-  const { recipe: written, detector } = await withDetector(await withPlugins(unresolved, flags), flags, origins, log);
+  const taught = await withTeacher(unresolved, 'teacher.model' in overridesOf(flags), log);
+  const { model, teacher, data } = taught;
+  const origins = [resume?.run, earlier?.folder, flags.recipe, model.initialWeights, teacher?.model, data.source];
+  const { recipe: written, detector } = await withDetector(await withPlugins(taught, flags), flags, origins, log);
   // Every worker of a linear probe would compute all features for itself.
   const isLoneProbe = written.model.linearProbe === true && flags.workers === undefined && (group ?? resume) === null;
   const numWorkers = isLoneProbe ? 1 : usualWorkers;
@@ -291,13 +295,14 @@ function localWorkers(
  * to take the same input.
  */
 function suitsShardedHead(
-  { losses }: Recipe,
+  recipe: Recipe,
   { minWorkers, maxWorkers }: LaunchFlags,
   numWorkers: number,
   numShards: number,
 ): boolean {
   const isElastic = [minWorkers, maxWorkers].some((limit) => limit !== undefined && limit !== numWorkers);
-  const hasOneInput = new Set(losses.map(({ input }) => input)).size === 1;
+  const inputs = recipe.losses.map(({ input }) => input);
+  const hasOneInput = new Set(teacherLoss(recipe) === 'similarity' ? [...inputs, 'embeddings'] : inputs).size === 1;
   return numWorkers > 1 && !isElastic && (numShards === numWorkers || hasOneInput);
 }
 
@@ -342,7 +347,9 @@ function introduce(options: JobOptions, reporter: Reporter): void {
   );
   const { backbone, depth, vit, inputShape, embeddingDimension } = recipe.model;
   const variant = backbone === 'iresnet' ? ` ${depth}` : backbone === 'vit' ? ` ${vit?.size ?? 'small'}` : '';
-  const losses = recipe.losses.map(({ kind }) => kind).join(' + ');
+  const distillation =
+    recipe.teacher == null ? [] : [`${teacherLoss(recipe)} distillation from ${recipe.teacher.model}`];
+  const losses = [...recipe.losses.map(({ kind }) => kind), ...distillation].join(' + ');
   reporter.note(
     `The model (${backbone}${variant}) maps ${inputShape.slice(0, 2).join('×')} pixels to ${embeddingDimension} dimensions. ` +
       `It trains with ${losses} in ${precision}, on batches of ${recipe.batch.global} images ` +

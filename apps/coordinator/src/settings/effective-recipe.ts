@@ -25,6 +25,9 @@ import { absoluteSource } from './data-flags.ts';
 export interface RecipeFlags extends LabelFlags {
   readonly data?: string | undefined;
   readonly pretrained?: string;
+  /** The model to distil. With `unlabeled`, it is the only thing that the run learns from. */
+  readonly teacher?: string;
+  readonly unlabeled?: boolean;
   readonly onnxOutput?: string;
   /** The normalization of pixels from 0 to 1, as in torchvision. */
   readonly mean?: readonly number[];
@@ -194,6 +197,16 @@ export function changesOfOrder(resumed: Recipe, recipe: Recipe): string[] {
     .map(({ key, values }) => `${key} ${values.map((value) => value ?? 'none').join(' → ')}`);
 }
 
+/** `--unlabeled` turns off all that needs classes. */
+const WITHOUT_LABELS = {
+  'data.unlabeled': true,
+  'data.sampler': 'shuffled',
+  'data.unseenEvery': 0,
+  'freezeBackbone.steps': 0,
+  losses: [],
+  head: {},
+} as const;
+
 /** Returns the recipe keys that the flags set. @throws UsageError */
 export function overridesOf(flags: RecipeFlags): Record<string, OverrideValue> {
   const { data, precision, epochs, steps, seed, validateEvery, threads, decoders } = flags;
@@ -203,6 +216,8 @@ export function overridesOf(flags: RecipeFlags): Record<string, OverrideValue> {
     ...(pretrained === undefined
       ? {}
       : { 'model.initialWeights': hubUrlOf(pretrained) === null ? resolve(pretrained) : pretrained }),
+    ...(flags.teacher === undefined ? {} : { 'teacher.model': flags.teacher }),
+    ...(flags.unlabeled === true ? WITHOUT_LABELS : {}),
     ...(onnxOutput === undefined ? {} : { 'model.onnx.output': onnxOutput }),
     ...(mean === undefined ? {} : { 'data.normalization.mean': scalePixels(mean) }),
     ...(std === undefined ? {} : { 'data.normalization.deviation': scalePixels(std) }),

@@ -17,6 +17,11 @@ export function storedModel(path: string, flag = '--model'): StoredModel {
       `${flag}: expected a model file, found nothing at ${file}; a finished run has one, for example runs/latest/model.safetensors`,
     );
   }
+  return { file, recipe: parseStoredRecipe(readTextFile('a recipe', recipeFileOf(file, flag), MAX_RECIPE_BYTES)) };
+}
+
+/** Returns the path of a model file's recipe. @throws UsageError */
+export function recipeFileOf(file: string, flag: string): string {
   // A checkpoint's model lies two folders below the run's recipe, in checkpoints/step-N/.
   const recipe = [dirname(file), join(dirname(file), '../..')]
     .map((folder) => join(folder, 'recipe.yaml'))
@@ -24,5 +29,5 @@ export function storedModel(path: string, flag = '--model'): StoredModel {
   if (recipe === undefined) {
     throw new UsageError(`${flag}: expected recipe.yaml beside ${file}. Copy it there from the run's folder.`);
   }
-  return { file, recipe: parseStoredRecipe(readTextFile('a recipe', recipe, MAX_RECIPE_BYTES)) };
+  return recipe;
 }

@@ -2,7 +2,7 @@ import { countTrainedClasses, createSampler, holdOut, type ImageDataset, splitDa
 import { parseRecipe, totalSteps } from '@circlet/recipe';
 import { describe, expect, it } from 'vitest';
 import { chooseRecipe } from '../../src/auto-recipe/choose-recipe.ts';
-import { chooseSplit } from '../../src/auto-recipe/choose-split.ts';
+import { chooseSplit, unlabeledSplit } from '../../src/auto-recipe/choose-split.ts';
 import type { Situation } from '../../src/auto-recipe/situation.ts';
 
 const DINOV2 = {
@@ -268,5 +268,23 @@ describe('a choice that flags have narrowed', () => {
       split: chooseSplit(indexOf(even(20, 10)), { unseenEvery, unseenBy: 'class' }),
     });
     expect(recipe.data).toMatchObject({ unseenEvery, sampler: { P } });
+  });
+});
+
+describe('a recipe with a teacher', () => {
+  const teacher = { model: 'runs/large', seconds: 0.2 };
+
+  it('leaves the teacher its share of the time', () => {
+    const fixed = { inputShape: [140, 140, 3] } as const;
+    const [alone, taught] = [choose(even(100, 50), { fixed }), choose(even(100, 50), { fixed, teacher })];
+    expect(taught.recipe.teacher).toMatchObject({ model: 'runs/large', loss: 'similarity' });
+    expect(taught.recipe.epochs).toBeLessThan(alone.recipe.epochs);
+  });
+
+  it('trains on all images of a folder without labels, on every GPU', () => {
+    const split = unlabeledSplit(indexOf([1000]));
+    const { recipe, numWorkers } = choose(even(20, 10), { teacher, numGpus: 3, fixed: { unlabeled: true }, split });
+    expect(numWorkers).toBe(3);
+    expect(recipe).toMatchObject({ losses: [], batch: { global: 192 }, data: { sampler: 'shuffled', unseenEvery: 0 } });
   });
 });

@@ -14,6 +14,8 @@ export type FileOperation =
   | 'read'
   /** Reads one chunk of the run's face detector. */
   | 'detector'
+  /** Reads one chunk of the teacher's `weights` or `recipe`, as `name` says. */
+  | 'teacher'
   /** Starts the upload of the checkpoint of `step`. */
   | 'begin'
   /** Writes one chunk of the file `name`. */

@@ -9,7 +9,13 @@ import {
   pruneCheckpoints,
   type RetentionOptions,
 } from '../checkpoint-folder.ts';
-import { CheckpointError, CheckpointUnreadableError, CheckpointWriteError, RemoteCheckpointError } from '../errors.ts';
+import {
+  CheckpointDamagedError,
+  CheckpointError,
+  CheckpointUnreadableError,
+  CheckpointWriteError,
+  RemoteCheckpointError,
+} from '../errors.ts';
 import { fileDigest } from '../file-digest.ts';
 import {
   CHECKPOINT_FILES,
@@ -41,6 +47,8 @@ export interface RunFolder {
   saveFile(name: string, write: (path: string) => Promise<void>, signal?: AbortSignal): Promise<string>;
   /** Returns the file of the run's face detector. */
   readDetector(): Promise<Uint8Array>;
+  /** Returns the recipe of the run's teacher, and its weights file, which is downloaded unless this host has that hash at that path. */
+  openTeacher(sha256: string | undefined): Promise<LocalCheckpoint & { readonly recipe: string }>;
   /** Removes old checkpoints. */
   prune(retention: RetentionOptions): Promise<void>;
   /**
@@ -184,11 +192,23 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
       }
       return await mirrored(name, { name }, signal);
     },
-    async readDetector() {
-      for (let bytes = Buffer.alloc(0); ;) {
-        const { data = new Uint8Array(0) } = await request('detector', { offset: bytes.length });
-        if (data.length === 0) return bytes;
-        bytes = Buffer.concat([bytes, data]);
+    readDetector: () => readWhole((offset) => request('detector', { offset })),
+    async openTeacher(sha256) {
+      const recipe = (await readWhole((offset) => request('teacher', { name: 'recipe', offset }))).toString();
+      const read = (offset: number): Promise<FileAnswer> => request('teacher', { name: 'weights', offset });
+      const { path: there = '', sizes: [size = 0] = [] } = await read(0);
+      const isTeacher = async (file: string): Promise<boolean> =>
+        (await fileDigest(file, false).catch(() => null))?.sha256 === sha256;
+      if (await isTeacher(there)) return { path: there, recipe, [Symbol.asyncDispose]: () => Promise.resolve() };
+      const staging = await stagingFolder();
+      const copy = join(staging.path, 'teacher.safetensors');
+      try {
+        await download(copy, size, read);
+        if (await isTeacher(copy)) return { ...staging, path: copy, recipe };
+        throw new CheckpointDamagedError(there, 'the teacher has changed since the run began');
+      } catch (error) {
+        await staging[Symbol.asyncDispose]();
+        throw error;
       }
     },
     async prune(retention) {
@@ -268,19 +288,34 @@ async function localCopy(
   let doneBytes = 0;
   try {
     for (const [index, name] of CHECKPOINT_FILES.entries()) {
-      const file = await open(join(staging.path, name), 'wx');
-      await forEachChunk(sizes[index] ?? 0, async (offset) => {
-        const { data = new Uint8Array(0) } = await abortable(request, signal)('read', { step, name, offset });
-        for (let done = 0; done < data.length;) {
-          done += (await file.write(data, done, data.length - done, offset + done)).bytesWritten;
-        }
-        onProgress?.((doneBytes += data.length) / totalBytes);
-      }).finally(() => file.close());
+      await download(join(staging.path, name), sizes[index] ?? 0, async (offset) => {
+        const answer = await abortable(request, signal)('read', { step, name, offset });
+        onProgress?.((doneBytes += answer.data?.length ?? 0) / totalBytes);
+        return answer;
+      });
     }
     return staging;
   } catch (error) {
     await staging[Symbol.asyncDispose]();
     throw error;
+  }
+}
+
+async function download(path: string, size: number, read: (offset: number) => Promise<FileAnswer>): Promise<void> {
+  await using file = await open(path, 'wx');
+  await forEachChunk(size, async (offset) => {
+    const { data = new Uint8Array(0) } = await read(offset);
+    for (let done = 0; done < data.length;) {
+      done += (await file.write(data, done, data.length - done, offset + done)).bytesWritten;
+    }
+  });
+}
+
+async function readWhole(read: (offset: number) => Promise<FileAnswer>): Promise<Buffer> {
+  for (let bytes = Buffer.alloc(0); ;) {
+    const { data = new Uint8Array(0) } = await read(bytes.length);
+    if (data.length === 0) return bytes;
+    bytes = Buffer.concat([bytes, data]);
   }
 }
 

@@ -44,6 +44,8 @@ export interface RunFolderServerOptions {
   readonly resumePath: string;
   /** With a mirror in object storage, a checkpoint or file counts as saved only when it is there too. */
   readonly mirror?: CheckpointMirror | null;
+  /** Finds the files of the run's teacher, if it has one. */
+  readonly teacher?: (() => { readonly weights: string; readonly recipe: string }) | undefined;
 }
 
 /** A copy of the run folder in object storage. */
@@ -66,7 +68,8 @@ const RUN_FILE =
  */
 const UNQUEUED_OPERATIONS: readonly string[] = ['probe', 'mirror', 'list', 'prune'];
 
-export function runFolderServer({ runDirectory, resumePath, mirror = null }: RunFolderServerOptions): RunFolderServer {
+export function runFolderServer(options: RunFolderServerOptions): RunFolderServer {
+  const { runDirectory, resumePath, mirror = null, teacher } = options;
   const checkpoints = checkpointFolder(runDirectory);
   /** The checkpoint that was last offered for download. */
   let offered: { readonly step: number; readonly path: string } | null = null;
@@ -138,6 +141,11 @@ export function runFolderServer({ runDirectory, resumePath, mirror = null }: Run
       return await readChunk(join(offered.path, allowedName(name, true)), offset);
     },
     detector: ({ offset = 0 }) => readChunk(join(runDirectory, DETECTOR_FILE), offset),
+    async teacher({ name, offset = 0 }) {
+      if (teacher === undefined) throw new Error('this run has no teacher');
+      const path = teacher()[name === 'recipe' ? 'recipe' : 'weights'];
+      return { ...(await readChunk(path, offset)), path, sizes: [await sizeOf(path)] };
+    },
     async begin(request) {
       await mkdir(checkpoints, { recursive: true });
       await removeLeftovers(checkpoints);

@@ -1,3 +1,4 @@
+import { CircletError } from '@circlet/common';
 import { classSizes, countPaired, type DatasetSplit, type ImageDataset, type PlannedSampler } from '@circlet/data';
 import { isPairLevel, memoryOf, type Recipe } from '@circlet/recipe';
 import { type DataProblem, TrainingDataError } from '../errors.ts';
@@ -50,10 +51,18 @@ export function checkTrainingData(
   return { sampler, split: evaluationIssue === null ? split : { ...split, unseen: null }, warnings };
 }
 
+/** Throws the error of opening the data again. If it found no labeled image and `hasTeacher` holds, it gains a way out. */
+export function suggestUnlabeled(error: unknown, hasTeacher: boolean): never {
+  if (hasTeacher && error instanceof CircletError && error.code === 'CIRCLET_DATA_NO_IMAGES') {
+    error.message += ' To learn from the teacher alone, pass --unlabeled.';
+  }
+  throw error;
+}
+
 const CLASS_LEVEL_ADVICE =
   "Add a second image to the classes, or train a class-level loss: --set=data.sampler=shuffled '--set=losses=[{kind: class-circle, gamma: 64, margin: 0.25}]'";
 
-function batchProblems({ data, batch, losses }: Recipe, { train, unseen }: DatasetSplit): DataProblem[] {
+function batchProblems({ data, batch, losses, teacher }: Recipe, { train, unseen }: DatasetSplit): DataProblem[] {
   const problems: DataProblem[] = [];
   const numImages = train.items.length;
   const numPaired = countPaired(classSizes(train));
@@ -62,11 +71,13 @@ function batchProblems({ data, batch, losses }: Recipe, { train, unseen }: Datas
   const orAll = isSplitByClass
     ? `, or also train the ${unseen.classes.length} held-out classes with --set=data.unseenEvery=0`
     : '';
+  const orTeacher = teacher == null ? '' : ', or learn from the teacher alone with --unlabeled';
   const tooFewClasses = (text: string): number => problems.push({ code: 'CIRCLET_DATA_TOO_FEW_CLASSES', text });
-  if (train.classes.length < 2) {
-    tooFewClasses(`${train.name} has one class, so no image has a negative. Add classes${orAll}`);
+  if (train.classes.length < 2 && (losses.length > 0 || typeof data.sampler === 'object')) {
+    tooFewClasses(`${train.name} has one class, so no image has a negative. Add classes${orAll}${orTeacher}`);
   }
-  const needsPairs = typeof data.sampler === 'object' || (losses.every(isPairLevel) && memoryOf({ losses }) === null);
+  const hasOnlyPairLosses = losses.length > 0 && losses.every(isPairLevel) && memoryOf({ losses }) === null;
+  const needsPairs = typeof data.sampler === 'object' || hasOnlyPairLosses;
   if (needsPairs && numPaired === 0) {
     problems.push({
       code: 'CIRCLET_DATA_ONE_IMAGE_PER_CLASS',

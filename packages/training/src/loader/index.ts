@@ -1,3 +1,4 @@
+export { suggestUnlabeled } from './check-training-data.ts';
 // The data loader of a training run: it splits a data set as the recipe says, and gives each rank its micro-batches.
 export { TrainingDataError } from '../errors.ts';
 export { featureCache } from './feature-cache.ts';

@@ -31,10 +31,12 @@ interface RankBatchesOptions {
   readonly extraShards: number;
   /** Returns the cache of the frozen layers' output, which replaces the loader if there is one. */
   readonly currentCache: () => FeatureCache | undefined;
+  /** Adds the teacher's embeddings to a step's micro-batches, if the run has a teacher. */
+  readonly withTeacher: (batches: TrainingBatch[]) => Promise<TrainingBatch[]>;
 }
 
 export function rankBatches(options: RankBatchesOptions): RankBatches {
-  const { train, sampler, globalBatch, lastStep, loader, extraShards, currentCache } = options;
+  const { train, sampler, globalBatch, lastStep, loader, extraShards, currentCache, withTeacher } = options;
   let shardRange: RankShards = { first: 0, count: 0 };
   const requests = (position: number, { first, count } = shardRange) => {
     const { epoch, step } = placeOfStep(sampler, position);
@@ -65,10 +67,11 @@ export function rankBatches(options: RankBatchesOptions): RankBatches {
       }
       const rangeAtStart = shardRange;
       const requested = requests(position);
-      const loaded: TrainingBatch[] = [];
+      let loaded: TrainingBatch[] = [];
       if (cache === undefined) loaded.push(...(await Promise.all(requested.map((request) => loader.load(request)))));
       // The backbone runs one batch at a time.
       else for (const { items } of requested) loaded.push(await cache.load(items));
+      loaded = await withTeacher(loaded);
       // `deal` was called during the load, so this step was abandoned and nothing is recorded.
       if (rangeAtStart !== shardRange) return loaded;
       requested.forEach(({ items, augment: { shard } }, index) => {

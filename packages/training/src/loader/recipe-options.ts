@@ -10,6 +10,7 @@ export function datasetOptionsOf(data: DataRecipe): OpenDatasetOptions {
     ...(namePattern !== null && { namePattern }),
     ...(cameraPattern !== null && { sourcePattern: cameraPattern }),
     ...(imageRoot !== null && { imageRoot }),
+    ...(data.unlabeled === true && { allowLooseImages: true, allowEmptyClasses: true }),
   };
 }
 

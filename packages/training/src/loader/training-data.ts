@@ -21,12 +21,14 @@ import { cachesFeatures, type Recipe, totalSteps } from '@circlet/recipe';
 import { TrainingDataError } from '../errors.ts';
 import { type RunRecord, runRecord } from '../record/run-record.ts';
 import type { FeatureExtractor } from '../trainer.ts';
+import { suggestUnlabeled } from './check-training-data.ts';
 import { contentHash, type HashOptions } from './content-hash.ts';
 import { featureCaches, type FillOptions } from './feature-caches.ts';
 import { evaluationImages, type HeldOut } from './held-out.ts';
 import { AHEAD, type RankBatches, rankBatches } from './rank-batches.ts';
 import { augmentOptions, datasetOptionsOf, shapeOf } from './recipe-options.ts';
 import { splitForTraining } from './split-for-training.ts';
+import { type Teacher, teacherCache, type TeacherCache } from './teacher-cache.ts';
 
 interface CacheOptions extends FillOptions {
   /** The index of the next global batch, counted over all epochs. */
@@ -63,6 +65,8 @@ export interface TrainingData extends RankBatches, Pick<RunRecord, 'trainingReco
    * the features for the remaining steps now, and those of other images at their first use.
    */
   cacheFeatures(extract: FeatureExtractor, options: CacheOptions): Promise<void>;
+  /** Makes all further batches hold this teacher's embeddings. It may be called once. */
+  useTeacher(teacher: Teacher): void;
   /** Asserts that a checkpoint's sampler state belongs to this data. @throws DataChangedError */
   mustBeThatOf(samplerState: JsonValue): void;
   /** The corrupt images found so far. */
@@ -114,7 +118,10 @@ export async function openTrainingData(
   findFaces?: (photos: ImageDataset) => Promise<FaceDataset>,
 ): Promise<TrainingData> {
   const open = (path: string): Promise<ImageDataset> =>
-    openDataset(path, { ...datasetOptionsOf(recipe.data), onProgress: (numDone, numAll) => onShare(numDone / numAll) });
+    openDataset(path, {
+      ...datasetOptionsOf(recipe.data),
+      onProgress: (numDone, numAll) => onShare(numDone / numAll),
+    }).catch((error: unknown) => suggestUnlabeled(error, recipe.teacher != null && recipe.data.unlabeled !== true));
   const opened = await open(source);
   const openedMore: ImageDataset[] = [];
   for (const other of recipe.data.more ?? []) openedMore.push(await open(other.source));
@@ -150,6 +157,7 @@ export async function openTrainingData(
   const caches = featureCaches();
   const evaluated = evaluationImages(recipe, decoders, caches);
   const lastStep = totalSteps(recipe, sampler.stepsPerEpoch);
+  let teacher: TeacherCache | undefined;
   const rankLoader = rankBatches({
     train: split.train,
     sampler,
@@ -158,6 +166,7 @@ export async function openTrainingData(
     loader,
     extraShards,
     currentCache: () => caches.get(split.train),
+    withTeacher: async (batches) => (await teacher?.addTo(batches)) ?? batches,
   });
   const drawnItems = (): Int32Array => rankLoader.itemsFrom(0, { first: 0, count: numShards });
   const isPartlyFrozen = cachesFeatures(recipe) && recipe.model.linearProbe !== true;
@@ -216,6 +225,7 @@ export async function openTrainingData(
         options,
       );
     },
+    useTeacher: (model) => void (teacher = teacherCache(split.train, model, decoders)),
     mustBeThatOf(state) {
       resumeSampler(split.train, state as unknown as SamplerState);
       const saved = (state as unknown as SamplerState).content ?? content;
@@ -229,6 +239,7 @@ export async function openTrainingData(
     async [Symbol.asyncDispose]() {
       await loader[Symbol.asyncDispose]();
       await evaluated[Symbol.asyncDispose]();
+      await teacher?.[Symbol.asyncDispose]();
       for (const each of [dataset, ...openedMore]) await each[Symbol.asyncDispose]();
     },
   };

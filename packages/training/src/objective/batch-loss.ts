@@ -3,6 +3,7 @@ import { allGather, allReduce, allReduceMax, fp32, withScatteredGradient } from 
 import * as tf from '@tensorflow/tfjs-core';
 import type { HeadPlan } from '../plan/head-plan.ts';
 import type { TrainingPlan } from '../plan/training-plan.ts';
+import { similarityDistillation } from './distillation.ts';
 import type { LossInput } from './losses.ts';
 import { headOfParts, type Objective, pairObjective, shareOfRanks, sumOfObjectives } from './objective.ts';
 
@@ -15,11 +16,13 @@ export interface BatchLossInputs {
   readonly head_RD: tf.Tensor2D | null;
   /** The cross-batch memory (a queue of past embeddings for pair losses), if the recipe has one. */
   readonly memory: EmbeddingMemory | undefined;
+  /** The teacher's embeddings. Only a plan with the loss `similarity` reads them. */
+  readonly teacher_BE: tf.Tensor | undefined;
 }
 
 /**
- * Computes the losses that need the global batch: pair-level ones, and class-level ones if the head (the class weights)
- * is sharded over the ranks. Every rank gets the same value, and the full gradient of its own embeddings.
+ * Computes the losses that need the global batch: pair-level ones, the teacher's similarities, and class-level ones if
+ * the head (the class weights) is sharded over the ranks. Every rank gets the same value, and the full gradient of its own embeddings.
  *
  * @param gathered The all-gathered outputs [B, D] that the losses take: embeddings, or the features before the neck.
  * @param numRanks The number of ranks that compute this. Logged statistics are divided by it, as they are summed later.
@@ -30,7 +33,7 @@ export function batchObjective(
   inputs: BatchLossInputs,
   numRanks: number,
 ): Objective {
-  const { losses } = plan;
+  const { losses, teacher } = plan;
   const terms: Objective[] = [];
   const [pairLevel] = losses.pairLevel;
   if (pairLevel !== undefined) {
@@ -39,6 +42,10 @@ export function batchObjective(
   }
   if (inputs.head_RD !== null)
     terms.push(shardedClassObjective(plan, gathered, inputs.labels_B, inputs.head_RD, numRanks));
+  if (teacher?.loss === 'similarity') {
+    const [student_BD, teacher_BE] = [gathered.embeddings, inputs.teacher_BE] as [tf.Tensor2D, tf.Tensor2D];
+    terms.push(similarityDistillation(student_BD, teacher_BE, teacher.weight, numRanks));
+  }
   return sumOfObjectives(terms);
 }
 

@@ -6,6 +6,7 @@ import type { TrainingForward } from '../step/forward.ts';
 import { unpack } from '../step/packing.ts';
 import { batchObjective } from './batch-loss.ts';
 import { memoryIn } from './cross-batch-memory.ts';
+import { cosineDistillation, TEACHER } from './distillation.ts';
 import { type BufferChanges, withLossTensors } from './loss-state.ts';
 import { type LossInput, specsOf } from './losses.ts';
 import { classObjective, NUM_STATISTICS, type Objective, sumOfObjectives } from './objective.ts';
@@ -44,7 +45,7 @@ export function lossOfRun(
   parameters: Tensors,
   inputs: Tensors,
 ): RunLoss {
-  const { losses, recipe, head, model } = plan;
+  const { losses, recipe, head, model, teacher } = plan;
   const terms: Objective[] = [];
   const changes: BufferChanges[] = [];
   const add = (term: Term): void => {
@@ -56,6 +57,10 @@ export function lossOfRun(
   if (plan.gathering === 'cached') add(cachedBatchLoss(plan, outputs, parameters, inputs));
   if (losses.classLevel.length > 0 && head?.sharded === false) {
     add(classLosses(plan, outputs, parameters, inputs['labels'] as tf.Tensor1D));
+  }
+  if (teacher?.loss === 'cosine') {
+    const teacher_BD = inputs[TEACHER] as tf.Tensor2D;
+    terms.push(cosineDistillation(outputs.embeddings, teacher_BD, teacher.weight, recipe.batch.global));
   }
   // A penalty is the network's auxiliary loss for one micro-batch, so it is weighted by that share of the global batch.
   const batchFraction = plan.runSize / plan.batchesInRun / recipe.batch.global;
@@ -126,6 +131,7 @@ function directBatchLoss(plan: TrainingPlan, outputs: Outputs, parameters: Tenso
       labels_B: inputs['allLabels'] as tf.Tensor1D,
       head_RD: head?.sharded === true ? (parameters[HEAD] as tf.Tensor2D) : null,
       memory: memoryIn(plan, parameters),
+      teacher_BE: inputs[TEACHER],
     };
     const { value, ...rest } = batchObjective(plan, gathered, compared, ranks.length);
     const rows =

@@ -3,6 +3,7 @@ import type { Engine, TensorSpec } from '@circlet/tensorflow';
 import * as tf from '@tensorflow/tfjs-core';
 import { batchObjective } from '../objective/batch-loss.ts';
 import { memoryIn, memorySpecs } from '../objective/cross-batch-memory.ts';
+import { cosineDistillation, TEACHER, teacherInput } from '../objective/distillation.ts';
 import { withLossTensors } from '../objective/loss-state.ts';
 import { classObjective } from '../objective/objective.ts';
 import { forwardRun, imagesSpec } from '../step/forward.ts';
@@ -43,6 +44,8 @@ function activationBytes(engine: Engine, plan: TrainingPlan): number {
     images: imagesSpec(plan),
     labels: { shape: [recipe.batch.global], dtype: 'int32' },
     dropoutSeeds: { shape: [batchesInRun, 2], dtype: 'int32' },
+    ...teacherInput(plan, 'cosine'),
+    ...teacherInput(plan, 'similarity'),
   };
   // The weights are inputs here, because variables would be allocated.
   for (const { name, shape } of [...model.parameters, ...(memory === null ? [] : memorySpecs(memory, dimension))]) {
@@ -79,11 +82,19 @@ function totalLoss(plan: TrainingPlan, tensors: Tensors): tf.Scalar {
   if (plan.gathering !== 'none') {
     const pad = (rows: tf.Tensor2D): tf.Tensor2D => tf.concat([rows, tf.zeros([global - runSize, rows.shape[1]])]);
     const gathered = fp32(() => ({ embeddings: pad(outputs.embeddings), features: pad(outputs.features) }));
-    const compared = { labels_B, head_RD: head?.sharded === true ? head_CD : null, memory: memoryIn(plan, tensors) };
+    const compared = {
+      labels_B,
+      head_RD: head?.sharded === true ? head_CD : null,
+      memory: memoryIn(plan, tensors),
+      teacher_BE: tensors[TEACHER],
+    };
     terms.push(batchObjective(plan, gathered, compared, 1).value);
   }
   if (head?.sharded === false) {
     terms.push(classObjective(losses.classLevel, outputs, head_CD, tf.slice(labels_B, 0, runSize), global).value);
+  }
+  if (plan.teacher?.loss === 'cosine') {
+    terms.push(cosineDistillation(outputs.embeddings, tensors[TEACHER] as tf.Tensor2D, 1, global).value);
   }
   return fp32(() => tf.addN(terms));
 }

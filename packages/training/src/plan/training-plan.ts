@@ -1,11 +1,12 @@
 import { createHash } from 'node:crypto';
 import type { Network } from '@circlet/backbone';
 import type { Group } from '@circlet/collective';
-import { memoryOf, type MemoryRecipe, type Recipe } from '@circlet/recipe';
+import { memoryOf, type MemoryRecipe, type Recipe, teacherLoss } from '@circlet/recipe';
 import type { Engine, Program } from '@circlet/tensorflow';
 import { matrixStacks } from '../compression/matrix-stacks.ts';
 import type { Compression } from '../compression/power-sgd.ts';
 import { TrainingPlanError } from '../errors.ts';
+import type { Distillation } from '../objective/distillation.ts';
 import { buildLosses, type Losses, type LossInput, specsOf } from '../objective/losses.ts';
 import { type AnchorShard, shardsAnchors } from '../objective/sharded-anchors.ts';
 import { buildNetwork } from './build-network.ts';
@@ -57,6 +58,8 @@ export interface TrainingPlan {
   readonly losses: Losses;
   /** Null when no loss has class weights. */
   readonly head: HeadPlan | null;
+  /** Null when the run has no teacher. */
+  readonly teacher: Distillation | null;
   readonly gathering: Gathering;
   /** The cross-batch memory of the pair-level losses, or null if none uses one. */
   readonly memory: MemoryRecipe | null;
@@ -132,7 +135,8 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
   const cached = !runsAtOnce && (recipe.deterministic || ranks.some(({ count }) => count > 1));
   const weightsPerClass = losses.classLevel[0]?.loss.weightsPerClass ?? 1;
   const head = losses.classLevel.length === 0 ? null : planHead(recipe, numClasses, rank, size, weightsPerClass);
-  const inputs = batchLossInputs({ losses, head });
+  const teacher = planDistillation(recipe);
+  const inputs = batchLossInputs({ losses, head, teacher });
   if (cached && inputs.length > 1) {
     throw new TrainingPlanError(
       'with gradient accumulation, losses over the global batch cannot mix embeddings and features as inputs; choose one, give each worker one micro-batch, or set batch.keepActivations',
@@ -149,6 +153,7 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
     model,
     losses,
     head,
+    teacher,
     gathering: inputs.length === 0 ? 'none' : cached ? 'cached' : 'direct',
     memory,
     anchors: canShardAnchors && shardsAnchors(recipe, memory?.size ?? 0) ? { rank, rowCounts } : null,
@@ -164,6 +169,12 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
     ports: size > 1 || recipe.deterministic,
     compression: size > 1 ? planCompression(recipe, model, head) : null,
   };
+}
+
+function planDistillation(recipe: Recipe): Distillation | null {
+  const [{ teacher, model }, loss] = [recipe, teacherLoss(recipe)];
+  if (teacher == null || loss === null) return null;
+  return { loss, weight: teacher.weight, dimension: teacher.dimension ?? model.embeddingDimension };
 }
 
 function planCompression({ collective }: Recipe, model: Model, head: HeadPlan | null): Compression | null {
@@ -201,9 +212,13 @@ export function planHash({ recipe, numShards, model, head, losses }: TrainingPla
 }
 
 /** Returns the outputs that the losses over the global batch take: `embeddings`, or `features` before a BNNeck. */
-export function batchLossInputs({ losses, head }: Pick<TrainingPlan, 'losses' | 'head'>): LossInput[] {
-  const weighted = [...losses.pairLevel, ...(head?.sharded === true ? losses.classLevel : [])];
-  return [...new Set(weighted.map(({ input }) => input))];
+export function batchLossInputs({
+  losses,
+  head,
+  teacher,
+}: Pick<TrainingPlan, 'losses' | 'head' | 'teacher'>): LossInput[] {
+  const inputs = [...losses.pairLevel, ...(head?.sharded === true ? losses.classLevel : [])].map(({ input }) => input);
+  return [...new Set<LossInput>(teacher?.loss === 'similarity' ? [...inputs, 'embeddings'] : inputs)];
 }
 
 /** float32 represents every integer up to this one exactly. */

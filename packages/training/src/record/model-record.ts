@@ -62,6 +62,16 @@ export async function trainingRecordOf(
   return mergeRecords([await deriveRecord(run, recipe, source), ...(ancestors === null ? [] : [ancestors])]);
 }
 
+/** Merges the records of the models that a run learns from: its initial weights and its teacher. Returns null if none has one. */
+export async function ancestorsRecord(
+  models: readonly (string | null | undefined)[],
+  source: string,
+): Promise<TrainingRecord | null> {
+  const records = await Promise.all(models.map((weights) => trainingRecordOf(weights ?? null, source)));
+  const known = records.filter((record) => record !== null);
+  return known.length === 0 ? null : mergeRecords(known);
+}
+
 /** An index asks at every calibration, and deriving a record reads the training data. */
 const recordsOfLoadedModels = new Map<string, Promise<TrainingRecord | null>>();
 

@@ -1,7 +1,7 @@
 import { type DatasetSplit, type ImageDataset, splitDataset, subset } from '@circlet/data';
 import { findOverlap, mergeRecords, pickEvenly, recordTraining, type TrainingRecord } from '@circlet/data/record';
 import type { Recipe } from '@circlet/recipe';
-import { recordInFolder, trainingRecordOf } from './model-record.ts';
+import { ancestorsRecord, recordInFolder } from './model-record.ts';
 
 /** This many training classes show whether the data is that of an ancestor, under the same class names. */
 const SAMPLED_CLASSES = 100;
@@ -35,11 +35,12 @@ export async function runRecord(
   },
 ): Promise<RunRecord> {
   const { unseen } = split;
-  const { initialWeights } = recipe.model;
-  const resumed = initialWeights === null || runFolder === undefined ? null : recordInFolder(runFolder);
+  const parents = [recipe.model.initialWeights, recipe.teacher?.model];
+  const resumed =
+    parents.every((weights) => weights == null) || runFolder === undefined ? null : recordInFolder(runFolder);
   const ancestors =
-    (await trainingRecordOf(initialWeights, source)) ??
-    (resumed && { ...resumed, runs: resumed.runs.slice(1 + more.length) });
+    (await ancestorsRecord(parents, source)) ?? (resumed && { ...resumed, runs: resumed.runs.slice(1 + more.length) });
+  const parent = recipe.teacher == null ? 'the starting model' : 'the teacher or the starting model';
   const trainedBefore = new Set<string>();
   const warnings: string[] = [];
   if (ancestors !== null && unseen !== null) {
@@ -49,12 +50,10 @@ export async function runRecord(
     for (const name of unseen.classes) if (trained.has(name)) trainedBefore.add(name);
     if (trainedBefore.size > 0) {
       warnings.push(
-        `the starting model was trained on ${trainedBefore.size} of the ${unseen.classes.length} evaluated classes, so they are not held out`,
+        `${parent} was trained on ${trainedBefore.size} of the ${unseen.classes.length} evaluated classes, so they are not held out`,
       );
     } else if (!ancestors.isComplete) {
-      warnings.push(
-        'it is unknown what the starting model was trained on, so the evaluated classes may not be held out',
-      );
+      warnings.push(`it is unknown what ${parent} was trained on, so the evaluated classes may not be held out`);
     }
   }
   let record: Promise<TrainingRecord> | undefined;

@@ -4,6 +4,7 @@ import type { DeviceTensor, Engine, PortTimes, Program, Variable } from '@circle
 import * as tf from '@tensorflow/tfjs-core';
 import { batchObjective } from '../objective/batch-loss.ts';
 import { memoryIn } from '../objective/cross-batch-memory.ts';
+import { TEACHER, teacherInput } from '../objective/distillation.ts';
 import { withLossTensors } from '../objective/loss-state.ts';
 import { type LossInput, specsOf } from '../objective/losses.ts';
 import { NUM_STATISTICS } from '../objective/objective.ts';
@@ -41,6 +42,8 @@ export interface CacheInputs {
   readonly labels: Int32Array;
   /** With Partial FC, this holds the indices of the class weights that were sampled for this step. */
   readonly headRows: Readonly<Record<string, Int32Array>>;
+  /** If the loss compares similarities with a teacher's, this holds its embeddings of the global batch. */
+  readonly teacher: Readonly<Record<string, Float32Array>>;
   /** Returns the dropout seeds of this rank's micro-batch number `run`. */
   readonly dropoutSeeds: (run: number) => Int32Array;
 }
@@ -75,7 +78,7 @@ export function gradientCache(
   const counts = plan.rowCounts.map((rows) => rows * dimension);
   const localOffset = counts.slice(0, plan.rank).reduce((sum, count) => sum + count, 0);
   return {
-    async compute(runs, { labels, headRows, dropoutSeeds }, signal) {
+    async compute(runs, { labels, headRows, teacher, dropoutSeeds }, signal) {
       const options = signal === undefined ? {} : { signal };
       const parts: Float32Array[] = [];
       for (const [index, { images }] of runs.entries()) {
@@ -90,7 +93,7 @@ export function gradientCache(
       const ports: PortTimes[] = [];
       const onPort = (times: PortTimes): void => void (times.port.lane === 'urgent' && ports.push(times));
       const outputs = await batchLoss.run(
-        { embeddings, labels, ...headRows },
+        { embeddings, labels, ...headRows, ...teacher },
         { ...options, ...(collectives === undefined ? {} : { collectives, onPort }) },
       );
       const gradients = await readAndDispose(outputs['gradients']);
@@ -156,6 +159,7 @@ export function compileBatchLoss(
       embeddings: { shape: [global, model.network.embeddingDimension], dtype: 'float32' },
       labels: { shape: [global], dtype: 'int32' },
       ...headRowsInput(plan),
+      ...teacherInput(plan, 'similarity'),
     },
     variables: { ...Object.fromEntries(read.map((name) => [name, parameters[name] as Variable])), ...memory },
     body: (scope) => {
@@ -169,7 +173,12 @@ export function compileBatchLoss(
       const head_RD = sharded ? (parameterInStep(plan, HEAD, scope) as tf.Tensor2D) : null;
       const updates: Record<string, tf.Tensor> = {};
       const { value, grads } = tf.valueAndGrads(() => {
-        const compared = { labels_B: scope.inputs['labels'] as tf.Tensor1D, head_RD, memory };
+        const compared = {
+          labels_B: scope.inputs['labels'] as tf.Tensor1D,
+          head_RD,
+          memory,
+          teacher_BE: scope.inputs[TEACHER],
+        };
         const { result: objective, changes } = withLossTensors(ofLosses, () =>
           batchObjective(plan, { [input]: embeddings }, compared, 1),
         );

@@ -3,6 +3,7 @@ import type { Engine, Program, ProgramScope, TensorSpec, Variable } from '@circl
 import * as tf from '@tensorflow/tfjs-core';
 import { compressionInputs, powerSGD } from '../compression/power-sgd.ts';
 import { BATCH_EMBEDDINGS } from '../objective/cross-batch-memory.ts';
+import { teacherInput } from '../objective/distillation.ts';
 import { NUM_STATISTICS, type Objective } from '../objective/objective.ts';
 import { LOSS_PREFIX } from '../objective/loss-state.ts';
 import { specsOf } from '../objective/losses.ts';
@@ -100,11 +101,12 @@ export function compileGradients(
     images: imagesSpec(plan),
     labels: { shape: [runSize], dtype: 'int32' },
     dropoutSeeds: { shape: [batchesInRun, 2], dtype: 'int32' },
+    ...teacherInput(plan, 'cosine'),
   };
   // `gathering` says how a loss sees the global batch: by an all-gather in this graph, or by gradient caching.
   if (plan.gathering === 'direct') {
     inputs['allLabels'] = { shape: [plan.recipe.batch.global], dtype: 'int32' };
-    Object.assign(inputs, headRowsInput(plan));
+    Object.assign(inputs, headRowsInput(plan), teacherInput(plan, 'similarity'));
   }
   if (plan.gathering === 'cached') {
     inputs['embeddingGradients'] = { shape: [runSize, model.network.embeddingDimension], dtype: 'float32' };

@@ -2,6 +2,7 @@ import { defaultReducer, type Group } from '@circlet/collective';
 import type { DeviceTensor, HostArray, PortTimes, Program } from '@circlet/tensorflow';
 import { BatchShapeError } from '../errors.ts';
 import { BATCH_EMBEDDINGS, BATCH_LABELS } from '../objective/cross-batch-memory.ts';
+import { TEACHER } from '../objective/distillation.ts';
 import { sampleHead } from '../objective/head-sample.ts';
 import { NUM_STATISTICS } from '../objective/objective.ts';
 import { PAIR_LOSS_UPDATES } from '../objective/run-loss.ts';
@@ -21,7 +22,7 @@ import {
   TOTALS,
 } from './gradient-programs.ts';
 import { groupCollectives } from './group-collectives.ts';
-import { concatenatedLabels, disposeAll, joinedBatch, readAndDispose } from './host-arrays.ts';
+import { concatenatedLabels, disposeAll, joinedBatch, readAndDispose, teacherEmbeddings } from './host-arrays.ts';
 import { microBatchTree } from './micro-batch-tree.ts';
 import type { ProgramStore } from './program-store.ts';
 import { similaritySampling } from './similarity-sample.ts';
@@ -106,6 +107,19 @@ export function gradientStep(
     return waited(group.allGather(labels, plan.rowCounts, { name: 'labels', lane: 'urgent', ...options }));
   };
 
+  /** Returns the teacher's embeddings of the global batch as a graph's input, if the loss needs them. */
+  const gatherTeacher = async (
+    runs: readonly TrainingBatch[],
+    options: SignalOption,
+  ): Promise<Record<string, Float32Array>> => {
+    const { teacher, rowCounts } = plan;
+    if (teacher?.loss !== 'similarity') return {};
+    const local = teacherEmbeddings(runs);
+    if (group === null) return { [TEACHER]: local };
+    const counts = rowCounts.map((rows) => rows * teacher.dimension);
+    return { [TEACHER]: await waited(group.allGather(local, counts, { name: TEACHER, lane: 'urgent', ...options })) };
+  };
+
   /** With Partial FC, draws the rows of the class weights that this step uses, and maps the labels to them. */
   const sampleHeadRows = (allLabels: Int32Array, step: number) => {
     const { head, rank } = plan;
@@ -132,7 +146,9 @@ export function gradientStep(
           index % 2 === 0 ? recipe.seed : step * numShards + localShards.first + run * batchesInRun + (index >> 1),
         );
       const { allLabels, headRows } = sampleHeadRows(await gatherLabels(runs, options), step);
-      const cached = (await cache?.compute(runs, { labels: allLabels, headRows, dropoutSeeds }, signal)) ?? null;
+      const teacher = await gatherTeacher(runs, options);
+      const cached =
+        (await cache?.compute(runs, { labels: allLabels, headRows, teacher, dropoutSeeds }, signal)) ?? null;
       const cachedHead = cached?.head ?? null;
       const embeddedMs = cached === null ? null : performance.now();
       const times: RunTimes[] = [];
@@ -152,7 +168,8 @@ export function gradientStep(
             labels: batch.labels,
             dropoutSeeds: dropoutSeeds(index),
             ...(recipe.precision === 'fp16' ? { [LOSS_SCALE]: Float32Array.of(lossScale) } : {}),
-            ...(plan.gathering === 'direct' ? { allLabels, ...headRows } : {}),
+            ...(plan.gathering === 'direct' ? { allLabels, ...headRows, ...teacher } : {}),
+            ...(plan.teacher?.loss === 'cosine' ? { [TEACHER]: teacherEmbeddings([batch]) } : {}),
             ...(cached === null ? {} : cachedInputs(cached, index, plan)),
             ...(tree === null ? sums : {}),
             ...(index === numRuns - 1 ? compressionInputs : {}),
@@ -263,7 +280,18 @@ function cachedInputs(
   return { embeddingGradients, [PAIR_LOSS_UPDATES]: isFirst ? lossUpdates : new Float32Array(lossUpdates.length) };
 }
 
-function assertFitsPlan(microBatches: readonly TrainingBatch[], { localShards, shardSize, rank }: TrainingPlan): void {
+function assertFitsPlan(
+  microBatches: readonly TrainingBatch[],
+  { localShards, shardSize, rank, teacher }: TrainingPlan,
+): void {
+  if (
+    teacher !== null &&
+    microBatches.some((batch) => batch.teacher?.length !== batch.labels.length * teacher.dimension)
+  ) {
+    throw new BatchShapeError(
+      `the recipe has a teacher, so each micro-batch needs its embeddings of ${teacher.dimension} dimensions in \`teacher\``,
+    );
+  }
   const wrong = microBatches.find(({ labels }) => labels.length !== shardSize);
   if (microBatches.length !== localShards.count || wrong !== undefined) {
     const sizes = microBatches.map(({ labels }) => labels.length).join(', ');

@@ -29,6 +29,10 @@ export function concatenatedLabels(batches: readonly TrainingBatch[]): Int32Arra
   return Int32Array.from(batches.flatMap(({ labels }) => [...labels]));
 }
 
+export function teacherEmbeddings(batches: readonly TrainingBatch[]): Float32Array {
+  return concatenatedFloats(batches.flatMap(({ teacher }) => (teacher === undefined ? [] : [teacher])));
+}
+
 /** Concatenates micro-batches into one batch. Their `images` are uint8 pixels, or a linear probe's float features. */
 export function joinedBatch(microBatches: readonly TrainingBatch[]): TrainingBatch {
   const parts = microBatches.map(({ images }) => images);
@@ -38,5 +42,6 @@ export function joinedBatch(microBatches: readonly TrainingBatch[]): TrainingBat
       : Uint8Array.from(Buffer.concat(parts as Uint8Array[])),
     labels: concatenatedLabels(microBatches),
     items: Int32Array.from(microBatches.flatMap(({ items }) => [...items])),
+    teacher: teacherEmbeddings(microBatches),
   };
 }
