@@ -3,7 +3,7 @@
 import { bindLanes, connectGroup } from '@circlet/collective';
 import { parseRecipe } from '@circlet/recipe';
 import { locateRuntime, startRuntime, tensorflowEngine } from '@circlet/tensorflow';
-import { createTrainer, mustHaveEqualReplicas, planShards } from '@circlet/training';
+import { createTrainer, mustHaveEqualReplicas, assignMicroBatches } from '@circlet/training';
 
 const lanes = await bindLanes();
 const job = await new Promise((resolve) => {
@@ -24,7 +24,7 @@ const trainer = createTrainer({
 });
 await mustHaveEqualReplicas(trainer, group);
 
-const { first, count } = planShards(numShards, endpoints.length)[rank];
+const { first, count } = assignMicroBatches(numShards, endpoints.length)[rank];
 const losses = [];
 const hashes = [];
 for (let step = 0; step < steps; step += 1) {

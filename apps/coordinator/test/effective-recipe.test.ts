@@ -10,7 +10,7 @@ import {
   effectiveRecipe,
   assertHasInitialWeights,
   readRecipe,
-  shardsFor,
+  microBatchesFor,
   writtenRecipe,
 } from '../src/settings/effective-recipe.ts';
 import { listenAddress, wholeNumber } from '../src/settings/parse-values.ts';
@@ -28,11 +28,11 @@ describe('shardsFor', () => {
     [5, 16],
     [128, 1],
   ])("splits the quick start's batch for %i workers into micro-batches of %i", (workers, shardSize) => {
-    expect(shardsFor(quickstart, workers)).toBe(128 / shardSize);
+    expect(microBatchesFor(quickstart, workers)).toBe(128 / shardSize);
   });
 
   it('refuses more workers than samples', () => {
-    expect(() => shardsFor(quickstart, 129)).toThrow(failure('CIRCLET_RECIPE_BATCH', 'batch.global', 129, 128));
+    expect(() => microBatchesFor(quickstart, 129)).toThrow(failure('CIRCLET_RECIPE_BATCH', 'batch.global', 129, 128));
   });
 
   it.each([
@@ -46,11 +46,11 @@ describe('shardsFor', () => {
     ],
     ['as the recipe says', 1, { 'batch.shardSize': 32 }, 4],
   ])('splits the batch of a resumed run that had two micro-batches %s', (_how, workers, changes, expected) => {
-    expect(shardsFor(applyOverrides(quickstart, changes), workers, 2)).toBe(expected);
+    expect(microBatchesFor(applyOverrides(quickstart, changes), workers, 2)).toBe(expected);
   });
 
   it('refuses more workers than the recipe has micro-batches', () => {
-    expect(() => shardsFor(applyOverrides(quickstart, { 'batch.shardSize': 64 }), 3, 4)).toThrow(
+    expect(() => microBatchesFor(applyOverrides(quickstart, { 'batch.shardSize': 64 }), 3, 4)).toThrow(
       usageError('--workers', 'batch.shardSize', 2, 64, 3),
     );
   });

@@ -115,8 +115,8 @@ describe('generationCheckpoints', () => {
     expect(state).toMatchObject({ step: 4, epoch: 1, random: { seed: 3, position: 4 } });
     const best = { step: 1, score: 0.5, path: join(folder, 'checkpoints/step-000001') };
     expect(decodeProgress(state.metadata['progress'], 4)).toEqual({
-      ...{ position: 4, refusedInRow: 0, validationsSinceBest: 0, best },
-      ...{ validated: 4, followed: 4 },
+      ...{ position: 4, skippedInRow: 0, validationsSinceBest: 0, best },
+      ...{ lastValidatedStep: 4, lastFollowedUpStep: 4 },
     });
   });
 

@@ -6,7 +6,14 @@ import { decodeProgress, encodeProgress, initialProgress, checkStepsRemain } fro
 describe('decodeProgress', () => {
   it('inverts encodeProgress', () => {
     const best = { step: 3, score: 0.5, path: '/x' };
-    const progress = { position: 9, refusedInRow: 0, best, validationsSinceBest: 2, validated: 8, followed: 8 };
+    const progress = {
+      position: 9,
+      skippedInRow: 0,
+      best,
+      validationsSinceBest: 2,
+      lastValidatedStep: 8,
+      lastFollowedUpStep: 8,
+    };
     expect(decodeProgress(encodeProgress(progress), 8)).toEqual(progress);
     expect(decodeProgress(encodeProgress(initialProgress()), 0)).toEqual(initialProgress());
   });

@@ -6,7 +6,7 @@ import type { ImageBatch } from '@circlet/data';
 import type { ControlBodies } from '@circlet/protocol';
 import { parseRecipe } from '@circlet/recipe';
 import { tensorflowEngine } from '@circlet/tensorflow';
-import { createTrainer, stepBallot, type Trainer, type TrainerOptions } from '@circlet/training';
+import { createTrainer, createCommitFlags, type Trainer, type TrainerOptions } from '@circlet/training';
 import type { TrainingData } from '@circlet/training/loader';
 import { describe, expect, it } from 'vitest';
 import { testRuntime } from '../../../packages/inference/test/support/runtime.ts';
@@ -135,7 +135,8 @@ async function training(
           onLoaded: () => undefined,
           precompileForResize: () => undefined,
           onCheckpointAgreed: () => undefined,
-          nextCommitFlags: () => stepBallot(group.size, trainer, () => ({ stop: false, regroup: false, save: false })),
+          nextCommitFlags: () =>
+            createCommitFlags(group.size, trainer, () => ({ stop: false, regroup: false, save: false })),
           replicas: replicaCheck({
             trainer,
             group,

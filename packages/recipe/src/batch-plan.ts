@@ -3,13 +3,13 @@ import { needsPlugin } from './plugins.ts';
 import type { Recipe } from './recipe.ts';
 
 /**
- * Returns the number of micro-batches (shards) in a global batch: `batch.global / batch.shardSize`, or else the fewest
+ * Returns the number of micro-batches in a global batch: `batch.global / batch.shardSize`, or else the fewest
  * equal micro-batches that give each initial worker one. For example, 128 samples on 3 workers make 4 micro-batches of
  * 32. When workers later join or leave, the micro-batches are reassigned and keep their size.
  *
  * @throws RecipeBatchError (`CIRCLET_RECIPE_BATCH`) if the micro-batches would be unequal, or workers outnumber samples
  */
-export function shardCount(
+export function microBatchCount(
   recipe: { readonly batch: Pick<Recipe['batch'], 'global' | 'shardSize'> },
   workersAtStart: number,
 ): number {
@@ -25,9 +25,9 @@ export function shardCount(
       `batch.global: a batch of ${global} is too small to give each of ${workersAtStart} workers a sample; use fewer workers or a larger batch`,
     );
   }
-  let numShards = workersAtStart;
-  while (global % numShards !== 0) numShards += 1;
-  return numShards;
+  let numMicroBatches = workersAtStart;
+  while (global % numMicroBatches !== 0) numMicroBatches += 1;
+  return numMicroBatches;
 }
 
 /** One way to compute the global batch. The plans of a run differ in the GPU memory that they need. */
@@ -49,15 +49,15 @@ const THREE_STAGES: readonly string[] = ['bn-inception', 'abe', 'hdc', 'bier'];
  *
  * @param isRecomputeSet - Whether the user has set `model.recompute`, even to an empty list.
  */
-export function memoryPlans(recipe: Recipe, numShards: number, isRecomputeSet: boolean): MemoryPlan[] {
+export function memoryPlans(recipe: Recipe, numMicroBatches: number, isRecomputeSet: boolean): MemoryPlan[] {
   const { model, batch } = recipe;
-  const plans = [{ numShards, checkpointing: false }];
+  const plans = [{ numShards: numMicroBatches, checkpointing: false }];
   if (model.linearProbe === true) return plans;
   const checkpointing = !isRecomputeSet && model.recompute.length === 0 && !needsPlugin('backbone', model.backbone);
-  if (checkpointing) plans.push({ numShards, checkpointing });
+  if (checkpointing) plans.push({ numShards: numMicroBatches, checkpointing });
   if (batch.shardSize !== null || joinedBy(recipe) !== null) return plans;
   const minSize = model.batchNorm === 'frozen' || model.backbone === 'vit' ? 1 : MIN_BATCH_NORM_IMAGES;
-  for (let count = 2 * numShards; count * minSize <= batch.global; count += 1) {
+  for (let count = 2 * numMicroBatches; count * minSize <= batch.global; count += 1) {
     if (batch.global % count !== 0) continue;
     plans.push({ numShards: count, checkpointing });
     // Each plan has at least twice as many micro-batches as the one before.

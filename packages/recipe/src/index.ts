@@ -2,7 +2,13 @@ export { resnetFeatures, vitFeatures, type VitRecipe } from '@circlet/backbone/b
 export { resolveAliases } from './aliases.ts';
 export { BF16_BUCKET_MEGABYTES, withBf16Buckets } from './bf16-buckets.ts';
 export { memoryOf } from './cross-checks.ts';
-export { type MemoryPlan, memoryPlans, shardCount, withMemoryPlan } from './batch-plan.ts';
+export {
+  type MemoryPlan,
+  memoryPlans,
+  microBatchCount,
+  microBatchCount as shardCount,
+  withMemoryPlan,
+} from './batch-plan.ts';
 export { gpuMemoryAdvice, LESS_MEMORY } from './batch-plan.ts';
 export { RecipeBatchError, RecipeError, RecipeInvalidError, RecipeNotFoundError } from './errors.ts';
 export { isHeadLayoutOpen, shardedIfLarge } from './head-sharding.ts';

@@ -17,6 +17,7 @@ function withPluginHint(problem: string): string {
   return isUnknownName ? `${problem}; if a plugin defines it, pass --plugin=FILE` : problem;
 }
 
+/** Turns one of zod's validation issues into lines that name the key, the expected value and the given one. */
 function lines(issue: Issue, parentPath: readonly PropertyKey[]): string[] {
   const path = [...parentPath, ...issue.path];
   const at = printPath(path);

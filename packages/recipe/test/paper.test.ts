@@ -1,6 +1,6 @@
 import { isMap, isScalar, isSeq, LineCounter, parseDocument, type Scalar, visit } from 'yaml';
 import { describe, expect, it } from 'vitest';
-import { formatRecipe, paperNames, parseRecipe, presetText, shardCount } from '../src/index.ts';
+import { formatRecipe, paperNames, parseRecipe, presetText, microBatchCount } from '../src/index.ts';
 
 /** What may stand behind a value: the paper; a repository (owner/name) or another paper, and what of it; or a reason of ours. */
 const SOURCE = /# (?:paper(?:: .+)?|borrowed: (?:[\w-]+\/[\w.-]+|arXiv:[\d.]+), .+|ours: .+)$/;
@@ -30,7 +30,7 @@ describe.each(paperNames().map((name) => [name, presetText(name)] as const))('%s
     const recipe = parseRecipe(text);
     expect(`paper/${recipe.name}`).toBe(name);
     expect(parseRecipe(formatRecipe(recipe))).toEqual(recipe);
-    expect(shardCount(recipe, 8)).toBe(8);
+    expect(microBatchCount(recipe, 8)).toBe(8);
   });
 
   it('cites the source of every value', () => {

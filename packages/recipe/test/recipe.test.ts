@@ -10,7 +10,7 @@ import {
   presetNames,
   presetText,
   recipeJsonSchema,
-  shardCount,
+  microBatchCount,
 } from '../src/index.ts';
 
 const quickStart = () => parseRecipe(presetText('emoji-quickstart'));
@@ -185,12 +185,14 @@ describe('micro-batches', () => {
     [128, 32, 3, 4],
     [128, 32, 1, 4],
   ])('%i samples, shard size %s, %i workers: %i shards', (global, shardSize, workers, expected) => {
-    expect(shardCount(batch(global, shardSize), workers)).toBe(expected);
+    expect(microBatchCount(batch(global, shardSize), workers)).toBe(expected);
   });
 
   it('must be equal, and enough for the workers', () => {
-    expect(() => shardCount(batch(128, 48), 2)).toThrow(failure('CIRCLET_RECIPE_BATCH', 'batch.shardSize', 48, 128));
-    expect(() => shardCount(batch(2, null), 3)).toThrow(failure('CIRCLET_RECIPE_BATCH', 'batch.global', 3, 2));
+    expect(() => microBatchCount(batch(128, 48), 2)).toThrow(
+      failure('CIRCLET_RECIPE_BATCH', 'batch.shardSize', 48, 128),
+    );
+    expect(() => microBatchCount(batch(2, null), 3)).toThrow(failure('CIRCLET_RECIPE_BATCH', 'batch.global', 3, 2));
   });
 });
 

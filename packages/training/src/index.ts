@@ -20,11 +20,21 @@ export { HEAD, rateFactorOf } from './plan/model.ts';
 export { compareReplicas, type ReplicaComparison } from './replica/replica-comparison.ts';
 export type { TensorRange } from './replica/replica-slices.ts';
 export { scheduleFactor, type TrainingLength } from './optimizer/schedule.ts';
-export { planShards, type RankShards } from './plan/micro-batch-plan.ts';
+export { assignMicroBatches, type MicroBatchRange } from './plan/micro-batch-plan.ts';
 export { modelTensors, mustHaveEqualReplicas } from './state/trainer-state.ts';
 export { restoreCheckpoint } from './state/restore-checkpoint.ts';
 export { beginCheckpoint, type CheckpointWriting, saveCheckpoint, saveModel } from './state/trainer-checkpoint.ts';
 export type * from './trainer.ts';
 export type { TrainerOptions } from './plan/training-plan.ts';
-export { type StepBallot, stepBallot, type Vote, type Wishes } from './step/commit-flags.ts';
+export { type StepCommitFlags, createCommitFlags, type StepDecisions, type StepRequests } from './step/commit-flags.ts';
 export { projectionWeights, readWeightsOf, type Weights } from './state/model-weights.ts';
+
+// These are other names for the exports above.
+export { assignMicroBatches as planShards, type MicroBatchRange as RankShards } from './plan/micro-batch-plan.ts';
+export {
+  createCommitFlags as stepBallot,
+  type StepCommitFlags as StepBallot,
+  type StepDecisions as Vote,
+  type StepRequests as Wishes,
+} from './step/commit-flags.ts';
+export type { CommitFlags as Ballot } from './trainer.ts';

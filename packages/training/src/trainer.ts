@@ -30,10 +30,14 @@ export interface Trainer extends AsyncDisposable {
    * Runs the forward pass, the loss, the backward pass and the all-reduce. The caller must apply or discard the result.
    * In fp16, a step whose gradients overflow is repeated with half the loss scale, on all ranks alike.
    *
-   * @param shards - This rank's micro-batches, in their order in the global batch.
-   * @param ballot - Flags that are all-reduced with the last gradient bucket. Either all ranks pass them or none does.
+   * @param microBatches - This rank's micro-batches, in their order in the global batch.
+   * @param commitFlags - Flags that are all-reduced with the last gradient bucket. Either all ranks pass them or none does.
    */
-  gradients(shards: readonly TrainingBatch[], signal?: AbortSignal, ballot?: Ballot): Promise<PendingStep>;
+  gradients(
+    microBatches: readonly TrainingBatch[],
+    signal?: AbortSignal,
+    commitFlags?: CommitFlags,
+  ): Promise<PendingStep>;
   /** Updates the weights, running statistics and EMA. After an error the state is undefined; the worker must exit. */
   apply(pending: PendingStep): Promise<void>;
   discard(pending: PendingStep): void;
@@ -90,8 +94,8 @@ export interface TrainingBatch extends Omit<ImageBatch, 'images'> {
   readonly teacher?: Float32Array;
 }
 
-/** A rank's votes on one step, as flags such as "stop after it". The all-reduce combines them with a logical OR. */
-export interface Ballot {
+/** A rank's flags for one step, such as "stop after it". The all-reduce combines them with a logical OR. */
+export interface CommitFlags {
   /**
    * Each flag is 0 or 1, and all ranks have equally many. After the all-reduce, a flag is above 0 if any rank set it.
    * The sums are not counts, because bf16 rounds them and the deterministic mode adds the flags once for each

@@ -1,7 +1,7 @@
 import type { OverrideValue } from '@circlet/recipe';
 import { describe, expect, it } from 'vitest';
 import { firstInTest } from '../../../vitest.cases.ts';
-import type { Ballot } from '../src/index.ts';
+import type { CommitFlags } from '../src/index.ts';
 import { cluster } from './support/cluster.ts';
 import { batchOf } from './support/images.ts';
 import { tinyRecipe } from './support/tiny-recipe.ts';
@@ -9,7 +9,7 @@ import { tinyRecipe } from './support/tiny-recipe.ts';
 const batch = batchOf({ size: 16, numClasses: 4, pixels: 64, seed: 1 });
 
 /** Returns one flag for each of four ranks, of which this rank sets its own. */
-function ballotOf(rank: number): Ballot & { markedMs: number } {
+function flagsOf(rank: number): CommitFlags & { markedMs: number } {
   return {
     marks: new Float32Array(4),
     markedMs: NaN,
@@ -34,24 +34,24 @@ describe('the commit flags', () => {
   )('are combined over all ranks %s', async (_how, numWorkers, settings) => {
     const recipe = tinyRecipe({ 'batch.global': 16, 'batch.shardSize': 4, ...settings });
     await using workers = cluster({ recipe, numWorkers, numShards: 4 });
-    const ballots = workers.trainers.map((_, rank) => ballotOf(rank));
-    await workers.gradients(batch, ballots);
+    const flagsOfRanks = workers.trainers.map((_, rank) => flagsOf(rank));
+    await workers.gradients(batch, flagsOfRanks);
     const expected = [0, 1, 2, 3].map((rank) => rank < numWorkers);
-    for (const { marks } of ballots) expect([...marks].map((sum) => sum > 0)).toEqual(expected);
+    for (const { marks } of flagsOfRanks) expect([...marks].map((sum) => sum > 0)).toEqual(expected);
   });
 
   it('are written when the last bucket starts, and change no gradient', async () => {
     const recipe = tinyRecipe({ 'batch.global': 16, ...SMALL_BUCKETS });
     await using workers = cluster({ recipe, numWorkers: 2, numShards: 2 });
-    const ballot = ballotOf(0);
+    const commitFlags = flagsOf(0);
     const [without] = await workers.gradients(batch);
     const [{ gradientNorm, beginMs, exchanges } = expect.unreachable()] = await workers.gradients(batch, [
-      ballot,
-      ballotOf(1),
+      commitFlags,
+      flagsOf(1),
     ]);
     const buckets = exchanges.filter(({ name }) => name.startsWith('bucket'));
     expect(buckets.length).toBeGreaterThan(2);
-    const isBefore = (seconds: number): boolean => beginMs + 1000 * seconds <= ballot.markedMs;
+    const isBefore = (seconds: number): boolean => beginMs + 1000 * seconds <= commitFlags.markedMs;
     expect(buckets.filter(({ readySeconds }) => !isBefore(readySeconds))).toEqual([]);
     // Up to two earlier buckets overlap with the last one.
     const inFlight = buckets.filter(({ endSeconds }) => !isBefore(endSeconds));

@@ -1,7 +1,7 @@
 import { memoryGroups } from '@circlet/collective';
 import type { OverrideValue } from '@circlet/recipe';
 import { describe, expect, it } from 'vitest';
-import { type PendingStep, planShards, type Trainer } from '../src/index.ts';
+import { type PendingStep, assignMicroBatches, type Trainer } from '../src/index.ts';
 import { cluster } from './support/cluster.ts';
 import { batchOf, shardsOf } from './support/images.ts';
 import { tinyNetwork } from './support/tiny-network.ts';
@@ -54,7 +54,7 @@ async function train(workersAt: readonly number[], loss: object, deterministic =
       const groups = memoryGroups(size, { generation: step + 1 });
       ranks.forEach((trainer, rank) => trainer.regroup(groups[rank] ?? null));
     }
-    const plan = planShards(NUM_SHARDS, size);
+    const plan = assignMicroBatches(NUM_SHARDS, size);
     const shards = shardsOf(batch, NUM_SHARDS);
     const pending = await Promise.all(
       ranks.map((trainer, rank) => {

@@ -2,7 +2,7 @@ import { type Group, memoryGroups } from '@circlet/collective';
 import { type Engine, tensorflowEngine } from '@circlet/tensorflow';
 import type { OverrideValue } from '@circlet/recipe';
 import { describe, expect, it } from 'vitest';
-import { createTrainer, planShards, type PendingStep, type Trainer } from '../src/index.ts';
+import { createTrainer, assignMicroBatches, type PendingStep, type Trainer } from '../src/index.ts';
 import { largestDifference, testRuntime } from './support/cluster.ts';
 import { batchOf, shardsOf } from './support/images.ts';
 import { tinyNetwork } from './support/tiny-network.ts';
@@ -39,7 +39,7 @@ function trainers(count: number, loss: object) {
 }
 
 async function stepTogether(ranks: readonly Trainer[], seed: number): Promise<PendingStep[]> {
-  const plan = planShards(NUM_SHARDS, ranks.length);
+  const plan = assignMicroBatches(NUM_SHARDS, ranks.length);
   const shards = shardsOf(batchOf({ size: GLOBAL, numClasses: 4, seed }), NUM_SHARDS);
   const pending = await Promise.all(
     ranks.map((trainer, rank) => {

@@ -98,6 +98,7 @@ interface TriedGpus {
   readonly finding: Finding;
 }
 
+/** Trains a tiny network on the visible GPUs and on the CPU, and reports whether the results agree. */
 async function tryGpus(print: (text: string) => void): Promise<TriedGpus> {
   const training = check('gpu training');
   const failed = (failure: string): TriedGpus => ({

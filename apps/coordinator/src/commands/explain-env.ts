@@ -38,6 +38,7 @@ export const command: Command<ExplainEnvFlags> = {
   run: explainEnv,
 };
 
+/** Prints the workers, GPUs, threads and precision that a launch would use here, each with its reason. */
 export async function explainEnv(flags: ExplainEnvFlags): Promise<number> {
   const resume = flags.resume === undefined ? null : resumePoint(flags.resume, flags.runs);
   const device = deviceChoice(flags.device);

@@ -7,7 +7,7 @@ import { chooseGpus, type DeviceChoice } from '@circlet/tensorflow/hardware';
 import type { Command } from '../cli/command.ts';
 import { DEFAULT_RECIPE } from '../operations/coordinate.ts';
 import { autoPrecision, numWorkersOf } from '../settings/defaults.ts';
-import { effectiveRecipe, readRecipe, type RecipeFlags, shardsFor } from '../settings/effective-recipe.ts';
+import { effectiveRecipe, readRecipe, type RecipeFlags, microBatchesFor } from '../settings/effective-recipe.ts';
 import { deviceChoice, MAX_WORKERS, wholeNumber } from '../settings/parse-values.ts';
 import { DEVICE, SET, THREADS } from '../cli/shared-flags.ts';
 import { taskCommand } from '../cli/task-command.ts';
@@ -123,7 +123,7 @@ async function parseSettings(flags: FigureFlags): Promise<Settings> {
   const { value: auto } = autoPrecision(null, gpus.slice(0, numWorkers));
   const asked = effectiveRecipe(readRecipe(flags.recipe ?? DEFAULT_RECIPE, auto), flags, auto);
   // A fixed micro-batch size gives the compared runs the same BatchNorm statistics with any number of workers.
-  const recipe = applyOverrides(asked, { 'batch.shardSize': asked.batch.global / shardsFor(asked, numWorkers) });
+  const recipe = applyOverrides(asked, { 'batch.shardSize': asked.batch.global / microBatchesFor(asked, numWorkers) });
   const plan = planFigures({ recipe, level, gammas, margins });
   const out = resolve(flags.out);
   assertReplaceable(join(out, 'report'));

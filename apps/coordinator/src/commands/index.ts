@@ -98,6 +98,7 @@ export const command: Command<Flags> = {
   },
 };
 
+/** Runs `index add`: it enrols the images, and prints which items were added, moved or replaced. */
 async function add(flags: Flags, sources: readonly string[], context: IndexContext): Promise<object> {
   if (sources.length === 0)
     throw new UsageError(`Name the images, as in: ${commandLine('index')} add photos --index=products`);

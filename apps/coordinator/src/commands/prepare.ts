@@ -129,6 +129,7 @@ function summaryOf(manifest: PreparedManifest, fingerprint: string): Readonly<Re
   return { name, ...counts, fingerprint };
 }
 
+/** Converts the flags to the options of `prepare`, and reports all invalid ones at once. */
 function optionsOf(flags: PrepareFlags, { definitions }: Plugins) {
   const { kind, pixels, kernel, fit, valueRange = 'auto', shardMegabytes } = flags;
   const problems: string[] = [];

@@ -38,7 +38,7 @@ export function failureWith({ lastFailure }: MembershipState, more: string): Fai
   return { code, message: `${message}; ${more}` };
 }
 
-/** Handles a stop request. The workers vote on it at the end of each step, so all stop after the same one. */
+/** Handles a stop request. The workers all-reduce it as a flag at the end of each step, so all stop after the same one. */
 export function onStop(state: MembershipState, reason: string): Decision {
   if (!state.hasTrained) return end(state, { kind: 'cancelled', reason }, reason);
   if (state.stopping) return { state, effects: [] };

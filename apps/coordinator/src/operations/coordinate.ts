@@ -27,7 +27,7 @@ import {
   overridesOf,
   readStoredRecipe,
   type RecipeFlags,
-  shardsFor,
+  microBatchesFor,
   recipeText,
 } from '../settings/effective-recipe.ts';
 import { ensureTensorflow } from '../processes/ensure-tensorflow.ts';
@@ -187,7 +187,7 @@ export async function coordinate(
     return 0;
   }
   if (command === 'launch' && resume === null) assertHasInitialWeights(recipe);
-  const numShards = shardsFor(recipe, numWorkers, resume?.shards);
+  const numMicroBatches = microBatchesFor(recipe, numWorkers, resume?.shards);
   const bind = listenAddress('--bind', flags.bind ?? tcpAddress(group?.address ?? LOOPBACK, '*'));
   const isOneHost = command === 'launch' && (group?.address ?? LOOPBACK) === LOOPBACK;
   const options: JobOptions = {
@@ -196,12 +196,12 @@ export async function coordinate(
     plugins: recipe.plugins,
     isPrecisionOpen,
     bf16BucketMegabytes: autoBf16BucketMegabytes(resume, gpus.length > 0 || device === 'gpu'),
-    isHeadOpen: isHeadLayoutOpen(written) && suitsShardedHead(recipe, flags, numWorkers, numShards),
+    isHeadOpen: isHeadLayoutOpen(written) && suitsShardedHead(recipe, flags, numWorkers, numMicroBatches),
     device,
     numWorkers,
-    numShards,
-    memoryPlans: memoryPlans(recipe, numShards, 'model.recompute' in overridesOf(flags)),
-    membership: membershipOptions(recipe, flags, numWorkers, numShards),
+    numShards: numMicroBatches,
+    memoryPlans: memoryPlans(recipe, numMicroBatches, 'model.recompute' in overridesOf(flags)),
+    membership: membershipOptions(recipe, flags, numWorkers, numMicroBatches),
     timeouts: parseTimeouts(flags, process.env),
     runs: { root: resolve(flags.runs), path: flags.runDir === undefined ? undefined : resolve(flags.runDir) },
     runUrl: flags.runUrl,
@@ -241,10 +241,10 @@ export async function coordinate(
   await ensureTensorflow(device, caller);
   introduce(options, reporter);
   if (rateAdvice !== null) reporter.note(rateAdvice);
-  if (resume?.shards != null && resume.shards !== numShards) {
+  if (resume?.shards != null && resume.shards !== numMicroBatches) {
     reporter.note(
       `The resumed run had ${resume.shards} micro-batches per step. ` +
-        `BatchNorm statistics are now computed over ${recipe.batch.global / numShards} images.`,
+        `BatchNorm statistics are now computed over ${recipe.batch.global / numMicroBatches} images.`,
     );
   }
   const changes = resume === null ? [] : changesOfOrder(readStoredRecipe(resume.recipe), recipe);
@@ -291,19 +291,19 @@ function localWorkers(
 
 /**
  * Tells whether `head.sharded: auto` may split the class weights (the head) among the ranks. A sharded head forbids
- * adding workers. With more micro-batches (`numShards`) than workers it uses gradient caching, which needs all losses
+ * adding workers. With more micro-batches than workers it uses gradient caching, which needs all losses
  * to take the same input.
  */
 function suitsShardedHead(
   recipe: Recipe,
   { minWorkers, maxWorkers }: LaunchFlags,
   numWorkers: number,
-  numShards: number,
+  numMicroBatches: number,
 ): boolean {
   const isElastic = [minWorkers, maxWorkers].some((limit) => limit !== undefined && limit !== numWorkers);
   const inputs = recipe.losses.map(({ input }) => input);
   const hasOneInput = new Set(teacherLoss(recipe) === 'similarity' ? [...inputs, 'embeddings'] : inputs).size === 1;
-  return numWorkers > 1 && !isElastic && (numShards === numWorkers || hasOneInput);
+  return numWorkers > 1 && !isElastic && (numMicroBatches === numWorkers || hasOneInput);
 }
 
 /** Returns the limits of elastic training. @throws UsageError when they exclude the initial number of workers */
@@ -311,11 +311,13 @@ function membershipOptions(
   recipe: Recipe,
   flags: LaunchFlags,
   numWorkers: number,
-  numShards: number,
+  numMicroBatches: number,
 ): JobOptions['membership'] {
   const minWorkers = wholeNumber('--min-workers', flags.minWorkers ?? 1, 1, numWorkers);
   const maxWorkers =
-    flags.maxWorkers === undefined ? numShards : wholeNumber('--max-workers', flags.maxWorkers, numWorkers, numShards);
+    flags.maxWorkers === undefined
+      ? numMicroBatches
+      : wholeNumber('--max-workers', flags.maxWorkers, numWorkers, numMicroBatches);
   return {
     minWorkers,
     maxWorkers,
@@ -339,8 +341,9 @@ function traceOptions({ trace, traceSteps: numSteps }: LaunchFlags): TraceOption
   return { path, numSteps };
 }
 
+/** Prints the opening lines of a run, which describe its recipe, model and batches. */
 function introduce(options: JobOptions, reporter: Reporter): void {
-  const { recipe, numWorkers, numShards, local, resumePath } = options;
+  const { recipe, numWorkers, numShards: numMicroBatches, local, resumePath } = options;
   const precision = options.isPrecisionOpen === true ? 'bf16 (fp32 if a worker lacks bf16)' : recipe.precision;
   reporter.note(
     `Circlet ${CIRCLET_VERSION} runs the recipe ${recipe.name}${recipe.description === '' ? '' : `. ${recipe.description}`}`,
@@ -353,7 +356,7 @@ function introduce(options: JobOptions, reporter: Reporter): void {
   reporter.note(
     `The model (${backbone}${variant}) maps ${inputShape.slice(0, 2).join('×')} pixels to ${embeddingDimension} dimensions. ` +
       `It trains with ${losses} in ${precision}, on batches of ${recipe.batch.global} images ` +
-      `in ${numShards} micro-batch${numShards === 1 ? '' : 'es'}.`,
+      `in ${numMicroBatches} micro-batch${numMicroBatches === 1 ? '' : 'es'}.`,
   );
   if (recipe.head.sharded && numWorkers > 1) reporter.note(headNote(recipe, numWorkers));
   if (local !== null) {

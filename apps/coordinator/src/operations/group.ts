@@ -73,6 +73,7 @@ export async function group(source: string, flags: GroupFlags, context: TaskCont
   return { groups, alone, ...left, ...counts, imageRoot, table, page };
 }
 
+/** Loads the model, embeds the folder's images and clusters them. */
 async function groupFolder(source: string, flags: GroupFlags, context: TaskContext): Promise<GroupedPhotos> {
   const { index: location, faces, plugin, threads, device, precision, minFaceSize, outsideLinks = false } = flags;
   await using images = await openImages([source], { kind: 'folder', outsideLinks }, context, false);

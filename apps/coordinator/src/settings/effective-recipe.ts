@@ -14,7 +14,7 @@ import {
   parseWrittenRecipe,
   presetText,
   type Recipe,
-  shardCount,
+  microBatchCount,
   type WrittenRecipe,
 } from '@circlet/recipe';
 import { recipeDifference } from '@circlet/report';
@@ -167,23 +167,23 @@ function imageSizeOverrides(imageSize: string): Record<string, number> {
 }
 
 /**
- * Returns the number of micro-batches (shards) of a global batch for this many workers.
+ * Returns the number of micro-batches of a global batch for this many workers.
  * @param resumed - The number of the resumed run. It is kept if every worker gets a micro-batch, because BatchNorm
  * statistics depend on it.
  * @throws UsageError if a worker would have nothing to do; RecipeBatchError
  */
-export function shardsFor(recipe: Recipe, numWorkers: number, resumed: number | null = null): number {
+export function microBatchesFor(recipe: Recipe, numWorkers: number, resumed: number | null = null): number {
   const { global, shardSize } = recipe.batch;
   if (shardSize === null && resumed !== null && resumed >= numWorkers && global % resumed === 0) return resumed;
-  const numShards = shardCount(recipe, numWorkers);
-  if (numShards < numWorkers) {
+  const numMicroBatches = microBatchCount(recipe, numWorkers);
+  if (numMicroBatches < numWorkers) {
     throw new UsageError(
-      `--workers: expected at most ${numShards}, got ${numWorkers}. ` +
+      `--workers: expected at most ${numMicroBatches}, got ${numWorkers}. ` +
         `Each worker needs a micro-batch of ${shardSize} images; ` +
         'a smaller batch.shardSize makes more micro-batches.',
     );
   }
-  return numShards;
+  return numMicroBatches;
 }
 
 /** These keys and the data determine the order of the samples. The `unseen…` keys choose the held-out images. */

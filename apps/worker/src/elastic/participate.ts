@@ -112,7 +112,7 @@ export async function participate(
     };
   }
 
-  /** Sets up the generation that `record` describes. In `train`, `wishes` returns the requests to stop or save. */
+  /** Sets up the generation that `record` describes. In `train`, `readRequests` returns the requests to stop or save. */
   function begin(record: ControlBodies['prepare'], signal: AbortSignal): GenerationWork {
     const { rank, members, generation } = record;
     flight.begin(generation, members.length);
@@ -215,7 +215,7 @@ export async function participate(
           firstBatch: rankState.progress.position,
         };
       },
-      train: (wishes) =>
+      train: (readRequests) =>
         trainGeneration({
           worker,
           trainer,
@@ -228,7 +228,7 @@ export async function participate(
           runFolder,
           group: group as Group,
           replicas: replicas as ReplicaCheck,
-          wishes,
+          readRequests,
           signal,
         }),
       abort: (reason) => group?.abort(reason),

@@ -1,5 +1,5 @@
 import type { ControlBodies } from '@circlet/protocol';
-import type { Wishes } from '@circlet/training';
+import type { StepRequests } from '@circlet/training';
 import type { ControlLink } from '../control/control-link.ts';
 import { AbandonedError } from '../errors.ts';
 import { initialMembership, type MembershipEffect, type MembershipEvent, step } from './state-machine.ts';
@@ -8,8 +8,8 @@ import { initialMembership, type MembershipEffect, type MembershipEvent, step } 
 export interface GenerationWork {
   /** Connects the process group and synchronizes the training state. Resolves to the `ready` message. */
   form(): Promise<ControlBodies['ready']>;
-  /** Trains until the end (`finished`) or the next generation (null). `wishes` returns requests to stop or save. */
-  train(wishes: () => Wishes): Promise<ControlBodies['finished'] | null>;
+  /** Trains until the end (`finished`) or the next generation (null). `readRequests` returns the requests to stop or save. */
+  train(readRequests: () => StepRequests): Promise<ControlBodies['finished'] | null>;
   /** Aborts the group's collective ops on all ranks. */
   abort(reason: string): void;
   /** Releases the idle generation. With `keepsGroup` the sockets stay open, so that peers notice nothing yet. */

@@ -7,19 +7,25 @@ export interface Progress {
   /** The number of batches drawn since training began, whether they were applied or skipped. */
   position: number;
   /** The number of batches skipped since the last applied step, because their loss or gradient was not finite. */
-  refusedInRow: number;
+  skippedInRow: number;
   /** The best validation so far, with the path of its checkpoint. */
   best: { readonly step: number; readonly score: number; path: string } | null;
   /** The number of validations since the best one, for early stopping. */
   validationsSinceBest: number;
-  /** The last step that was validated. */
-  validated: number;
+  lastValidatedStep: number;
   /** The last step whose validation and checkpoint, if any were due, are both done. */
-  followed: number;
+  lastFollowedUpStep: number;
 }
 
 export function initialProgress(): Progress {
-  return { position: 0, refusedInRow: 0, best: null, validationsSinceBest: 0, validated: 0, followed: 0 };
+  return {
+    position: 0,
+    skippedInRow: 0,
+    best: null,
+    validationsSinceBest: 0,
+    lastValidatedStep: 0,
+    lastFollowedUpStep: 0,
+  };
 }
 
 export function encodeProgress({ position, best, validationsSinceBest }: Progress): JsonValue {
@@ -38,8 +44,8 @@ export function decodeProgress(value: JsonValue | undefined, step: number): Prog
     position: isCount(position) ? position : 0,
     best: decodeBest(best),
     validationsSinceBest: isCount(validationsSinceBest) ? validationsSinceBest : 0,
-    validated: step,
-    followed: step,
+    lastValidatedStep: step,
+    lastFollowedUpStep: step,
   };
 }
 

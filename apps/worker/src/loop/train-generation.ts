@@ -7,7 +7,7 @@ import { replaceFile } from '@circlet/common';
 import { engineSimilarity } from '@circlet/inference';
 import { type ControlBodies, REFUSED_FILE } from '@circlet/protocol';
 import { isPairLevel } from '@circlet/recipe';
-import { planShards, stepBallot, type Trainer, type Wishes } from '@circlet/training';
+import { assignMicroBatches, createCommitFlags, type Trainer, type StepRequests } from '@circlet/training';
 import type { TrainingData } from '@circlet/training/loader';
 import type { BuiltWorker } from '../build-worker.ts';
 import type { BackgroundSaves } from '../checkpoint/background-saves.ts';
@@ -47,7 +47,7 @@ export interface GenerationOptions {
   /** Checks that all ranks have equal weights and optimizer state. */
   readonly replicas: ReplicaCheck;
   /** Returns this rank's current requests to stop, to save a checkpoint or to leave for the next generation. */
-  readonly wishes: () => Wishes;
+  readonly readRequests: () => StepRequests;
   /** This signal is aborted when the generation is dissolved, as after the loss of a worker. */
   readonly signal: AbortSignal;
 }
@@ -64,8 +64,8 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
   const { data, recipe, threads, engine } = worker;
   const { progress } = rankState;
   const { rank, size, generation } = group;
-  // A "shard" is a micro-batch of the global batch, and `deal` tells the data loader which ones this rank loads.
-  const localMicroBatches = planShards(welcome.numShards, size)[rank] ?? { first: 0, count: 0 };
+  // `deal` tells the data loader which micro-batches of the global batch this rank loads.
+  const localMicroBatches = assignMicroBatches(welcome.numShards, size)[rank] ?? { first: 0, count: 0 };
   data.deal(localMicroBatches);
   const begin = performance.now();
   const images = localMicroBatches.count * (recipe.batch.global / welcome.numShards);
@@ -174,7 +174,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
     },
     precompileForResize: precompileForResize(
       trainer,
-      { size, numShards: welcome.numShards, isFixed: recipe.head.sharded },
+      { size, numMicroBatches: welcome.numShards, hasFixedSize: recipe.head.sharded },
       signal,
       () => announceCompiling(link, observers.flight),
     ),
@@ -185,8 +185,8 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
       observers.flight.phase(step, phase);
     }, observers.timeline?.phase),
     barrier: () => group.barrier({ name: 'drained', lane: 'urgent', signal }),
-    // Each step all-reduces these flags, so that all ranks act on any rank's `wishes` after the same step.
-    nextCommitFlags: () => stepBallot(group.size, trainer, options.wishes),
+    // Each step all-reduces these flags, so that all ranks act on any rank's requests after the same step.
+    nextCommitFlags: () => createCommitFlags(group.size, trainer, options.readRequests),
     replicas,
     validation: withVerification(onHeldOut, worker.verificationSets, evaluation),
     checkpoints,

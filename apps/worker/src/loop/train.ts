@@ -1,4 +1,4 @@
-import type { StepBallot, Trainer, Vote } from '@circlet/training';
+import type { StepCommitFlags, Trainer, StepDecisions } from '@circlet/training';
 import type { TrainingData } from '@circlet/training/loader';
 import type { Checkpoints } from '../checkpoint/checkpoints.ts';
 import type { ReplicaCheck } from '../elastic/replica-check.ts';
@@ -17,7 +17,7 @@ export interface TrainingLoop {
   readonly progress: Progress;
   readonly phases: Phases;
   /** Returns this rank's flags (stop, save, regroup, its weights' hash), which are all-reduced with the gradients. */
-  readonly nextCommitFlags: () => Promise<StepBallot>;
+  readonly nextCommitFlags: () => Promise<StepCommitFlags>;
   /** Resolves when all ranks have called it. */
   readonly barrier: () => Promise<void>;
   readonly validation: Validation;
@@ -33,7 +33,7 @@ export interface TrainingLoop {
   readonly onLoaded: () => void;
   /** Is called after each applied step. */
   readonly onStep: (step: StepResult) => void;
-  readonly onSkipped: (refused: SkippedBatch) => void;
+  readonly onSkipped: (skipped: SkippedBatch) => void;
   /** The run fails after this many batches in a row whose loss or gradient is not finite. */
   readonly maxSkipped: number;
   /** Waits until the skipped batches are recorded on disk, and returns the file that lists them. */
@@ -60,7 +60,7 @@ export type LoopExit =
 export async function train(loop: TrainingLoop): Promise<LoopExit> {
   const { trainer, data, progress, phases, nextCommitFlags, checkpoints, replicas, signal } = loop;
   let mismatchesInRow = 0;
-  let lastFlags: Pick<Vote, 'stop' | 'regroup'> = { stop: false, regroup: false };
+  let lastFlags: Pick<StepDecisions, 'stop' | 'regroup'> = { stop: false, regroup: false };
   let wantsSave = false;
   for (;;) {
     const isDone = await validateAndSave(loop, { stop: lastFlags.stop, save: wantsSave });
@@ -95,14 +95,14 @@ export async function train(loop: TrainingLoop): Promise<LoopExit> {
     if (!pending.finite) {
       trainer.discard(pending);
       loop.onSkipped({ step, batch, pending, microBatches });
-      if (++progress.refusedInRow >= loop.maxSkipped) {
+      if (++progress.skippedInRow >= loop.maxSkipped) {
         await checkpoints.finish();
-        throw new NotFiniteError(step, progress.refusedInRow, await loop.flushSkippedBatches());
+        throw new NotFiniteError(step, progress.skippedInRow, await loop.flushSkippedBatches());
       }
       // The same batch would fail again, so it is skipped.
       continue;
     }
-    progress.refusedInRow = 0;
+    progress.skippedInRow = 0;
     await phases.run('apply', step, () => trainer.apply(pending));
     wantsSave = agreed.save;
     if (wantsSave) loop.onCheckpointAgreed();
@@ -117,10 +117,10 @@ async function validateAndSave(
 ): Promise<boolean> {
   const { step } = trainer;
   // `progress.followed` is the last step whose validation and checkpoint are done.
-  const isNew = progress.followed < step;
-  if (isNew && validation.isDue(step) && progress.validated < step) {
+  const isNew = progress.lastFollowedUpStep < step;
+  if (isNew && validation.isDue(step) && progress.lastValidatedStep < step) {
     await phases.run('validation', step - 1, () => validation.run());
-    progress.validated = step;
+    progress.lastValidatedStep = step;
   }
   const isDone = validation.hasStalled || step === data.totalSteps;
   const isBest = validation.isBestAt(step);
@@ -130,6 +130,6 @@ async function validateAndSave(
     const occasion = isDone ? 'complete' : stop ? 'stopped' : isBest ? 'best' : save ? 'asked' : 'due';
     await phases.run('checkpoint', step - 1, () => checkpoints.save(occasion));
   }
-  progress.followed = step;
+  progress.lastFollowedUpStep = step;
   return isDone;
 }

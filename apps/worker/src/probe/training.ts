@@ -2,7 +2,7 @@ import type { Group } from '@circlet/collective';
 import { type ImageBatch, keyedRandom } from '@circlet/data';
 import { applyOverrides, type OverrideValue, parseRecipe, type Recipe } from '@circlet/recipe';
 import { type Engine, float32BitInProduct, startRuntime, tensorflowEngine } from '@circlet/tensorflow';
-import { allReduceCheck, buildNetwork, createTrainer, planShards, type Trainer } from '@circlet/training';
+import { allReduceCheck, buildNetwork, createTrainer, assignMicroBatches, type Trainer } from '@circlet/training';
 import { probeGroup, type Rendezvous } from './group.ts';
 import { runtimeInfo, type RuntimeInfo } from './tensorflow.ts';
 
@@ -103,11 +103,11 @@ export async function probeTraining(settings: TrialSettings, rendezvous: Rendezv
 }
 
 async function train(engine: Engine, group: Group, recipe: Recipe): Promise<Omit<TrialResult, 'name'>> {
-  const numShards = recipe.batch.global / MICRO_BATCH;
+  const numMicroBatches = recipe.batch.global / MICRO_BATCH;
   const numClasses = recipe.batch.global / IMAGES_PER_CLASS;
   const length = { totalSteps: 100, stepsPerEpoch: 100 };
-  await using trainer = createTrainer({ engine, group, recipe, numClasses, numShards, ...length });
-  const { first = 0, count = 0 } = planShards(numShards, group.size)[group.rank] ?? {};
+  await using trainer = createTrainer({ engine, group, recipe, numClasses, numShards: numMicroBatches, ...length });
+  const { first = 0, count = 0 } = assignMicroBatches(numMicroBatches, group.size)[group.rank] ?? {};
   const before = await backboneWeights(trainer, recipe);
   const losses: number[] = [];
   for (let step = 0; step < NUM_STEPS; step++) {

@@ -19,8 +19,8 @@ export function fakeTrainer(isFinite: (batch: number) => boolean = () => true): 
     numParameters: 1,
     flopsPerStep: null,
     planHash: 'fake',
-    gradients(_shards, _signal, ballot) {
-      ballot?.mark();
+    gradients(_shards, _signal, commitFlags) {
+      commitFlags?.mark();
       return Promise.resolve(pendingStep(isFinite(batches++)));
     },
     apply() {

@@ -119,12 +119,12 @@ function positivesAdvice(train: ImageDataset, globalBatch: number): string {
 /** Returns the fraction of the images in the first batches that share their batch with another image of their class. */
 function anchorFraction({ items }: ImageDataset, sampler: PlannedSampler, globalBatch: number): number {
   let numAnchors = 0;
-  // A position is a batch's index in the sampler's stream, and a shard is a micro-batch.
+  // A position is a batch's index in the sampler's stream.
   for (let position = 0; position < MAX_SAMPLED_STEPS; position++) {
     const [epoch, step] = [Math.floor(position / sampler.stepsPerEpoch), position % sampler.stepsPerEpoch];
     const sizes = new Map<number | undefined, number>();
-    for (let shard = 0; shard < globalBatch / sampler.shardSize; shard++) {
-      for (const item of sampler.shard(epoch, step, shard)) {
+    for (let microBatch = 0; microBatch < globalBatch / sampler.shardSize; microBatch++) {
+      for (const item of sampler.shard(epoch, step, microBatch)) {
         const label = items.at(item)?.classIndex;
         sizes.set(label, (sizes.get(label) ?? 0) + 1);
       }

@@ -1,5 +1,5 @@
 import { type ImageDataset, type ImageLoader, type Item, placeOfStep, type PlannedSampler } from '@circlet/data';
-import type { RankShards } from '../plan/micro-batch-plan.ts';
+import type { MicroBatchRange } from '../plan/micro-batch-plan.ts';
 import type { TrainingBatch } from '../trainer.ts';
 import type { FeatureCache } from './feature-cache.ts';
 
@@ -7,18 +7,18 @@ import type { FeatureCache } from './feature-cache.ts';
 export const AHEAD = 3;
 
 /**
- * Loads one rank's micro-batches (shards) of each global batch, like a `DistributedSampler` with a `DataLoader`. A
+ * Loads one rank's micro-batches of each global batch, like a `DistributedSampler` with a `DataLoader`. A
  * position is a global batch's index in the sampler's stream, counted over all epochs.
  */
 export interface RankBatches {
   /** Assigns this rank a new range of micro-batches, and drops what was prefetched for the old one. */
-  deal(shardRange: RankShards): void;
+  deal(assignedRange: MicroBatchRange): void;
   /** Returns this rank's micro-batches for a step of the global batch order, and prefetches the following steps. */
   batches(position: number): Promise<TrainingBatch[]>;
   /** Returns the corrupt images that were found since the last call, each with its replacement. */
   takeReplaced(): readonly ReplacedImage[];
   /** Returns the data set indices (items) of the images of these micro-batches, by default this rank's, from a position to the run's end. */
-  itemsFrom(position: number, shards?: RankShards): Int32Array;
+  itemsFrom(position: number, range?: MicroBatchRange): Int32Array;
 }
 
 interface RankBatchesOptions {
@@ -28,7 +28,7 @@ interface RankBatchesOptions {
   readonly lastStep: number;
   readonly loader: ImageLoader;
   /** This many micro-batches are prefetched beyond {@link AHEAD} batches, to keep additional decoder processes busy. */
-  readonly extraShards: number;
+  readonly extraMicroBatches: number;
   /** Returns the cache of the frozen layers' output, which replaces the loader if there is one. */
   readonly currentCache: () => FeatureCache | undefined;
   /** Adds the teacher's embeddings to a step's micro-batches, if the run has a teacher. */
@@ -36,13 +36,13 @@ interface RankBatchesOptions {
 }
 
 export function rankBatches(options: RankBatchesOptions): RankBatches {
-  const { train, sampler, globalBatch, lastStep, loader, extraShards, currentCache, withTeacher } = options;
-  let shardRange: RankShards = { first: 0, count: 0 };
-  const requests = (position: number, { first, count } = shardRange) => {
+  const { train, sampler, globalBatch, lastStep, loader, extraMicroBatches, currentCache, withTeacher } = options;
+  let assignedRange: MicroBatchRange = { first: 0, count: 0 };
+  const requests = (position: number, { first, count } = assignedRange) => {
     const { epoch, step } = placeOfStep(sampler, position);
     return Array.from({ length: count }, (_, index) => {
-      const shard = first + index;
-      return { items: sampler.shard(epoch, step, shard), augment: { epoch, step, shard } };
+      const microBatch = first + index;
+      return { items: sampler.shard(epoch, step, microBatch), augment: { epoch, step, shard: microBatch } };
     });
   };
   let lastPrefetched = -1;
@@ -50,8 +50,8 @@ export function rankBatches(options: RankBatchesOptions): RankBatches {
   let last: { readonly position: number; readonly batches: TrainingBatch[] } | null = null;
   let replaced: ReplacedImage[] = [];
   return {
-    deal(shards) {
-      shardRange = shards;
+    deal(range) {
+      assignedRange = range;
       lastPrefetched = -1;
       last = null;
       // These replacements belong to abandoned steps.
@@ -60,12 +60,12 @@ export function rankBatches(options: RankBatchesOptions): RankBatches {
     async batches(position) {
       if (last?.position === position) return last.batches;
       const cache = currentCache();
-      const ahead = cache !== undefined ? 0 : AHEAD + Math.ceil(extraShards / Math.max(1, shardRange.count));
+      const ahead = cache !== undefined ? 0 : AHEAD + Math.ceil(extraMicroBatches / Math.max(1, assignedRange.count));
       for (let next = Math.max(position, lastPrefetched + 1); next < Math.min(position + ahead, lastStep); next++) {
         requests(next).forEach((request) => loader.prefetch(request));
         lastPrefetched = next;
       }
-      const rangeAtStart = shardRange;
+      const rangeAtStart = assignedRange;
       const requested = requests(position);
       let loaded: TrainingBatch[] = [];
       if (cache === undefined) loaded.push(...(await Promise.all(requested.map((request) => loader.load(request)))));
@@ -73,9 +73,9 @@ export function rankBatches(options: RankBatchesOptions): RankBatches {
       else for (const { items } of requested) loaded.push(await cache.load(items));
       loaded = await withTeacher(loaded);
       // `deal` was called during the load, so this step was abandoned and nothing is recorded.
-      if (rangeAtStart !== shardRange) return loaded;
-      requested.forEach(({ items, augment: { shard } }, index) => {
-        const first = position * globalBatch + shard * sampler.shardSize;
+      if (rangeAtStart !== assignedRange) return loaded;
+      requested.forEach(({ items, augment: { shard: microBatch } }, index) => {
+        const first = position * globalBatch + microBatch * sampler.shardSize;
         const loadedItems = loaded[index]?.items ?? items;
         replaced.push(...replacedImages(first, items, loadedItems, train.items, loader.skipped));
       });
@@ -87,10 +87,10 @@ export function rankBatches(options: RankBatchesOptions): RankBatches {
       replaced = [];
       return taken;
     },
-    itemsFrom(position, shards) {
+    itemsFrom(position, range) {
       const planned = new Set<number>();
       for (let next = position; next < lastStep && planned.size < train.items.length; next++) {
-        for (const { items } of requests(next, shards)) items.forEach((item) => planned.add(item));
+        for (const { items } of requests(next, range)) items.forEach((item) => planned.add(item));
       }
       return Int32Array.from(planned);
     },

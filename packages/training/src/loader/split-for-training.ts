@@ -18,7 +18,7 @@ export interface TrainingSplit extends CheckedData {
 
 /**
  * Splits a data set into training, validation and test (`unseen`) images, and creates the sampler, whose batches have
- * `numShards` micro-batches. `data.quarterTurns` adds each class's rotations by 90°, 180° and 270° as new classes.
+ * `numMicroBatches` micro-batches. `data.quarterTurns` adds each class's rotations by 90°, 180° and 270° as new classes.
  *
  * @param more - The training images of the data sets in `data.more`.
  * @throws DataError, TrainingDataError
@@ -26,7 +26,7 @@ export interface TrainingSplit extends CheckedData {
 export function splitForTraining(
   dataset: ImageDataset,
   recipe: Recipe,
-  numShards: number,
+  numMicroBatches: number,
   more: readonly ImageDataset[] = [],
 ): TrainingSplit {
   const { validation, ...own } = withValidation(splitDataset(dataset, recipe.data), recipe);
@@ -46,7 +46,7 @@ export function splitForTraining(
   const { sampler: kind } = recipe.data;
   const shared = {
     seed: recipe.seed,
-    shardSize: global / numShards,
+    shardSize: global / numMicroBatches,
     ...(sets.some(({ weight }) => weight > 1) && { weights }),
   };
   const checked = checkTrainingData(recipe, split, () =>

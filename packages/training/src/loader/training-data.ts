@@ -101,7 +101,7 @@ function faceWarnings(dataset: ImageDataset, { data }: Recipe, found: FaceDatase
 /**
  * Opens a run's data, splits it as the recipe says, and starts the decoder processes.
  *
- * @param numShards The number of micro-batches in a global batch.
+ * @param numMicroBatches The number of micro-batches in a global batch.
  * @param onShare Receives the progress of indexing, from 0 to 1.
  * @param decoders The number of decoder processes. The batches do not depend on it.
  * @param runFolder The run's folder, if this host sees it.
@@ -111,7 +111,7 @@ function faceWarnings(dataset: ImageDataset, { data }: Recipe, found: FaceDatase
 export async function openTrainingData(
   recipe: Recipe,
   source: string,
-  numShards: number,
+  numMicroBatches: number,
   onShare: (share: number) => void = () => undefined,
   decoders = 1,
   runFolder?: string,
@@ -126,7 +126,7 @@ export async function openTrainingData(
   const openedMore: ImageDataset[] = [];
   for (const other of recipe.data.more ?? []) openedMore.push(await open(other.source));
   // Data that cannot be split is refused before its faces are sought, which may take hours.
-  if (findFaces !== undefined) splitForTraining(opened, recipe, numShards, openedMore.map(trainingPart));
+  if (findFaces !== undefined) splitForTraining(opened, recipe, numMicroBatches, openedMore.map(trainingPart));
   const faces = await findFaces?.(opened);
   const dataset = faces?.dataset ?? opened;
   const more: ImageDataset[] = [];
@@ -136,13 +136,13 @@ export async function openTrainingData(
     more.push(found?.dataset ?? photos);
     if (found !== undefined) facesOfMore.push(found);
   }
-  const { sampler, split, validation, warnings } = splitForTraining(dataset, recipe, numShards, more);
+  const { sampler, split, validation, warnings } = splitForTraining(dataset, recipe, numMicroBatches, more);
   const hashes: (string | undefined)[] = [];
   let content: string | undefined;
   const lineage = await runRecord(dataset, split, { source, recipe, runFolder, more });
   const { augmentation, maxBroken, resize } = recipe.data;
   const shape = shapeOf(recipe);
-  const extraShards = Math.ceil(((decoders - 1) * IMAGES_PER_DECODER) / sampler.shardSize);
+  const extraMicroBatches = Math.ceil(((decoders - 1) * IMAGES_PER_DECODER) / sampler.shardSize);
   const loader = imageLoader(split.train, {
     processes: decoders,
     shape,
@@ -151,7 +151,7 @@ export async function openTrainingData(
     augment: augmentOptions(augmentation, source),
     transforms: recipe.data.transforms,
     // `AHEAD` batches are prefetched. This limit is never reached, because a rank queues only its own micro-batches.
-    prefetch: (AHEAD + 1) * numShards + extraShards,
+    prefetch: (AHEAD + 1) * numMicroBatches + extraMicroBatches,
     maxBroken,
   });
   const caches = featureCaches();
@@ -164,11 +164,11 @@ export async function openTrainingData(
     globalBatch: recipe.batch.global,
     lastStep,
     loader,
-    extraShards,
+    extraMicroBatches,
     currentCache: () => caches.get(split.train),
     withTeacher: async (batches) => (await teacher?.addTo(batches)) ?? batches,
   });
-  const drawnItems = (): Int32Array => rankLoader.itemsFrom(0, { first: 0, count: numShards });
+  const drawnItems = (): Int32Array => rankLoader.itemsFrom(0, { first: 0, count: numMicroBatches });
   const isPartlyFrozen = cachesFeatures(recipe) && recipe.model.linearProbe !== true;
   // The images that training draws pass the frozen layers in any case, so they are the cheapest sample.
   const trainSample = evaluated.split('train', split.train, () => [], isPartlyFrozen ? drawnItems : undefined);

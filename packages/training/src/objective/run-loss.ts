@@ -77,20 +77,20 @@ export function lossOfRun(
  * step's old values, so that the result does not depend on the world size. A buffer changes by the micro-batches' mean.
  */
 function classLosses(plan: TrainingPlan, outputs: Outputs, parameters: Tensors, labels_B: tf.Tensor1D): Term {
-  const { losses, recipe, runSize, shardSize, numShards } = plan;
+  const { losses, recipe, runSize, microBatchSize, numMicroBatches } = plan;
   const evaluate = (some: Outputs, labels: tf.Tensor1D): Term =>
     withLossTensors(parameters, () =>
       classObjective(losses.classLevel, some, parameters[HEAD] as tf.Tensor2D, labels, recipe.batch.global),
     );
   if (specsOf(losses.classLevel).every(({ trainable }) => trainable)) return evaluate(outputs, labels_B);
   return fp32(() => {
-    const terms = Array.from({ length: runSize / shardSize }, (_, index) => {
-      const rows = <X extends tf.Tensor>(x: X): X => tf.slice(x, index * shardSize, shardSize) as X;
+    const terms = Array.from({ length: runSize / microBatchSize }, (_, index) => {
+      const rows = <X extends tf.Tensor>(x: X): X => tf.slice(x, index * microBatchSize, microBatchSize) as X;
       return evaluate({ embeddings: rows(outputs.embeddings), features: rows(outputs.features) }, rows(labels_B));
     });
     const results = terms.map(({ result }) => result);
     const meanChange = (name: string): tf.Tensor =>
-      tf.div(tf.addN(terms.map(({ changes }) => changes[name] as tf.Tensor)), numShards);
+      tf.div(tf.addN(terms.map(({ changes }) => changes[name] as tf.Tensor)), numMicroBatches);
     return {
       result: { ...sumOfObjectives(results), statistics: tf.addN(results.map(({ statistics }) => statistics)) },
       changes: Object.fromEntries(Object.keys(terms[0]?.changes ?? {}).map((name) => [name, meanChange(name)])),

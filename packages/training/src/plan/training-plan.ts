@@ -11,7 +11,7 @@ import { buildLosses, type Losses, type LossInput, specsOf } from '../objective/
 import { type AnchorShard, shardsAnchors } from '../objective/sharded-anchors.ts';
 import { buildNetwork } from './build-network.ts';
 import { type HeadPlan, planHead } from './head-plan.ts';
-import { planShards, type RankShards } from './micro-batch-plan.ts';
+import { assignMicroBatches, type MicroBatchRange } from './micro-batch-plan.ts';
 import { buildModel, HEAD, type Model } from './model.ts';
 
 /** A worker's rank and the world size. */
@@ -31,7 +31,7 @@ export interface TrainerOptions {
   readonly network?: Network;
   /** The number of classes in the training data. */
   readonly numClasses: number;
-  /** The number of micro-batches (shards) in the global batch. */
+  /** The number of micro-batches in the global batch. */
   readonly numShards: number;
   /** The length of the learning rate schedule. */
   readonly totalSteps: number;
@@ -66,14 +66,13 @@ export interface TrainingPlan {
   /** This rank's anchors for the pair-level losses, or null if every rank computes all pairs. */
   readonly anchors: AnchorShard | null;
   /** The number of micro-batches in the global batch. */
-  readonly numShards: number;
-  /** The micro-batch size. */
-  readonly shardSize: number;
+  readonly numMicroBatches: number;
+  readonly microBatchSize: number;
   readonly rank: number;
   /** The micro-batches of each rank. */
-  readonly ranks: readonly RankShards[];
+  readonly ranks: readonly MicroBatchRange[];
   /** The micro-batches of this rank. */
-  readonly localShards: RankShards;
+  readonly localMicroBatches: MicroBatchRange;
   /** The number of gradient accumulation steps: how often this rank executes a gradient graph (a "run") in one step. */
   readonly numRuns: number;
   /** The samples in one run: one micro-batch, or all of this rank's with SyncBatchNorm or `batch.keepActivations`. */
@@ -95,20 +94,20 @@ export interface TrainingPlan {
  * @throws TrainingPlanError (`CIRCLET_TRAINING_PLAN`) if the recipe cannot be trained with this many workers
  */
 export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, place: Place | null): TrainingPlan {
-  const { recipe, numClasses, numShards, network = buildNetwork(recipe.model, recipe.seed) } = options;
+  const { recipe, numClasses, numShards: numMicroBatches, network = buildNetwork(recipe.model, recipe.seed) } = options;
   const { rank, size } = place ?? { rank: 0, size: 1 };
   const { global } = recipe.batch;
   const { embeddingDimension } = network;
-  const ranks = planShards(numShards, size);
-  const localShards = ranks[rank];
-  if (global % numShards !== 0) {
+  const ranks = assignMicroBatches(numMicroBatches, size);
+  const localMicroBatches = ranks[rank];
+  if (global % numMicroBatches !== 0) {
     throw new TrainingPlanError(
-      `batch.global ${global} cannot be split into ${numShards} equal micro-batches; change batch.global or batch.shardSize`,
+      `batch.global ${global} cannot be split into ${numMicroBatches} equal micro-batches; change batch.global or batch.shardSize`,
     );
   }
-  if (localShards === undefined || (ranks.at(-1)?.count ?? 0) < 1) {
+  if (localMicroBatches === undefined || (ranks.at(-1)?.count ?? 0) < 1) {
     throw new TrainingPlanError(
-      `${size} workers need a micro-batch each, but the batch has only ${numShards}; use fewer workers or a smaller batch.shardSize`,
+      `${size} workers need a micro-batch each, but the batch has only ${numMicroBatches}; use fewer workers or a smaller batch.shardSize`,
     );
   }
   const losses = buildLosses(recipe.losses, { numClasses, embeddingDimension, seed: recipe.seed });
@@ -128,7 +127,7 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
       `a cross-batch memory stores labels as float32 and supports at most ${MAX_REMEMBERED_CLASSES} classes, but the data has ${numClasses}; set the losses' memory to null`,
     );
   }
-  const shardSize = global / numShards;
+  const microBatchSize = global / numMicroBatches;
   const synchronised = recipe.model.batchNorm === 'synchronised';
   const runsAtOnce = synchronised || (recipe.batch.keepActivations && !recipe.deterministic);
   // Deterministic mode always runs single micro-batches, so that the bits do not depend on the world size.
@@ -142,10 +141,10 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
       'with gradient accumulation, losses over the global batch cannot mix embeddings and features as inputs; choose one, give each worker one micro-batch, or set batch.keepActivations',
     );
   }
-  const rowCounts = ranks.map(({ count }) => count * shardSize);
+  const rowCounts = ranks.map(({ count }) => count * microBatchSize);
   // Ranks can divide the anchors only if their graphs have the same ops, because collective ops run in the order of
   // their depth in the graph.
-  const haveSameOps = !runsAtOnce || synchronised || numShards % size === 0;
+  const haveSameOps = !runsAtOnce || synchronised || numMicroBatches % size === 0;
   const canShardAnchors = size > 1 && haveSameOps && losses.pairLevel.some(({ isPerAnchor }) => isPerAnchor);
   const model = buildModel(network, recipe, head, specsOf([...losses.pairLevel, ...losses.classLevel]));
   return {
@@ -157,14 +156,14 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
     gathering: inputs.length === 0 ? 'none' : cached ? 'cached' : 'direct',
     memory,
     anchors: canShardAnchors && shardsAnchors(recipe, memory?.size ?? 0) ? { rank, rowCounts } : null,
-    numShards,
-    shardSize,
+    numMicroBatches,
+    microBatchSize,
     rank,
     ranks,
-    localShards,
-    numRuns: runsAtOnce ? 1 : localShards.count,
-    runSize: runsAtOnce ? localShards.count * shardSize : shardSize,
-    batchesInRun: runsAtOnce && !synchronised ? localShards.count : 1,
+    localMicroBatches,
+    numRuns: runsAtOnce ? 1 : localMicroBatches.count,
+    runSize: runsAtOnce ? localMicroBatches.count * microBatchSize : microBatchSize,
+    batchesInRun: runsAtOnce && !synchronised ? localMicroBatches.count : 1,
     rowCounts,
     ports: size > 1 || recipe.deterministic,
     compression: size > 1 ? planCompression(recipe, model, head) : null,
@@ -193,7 +192,7 @@ export function allReducedParameters({ model, head }: Pick<TrainingPlan, 'model'
  * Hashes what all ranks must agree on before the first step. Ranks with different numbers of micro-batches have
  * different graphs, so only the graphs' collective ops and their order are included.
  */
-export function planHash({ recipe, numShards, model, head, losses }: TrainingPlan, lastOfStep: Program): string {
+export function planHash({ recipe, numMicroBatches, model, head, losses }: TrainingPlan, lastOfStep: Program): string {
   const ports = lastOfStep.ports.map(({ name, kind, lane, numElements }) => [
     name,
     kind,
@@ -203,7 +202,9 @@ export function planHash({ recipe, numShards, model, head, losses }: TrainingPla
   // Each rank has its own number of rows of a sharded head, so `numClasses` is hashed instead.
   const parameters = model.parameters.map(({ name, shape }) => [name, name === HEAD ? shape.slice(1) : shape]);
   const numClasses = head?.numClasses ?? 0;
-  const hash = createHash('sha256').update(JSON.stringify({ recipe, numShards, numClasses, parameters, ports }));
+  const hash = createHash('sha256').update(
+    JSON.stringify({ recipe, numShards: numMicroBatches, numClasses, parameters, ports }),
+  );
   // Initial weights that a plugin brings do not follow from the recipe, and replicas must start equal.
   for (const { initializer } of [...model.network.parameters, ...specsOf([...losses.pairLevel, ...losses.classLevel])])
     if (initializer.kind === 'values') hash.update(initializer.values);

@@ -1,8 +1,8 @@
 import type { Collectives, Program } from '@circlet/tensorflow';
-import type { Ballot, Trainer } from '../trainer.ts';
+import type { CommitFlags, Trainer } from '../trainer.ts';
 
 /** The decisions that all ranks take together at the end of a step. */
-export interface Vote {
+export interface StepDecisions {
   /** All ranks stop after this step, because one of them was asked to. */
   readonly stop: boolean;
   /** All ranks leave the process group after this step, because one of them has learned of a resize. */
@@ -14,16 +14,16 @@ export interface Vote {
 }
 
 /** The requests of one rank. They are read just before the step's last all-reduce. */
-export interface Wishes {
+export interface StepRequests {
   readonly stop: boolean;
   readonly regroup: boolean;
   readonly save: boolean;
 }
 
 /** The commit flags of one step, for `Trainer.gradients`. `mark()` writes this rank's flags into `marks`. */
-export interface StepBallot extends Ballot {
+export interface StepCommitFlags extends CommitFlags {
   /** Returns the decisions of all ranks. Call it after the gradients are computed. */
-  outcome(): Vote;
+  outcome(): StepDecisions;
 }
 
 const NUM_REQUESTS = 3;
@@ -36,11 +36,11 @@ const NUM_REQUESTS = 3;
  * slice of the weights; each step hashes the next slice. Each bit has two flags, one set by the ranks where the bit is
  * 1 and one by the others. The ranks agree if no bit comes back with both set. That takes 780 bytes for any world size.
  */
-export async function stepBallot(
+export async function createCommitFlags(
   worldSize: number,
   { step, replica }: Pick<Trainer, 'step' | 'replica'>,
-  readRequests: () => Wishes,
-): Promise<StepBallot> {
+  readRequests: () => StepRequests,
+): Promise<StepCommitFlags> {
   const bits = worldSize === 1 ? [] : bitsOf(step, ...(await replica.hash(step % replica.numSlices)));
   const marks = new Float32Array(NUM_REQUESTS + 2 * bits.length);
   return {
@@ -57,7 +57,11 @@ export async function stepBallot(
 }
 
 /** Returns collectives that append the commit flags, if there are any, to a graph's last bucket. So they cost no extra round trip. */
-export function withCommitFlags(collectives: Collectives, { ports }: Program, flags: Ballot | undefined): Collectives {
+export function withCommitFlags(
+  collectives: Collectives,
+  { ports }: Program,
+  flags: CommitFlags | undefined,
+): Collectives {
   if (flags === undefined) return collectives;
   // `ports` are the graph's collective ops, and the `bulk` lane carries the gradient buckets.
   const last = ports.findLast(({ kind, lane }) => kind === 'allReduce' && lane === 'bulk');

@@ -13,7 +13,7 @@ import { HEAD } from '../plan/model.ts';
 import { batchLossInputs, type TrainingPlan } from '../plan/training-plan.ts';
 import type { TrainingBatch } from '../trainer.ts';
 import { forwardRun, imagesSpec } from './forward.ts';
-import { gradientName, headRowsInput, overShards, parameterInStep, SIMILARITIES } from './gradient-programs.ts';
+import { gradientName, headRowsInput, sumOverHeadShards, parameterInStep, SIMILARITIES } from './gradient-programs.ts';
 import { groupCollectives } from './group-collectives.ts';
 import { concatenatedFloats, readAndDispose } from './host-arrays.ts';
 import { pack } from './packing.ts';
@@ -195,7 +195,7 @@ export function compileBatchLoss(
         tf.dispose(updates);
       }
       if (headGradient === undefined) return outputs;
-      const squaredNorm = overShards(plan, sumOfSquares(headGradient));
+      const squaredNorm = sumOverHeadShards(plan, sumOfSquares(headGradient));
       return { ...outputs, [gradientName(HEAD)]: headGradient, [HEAD_SQUARED_NORM]: squaredNorm };
     },
   });

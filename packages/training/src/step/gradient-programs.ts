@@ -195,7 +195,7 @@ function forwardAndBackward(plan: TrainingPlan, scope: ProgramScope): LocalResul
     weights.length === 0 ? { value: objective(), grads: [] } : tf.valueAndGrads(objective)(weights);
   const { statistics, sample_2RK, batchStatistics, remembered_BD } = auxiliary as NonNullable<typeof auxiliary>;
   // All micro-batches weigh the same in the running statistics. SyncBatchNorm's are equal on all ranks already.
-  const weight = plan.recipe.model.batchNorm === 'synchronised' ? 1 / plan.ranks.length : 1 / plan.numShards;
+  const weight = plan.recipe.model.batchNorm === 'synchronised' ? 1 / plan.ranks.length : 1 / plan.numMicroBatches;
   const local: Record<string, tf.Tensor> = {
     [TOTALS]: fp32(() =>
       tf.concat([tf.reshape(value, [1]), statistics, tf.mul(batchStatistics, weight), ...bufferChanges]),
@@ -274,7 +274,7 @@ function withNormsAndFlatGradients(
     // A GPU reuses the flat gradients. A CPU sums in the parameters' order, so that its bits do not depend on their groups.
     const inOrder = computedGradients(plan).filter(({ name }) => name !== HEAD);
     const backbone = engine.usesGpu === true ? backboneOf(outputs) : packSmall(inOrder.map(gradientOf));
-    return tf.stack([squaredNorm(backbone), overShards(plan, squaredNorm(head === undefined ? [] : [head]))]);
+    return tf.stack([squaredNorm(backbone), sumOverHeadShards(plan, squaredNorm(head === undefined ? [] : [head]))]);
   });
   return outputs;
 }
@@ -286,6 +286,6 @@ function packSmall(tensors: readonly tf.Tensor[]): tf.Tensor[] {
 }
 
 /** Turns the squared norm of this rank's head gradient into that of the whole head, which needs an all-reduce if the head is sharded. */
-export function overShards({ head }: TrainingPlan, squaredNorm: tf.Tensor): tf.Tensor {
+export function sumOverHeadShards({ head }: TrainingPlan, squaredNorm: tf.Tensor): tf.Tensor {
   return head?.sharded === true ? allReduce(squaredNorm, { name: 'head/squaredNorm', lane: 'bulk' }) : squaredNorm;
 }

@@ -9,7 +9,7 @@ import { PAIR_LOSS_UPDATES } from '../objective/run-loss.ts';
 import { HEAD } from '../plan/model.ts';
 import { passesOf, type RunTimes } from '../plan/passes.ts';
 import { planHash, type TrainingPlan } from '../plan/training-plan.ts';
-import type { Ballot, ExchangeTimes, PendingStep, TrainingBatch } from '../trainer.ts';
+import type { CommitFlags, ExchangeTimes, PendingStep, TrainingBatch } from '../trainer.ts';
 import { withCommitFlags } from './commit-flags.ts';
 import { type CachedGradients, gradientCache, type GradientCache, type Waited } from './gradient-cache.ts';
 import {
@@ -63,12 +63,12 @@ interface GradientOptions {
   readonly compressionInputs: Readonly<Record<string, HostArray | DeviceTensor>>;
   readonly signal?: AbortSignal | undefined;
   /** This rank's requests, such as to stop or save, which are all-reduced with the last gradient bucket. */
-  readonly commitFlags?: Ballot | undefined;
+  readonly commitFlags?: CommitFlags | undefined;
 }
 
 /**
  * Prepares a rank's gradient step, and compiles the graphs (programs) that `store` does not hold yet. In the plan, a
- * "shard" is a micro-batch, and a "run" is one execution of a forward and backward graph. A run holds one micro-batch,
+ * "run" is one execution of a forward and backward graph. A run holds one micro-batch,
  * or all of this rank's if SyncBatchNorm or `batch.keepActivations` needs them at once.
  *
  * `plan.gathering` says how a loss over the global batch gets all embeddings. `direct` all-gathers them inside the
@@ -81,7 +81,7 @@ export function gradientStep(
   needed: StepPrograms,
   group: Group | null,
 ): GradientStep {
-  const { recipe, numRuns, numShards, batchesInRun, localShards } = plan;
+  const { recipe, numRuns, numMicroBatches, batchesInRun, localMicroBatches } = plan;
   const take = ({ key, compile }: NeededProgram): Program => store.take(key, compile);
   const programs = needed.runs.map(take);
   const cachePrograms =
@@ -139,11 +139,13 @@ export function gradientStep(
       const beginMs = performance.now();
       waitedMs = 0;
       const options = signal === undefined ? {} : { signal };
-      const runs = plan.runSize === plan.shardSize ? microBatches : [joinedBatch(microBatches)];
+      const runs = plan.runSize === plan.microBatchSize ? microBatches : [joinedBatch(microBatches)];
       // A micro-batch has the same dropout mask on any rank. Micro-batches that are joined into one batch use the first one's seed.
       const dropoutSeeds = (run: number): Int32Array =>
         Int32Array.from({ length: 2 * batchesInRun }, (_, index) =>
-          index % 2 === 0 ? recipe.seed : step * numShards + localShards.first + run * batchesInRun + (index >> 1),
+          index % 2 === 0
+            ? recipe.seed
+            : step * numMicroBatches + localMicroBatches.first + run * batchesInRun + (index >> 1),
         );
       const { allLabels, headRows } = sampleHeadRows(await gatherLabels(runs, options), step);
       const teacher = await gatherTeacher(runs, options);
@@ -282,7 +284,7 @@ function cachedInputs(
 
 function assertFitsPlan(
   microBatches: readonly TrainingBatch[],
-  { localShards, shardSize, rank, teacher }: TrainingPlan,
+  { localMicroBatches, microBatchSize, rank, teacher }: TrainingPlan,
 ): void {
   if (
     teacher !== null &&
@@ -292,11 +294,11 @@ function assertFitsPlan(
       `the recipe has a teacher, so each micro-batch needs its embeddings of ${teacher.dimension} dimensions in \`teacher\``,
     );
   }
-  const wrong = microBatches.find(({ labels }) => labels.length !== shardSize);
-  if (microBatches.length !== localShards.count || wrong !== undefined) {
+  const wrong = microBatches.find(({ labels }) => labels.length !== microBatchSize);
+  if (microBatches.length !== localMicroBatches.count || wrong !== undefined) {
     const sizes = microBatches.map(({ labels }) => labels.length).join(', ');
     throw new BatchShapeError(
-      `rank ${rank} expected ${localShards.count} micro-batches of ${shardSize} images, got ${microBatches.length} (${sizes}); ask the sampler for this rank's micro-batches`,
+      `rank ${rank} expected ${localMicroBatches.count} micro-batches of ${microBatchSize} images, got ${microBatches.length} (${sizes}); ask the sampler for this rank's micro-batches`,
     );
   }
 }

@@ -15,7 +15,7 @@ export interface MicroBatchTree {
 type Values = readonly Float32Array[];
 
 /**
- * Sums gradients along a fixed binary tree whose leaves are the micro-batches (shards) of the global batch, so that the
+ * Sums gradients along a fixed binary tree whose leaves are the micro-batches of the global batch, so that the
  * bits do not depend on the world size. A rank holds `numRuns` consecutive leaves. It first adds up their subtrees,
  * which keeps about log₂ `numRuns` partial sums in memory. The all-reduce then completes the tree.
  *
@@ -23,7 +23,7 @@ type Values = readonly Float32Array[];
  * depend on the world size.
  */
 export function microBatchTree(
-  { localShards, ranks, numShards, numRuns }: TrainingPlan,
+  { localMicroBatches, ranks, numMicroBatches, numRuns }: TrainingPlan,
   group: Group | null,
   reducer: Reducer,
 ): MicroBatchTree {
@@ -35,25 +35,25 @@ export function microBatchTree(
   return {
     collectives: (run) => ({
       async allReduce({ name, lane }, buffers, signal) {
-        const microBatch = localShards.first + run;
+        const microBatch = localMicroBatches.first + run;
         const earlierSums = partialSums.get(name) ?? [];
         const leaf = { subtree: { begin: microBatch, end: microBatch + 1 }, sum: buffers };
         if (run < numRuns - 1) {
           // The graph's buffers are valid only during this call, so they are copied unless they were added to a sum.
-          const sums = addUp<Values>(numShards, [...earlierSums, leaf], addInto);
+          const sums = addUp<Values>(numMicroBatches, [...earlierSums, leaf], addInto);
           const copied = (each: SubtreeSum<Values>) => ({ ...each, sum: buffers.map((buffer) => buffer.slice()) });
           const kept = sums.map((each) => (each.sum === buffers ? copied(each) : each));
           partialSums.set(name, kept);
           return;
         }
         // The sum goes into the last micro-batch's buffers, because the graph reads its result from them.
-        const sums = addUp<Values>(numShards, [...earlierSums, leaf], (left, right) => addInto(right, left));
+        const sums = addUp<Values>(numMicroBatches, [...earlierSums, leaf], (left, right) => addInto(right, left));
         partialSums.delete(name);
         const subtreeSums = sums.map(({ sum }) => sum);
         await group?.allReduceTree(subtreeSums, { name, lane, signal, leaves: ranks });
       },
       allGather: ({ name }) => {
-        throw new Error(`nothing is gathered inside the program of a shard, but '${name}' is`);
+        throw new Error(`nothing is gathered inside the program of a micro-batch, but '${name}' is`);
       },
     }),
   };

@@ -7,7 +7,7 @@ import {
   copyState,
   latestCheckpoint,
   type PendingStep,
-  planShards,
+  assignMicroBatches,
   restoreCheckpoint,
   saveCheckpoint,
   type Trainer,
@@ -214,7 +214,7 @@ describe('a recipe with collective.powerSGD', () => {
     const step = async (trainers: readonly Trainer[], seed: number, receivers: number[] = []) => {
       const groups = memoryGroups(trainers.length, { generation: ++generation });
       const shards = shardsOf(batch(seed), 4);
-      const steps = planShards(4, trainers.length).map(async ({ first, count }, rank) => {
+      const steps = assignMicroBatches(4, trainers.length).map(async ({ first, count }, rank) => {
         const trainer = trainers[rank]!;
         trainer.regroup(groups[rank]!);
         if (receivers.length > 0) await copyState(trainer, groups[rank]!, 0, receivers);

@@ -4,10 +4,10 @@ import type { ImageBatch } from '@circlet/data';
 import type { Recipe } from '@circlet/recipe';
 import { type Engine, locateRuntime, type Runtime, startRuntime, tensorflowEngine } from '@circlet/tensorflow';
 import {
-  type Ballot,
+  type CommitFlags,
   createTrainer,
   type PendingStep,
-  planShards,
+  assignMicroBatches,
   type Trainer,
   type TrainerState,
 } from '../../src/index.ts';
@@ -34,8 +34,8 @@ export interface Cluster extends AsyncDisposable {
   readonly trainers: readonly Trainer[];
   /** Null for one worker alone. */
   readonly groups: readonly (Group | null)[];
-  /** @param ballots by rank */
-  gradients(batch: ImageBatch, ballots?: readonly Ballot[]): Promise<PendingStep[]>;
+  /** @param flagsOfRanks by rank */
+  gradients(batch: ImageBatch, flagsOfRanks?: readonly CommitFlags[]): Promise<PendingStep[]>;
   step(batch: ImageBatch): Promise<PendingStep[]>;
   /** Of every rank, all tensors. */
   snapshots(): Promise<TrainerState[]>;
@@ -70,13 +70,13 @@ export function cluster(options: ClusterOptions): Cluster {
       stepsPerEpoch,
     }),
   );
-  const plan = planShards(numShards, numWorkers);
-  const gradients = (batch: ImageBatch, ballots: readonly Ballot[] = []) => {
+  const plan = assignMicroBatches(numShards, numWorkers);
+  const gradients = (batch: ImageBatch, flagsOfRanks: readonly CommitFlags[] = []) => {
     const shards = shardsOf(batch, numShards);
     return Promise.all(
       trainers.map((trainer, rank) => {
         const { first = 0, count = 0 } = plan[rank] ?? {};
-        return trainer.gradients(shards.slice(first, first + count), undefined, ballots[rank]);
+        return trainer.gradients(shards.slice(first, first + count), undefined, flagsOfRanks[rank]);
       }),
     );
   };

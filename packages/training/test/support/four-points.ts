@@ -77,8 +77,8 @@ export async function lossAndGradient(batch: FourPoints, numShards: number, numR
       using store = programStore();
       const programs = stepPrograms(engine, plan, { parameters: { points: variable }, memory: {} });
       const step = gradientStep(store, plan, programs, group);
-      const shards = Array.from({ length: plan.localShards.count }, (_, i) =>
-        shardOf(plan.localShards.first + i, 4 / numShards, batch),
+      const shards = Array.from({ length: plan.localMicroBatches.count }, (_, i) =>
+        shardOf(plan.localMicroBatches.first + i, 4 / numShards, batch),
       );
       const { tensors, loss, statistics } = await step.run(shards, { step: 0, lossScale: 1, compressionInputs: {} });
       const gradient = await tensors[gradientName('points')]?.read();

@@ -1,5 +1,5 @@
 import { applyOverrides, type OverrideValue, parseRecipe } from '@circlet/recipe';
-import { type PendingStep, stepBallot, type TrainerState } from '../../src/index.ts';
+import { type PendingStep, createCommitFlags, type TrainerState } from '../../src/index.ts';
 import { cluster } from './cluster.ts';
 import { batchOf } from './images.ts';
 
@@ -43,19 +43,19 @@ export async function stepOfTwoWorkers(
     return [...tensors].flatMap(([name, { values }]) => (/^[\w.]+\.weight$/.test(name) ? [...values] : []));
   };
   const before = await weights();
-  const ballots = await Promise.all(
+  const flagsOfRanks = await Promise.all(
     job.trainers.map((trainer, rank) =>
-      stepBallot(2, trainer, () => ({ stop: rank === 1, regroup: false, save: false })),
+      createCommitFlags(2, trainer, () => ({ stop: rank === 1, regroup: false, save: false })),
     ),
   );
-  const pending = await job.gradients(batchOf({ size: 16, numClasses: 4, pixels: 16 * 16, seed: 1 }), ballots);
+  const pending = await job.gradients(batchOf({ size: 16, numClasses: 4, pixels: 16 * 16, seed: 1 }), flagsOfRanks);
   await Promise.all(job.trainers.map((trainer, rank) => trainer.apply(pending[rank] as PendingStep)));
   const hashes = await Promise.all(job.trainers.map((trainer) => trainer.weightsHash()));
   return {
     pending: pending[0] as PendingStep,
     update: (await weights()).map((value, index) => value - (before[index] as number)),
     replicasAreEqual: new Set(hashes).size === 1,
-    stops: ballots.map((ballot) => ballot.outcome().stop),
+    stops: flagsOfRanks.map((commitFlags) => commitFlags.outcome().stop),
   };
 }
 

@@ -3,7 +3,7 @@ import type { Group } from '@circlet/collective';
 import { mark, pauseLog } from '@circlet/null-gpu';
 import { applyOverrides, parseRecipe, presetText, withBf16Buckets } from '@circlet/recipe';
 import { startRuntime, tensorflowEngine } from '@circlet/tensorflow';
-import { createTrainer, stepBallot } from '@circlet/training';
+import { createTrainer, createCommitFlags } from '@circlet/training';
 import type { CountedConfiguration, HostTime } from './counts.ts';
 
 /** V8 optimizes the step's JavaScript during these. */
@@ -48,9 +48,9 @@ async function runStep(beginPhase: (label: string) => void): Promise<void> {
   // Each slice of the replica consistency check is compiled at its first use, so every step here checks the same one.
   const checked = { step: 0, replica: trainer.replica };
   beginPhase('check');
-  const ballot = await stepBallot(worldSize, checked, () => ({ stop: false, regroup: false, save: false }));
+  const commitFlags = await createCommitFlags(worldSize, checked, () => ({ stop: false, regroup: false, save: false }));
   beginPhase('gradients');
-  const pending = await trainer.gradients([microBatch], undefined, ballot);
+  const pending = await trainer.gradients([microBatch], undefined, commitFlags);
   beginPhase('apply');
   await trainer.apply(pending);
   beginPhase('end');

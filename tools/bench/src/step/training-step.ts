@@ -2,7 +2,7 @@ import type { Group } from '@circlet/collective';
 import { applyOverrides, parseRecipe, presetText, type Recipe, withBf16Buckets } from '@circlet/recipe';
 import type { MeasuredStep } from '@circlet/prediction';
 import type { Engine } from '@circlet/tensorflow';
-import { createTrainer, type PendingStep, planShards, stepBallot } from '@circlet/training';
+import { createTrainer, type PendingStep, assignMicroBatches, createCommitFlags } from '@circlet/training';
 import { isPairLevel, type StepConfiguration } from './configuration.ts';
 
 /**
@@ -66,7 +66,7 @@ export function trainingStep(
   const shardBytes = shardSize * recipe.model.inputShape.reduce((product, size) => product * size, 1);
   const label = (index: number): number =>
     isPairLevel(configuration) ? Math.floor(index / IMAGES_PER_CLASS) : (index * 7919) % classes;
-  const { first = 0, count = 0 } = planShards(numShards, size)[rank] ?? {};
+  const { first = 0, count = 0 } = assignMicroBatches(numShards, size)[rank] ?? {};
   const shards = Array.from({ length: count }, (_, index) => ({
     images: noise(shardBytes, (first + index) * shardBytes),
     labels: Int32Array.from({ length: shardSize }, (_, sample) => label((first + index) * shardSize + sample)),
@@ -75,8 +75,8 @@ export function trainingStep(
   return {
     async run() {
       const beginMs = performance.now();
-      const ballot = await stepBallot(size, trainer, () => ({ stop: false, regroup: false, save: false }));
-      const pending = await trainer.gradients(shards, undefined, ballot);
+      const commitFlags = await createCommitFlags(size, trainer, () => ({ stop: false, regroup: false, save: false }));
+      const pending = await trainer.gradients(shards, undefined, commitFlags);
       const appliesMs = performance.now();
       await trainer.apply(pending);
       const { loss, gradientNorm, seconds, exchanges } = pending;

@@ -51,9 +51,9 @@ export function simulatedTrainer(dependencies: TrainerDependencies): SimulatedTr
     gradientShapes: [],
     flopsPerStep: 0,
     planHash: 'simulated',
-    async gradients(shards, signal, ballot) {
+    async gradients(microBatches, signal, commitFlags) {
       // In the simulation, a micro-batch is only the number of its batch.
-      const batch = shards[0] as unknown as number;
+      const batch = microBatches[0] as unknown as number;
       const before = held;
       await process.sleep(computeMs(), signal);
       const own = `batch ${batch} after ${before.id}`;
@@ -61,9 +61,9 @@ export function simulatedTrainer(dependencies: TrainerDependencies): SimulatedTr
       // Each rank compares itself with its successor, which around the ring covers all ranks.
       const other = [all[((group?.rank ?? 0) + 1) % all.length]].find((one) => one !== own);
       if (other !== undefined) onMixed(`gradients of ${own} and of ${other} were summed`);
-      if (ballot !== undefined) {
-        ballot.mark();
-        await group?.allReduce(ballot.marks, { name: 'last bucket', ...(signal === undefined ? {} : { signal }) });
+      if (commitFlags !== undefined) {
+        commitFlags.mark();
+        await group?.allReduce(commitFlags.marks, { name: 'last bucket', ...(signal === undefined ? {} : { signal }) });
       }
       const loss = isFinite(batch) ? 1 : NaN;
       return {

@@ -1,6 +1,6 @@
 import type { Group } from '@circlet/collective';
 import type { ControlBodies } from '@circlet/protocol';
-import { stepBallot, type Wishes } from '@circlet/training';
+import { createCommitFlags, type StepRequests } from '@circlet/training';
 import {
   recordSkippedBatch,
   broadcastScalar,
@@ -28,7 +28,7 @@ export interface SimulatedTraining {
   readonly stepsPerEpoch: number;
   readonly checkpointEvery: number;
   readonly writeMs: () => number;
-  readonly wishes: () => Wishes;
+  readonly readRequests: () => StepRequests;
   readonly onDiffer: (problem: string) => void;
 }
 
@@ -45,7 +45,7 @@ const EVALUATION_MS = 300;
  * and checkpoints.
  */
 export async function trainSimulated(training: SimulatedTraining): Promise<ControlBodies['finished'] | null> {
-  const { process, trainer, group, link, rankState, signal, wishes, totalSteps } = training;
+  const { process, trainer, group, link, rankState, signal, readRequests, totalSteps } = training;
   const { inbox } = link;
   const { progress } = rankState;
   const checkpoints = checkpointsOf(training);
@@ -76,11 +76,11 @@ export async function trainSimulated(training: SimulatedTraining): Promise<Contr
     phases: { run: (_phase, _step, body) => body(), take: () => ({}) },
     barrier: () => group.barrier({ name: 'drained', lane: 'urgent', signal }),
     async nextCommitFlags() {
-      const ballot = await stepBallot(group.size, trainer, wishes);
+      const commitFlags = await createCommitFlags(group.size, trainer, readRequests);
       return {
-        ...ballot,
+        ...commitFlags,
         outcome() {
-          const decided = ballot.outcome();
+          const decided = commitFlags.outcome();
           if (decided.differ) training.onDiffer(`replicas differ at the vote of step ${trainer.step}`);
           return decided;
         },

@@ -267,13 +267,13 @@ export function startWorker(
           firstBatch: own.progress.position,
         };
       },
-      train(wishes) {
+      train(readRequests) {
         observe.trains(worker, generation);
         if (soundness === 'failing') throw new OwnFailure('a broken device');
         const { disk } = world;
         const { totalSteps, stepsPerEpoch, checkpointEvery } = facts;
         return trainSimulated({
-          ...{ process, trainer, group: group as Group, link, rankState: own, signal, saves, disk, wishes },
+          ...{ process, trainer, group: group as Group, link, rankState: own, signal, saves, disk, readRequests },
           ...{ totalSteps, stepsPerEpoch, checkpointEvery, folder },
           writeMs: world.writeMs,
           onDiffer: (problem) => observe.problem('equal replicas', problem),

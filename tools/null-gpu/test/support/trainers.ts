@@ -1,6 +1,6 @@
 import { type Group, memoryGroups } from '@circlet/collective';
 import { applyOverrides, type OverrideValue, parseRecipe, type Recipe } from '@circlet/recipe';
-import { createTrainer, type PendingStep, stepBallot, type Trainer } from '@circlet/training';
+import { createTrainer, type PendingStep, createCommitFlags, type Trainer } from '@circlet/training';
 import { gpuEngine } from './this-process.ts';
 
 export type Overrides = Readonly<Record<string, OverrideValue>>;
@@ -53,8 +53,12 @@ function createRank(recipe: Recipe, group: Group, options: RankOptions = {}): Ra
     trainer,
     group,
     async gradients(signal) {
-      const ballot = await stepBallot(group.size, trainer, () => ({ stop: false, regroup: false, save: false }));
-      return trainer.gradients(microBatches, signal, ballot);
+      const commitFlags = await createCommitFlags(group.size, trainer, () => ({
+        stop: false,
+        regroup: false,
+        save: false,
+      }));
+      return trainer.gradients(microBatches, signal, commitFlags);
     },
   };
 }
