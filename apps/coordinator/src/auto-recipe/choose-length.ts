@@ -91,6 +91,10 @@ function fullStepsOf(workload: Workload): number {
   return Math.max(MIN_FINE_TUNING_STEPS, FINE_TUNING_EPOCHS * stepsPerEpochOf(workload));
 }
 
+/**
+ * Divides the time budget for one input size. It first limits the images that are embedded for whitening, validation and
+ * testing, and then takes the largest number of steps with which all phases (`phaseSeconds`) still fit.
+ */
 function divideTime(
   situation: Situation,
   workload: Workload,

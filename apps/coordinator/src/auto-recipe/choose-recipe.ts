@@ -87,114 +87,135 @@ function withWhitening({ pretrained: { model }, fixed }: Situation): RunPlan['mo
   return { ...model, whitening: true, vit, embeddingDimension: vitFeatures({ vit, width: model.width ?? 1 }) };
 }
 
-function describeRun(
-  situation: Situation,
-  { mode, model, validation, batch, length }: RunPlan,
-  whyMode: string,
-): RecipeChoice {
-  const { split, pretrained, imageSize, fixed, teacher } = situation;
-  const isLabeled = fixed.unlabeled !== true;
-  const { P, K, numWorkers } = batch;
-  const { steps, epochs, caches } = length;
-  const [isProbe, isQuick] = [mode === 'probe', mode === 'quick'];
-  const { learningRate: usualRate, rateFactors } = chooseRates(
-    mode,
-    model,
-    length.freezes,
-    steps * P * K,
-    situation.graph,
-  );
+/** The settings that both the recipe and its explanation need. */
+interface DerivedSettings extends ReturnType<typeof chooseRates> {
+  readonly framing: ReturnType<typeof chooseFraming>;
+  readonly pretrainedInput: ReturnType<typeof ownInput>;
+}
+
+/** Turns a plan into a recipe, with a sentence for each choice. */
+function describeRun(situation: Situation, plan: RunPlan, whyMode: string): RecipeChoice {
+  const { mode, model, batch, length } = plan;
+  const batchSize = batch.P * batch.K;
+  const rates = chooseRates(mode, model, length.freezes, length.steps * batchSize, situation.graph);
   // Adam's best rate grows with the square root of the batch size.
-  const learningRate = Number((usualRate * Math.sqrt((P * K) / batch.usualSize)).toPrecision(2));
-  const { resize, reason: whyFraming } = chooseFraming(situation, length);
+  const learningRate = Number((rates.learningRate * Math.sqrt(batchSize / batch.usualSize)).toPrecision(2));
+  const framing = chooseFraming(situation, length);
+  const settings = { ...rates, learningRate, framing, pretrainedInput: ownInput(situation, length, framing.resize) };
+  return {
+    numWorkers: batch.numWorkers,
+    recipe: recipeOf(situation, plan, settings),
+    reasons: reasonsOf(situation, plan, settings, whyMode),
+  };
+}
+
+function recipeOf(
+  { split, pretrained, imageSize, fixed, teacher }: Situation,
+  { mode, model, validation, batch: { P, K }, length }: RunPlan,
+  { learningRate, rateFactors, framing: { resize }, pretrainedInput }: DerivedSettings,
+): RecipeChoice['recipe'] {
+  const { steps, epochs, caches } = length;
+  const isLabeled = fixed.unlabeled !== true;
+  const [isProbe, isQuick] = [mode === 'probe', mode === 'quick'];
   const ratio = imageSize.width / imageSize.height;
   // The random crops have the images' aspect ratios, so that they are stretched as evaluation stretches the whole picture.
   const randomResizedCrop = { scale: [0.3, 1], ratio: [(3 / 4) * ratio, (4 / 3) * ratio] };
-  const pretrainedInput = ownInput(situation, length, resize);
-  const trained = isProbe
-    ? 'A linear layer is trained on the frozen backbone, whose features are computed once'
-    : `The ${rateFactors.some(({ factor }) => factor === 0) ? 'upper layers are' : 'whole network is'} fine-tuned, ${caches ? 'on the output of the lower ones, which is computed once' : `with random ${fixed.faces === true ? '' : 'crops and '}flips`}`;
-  const candidates = [
-    'the pretrained model',
-    ...(pretrainedInput === undefined ? [] : ['the same with its own input']),
-    'the trained one',
-    ...(isProbe ? [] : ['the mean of their weights']),
-  ];
-  const whitened = model.whitening === true ? ', with and without whitening' : '';
+  return {
+    name: mode,
+    description: `Pretrained ${model.backbone}, ${isProbe ? 'frozen under a linear probe' : 'fine-tuned'}, as circlet train chose it.`,
+    // Batches of a few classes would spoil the pretrained statistics.
+    model: { ...model, linearProbe: isProbe, batchNorm: 'frozen' },
+    losses: isLabeled
+      ? [{ kind: 'pair-circle', ...(isQuick ? { gamma: 32, margin: 0.25 } : { gamma: 80, margin: 0.4 }) }]
+      : [],
+    // Pulling each embedding to the teacher's would first undo what the pretrained model knows.
+    ...(teacher !== undefined && { teacher: { model: teacher.model, loss: 'similarity' } }),
+    data: {
+      ...pretrained.data,
+      ...(validation ?? split).rule,
+      resize,
+      sampler: isLabeled ? { P, K } : 'shuffled',
+      augmentation: isProbe || caches ? {} : { flip: 0.5, ...(fixed.faces !== true && { randomResizedCrop }) },
+      ...(caches && { cacheFeatures: true }),
+    },
+    batch: { global: P * K },
+    optimizer: { kind: 'adamw', learningRate, rateFactors, weightDecay: 0.01 },
+    schedule: { kind: 'cosine', warmupSteps: isProbe ? 0 : Math.round(steps / (isQuick ? 10 : 20)) },
+    epochs,
+    precision: 'auto',
+    // Without labels, the held-out images must not pick the model that they score.
+    validation: !isLabeled
+      ? {}
+      : {
+          ...length.validation,
+          ...(validation === null && { earlyStop: null }),
+          metric: 'mapAtR',
+          classEvery: validation?.classEvery,
+          by: validation?.by,
+          keepPretrained: true,
+          pretrainedInput,
+          interpolate: !isProbe,
+        },
+    checkpoints: { everySteps: isProbe ? steps : length.validation.everySteps, keep: 1 },
+  };
+}
+
+/** Returns the titles and sentences that `circlet train` prints before it starts. */
+function reasonsOf(
+  situation: Situation,
+  { mode, model, validation, batch, length }: RunPlan,
+  { learningRate, rateFactors, framing, pretrainedInput }: DerivedSettings,
+  whyMode: string,
+): RecipeChoice['reasons'] {
+  const { split, fixed, teacher } = situation;
+  const isProbe = mode === 'probe';
   // A run has at least one step, even if the budget has no room for it.
   const isWhiteningOnly =
-    isProbe && steps === 1 && model.whitening === true && (fixed.epochs ?? fixed.steps) === undefined;
-  const training = [
-    ['Batches', batch.reason],
-    ...(isLabeled
-      ? [
-          [
-            'Loss',
-            'Pair-level Circle loss has no class weights to learn first, so it works with any number of classes.',
-          ] as const,
-        ]
-      : []),
-    ...(teacher === undefined
-      ? []
-      : [['Teacher', `The model learns the similarities that ${teacher.model} sees within each batch.`] as const]),
-    ['Length', `AdamW runs ${describeLength(situation, length)} at ${learningRate} with cosine decay.`],
-  ] as const;
-  return {
-    numWorkers,
-    recipe: {
-      name: mode,
-      description: `Pretrained ${model.backbone}, ${isProbe ? 'frozen under a linear probe' : 'fine-tuned'}, as circlet train chose it.`,
-      // Batches of a few classes would spoil the pretrained statistics.
-      model: { ...model, linearProbe: isProbe, batchNorm: 'frozen' },
-      losses: isLabeled
-        ? [{ kind: 'pair-circle', ...(isQuick ? { gamma: 32, margin: 0.25 } : { gamma: 80, margin: 0.4 }) }]
-        : [],
-      // Pulling each embedding to the teacher's would first undo what the pretrained model knows.
-      ...(teacher !== undefined && { teacher: { model: teacher.model, loss: 'similarity' } }),
-      data: {
-        ...pretrained.data,
-        ...(validation ?? split).rule,
-        resize,
-        sampler: isLabeled ? { P, K } : 'shuffled',
-        augmentation: isProbe || caches ? {} : { flip: 0.5, ...(fixed.faces !== true && { randomResizedCrop }) },
-        ...(caches && { cacheFeatures: true }),
-      },
-      batch: { global: P * K },
-      optimizer: { kind: 'adamw', learningRate, rateFactors, weightDecay: 0.01 },
-      schedule: { kind: 'cosine', warmupSteps: isProbe ? 0 : Math.round(steps / (isQuick ? 10 : 20)) },
-      epochs,
-      precision: 'auto',
-      // Without labels, the held-out images must not pick the model that they score.
-      validation: !isLabeled
-        ? {}
-        : {
-            ...length.validation,
-            ...(validation === null && { earlyStop: null }),
-            metric: 'mapAtR',
-            classEvery: validation?.classEvery,
-            by: validation?.by,
-            keepPretrained: true,
-            pretrainedInput,
-            interpolate: !isProbe,
-          },
-      checkpoints: { everySteps: isProbe ? steps : length.validation.everySteps, keep: 1 },
-    },
-    reasons: [
-      ['Split', validation === null ? split.reason : `${split.reason} ${validation.reason}`],
-      [
-        'Mode',
-        isWhiteningOnly
-          ? 'The time suffices only to whiten the pretrained embeddings, so training ends after one step.'
-          : trained + whyMode,
-      ],
-      ['Resolution', `${describeSize(situation, length)} ${whyFraming}`],
-      ...(isWhiteningOnly ? [] : training),
-      ...(validation === null
-        ? []
-        : [['Choice', `The best of these is kept${whitened}: ${candidates.join(', ')}.`] as const]),
-      ...(situation.budgetSeconds === Infinity ? [] : [['Time', describeTime(situation, length)] as const]),
-    ],
-  };
+    isProbe && length.steps === 1 && model.whitening === true && (fixed.epochs ?? fixed.steps) === undefined;
+  const reasons: [title: string, text: string][] = [];
+  reasons.push(['Split', validation === null ? split.reason : `${split.reason} ${validation.reason}`]);
+  if (isWhiteningOnly) {
+    reasons.push([
+      'Mode',
+      'The time suffices only to whiten the pretrained embeddings, so training ends after one step.',
+    ]);
+  } else if (isProbe) {
+    reasons.push([
+      'Mode',
+      `A linear layer is trained on the frozen backbone, whose features are computed once${whyMode}`,
+    ]);
+  } else {
+    const layers = rateFactors.some(({ factor }) => factor === 0) ? 'upper layers are' : 'whole network is';
+    const augmented = `with random ${fixed.faces === true ? '' : 'crops and '}flips`;
+    const input = length.caches ? 'on the output of the lower ones, which is computed once' : augmented;
+    reasons.push(['Mode', `The ${layers} fine-tuned, ${input}${whyMode}`]);
+  }
+  reasons.push(['Resolution', `${describeSize(situation, length)} ${framing.reason}`]);
+  if (!isWhiteningOnly) {
+    reasons.push(['Batches', batch.reason]);
+    if (fixed.unlabeled !== true) {
+      reasons.push([
+        'Loss',
+        'Pair-level Circle loss has no class weights to learn first, so it works with any number of classes.',
+      ]);
+    }
+    if (teacher !== undefined) {
+      reasons.push(['Teacher', `The model learns the similarities that ${teacher.model} sees within each batch.`]);
+    }
+    reasons.push(['Length', `AdamW runs ${describeLength(situation, length)} at ${learningRate} with cosine decay.`]);
+  }
+  if (validation !== null) {
+    const candidates = [
+      'the pretrained model',
+      ...(pretrainedInput === undefined ? [] : ['the same with its own input']),
+      'the trained one',
+      ...(isProbe ? [] : ['the mean of their weights']),
+    ];
+    const whitened = model.whitening === true ? ', with and without whitening' : '';
+    reasons.push(['Choice', `The best of these is kept${whitened}: ${candidates.join(', ')}.`]);
+  }
+  if (situation.budgetSeconds !== Infinity) reasons.push(['Time', describeTime(situation, length)]);
+  return reasons;
 }
 
 /** Keeps the whole picture, unless the trial has shown the pretrained model's crop to be better beyond doubt. */
