@@ -132,7 +132,12 @@ export async function participate(
         const formed = await formGroup(bound, record, welcome.job, recipe, { metrics, timeline, flight }, signal);
         group = formed;
         await selfCheck.run(formed, signal);
-        await data.hashContent({ group: formed, signal, onShare: link.setShareDone });
+        await data.hashContent({
+          group: formed,
+          checksCopies: record.resumePath !== '',
+          signal,
+          onShare: link.setShareDone,
+        });
         // `record.source` is the rank that passes its training state to `record.receivers`, or −1 if none has one.
         if (recipe.head.sharded && record.source < 0) {
           // Re-sharding replaces the trainer, whose tensors a checkpoint in progress still reads.

@@ -106,6 +106,18 @@ export function followLatest(path: string): string {
   }
 }
 
+/** Linux's statfs(2) gives these types for NFS, two versions of SMB, Lustre, GPFS, Ceph and BeeGFS. */
+const NETWORK_DISKS = [0x6969, 0xff534d42, 0xfe534d42, 0x0bd00bd0, 0x47504653, 0x00c36400, 0x19830326];
+
+/** Returns whether a path is known to lie on a file system that several hosts can mount. */
+export function isOnNetworkDisk(path: string): boolean {
+  try {
+    return process.platform === 'linux' && NETWORK_DISKS.includes(fs.statfsSync(path).type >>> 0);
+  } catch {
+    return false;
+  }
+}
+
 function isFolder(path: string): boolean {
   return fs.existsSync(path) && fs.statSync(path).isDirectory();
 }

@@ -10,6 +10,7 @@ export {
 export {
   flushPath,
   followLatest,
+  isOnNetworkDisk,
   linkFolder,
   relativePath,
   rename,

@@ -1,7 +1,10 @@
+import { hostname } from 'node:os';
+import { resolve } from 'node:path';
 import type { Group } from '@circlet/collective';
+import { isOnNetworkDisk } from '@circlet/common/system';
 import { combineDigests, type ImageDataset, imageDigests } from '@circlet/data';
 
-/** The workers together read at most this many images. Those of a larger data set are spread evenly over it. */
+/** The workers together read at most this many images of a copy. Those of a larger data set are spread evenly over it. */
 const MAX_HASHED_IMAGES = 100_000;
 
 /** A digest has 32 hex digits. It travels as a byte that says whether there is one, and its 16 bytes. */
@@ -10,23 +13,33 @@ const RECORD_BYTES = 17;
 export interface HashOptions {
   /** All ranks of this group must make the call. Without one, this process reads all the images. */
   readonly group?: Pick<Group, 'rank' | 'size' | 'allGather'>;
+  /** Whether each copy of the data is read in full, as before a resume. The ranks that share a copy divide it. */
+  readonly checksCopies?: boolean;
   readonly signal?: AbortSignal;
   /** Receives the fraction of its images that this rank has read. */
   readonly onShare?: (share: number) => void;
 }
 
+export interface ContentHash {
+  /** A prepared set has none, since its fingerprint covers its images. Nor has a plugin's, whose reads may be costly. */
+  readonly hash?: string;
+  /** Whether this rank and the others that share its copy of the data have read all the hashed images from that copy. */
+  readonly coversCopy: boolean;
+}
+
 /**
- * Returns the hash of the images' bytes and crops. Each rank reads one part of them, and the result does not depend on
- * the number of ranks. Nothing is read if any rank knows the hash from an earlier group.
+ * Hashes the images' bytes and crops. Each rank reads one part of them, and the result does not depend on the number of
+ * ranks. Nothing is read if a rank knows the hash from an earlier group, unless `checksCopies` needs more.
  *
  * @param known - This rank's earlier result.
  * @throws DataStorageError, and the errors of a collective op
  */
 export async function contentHash(
   dataset: ImageDataset,
-  known: string | undefined,
-  { group, signal, onShare }: HashOptions,
-): Promise<string | undefined> {
+  known: ContentHash | undefined,
+  { group, checksCopies = false, ...reading }: HashOptions,
+): Promise<ContentHash> {
+  const { signal, onShare } = reading;
   const { rank = 0, size = 1 } = group ?? {};
   const ranks = Array.from({ length: size }, (_, index) => index);
   const gather = async (name: string, local: (string | null)[], counts: number[]): Promise<(string | null)[]> => {
@@ -34,28 +47,49 @@ export async function contentHash(
     const numBytes = counts.map((count) => count * RECORD_BYTES);
     return unpack(await group.allGather(pack(local), numBytes, { name, ...(signal && { signal }) }));
   };
+  const first = dataset.locate(0);
+  const isHashed = first.kind !== 'prepared' && first.kind !== 'plugin';
   const identity = combineDigests([dataset.fingerprint]);
+  const copy = isHashed ? copyOf(first.path) : null;
+  const report = [identity, copy, known?.hash ?? null, known?.coversCopy === true ? copy : null];
   const reports = await gather(
     'data hash',
-    [identity, known ?? null],
-    ranks.map(() => 2),
+    report,
+    ranks.map(() => report.length),
   );
-  // A prepared set needs no hash, since its fingerprint covers its images. A plugin may fetch each image at a cost.
-  if (['prepared', 'plugin'].includes(dataset.locate(0).kind)) return undefined;
+  const column = (at: number): (string | null)[] => ranks.map((other) => reports[report.length * other + at] ?? null);
+  const [identities, copies, hashes, coveredCopies] = [column(0), column(1), column(2), column(3)];
+  if (!isHashed) return { coversCopy: true };
   // The coordinator will refuse ranks whose data differ. Their parts would not fit together, so each is on its own.
-  if (ranks.some((other) => reports[2 * other] !== identity))
-    return await contentHash(dataset, known, { ...(signal && { signal }), ...(onShare && { onShare }) });
-  const earlier = ranks.map((other) => reports[2 * other + 1]).find((hash) => hash !== null);
-  if (earlier !== undefined) return earlier;
+  if (identities.some((other) => other !== identity)) return await contentHash(dataset, known, reading);
+  const earlier = known?.hash ?? hashes.find((hash) => hash !== null);
+  if (earlier !== undefined && !(checksCopies && coveredCopies.includes(null))) {
+    return known ?? { hash: earlier, coversCopy: false };
+  }
 
   const length = Math.min(MAX_HASHED_IMAGES, dataset.items.length);
-  const firstOf = (part: number): number => Math.floor((part * length) / size);
-  const counts = ranks.map((part) => firstOf(part + 1) - firstOf(part));
-  const itemAt = (index: number): number => Math.floor(((firstOf(rank) + index) * dataset.items.length) / length);
-  const items = Int32Array.from({ length: counts[rank] as number }, (_, index) => itemAt(index));
-  const onProgress = (numDone: number): void => onShare?.(numDone / items.length);
-  const local = await imageDigests(dataset, { items, signal, onProgress });
-  return combineDigests(await gather('image digests', local, counts));
+  const firstOf = (part: number, numParts: number): number => Math.floor((part * length) / numParts);
+  const readPart = (part: number, numParts: number): Promise<(string | null)[]> => {
+    const [begin, end] = [firstOf(part, numParts), firstOf(part + 1, numParts)];
+    const itemAt = (index: number): number => Math.floor(((begin + index) * dataset.items.length) / length);
+    const items = Int32Array.from({ length: end - begin }, (_, index) => itemAt(index));
+    return imageDigests(dataset, { items, signal, onProgress: (numDone) => onShare?.(numDone / items.length) });
+  };
+  const counts = ranks.map((part) => firstOf(part + 1, size) - firstOf(part, size));
+  const digests = await gather('image digests', await readPart(rank, size), counts);
+  const sharers = ranks.filter((other) => copies[other] === copy);
+  if (checksCopies && sharers.length < size) {
+    // If an image of this copy was replaced, the rank that reads it gets another hash than the checkpoint has.
+    const part = sharers.indexOf(rank);
+    const begin = firstOf(part, sharers.length);
+    (await readPart(part, sharers.length)).forEach((digest, index) => (digests[begin + index] = digest));
+  }
+  return { hash: combineDigests(digests), coversCopy: checksCopies || sharers.length === size };
+}
+
+/** Returns a digest that is equal on the ranks that read the same file under this path. */
+function copyOf(path: string): string {
+  return combineDigests([isOnNetworkDisk(path) ? '' : hostname(), resolve(path)]);
 }
 
 function pack(digests: readonly (string | null)[]): Uint8Array {

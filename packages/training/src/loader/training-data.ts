@@ -22,7 +22,7 @@ import { TrainingDataError } from '../errors.ts';
 import { type RunRecord, runRecord } from '../record/run-record.ts';
 import type { FeatureExtractor } from '../trainer.ts';
 import { suggestUnlabeled } from './check-training-data.ts';
-import { contentHash, type HashOptions } from './content-hash.ts';
+import { type ContentHash, contentHash, type HashOptions } from './content-hash.ts';
 import { featureCaches, type FillOptions } from './feature-caches.ts';
 import { evaluationImages, type HeldOut } from './held-out.ts';
 import { AHEAD, type RankBatches, rankBatches } from './rank-batches.ts';
@@ -137,7 +137,7 @@ export async function openTrainingData(
     if (found !== undefined) facesOfMore.push(found);
   }
   const { sampler, split, validation, warnings } = splitForTraining(dataset, recipe, numMicroBatches, more);
-  const hashes: (string | undefined)[] = [];
+  const hashes: ContentHash[] = [];
   let content: string | undefined;
   const lineage = await runRecord(dataset, split, { source, recipe, runFolder, more });
   const { augmentation, maxBroken, resize } = recipe.data;
@@ -200,7 +200,7 @@ export async function openTrainingData(
     },
     async hashContent(options = {}) {
       for (const [at, one] of [dataset, ...more].entries()) hashes[at] = await contentHash(one, hashes[at], options);
-      content = more.length === 0 ? hashes[0] : hashes.join('+');
+      content = more.length === 0 ? hashes[0]?.hash : hashes.map(({ hash }) => hash).join('+');
     },
     sampler,
     shape,

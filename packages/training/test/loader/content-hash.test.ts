@@ -1,10 +1,10 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { memoryGroups } from '@circlet/collective';
 import { contentDigest, type ImageDataset, openFolder } from '@circlet/data';
-import { afterAll, beforeAll, expect, it } from 'vitest';
-import { contentHash } from '../../src/loader/content-hash.ts';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { type ContentHash, contentHash } from '../../src/loader/content-hash.ts';
 
 const NUM_IMAGES = 38;
 let folder: string;
@@ -24,22 +24,28 @@ beforeAll(async () => {
 afterAll(() => rmSync(folder, { recursive: true }));
 
 /** Hashes on one rank for each entry, and lists the images that they read. */
-async function hashOn(ranks: readonly { known?: string; fingerprint?: string }[]) {
+async function hashOn(
+  ranks: readonly { known?: ContentHash; fingerprint?: string; copy?: string }[],
+  checksCopies = false,
+) {
   const groups = memoryGroups(ranks.length, { generation: 1 });
   const read: number[] = [];
-  const locate: ImageDataset['locate'] = (index) => {
-    // Every rank looks at the first image's kind.
-    if (index > 0) read.push(index);
-    return dataset.locate(index);
-  };
-  const hashes = await Promise.all(
+  const locateIn =
+    (copy: string): ImageDataset['locate'] =>
+    (index) => {
+      // Every rank looks at the first image's kind.
+      if (index > 0) read.push(index);
+      const { path } = dataset.locate(index) as { path: string };
+      return { kind: 'file', path: path.replace(folder, copy) };
+    };
+  const results = await Promise.all(
     groups.map((group, rank) => {
-      const { known, fingerprint = dataset.fingerprint } = ranks[rank] ?? {};
-      return contentHash({ ...dataset, fingerprint, locate }, known, { group });
+      const { known, fingerprint = dataset.fingerprint, copy = folder } = ranks[rank] ?? {};
+      return contentHash({ ...dataset, fingerprint, locate: locateIn(copy) }, known, { group, checksCopies });
     }),
   );
   for (const group of groups) await group[Symbol.asyncDispose]();
-  return { hashes: [...new Set(hashes)], read: read.sort((a, b) => a - b) };
+  return { hashes: [...new Set(results.map(({ hash }) => hash))], read: read.sort((a, b) => a - b) };
 }
 
 it.each([1, 3, 40])('reads each image once on %i ranks, and gives the hash that checkpoints hold', async (size) => {
@@ -50,10 +56,29 @@ it.each([1, 3, 40])('reads each image once on %i ranks, and gives the hash that 
 
 it('passes the hash on to a new worker, which reads nothing', async () => {
   const known = await contentDigest(dataset);
-  expect(await hashOn([{}, { known }, {}])).toEqual({ hashes: [known], read: [] });
+  expect(await hashOn([{}, { known: { hash: known, coversCopy: true } }, {}])).toEqual({ hashes: [known], read: [] });
 });
 
 it('takes nothing from a rank that has other data', async () => {
   const [own, foreign] = [await contentDigest(dataset), 'f'.repeat(32)];
-  expect((await hashOn([{}, { known: foreign, fingerprint: 'other' }])).hashes).toEqual([own, foreign]);
+  expect((await hashOn([{}, { known: { hash: foreign, coversCopy: true }, fingerprint: 'other' }])).hashes).toEqual([
+    own,
+    foreign,
+  ]);
+});
+
+it('reads one shared copy once before a resume', async () => {
+  expect((await hashOn([{}, {}, {}], true)).read).toHaveLength(NUM_IMAGES - 1);
+});
+
+it.each([0, 19, NUM_IMAGES - 1])('notices before a resume that one copy has another image %i', async (index) => {
+  const [copy, hash] = [mkdtempSync(join(tmpdir(), 'circlet-copy-')), await contentDigest(dataset)];
+  onTestFinished(() => rmSync(copy, { recursive: true }));
+  cpSync(folder, copy, { recursive: true });
+  const known = { hash, coversCopy: true };
+  const ranks = [{ known }, { known }, { copy }, { copy }];
+  expect((await hashOn(ranks, true)).hashes).toEqual([hash]);
+  const { path } = dataset.locate(index) as { path: string };
+  writeFileSync(path.replace(folder, copy), Buffer.concat([Buffer.from('P5\n4 4\n255\n'), Buffer.alloc(16, 255)]));
+  expect((await hashOn(ranks, true)).hashes).not.toEqual([hash]);
 });
