@@ -1,3 +1,5 @@
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { type ControlBodies, type ControlKind, decodeControl, decodeEnvelope, encodeControl } from '@circlet/protocol';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
@@ -223,6 +225,19 @@ const LAST_WORDS = {
   failed: { code: 'CIRCLET_DATA_MISSING', message: 'no images', step: 0, userError: true },
   finished: { step: 1, modelPath: '', trainSeconds: 1, complete: true, skippedImages: [] },
 } satisfies Partial<ControlBodies>;
+
+it('tries again after a handshake has timed out, and does not blame its token', async () => {
+  const [peerTimeoutMs, leave] = [50, new AbortController()];
+  const server = createServer((socket) => setTimeout(() => socket.destroy(), 1_000)).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const address = `tcp://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  let numAttempts = 0;
+  server.on('connection', () => ++numAttempts === 3 && leave.abort(new Error('enough attempts')));
+  const joining = joinCoordinator(address, JOIN, PATIENCE_SECONDS * 1_000, null, peerTimeoutMs, leave.signal);
+  const error: unknown = await joining.catch((reason: unknown) => reason);
+  server.close();
+  expect(error).toBe(leave.signal.reason);
+});
 
 describe('a peer that completes the handshake and never answers', () => {
   it('is given up after the join timeout', async () => {

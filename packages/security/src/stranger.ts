@@ -47,7 +47,7 @@ export function countStrangers({ count, tell }: StrangerListeners): OnStranger {
 }
 
 const SENTENCES: Readonly<Record<StrangerReason, string>> = {
-  'no-keys': 'a connection without the keys of this job was rejected',
+  'no-keys': 'a connection was rejected, because it lacks the keys of this job or its handshake timed out',
   'unknown-key': 'a connection with an unknown key was rejected',
   'expired-token': 'a worker with an expired join token was rejected; give it the newest token',
   junk: 'data that is not a Circlet message was dropped',

@@ -14,13 +14,16 @@ export interface ControlConnection extends AsyncDisposable {
 export interface ConnectionHandlers {
   /** The handshake has succeeded. */
   opened(): void;
-  /** The handshake has failed, and ZeroMQ will retry. `wasAnswered` means that a coordinator rejected the token. */
+  /** The peer has refused the handshake, and ZeroMQ will retry. `wasAnswered` means that a coordinator rejected the token. */
   rejected(wasAnswered: boolean): void;
   message(bytes: Buffer): void;
   /** A connection that was open has closed. */
   closed(): void;
   failed(error: unknown): void;
 }
+
+/** A peer that refuses a handshake does so at once. One that fails later than this has timed out. */
+const MAX_REFUSAL_MS = 5_000;
 
 /**
  * Connects to the coordinator, and retries until it answers.
@@ -41,6 +44,7 @@ export function connectToCoordinator(
   const socket = new Dealer({ routingId: id, ...limits, ...heartbeat(1_000, peerTimeoutMs), ...joinKeys(token) });
   let isOpen = false;
   let isClosed = false;
+  let connectedMs = Infinity;
   let tail: Promise<void> = Promise.resolve();
   const close = (): void => {
     isClosed = true;
@@ -51,13 +55,17 @@ export function connectToCoordinator(
       if (!isClosed) handler();
     });
   };
+  on('connect', () => (connectedMs = performance.now()));
   on('handshake', () => {
     isOpen = true;
     handlers.opened();
   });
   on('handshake:error:auth', () => handlers.rejected(true));
   on('handshake:error:protocol', () => handlers.rejected(false));
-  on('handshake:error:other', () => handlers.rejected(false));
+  // ZeroMQ reports a timeout like a peer that hangs up. An overloaded coordinator may still answer the next attempt.
+  on('handshake:error:other', () => {
+    if (performance.now() - connectedMs < Math.min(MAX_REFUSAL_MS, peerTimeoutMs)) handlers.rejected(false);
+  });
   on('disconnect', () => isOpen && handlers.closed());
   const listen = async (): Promise<void> => {
     for await (const [bytes] of socket) if (!isClosed) handlers.message(bytes as Buffer);
