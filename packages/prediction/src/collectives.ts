@@ -19,7 +19,7 @@ export interface Collective {
 }
 
 /** These ops reduce values for each sample of the global batch, so they grow with the number of workers. */
-const GLOBAL_BATCH_OPS = /^(anchors|head)\/(embeddings|maxima|sums)/;
+const GLOBAL_BATCH_OPS = /^(anchors|head)\/(embeddings|parts)/;
 
 /**
  * Lists a step's collective ops in the order in which they start on their streams. The profile is a measured step,

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { collectivesOf } from '../src/collectives.ts';
 import { clusterOf, profileOf, strategyOf } from './support/scenarios.ts';
 
-it.each(['anchors/embeddings#2', 'head/embeddings#3', 'head/maxima#1', 'head/sums#2'])(
+it.each(['anchors/embeddings#2', 'head/embeddings#3', 'head/parts#1'])(
   '%s grows with the workers, as the global batch does',
   (name) => {
     const onSixteen = (name: string, bytes: number) => {

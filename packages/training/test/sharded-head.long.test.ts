@@ -146,8 +146,8 @@ describe('a sharded head trains as the whole one does, for class counts that do 
       const ownBytes = urgent[0]!.bytes;
       expect(urgent.map(({ name, kind, bytes }) => [name.replace(/#\d+$/, ''), kind, bytes])).toEqual([
         ['embeddings', 'allGather', ownBytes],
-        ['head/maxima', 'allReduce', 2 * 24 * 4],
-        ['head/sums', 'allReduce', 3 * 24 * 4],
+        ['head/parts', 'allReduce', 2 * 24 * 4],
+        ['head/parts', 'allReduce', 3 * 24 * 4],
         ['head/embeddings', 'reduceScatter', numWorkers * ownBytes],
       ]);
     },

@@ -63,8 +63,7 @@ function shardedClassObjective(
     firstClass: total(rowsInStep.slice(0, rank)) / weightsPerClass,
     numClasses: total(rowsInStep) / weightsPerClass,
     gather: (row: tf.Tensor2D): tf.Tensor2D => allGather(row, { name: 'head/parts', counts: ranks.map(() => 1), rank }),
-    allReduce: (values, operation) =>
-      operation === 'max' ? allReduceMax(values, { name: 'head/maxima' }) : allReduce(values, { name: 'head/sums' }),
+    allReduce: (values, operation) => (operation === 'max' ? allReduceMax : allReduce)(values, { name: 'head/parts' }),
   };
   return fp32(() => {
     // A loss with `parts` is applied separately to equally long pieces of the embedding.

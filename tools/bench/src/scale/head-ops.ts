@@ -13,9 +13,9 @@ export async function exchangeStatistics(group: Group, { images }: HeadShape): P
   const lane = 'urgent';
   const labels = await group.allGather(new Int32Array(images).fill(rank), each(size, images), { name: 'labels', lane });
   const maxima = new Float32Array(2 * size * images).fill(rank);
-  await group.allReduce(maxima, { name: 'head/maxima', lane, operation: 'max' });
+  await group.allReduce(maxima, { name: 'head/parts', lane, operation: 'max' });
   const sums = [3 * size * images, 1, 3].map((length) => new Float32Array(length).fill(1));
-  for (const [index, name] of ['head/sums', 'head/squaredNorm', 'gradient norm'].entries()) {
+  for (const [index, name] of ['head/parts', 'head/squaredNorm', 'gradient norm'].entries()) {
     await group.allReduce(sums[index] as Float32Array, { name, lane });
   }
   return labels.at(-1) === size - 1 && hasOnly(maxima, size - 1) && sums.every((values) => hasOnly(values, size));

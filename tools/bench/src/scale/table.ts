@@ -87,8 +87,8 @@ export function predictStep(workers: number, computeSeconds: number): number {
     exchanges: [
       blocking('labels', 'allGather', 4 * SHAPE.images, 0),
       blocking('embeddings', 'allGather', SHAPE.images * rowBytes, 1 / 3),
-      blocking('head/maxima', 'allReduce', 8 * batch, 1 / 3),
-      blocking('head/sums', 'allReduce', 12 * batch, 1 / 3),
+      blocking('head/parts', 'allReduce', 8 * batch, 1 / 3),
+      blocking('head/parts', 'allReduce', 12 * batch, 1 / 3),
       blocking('head/embeddings', 'reduceScatter', batch * rowBytes, 1 / 3),
       ...buckets,
       blocking('head/squaredNorm', 'allReduce', 4, 1),
