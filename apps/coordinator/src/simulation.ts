@@ -3,7 +3,7 @@
 export { driveMembership, type MembershipDriver } from './job/membership-driver.ts';
 export { tellLedger } from './job/run-ledger.ts';
 export { auditLedger, keepLedger, readLedger, replay } from '@circlet/ledger';
-export { ALL_CUT_MS } from './membership/disconnected.ts';
+export { allCutMs } from './membership/disconnected.ts';
 export {
   hasCommitted,
   initialState,

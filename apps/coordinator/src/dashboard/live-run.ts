@@ -15,9 +15,10 @@ import {
   agreedPlan,
   hasCommitted,
   isInGeneration,
+  memberOf,
   type MembershipState,
-  type MemberState,
   type Outcome,
+  ranksOf,
 } from '../membership/state.ts';
 import { rateMeter } from '../output/reporter.ts';
 import { stepRate } from '../output/step-rate.ts';
@@ -115,7 +116,6 @@ export function liveRun(options: LiveRunOptions): LiveRun {
       lastCheckpointStep: eventLog.lastCheckpointStep,
     };
   };
-  const generation = (): readonly MemberState[] => state().members.filter(isInGeneration);
   const worldSize = (): number => state().members.reduce((count, member) => count + Number(isInGeneration(member)), 0);
   const shown: LiveState = {
     get run() {
@@ -217,7 +217,7 @@ export function liveRun(options: LiveRunOptions): LiveRun {
       return { densities: feed.densities, retrievals };
     },
     message(from, { kind, body }) {
-      const rankOfSender = (): number => state().members.find(({ id }) => id === from)?.rank ?? -1;
+      const rankOfSender = (): number => memberOf(state(), from)?.rank ?? -1;
       switch (kind) {
         case 'progress':
           onStep(body, nowMs());
@@ -227,13 +227,11 @@ export function liveRun(options: LiveRunOptions): LiveRun {
         case 'heartbeat':
           workers.receive(from, body);
           return feed.touch('workers');
-        case 'pace': {
-          const members = generation().map(({ id, rank, join: { host } }) => ({ id, rank, host }));
-          ring.pace(members, rankOfSender(), body);
+        case 'pace':
+          ring.pace(ranksOf(state()), rankOfSender(), body);
           return feed.touch('edges');
-        }
         case 'whereabouts':
-          return ring.whereabouts(worldSize(), rankOfSender(), body);
+          return ring.whereabouts(ranksOf(state()).length, rankOfSender(), body);
         case 'density': {
           const { step, pairs, betweenImages, cells, bins, least } = body;
           const between = betweenImages ? 'images' : 'classes';

@@ -46,10 +46,11 @@ export function workerList(nowMs: () => number): WorkerList {
   return {
     receive: (id, heartbeat) => void heartbeats.set(id, heartbeat),
     changed(before, after) {
-      if (before.members === after.members) return;
-      after.members.forEach((member, at) => {
-        if (member !== before.members[at] && member.ready !== null) devices.set(member.id, member.ready.engine);
-      });
+      // A member names its device when it is ready, and the state drops that when the generation ends.
+      if (before.phase !== after.phase) {
+        for (const { id, ready } of [...before.members, ...after.members])
+          if (ready !== null) devices.set(id, ready.engine);
+      }
       for (const member of removedMembers(before, after)) {
         const row = rowOf(member, before, false);
         heartbeats.delete(member.id);

@@ -10,7 +10,7 @@ import { observeStragglers } from '../health/stragglers/observe-stragglers.ts';
 import { healthMonitor } from '../health/health-monitor.ts';
 import { withFixedSize } from '../membership/sharded-head.ts';
 import { initialState, type MembershipSettings, type MembershipState } from '../membership/state.ts';
-import { silenceTimeouts } from '../membership/timeouts.ts';
+import { pingIntervalMs, silenceTimeouts } from '../membership/timeouts.ts';
 import { runMirror } from '../storage/run-mirror.ts';
 import { keepHistory } from '../telemetry/history/keep-history.ts';
 import { tensorboardLog } from '../telemetry/tensorboard/tensorboard-log.ts';
@@ -125,7 +125,11 @@ export function assembleJob(context: JobContext, endpoints: JobEndpoints, prefix
 
 /** Returns the first state of elastic training, which is inherited if this coordinator replaces a killed one. */
 function initialMembership({ options, predecessor }: JobContext, runDirectory: string): MembershipState {
-  const timeouts = { ...options.timeouts, ...silenceTimeouts(options.timeouts) };
+  const timeouts = {
+    ...options.timeouts,
+    ...silenceTimeouts(options.timeouts),
+    pingIntervalMs: pingIntervalMs(options.membership.maxWorkers),
+  };
   if (predecessor !== null) {
     const { membership: inherited } = predecessor.state;
     return { ...inherited, settings: { ...inherited.settings, ...timeouts } };

@@ -12,7 +12,7 @@ import {
 } from '@circlet/protocol';
 import { heartbeat, type OnStranger, watchConnections } from '@circlet/security';
 import { Router } from 'zeromq';
-import { DEFAULT_TIMEOUTS } from '../membership/timeouts.ts';
+import { DEFAULT_TIMEOUTS, pingIntervalMs } from '../membership/timeouts.ts';
 
 /** The coordinator's end of the control connections. */
 export interface ControlServer extends AsyncDisposable {
@@ -34,18 +34,14 @@ export interface ControlHandlers {
 }
 
 /**
- * A worker's ZeroMQ thread answers heartbeats even while its event loop is busy. A missed heartbeat therefore means a
- * stopped process, a hung host or a dead link, and closes the connection.
- */
-const HEARTBEAT_MS = 250;
-
-/**
  * Binds the ZeroMQ socket on which the coordinator exchanges control messages with its workers.
  *
  * @param bind - `tcp://host:port`, with port `*` for a free one.
  * @param keys - The socket options that authenticate peers.
  * @param incarnation - This coordinator's number, which rises with each failover and is sent in every message.
- * @param heartbeatTimeoutMs - A connection that answers no heartbeat for this long is closed.
+ * @param heartbeatTimeoutMs - A connection that answers no heartbeat for this long is closed. A worker's ZeroMQ thread
+ * answers even while its event loop is busy, so silence means a stopped process, a hung host or a dead link.
+ * @param pingMs - The time between two heartbeats.
  * @throws PortInUseError
  */
 export async function controlServer(
@@ -54,6 +50,7 @@ export async function controlServer(
   handlers: ControlHandlers,
   incarnation = 1,
   heartbeatTimeoutMs: number = DEFAULT_TIMEOUTS.heartbeatTimeoutMs,
+  pingMs: number = pingIntervalMs(1),
 ): Promise<ControlServer> {
   // All workers of a run may connect at once, for which ZeroMQ's backlog of 100 is too short.
   const limits = { maxMessageSize: MAX_CONTROL_BYTES, sendTimeout: 0, backlog: 4_096 };
@@ -63,7 +60,7 @@ export async function controlServer(
   const addressing = { mandatory: true, handover: true };
   const socket = new Router({
     ...{ linger: 500, ...addressing, ...family, ...limits },
-    ...heartbeat(HEARTBEAT_MS, heartbeatTimeoutMs),
+    ...heartbeat(pingMs, heartbeatTimeoutMs),
     ...keys,
   });
   watchConnections(socket, handlers.unauthorized);

@@ -4,7 +4,8 @@ import { actionRoutes } from '../dashboard/actions.ts';
 import { livePageRoutes } from '../dashboard/page-routes.ts';
 import type { PageToken } from '../dashboard/page-token.ts';
 import { writeKeys } from '../failover/keys-file.ts';
-import { ALL_CUT_MS } from '../membership/disconnected.ts';
+import { allCutMs } from '../membership/disconnected.ts';
+import { pingIntervalMs } from '../membership/timeouts.ts';
 import { type JobSecurity, jobSecurity } from '../security/job-security.ts';
 import { serveRun } from '../telemetry/metrics-page.ts';
 import { RELAY_PATH, relayRoute, targetsRoute } from '../telemetry/scrape-targets.ts';
@@ -61,15 +62,17 @@ export function openDashboard(context: JobContext, { token }: PageToken): Return
  */
 export function openControl(context: JobContext, { socketOptions }: JobSecurity): Promise<ControlServer> {
   const { options, incarnation, onStranger, timeMs } = context;
+  const pingMs = pingIntervalMs(options.membership.maxWorkers);
   // One network failure closes all its connections within this time. `membership` is asked again after it.
+  const cutMs = allCutMs({ pingIntervalMs: pingMs });
   const decideLater = throttled(() => {
-    setTimeout(() => jobOf(context).membership.dispatch({ kind: 'tick', nowMs: timeMs() }), ALL_CUT_MS).unref();
+    setTimeout(() => jobOf(context).membership.dispatch({ kind: 'tick', nowMs: timeMs() }), cutMs).unref();
   });
   // A send may still succeed just after the connection has closed, so each round of heartbeats is repeated.
   const findDisconnected = throttled(() => {
     sendHeartbeats(jobOf(context));
     clearTimeout(secondRound);
-    secondRound = setTimeout(() => sendHeartbeats(jobOf(context)), ALL_CUT_MS).unref();
+    secondRound = setTimeout(() => sendHeartbeats(jobOf(context)), SECOND_ROUND_MS).unref();
   });
   let secondRound: NodeJS.Timeout | undefined;
   const handlers: ControlHandlers = {
@@ -82,11 +85,12 @@ export function openControl(context: JobContext, { socketOptions }: JobSecurity)
     },
     disconnected: findDisconnected,
   };
-  return controlServer(options.bind, socketOptions, handlers, incarnation, options.timeouts.heartbeatTimeoutMs);
+  return controlServer(options.bind, socketOptions, handlers, incarnation, options.timeouts.heartbeatTimeoutMs, pingMs);
 }
 
 /** Connections that close together are handled at this interval, since handling each would visit every worker. */
 const THROTTLE_MS = 50;
+const SECOND_ROUND_MS = 300;
 
 /** Returns a function that calls `run` at once, and once more for all the calls of the next {@link THROTTLE_MS}. */
 function throttled(run: () => void): () => void {

@@ -4,7 +4,7 @@ import type { LiveRun } from '../dashboard/live-run.ts';
 import { SupersededError } from '../errors.ts';
 import type { StragglerObserver } from '../health/stragglers/observe-stragglers.ts';
 import type { HealthMonitor } from '../health/health-monitor.ts';
-import { isHeard, type WorkerMessage } from '../membership/state.ts';
+import { isHeard, memberOf, ranksOf, type WorkerMessage } from '../membership/state.ts';
 import type { HistoryKeeper } from '../telemetry/history/keep-history.ts';
 import type { CoordinatorMetrics } from '../telemetry/metrics.ts';
 import type { ScrapeTargets } from '../telemetry/scrape-targets.ts';
@@ -54,8 +54,7 @@ export function messageRouter(receivers: MessageReceivers): ControlHandlers['mes
       observer.crashed(message.body);
       return send(from, 'goodbye', {});
     }
-    const { members } = membership.state;
-    const member = members.find(({ id }) => id === from);
+    const member = memberOf(membership.state, from);
     const { sequence } = head;
     const event = { kind: 'message', id: from, nowMs: timeMs(), message: message as WorkerMessage } as const;
     if (member === undefined && !isHeard(membership.state, from, message.kind)) {
@@ -88,10 +87,8 @@ export function messageRouter(receivers: MessageReceivers): ControlHandlers['mes
       case 'retrievals':
         return;
       // A `pace` message holds a rank's step timings.
-      case 'pace': {
-        const ranks = members.map(({ id, rank, join: { host } }) => ({ id, rank, host }));
-        return stragglers.pace(ranks, from, message.body);
-      }
+      case 'pace':
+        return stragglers.pace(ranksOf(membership.state), from, message.body);
       case 'available':
         targets.register(from, message.body.metricsAddress);
         break;

@@ -1,7 +1,10 @@
 import { isInGeneration, type Loss, type MembershipState, type MemberState } from './state.ts';
+import { pingIntervalMs } from './timeouts.ts';
 
-/** Connections that are cut together close within this time of each other, because heartbeats are 250 ms apart. */
-export const ALL_CUT_MS = 300;
+/** Connections that are cut together close within this time of each other, which is just over a heartbeat's interval. */
+export function allCutMs(settings: Pick<MembershipState['settings'], 'pingIntervalMs'>): number {
+  return (settings.pingIntervalMs ?? pingIntervalMs(1)) + 50;
+}
 
 /** Why a worker counts as lost. `how` continues "rank 1 …", and `isGone` means that its process is known to be dead. */
 export const CUT_OFF: Loss = {
@@ -27,7 +30,7 @@ export function lossOfDisconnected(
   );
   const firstMs = Math.min(...connected.map((other) => other.connectionMs));
   // Another worker stayed connected. `connectionMs` is when a worker connected or, if it is away, disconnected.
-  if (firstMs < connectionMs) return nowMs - connectionMs >= ALL_CUT_MS ? CUT_OFF : null;
+  if (firstMs < connectionMs) return nowMs - connectionMs >= allCutMs(settings) ? CUT_OFF : null;
   const isAlone = connected.length === 0;
   const awayMs = nowMs - (isAlone ? connectionMs : firstMs);
   // If no other worker is connected, this one gets as long as it keeps retrying. One that is still compiling its graphs

@@ -28,8 +28,9 @@ export function onReady(
     return { state, effects: [] };
   }
   const updated = withMember(state, { ...member, ready, isOutdated: false });
+  const isAwaited = (other: MemberState): boolean => other.ready === null && isInGeneration(other);
+  if (updated.members.some(isAwaited)) return { state: updated, effects: [] };
   const ranks = updated.members.filter(isInGeneration).sort((a, b) => a.rank - b.rank);
-  if (ranks.some((other) => other.ready === null)) return { state: updated, effects: [] };
   const [first, ...others] = ranks as [MemberState, ...MemberState[]];
   for (const other of others) {
     const difference = differenceOf(first, other);

@@ -164,6 +164,8 @@ export interface MembershipSettings {
   /** The values of --heartbeat-timeout and --hang-timeout. When they are absent, the defaults apply. */
   readonly heartbeatTimeoutMs?: number;
   readonly hangTimeoutMs?: number;
+  /** The time between ZeroMQ's heartbeats on each connection. When it is absent, that of a small run applies. */
+  readonly pingIntervalMs?: number;
   /** A training member that sends nothing for this long is lost. */
   readonly silenceMs: number;
   /** The same limit while a worker opens its data, compiles or evaluates, which blocks its event loop. */
@@ -338,10 +340,10 @@ export function hasCommitted(before: MembershipState, after: MembershipState): b
 
 /** Returns the members of `before` that are missing from `after`. */
 export function removedMembers(before: MembershipState, after: MembershipState): MemberState[] {
-  // Most changes are heartbeats and joins, which leave every member in its place.
-  if (before.members === after.members || before.members.every(({ id }, at) => after.members[at]?.id === id)) return [];
-  const ids = new Set(after.members.map(({ id }) => id));
-  return before.members.filter(({ id }) => !ids.has(id));
+  // Most changes are heartbeats, after which both lists share their positions.
+  if (before.members === after.members) return [];
+  const positions = positionsOf(after.members);
+  return positions === positionsOf(before.members) ? [] : before.members.filter(({ id }) => !positions.has(id));
 }
 
 /** Counts the workers that would remain without this one, leaving out those that are leaving or have finished. */
@@ -349,9 +351,47 @@ export function countRemaining({ members }: MembershipState, id: string): number
   return members.filter((other) => other.id !== id && !other.isLeaving && other.finished === null).length;
 }
 
+/** Every worker sends a heartbeat each second, so searching the list for each would take quadratic time. */
+const positionsByList = new WeakMap<readonly MemberState[], ReadonlyMap<string, number>>();
+
+/** Returns each member's index by its id. */
+function positionsOf(members: readonly MemberState[]): ReadonlyMap<string, number> {
+  const positions = positionsByList.get(members) ?? new Map(members.map(({ id }, at) => [id, at]));
+  positionsByList.set(members, positions);
+  return positions;
+}
+
+export function memberOf({ members }: MembershipState, id: string): MemberState | undefined {
+  return members[positionsOf(members).get(id) ?? -1];
+}
+
+/** A worker's place in a generation. */
+interface RankPlace {
+  readonly id: string;
+  readonly rank: number;
+  readonly host: string;
+}
+
+const ranksByPositions = new WeakMap<object, readonly RankPlace[]>();
+
+/** Lists the members that have a rank. It returns the same array for as long as only `withMember` changes them. */
+export function ranksOf({ members }: MembershipState): readonly RankPlace[] {
+  const positions = positionsOf(members);
+  const ranks =
+    ranksByPositions.get(positions) ??
+    members.filter(({ rank }) => rank >= 0).map(({ id, rank, join: { host } }) => ({ id, rank, host }));
+  ranksByPositions.set(positions, ranks);
+  return ranks;
+}
+
+/** Replaces the member with this id, whose rank must stay the same. */
 export function withMember(state: MembershipState, member: MemberState): MembershipState {
-  const at = state.members.findIndex(({ id }) => id === member.id);
-  return at < 0 ? state : { ...state, members: state.members.with(at, member) };
+  const positions = positionsOf(state.members);
+  const at = positions.get(member.id);
+  if (at === undefined) return state;
+  const members = state.members.with(at, member);
+  positionsByList.set(members, positions);
+  return { ...state, members };
 }
 
 export function withoutMember(state: MembershipState, id: string): MembershipState {

@@ -9,6 +9,7 @@ import { onStandstill } from './hangs.ts';
 import {
   type Decision,
   log,
+  memberOf,
   type MembershipEvent,
   type MembershipState,
   send,
@@ -54,7 +55,7 @@ function onMessage(
   message: WorkerMessage,
   sequence: number,
 ): Decision {
-  const known = state.members.find((member) => member.id === id);
+  const known = memberOf(state, id);
   if (message.kind === 'join') {
     return known === undefined ? onJoin(state, id, nowMs, message.body) : onJoinedAgain(state, known, nowMs);
   }

@@ -8,6 +8,11 @@ export interface Timeouts {
 
 export const DEFAULT_TIMEOUTS: Timeouts = { heartbeatTimeoutMs: 2_000, hangTimeoutMs: 5_000 };
 
+/** Returns the time between ZeroMQ's heartbeats. It grows, so that a coordinator sends at most 1,024 in a second. */
+export function pingIntervalMs(maxWorkers: number): number {
+  return 250 * Math.max(1, Math.ceil(maxWorkers / 256));
+}
+
 /**
  * How long a worker's own sockets wait for a silent peer or coordinator. It is longer than the heartbeat timeout, so that the
  * coordinator, which sees all workers, is the first to decide who is lost.

@@ -106,7 +106,9 @@ export function clusterMetrics(registry: Registry): ClusterMetrics {
   return {
     changed(before, after, nowMs) {
       latest = after;
-      const total = after.members.find(({ ready }) => ready !== null)?.ready?.totalSteps;
+      const total = isTraining(after)
+        ? after.members.find(({ ready }) => ready !== null)?.ready?.totalSteps
+        : undefined;
       if (total !== undefined) planned.set(total);
       // A generation that ends between two steps discards no work, so it does not count as abandoned.
       if (isTraining(before) && !isTraining(after) && isAbandoned(before, after)) {

@@ -19,8 +19,7 @@ they train, and when a node of ${WORKERS_PER_NODE} is killed. The stand-ins send
   --workers=N     stand-in workers (default 1024)
   --seconds=N     time for which training is measured (default 16)
   --losses=N      nodes that are killed, one after another (default 3)
-  --busy          for a host without two free cores: the stand-ins send their periodic reports only while training is
-                  measured, so that no backlog grows. Only the CPU times count then
+  --busy          for a host without two free cores: lengthen the coordinator's timeouts. Only the CPU times count then
   --help          this text`;
 
 interface Options {
@@ -53,8 +52,7 @@ await runBench(parseOptions, USAGE, async ({ workers: numWorkers, seconds, losse
   const flags = [
     ...['--bind=tcp://127.0.0.1:*', '--security=encrypted', `--token-file=${tokenFile}`, `--runs=${folder}`],
     ...[`--workers=${numWorkers}`, `--batch-size=${8 * numWorkers}`, '--set=batch.shardSize=8'],
-    // All stand-ins share one process, which a busy host may hold up.
-    ...['--heartbeat-timeout=600', '--hang-timeout=600'],
+    ...(isBusy ? ['--heartbeat-timeout=600', '--hang-timeout=600'] : []),
   ];
   const serve = spawn(process.execPath, [COORDINATOR, 'serve', ...flags]);
   const exited = once(serve, 'exit');
@@ -82,8 +80,12 @@ await runBench(parseOptions, USAGE, async ({ workers: numWorkers, seconds, losse
     await until(() => addressOf() !== undefined);
     const version = execFileSync(process.execPath, [COORDINATOR, '--version'], { encoding: 'utf8' });
     const cluster = {
-      ...{ context: new Context({ maxSockets: 2 * numWorkers }), address: addressOf() ?? '', numWorkers, step: 0 },
-      isReporting: !isBusy,
+      ...{
+        context: new Context({ maxSockets: 2 * numWorkers, ioThreads: 4 }),
+        address: addressOf() ?? '',
+        numWorkers,
+        step: 0,
+      },
       numHeartbeats: 0,
       token: decodeJoinToken(await readFile(tokenFile, 'utf8')),
       circletVersion: /\d\S+/.exec(version)?.[0] ?? '',
@@ -93,9 +95,8 @@ await runBench(parseOptions, USAGE, async ({ workers: numWorkers, seconds, losse
       return untilCommitted(0);
     });
     const cpuSeconds = await measure(`they send the reports of ${seconds} s of training`, async () => {
-      [cluster.isReporting, cluster.numHeartbeats] = [true, 0];
+      cluster.numHeartbeats = 0;
       await until(() => cluster.numHeartbeats >= seconds * numWorkers);
-      cluster.isReporting = !isBusy;
       await Promise.race([Promise.all(standIns.map((standIn) => standIn.drained())), exited]);
     });
     console.log(`training takes ${(cpuSeconds / seconds).toFixed(2)} cores`);

@@ -33,8 +33,6 @@ export interface StandInCluster {
   readonly numWorkers: number;
   /** The number of steps that all stand-ins have trained. The first stand-in advances it. */
   step: number;
-  /** Whether the stand-ins send their periodic reports. */
-  isReporting: boolean;
   /** The number of heartbeats that they have sent. */
   numHeartbeats: number;
 }
@@ -85,7 +83,7 @@ export function startStandIn(cluster: StandInCluster, index: number): StandIn {
   };
   const timers: NodeJS.Timeout[] = [];
   const every = (intervalMs: number, act: () => void): void => {
-    const begin = (): void => void timers.push(setInterval(() => cluster.isReporting && act(), intervalMs));
+    const begin = (): void => void timers.push(setInterval(act, intervalMs));
     // Real workers start at different times, so their reports do not arrive together.
     timers.push(setTimeout(begin, (intervalMs * index) / numWorkers));
   };

@@ -1,5 +1,5 @@
 import {
-  ALL_CUT_MS,
+  allCutMs,
   driveMembership,
   initialState,
   isHeard,
@@ -113,7 +113,7 @@ export function startCoordinator(dependencies: CoordinatorDependencies): Simulat
   };
   const gone = (id: string): void => {
     dispatch({ kind: 'disconnected', id, nowMs: clock.nowMs });
-    clock.after(ALL_CUT_MS, () => dispatch({ kind: 'tick', nowMs: clock.nowMs }));
+    clock.after(allCutMs(membership.state.settings), () => dispatch({ kind: 'tick', nowMs: clock.nowMs }));
   };
   const received = (id: string, message: ControlMessage): void => {
     observe.sent('worker', id, message.kind, message.body);

@@ -12,6 +12,8 @@ export interface AnnouncedStraggler {
 export interface DetectorState {
   /** Each worker's timings since the last round, by id. They are updated in place, unless there are none. */
   readonly sums: Map<string, RankTimings>;
+  /** The list of workers with which `sums` was last compared. */
+  readonly members?: readonly Member[];
   readonly announced: AnnouncedStraggler | null;
   /** A straggler that the last rounds have found, but that has not been announced yet. */
   readonly suspect: { readonly straggler: Straggler; readonly rounds: number; readonly firstStep: number } | null;
@@ -62,10 +64,13 @@ export function addTimings(
   const member = members.find(({ id }) => id === from);
   if (member === undefined) return { state, change: null };
   // The sums are discarded when the workers' ranks have changed, as after one has joined or left.
-  const numCurrent = members.reduce((count, { id, rank }) => count + Number(state.sums.get(id)?.rank === rank), 0);
+  const numCurrent =
+    members === state.members
+      ? state.sums.size
+      : members.reduce((count, { id, rank }) => count + Number(state.sums.get(id)?.rank === rank), 0);
   const sums = numCurrent > 0 && numCurrent === state.sums.size ? state.sums : new Map<string, RankTimings>();
   sums.set(from, accumulateTimings(sums.get(from) ?? emptyTimings(member.rank, member.host), pace));
-  const incomplete = { state: { ...state, sums }, change: null };
+  const incomplete = { state: { ...state, sums, members }, change: null };
   if (sums.size < members.length) return incomplete;
   const round = members.map(({ id }) => sums.get(id) as RankTimings);
   const coversRound = ({ steps, seconds }: RankTimings): boolean => steps >= ROUND_STEPS && seconds >= ROUND_SECONDS;
