@@ -50,7 +50,7 @@ export function flightRecordName(number: number): string {
 export function flightRecords(dependencies: FlightRecordsDependencies): FlightRecords {
   const { request, nowMs, date, latest, store, onWritten, failed, timeoutMs = 10_000 } = dependencies;
   const records = new Map<string, { readonly record: ControlBodies['flightRecord']; readonly atMs: number }>();
-  const listeners = new Set<() => void>();
+  const listeners = new Set<(id: string) => void>();
   let number = (dependencies.firstNumber ?? 1) - 1;
 
   const write = (cause: string, members: readonly FlightMember[]): void => {
@@ -82,15 +82,16 @@ export function flightRecords(dependencies: FlightRecordsDependencies): FlightRe
   return {
     receive(id, record) {
       records.set(id, { record, atMs: nowMs() });
-      listeners.forEach((listener) => listener());
+      listeners.forEach((listener) => listener(id));
     },
     async collect(cause, members, present = members) {
-      const askedMs = nowMs();
+      const awaited = new Set(present.map(({ id }) => id));
       present.forEach(({ id }) => request(id));
       await new Promise<void>((resolve) => {
         const timer = setTimeout(resolve, timeoutMs);
-        const checkAnswers = (): void => {
-          if (!present.every(({ id }) => (records.get(id)?.atMs ?? -Infinity) >= askedMs)) return;
+        const checkAnswers = (id: string): void => {
+          awaited.delete(id);
+          if (awaited.size > 0) return;
           clearTimeout(timer);
           listeners.delete(checkAnswers);
           resolve();

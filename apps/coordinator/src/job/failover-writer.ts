@@ -83,6 +83,9 @@ export function failoverWriter(dependencies: FailoverWriterDependencies): Failov
       else batch.sends.push(() => send(to, kind, body));
     },
     acknowledge(state) {
+      // While a large group forms, every tick would bring new messages, and each write would delay the group.
+      const isForming = state.phase === 'forming' || state.phase === 'preparing';
+      if (isForming && state.members.length > MAX_MEMBERS_FOR_EACH_WRITE) return;
       // `heard` is the sequence number of a worker's last received message.
       const due = state.members.filter(
         ({ id, heard, isDisconnected }) => !isDisconnected && heard > (acknowledged.get(id) ?? 0),
