@@ -29,12 +29,27 @@ export function labelsOfItem({ classIndex, sourceIndex, part }: Item): ItemLabel
   return { classIndex, ...(sourceIndex !== undefined && { sourceIndex }), ...(part !== undefined && { part }) };
 }
 
+/**
+ * All items share one getter. With a getter of its own, each item would be a slow dictionary in V8, and a pass over a
+ * large data set would take many times as long. The property is the item's own, so that a copy has it too.
+ */
+class LazyId {
+  static readonly #ID: PropertyDescriptor = {
+    enumerable: true,
+    get(this: LazyId): string {
+      return this.#idOf();
+    },
+  };
+  declare readonly id: string;
+  readonly #idOf: () => string;
+
+  constructor(idOf: () => string) {
+    this.#idOf = idOf;
+    Object.defineProperty(this, 'id', LazyId.#ID);
+  }
+}
+
 /** Creates an item whose `id` is computed on access. */
 export function lazyItem(idOf: () => string, labels: ItemLabels): Item {
-  return {
-    get id() {
-      return idOf();
-    },
-    ...labels,
-  };
+  return Object.assign(new LazyId(idOf), labels);
 }
