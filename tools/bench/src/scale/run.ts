@@ -11,7 +11,7 @@ const COORDINATOR = join(import.meta.dirname, '../../../../apps/coordinator/dist
 const [NUM_NODES, PER_NODE, IMAGES] = [4, 4, 8];
 const DIMENSION = 64;
 /** The traffic is measured between these steps. One worker repeats the steps before the first. */
-const [FIRST_STEP, LAST_STEP] = [3, 23];
+const [FIRST_STEP, LAST_STEP] = [3, 8];
 /** The workers share the cores of one machine, so they may be silent for long. */
 const FLAGS = [
   '--threads=1',
@@ -38,8 +38,7 @@ export async function runOnNodes(numClasses: number): Promise<RunReport> {
   const folder = mkdtempSync(join(tmpdir(), 'circlet-scale-'));
   try {
     const recipe = join(folder, 'recipe.yaml');
-    // The run holds out every second class.
-    writeFileSync(recipe, recipeOf(await writeImages(folder, 2 * numClasses)));
+    writeFileSync(recipe, recipeOf(await writeImages(folder, numClasses)));
     const launch = (name: string): string[] => [
       COORDINATOR,
       'launch',
@@ -139,7 +138,7 @@ function recipeOf(data: string): string {
 model: { backbone: iresnet, depth: 10, width: 0.125, inputShape: [16, 16, 1], embeddingDimension: ${DIMENSION} }
 losses: [{ kind: class-circle, gamma: 64, margin: 0.25 }]
 head: { sharded: true }
-data: { source: ${JSON.stringify(data)} }
+data: { source: ${JSON.stringify(data)}, unseenEvery: 0 }
 batch: { global: ${NUM_NODES * PER_NODE * IMAGES}, shardSize: ${IMAGES} }
 optimizer: { kind: sgd, learningRate: 0.01, momentum: 0.9 }
 schedule: { kind: constant }
