@@ -46,7 +46,10 @@ export interface ParticipateOptions {
   readonly printWarning: (text: string) => void;
 }
 
-/** The TCP send queues are sampled this often, which tells busy from idle within seconds. A sample costs 0.1 ms. */
+/**
+ * The TCP send queues are sampled this often, which tells busy from idle within seconds. A sample can take milliseconds,
+ * because the kernel walks its whole table of connections, so none is taken while the group forms.
+ */
 const QUEUE_SAMPLE_MS = 100;
 
 /**
@@ -116,11 +119,6 @@ export async function participate(
   function begin(record: ControlBodies['prepare'], signal: AbortSignal): GenerationWork {
     const { rank, members, generation } = record;
     flight.begin(generation, members.length);
-    const endpoints = members.toSorted((a, b) => a.rank - b.rank).map((member) => member.endpoints);
-    const queues = watchSendQueues({ endpoints, rank, intervalMs: QUEUE_SAMPLE_MS });
-    const send = (timing: ControlBodies['pace']): void => link.send('pace', timing);
-    const intervalMs = reportIntervalMs(members.length);
-    const stepTiming = reportStepTiming({ send, load: hostLoad(), queues, nowMs, intervalMs });
     const bound = lanes as BoundLanes;
     lanes = null;
     let group: Group | null = null;
@@ -220,8 +218,13 @@ export async function participate(
           firstBatch: rankState.progress.position,
         };
       },
-      train: (readRequests) =>
-        trainGeneration({
+      async train(readRequests) {
+        const endpoints = members.toSorted((a, b) => a.rank - b.rank).map((member) => member.endpoints);
+        using queues = watchSendQueues({ endpoints, rank, intervalMs: QUEUE_SAMPLE_MS });
+        const send = (timing: ControlBodies['pace']): void => link.send('pace', timing);
+        const intervalMs = reportIntervalMs(members.length);
+        const stepTiming = reportStepTiming({ send, load: hostLoad(), queues, nowMs, intervalMs });
+        return await trainGeneration({
           worker,
           trainer,
           welcome,
@@ -235,11 +238,11 @@ export async function participate(
           replicas: replicas as ReplicaCheck,
           readRequests,
           signal,
-        }),
+        });
+      },
       abort: (reason) => group?.abort(reason),
       async end(keepsGroup) {
         if (!keepsGroup) await group?.[Symbol.asyncDispose]();
-        queues[Symbol.dispose]();
       },
     };
   }
