@@ -58,7 +58,7 @@ export interface ValidationChoice {
   readonly reason: string;
 }
 
-const NO_ANCESTORS: InheritedSides = { trained: new Set(), heldOut: new Set() };
+export const NO_ANCESTORS: InheritedSides = { trained: new Set(), heldOut: new Set() };
 
 /**
  * Chooses which images are trained, and which are held out (`unseen`) for the final evaluation. Classes are held out by

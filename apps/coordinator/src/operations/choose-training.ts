@@ -16,7 +16,7 @@ import { chooseGpus } from '@circlet/tensorflow/hardware';
 import { rememberedLabels, suggestUnlabeled } from '@circlet/training/loader';
 import { ancestorsRecord } from '@circlet/training/record';
 import { chooseRecipe, type RecipeChoice } from '../auto-recipe/choose-recipe.ts';
-import { chooseSplit, type SplitChoice, unlabeledSplit } from '../auto-recipe/choose-split.ts';
+import { chooseSplit, type InheritedSides, NO_ANCESTORS, type SplitChoice, unlabeledSplit } from '../auto-recipe/choose-split.ts';
 import { graphTraits } from '../auto-recipe/graph-traits.ts';
 import type { Situation } from '../auto-recipe/situation.ts';
 import { needsTrial, runTrial, timeTeacher, withoutTrial } from '../auto-recipe/trial.ts';
@@ -84,10 +84,16 @@ export async function chooseTraining(
     ...(unlabeled && { allowLooseImages: true, allowEmptyClasses: true }),
   }).catch((error: unknown) => suggestUnlabeled(error, flags.teacher !== undefined && !unlabeled));
   const teacher = flags.teacher === undefined ? undefined : (await findTeacher(flags.teacher, log)).file;
-  const record = await ancestorsRecord([expandHome(flags.pretrained ?? DEFAULT_MODEL), teacher], source);
-  const inherited = record === null ? undefined : await findOverlap(record, dataset);
+  const sidesOf = async (...models: (string | undefined)[]): Promise<InheritedSides> => {
+    const record = await ancestorsRecord(models, source);
+    return record === null ? NO_ANCESTORS : await findOverlap(record, dataset);
+  };
+  const weights = expandHome(flags.pretrained ?? DEFAULT_MODEL);
+  const inherited = await sidesOf(weights);
+  // No class of the teacher is reported. They may still pick the best model, because the teacher is no candidate.
+  const withTeacher = teacher === undefined ? inherited : await sidesOf(weights, teacher);
   const splitOf = (images: ImageDataset): SplitChoice =>
-    unlabeled ? unlabeledSplit(images) : chooseSplit(images, holdOutRuleOf(overrides), inherited);
+    unlabeled ? unlabeledSplit(images) : { ...chooseSplit(images, holdOutRuleOf(overrides), withTeacher), inherited };
   const split = splitOf(dataset);
   // `coordinate` chooses the detector again, and says where it is from.
   const detector = await chooseDetector(flags, [flags.pretrained, teacher, source], () => undefined, data);
