@@ -9,7 +9,7 @@ import { MAX_RECIPE_ALIASES, MAX_RECIPE_BYTES, MAX_RECIPE_DEPTH, MAX_RECIPE_YAML
  */
 export function readYaml(text: string): unknown {
   assertAtMost(MAX_RECIPE_BYTES, text);
-  // An ONNX graph is one long word, which costs the parser next to nothing.
+  // A recipe may embed an ONNX graph as one long string, which costs the parser next to nothing.
   assertAtMost(MAX_RECIPE_YAML_BYTES, text.replace(/\bgraph"?:\s*["']?[\w+/=]+/, ''));
   if (isNestedDeeper(text, MAX_RECIPE_DEPTH)) throw tooDeep();
   const document = parseDocument(text);

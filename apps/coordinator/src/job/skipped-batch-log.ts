@@ -31,6 +31,8 @@ export function skippedBatchLog(folder: string, warn: (text: string) => void, is
       isFailing = true;
     }
   };
+  // A killed coordinator may have left half a line, which must not spoil the next one.
+  if (/[^\n]$/.test(before.at(-1) ?? '')) write('\n');
   return {
     record(skipped) {
       const { step, batch, rank, loss, gradientNorm, images } = skipped;

@@ -64,7 +64,7 @@ export function createRunDirectory({ root, path, recipeName, now }: RunDirectory
   return runDirectoryAt(directory, path === undefined ? { root, isMade: madeRoot } : null, now);
 }
 
-/** Opens a run folder. `runs` is its parent with the `latest` link, if any; `isMade` means this run made that. */
+/** Opens a run folder. `runs` is its parent with the `latest` link, if any; `isMade` says that this run created that parent. */
 export function runDirectoryAt(
   directory: string,
   runs: { readonly root: string; readonly isMade: boolean } | null,

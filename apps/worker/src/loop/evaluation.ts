@@ -1,3 +1,5 @@
+// Scores a model in three stages: the backbone turns images into features, which are cached; a linear layer (a whitening
+// or a probe) turns those into embeddings; and those are scored. Several linear layers can thus share one backbone pass.
 import type { RunFolder } from '@circlet/checkpoint';
 import type { Group } from '@circlet/collective';
 import { countTrainedClasses, DataError, type DatasetSplit } from '@circlet/data';
@@ -44,7 +46,7 @@ export interface EvaluationMemory {
   readonly features: Map<string, Partial<Record<HeldOut['name'], Embedded | null>>>;
   /** The validation score of the model that was saved before the first step, if there is one. */
   firstModelScore?: number;
-  /** Training that validates above this score may yet beat that model. */
+  /** This is halfway between the pretrained model's score and that one. Below it, a validation counts towards an early stop. */
   promisingScore?: number;
 }
 
@@ -126,7 +128,7 @@ export async function embedOnAllRanks(
 
 /**
  * Passes features through the linear layer that the trainer now has, if any, and computes the retrieval metrics without
- * the copies among the images. It returns null without features, and warns and returns null if they cannot be scored.
+ * duplicate images. It returns null without features, and warns and returns null if they cannot be scored.
  */
 export async function scoreFeatures(
   context: EvaluationContext,
@@ -182,7 +184,12 @@ export async function evaluateRawPixels(data: TrainingData, test: HeldOut): Prom
   return { ...scores, conventions: { ...scores.conventions, embedding } };
 }
 
-/** Builds the coordinator's `evaluation` message. Its `conventions` say how the metrics were computed. */
+/**
+ * Builds the coordinator's `evaluation` message. Its `conventions` say how the metrics were computed.
+ *
+ * @param what - The run's model is scored on the held-out (`unseen`) or the `validation` images. The other three are
+ * what it is compared with on the held-out images.
+ */
 export function scoresMessage(
   what: 'unseen' | 'validation' | 'pretrained' | 'trained' | 'raw-pixels',
   step: number,

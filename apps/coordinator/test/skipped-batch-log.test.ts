@@ -1,0 +1,15 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { skippedBatchLog } from '../src/job/skipped-batch-log.ts';
+
+it('starts a new line after the half line of a killed coordinator', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'circlet-skipped-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  writeFileSync(join(folder, 'refused.jsonl'), '{"step":3,"bat');
+  const log = skippedBatchLog(folder, (text) => expect.unreachable(text), true);
+  log.record({ step: 3, batch: 4, rank: 0, loss: NaN, gradientNorm: 1, images: [] } as never);
+  const [, line = ''] = readFileSync(join(folder, 'refused.jsonl'), 'utf8').split('\n');
+  expect(JSON.parse(line)).toMatchObject({ step: 3, batch: 4 });
+});
