@@ -1,18 +1,10 @@
 import { fp32, stopGradient } from '@circlet/ops';
 import type { TensorSpec } from '@circlet/tensorflow';
 import * as tf from '@tensorflow/tfjs-core';
-import type { TrainingPlan } from '../plan/training-plan.ts';
+import type { Distillation, TrainingPlan } from '../plan/training-plan.ts';
 import type { Objective } from './objective.ts';
 
 // Shapes: B = samples, D = the student's dimension, E = the teacher's.
-
-/** How a run learns from its teacher. */
-export interface Distillation {
-  /** `cosine` is a loss of each micro-batch, and `similarity` one of the global batch. */
-  readonly loss: 'cosine' | 'similarity';
-  readonly weight: number;
-  readonly dimension: number;
-}
 
 /** This input of a graph holds the teacher's embeddings. */
 export const TEACHER = 'teacher';

@@ -6,7 +6,6 @@ import type { Engine, Program } from '@circlet/tensorflow';
 import { matrixStacks } from '../compression/matrix-stacks.ts';
 import type { Compression } from '../compression/power-sgd.ts';
 import { TrainingPlanError } from '../errors.ts';
-import type { Distillation } from '../objective/distillation.ts';
 import { buildLosses, type Losses, type LossInput, specsOf } from '../objective/losses.ts';
 import { type AnchorShard, shardsAnchors } from '../objective/sharded-anchors.ts';
 import { buildNetwork } from './build-network.ts';
@@ -50,6 +49,14 @@ export interface TrainerOptions {
  * - `none`: there is no such loss.
  */
 export type Gathering = 'none' | 'direct' | 'cached';
+
+/** How a run learns from its teacher. */
+export interface Distillation {
+  /** `cosine` is a loss of each micro-batch, and `similarity` one of the global batch. */
+  readonly loss: 'cosine' | 'similarity';
+  readonly weight: number;
+  readonly dimension: number;
+}
 
 /** Everything that a rank's graphs are built from. Only `rank` and what follows from it differ between ranks. */
 export interface TrainingPlan {

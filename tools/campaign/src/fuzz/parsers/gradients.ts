@@ -24,7 +24,7 @@ export const gradientsParser: FuzzedParser = {
   reads: 'maps of gradients (JSON), and the figures drawn from them',
   sources: [
     '/apps/coordinator/dist/figures/gradients-file.js',
-    ...['figures/gradient-picture', 'figures/figures-page', 'chart/field-chart'].map(
+    ...['figures/compose-figures', 'figures/figures-page', 'chart/field-chart'].map(
       (file) => `/packages/report/dist/${file}.js`,
     ),
   ],
