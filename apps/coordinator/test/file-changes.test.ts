@@ -36,8 +36,9 @@ it('follows renamed, moved, swapped and replaced files, and names those that are
 });
 
 it('keeps a label that was corrected in the index, until the file gets another', () => {
-  const corrected: [string, Partial<IndexItem>] = ['a/1=A', { label: 'Ann', formerLabel: 'a' }];
+  const corrected: [string, Partial<IndexItem>] = ['a/1=A', { label: 'Ann', formerLabels: ['a', 'an'] }];
   expect(changes([corrected], ['a/1=A'])).toEqual({ ...NONE, present: [0] });
+  expect(changes([corrected], ['an/1=A'])).toEqual({ ...NONE, present: [0], moved: [{ id: 1, path: '/p/an/1' }] });
   expect(changes([corrected], ['a/2=A']).moved).toEqual([{ id: 1, path: '/p/a/2' }]);
   expect(changes([corrected], ['b/1=A']).moved).toEqual([{ id: 1, path: '/p/b/1', label: 'b' }]);
 });

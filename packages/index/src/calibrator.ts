@@ -51,8 +51,8 @@ export function calibrator(store: Store, model: IndexModel): Calibrator {
     // Another process may have measured the scores.
     if (state.calibrations !== calibrationsSeen) {
       const stored = JSON.parse((await store.readScores()) ?? '{}') as Partial<Scores>;
-      // Scores without these probes come from a release that judged a label by its nearest item alone.
-      if (stored.labelProbes !== undefined) scores = stored as Scores;
+      // Scores without tails come from a release that chose the threshold in another way.
+      if (stored.tails !== undefined) scores = stored as Scores;
       // A backup without scores has been restored.
       else if (state.calibrations < calibrationsSeen) scores = null;
       calibrationsSeen = state.calibrations;

@@ -6,6 +6,7 @@
 import { formatCount } from '@circlet/common';
 import { formatRate, type Threshold } from '@circlet/common/threshold';
 import type { Calibration, Doubt } from './contract.ts';
+import { distanceOf, MARGIN, pairsByChance, scoreAt, type Tail, type Tails } from './stranger-tail.ts';
 
 export interface Probe {
   /** The probes of one label share this number. The label itself is not stored, so that a removal leaves no trace. */
@@ -23,6 +24,8 @@ export interface Scores {
   /** The probes' scores by each label's photos together, and by its nearest item, which is how a given threshold is applied. */
   readonly labelProbes: readonly Probe[];
   readonly itemProbes: readonly Probe[];
+  /** The trend of the highest scores under other labels, by each label's photos together. */
+  readonly tails: Tails;
   /** For each mistake that was set aside, the ids of two items that seem to be one thing under two labels. */
   readonly suspects: readonly (readonly number[])[];
   /** The number of those pairs that may as well be look-alikes, because their labels have no other photos. */
@@ -40,8 +43,10 @@ export const MIN_LABELS = 5;
 const MIN_TAIL_SCORES = 20;
 /** The threshold when neither the index nor the model offers anything to go by. */
 const LAST_RESORT = 0.8;
-/** A threshold lies this far above the scores that it rejects, which covers the rounding of float32 sums. */
-const MARGIN = 1e-5;
+/** The scores above a threshold are counted, and not fitted, if they make up this many labels or more than this fraction. */
+const [MIN_COUNTED, MAX_FITTED_RATE] = [20, 0.1];
+/** Scores that the tail gives less than this chance are those of look-alikes. */
+const MAX_CHANCE = 0.1;
 const HIGH_MISS_RATE = 0.3;
 
 export interface ThresholdGoal {
@@ -62,22 +67,47 @@ export function chooseThreshold(scores: Scores, { count, target, pairs }: Thresh
       `The threshold is ${origin}, because an index of fewer than ${MIN_LABELS} labels cannot be calibrated. Enrol more labels, or give a threshold.`,
     ]);
   }
-  if (rateWith(0) <= target) {
+  const isMeasurable = rateWith(0) <= target;
+  const counted = (): number => {
     let accepted = 0;
     // Accepting all scores gives a rate above 1, so one of them is rejected.
-    const rejected = values.find(({ weight }) => rateWith((accepted += weight)) > target) as Weighted;
-    return calibrationAt(scores, count, Math.min(1, rejected.score + MARGIN), 'index');
+    return (values.find(({ weight }) => rateWith((accepted += weight)) > target) as Weighted).score;
+  };
+  if (isMeasurable && (target > MAX_FITTED_RATE || target * numLabels >= MIN_COUNTED)) {
+    return calibrationAt(scores, count, Math.min(1, counted() + MARGIN), 'index');
   }
-  // Beyond the highest score, the chance of a stranger falls as a power of its distance, which the tail's scores fit.
-  const exponent = tailExponent(values.map(({ score }) => score));
-  const wanted = (target / rateWith(0)) ** exponent;
+  const { wide } = scores.tails;
+  const highest = values[0]?.score as number;
+  let wanted = scoreAt(scores.tails, target / growthOf(scores, count));
+  if (hasLookAlikes(values, wide, numLabels, wanted)) {
+    const beyondHighest = 1 - distanceOf(highest) * (target / rateWith(0)) ** wide.exponent;
+    wanted = Math.max(wanted, isMeasurable ? counted() : beyondHighest);
+  }
   // A fit to a handful of scores may demand a similarity that only a copy has.
-  const fraction = values.length < MIN_TAIL_SCORES ? Math.max(wanted, 0.5) : wanted;
-  const threshold = Math.min(1, 1 - fraction * distanceOf(values[0]?.score) + MARGIN);
-  const falseIdentificationRate = fraction === wanted ? target : rateWith(0) * fraction ** (1 / exponent);
+  const capped = values.length < MIN_TAIL_SCORES ? Math.min(wanted, (1 + highest) / 2) : wanted;
+  const threshold = Math.min(1, capped + MARGIN);
+  const rateOfCap = target * (distanceOf(capped) / distanceOf(wanted)) ** (1 / wide.exponent);
+  const falseIdentificationRate = Math.max(target, Math.min(rateWith(0), rateOfCap));
+  if (isMeasurable) return report(scores, { threshold, basis: 'index', falseIdentificationRate }, []);
   return report(scores, { threshold, basis: 'extrapolated', falseIdentificationRate }, [
-    `The threshold is extrapolated${fraction === wanted ? '' : ' and may miss the target'}, because ${formatCount(numLabels)} labels can only show false identification rates down to ${formatRate(rateWith(0))}.`,
+    `The threshold is extrapolated${capped === wanted ? '' : ' and may miss the target'}, because ${formatCount(numLabels)} labels can only show false identification rates down to ${formatRate(rateWith(0))}.`,
   ]);
+}
+
+/** Tells whether more scores lie above a threshold than the tail explains, by Chernoff's bound for a Poisson count of pairs. */
+function hasLookAlikes(values: readonly Weighted[], tail: Tail, numLabels: number, threshold: number): boolean {
+  let seen = 0;
+  return values.some(({ score, weight }) => {
+    // Both labels of a pair have its score.
+    seen += weight / 2;
+    const expected = pairsByChance(tail, numLabels, score);
+    return score > threshold && expected < seen && (expected / seen) ** seen * Math.exp(seen - expected) < MAX_CHANCE;
+  });
+}
+
+/** Each item added since the measurement is one more chance of a false match. */
+function growthOf(scores: Scores, count: number): number {
+  return Math.max(1, count / scores.count);
 }
 
 /** Returns the error rates of a threshold. */
@@ -121,21 +151,8 @@ function impostorsOf(
   const numLabels = Math.round(totalWeight(values));
   // The stranger's own label may pass too, and it would raise the score of the probe that it comes close to.
   const unseen = 1 + numLabels / values.length;
-  // Each item added since the measurement is one more chance of a false match.
-  const growth = Math.max(1, count / scores.count);
+  const growth = growthOf(scores, count);
   return { values, numLabels, rateWith: (accepted) => (growth * (accepted + unseen)) / (numLabels + 1) };
-}
-
-/** Returns the cosine distance of a score. It is never 0, so that it can divide. */
-export function distanceOf(score = 0): number {
-  return Math.max(MARGIN, 1 - score);
-}
-
-/** Returns Hill's estimator for scores in descending order, from a fraction of the highest or at least ten. */
-export function tailExponent(values: readonly number[], fraction = 0.2): number {
-  const size = Math.max(Math.min(values.length - 1, 10), Math.floor(values.length * fraction));
-  const edge = distanceOf(values[size]);
-  return values.slice(0, size).reduce((sum, value) => sum + Math.log(edge / distanceOf(value)), 0) / size;
 }
 
 /** Chooses a threshold for an index of very few labels, from what little is known. */

@@ -131,8 +131,8 @@ export interface IndexItem {
   readonly landmarks?: readonly number[];
   /** It is true if the caller chose the face or box. */
   readonly isChosen?: boolean;
-  /** The label under which it was enrolled, if `rename`, `merge` or `move` has given it another. */
-  readonly formerLabel?: string;
+  /** The labels that it had before `rename`, `merge`, `move` or `split` gave it another, the oldest first. */
+  readonly formerLabels?: readonly string[];
 }
 
 /** An item that a search found. */
@@ -189,7 +189,7 @@ export interface Identification extends Calibration {
   readonly label: string | null;
   /**
    * The cosine similarity to a weighted mean of the best label's items, also for a stranger. With a `threshold` of your
-   * own, it is that to the nearest item. It is null if the index is empty.
+   * own, it is that to the nearest item. It is null if the index has nothing to compare with.
    */
   readonly similarity: number | null;
   /** The nearest items, also those below the threshold. */
@@ -288,6 +288,8 @@ export interface ImageIndex extends Index {
   merge(from: string, into: string): Promise<number>;
   /** Gives items another label by their ids, and returns how many there were. */
   move(ids: number | readonly number[], label: string): Promise<number>;
+  /** Moves items to a new unnamed group by their ids, and returns its label. @throws IndexError if none of them exists */
+  split(ids: number | readonly number[]): Promise<string>;
   /** Records that the files of items have new paths, or new labels at their source. */
   update(changes: readonly ItemChange[]): Promise<void>;
   /** Returns all labels in the order of their names. */

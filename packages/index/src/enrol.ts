@@ -1,8 +1,9 @@
 // Adds items to a store, and says which of them disagree with what it holds.
 import { isDeepStrictEqual } from 'node:util';
 import type { EnrolledItem, EnrolmentWarning, Identification, IndexModel, Match, NewItem } from './contract.ts';
-import { IndexInputError } from './errors.ts';
+import { IndexError, IndexInputError } from './errors.ts';
 import { type CheckedRow, newRow } from './new-row.ts';
+import { runProbes } from './probes.ts';
 import type { Store } from './store.ts';
 
 export type Enrol = (items: readonly NewItem[], options: { readonly skipsKnown: boolean }) => Promise<EnrolledItem[]>;
@@ -15,18 +16,38 @@ const NEIGHBOURS = 8;
 /** Two embeddings of one image are this similar, whatever the batch and the hardware. */
 const SAME_IMAGE = 0.999;
 
-/** @param identify - Answers for a vector as the index does. */
-export function enroller(
-  store: Store,
-  model: IndexModel,
-  identify: (vector: Float32Array) => Promise<Identification>,
-): Enrol {
+/** These answer as the index does. */
+interface Judge {
+  identify(vector: Float32Array): Promise<Identification>;
+  threshold(): Promise<number>;
+}
+
+export function enroller(store: Store, model: IndexModel, judge: Judge): Enrol {
   async function otherLabelWarning(row: CheckedRow, [nearest]: readonly Match[]): Promise<EnrolmentWarning[]> {
     if (nearest === undefined || nearest.label === row.label) return [];
-    const { label, similarity } = await identify(row.vector);
-    if (label === null || label === row.label) return [];
-    const message = `It is enrolled as '${row.label}', but matches '${label}' with a similarity of ${similarity?.toFixed(2)}. If they are one, move the item or merge the labels.`;
-    return [{ kind: 'other-label', message, label }];
+    const { label, similarity } = await judge.identify(row.vector);
+    return label === null || label === row.label ? [] : [otherLabel(row.label, label, similarity as number)];
+  }
+
+  /** Returns, by their ids, the warnings of just added items that match another label of the same call. */
+  async function conflictsAmong(
+    rows: readonly CheckedRow[],
+    ids: readonly number[],
+  ): Promise<Map<number, EnrolmentWarning>> {
+    const labels = new Set(rows.map(({ label }) => label));
+    const warnings = new Map<number, EnrolmentWarning>();
+    if (labels.size < 2) return warnings;
+    const items = rows.map((row, at) => ({ ...row, id: ids[at] as number }));
+    const probes = await runProbes(store, model, items, (await store.state()).count);
+    let threshold: number | undefined;
+    for (const { item, own, rivals, conflict } of probes) {
+      const other = conflict ?? rivals.find(({ similarity }) => similarity > (own ?? -1));
+      if (other === undefined || !labels.has(other.label)) continue;
+      if (other === conflict || other.similarity >= (threshold ??= await judge.threshold())) {
+        warnings.set(item.id, otherLabel(item.label, other.label, other.similarity));
+      }
+    }
+    return warnings;
   }
 
   async function checkAndAdd(rows: readonly CheckedRow[], skipsKnown: boolean): Promise<EnrolledItem[]> {
@@ -53,8 +74,19 @@ export function enroller(
       results.push({ ...place, isNew, box, warnings: [...row.warnings, ...warnings] });
     }
     const ids = await store.add(model, added);
+    const conflicts = await conflictsAmong(added, ids).catch((error: unknown) => {
+      if (!(error instanceof IndexError)) throw error;
+      // The items are stored, so the call must not fail.
+      process.emitWarning(
+        `The items are enrolled, but were not compared with each other: ${error.message}`,
+        'CircletWarning',
+      );
+      return undefined;
+    });
     return results.map(({ isNew, box, warnings, ...place }) => {
-      return { id: 'id' in place ? place.id : (ids[place.position] as number), isNew, box, warnings };
+      const id = 'id' in place ? place.id : (ids[place.position] as number);
+      const conflict = isNew && !warnings.some(({ kind }) => kind === 'other-label') ? conflicts?.get(id) : undefined;
+      return { id, isNew, box, warnings: conflict === undefined ? warnings : [...warnings, conflict] };
     });
   }
 
@@ -78,6 +110,11 @@ export function enroller(
     lastInLine = result.catch(() => undefined);
     return await result;
   };
+}
+
+function otherLabel(own: string, label: string, similarity: number): EnrolmentWarning {
+  const message = `It is enrolled as '${own}', but matches '${label}' with a similarity of ${similarity.toFixed(2)}. If they are one, move the item or merge the labels.`;
+  return { kind: 'other-label', message, label };
 }
 
 function isSameItem(item: Match, row: CheckedRow): boolean {

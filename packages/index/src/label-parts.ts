@@ -1,15 +1,15 @@
 // Chooses labels for the images and faces that have none. They are clustered together with an index's items, which keep
 // their labels. So a merged label takes the new photos of both of its clusters, and the halves of a split one share theirs.
-import { groupLabel, groupNumber } from '@circlet/common/group-label';
+import { groupLabel, nextGroupNumber } from '@circlet/common/group-label';
 import { FINGERPRINT_BYTES, matchFingerprints } from '@circlet/data/copies';
 import type { IndexItem } from './contract.ts';
 import { groupVectors } from './group-vectors.ts';
 import type { Part } from './photo-records.ts';
-import { faceFault } from './regions.ts';
+import { isTinyFace } from './regions.ts';
 import { dot, similarityTo } from './score-labels.ts';
 
 /** A part of a photo, which has a label if it is an item. */
-export type Member = Part & Partial<Pick<IndexItem, 'label' | 'formerLabel'>>;
+export type Member = Part & Partial<Pick<IndexItem, 'label' | 'formerLabels'>>;
 
 export interface Photo {
   readonly members: readonly Member[];
@@ -42,9 +42,7 @@ export async function labelParts(
   photos: readonly Photo[],
   { identify, signal }: LabelOptions,
 ): Promise<Map<Member, string>> {
-  const rows = (await withoutCopies(photos)).filter(
-    ({ box, landmarks }) => !box || !landmarks || faceFault({ box }) === null,
-  );
+  const rows = (await withoutCopies(photos)).filter((row) => !isTinyFace(row));
   const found = await groupVectors(
     rows.map(({ vector }) => vector),
     { photos: rows.map(({ photo }) => photo), signal },
@@ -71,14 +69,13 @@ export async function labelParts(
       for (const row of cluster) if (row.label === undefined) give(row, known ?? nearestLabel(row.vector, items));
     } else if (cluster.length > 1) groups.push(cluster);
   }
-  // The number of a group that has been named is not used again.
-  let lastNumber = 0;
-  for (const { label = '', formerLabel = '' } of photos.flatMap(({ members }) => members)) {
-    lastNumber = Math.max(lastNumber, groupNumber(label) ?? 0, groupNumber(formerLabel) ?? 0);
-  }
+  const used = photos
+    .flatMap(({ members }) => members)
+    .flatMap(({ label = '', formerLabels = [] }) => [label, ...formerLabels]);
+  const firstNumber = nextGroupNumber(used);
   const sizeOf = (group: Distinct[]): number => group.reduce((sum, { members }) => sum + members.length, 0);
   for (const [at, group] of groups.sort((a, b) => sizeOf(b) - sizeOf(a)).entries()) {
-    for (const row of group) give(row, groupLabel(lastNumber + 1 + at));
+    for (const row of group) give(row, groupLabel(firstNumber + at));
   }
   return labels;
 }

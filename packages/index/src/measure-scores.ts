@@ -3,6 +3,7 @@ import type { Probe, Scores } from './choose-threshold.ts';
 import type { IndexItem } from './contract.ts';
 import { type ProbeResult, runProbes } from './probes.ts';
 import type { Store, StoredModel } from './store.ts';
+import { fitTails } from './stranger-tail.ts';
 import { closestFirst, screen } from './suspects.ts';
 
 /** Scores up to `numProbes` items against the whole index. */
@@ -37,6 +38,7 @@ export async function measureScores(
     changes,
     labelProbes: probes.map(byLabels),
     itemProbes: probes.map(byItems),
+    tails: fitTails(probes),
     suspects: [...misfiled, ...doubles].map(({ probe, rival }) => [probe.item.id, rival.nearest.id]),
     numUnverified: doubles.filter(({ isVerified }) => !isVerified).length,
     closest: closest === undefined ? null : [closest.probe.item.id, closest.rival.nearest.id],

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
 import { isRecord, pendingCalls } from '@circlet/common';
+import { groupLabel, nextGroupNumber } from '@circlet/common/group-label';
 import { calibrator } from './calibrator.ts';
 import type {
   Calibration,
@@ -38,7 +39,7 @@ import { isPostgresUrl } from './postgres-store.ts';
 import { reembed } from './reembed.ts';
 import { boxText, cropsOf, embed, faceFault, imageOf, isFaceModel, seekFacesIn } from './regions.ts';
 import { MIN_DISTANCE, NEIGHBOURS, scoreLabels } from './score-labels.ts';
-import { SQLITE_FILE } from './sqlite-store.ts';
+import { SQLITE_FILE } from './sqlite-folder.ts';
 import { assertSameModel, type Store } from './store.ts';
 
 /** The options of {@link openIndex}. */
@@ -120,7 +121,7 @@ function indexOn(store: Store, model: IndexModel, onWarning: NonNullable<OpenInd
     (...args: Args): Promise<Result> =>
       run(() => method(...args));
 
-  const enrol = enroller(store, model, identify);
+  const enrol = enroller(store, model, { identify, threshold: async () => (await thresholds.current({})).threshold });
   async function addAll(items: readonly NewItem[]): Promise<number[]> {
     const enrolled = await enrol(items, { skipsKnown: false });
     for (const { id, warnings } of enrolled) warnings.forEach((warning) => onWarning({ ...warning, id }));
@@ -252,6 +253,11 @@ function indexOn(store: Store, model: IndexModel, onWarning: NonNullable<OpenInd
     rename: tracked((from, to) => relabelAll(from, to, true)),
     merge: tracked((from, into) => relabelAll(from, into, false)),
     move: tracked((ids, label) => store.relabel(checkedIds(ids), checkedLabel(label), false)),
+    split: tracked(async (ids) => {
+      const label = groupLabel(nextGroupNumber(await store.groupLabels()));
+      if ((await store.relabel(checkedIds(ids), label, true)) > 0) return label;
+      throw new IndexInputError('The index has none of these items. List its items to see their ids.');
+    }),
     update: tracked((changes) => store.update(changes.map(checkedChange))),
     labels: tracked(async () => (await store.labels()).sort((a, b) => (a.label < b.label ? -1 : 1))),
     backup: tracked((folder) => {

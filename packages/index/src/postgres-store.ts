@@ -2,18 +2,27 @@
 //
 // A burst of near-copies, such as the frames of a video, traps the graph's searches. So only the first of them is in the
 // graph. The others name it as their `original`, and a search that reaches it compares them too.
-import { setTimeout as sleep } from 'node:timers/promises';
-import { messageOf } from '@circlet/common';
-import type { PoolClient, QueryConfig } from 'pg';
 import type { Match } from './contract.ts';
-import { IndexBusyError, IndexError, IndexInputError, IndexStorageError, IndexUnavailableError } from './errors.ts';
+import { IndexInputError } from './errors.ts';
+import { connectPostgres, type Row, type Sql } from './postgres-connection.ts';
+import {
+  createGraph,
+  graphType,
+  hasTable,
+  MAX_FLOAT16_DIMENSION,
+  modelJson,
+  prepareTables,
+  readState,
+  REBUILD_TIMEOUT_MS,
+} from './postgres-tables.ts';
 import {
   assertSameModel,
-  FORMAT_VERSION,
+  formerLabelsSql,
+  groupLabelsSql,
   labelInUseError,
-  noIndexError,
+  labelsOf,
   parseItem,
-  parseState,
+  parseLabelledVector,
   type PhotoRow,
   regionJson,
   sampleSql,
@@ -23,15 +32,10 @@ import {
   type StoreState,
 } from './store.ts';
 
-type Row = Readonly<Record<string, unknown>>;
-type Sql = (text: string, ...values: unknown[]) => Promise<Row[]>;
-
 /** HNSW examines this many candidates for each query. pgvector's default of 40 misses too many neighbours. */
 const EF_SEARCH = 200;
 /** An index of at most this many items is searched exactly. */
 const MAX_SCANNED_ITEMS = 2000;
-/** pgvector indexes float32 vectors up to the first dimension, and float16 ones up to the second. */
-const [MAX_FLOAT32_DIMENSION, MAX_FLOAT16_DIMENSION] = [2000, 4000];
 const ROWS_PER_UPDATE = 500;
 /** A new item is a near-copy if it is this similar to a recent item of its label, or the second to one of any label. */
 const [NEAR_COPY, NEAR_COPY_OF_OTHER] = [0.9, 0.97];
@@ -39,10 +43,6 @@ const [RECENT_OF_LABEL, RECENT_OF_ALL] = [200, 50];
 /** A search compares the near-copies of at least this many of the graph's items. */
 const MIN_ORIGINALS = 40;
 const DEFAULT_TIMEOUT_SECONDS = 30;
-/** A migration or a change of model builds the graph, so each of its statements may take up to a day. */
-const REBUILD_TIMEOUT_MS = 24 * 3600 * 1000;
-/** The server ends the transaction of a client that is silent for this long, which frees its locks. */
-const MAX_IDLE_MS = 60_000;
 const ITEM_COLUMNS = 'id, label, metadata, path, digest, region, former_label';
 
 export function isPostgresUrl(location: string): boolean {
@@ -61,47 +61,10 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
     throw new IndexInputError(`Expected a number of seconds, of at most a day, after timeout= in ${location}.`);
   }
   const [items, stateTable, photos] = [`circlet_${name}_items`, `circlet_${name}_state`, `circlet_${name}_photos`];
-  const { default: pg } = await import('pg').catch((cause: unknown) => {
-    const message = 'postgres:// URLs need an optional dependency. Install it with: npm install pg';
-    throw new IndexUnavailableError(message, { cause });
-  });
-  const pool = new pg.Pool({
-    connectionString: url,
-    connectionTimeoutMillis: timeoutMs,
-    keepAlive: true,
-    keepAliveInitialDelayMillis: 10_000,
-    allowExitOnIdle: true,
-  });
-  // A lost connection fails the query that uses it. Without listeners it would also end the process.
-  pool.on('error', () => undefined).on('connect', (client) => client.on('error', () => undefined));
-
-  /** The server ends a slow statement or a wait for a lock first. The client's deadline is for a server that is silent. */
-  async function transaction<Result>(work: (sql: Sql) => Promise<Result>, deadlineMs = timeoutMs): Promise<Result> {
-    let client: PoolClient | undefined;
-    try {
-      const connection = (client = await pool.connect());
-      const send = (text: string, values: unknown[], waitMs: number): Promise<{ rows: Row[] }> =>
-        connection.query<Row>({ text, values, query_timeout: waitMs } as QueryConfig);
-      const begin = `BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = ${Math.ceil(0.8 * deadlineMs)};
-        SET LOCAL statement_timeout = ${Math.ceil(0.9 * deadlineMs)};
-        SET LOCAL idle_in_transaction_session_timeout = ${MAX_IDLE_MS}`;
-      await send(begin, [], timeoutMs);
-      const result = await work(async (text, ...values) => (await send(text, values, deadlineMs)).rows);
-      await send('COMMIT', [], deadlineMs);
-      client.release();
-      return result;
-    } catch (error) {
-      // Closing the connection rolls the transaction back.
-      client?.release(true);
-      throw error instanceof IndexError ? error : postgresError(location, error);
-    }
-  }
+  const tables = { location, items, stateTable };
+  const { transaction, close } = await connectPostgres(url, location, timeoutMs);
   const single = (text: string, ...values: unknown[]): Promise<Row[]> => transaction((sql) => sql(text, ...values));
-  const state = async (sql: Sql): Promise<StoreState> =>
-    parseState(
-      location,
-      (await sql(`SELECT version, model, count, changes, calibrations, target FROM ${stateTable}`))[0] as Row,
-    );
+  const state = (sql: Sql): Promise<StoreState> => readState(sql, tables);
   /** The lock keeps `replaceVectors` from changing the model until the transaction ends. */
   async function lockModel(sql: Sql, model: StoredModel): Promise<StoreState> {
     await sql(`LOCK TABLE ${items} IN ACCESS SHARE MODE`);
@@ -109,60 +72,16 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
     assertSameModel(location, current.model, model);
     return current;
   }
-  async function createGraph(sql: Sql, { dimension }: StoredModel): Promise<void> {
-    if (dimension > MAX_FLOAT16_DIMENSION) return;
-    const type = graphType(dimension);
-    await sql(
-      `CREATE INDEX ${items}_graph ON ${items} USING hnsw ((vector::${type}(${dimension})) ${type}_ip_ops) WHERE original IS NULL`,
-    );
-  }
-  /** Brings the tables from version 1 to version 2, unless another server has done so. */
-  async function migrate(sql: Sql): Promise<void> {
-    await sql(`LOCK TABLE ${items} IN ACCESS EXCLUSIVE MODE`);
-    if ((await sql(`UPDATE ${stateTable} SET version = $1 WHERE version = 1 RETURNING 1`, FORMAT_VERSION)).length === 0)
-      return;
-    await sql(`ALTER TABLE ${items} ADD region text, ADD former_label text, ADD original bigint`);
-    await sql(`CREATE INDEX ON ${items} (original) WHERE original IS NOT NULL`);
-    await sql(`CREATE INDEX ON ${items} (label, id) WHERE original IS NULL`);
-    await sql(`DROP INDEX IF EXISTS ${items}_graph`);
-    await createGraph(sql, (await state(sql)).model);
-  }
   const conditionOf = (which: Selection): [string, unknown] =>
     'label' in which ? ['label = $1', which.label] : ['id = ANY($1)', which];
   /** Additions share this lock. A removal takes it alone, so that no new item names a removed original. */
   const lockItems = (sql: Sql, mode: '' | '_shared'): Promise<Row[]> =>
     sql(`SELECT pg_advisory_xact_lock${mode}(hashtext($1))`, items);
-  /** A silent server would not confirm the end of a connection. */
-  const close = (): Promise<void> => Promise.race([pool.end(), sleep(timeoutMs, undefined, { ref: false })]);
 
-  const opening = transaction(async (sql) => {
-    // Servers that start together create the extension and the tables one after another.
-    await sql(`SELECT pg_advisory_xact_lock(hashtext('circlet'))`);
-    if (!(await hasTable(sql, stateTable))) {
-      if (createFor === null) throw noIndexError(location);
-      await sql('CREATE EXTENSION IF NOT EXISTS vector');
-      await sql(`CREATE TABLE ${stateTable}
-        (version integer, model text, count bigint, changes bigint, calibrations bigint, target float8, scores text)`);
-      await sql(`CREATE TABLE ${items} (id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, label text NOT NULL,
-        metadata text, path text, digest text, vector vector(${createFor.dimension}), fingerprint bytea, image bytea)`);
-      await sql(`CREATE INDEX ON ${items} (label)`);
-      await sql(`INSERT INTO ${stateTable} VALUES (1, $1, 0, 0, 0)`, modelJson(createFor));
-      await migrate(sql);
-    }
-    await state(sql);
-    const isRecent = `string_to_array(extversion, '.')::int[] >= '{0,8}'`;
-    return {
-      isOld: (await sql(`SELECT 1 FROM ${stateTable} WHERE version = 1`)).length > 0,
-      hasIterativeScan: (await sql(`SELECT 1 FROM pg_extension WHERE extname = 'vector' AND ${isRecent}`)).length > 0,
-    };
-  });
-  try {
-    if ((await opening).isOld) await transaction(migrate, REBUILD_TIMEOUT_MS);
-  } catch (error) {
+  const { hasIterativeScan } = await prepareTables(transaction, tables, createFor).catch(async (error: unknown) => {
     await close();
     throw error;
-  }
-  const { hasIterativeScan } = await opening;
+  });
 
   return {
     location,
@@ -220,7 +139,7 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
         await lockItems(sql, '');
         const isInUse = mustBeNew && (await sql(`SELECT 1 FROM ${items} WHERE label = $1 LIMIT 1`, label)).length > 0;
         const { length } = await sql(
-          `UPDATE ${items} SET former_label = nullif(coalesce(former_label, label), $2), label = $2 WHERE ${condition} RETURNING id`,
+          `UPDATE ${items} SET former_label = ${formerLabelsSql('$2')}, label = $2 WHERE ${condition} RETURNING id`,
           ...[value, label],
         );
         if (isInUse && length > 0) throw labelInUseError(label);
@@ -244,6 +163,7 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
       const rows = await single(`SELECT label, count(*) FROM ${items} GROUP BY label`);
       return rows.map(({ label, count }) => ({ label: label as string, count: Number(count) }));
     },
+    groupLabels: async () => (await single(groupLabelsSql(items))).flatMap(labelsOf),
     async list({ label = null, after = 0, limit = null }) {
       const text = `SELECT ${ITEM_COLUMNS} FROM ${items} WHERE id > $1 AND label = coalesce($2, label) ORDER BY id LIMIT $3`;
       return (await single(text, after, label, limit)).map(parseItem);
@@ -281,12 +201,12 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
       transaction(async (sql) => {
         await lockModel(sql, model);
         const rows = await sql(
-          `SELECT id, label, vector FROM ${items} JOIN (
+          `SELECT id, label, region, vector FROM ${items} JOIN (
             SELECT id, row_number() OVER (PARTITION BY label ORDER BY id DESC) AS age FROM ${items} WHERE label = ANY($1)
           ) AS ages USING (id) WHERE age <= $2 OR id = ANY($3) ORDER BY id DESC`,
           ...[labels, limit, ids],
         );
-        return rows.map((row) => ({ id: Number(row['id']), label: row['label'] as string, vector: parseVector(row) }));
+        return rows.map((row) => parseLabelledVector(row, parseVector(row)));
       }),
     image: async (id) =>
       ((await single(`SELECT image FROM ${items} WHERE id = $1`, id))[0]?.['image'] ?? null) as Buffer | null,
@@ -299,12 +219,11 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
     },
     async sample(size) {
       const rows = await single(
-        `SELECT ${ITEM_COLUMNS}, vector, label_size FROM (${sampleSql(items, size)}) AS sample JOIN ${items} USING (id) ORDER BY id`,
+        `SELECT ${ITEM_COLUMNS}, vector FROM (${sampleSql(items, size)}) AS sample JOIN ${items} USING (id) ORDER BY id`,
       );
       return rows.map((row) => ({
         ...parseItem(row),
         vector: parseVector(row),
-        labelSize: Number(row['label_size']),
       }));
     },
     replaceVectors: (model, vectors) =>
@@ -321,7 +240,7 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
             ...[batch, batch.map((id) => vectorText(vectors.get(id) as Float32Array))],
           );
         }
-        await createGraph(sql, model);
+        await createGraph(sql, tables, model);
         await sql(`UPDATE ${stateTable} SET model = $1, changes = changes + count, scores = NULL`, modelJson(model));
         return true;
       }, REBUILD_TIMEOUT_MS),
@@ -363,57 +282,10 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
   };
 }
 
-async function hasTable(sql: Sql, name: string): Promise<boolean> {
-  return (await sql('SELECT 1 WHERE to_regclass($1) IS NOT NULL', name)).length > 0;
-}
-
-function modelJson({ sha256, dimension, source }: StoredModel): string {
-  return JSON.stringify({ sha256, dimension, source });
-}
-
-function graphType(dimension: number): string {
-  return dimension > MAX_FLOAT32_DIMENSION ? 'halfvec' : 'vector';
-}
-
 function parseVector({ vector }: Row): Float32Array {
   return Float32Array.from(JSON.parse(vector as string) as number[]);
 }
 
 function vectorText(vector: Float32Array): string {
   return `[${vector.join()}]`;
-}
-
-/** Each pattern is matched against an error's code and message. */
-const REMEDIES: readonly (readonly [RegExp, string])[] = [
-  [
-    /extension "vector"/,
-    'Install pgvector on the server, and have a superuser run CREATE EXTENSION vector in this database.',
-  ],
-  [/^42704 .*"(?:vector|halfvec)|^42883 .*vector/, "Add pgvector's schema to the role's search_path, with ALTER ROLE."],
-  [/^42501 must be owner/, 'This changes the tables, so run it as the role that owns them.'],
-  [
-    /^42501 /,
-    "Grant the role SELECT, INSERT, UPDATE and DELETE on the index's tables, or CREATE on the schema for a new index or its first grouping.",
-  ],
-  [/^42(?:703|P01) /, 'The tables have been dropped or restored from an earlier version. Open the index again.'],
-  [
-    /^57014 |timeout/i,
-    'The server did not answer in time. Check it, or allow more time with timeout=SECONDS in the URL.',
-  ],
-  [
-    /^(?:57P0\d|08\w+|ECONNRESET|EPIPE) |terminated/,
-    'The server has ended the connection, as it does at a restart. Try again.',
-  ],
-  [/^(?:ECONNREFUSED|ENOENT) /, 'Check that the server is running, and that the URL has its host and port.'],
-];
-const OTHER_REMEDY = 'Check the server, the login and the URL, in which special characters must be percent-encoded.';
-
-/** Sorts an error by its SQLSTATE. It has no `cause`, since that of a malformed URL may quote the password. */
-function postgresError(location: string, error: unknown): IndexError {
-  const { code = '' } = error as { code?: string };
-  const start = `Cannot use ${location}: ${messageOf(error) || code}.`;
-  if (code === '55P03' || code === '40P01') return new IndexBusyError(`${start} Try again.`);
-  if (code === '53100') return new IndexStorageError(`${start} Nothing was changed. Free some space on the server.`);
-  const [, remedy = OTHER_REMEDY] = REMEDIES.find(([pattern]) => pattern.test(`${code} ${messageOf(error)}`)) ?? [];
-  return new IndexUnavailableError(`${start} ${remedy}`);
 }

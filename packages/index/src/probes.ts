@@ -1,6 +1,7 @@
 // Uses an index's own items as queries (probes). A probe's copies count neither for nor against it.
 import { matchFingerprints } from '@circlet/data/copies';
 import type { IndexItem, Match } from './contract.ts';
+import { isTinyFace } from './regions.ts';
 import { type LabelScore, MIN_DISTANCE, NEIGHBOURS, scoreLabels } from './score-labels.ts';
 import type { SampledItem, Store, StoredModel } from './store.ts';
 
@@ -20,14 +21,15 @@ export interface ProbeResult {
 /** A batch of probes blocks the event loop, so it has at most this many probes and about this many multiplications. */
 const [MAX_BATCH_PROBES, MAX_BATCH_PRODUCTS] = [16, 2 ** 30];
 
-/** Queries an index of `count` items with a sample of them. */
+/** Queries an index of `count` items with a sample of them. Tiny faces are left out, as probes and as neighbours. */
 export async function runProbes(
   store: Store,
   model: StoredModel,
-  sample: readonly SampledItem[],
+  items: readonly SampledItem[],
   count: number,
   signal?: AbortSignal,
 ): Promise<ProbeResult[]> {
+  const sample = items.filter((item) => !isTinyFace(item));
   const results: ProbeResult[] = [];
   const batchSize = Math.min(MAX_BATCH_PROBES, Math.ceil(MAX_BATCH_PRODUCTS / (count * model.dimension)));
   for (let first = 0; first < sample.length; first += batchSize) {
@@ -45,7 +47,7 @@ export async function runProbes(
       return { vector: probe.vector, label: probe.label, neighbours: [...others, ...(further?.others ?? [])], except };
     });
     const scores = await scoreLabels(store, model, queries);
-    for (const [at, { vector: _vector, labelSize: _labelSize, ...item }] of batch.entries()) {
+    for (const [at, { vector: _vector, ...item }] of batch.entries()) {
       const [{ neighbours }, labels] = [queries[at] as (typeof queries)[number], scores[at] as LabelScore[]];
       const nearestOf = (label: string): Match => neighbours.find((match) => match.label === label) as Match;
       results.push({
@@ -82,7 +84,7 @@ async function neighboursOf(
   const originalOf = new Map([...fingerprints.keys()].map((id, at) => [id, originals[at]]));
   return probes.map((probe, at) => {
     const original = originalOf.get(probe.id) ?? -1;
-    const matches = (found[at] as Match[]).filter(({ id }) => id !== probe.id);
+    const matches = (found[at] as Match[]).filter((match) => match.id !== probe.id && !isTinyFace(match));
     const isCopy = ({ id, similarity }: Match): boolean =>
       similarity >= 1 - MIN_DISTANCE || originalOf.get(id) === original;
     return { copies: matches.filter(isCopy), others: matches.filter((match) => !isCopy(match)) };

@@ -80,6 +80,11 @@ export function faceFault({
   return sharpness < MIN_SHARPNESS ? { kind: 'blurred-face', message } : null;
 }
 
+/** Tiny faces match each other, so they neither speak for their labels nor count towards a threshold. */
+export function isTinyFace({ box, landmarks }: Region): boolean {
+  return box !== undefined && landmarks !== undefined && faceFault({ box }) !== null;
+}
+
 export function boxText(box: Box): string {
   return box.map(Math.round).join(',');
 }

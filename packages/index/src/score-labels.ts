@@ -4,6 +4,7 @@
 // apart, but lets a wrong one decide. So the score is the cosine to a weighted mean, in which a photo gains weight as the
 // query comes near, but only as far as another photo of the label resembles it.
 import type { Match } from './contract.ts';
+import { isTinyFace } from './regions.ts';
 import type { LabelledVector, Store, StoredModel } from './store.ts';
 
 /** The labels that are scored are the first `MAX_LABELS` among this many nearest items. */
@@ -38,13 +39,16 @@ export async function scoreLabels(
   queries: readonly LabelQuery[],
 ): Promise<LabelScore[][]> {
   const candidates = queries.map(({ neighbours, label: own }) => {
-    const others = [...new Set(neighbours.map(({ label }) => label))].filter((label) => label !== own);
+    const usable = neighbours.filter((near) => !isTinyFace(near));
+    const others = [...new Set(usable.map(({ label }) => label))].filter((label) => label !== own);
     return [...others.slice(0, MAX_LABELS), ...(own === undefined ? [] : [own])];
   });
   const nearIds = queries.flatMap(({ neighbours }) => neighbours.map(({ id }) => id));
   const labels = [...new Set(candidates.flat())];
   const itemsOf = new Map(labels.map((label) => [label, [] as LabelledVector[]]));
-  for (const item of await store.ofLabels(model, labels, MAX_ITEMS, nearIds)) itemsOf.get(item.label)?.push(item);
+  for (const item of await store.ofLabels(model, labels, MAX_ITEMS, nearIds)) {
+    if (!isTinyFace(item)) itemsOf.get(item.label)?.push(item);
+  }
 
   return queries.map(({ vector, neighbours, except = [] }, at) => {
     const counts = ({ id }: LabelledVector, rank: number): boolean =>

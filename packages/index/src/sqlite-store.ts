@@ -5,22 +5,22 @@
 // shrinks them to NULLs in place, and no column has an SQL index. VACUUM reclaims the space from time to time.
 // A change of a label, a path or the table `photos` may move rows, so the next removal runs VACUUM.
 import { randomUUID } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync } from 'node:fs';
-import { open, rm } from 'node:fs/promises';
-import { dirname, isAbsolute, join, resolve } from 'node:path';
+import { existsSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import { messageOf } from '@circlet/common';
-import { relativePath, rename } from '@circlet/common/system';
 import type { IndexItem, Match } from './contract.ts';
-import { IndexError, IndexFormatError, IndexInputError, IndexStorageError } from './errors.ts';
 import { type FlatSearch, flatSearch } from './flat-search.ts';
-import { openSqliteFile, type Row, type SqliteFile } from './sqlite-file.ts';
+import { openSqliteFile, type Row } from './sqlite-file.ts';
+import { assertUnused, SQLITE_FILE, writeBackup } from './sqlite-folder.ts';
+import { sqliteTables, VECTORS_TABLE } from './sqlite-tables.ts';
 import {
   assertSameModel,
-  FORMAT_VERSION,
+  formerLabelsSql,
+  groupLabelsSql,
   labelInUseError,
+  labelsOf,
   noIndexError,
-  parseItem,
-  parseState,
+  parseLabelledVector,
   type PhotoRow,
   regionJson,
   sampleSql,
@@ -30,20 +30,6 @@ import {
   type StoreQuery,
   type StoreState,
 } from './store.ts';
-
-export const SQLITE_FILE = 'index.sqlite';
-
-const VECTORS_TABLE = 'vectors (id INTEGER PRIMARY KEY, vector BLOB)';
-/** The tables of version 1, which `migrate` extends. */
-const TABLES = [
-  'state (version INTEGER, model TEXT, count INTEGER, changes INTEGER, calibrations INTEGER, target REAL, last_vacuum INTEGER)',
-  'items (id INTEGER PRIMARY KEY, label TEXT, metadata TEXT, path TEXT, digest TEXT)',
-  VECTORS_TABLE,
-  'images (id INTEGER PRIMARY KEY, fingerprint BLOB, image BLOB)',
-  // Other processes read this log to update their vectors in memory.
-  'removals (sequence INTEGER PRIMARY KEY, id INTEGER)',
-  'scores (json TEXT)',
-];
 
 /** This selects the columns that the file's version has. */
 const ITEM_COLUMNS = 'items.*';
@@ -80,42 +66,7 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
   }
   const file = await openSqliteFile(path);
   const { query } = file;
-  const number = (sql: string): number => Number(Object.values(query(sql)[0] as Row)[0]);
-  const relativeOf = (to: string | null | undefined): string | null =>
-    typeof to === 'string' && isAbsolute(to) ? relativePath(location, to) : null;
-  /** A file is sought where it would be if it had moved along with the index, and else where it was. */
-  function located<Path>(absolute: Path, fromIndex: unknown): Path | string {
-    if (typeof absolute !== 'string' || typeof fromIndex !== 'string') return absolute;
-    const moved = resolve(location, fromIndex);
-    // A path with a drive letter means nothing on another system.
-    if (moved === absolute || !isAbsolute(absolute) || existsSync(moved)) return moved;
-    // A deleted file was last in the folder that still exists.
-    return existsSync(absolute) || existsSync(dirname(absolute)) ? absolute : moved;
-  }
-  const itemOf = (row: Row): IndexItem => parseItem({ ...row, path: located(row['path'], row['relative_path']) });
-  const modelJson = ({ sha256, dimension, source }: StoredModel): string =>
-    JSON.stringify({ sha256, dimension, source, relativeSource: relativeOf(source) });
-  function state(): StoreState {
-    const parsed = parseState(location, query('SELECT * FROM state')[0] as Row);
-    const { relativeSource, ...model } = parsed.model as StoredModel & { readonly relativeSource?: unknown };
-    return { ...parsed, model: { ...model, source: located(model.source, relativeSource) } };
-  }
-  const isEmpty = (): boolean => number('SELECT count(*) FROM store.sqlite_schema') === 0;
-  const isCurrent = (): boolean => number('SELECT version FROM state') === FORMAT_VERSION;
-  /** Only a change of the items migrates a file, so that an earlier version's can still be read from a read-only disk. */
-  function migrate(): void {
-    const { model } = state();
-    if (isCurrent()) return;
-    for (const column of ['region', 'former_label', 'relative_path']) query(`ALTER TABLE items ADD ${column} TEXT`);
-    query('ALTER TABLE state ADD edits INTEGER DEFAULT 0');
-    query('CREATE TABLE store.history (sequence INTEGER PRIMARY KEY, token TEXT)');
-    query('INSERT INTO history (token) VALUES (?)', randomUUID());
-    const rows = query('SELECT id, path FROM items WHERE path IS NOT NULL');
-    for (const { id, path } of rows) {
-      query('UPDATE items SET relative_path = ? WHERE id = ?', relativeOf(path as string), id as number);
-    }
-    query('UPDATE state SET version = ?, model = ?, edits = ?', FORMAT_VERSION, modelJson(model), rows.length);
-  }
+  const { number, relativeOf, itemOf, modelJson, state, isCurrent, migrate, create } = sqliteTables(file, location);
   const change = <Result>(work: () => Result): Promise<Result> =>
     file.write(() => {
       migrate();
@@ -130,16 +81,7 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
   }
   const numRemovals = (): number => number('SELECT max(sequence) FROM removals');
   try {
-    if (await file.read(isEmpty)) {
-      if (createFor === null) throw noIndexError(location);
-      await file.write(() => {
-        if (!isEmpty()) return;
-        for (const table of TABLES) query(`CREATE TABLE store.${table}`);
-        query('INSERT INTO state VALUES (1, ?, 0, 0, 0, NULL, 0)', modelJson(createFor));
-        query('INSERT INTO scores VALUES (NULL)');
-        migrate();
-      });
-    }
+    await create(createFor);
     await file.read(state);
   } catch (error) {
     file.close();
@@ -266,7 +208,7 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
         const ids = idsOf(which);
         if (mustBeNew && ids.length > 0 && idsOf({ label }).length > 0) throw labelInUseError(label);
         query(
-          `UPDATE items SET former_label = nullif(coalesce(former_label, label), ?), label = ? WHERE ${HAS_ID}`,
+          `UPDATE items SET former_label = ${formerLabelsSql('?')}, label = ? WHERE ${HAS_ID}`,
           ...[label, label, JSON.stringify(ids)],
         );
         query('UPDATE state SET changes = changes + ?1, edits = edits + ?1', ids.length);
@@ -290,6 +232,13 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
           count: row['count'] as number,
         })),
       ),
+    groupLabels: () =>
+      file.read(() =>
+        (isCurrent()
+          ? query(groupLabelsSql('items'))
+          : query('SELECT DISTINCT label FROM items WHERE label IS NOT NULL')
+        ).flatMap(labelsOf),
+      ),
     list: ({ label = null, after = 0, limit = -1 }) =>
       file.read(() => {
         const sql = `SELECT ${ITEM_COLUMNS} FROM items WHERE id > ? AND label = coalesce(?, label) ORDER BY id LIMIT ?`;
@@ -308,15 +257,13 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
     ofLabels: (model, labels, limit, ids) =>
       file.read(() => {
         assertSameModel(location, state().model, model);
-        const sql = `SELECT id, label, vector FROM (
-            SELECT id, label, row_number() OVER (PARTITION BY label ORDER BY id DESC) AS age
+        const sql = `SELECT ${ITEM_COLUMNS}, vector FROM (
+            SELECT id, row_number() OVER (PARTITION BY label ORDER BY id DESC) AS age
             FROM items WHERE label IN (SELECT value FROM json_each(?))
-          ) JOIN vectors USING (id) WHERE age <= ? OR ${HAS_ID} ORDER BY id DESC`;
-        return query(sql, JSON.stringify(labels), limit, JSON.stringify(ids)).map(({ id, label, vector }) => ({
-          id: id as number,
-          label: label as string,
-          vector: new Float32Array(vector as ArrayBuffer),
-        }));
+          ) JOIN items USING (id) JOIN vectors USING (id) WHERE age <= ? OR ${HAS_ID} ORDER BY id DESC`;
+        return query(sql, JSON.stringify(labels), limit, JSON.stringify(ids)).map((row) =>
+          parseLabelledVector(row, new Float32Array(row['vector'] as ArrayBuffer)),
+        );
       }),
     image: (id) =>
       file.read(() => {
@@ -332,11 +279,10 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
     sample: (size) =>
       file.read(() =>
         query(
-          `SELECT ${ITEM_COLUMNS}, vector, label_size FROM (${sampleSql('items', size)}) JOIN items USING (id) JOIN vectors USING (id) ORDER BY id`,
+          `SELECT ${ITEM_COLUMNS}, vector FROM (${sampleSql('items', size)}) JOIN items USING (id) JOIN vectors USING (id) ORDER BY id`,
         ).map((row) => ({
           ...itemOf(row),
           vector: new Float32Array(row['vector'] as ArrayBuffer),
-          labelSize: row['label_size'] as number,
         })),
       ),
     async replaceVectors(model, vectors) {
@@ -383,39 +329,6 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
       return Promise.resolve(file.close());
     },
   };
-}
-
-/** The copy gets its name only when all of it is on the disk, so an interrupted backup cannot pass for a whole one. */
-async function writeBackup(file: SqliteFile, folder: string): Promise<void> {
-  const path = join(folder, SQLITE_FILE);
-  if (existsSync(path)) throw new IndexInputError(`${folder} holds an index already. Name a new or empty folder.`);
-  assertUnused(folder);
-  const unfinished = `${path}.${randomUUID()}.unfinished`;
-  try {
-    mkdirSync(folder, { recursive: true, mode: 0o700 });
-    await file.copyTo(unfinished);
-    await using copy = await open(unfinished, 'r+');
-    await copy.sync();
-    await rename(unfinished, path);
-  } catch (cause) {
-    await rm(unfinished, { force: true }).catch(() => undefined);
-    if (cause instanceof IndexError) throw cause;
-    const remedy = 'Check the free space and the permissions.';
-    throw new IndexStorageError(`Cannot write ${path}: ${messageOf(cause)}. ${remedy}`, { cause });
-  }
-}
-
-/** A mistyped location must not put an index among the user's photos. */
-function assertUnused(location: string): void {
-  let isUnused: boolean;
-  try {
-    isUnused = readdirSync(location).every(
-      (name) => name.startsWith('.') || name.startsWith(SQLITE_FILE) || name === 'lost+found',
-    );
-  } catch (error) {
-    isUnused = (error as NodeJS.ErrnoException).code !== 'ENOTDIR';
-  }
-  if (!isUnused) throw new IndexFormatError(`${location} exists and is not an index. Name a new or empty folder.`);
 }
 
 function bytesOf({ buffer, byteOffset, byteLength }: Float32Array): Buffer {

@@ -1,7 +1,7 @@
 import type { IndexItem, IndexModel, ItemChange, LabelCount, ListOptions, Match } from './contract.ts';
 import { type IndexError, IndexFormatError, IndexInputError, IndexModelError } from './errors.ts';
 
-/** The version of the tables. A change to them needs a migration. Version 2 added an item's box and former label. */
+/** The version of the tables. A change to them needs a migration. Version 2 added an item's box and former labels. */
 export const FORMAT_VERSION = 2;
 
 /** A call waits this long for another process's lock. */
@@ -22,15 +22,13 @@ export interface StoreState {
 
 export interface SampledItem extends IndexItem {
   readonly vector: Float32Array;
-  /** The number of items that have its label. */
-  readonly labelSize: number;
 }
 
-export interface LabelledVector extends Pick<IndexItem, 'id' | 'label'> {
+export interface LabelledVector extends Pick<IndexItem, 'id' | 'label' | 'box' | 'landmarks'> {
   readonly vector: Float32Array;
 }
 
-export interface NewRow extends Omit<IndexItem, 'id' | 'formerLabel'> {
+export interface NewRow extends Omit<IndexItem, 'id' | 'formerLabels'> {
   /** Its length is 1, as is that of every vector that a store sees. */
   readonly vector: Float32Array;
   /** The file to keep. For an item with a box it is the crop. */
@@ -62,13 +60,15 @@ export interface Store {
   state(): Promise<StoreState>;
   add(model: StoredModel, rows: readonly NewRow[]): Promise<number[]>;
   remove(which: Selection): Promise<number>;
-  /** Gives items a label, records their former one, and returns their number. With `mustBeNew`, a label in use is refused. */
+  /** Gives items a label, adds the one that they had to their former ones, and returns their number. With `mustBeNew`, a label in use is refused. */
   relabel(which: Selection, label: string, mustBeNew: boolean): Promise<number>;
-  /** Follows changes of the items' files. A new label clears the former one. */
+  /** Follows changes of the items' files. A new label clears the former ones. */
   update(changes: readonly ItemChange[]): Promise<void>;
   list(options: ListOptions): Promise<IndexItem[]>;
   /** Returns all labels, in any order. */
   labels(): Promise<LabelCount[]>;
+  /** Returns the labels that items have or had, of which at least all unnamed groups are included. */
+  groupLabels(): Promise<string[]>;
   /** Returns the `k` nearest items of each query, nearest first. */
   nearest(model: StoredModel, queries: readonly StoreQuery[], k: number): Promise<Match[][]>;
   /** Returns the `limit` newest items of each label, and its items among `ids`. The newest comes first. */
@@ -99,16 +99,31 @@ export interface Store {
 }
 
 /**
- * Returns a query for the ids and label sizes of a sample that takes one item of every label, then a second of each, and so on. A
+ * Returns a query for the ids of a sample that takes one item of every label, then a second of each, and so on. A
  * multiplicative hash of the ids stands in for a shuffle, so that every process draws the same sample.
  */
 export function sampleSql(table: string, size: number): string {
   const shuffled = (id: string): string => `(${id} % 2147483648) * 2654435761 % 4294967296`;
-  return `SELECT id, label_size FROM (
+  return `SELECT id FROM (
       SELECT id, row_number() OVER (PARTITION BY label ORDER BY ${shuffled('id')}) AS turn,
-        min(id) OVER (PARTITION BY label) AS first_id, count(*) OVER (PARTITION BY label) AS label_size
+        min(id) OVER (PARTITION BY label) AS first_id
       FROM ${table} WHERE label IS NOT NULL
     ) AS ranked ORDER BY turn, ${shuffled('first_id')} LIMIT ${size}`;
+}
+
+/** Returns the column `former_label` of an item that gets the label in a parameter. It has a line for each former label. */
+export function formerLabelsSql(parameter: string): string {
+  return `CASE WHEN label = ${parameter} THEN former_label ELSE coalesce(former_label || '\n', '') || label END`;
+}
+
+/** Returns a query for the rows that may name an unnamed group, which {@link labelsOf} parses. */
+export function groupLabelsSql(table: string): string {
+  return `SELECT DISTINCT label, former_label FROM ${table} WHERE label LIKE 'group-%' OR former_label LIKE '%group-%'`;
+}
+
+/** Returns a row's label, and then its former ones. */
+export function labelsOf({ label, former_label: former }: Readonly<Record<string, unknown>>): string[] {
+  return [...new Set([label as string, ...(typeof former === 'string' ? former.split('\n') : [])])];
 }
 
 /** Parses the single row of a store's `state` table. @throws IndexError if a newer release wrote it */
@@ -134,16 +149,25 @@ export function regionJson({ box, landmarks, isChosen }: NewRow): string | null 
 
 /** Parses a row of a store's items, which lacks `region` and `former_label` in version 1. */
 export function parseItem(row: Readonly<Record<string, unknown>>): IndexItem {
-  const { id, label, metadata, path, digest, region, former_label: formerLabel } = row;
+  const { id, label, metadata, path, digest } = row;
+  const formerLabels = labelsOf(row).slice(1);
   return {
     id: Number(id),
     label: label as string,
     metadata: JSON.parse(metadata as string) as IndexItem['metadata'],
     path: path as string | null,
     digest: digest as string | null,
-    ...(typeof region === 'string' && (JSON.parse(region) as Pick<IndexItem, 'box' | 'landmarks' | 'isChosen'>)),
-    ...(typeof formerLabel === 'string' && { formerLabel }),
+    ...parseRegion(row),
+    ...(formerLabels.length > 0 && { formerLabels }),
   };
+}
+
+export function parseLabelledVector(row: Readonly<Record<string, unknown>>, vector: Float32Array): LabelledVector {
+  return { id: Number(row['id']), label: row['label'] as string, ...parseRegion(row), vector };
+}
+
+function parseRegion({ region }: Readonly<Record<string, unknown>>): Pick<IndexItem, 'box' | 'landmarks' | 'isChosen'> {
+  return typeof region === 'string' ? (JSON.parse(region) as Pick<IndexItem, 'box'>) : {};
 }
 
 export function labelInUseError(label: string): IndexError {

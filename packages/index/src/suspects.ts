@@ -1,22 +1,25 @@
 // Tells the mistakes in an index from its real look-alikes. One misfiled photo, or one thing under two labels, looks like a
 // stranger with a very high score, and would raise the threshold for everyone. Real look-alikes must raise it.
 import { median } from '@circlet/common';
-import { distanceOf, MIN_LABELS, tailExponent } from './choose-threshold.ts';
+import { MIN_LABELS } from './choose-threshold.ts';
 import type { Suspect } from './contract.ts';
 import { type ProbeResult, runProbes } from './probes.ts';
 import type { Store, StoredModel } from './store.ts';
+import { distanceOf, fitWideTail, pairsByChance } from './stranger-tail.ts';
 
 /** A photo is misfiled if its distance to another label is less than this fraction of that to its own. */
 const MISFILED_RATIO = 0.6;
+/** Below this fraction, it may even fit its own label as well as the luckiest fifth of the strangers do. */
+const CLEAR_RATIO = 0.5;
 /** The model tells two labels apart if their photos are typically this many times as far from the other as from their own. */
 const DISTINCT_RATIO = 1.5;
 /** Two labels whose photos are not even this much farther from the other are listed, whatever the other labels score. */
 const ALIKE_RATIO = 1.1;
 /**
- * A pair of labels is set aside if its score is this many scales of the tail above all others. More is asked where they have
- * too few photos to show whether the model tells them apart.
+ * A pair of labels is set aside if fewer pairs than this reach its score by chance. More is asked where they have too few photos
+ * to show whether the model tells them apart.
  */
-const [MIN_GAP, MIN_UNVERIFIED_GAP] = [0.5, 2];
+const [MAX_CHANCE, MAX_UNVERIFIED_CHANCE] = [0.6, 0.1];
 /** Mistakes are rare, so more close pairs than two, or than this fraction of the labels, are look-alikes. */
 const MAX_PAIRS = 0.03;
 
@@ -41,18 +44,20 @@ export interface Screening {
 export function screen(all: readonly ProbeResult[]): Screening {
   const findings = closestFirst(all);
   const typicalStranger = findings[Math.floor(findings.length / 2)]?.rival.similarity ?? -1;
+  const luckyStranger = findings[Math.floor(findings.length / 5)]?.rival.similarity ?? -1;
   // A look-alike's photo may be nearer to the other label too, but it still fits its own better than a stranger would.
-  const misfiled = findings.filter(
-    ({ probe: { own }, rival }) =>
-      own !== null && own < typicalStranger && distanceOf(rival.similarity) < MISFILED_RATIO * distanceOf(own),
-  );
+  const misfiled = findings.filter(({ probe: { own }, rival }) => {
+    if (own === null) return false;
+    const ratio = distanceOf(rival.similarity) / distanceOf(own);
+    return (own < typicalStranger && ratio < MISFILED_RATIO) || (own < luckyStranger && ratio < CLEAR_RATIO);
+  });
   const wrong = new Set(misfiled.map(({ probe }) => probe));
   let probes = withoutPairs(
     all.filter((probe) => !wrong.has(probe)),
     misfiled,
   );
 
-  // A second mistake would hide the first, so the closest pairs are taken out in turn, and a wide gap sets aside all above it.
+  // A second mistake would hide the first, so the closest pairs are taken out in turn, and an unlikely one sets aside all above it.
   const numLabels = new Set(all.map(({ item }) => item.label)).size;
   const candidates: Screening['doubles'][number][] = [];
   let [rest, numDoubles] = [probes, 0];
@@ -62,11 +67,12 @@ export function screen(all: readonly ProbeResult[]): Screening {
     if (closest === undefined || (ratio ?? 1) > DISTINCT_RATIO) break;
     candidates.push({ ...closest, isVerified: ratio !== null });
     rest = withoutPairs(rest, [closest]);
-    const scores = closestFirst(rest).map(({ rival }) => rival.similarity);
-    // A short tail may hold nothing but look-alikes, whose scores lie close together.
-    const scale = tailExponent(scores, 0.5);
-    const gap = Math.log(distanceOf(scores[0]) / distanceOf(closest.rival.similarity)) / scale;
-    if (gap > (ratio === null ? MIN_UNVERIFIED_GAP : MIN_GAP)) [probes, numDoubles] = [rest, candidates.length];
+    const tail = fitWideTail(rest);
+    const own = pairsByChance(tail, numLabels, closest.rival.similarity);
+    const next = pairsByChance(tail, numLabels, closestFirst(rest)[0]?.rival.similarity);
+    const limit = ratio === null ? MAX_UNVERIFIED_CHANCE : MAX_CHANCE;
+    // Where the next pair is unlikely too, both may be look-alikes, so this one must also stand out from that.
+    if (own < limit * (next < MAX_UNVERIFIED_CHANCE ? next : 1)) [probes, numDoubles] = [rest, candidates.length];
   }
   return { probes, misfiled, typicalStranger, doubles: candidates.slice(0, numDoubles) };
 }
@@ -126,12 +132,15 @@ function pairRatio(probes: readonly ProbeResult[], { probe: { item }, rival }: F
       other: typicalScore(toOther),
     };
   });
-  // A label with more photos gives higher scores, so the higher side of each kind is compared.
-  const own = Math.max(...sides.map((side) => side.own));
-  if (own === -Infinity) return null;
-  const ratio = distanceOf(Math.max(...sides.map((side) => side.other))) / distanceOf(own);
+  // A label with more photos gives higher scores, so its own photos and the other label's are both scored against it.
+  const ratios = sides.flatMap(({ own }, at) =>
+    own === -Infinity ? [] : distanceOf(sides[1 - at]?.other) / distanceOf(own),
+  );
+  const [first, second] = ratios;
+  if (first === undefined) return null;
   // A label's only photo may be an unusual one of the other's thing, so it cannot show that the two differ.
-  return ratio > DISTINCT_RATIO && sides.some((side) => side.own === -Infinity) ? null : ratio;
+  if (second === undefined) return first > DISTINCT_RATIO ? null : first;
+  return Math.sqrt(first * second);
 }
 
 function typicalScore(values: readonly number[]): number {

@@ -25,6 +25,21 @@ it('says that an item matches another label, or that its label is another spelli
   expect(heard).toEqual([{ id, kind: 'other-label', message: naming('thing 2'), label: 'thing 2' }]);
 });
 
+it('says which items of one call match another label of that call', async () => {
+  await using folder = await temporaryFolder();
+  await using index = await openIndex(folder.path, { model: vectorModel(64) });
+  const mistakes = [
+    { vector: view(64, 0, 9), label: 'thing 1' },
+    { vector: view(64, 2, 9), label: 'second name' },
+  ];
+  const enrolled = await index.enrol([...mistakes, ...views(64, range(0, 20), 3)]);
+  expect(enrolled.slice(0, 2).map(({ warnings }) => warnings)).toMatchObject([
+    [{ kind: 'other-label', label: 'thing 0' }],
+    [{ kind: 'other-label', label: 'thing 2' }],
+  ]);
+  expect(enrolled.slice(2).flatMap(({ warnings }) => warnings)).toEqual([]);
+});
+
 it("reads a box of a 16-bit image in the model's value range", async () => {
   await using folder = await temporaryFolder();
   await using index = await openIndex(folder.path, { model: { ...pixelModel(8), valueRange: [1000, 1510] } });
@@ -83,8 +98,8 @@ it('enrols the main face with a warning, or the face of a box or vector, and kee
     ]),
   ).toMatchObject([
     { box: main.box, warnings: [{ kind: 'other-faces' }] },
-    { box: other.box, warnings: [] },
-    { box: other.box },
+    { box: other.box, warnings: [{ kind: 'other-label', label: 'cara' }] },
+    { box: other.box, warnings: [{ kind: 'other-label', label: 'bob' }] },
   ]);
   const brightest = async (id: number): Promise<unknown> =>
     (await sharp((await index.image(id)) as Buffer).stats()).channels[0]?.max;
@@ -106,6 +121,21 @@ it('warns of tiny and blurred faces, and names a tiny one only by a given thresh
   expect(answer).toMatchObject({ label: null, faces: [{ label: null }, { label: '1' }] });
   expect(answer.warnings).toContainEqual(naming('small', 24));
   expect(await index.identifyFaces([tiny], { threshold: 0.9 })).toMatchObject({ label: '0' });
+});
+
+it('lets enrolled tiny faces neither raise the threshold nor name a stranger', async () => {
+  await using folder = await temporaryFolder();
+  await using index = await openIndex(folder.path, { model: seeing() });
+  await index.enrol(range(0, 40).map((at) => ({ vector: view(16, at >> 1, at, 0.2), label: `thing ${at >> 1}` })));
+  const { threshold } = await index.calibrate();
+  const blur = (shot: number): Float32Array => view(16, 99, shot, 0.1);
+  for (const shot of range(0, 6)) {
+    const faces = [{ ...face(0, 24, 1), embedding: blur(shot) }];
+    await index.enrol([{ image: await photo(shot), faces, label: `thing ${Math.max(0, shot - 2)}` }]);
+  }
+  expect((await index.calibrate()).threshold).toBeCloseTo(threshold, 2);
+  expect(await index.identify(blur(9))).toMatchObject({ label: null });
+  expect((await index.identify(blur(9), { threshold: 0.9 })).label).not.toBeNull();
 });
 
 it('enrols, identifies and embeds again the boxes of any model', async () => {

@@ -36,6 +36,28 @@ it.each([
   expect(after.answers[0]?.warnings).toContainEqual(naming('one thing', clean.length + 1));
 });
 
+it('hardly moves its threshold for a pair of single photos, however well they match', async () => {
+  const [clean, query] = [views(DIMENSION, range(0, 60), 1), [shot(5, 9)]];
+  const thresholdOf = async (items: NewItem[]): Promise<number> =>
+    (await outcome(items, query)).answers[0]?.threshold ?? NaN;
+  const before = await thresholdOf(clean);
+  // The pair's similarity falls from far above the threshold to that of the closest strangers.
+  for (const noise of [0.7, 1.1, 1.4, 1.8]) {
+    const after = await thresholdOf([...clean, { vector: view(DIMENSION, 0, 8, noise), label: 'second name' }]);
+    expect(Math.abs(after - before), String(noise)).toBeLessThan(0.02);
+  }
+});
+
+it('sets a second name aside whose photos come from one session', async () => {
+  const session = shot(0, 8);
+  const burst = range(0, 3).map((number) => ({
+    vector: randomVector(DIMENSION, 99, number).map((value, at) => 0.55 * value + (session[at] as number)),
+    label: 'second name',
+  }));
+  const { suspects } = await outcome([...views(DIMENSION, range(0, 20), 3), ...burst], []);
+  expect(suspects.map(({ item, other }) => [item.label, other.label].sort())).toEqual([['second name', 'thing 0']]);
+});
+
 it('does not let one wrong photo name its subject, unless the caller gives a threshold for pairs', async () => {
   const items = [...views(DIMENSION, range(0, 30), 4), { vector: shot(99, 0), label: 'thing 1' }];
   expect((await outcome(items, [shot(99, 1)])).labels).toEqual([null]);

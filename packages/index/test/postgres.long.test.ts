@@ -96,6 +96,11 @@ describe.skipIf(programs === '')('an index in PostgreSQL', () => {
       CREATE INDEX circlet_old_items_graph ON circlet_old_items USING hnsw ((vector::vector(2)) vector_ip_ops);
       INSERT INTO circlet_old_state VALUES (1, '{"sha256":"a","dimension":2}', 1, 1, 0, 0.05);
       INSERT INTO circlet_old_items VALUES (DEFAULT, 'mug', '{"price":4}', '/a.jpg', 'd', '[1,0]')`);
+    await sql(`CREATE ROLE clerk LOGIN PASSWORD 'clerk';
+      GRANT SELECT, INSERT, UPDATE, DELETE ON circlet_old_state, circlet_old_items TO clerk`);
+    await expect(openIndex(`${url('clerk:clerk')}&index=old`)).rejects.toThrow(
+      failure('CIRCLET_INDEX_UNAVAILABLE', 'owner', 'circlet index labels'),
+    );
     const [one, other] = await Promise.all([openIndex(`${url()}&index=old`), openIndex(`${url()}&index=old`)]);
     await using index = one;
     await other.close();

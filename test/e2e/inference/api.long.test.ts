@@ -132,6 +132,10 @@ it('enrols and identifies boxes, warns, corrects labels, and counts that in its 
   expect(await call('POST', '/labels/rename?from=Blue+Mug&to=7')).toEqual({ status: 200, moved: 2 });
   expect(await call('POST', `/items/${id}/move?label=cup`)).toEqual({ status: 200, moved: 1 });
   expect(await call('POST', '/items/999/move?label=cup')).toMatchObject({ status: 404 });
+  const ids = JSON.stringify({ ids: [id, ...Array.from({ length: 999 }, (_, at) => 999 + at)] });
+  expect(await call('POST', '/items/split', ids)).toEqual({ status: 200, label: 'group-1' });
+  expect(await call('POST', '/items/move?label=cup', ids)).toEqual({ status: 200, moved: 1 });
+  expect(await call('POST', '/items/remove?ids=998,999')).toEqual({ status: 200, removed: 0 });
   expect((await call('GET', '/labels'))['labels']).toEqual(['7', 'cup'].map((label) => ({ label, count: 1 })));
   await call('POST', '/items?label=cup', a);
   expect(await call('GET', '/suspects')).toMatchObject({
@@ -149,7 +153,9 @@ it('enrols and identifies boxes, warns, corrects labels, and counts that in its 
   const headers = { authorization: `Bearer ${READ_TOKEN}` };
   const asReader = async (path: string): Promise<number> =>
     (await fetch(guarded + path, { method: 'POST', body: a, headers })).status;
-  expect(await Promise.all(['/identify', '/items?label=x', '/labels/merge'].map(asReader))).toEqual([200, 403, 403]);
+  expect(await Promise.all(['/identify', '/items?label=x', '/labels/merge', '/items/remove'].map(asReader))).toEqual([
+    200, 403, 403, 403,
+  ]);
 });
 
 const chromium = findChromium();
@@ -291,7 +297,7 @@ describe.skipIf(chromium === null)('in a browser', () => {
     await expectAccessible(page);
     for (const key of ['Enter', 'Enter']) await page.keyboard.press(key);
     await shown(page, '#view', '3 pictures');
-    expect(await counts()).toEqual([`${name}: 3`, 'group-1: 1']);
+    expect(await counts()).toEqual([`${name}: 3`, 'group-3: 1']);
 
     const vector = new Float32Array(index.model.dimension).fill(1);
     await index.addAll(Array.from({ length: 5000 }, (_, number) => ({ vector, label: `Café ${number}` })));

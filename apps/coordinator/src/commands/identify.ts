@@ -22,7 +22,7 @@ export const command: Command<
   group: 'Use a model',
   summary: 'Name what an image shows, or say unknown',
   description:
-    'Gives each image the label of its nearest item in an index, or says that it is unknown. A face model answers for each face, with its box. The threshold is calibrated on the index’s own items. The exit code is 0 for every answer.',
+    'Gives each image the label in an index whose photos together fit it best, or says that it is unknown. A face model answers for each face, with its box. The threshold is calibrated on the index’s own items. The exit code is 0 for every answer.',
   arguments: '[images...]',
   flags: [
     INDEX,
@@ -83,7 +83,9 @@ function answerTexts(answer: Identification): string[] {
         ? answer.boxes && answer.faces
           ? 'no face, or an empty index'
           : 'the index is empty'
-        : `similarity ${similarity?.toFixed(4)}, nearest to item ${nearest.id}`;
+        : similarity === null
+          ? 'only faces that are too small are near it'
+          : `similarity ${similarity.toFixed(4)}, nearest to item ${nearest.id}`;
     return `${label ?? 'unknown'} (${reason})`;
   };
   const parts = answer.boxes ?? answer.faces;

@@ -39,9 +39,9 @@ export function fileChanges(
   const imageAt = new Map(images.map((image) => [image?.path, image]));
   const isStale = ({ path, digest }: IndexItem): boolean =>
     path !== null && (imageAt.has(path) ? imageAt.get(path)?.digest !== digest : !exists(path));
-  // A label that was corrected in the index stays, as long as the file keeps the label that it had.
+  // A label that was corrected in the index stays, as long as the file has a label that the item once had.
   const hasLabel = (item: IndexItem, label: string | undefined): boolean =>
-    item.label === label || (!isLabelGiven && label !== undefined && item.formerLabel === label);
+    item.label === label || (!isLabelGiven && label !== undefined && item.formerLabels?.includes(label) === true);
   const byDigest = new Map<string | null, IndexItem[]>();
   for (const item of items) if (!byDigest.get(item.digest)?.push(item)) byDigest.set(item.digest, [item]);
 

@@ -152,17 +152,27 @@ export function storeSuite(newLocation: () => string): void {
     expect(await reader.identify(view(64, 1, 0))).toMatchObject({ label: 'mug' });
     expect(await index.move([first, 9999], 'cup')).toBe(1);
     await index.update([{ id: second, label: 'bowl', path: '/photos/bowl.png' }]);
-    expect((await reader.list({ limit: 2 })).map(({ label, formerLabel, path }) => [label, formerLabel, path])).toEqual(
-      [
-        ['cup', 'thing 1', null],
-        ['bowl', undefined, '/photos/bowl.png'],
-      ],
-    );
+    expect(
+      (await reader.list({ limit: 2 })).map(({ label, formerLabels, path }) => [label, formerLabels, path]),
+    ).toEqual([
+      ['cup', ['thing 1', 'mug'], null],
+      ['bowl', undefined, '/photos/bowl.png'],
+    ]);
     expect(await reader.labels()).toEqual([
       { label: 'bowl', count: 1 },
       { label: 'cup', count: 1 },
       { label: 'thing 2', count: 4 },
     ]);
+  });
+
+  it('splits items off into a group whose number no group has had', async () => {
+    await using index = await openIndex(newLocation(), { model: vectorModel(64) });
+    const ids = await index.addAll(views(64, [1], 4));
+    expect(await index.split(ids.slice(0, 2))).toBe('group-1');
+    await index.rename('group-1', 'mug');
+    expect(await index.split(ids.slice(2, 3))).toBe('group-2');
+    expect((await index.list()).map(({ label }) => label)).toEqual(['mug', 'mug', 'group-2', 'thing 1']);
+    await expect(index.split([9999])).rejects.toThrow(failure('CIRCLET_INDEX_INPUT', 'ids'));
   });
 
   it('stores the box of an item', async () => {

@@ -11,6 +11,9 @@ import { isEditable, type ReadOnlyGallery } from './served-index.ts';
 import type { Thumbnails } from './thumbnails.ts';
 
 const id = z.int().min(1).describe('The id of an item.');
+const ids = z
+  .union([id, z.array(id).min(1).max(MAX_LISTED_ITEMS)])
+  .describe('The ids of items. One that is gone is passed over.');
 const label = z
   .string()
   .min(1)
@@ -54,7 +57,7 @@ const Answer = z.object({
     .number()
     .nullable()
     .describe(
-      'The similarity to the best label, or with a given threshold to the nearest item. It is null if the index is empty.',
+      'The similarity to the best label, or with a given threshold to the nearest item. It is null if the index has nothing to compare with.',
     ),
   neighbours: Matches.describe('The nearest items, also those below the threshold.'),
 });
@@ -271,6 +274,39 @@ export function indexEndpoints(
         if ((await editable().move(options.id, options.label)) > 0) return { moved: 1 };
         throw new ApiError(404, `There is no item ${options.id}. GET /items lists them.`);
       },
+    }),
+    endpoint({
+      method: 'post',
+      path: '/items/move',
+      name: 'moveItems',
+      summary: 'Gives several items another label, in one write.',
+      isWrite: true,
+      hasNoImages: true,
+      options: z.object({ ids, label }),
+      response: Moved,
+      answer: async ({ options }) => ({ moved: await editable().move(options.ids, options.label) }),
+    }),
+    endpoint({
+      method: 'post',
+      path: '/items/split',
+      name: 'splitItems',
+      summary: 'Moves several items to a new unnamed group, in one write.',
+      isWrite: true,
+      hasNoImages: true,
+      options: z.object({ ids }),
+      response: z.object({ label }),
+      answer: async ({ options }) => ({ label: await editable().split(options.ids) }),
+    }),
+    endpoint({
+      method: 'post',
+      path: '/items/remove',
+      name: 'removeItems',
+      summary: 'Erases several items, in one write.',
+      isWrite: true,
+      hasNoImages: true,
+      options: z.object({ ids }),
+      response: Removed,
+      answer: async ({ options }) => ({ removed: await editable().remove(options.ids) }),
     }),
     endpoint({
       method: 'get',

@@ -4,7 +4,7 @@ export const MAX_REQUEST_IMAGES = 64;
 /** The maximum number of neighbours that a search through `circlet api` returns for each image. A larger `k` is refused with status 400. */
 export const MAX_NEIGHBOURS = 1_000;
 
-/** The maximum number of items that `circlet api` lists in one response. A larger `limit` is refused with status 400. */
+/** The maximum number of items that `circlet api` lists, moves or removes in one request. A larger `limit` or more `ids` are refused with status 400. */
 export const MAX_LISTED_ITEMS = 1_000;
 
 /** The maximum size of a form's field other than a file, in a request to `circlet api`. A larger one is refused with status 413. */

@@ -20,7 +20,7 @@ export interface RequestRules<Options extends z.ZodObject = z.ZodObject> {
   readonly hasNoImages?: true;
 }
 
-const SINGLE_OPTIONS = ['label', 'id', 'from', 'to', 'box', 'boxes'];
+const SINGLE_OPTIONS = ['label', 'id', 'ids', 'from', 'to', 'box', 'boxes'];
 
 type Rules = RequestRules & { readonly maxImages: number };
 
@@ -148,7 +148,7 @@ function parseJson(body: Buffer, rules: Rules): Content {
   let numLeft =
     (2 + (dimension ?? 0)) * maxImages +
     16 +
-    ('metadata' in options.shape || 'boxes' in options.shape ? MAX_METADATA_VALUES : 0);
+    (['metadata', 'boxes', 'ids'].some((name) => name in options.shape) ? MAX_METADATA_VALUES : 0);
   for (const character of '[{,') {
     for (let at = body.indexOf(character); at >= 0; at = body.indexOf(character, at + 1)) {
       if (--numLeft < 0) throw tooManyImages(rules);

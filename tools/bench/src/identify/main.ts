@@ -137,7 +137,7 @@ async function identifyAll(
   const { embedding } = gallery[0] as Row;
   try {
     const model = { sha256: 'bench', dimension: embedding.length, embed: () => Promise.resolve([]) };
-    await using index = await openIndex(folder, { model });
+    await using index = await openIndex(folder, { model, onWarning: () => undefined });
     await index.addAll(gallery.map((row) => ({ vector: row.embedding, label: row.class })));
     const found: Best[] = [];
     for (const query of queries) {

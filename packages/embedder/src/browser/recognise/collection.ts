@@ -7,9 +7,9 @@ import {
   linkTo,
   moveItems,
   namedLabels,
-  newGroupLabel,
   removeItems,
   renameOrMerge,
+  splitItems,
   unnamedGroups,
 } from './labels.ts';
 import { itemTile, picturesOf, thumbnail, tile } from './pictures.ts';
@@ -127,7 +127,7 @@ export async function labelView(label: string, reload: () => Promise<void>): Pro
     'div',
     { class: 'sources selection', hidden: '' },
     count,
-    button('Split off', async () => change(moveItems([...selected], await newGroupLabel()))),
+    button('Split off', () => change(splitItems([...selected]))),
     button('Remove', () => change(removeItems(label, [...selected])), 'danger'),
     labelForm('Another label', 'Move', (name) => change(moveItems([...selected], name))),
   );

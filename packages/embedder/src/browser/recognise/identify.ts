@@ -122,9 +122,11 @@ async function identify(ofEnrolment: readonly Doubt[] = []): Promise<void> {
     fill('reason', 'No face was found. Give a photo in which one is visible.');
     return;
   }
+  const numGrouped = faces.filter(({ label }) => label !== null && isGroup(label)).length;
+  const inGroups = numGrouped === 0 ? '' : `, ${numGrouped} in a group`;
   fill(
     'answer',
-    faces.length > 1 ? `${counted(faces.length, 'face')}, ${numNamed} named` : (result.label ?? 'Unknown'),
+    faces.length > 1 ? `${counted(faces.length, 'face')}, ${numNamed} named${inGroups}` : (result.label ?? 'Unknown'),
   );
   const choose = (at: number): void => {
     chosen = at;
@@ -185,7 +187,7 @@ function showAnswer(
 }
 
 function reasonFor({ label, similarity }: Answer, threshold: number): string {
-  if (similarity === null) return 'The index is empty. Enrol this photo to begin.';
+  if (similarity === null) return 'The index has nothing to compare this photo with. Enrol it to begin.';
   if (label === null && similarity >= threshold) return 'The match is not reliable enough for a name.';
   return `The best similarity, ${similarity.toFixed(3)}, ${label === null ? 'is below' : 'reaches'} the threshold of ${threshold.toFixed(3)}.`;
 }

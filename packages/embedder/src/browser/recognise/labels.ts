@@ -1,5 +1,5 @@
 // The index's labels, which all views share.
-import { groupLabel, groupNumber } from '@circlet/common/group-label';
+import { groupNumber } from '@circlet/common/group-label';
 import { announce, counted, fill } from './dom.ts';
 import { call } from './server.ts';
 
@@ -48,11 +48,6 @@ export function unnamedGroups(): LabelCount[] {
   return labels.filter(({ label }) => isGroup(label)).sort((a, b) => b.count - a.count);
 }
 
-export async function newGroupLabel(): Promise<string> {
-  await refreshLabels();
-  return groupLabel(1 + labels.reduce((last, { label }) => Math.max(last, groupNumber(label) ?? 0), 0));
-}
-
 /** Offers labels in the inputs. A browser is slow with thousands of options, so it gets only a few. */
 export function suggest(offered: readonly { readonly label: string }[]): void {
   const names = new Set(offered.slice(0, MAX_SUGGESTIONS).map(({ label }) => label));
@@ -71,11 +66,21 @@ export async function renameOrMerge(from: string, to: string): Promise<boolean> 
   return true;
 }
 
-/** Gives items another label. If a request fails, those before it stay done. */
+/** Many ids would not fit into a URL. */
+const idsBody = (ids: readonly number[]): Blob => new Blob([JSON.stringify({ ids })], { type: 'application/json' });
+
 export async function moveItems(ids: readonly number[], label: string): Promise<true> {
-  for (const id of ids) await call('POST', `items/${id}/move`, { label });
+  const { moved } = await call<{ moved: number }>('POST', 'items/move', { label }, idsBody(ids));
   await refreshLabels();
-  announce(`Moved ${counted(ids.length, 'picture')} to “${label}”.`);
+  announce(`Moved ${counted(moved, 'picture')} to “${label}”.`);
+  return true;
+}
+
+/** Moves items to a new unnamed group. */
+export async function splitItems(ids: readonly number[]): Promise<true> {
+  const { label } = await call<{ label: string }>('POST', 'items/split', {}, idsBody(ids));
+  await refreshLabels();
+  announce(`Moved ${counted(countOf(label), 'picture')} to “${label}”.`);
   return true;
 }
 
@@ -84,7 +89,7 @@ export async function removeItems(label: string, ids?: readonly number[]): Promi
   const what = `${counted(ids?.length ?? countOf(label), 'picture')} of “${label}”`;
   if (!confirm(`Erase ${what} from the index? Your own files stay.`)) return false;
   if (ids === undefined) await call('DELETE', 'items', { label });
-  for (const id of ids ?? []) await call('DELETE', `items/${id}`);
+  else await call('POST', 'items/remove', {}, idsBody(ids));
   await refreshLabels();
   announce(`Removed ${what}.`);
   return true;

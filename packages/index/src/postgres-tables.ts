@@ -1,0 +1,95 @@
+// The tables of an index in PostgreSQL: their creation, their migration and their HNSW graph.
+import { IndexUnavailableError } from './errors.ts';
+import type { Row, Sql, Transaction } from './postgres-connection.ts';
+import { FORMAT_VERSION, noIndexError, parseState, type StoredModel, type StoreState } from './store.ts';
+
+interface Tables {
+  readonly location: string;
+  readonly items: string;
+  readonly stateTable: string;
+}
+
+/** pgvector indexes float32 vectors up to the first dimension, and float16 ones up to the second. */
+const MAX_FLOAT32_DIMENSION = 2000;
+export const MAX_FLOAT16_DIMENSION = 4000;
+/** A migration or a change of model builds the graph, so each of its statements may take up to a day. */
+export const REBUILD_TIMEOUT_MS: number = 24 * 3600 * 1000;
+
+/** Makes missing tables for the model `createFor`, migrates old ones, and returns what pgvector can do. @throws IndexError */
+export async function prepareTables(
+  transaction: Transaction,
+  tables: Tables,
+  createFor: StoredModel | null,
+): Promise<{ hasIterativeScan: boolean }> {
+  const { location, items, stateTable } = tables;
+  const { isOld, hasIterativeScan } = await transaction(async (sql) => {
+    // Servers that start together create the extension and the tables one after another.
+    await sql(`SELECT pg_advisory_xact_lock(hashtext('circlet'))`);
+    if (!(await hasTable(sql, stateTable))) {
+      if (createFor === null) throw noIndexError(location);
+      await sql('CREATE EXTENSION IF NOT EXISTS vector');
+      await sql(`CREATE TABLE ${stateTable}
+        (version integer, model text, count bigint, changes bigint, calibrations bigint, target float8, scores text)`);
+      await sql(`CREATE TABLE ${items} (id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, label text NOT NULL,
+        metadata text, path text, digest text, vector vector(${createFor.dimension}), fingerprint bytea, image bytea)`);
+      await sql(`CREATE INDEX ON ${items} (label)`);
+      await sql(`INSERT INTO ${stateTable} VALUES (1, $1, 0, 0, 0)`, modelJson(createFor));
+      await migrate(sql, tables);
+    }
+    await readState(sql, tables);
+    const isRecent = `string_to_array(extversion, '.')::int[] >= '{0,8}'`;
+    return {
+      isOld: (await sql(`SELECT 1 FROM ${stateTable} WHERE version = 1`)).length > 0,
+      hasIterativeScan: (await sql(`SELECT 1 FROM pg_extension WHERE extname = 'vector' AND ${isRecent}`)).length > 0,
+    };
+  });
+  if (isOld) {
+    await transaction(async (sql) => {
+      await migrate(sql, tables).catch((error: unknown) => {
+        if ((error as { code?: string }).code !== '42501') throw error;
+        throw new IndexUnavailableError(
+          `${location} has the tables of an earlier release, and this role may not migrate them. Open it once as their owner, who also needs CREATE on the schema, with: circlet index labels --index=URL`,
+        );
+      });
+    }, REBUILD_TIMEOUT_MS);
+  }
+  return { hasIterativeScan };
+}
+
+/** Brings the tables from version 1 to version 2, unless another server has done so. */
+async function migrate(sql: Sql, tables: Tables): Promise<void> {
+  const { items, stateTable } = tables;
+  await sql(`LOCK TABLE ${items} IN ACCESS EXCLUSIVE MODE`);
+  if ((await sql(`UPDATE ${stateTable} SET version = $1 WHERE version = 1 RETURNING 1`, FORMAT_VERSION)).length === 0)
+    return;
+  await sql(`ALTER TABLE ${items} ADD region text, ADD former_label text, ADD original bigint`);
+  await sql(`CREATE INDEX ON ${items} (original) WHERE original IS NOT NULL`);
+  await sql(`CREATE INDEX ON ${items} (label, id) WHERE original IS NULL`);
+  await sql(`DROP INDEX IF EXISTS ${items}_graph`);
+  await createGraph(sql, tables, (await readState(sql, tables)).model);
+}
+
+export async function readState(sql: Sql, { location, stateTable }: Tables): Promise<StoreState> {
+  const [row] = await sql(`SELECT version, model, count, changes, calibrations, target FROM ${stateTable}`);
+  return parseState(location, row as Row);
+}
+
+export async function createGraph(sql: Sql, { items }: Tables, { dimension }: StoredModel): Promise<void> {
+  if (dimension > MAX_FLOAT16_DIMENSION) return;
+  const type = graphType(dimension);
+  await sql(
+    `CREATE INDEX ${items}_graph ON ${items} USING hnsw ((vector::${type}(${dimension})) ${type}_ip_ops) WHERE original IS NULL`,
+  );
+}
+
+export async function hasTable(sql: Sql, name: string): Promise<boolean> {
+  return (await sql('SELECT 1 WHERE to_regclass($1) IS NOT NULL', name)).length > 0;
+}
+
+export function modelJson({ sha256, dimension, source }: StoredModel): string {
+  return JSON.stringify({ sha256, dimension, source });
+}
+
+export function graphType(dimension: number): string {
+  return dimension > MAX_FLOAT32_DIMENSION ? 'halfvec' : 'vector';
+}
