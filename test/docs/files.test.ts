@@ -31,6 +31,7 @@ const EXPLAINED = [
   'doubtful-faces.json',
   'config.json',
   'preprocessor_config.json',
+  'processor_config.json',
   'open_clip_config.json',
   'preprocess_cfg.json',
 ];

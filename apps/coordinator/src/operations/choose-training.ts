@@ -16,7 +16,13 @@ import { chooseGpus } from '@circlet/tensorflow/hardware';
 import { rememberedLabels, suggestUnlabeled } from '@circlet/training/loader';
 import { ancestorsRecord } from '@circlet/training/record';
 import { chooseRecipe, type RecipeChoice } from '../auto-recipe/choose-recipe.ts';
-import { chooseSplit, type InheritedSides, NO_ANCESTORS, type SplitChoice, unlabeledSplit } from '../auto-recipe/choose-split.ts';
+import {
+  chooseSplit,
+  type InheritedSides,
+  NO_ANCESTORS,
+  type SplitChoice,
+  unlabeledSplit,
+} from '../auto-recipe/choose-split.ts';
 import { graphTraits } from '../auto-recipe/graph-traits.ts';
 import type { Situation } from '../auto-recipe/situation.ts';
 import { needsTrial, runTrial, timeTeacher, withoutTrial } from '../auto-recipe/trial.ts';
