@@ -20,7 +20,8 @@ export {
 } from './errors.ts';
 export { duration, escapeHtml, formatBytes, formatCount } from './format.ts';
 export { type Flag, flagSyntax, integerParser, optionKey, section, typedOptions } from './flags.ts';
-export { expandHome, expandArgument } from './home-path.ts';
+// Released programs know `expandArgument` by its second name.
+export { expandHome, expandArgument, expandArgument as expandHomeInArgument } from './home-path.ts';
 export { pendingCalls } from './pending-calls.ts';
 export {
   type Crash,
@@ -37,6 +38,7 @@ export {
 export { isAlive, NOTE_PREFIX, POOL_THREADS, programPath, STOP_SIGNALS, WORKER_PIPES } from './programs.ts';
 export { progressBar, type ProgressDisplay, progressDisplay, type ProgressStream } from './progress.ts';
 export { listSome, readable } from './readable.ts';
+export { syncFolder } from './system/index.ts';
 export { type Style, styleFor } from './terminal-style.ts';
 export { isFile, readTextFile } from './text-file.ts';
 export { isCount, isRecord, median, numElements } from './values.ts';
