@@ -1,6 +1,6 @@
 import { stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { decodeText, isFile } from '@circlet/common';
+import { decodeText, isFile, readable } from '@circlet/common';
 import { findDefinition, type OptionValues } from '@circlet/plugins';
 import { isS3Url } from '@circlet/storage';
 import { buildIndex, type IndexOptions } from '../core/build-index.ts';
@@ -91,6 +91,42 @@ const BUILT_IN = Object.entries(READERS).map(([name, open]) =>
  * console.log(dataset.classes);
  */
 export async function openDataset(source: string, options: OpenDatasetOptions = {}): Promise<ImageDataset> {
+  const dataset = await openByKind(source, options);
+  return { ...dataset, caveats: [...dataset.caveats, ...unusedOptionWarnings(dataset, options)] };
+}
+
+/**
+ * Warns of each label option that the data set's reader did not use. `classLevel` and `unknownLabels` are not checked
+ * here, because a model remembers them and passes them on to any other data.
+ */
+function unusedOptionWarnings(dataset: ImageDataset, options: OpenDatasetOptions): string[] {
+  const { layout = 'auto', namePattern, sourcePattern, imageRoot } = options;
+  const rules: { flag: string; isSet: boolean; usedBy: LabelSource[] }[] = [
+    { flag: `--layout=${layout}`, isSet: layout !== 'auto', usedBy: ['folders', 'file names'] },
+    { flag: '--name-pattern', isSet: namePattern !== undefined, usedBy: ['file names'] },
+    { flag: '--camera-pattern', isSet: sourcePattern !== undefined, usedBy: ['folders', 'file names', 'a table'] },
+    { flag: '--columns', isSet: hasColumnNames(options), usedBy: ['a table'] },
+    { flag: '--image-root', isSet: imageRoot !== undefined, usedBy: ['a table'] },
+  ];
+  const labelSource = labelSourceOf(dataset);
+  return rules
+    .filter(({ isSet, usedBy }) => isSet && !usedBy.includes(labelSource))
+    .map(
+      ({ flag, usedBy }) =>
+        `${flag} has no effect on ${readable(dataset.name, 200)}, because its labels come from ${labelSource}. ` +
+        `The flag applies to labels from ${usedBy.join(' or ')}`,
+    );
+}
+
+type LabelSource = 'folders' | 'file names' | 'a table' | 'its own format';
+
+/** A reader that labels images by their paths sets both fields, that of tables only `layout`, and any other neither. */
+function labelSourceOf({ layout, isByFolders }: ImageDataset): LabelSource {
+  if (isByFolders !== undefined) return isByFolders ? 'folders' : 'file names';
+  return layout === undefined ? 'its own format' : 'a table';
+}
+
+async function openByKind(source: string, options: OpenDatasetOptions): Promise<ImageDataset> {
   const { kind = 'auto', allowLooseImages = false, readerVersion = READER_VERSION } = options;
   // `prepare` has judged the usual unknown labels, so a prepared set loses only those that the options list.
   const ofPrepared = { ...options, readerVersion: 2 } as const;
@@ -146,16 +182,19 @@ function withDecoding(dataset: ImageDataset, decoding: Decoding): ImageDataset {
 
 /** Detects label tables and splits, unless the user chose a layout, or the kind `folder` (one folder per class). */
 async function openAnyFolder(source: string, options: OpenDatasetOptions): Promise<ImageDataset> {
-  const { kind = 'auto', readerVersion, allowLooseImages = false, columns = {}, imageRoot } = options;
+  const { kind = 'auto', readerVersion, allowLooseImages = false, imageRoot } = options;
   const listing = await listFolder(source, options);
   if (readerVersion === 1 || hasExplicitLayout(options)) return buildIndex(listing, options);
   if (kind !== 'auto') return buildIndex(listing, { ...options, layout: 'classes' });
   const withLayout = { ...options, layout: 'auto' } as const;
-  if (Object.keys(columns).length > 0 || imageRoot !== undefined)
-    return await openFolderOrTables(listing, withLayout, true);
+  if (hasColumnNames(options) || imageRoot !== undefined) return await openFolderOrTables(listing, withLayout, true);
   return await (allowLooseImages
     ? openLooseImages(listing, withLayout)
     : openFolderOrTables(listing, withLayout, false));
+}
+
+function hasColumnNames({ columns = {} }: OpenDatasetOptions): boolean {
+  return Object.keys(columns).length > 0;
 }
 
 function hasExplicitLayout({ layout = 'auto', namePattern }: OpenDatasetOptions): boolean {

@@ -1,7 +1,9 @@
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { insightFace } from '../../src/formats/synthetic/write-record-io.ts';
 import {
   isUnknownLabel,
+  type LabelFlags,
   labelOptionsOf,
   openDataset,
   type OpenDatasetOptions,
@@ -83,6 +85,32 @@ it('says that a class level has no effect on a table or a prepared set, which do
     expect(unusedLevelWarnings(dataset, 1).join()).toContain('--class-level=1 has no effect');
   }
   expect((await openAt('.prepared', { unknownLabels: 'stray' })).classes).toEqual(['ann', 'bob']);
+});
+
+describe('a label option that the format does not use', () => {
+  const paths = ['ann/1_k1.png', 'bob/2_k2.png'];
+  const patterns = { namePattern: '^(.)_', cameraPattern: '_k(.)' };
+  const ofTable = { columns: 'label=who', imageRoot: '.' };
+  const files = {
+    'labels.csv': `path,who\n${paths.map((path) => `${path},${path.slice(0, 3)}\n`).join('')}`,
+    'faces.rec': insightFace([[Buffer.from('a')], [Buffer.from('b')]]).rec,
+  };
+
+  it.each<[string, LabelFlags, string[]]>([
+    ['labels.csv', { ...patterns, ...ofTable, layout: 'names' }, ['--layout=names', '--name-pattern']],
+    ['faces.rec', { ...patterns, ...ofTable }, ['--name-pattern', '--camera-pattern', '--columns', '--image-root']],
+    ['.', { ...patterns, ...ofTable, layout: 'classes' }, ['--name-pattern', '--columns', '--image-root']],
+    ['.', { ...patterns, layout: 'names' }, []],
+    ['.', ofTable, []],
+    // A model passes these two on to any data.
+    ['faces.rec', { classLevel: 1, unknownLabels: 'stray' }, []],
+  ])('in %s with %j warns of %j', async (source, flags, expected) => {
+    await using folder = await tree(paths, files);
+    const recipeDefaults = { layout: 'auto', columns: {} } as const;
+    const options = labelOptionsOf({ ...flags, imageRoot: flags.imageRoot && folder.path });
+    const { caveats } = await openDataset(join(folder.path, source), { ...recipeDefaults, ...options });
+    expect(caveats.filter((line) => line.startsWith('--')).map((line) => line.split(' ')[0])).toEqual(expected);
+  });
 });
 
 describe('a label that means "not identified"', () => {
