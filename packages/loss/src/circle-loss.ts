@@ -179,8 +179,8 @@ function overAnchors(sums_B: tf.Tensor1D): tf.Tensor1D {
 
 /** Validates either form of the parameters, and returns all five. @throws LossOptionsError */
 function fiveParameters(loss: string, parameters: CircleParameters): CircleFive {
-  const given = parameters as CircleMargin & CircleFive;
-  const { gamma, margin, optimumPositive, optimumNegative, deltaPositive, deltaNegative } = given;
+  const eitherForm = parameters as CircleMargin & CircleFive;
+  const { gamma, margin, optimumPositive, optimumNegative, deltaPositive, deltaNegative } = eitherForm;
   const explicit = { optimumPositive, optimumNegative, deltaPositive, deltaNegative };
   const isExplicit = Object.values(explicit).some((value) => value !== undefined);
   const problems =

@@ -46,8 +46,8 @@ export function layersTargets(model: { readonly outputShape: readonly unknown[] 
     );
   }
   return tf.tidy(() => {
-    const given: tf.Tensor = labelTensor('layersTargets', labels);
-    const labels_NK = tf.reshape<tf.Rank.R2>(given, [given.shape[0] ?? 1, -1]);
+    const labelValues: tf.Tensor = labelTensor('layersTargets', labels);
+    const labels_NK = tf.reshape<tf.Rank.R2>(labelValues, [labelValues.shape[0] ?? 1, -1]);
     assertIntegerTargets('layersTargets', labels_NK);
     return tf.tile(tf.cast(tf.slice2d(labels_NK, [0, 0], [-1, 1]), 'int32'), [1, width]);
   });
@@ -57,7 +57,8 @@ export function layersTargets(model: { readonly outputShape: readonly unknown[] 
 function assertIntegerTargets(loss: string, targets_BK: tf.Tensor2D): void {
   const values = targets_BK.dataSync();
   const width = targets_BK.shape[1];
-  const index = values.findIndex((value, at) => !Number.isInteger(value) || value !== values[at - (at % width)]);
+  const firstOfRow = (at: number): number | undefined => values[at - (at % width)];
+  const index = values.findIndex((value, at) => !Number.isInteger(value) || value !== firstOfRow(at));
   if (index < 0) return;
   throw new LossInputError(
     loss,

@@ -48,13 +48,13 @@ function evaluate(
   const numClasses = shard?.numClasses ?? logits_BC.shape[1];
   const oneHot_BC = oneHotTargets(labels_B, shard?.firstClass ?? 0, logits_BC.shape[1]);
 
-  const isKnown_B = tf.logicalAnd<tf.Tensor1D>(tf.greaterEqual(labels_B, 0), tf.less(labels_B, numClasses));
-  const known_B = tf.cast(isKnown_B, 'float32');
+  const isInRange_B = tf.logicalAnd<tf.Tensor1D>(tf.greaterEqual(labels_B, 0), tf.less(labels_B, numClasses));
+  const inRange_B = tf.cast(isInRange_B, 'float32');
 
   const localTarget_B = tf.sum<tf.Tensor1D>(tf.mul(logits_BC, oneHot_BC), 1);
   const negative_BC = exponents.negative(logits_BC);
   const local: Terms = { target_B: localTarget_B, negative_B: logSumExp(negative_BC, oneHot_BC) };
-  const ranks = shard === undefined ? oneRank(local) : allRanks(local, tf.sum(oneHot_BC, 1), known_B, shard);
+  const ranks = shard === undefined ? oneRank(local) : allRanks(local, tf.sum(oneHot_BC, 1), inRange_B, shard);
   const { target_B } = ranks;
   const positive_B = exponents.positive(target_B);
 
@@ -63,12 +63,13 @@ function evaluate(
   const separated_BC = noGrad([negative_BC, positive_B], () =>
     tf.cast(tf.less(negative_BC, tf.expandDims(tf.neg(positive_B), 1)), 'float32'),
   );
-  const [negative_B, sum_B, numSeparated_B] = ranks.combine(
+  const [negative_B, logitSum_B, numSeparated_B] = ranks.combine(
     tf.sum(logits_BC, 1),
     tf.sum(tf.mul(separated_BC, tf.sub(1, oneHot_BC)), 1),
   );
 
-  const used_B = tf.mul<tf.Tensor1D>(nonzero_B, known_B);
+  // A sample is used if its embedding is nonzero and its label in range. It has a loss only if another class exists.
+  const used_B = tf.mul<tf.Tensor1D>(nonzero_B, inRange_B);
   const valid_B = tf.mul<tf.Tensor1D>(used_B, numClasses > 1 ? 1 : 0);
 
   const unsmoothed_B = includesTarget
@@ -78,8 +79,8 @@ function evaluate(
     labelSmoothing === 0
       ? unsmoothed_B
       : // log Σ exp z − (1 − ε) z_y − ε mean z
-        tf.add<tf.Tensor1D>(unsmoothed_B, tf.mul(tf.sub(target_B, tf.div(sum_B, numClasses)), labelSmoothing));
-  const others_B = tf.mul(tf.sub(detached(sum_B), detached(target_B)), used_B);
+        tf.add<tf.Tensor1D>(unsmoothed_B, tf.mul(tf.sub(target_B, tf.div(logitSum_B, numClasses)), labelSmoothing));
+  const others_B = tf.mul(tf.sub(detached(logitSum_B), detached(target_B)), used_B);
   const numPairs = tf.mul<tf.Scalar>(tf.sum(valid_B), numClasses - 1);
   return lossResult(tf.mul(losses_B, valid_B), valid_B, {
     positive: { sum: tf.sum(tf.mul(detached(target_B), used_B)), count: tf.sum(used_B) },
@@ -121,27 +122,31 @@ interface Terms {
 /** Combines those terms over the ranks that hold the classes. */
 interface Ranks {
   readonly target_B: tf.Tensor1D;
-  /** Returns the logsumexp over all classes, followed by the sums of two more vectors over all ranks. */
-  combine(first_B: tf.Tensor1D, second_B: tf.Tensor1D): [tf.Tensor1D, tf.Tensor1D, tf.Tensor1D];
+  /** Returns the logsumexp of the non-target classes of all ranks, and then both arguments summed over the ranks. */
+  combine(logitSum_B: tf.Tensor1D, numSeparated_B: tf.Tensor1D): [tf.Tensor1D, tf.Tensor1D, tf.Tensor1D];
 }
 
 function oneRank({ target_B, negative_B }: Terms): Ranks {
-  return { target_B, combine: (first_B, second_B) => [negative_B, first_B, second_B] };
+  return { target_B, combine: (logitSum_B, numSeparated_B) => [negative_B, logitSum_B, numSeparated_B] };
 }
 
 /**
- * All-reduces the maxima and then the sums, as Partial FC does. The target travels with the maxima, because only one
- * rank offers it. `isLocal_B` is 1 where this rank holds the sample's class, and `known_B` where any rank does.
+ * All-reduces the maxima and then the sums, as Partial FC does. The maximum also broadcasts the target logit, because
+ * the ranks without its class mask theirs out. `isLocal_B` is 1 where this rank holds the sample's class, and
+ * `inRange_B` where any rank does.
  */
-function allRanks(local: Terms, isLocal_B: tf.Tensor1D, known_B: tf.Tensor1D, shard: ClassShard): Ranks {
-  const offered_B = tf.sub<tf.Tensor1D>(local.target_B, tf.mul(tf.sub(1, isLocal_B), EXCLUDED));
-  const maxima = maxOverRanks(tf.concat1d([offered_B, local.negative_B]), shard);
+function allRanks(local: Terms, isLocal_B: tf.Tensor1D, inRange_B: tf.Tensor1D, shard: ClassShard): Ranks {
+  const maskedTarget_B = tf.sub<tf.Tensor1D>(local.target_B, tf.mul(tf.sub(1, isLocal_B), EXCLUDED));
+  const maxima = maxOverRanks(tf.concat1d([maskedTarget_B, local.negative_B]), shard);
   const [target_B, largest_B] = tf.split(maxima, 2) as [tf.Tensor1D, tf.Tensor1D];
   return {
     // The difference is 0, and carries the gradient on the rank that holds the class.
-    target_B: tf.add(tf.mul(target_B, known_B), tf.sub(local.target_B, detached(local.target_B))),
-    combine(first_B, second_B) {
-      const sums = sumOverRanks(tf.concat1d([tf.exp(tf.sub(local.negative_B, largest_B)), first_B, second_B]), shard);
+    target_B: tf.add(tf.mul(target_B, inRange_B), tf.sub(local.target_B, detached(local.target_B))),
+    combine(logitSum_B, numSeparated_B) {
+      const sums = sumOverRanks(
+        tf.concat1d([tf.exp(tf.sub(local.negative_B, largest_B)), logitSum_B, numSeparated_B]),
+        shard,
+      );
       const [total_B, ...others] = tf.split(sums, 3) as [tf.Tensor1D, tf.Tensor1D, tf.Tensor1D];
       return [tf.add(largest_B, tf.log(total_B)), ...others];
     },

@@ -30,11 +30,11 @@ export function pairMasks(
   const nonzero_R = memory === undefined ? nonzero_B : tf.concat1d([nonzero_B, memory.nonzero_M]);
   const same_BR = asFloat(tf.equal(tf.expandDims(labels_B, 1), tf.expandDims(labels_R, 0)));
   const [index_B, index_R] = [tf.range(0, labels_B.shape[0]), tf.range(0, labels_R.shape[0])];
-  const other_BR = asFloat(tf.notEqual(tf.expandDims(index_B, 1), tf.expandDims(index_R, 0)));
-  const counts_BR = tf.mul(tf.expandDims(nonzero_B, 1), tf.expandDims(nonzero_R, 0));
+  const offDiagonal_BR = asFloat(tf.notEqual(tf.expandDims(index_B, 1), tf.expandDims(index_R, 0)));
+  const bothNonzero_BR = tf.mul(tf.expandDims(nonzero_B, 1), tf.expandDims(nonzero_R, 0));
   return masksOf(
-    tf.mul<tf.Tensor2D>(tf.mul(same_BR, other_BR), counts_BR),
-    tf.mul<tf.Tensor2D>(tf.sub(1, same_BR), counts_BR),
+    tf.mul<tf.Tensor2D>(tf.mul(same_BR, offDiagonal_BR), bothNonzero_BR),
+    tf.mul<tf.Tensor2D>(tf.sub(1, same_BR), bothNonzero_BR),
   );
 }
 

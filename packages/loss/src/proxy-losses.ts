@@ -9,8 +9,8 @@ import { marginSoftmax, oneHotTargets } from './margin-softmax.ts';
 import { lossResult } from './result.ts';
 import { shardableLoss, sumOverRanks } from './shardable-loss.ts';
 
-// Shapes: B = batch size, C = classes in these logits, W = world size, K = sums. A sharded head splits the classes over
-// ranks, as in Partial FC, and `shard` then describes this rank's classes.
+// Shapes: B = batch size, C = classes in these logits. A sharded head splits the classes over ranks, as in Partial FC,
+// and `shard` then describes this rank's classes.
 
 export interface ProxyNcaOptions {
   /** Factor on the squared distances. Default 1, as in the paper. */
@@ -86,21 +86,21 @@ function proxyAnchor(
   const positive_C = overSamples(tf.mul(tf.sub(logits_BC, margin), -alpha), positive_BC);
   const negative_C = overSamples(tf.mul(tf.add(logits_BC, margin), alpha), negative_BC);
 
-  const constants_BC = detached(logits_BC);
+  const detached_BC = detached(logits_BC);
   // This must have no gradient at all: a sharded head sends it through the same all-reduce as the terms of the loss.
   const separated_BC = noGrad([logits_BC], () => tf.cast(tf.less(logits_BC, -margin), 'float32'));
-  const [pull, numPulled, push, positiveSum, negativeSum, numSeparated] = overRanks(
+  const [positiveLoss, numPositiveProxies, negativeLoss, positiveSum, negativeSum, numSeparated] = overRanks(
     [
       tf.sum(positive_C),
       tf.sum(tf.minimum(tf.sum(positive_BC, 0), 1)),
       tf.sum(negative_C),
-      tf.sum(tf.mul(constants_BC, positive_BC)),
-      tf.sum(tf.mul(constants_BC, negative_BC)),
+      tf.sum(tf.mul(detached_BC, positive_BC)),
+      tf.sum(tf.mul(detached_BC, negative_BC)),
       tf.sum(tf.mul(separated_BC, negative_BC)),
     ],
     shard,
   ) as [tf.Scalar, tf.Scalar, tf.Scalar, tf.Scalar, tf.Scalar, tf.Scalar];
-  const loss = tf.add(tf.div(pull, tf.maximum(numPulled, 1)), tf.div(push, numClasses));
+  const loss = tf.add(tf.div(positiveLoss, tf.maximum(numPositiveProxies, 1)), tf.div(negativeLoss, numClasses));
   const numPairs = tf.mul<tf.Scalar>(tf.sum(valid_B), numClasses - 1);
   return lossResult(tf.mul(valid_B, loss), valid_B, {
     positive: { sum: positiveSum, count: tf.sum(used_B) },
@@ -108,8 +108,8 @@ function proxyAnchor(
     pastBoundary: { sum: numSeparated, count: numPairs },
     zeroVectors: tf.sub(labels_B.shape[0], tf.sum(nonzero_B)),
     sample: sampleOfClasses(
-      constants_BC,
-      tf.sum<tf.Tensor1D>(tf.mul(constants_BC, oneHot_BC), 1),
+      detached_BC,
+      tf.sum<tf.Tensor1D>(tf.mul(detached_BC, oneHot_BC), 1),
       oneHot_BC,
       used_B,
       tf.mul<tf.Tensor1D>(used_B, tf.sum(oneHot_BC, 1)),

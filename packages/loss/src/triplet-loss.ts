@@ -41,7 +41,11 @@ export function tripletLoss(options: TripletOptions = {}): MemoryLoss {
     const masks = pairMasks(labels_B, nonzero_B, stored);
     const losses_B = (mining === 'hard' ? batchHard : semiHard)(distances_BR, masks, margin);
     const separated_BR = beyondHardestPositive(distances_BR, masks.positive_BR, margin);
-    return lossResult(finite(losses_B, masks), masks.valid_B, pairTallies(masks, cosines_BR, separated_BR, nonzero_B));
+    return lossResult(
+      zeroInvalidAnchors(losses_B, masks),
+      masks.valid_B,
+      pairTallies(masks, cosines_BR, separated_BR, nonzero_B),
+    );
   });
 }
 
@@ -52,22 +56,22 @@ function batchHard(distances_BR: tf.Tensor2D, masks: PairMasks, margin: number):
 }
 
 function semiHard(distances_BR: tf.Tensor2D, masks: PairMasks, margin: number): tf.Tensor1D {
-  // The third axis runs over the negatives.
+  // The three axes are anchor, positive and negative. `farther_BRR` marks the negatives that lie beyond the positive.
   const toNegative_B1R = tf.expandDims(distances_BR, 1);
   const negative_B1R = tf.expandDims(masks.negative_BR, 1);
   const farther_BRR = noGrad([distances_BR, negative_B1R], () =>
     tf.mul(tf.cast(tf.greater(toNegative_B1R, tf.expandDims(distances_BR, 2)), 'float32'), negative_B1R),
   );
-  const any_BR = noGrad([farther_BRR], () => tf.greater(tf.max(farther_BRR, 2), 0));
+  const hasFarther_BR = noGrad([farther_BRR], () => tf.greater(tf.max(farther_BRR, 2), 0));
   const nearest_BR = maskedMin(tf.tile(toNegative_B1R, [1, distances_BR.shape[1], 1]), farther_BRR);
   const farthest_B1 = tf.expandDims(maskedMax(distances_BR, masks.negative_BR), 1);
-  const negative_BR = tf.where(any_BR, nearest_BR, tf.mul(farthest_B1, tf.onesLike(nearest_BR)));
+  const negative_BR = tf.where(hasFarther_BR, nearest_BR, tf.mul(farthest_B1, tf.onesLike(nearest_BR)));
   const losses_BR = hinge(tf.add(tf.sub(distances_BR, negative_BR), margin));
   const kept_BR = tf.where(asCondition(masks.positive_BR), losses_BR, tf.zerosLike(losses_BR));
   return tf.div(tf.sum(kept_BR, 1), tf.maximum(masks.numPositive_B, 1));
 }
 
 /** Zeroes anchors without a positive or a negative. Their distance is ∓1e30, so multiplying by a mask is unsafe. */
-function finite(losses_B: tf.Tensor1D, masks: PairMasks): tf.Tensor1D {
+function zeroInvalidAnchors(losses_B: tf.Tensor1D, masks: PairMasks): tf.Tensor1D {
   return tf.where(asCondition(masks.valid_B), losses_B, tf.zerosLike(losses_B));
 }

@@ -62,16 +62,17 @@ export function rowCosines(unit_BD: tf.Tensor2D, weights_CD: tf.Tensor2D): tf.Te
   });
 }
 
+/** Returns 1 / ‖row‖ and a mask of the nonzero rows, as columns. Both are 0 for a zero vector. */
 function inverseNorms(x: tf.Tensor2D): { inverse: tf.Tensor2D; nonzero: tf.Tensor2D } {
   // These results have no gradient. They are computed off the tape, because tfjs cannot differentiate a comparison.
-  const constant = (compute: (squared: tf.Tensor2D, none: tf.Tensor2D) => tf.Tensor2D): tf.Tensor2D =>
+  const constant = (compute: (squared: tf.Tensor2D, isZero: tf.Tensor2D) => tf.Tensor2D): tf.Tensor2D =>
     withGradient([x], () => {
       const squared = tf.sum<tf.Tensor2D>(tf.square(x), 1, true);
-      const none = tf.cast<tf.Tensor2D>(tf.less(squared, SMALLEST_SQUARED_NORM), 'float32');
-      return { value: compute(squared, none), saved: [x], gradient: (_dy, [input]) => [tf.zerosLike(input!)] };
+      const isZero = tf.cast<tf.Tensor2D>(tf.less(squared, SMALLEST_SQUARED_NORM), 'float32');
+      return { value: compute(squared, isZero), saved: [x], gradient: (_dy, [input]) => [tf.zerosLike(input!)] };
     });
   return {
-    inverse: constant((squared, none) => tf.mul(tf.rsqrt(tf.add(squared, none)), tf.sub(1, none))),
-    nonzero: constant((_squared, none) => tf.sub(1, none)),
+    inverse: constant((squared, isZero) => tf.mul(tf.rsqrt(tf.add(squared, isZero)), tf.sub(1, isZero))),
+    nonzero: constant((_squared, isZero) => tf.sub(1, isZero)),
   };
 }
