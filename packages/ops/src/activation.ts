@@ -91,17 +91,17 @@ function activation(
   return <X extends tf.Tensor>(x: X) => runKernel(definition, { x })[0] as X;
 }
 
-function normalDistribution(x: tf.Tensor): tf.Tensor {
+function normalCdf(x: tf.Tensor): tf.Tensor {
   return tf.mul(tf.add(tf.erf(tf.mul(x, Math.SQRT1_2)), 1), 0.5);
 }
 
 /** The exact GELU, x · Φ(x), where Φ is the normal distribution function. */
 export const gelu: Activation = activation(
   'Gelu',
-  (x) => tf.mul(normalDistribution(x), x),
+  (x) => tf.mul(normalCdf(x), x),
   (x) => {
     const density = tf.mul(tf.exp(tf.mul(tf.square(x), -0.5)), 1 / Math.sqrt(2 * Math.PI));
-    return tf.add(normalDistribution(x), tf.mul(x, density));
+    return tf.add(normalCdf(x), tf.mul(x, density));
   },
 );
 

@@ -20,7 +20,7 @@ const BIAS_ADD: KernelDefinition<'x' | 'bias'> = {
       const dy = firstGradient(dys);
       const body = (x: tf.Tensor): tf.Tensor[] => [tf.sum(x, [...x.shape.keys()].slice(0, -1))];
       const layer = { name: 'bias_gradient', inputs: [dy], feedsProducts: false, body };
-      // Convolutions have too many shapes to compile a kernel for each.
+      // Only a linear layer's sum is compiled by XLA, because convolutions have too many shapes to compile each.
       const sum = (): tf.Tensor[] => (dy.rank === 2 ? compiledLayer(layer) : null) ?? body(dy);
       return { x: () => tf.clone(dy), bias: () => sum()[0] as tf.Tensor };
     },

@@ -59,6 +59,8 @@ function convolveDilated(
   if (!dilations.every((rate) => Number.isInteger(rate) && rate >= 1)) {
     throw new OpInputError('conv2d', `expected a dilation of 1 or more, got ${dilations.join(' × ')}`);
   }
+  // A dilated convolution is an ordinary one on each interleaved grid of the input, so the grids move into the batch.
+  // `composite` just runs the function below, except in a model export, which records it as one named op.
   return composite(GROUPED_CONV2D, { x, filter }, { stride, padding, dilations }, () => {
     const info = tf.backend_util.computeConv2DInfo(x.shape, filter.shape, stride, dilations, padding, 'floor');
     const { block, paddings, crops } = dilationBlocks(info);

@@ -16,7 +16,8 @@ const registered = new WeakSet<tf.GradConfig>();
 export function registerMissingGradients(): void {
   const register = (kernelName: string, replace: (original?: tf.GradConfig) => Gradient | undefined): void => {
     const original = tf.getGradient(kernelName) as tf.GradConfig | undefined;
-    const gradient = original !== undefined && registered.has(original) ? undefined : replace(original);
+    if (original !== undefined && registered.has(original)) return;
+    const gradient = replace(original);
     if (gradient === undefined) return;
     const config = { ...gradient, kernelName };
     registered.add(config);
@@ -72,6 +73,8 @@ function withDilation(undilated: tf.GradConfig): Gradient {
       const isDilated = [dilations ?? 1].flat().some((rate) => rate !== 1);
       if (!isDilated || dataFormat === 'NCHW') return undilated.gradFunc(dy, saved, attributes);
       const [x, filter] = saved as [tf.Tensor4D, tf.Tensor4D];
+      // A dilated convolution is an ordinary one on each interleaved grid of the input, so the grids move into the
+      // batch.
       const { block, paddings, crops } = dilationBlocks(
         tf.backend_util.computeConv2DInfo(x.shape, filter.shape, 1, dilations ?? 1, pad ?? 'valid', dimRoundingMode),
       );
@@ -120,7 +123,8 @@ function stridedSliceGradient(dy: tf.Tensor, shape: number[], attributes: tf.Str
     const [first, last, stride] = [begin[axis], end[axis], strides[axis]] as [number, number, number];
     const [count, step] = [Math.ceil((last - first) / stride), Math.abs(stride)];
     if (count === size && stride === 1) return;
-    // The earlier axes already have their full size.
+    // The earlier axes already have their full size. Along this one, each value gets step − 1 zeros after it, the zeros
+    // after the last value are cut off, and both ends are padded to the input's size.
     const outer = tf.util.sizeFromShape(shape.slice(0, axis));
     const rows = tf.reshape(dx, [outer, count, 1, -1]);
     const ordered = stride < 0 ? tf.reverse(rows, 1) : rows;
@@ -144,7 +148,8 @@ const GRADIENTS: Readonly<Record<string, Gradient>> = {
   [tf.Select]: {
     inputsToSave: ['condition'],
     gradFunc: (dys, saved) => {
-      const [dy, condition] = [dys, ...saved] as [tf.Tensor, tf.Tensor];
+      const dy = dys as tf.Tensor;
+      const [condition] = saved as [tf.Tensor];
       return {
         condition: () => tf.zeros(condition.shape),
         t: () => tf.where(condition, dy, tf.zerosLike(dy)),

@@ -27,8 +27,8 @@ export function embedTokens(patches_BHWD: tf.Tensor4D, tables: TokenTables): tf.
   return composite('CircletEmbedTokens', { ...inputs, ...(registers_1RD && { registers: registers_1RD }) }, {}, () =>
     fp32(() => {
       const grid = tf.reshape(tf.slice(positions, [0, 1, 0], [1, side * side, dimension]), [side, side * dimension]);
-      const lower_HGD = tf.reshape(tf.matMul(rows_HG, grid), [height, side, dimension]);
-      const resized_HWD = tf.matMul(tf.tile(tf.expandDims(columns_WG, 0), [height, 1, 1]), lower_HGD);
+      const resizedRows_HGD = tf.reshape(tf.matMul(rows_HG, grid), [height, side, dimension]);
+      const resized_HWD = tf.matMul(tf.tile(tf.expandDims(columns_WG, 0), [height, 1, 1]), resizedRows_HGD);
       const table_1TD = tf.concat(
         [
           tf.add(classToken_11D, tf.slice(positions, [0, 0, 0], [1, 1, dimension])),
@@ -37,6 +37,7 @@ export function embedTokens(patches_BHWD: tf.Tensor4D, tables: TokenTables): tf.
         ],
         1,
       );
+      // The patches get zeros in the places of the class token and the registers, so that one sum inserts those too.
       const numBefore = 1 + (registers_1RD?.shape[1] ?? 0);
       const padded_BTD = tf.pad(tf.reshape(patches_BHWD, [batch, height * width, dimension]), [[0, 0], [numBefore, 0], [0, 0]]); // prettier-ignore
       return tf.reshape<tf.Rank.R2>(tf.add(padded_BTD, table_1TD), [-1, dimension]);
