@@ -12,15 +12,14 @@ const EMBEDDING_NAME = /embed|feat|pooler/i;
 const FEATURE_MULTIPLE = 16;
 
 /**
- * Chooses the tensor that a graph's embeddings come from: a matrix, preferably one named like an embedding, or else its first output. If that
- * is a classifier's, the classifier's input is chosen instead. A last linear layer counts as a classifier only if its
- * names or its width say so, because embedding models end in one too.
+ * Chooses the tensor that a graph's embeddings come from: a matrix, preferably one named like an embedding, or else the
+ * first output. If that output holds class scores, the classifier's input is chosen instead.
  */
 export function defaultOutput(graph: OnnxGraph, { types }: Plan): string {
-  // One number for each image is a length or a quality, as AdaFace and MagFace return beside their embeddings.
+  // An output with one number for each image is a norm or a quality score, as AdaFace and MagFace return.
   const widthOf = (name: string): number => numElements(types.get(name)?.shape.slice(1) ?? []);
   const wide = graph.outputs.filter((name) => widthOf(name) > 1 && types.get(name)?.dtype === 'float32');
-  // A few numbers are rather attributes or visibilities, so they come last.
+  // An output with only a few numbers more likely holds attributes or visibility scores, so it is sorted last.
   const isNarrow = (name: string): number => Number(widthOf(name) < FEATURE_MULTIPLE);
   const matrices = wide.filter((name) => types.get(name)?.shape.length === 2).sort((a, b) => isNarrow(a) - isNarrow(b));
   const named = (pattern: RegExp): string | undefined => matrices.find((name) => pattern.test(name));
@@ -28,6 +27,14 @@ export function defaultOutput(graph: OnnxGraph, { types }: Plan): string {
   const output =
     named(/image_embed/i) ?? named(EMBEDDING_NAME) ?? unlikeScores ?? matrices[0] ?? wide[0] ?? graph.outputs[0] ?? '';
   if (types.get(output)?.shape.length !== 2 || EMBEDDING_NAME.test(output)) return output;
+  return beforeClassifier(graph, output, types.get(output)?.shape[1] ?? 0);
+}
+
+/**
+ * Walks back from `output` to the last linear layer. It returns that layer's input if the layer is a classifier, and
+ * otherwise `output`. Embedding models end in a linear layer too, so the width, a softmax or the names must tell.
+ */
+function beforeClassifier(graph: OnnxGraph, output: string, width: number): string {
   const producers = producersOf(graph.nodes);
   const activations = dependentsOf(
     graph.nodes,
@@ -39,21 +46,23 @@ export function defaultOutput(graph: OnnxGraph, { types }: Plan): string {
     const [input = '', ...others] = node.inputs.filter((name) => activations.has(name));
     if (others.length > 0) break;
     if (['Gemm', 'MatMul', 'Conv'].includes(node.opType)) {
+      const weights = (): string[] => path.flatMap(({ inputs }) => inputs.filter((name) => !activations.has(name)));
       const isClassifier =
-        (types.get(output)?.shape[1] ?? 0) % FEATURE_MULTIPLE !== 0 ||
+        width % FEATURE_MULTIPLE !== 0 ||
         path.some(({ opType }) => opType.endsWith('Softmax')) ||
-        [output, ...path.flatMap(({ inputs }) => inputs.filter((name) => !activations.has(name)))].some((name) =>
-          CLASSIFIER_NAME.test(name),
-        );
-      const dropout = producers.get(input);
-      return isClassifier ? (dropout?.opType === 'Dropout' ? (dropout.inputs[0] as string) : input) : output;
+        [output, ...weights()].some((name) => CLASSIFIER_NAME.test(name));
+      if (!isClassifier) return output;
+      const previous = producers.get(input);
+      return previous?.opType === 'Dropout' ? (previous.inputs[0] as string) : input;
     }
     node = PASSING_OPS.test(node.opType) ? producers.get(input) : undefined;
   }
   return output;
 }
 
-/** Throws unless a user's choice is a tensor that the image determines. The error lists the last ones. */
+/**
+ * Throws unless the graph computes `output` from the image. The error suggests the outputs and the last activations.
+ */
 export function assertActivation(graph: OnnxGraph, output: string): void {
   const activations = dependentsOf(
     graph.nodes,
@@ -91,6 +100,7 @@ export function poolingNodes(
   if (shape.length === 2) return [];
   if (shape.length === 4) {
     const [height = 1, width = 1] = imageSize;
+    // Of the axes [N, a, b, c], the spatial pair is the one whose aspect ratio is closer to the image's.
     const distortion = (rows: number, columns: number): number =>
       Math.abs(Math.log((rows * width) / (columns * height)));
     const isChannelsLast = b * c > 1 && distortion(a, b) < distortion(b, c) && c > b;
@@ -103,6 +113,7 @@ export function poolingNodes(
   }
   if (b === 1) return chain(output, [['Flatten']]);
   const activations = dependentsOf(steps, [input]);
+  // A class token does not depend on the image, and is concatenated in front of tokens that do.
   const hasClassToken = nodesFor(steps, [output]).some(
     ({ opType, inputs: [first = '', ...others] }) =>
       opType === 'Concat' &&
@@ -126,7 +137,7 @@ export function linearNode(input: string): OnnxNode {
 
 type Layer = readonly [opType: string, attributes?: OnnxNode['attributes'], ...otherInputs: string[]];
 
-/** Each result is named after its input, so a graph that already ends in a head can get another. */
+/** Connects layers in sequence. Each result is named after its input, so names stay unique if a head is added twice. */
 function chain(input: string, layers: readonly Layer[]): OnnxNode[] {
   let last = input;
   return layers.map(([opType, attributes = {}, ...others]) => {

@@ -9,7 +9,7 @@ import { integers, numbersOf, storedAxis, tensorOf, type Value, valueOf } from '
 // A graph that was exported without a dynamic axis has its batch size baked into reshapes and constants. This file
 // follows the batch through such a graph and rewrites them, as `torch.vmap` would.
 
-/** Where a tensor has the batch. The axis may merge it with others, and those before it have `numBefore` values. */
+/** Says which axis holds the batch. An axis may merge several: [T · batch · heads, D] has axis 0 and `numBefore` T. */
 interface BatchAxis {
   readonly axis: number;
   readonly numBefore: number;
@@ -24,7 +24,8 @@ const ALONG_AXIS = /Softmax$|^(Layer|RMS|Lp)Normalization$/;
 const MAX_PASSES = 8;
 
 /**
- * Rewrites a plan for another batch size. It returns null if no rewriting keeps the images apart.
+ * Rewrites a plan (a graph's nodes, or steps, with all shapes) for another batch size than the file's. It returns null
+ * if every rewriting would mix the values of different images.
  *
  * A reshape does not always show where the batch goes: [1, 1, D] may be [batch, token, D] or [token, batch, D]. So each
  * choice is tried until the steps after it fit.
@@ -33,34 +34,37 @@ export function withBatchSize(plan: Plan, input: string, output: string, batch: 
   const shapeOf = (name = ''): readonly number[] => plan.types.get(name)?.shape ?? [];
   const [fileBatch = 1] = shapeOf(input);
   if (batch === fileBatch) return plan;
-  const scaled = (name: string, axis: number): number[] =>
+  const rebatchedShape = (name: string, axis: number): number[] =>
     shapeOf(name).with(axis, ((shapeOf(name)[axis] as number) / fileBatch) * batch);
-  const types = new Map(plan.types).set(input, { dtype: 'float32', shape: scaled(input, 0) });
+  const types = new Map(plan.types).set(input, { dtype: 'float32', shape: rebatchedShape(input, 0) });
   const batchAxes = new Map<string, BatchAxis>([[input, { axis: 0, numBefore: 1 }]]);
 
-  /** Returns the ways to run a step. Each says where its first output has the batch, if it knows. */
+  /**
+   * Lists the candidate rewritings of a step whose input `source` has the batch at `from`. A reshape has one for each
+   * place `to` where its result may have the batch. Every other op has exactly one.
+   */
   function rewritings(step: Step, source: string, from: BatchAxis): { step: Step; to?: BatchAxis }[] {
     const [result = ''] = step.outputs;
     if (RESHAPES.includes(step.opType) || gathersAll(plan, step)) {
       const numBefore = numElements(shapeOf(source).slice(0, from.axis)) * from.numBefore;
       return placesOfBatch(shapeOf(result), numBefore, fileBatch).map((to) => {
-        const op: Op = { run: ([x]) => reshape(x, scaled(result, to.axis)) };
+        const op: Op = { run: ([x]) => reshape(x, rebatchedShape(result, to.axis)) };
         return { to, step: { ...step, opType: 'Reshape', inputs: [source], op } };
       });
     }
     const op = opOf(step) as Op;
     const fromEnd = from.axis - shapeOf(source).length;
     if (step.opType === 'Expand') {
-      const shape = integers(scaled(result, shapeOf(result).length + fromEnd));
+      const shape = integers(rebatchedShape(result, shapeOf(result).length + fromEnd));
       return [{ step: { ...step, op: { run: ([x], node) => op.run([x, shape], node) } } }];
     }
     // An operand that no image affects, such as a class token, was expanded to the file's batch.
     const size = shapeOf(source)[from.axis];
-    const expands =
+    const canBroadcast =
       step.opType === 'MatMul' ? fromEnd < -2 : op.constantInputs === undefined && !BATCH_FIRST.test(step.opType);
     const isExpanded = (name = ''): boolean =>
       !batchAxes.has(name) && shapeOf(name).at(fromEnd) === size && (size !== 1 || step.opType === 'Concat');
-    if (!expands || from.numBefore > 1 || !step.inputs.some(isExpanded)) return [{ step }];
+    if (!canBroadcast || from.numBefore > 1 || !step.inputs.some(isExpanded)) return [{ step }];
     const repeat = (x: Value | undefined, index: number): Value | undefined =>
       x && isExpanded(step.inputs[index]) ? repeated(x, fromEnd, fileBatch, batch) : x;
     return [
@@ -80,16 +84,21 @@ export function withBatchSize(plan: Plan, input: string, output: string, batch: 
     } catch {
       return false;
     }
-    return results.every(({ shape, dtype }, index) => {
+    for (const [index, { shape, dtype }] of results.entries()) {
       const name = step.outputs[index] ?? '';
+      // The batch is on the axis whose size differs from the original plan's.
       const axis = shape.findIndex((size, at) => size !== shapeOf(name)[at]);
       types.set(name, { shape, dtype });
       batchAxes.set(name, to ?? { axis, numBefore: from.numBefore });
       const keepsAxis = to !== undefined || shapeOf(name)[axis] === shapeOf(source)[from.axis];
-      return axis >= 0 && keepsAxis && shape.join() === scaled(name, axis).join() && (name !== output || axis === 0);
-    });
+      if (axis === -1 || !keepsAxis || shape.join() !== rebatchedShape(name, axis).join()) return false;
+      if (name === output && axis !== 0) return false;
+    }
+    return true;
   }
 
+  // This is a backtracking search. `steps` holds the accepted rewritings, and `numTried` counts the attempts at each
+  // step. When a step has no candidate left, the step before it is undone and tries its next one.
   const steps: Step[] = [];
   const numTried: number[] = [];
   for (let budget = MAX_PASSES * plan.steps.length; steps.length < plan.steps.length; budget -= 1) {
@@ -108,8 +117,8 @@ export function withBatchSize(plan: Plan, input: string, output: string, batch: 
 }
 
 /** PyTorch exports `as_strided`, which follows some poolings, as a Gather of all values in their order. */
-function gathersAll({ constants, types }: Plan, { opType, inputs: [x = '', given = ''] }: Step): boolean {
-  const indices = opType === 'Gather' ? constants.get(given) : undefined;
+function gathersAll({ constants, types }: Plan, { opType, inputs: [x = '', indicesName = ''] }: Step): boolean {
+  const indices = opType === 'Gather' ? constants.get(indicesName) : undefined;
   if (indices === undefined || types.get(x)?.shape.join() !== String(numElements(indices.shape))) return false;
   return numbersOf(indices).every((index, position) => index === position);
 }
@@ -122,8 +131,12 @@ function placesOfBatch(shape: readonly number[], numBefore: number, fileBatch: n
       (place) =>
         Number.isInteger(place.numBefore) && (shape[place.axis] as number) % (place.numBefore * fileBatch) === 0,
     );
-  const cost = ({ axis, numBefore: merged }: BatchAxis): number =>
-    shape[axis] === fileBatch ? 0 : axis === shape.length - 1 ? 3 : merged === 1 ? 1 : 2;
+  // An axis that holds only the batch is likeliest. The last axis is least likely, because it usually holds features.
+  const cost = (place: BatchAxis): number => {
+    if (shape[place.axis] === fileBatch) return 0;
+    if (place.axis === shape.length - 1) return 3;
+    return place.numBefore === 1 ? 1 : 2;
+  };
   return places.sort((a, b) => cost(a) - cost(b));
 }
 

@@ -25,7 +25,7 @@ export function fuseActivations({ steps, constants, types, opset }: Plan): Step[
   const vector = (values: OnnxTensor['values']): Value => valueOf({ dtype: 'float32', shape: [values.length], values });
   const evaluate = (step: Step, lookUp: (name: string) => Value | undefined): OnnxTensor['values'] =>
     onShapeBackend(true, () => tensorOf(runStep(step, opset, EVALUATION, 0, lookUp)[0] as Value).dataSync());
-  const known = ACTIVATIONS.map((activation) => ({
+  const references = ACTIVATIONS.map((activation) => ({
     activation,
     values: evaluate({ ...activation, name: '', inputs: ['x'], outputs: ['y'] }, () => vector(POINTS)),
   }));
@@ -38,6 +38,7 @@ export function fuseActivations({ steps, constants, types, opset }: Plan): Step[
   };
   return steps.map((step) => {
     const [output = ''] = step.outputs;
+    // A step extends a formula if all its operands are scalar constants or functions of one and the same tensor.
     const operands = step.inputs.filter((name) => !isScalar(name));
     const [argument, ...others] = new Set(operands.map((name) => formulas.get(name)?.argument ?? name));
     if (!POINTWISE.test(step.opType) || step.op || argument === undefined || others.length > 0) return step;
@@ -45,12 +46,12 @@ export function fuseActivations({ steps, constants, types, opset }: Plan): Step[
     const values = evaluate(step, (name) =>
       isScalar(name) ? constants.get(name) : vector(formulas.get(name)?.values ?? POINTS),
     );
-    const same = known.find((each) =>
+    const match = references.find((each) =>
       POINTS.every(
         (x, at) => Math.abs((values[at] as number) - (each.values[at] as number)) <= TOLERANCE * (1 + Math.abs(x)),
       ),
     );
-    if (same !== undefined) return { ...step, ...same.activation, inputs: [argument] };
+    if (match !== undefined) return { ...step, ...match.activation, inputs: [argument] };
     formulas.set(output, { argument, values });
     return step;
   });

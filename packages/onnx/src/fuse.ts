@@ -13,7 +13,7 @@ import { numbersOf, tensorOf, type Value, valueOf } from './value.ts';
 // Exporters break layers into small ops. This file puts them together again, so that an imported network runs the same
 // kernels as a built-in one. No rewriting changes the result beyond rounding.
 
-/** Returns a faster plan that computes the same `output`. */
+/** Returns a faster plan (a graph's nodes, or steps, with all shapes and constants) that computes the same `output`. */
 export function fuse(plan: Plan, input: string, output: string): Plan {
   const passes = [
     dropCopies,
@@ -29,7 +29,7 @@ export function fuse(plan: Plan, input: string, output: string): Plan {
 /** The view of a plan that a rule matches against. */
 interface Match {
   shapeOf(name?: string): readonly number[];
-  /** Returns the value of a constant that has a single one. */
+  /** Returns the value of a constant with one element. */
   scalar(name?: string): number | undefined;
   constant(name?: string): Value | undefined;
   isActivation(name?: string): boolean;
@@ -40,7 +40,7 @@ interface Match {
   soleProducer(name: string | undefined, ...opTypes: string[]): Step | undefined;
 }
 
-/** Returns the steps that replace those with the same outputs, if the rule applies to `step`. */
+/** If a pattern ends at `step`, a rule returns new steps. Each replaces the step that has the same first output. */
 type Rule = (step: Step, match: Match) => readonly Step[] | undefined;
 
 function rewrite(...rules: readonly Rule[]): (plan: Plan, input: string) => Step[] {
@@ -57,12 +57,16 @@ function rewrite(...rules: readonly Rule[]): (plan: Plan, input: string) => Step
       },
       isActivation: (name = '') => activations.has(name),
       readers: (name = '') => consumers.get(name) ?? [],
-      producer: (name, ...opTypes) => [current.get(name)].find((step) => opTypes.includes(step?.opType ?? '')),
+      producer(name, ...opTypes) {
+        const step = current.get(name);
+        return opTypes.includes(step?.opType ?? '') ? step : undefined;
+      },
       soleProducer: (name, ...opTypes) =>
         match.readers(name).length === 1 ? match.producer(name, ...opTypes) : undefined,
     };
     for (const step of steps) {
-      for (const rule of rules) rule(step, match)?.forEach((made) => current.set(made.outputs[0], made));
+      for (const rule of rules)
+        rule(step, match)?.forEach((replacement) => current.set(replacement.outputs[0], replacement));
     }
     return [...current.values()];
   };
@@ -93,12 +97,13 @@ function vectorOf(value: Value | undefined): tf.Tensor1D {
   return tf.reshape(tensorOf(value as Value), [-1]);
 }
 
-/** Lets each step read the original of a tensor that was only copied. Attention without a mask may add one of zeros. */
+/** Bypasses steps that only copy a tensor. Adding zeros counts too, which attention without a mask may do. */
 function dropCopies({ steps, types, constants }: Plan): Step[] {
   const originals = new Map<string, string>();
   const describe = (name = ''): string => `${types.get(name)?.dtype} ${types.get(name)?.shape.join()}`;
   return steps.map((step) => {
     const inputs = step.inputs.map((name) => originals.get(name) ?? name);
+    // A Slice has its strides in input 4. With a negative one it keeps the shape, but reverses the values.
     const strides = constants.get(inputs[4] ?? '');
     const term = step.opType === 'Add' ? constants.get(inputs[1] ?? '')?.stored : undefined;
     const addsZeros = term !== undefined && !(term instanceof tf.Tensor) && !term.values.some((value) => value !== 0);
@@ -117,26 +122,31 @@ const fuseLayerNorm: Rule = (step, match) => {
   const meanOf = (name?: string): { x: string; axis: number } | undefined => {
     const mean = match.producer(name, 'ReduceMean');
     if (mean === undefined || attribute(mean, 'keepdims', 1) === 0) return undefined;
-    const [x = '', given] = mean.inputs;
+    const [x = '', axesName] = mean.inputs;
     const rank = match.shapeOf(x).length;
-    const [axis, ...others] = axesOf(match.constant(given), mean, rank);
+    const [axis, ...others] = axesOf(match.constant(axesName), mean, rank);
     return axis === undefined || others.length > 0 ? undefined : { x, axis: axis - rank };
   };
-  const centred = (name?: string): ReturnType<typeof meanOf> => {
-    const [x, mean] = match.producer(name, 'Sub')?.inputs ?? [];
-    return [meanOf(mean)].find((each) => each?.x === x);
+  /** Returns x and the axis, if a tensor is x − mean(x). */
+  const centeringOf = (name?: string): ReturnType<typeof meanOf> => {
+    const [x, meanName] = match.producer(name, 'Sub')?.inputs ?? [];
+    const mean = meanOf(meanName);
+    return mean?.x === x ? mean : undefined;
   };
+  // The formula is matched from its last op backwards. A part that does not match leaves its variables undefined.
   for (const [scaled, offset] of operandsOf(step, 'Add')) {
     for (const [normalised, scale] of operandsOf(match.soleProducer(scaled, 'Mul'), 'Mul')) {
       const [numerator, std] = match.soleProducer(normalised, 'Div')?.inputs ?? [];
       const [variance, epsilonName] = match.producer(match.producer(std, 'Sqrt')?.inputs[0], 'Add')?.inputs ?? [];
-      const [rows, squares, epsilon] = [centred(numerator), meanOf(variance), match.scalar(epsilonName)];
+      const centering = centeringOf(numerator);
+      const squares = meanOf(variance);
+      const epsilon = match.scalar(epsilonName);
       const square = match.producer(squares?.x, 'Pow', 'Mul');
       const [base, other] = square?.inputs ?? [];
       const isSquare = square?.opType === 'Pow' ? match.scalar(other) === 2 : base === other;
-      if (rows === undefined || epsilon === undefined || !isSquare || squares?.axis !== rows.axis) continue;
-      const { x, axis } = rows;
-      if (centred(base)?.x !== x || centred(base)?.axis !== axis) continue;
+      if (centering === undefined || epsilon === undefined || !isSquare || squares?.axis !== centering.axis) continue;
+      const { x, axis } = centering;
+      if (centeringOf(base)?.x !== x || centeringOf(base)?.axis !== axis) continue;
       if (!liesAlong(match, scale, x, axis) || !liesAlong(match, offset, x, axis)) continue;
       const run: Op['run'] = ([input, gain, bias]) =>
         mapRows(input, (x_MD) => layerNorm(x_MD, vectorOf(gain), vectorOf(bias), epsilon), input.shape.length + axis);
@@ -165,13 +175,16 @@ const fuseLinear: Rule = (step, match) => {
 const scaleLinear: Rule = (step, match) => {
   for (const [x, scale] of operandsOf(step, 'Mul')) {
     if (match.shapeOf(x).length < match.shapeOf(scale).length) continue;
-    const passed = match.scalar(scale) === undefined ? [] : ['Reshape', 'Transpose', 'MatMul'];
-    let source = match.soleProducer(x, 'Linear', ...passed);
+    // A scalar factor commutes with these ops, so the search for the linear layer continues through them.
+    const isScalar = match.scalar(scale) !== undefined;
+    const transparentOps = isScalar ? ['Reshape', 'Transpose', 'MatMul'] : [];
+    let source = match.soleProducer(x, 'Linear', ...transparentOps);
     while (source !== undefined && source.opType !== 'Linear')
-      source = match.soleProducer(source.inputs[0], 'Linear', ...passed);
+      source = match.soleProducer(source.inputs[0], 'Linear', ...transparentOps);
+    // A layer with a fourth input has a scale already.
     if (source?.inputs.length !== 3) continue;
     const inputs = [...source.inputs, scale];
-    if (passed.length > 0) return [{ ...source, inputs }, identity(step, x)];
+    if (isScalar) return [{ ...source, inputs }, identity(step, x)];
     if (liesAlong(match, scale, x, -1)) return [{ ...source, inputs, outputs: step.outputs }];
   }
   return undefined;
@@ -205,6 +218,7 @@ const fuseConvBatchNorm: Rule = (norm, match) => {
       tf.Tensor,
     ];
     const factor_O = tf.mul(scale_O, tf.rsqrt(tf.add(variance_O, attribute(norm, 'epsilon', 1e-5))));
+    // The O output channels, ONNX's axis 0, go last so that the factor broadcasts over them.
     const order = [...filter.order.filter((axis) => axis !== 0), 0];
     const shift_O = tf.add(offset_O, tf.mul(tf.sub(bias === undefined ? 0 : vectorOf(bias), mean_O), factor_O));
     return convolve(x, valueOf(tf.mul(tensorOf(filter, order), factor_O), order), valueOf(shift_O));
@@ -224,12 +238,13 @@ const keepResidualInFp32: Rule = (step, match) => {
 function keepOnlyClassToken({ steps, types, constants }: Plan): Step[] {
   const shapeOf = (name = ''): readonly number[] => types.get(name)?.shape ?? [];
   const consumers = consumersOf(steps);
-  const isNarrow = new Set<Step>();
+  const firstTokenOnly = new Set<Step>();
   const tokenInputs = (step: Step): readonly string[] => step.inputs.slice(0, step.opType === 'Add' ? 2 : 1);
   const readsFirstToken = (step: Step): boolean => {
     const index = step.opType === 'Gather' ? constants.get(step.inputs[1] ?? '') : undefined;
     return index !== undefined && attribute(step, 'axis', 0) === 1 && numbersOf(index).join() === '0';
   };
+  // Going backwards, a token-wise step on [batch, tokens, D] needs only token 0 if all its readers need only token 0.
   for (const step of steps.toReversed()) {
     const [output = ''] = step.outputs;
     const isTokenWise =
@@ -237,11 +252,11 @@ function keepOnlyClassToken({ steps, types, constants }: Plan): Step[] {
       [-1, 2].includes(attribute(step, 'axis', -1)) &&
       tokenInputs(step).every((name) => shapeOf(name).length === 3 && shapeOf(name)[1] === shapeOf(output)[1]);
     const readsOneToken = (reader: Step): boolean =>
-      readsFirstToken(reader) || (isNarrow.has(reader) && tokenInputs(reader).includes(output));
-    if (isTokenWise && consumers.get(output)?.every(readsOneToken)) isNarrow.add(step);
+      readsFirstToken(reader) || (firstTokenOnly.has(reader) && tokenInputs(reader).includes(output));
+    if (isTokenWise && consumers.get(output)?.every(readsOneToken)) firstTokenOnly.add(step);
   }
   return steps.map((step) => {
-    if (!isNarrow.has(step)) return step;
+    if (!firstTokenOnly.has(step)) return step;
     const narrowed = (x: Value | undefined, index: number): Value | undefined =>
       x && index < tokenInputs(step).length ? sliceAxis(x, 1, 0, 1) : x;
     return {

@@ -29,6 +29,7 @@ const CONSTANT_OPS = new Map<string, (a: number, b: number) => number>([
   ['Reciprocal', (a) => 1 / a],
   ['Sqrt', Math.sqrt],
 ]);
+const MAX_CHANNELS = 3;
 const MAX_CONSTANT_DEPTH = 6;
 /** A graph that subtracts or divides by this much cannot be meant for values of about 1. */
 const MIN_PIXEL_LEVELS = 20;
@@ -56,23 +57,26 @@ export function inputRange(graph: OnnxGraph): InputRange | null {
   const [white, ...others] = new Set(scalings.map(whiteOf));
   const isInteger = graph.inputs[0]?.isInteger === true;
   const [mean, std] = averageOf(scalings);
-  const shown = (value: number): number => Number(value.toPrecision(3 + Number(value > 100)));
+  const shown = (value: number): number => Number(value.toPrecision(value > 100 ? 4 : 3));
   const range = {
     reason: `its graph begins with (x − ${shown(mean)}) / ${shown(std)}`,
     isCentred: mean > 0,
     constants,
   };
-  if (white != null && others.length === 0 && (white === 255 || !isInteger)) return { ...range, white };
+  const layersAgree = white != null && others.length === 0;
+  if (layersAgree && (white === 255 || !isInteger)) return { ...range, white };
   return isInteger ? { ...range, white: 255, reason: 'its input has an integer type' } : null;
 }
 
+/** Guesses the value of a white pixel for which a mean and a standard deviation are plausible, or returns null. */
 function whiteOf([mean, std]: Scaling): InputRange['white'] | null {
   const isInside = (low: number, value: number, high: number): boolean => value >= low && value <= high;
   // A graph that only divides, and not by 255, expects its caller to subtract a mean, as Caffe's `scale: 0.017` does.
   const minStd = mean === 0 ? 254 : MIN_PIXEL_LEVELS;
   if (isInside(MIN_PIXEL_LEVELS, mean, 255) || (isInside(minStd, std, 256) && mean >= 0)) return 255;
-  const isUnit = (isInside(0.25, mean, 0.75) && isInside(0, std, 0.6)) || (mean === 0 && isInside(254, 1 / std, 256));
-  return isUnit ? 1 : null;
+  const normalizesUnitRange = isInside(0.25, mean, 0.75) && isInside(0, std, 0.6);
+  const multipliesBy255 = mean === 0 && isInside(254, 1 / std, 256);
+  return normalizesUnitRange || multipliesBy255 ? 1 : null;
 }
 
 /** Returns the scaling of the pixels wherever a layer reads them. The channels may be split and joined on their way. */
@@ -80,47 +84,51 @@ function scalingsOfFirstLayers(graph: OnnxGraph): { scalings: Scaling[]; constan
   const producers = producersOf(graph.nodes);
   const constants: string[] = [];
   /** Returns the mean of a constant with one value for all channels or one for each, and NaN for any other tensor. */
-  const numberOf = (name = '', seen = constants, depth = 0): number => {
+  const numberOf = (name = '', usedConstants = constants, depth = 0): number => {
     const node = depth < MAX_CONSTANT_DEPTH ? producers.get(name) : undefined;
     const compute = CONSTANT_OPS.get(node?.opType ?? '');
     if (node !== undefined && compute !== undefined) {
-      const [a = NaN, b = NaN] = node.inputs.slice(0, 2).map((input) => numberOf(input, seen, depth + 1));
+      const [a = NaN, b = NaN] = node.inputs.slice(0, 2).map((input) => numberOf(input, usedConstants, depth + 1));
       return compute(a, b);
     }
-    if (node !== undefined && KEEPS_RANGE.test(node.opType)) return numberOf(node.inputs[0], seen, depth + 1);
+    if (node !== undefined && KEEPS_RANGE.test(node.opType)) return numberOf(node.inputs[0], usedConstants, depth + 1);
     const { value, value_float: single } =
       node?.opType === 'Constant' ? node.attributes : ({} as OnnxNode['attributes']);
     const values = (graph.initializers.get(name) ?? (value as OnnxTensor | undefined))?.values ?? [Number(single)];
     const distinct = new Set<number>();
-    for (const each of values) if (distinct.add(each).size > 3) return NaN;
-    seen.push(name);
+    for (const each of values) {
+      distinct.add(each);
+      if (distinct.size > MAX_CHANNELS) return NaN;
+    }
+    usedConstants.push(name);
     return meanOf([...distinct]);
   };
 
+  // These tensors still hold scaled pixels. The graph's input starts with mean 0 and std 1.
   const pixels = new Map<string, Scaling>([[graph.inputs[0]?.name ?? '', [0, 1]]]);
   /** Returns the scaling of a node's outputs, or null if they are no longer pixels. */
-  const follow = ({ opType, inputs }: OnnxNode, read: readonly Scaling[]): Scaling | null => {
-    const isFirst = pixels.has(inputs[0] ?? '');
-    if (KEEPS_RANGE.test(opType) && isFirst) return read[0] as Scaling;
-    if (opType === 'Concat' && read.length === inputs.length) return averageOf(read);
-    const isArithmetic = /^(Add|Mul)$/.test(opType) || (/^(Sub|Div)$/.test(opType) && isFirst);
-    const operand = isArithmetic && read.length === 1 ? numberOf(inputs[Number(isFirst)]) : NaN;
+  const follow = ({ opType, inputs }: OnnxNode, inputScalings: readonly Scaling[]): Scaling | null => {
+    const arePixelsFirst = pixels.has(inputs[0] ?? '');
+    if (KEEPS_RANGE.test(opType) && arePixelsFirst) return inputScalings[0] as Scaling;
+    if (opType === 'Concat' && inputScalings.length === inputs.length) return averageOf(inputScalings);
+    const isArithmetic = /^(Add|Mul)$/.test(opType) || (/^(Sub|Div)$/.test(opType) && arePixelsFirst);
+    const operand = isArithmetic && inputScalings.length === 1 ? numberOf(inputs[arePixelsFirst ? 1 : 0]) : NaN;
     if (!Number.isFinite(operand)) return null;
-    const [mean, std] = read[0] as Scaling;
+    const [mean, std] = inputScalings[0] as Scaling;
     if (opType === 'Add' || opType === 'Sub') return [mean + (opType === 'Sub' ? operand : -operand) * std, std];
     return [mean, opType === 'Div' ? std * operand : std / operand];
   };
 
   const scalings: Scaling[] = [];
   for (const node of graph.nodes) {
-    const read = node.inputs.map((name) => pixels.get(name)).filter((scaling) => scaling !== undefined);
-    if (read.length === 0 || node.opType === 'Shape') continue;
-    const next = follow(node, read);
+    const inputScalings = node.inputs.map((name) => pixels.get(name)).filter((scaling) => scaling !== undefined);
+    if (inputScalings.length === 0 || node.opType === 'Shape') continue;
+    const next = follow(node, inputScalings);
     if (next !== null) node.outputs.forEach((name) => pixels.set(name, next));
-    else if (node.opType !== 'BatchNormalization') scalings.push(...read);
+    else if (node.opType !== 'BatchNormalization') scalings.push(...inputScalings);
     else {
-      // MXNet's networks begin with one, whose running statistics are those of the pixels.
-      const [mean, std] = read[0] as Scaling;
+      // MXNet's networks begin with a batch norm. Its running statistics (inputs 3 and 4) are those of the pixels.
+      const [mean, std] = inputScalings[0] as Scaling;
       const [shift, variance] = [numberOf(node.inputs[3], []), numberOf(node.inputs[4], [])];
       scalings.push(Number.isFinite(shift + variance) ? [mean + shift * std, std * Math.sqrt(variance)] : [mean, std]);
     }

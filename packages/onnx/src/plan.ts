@@ -51,11 +51,17 @@ export function planGraph(
     types.set(name, value);
   };
 
+  /**
+   * Adds the nodes that the `wanted` tensors need. For an `If`, `addBranch` calls this again with the chosen branch.
+   */
   function addGraph({ initializers, nodes }: OnnxGraph, wanted: readonly string[]): void {
     for (const [name, tensor] of initializers) if (!variables.has(name)) addConstant(name, valueOf(tensor));
     const needed = nodesFor(withoutSequences(nodes), wanted);
     assertSupported(needed, opset);
-    for (const node of needed) (node.opType === 'If' ? addBranch : addNode)(node);
+    for (const node of needed) {
+      if (node.opType === 'If') addBranch(node);
+      else addNode(node);
+    }
   }
 
   function addBranch(node: OnnxNode): void {
@@ -69,6 +75,7 @@ export function planGraph(
     });
   }
 
+  /** Computes a node whose inputs are all constant. Any other runs on shapes alone, as on PyTorch's `meta` device. */
   function addNode(node: OnnxNode): void {
     const isFolded = node.inputs.every((name) => name === '' || constants.has(name));
     onShapeBackend(isFolded, () => {

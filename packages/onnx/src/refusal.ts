@@ -4,7 +4,7 @@ import { nodesFor, type OnnxNode, subgraphsOf } from './graph.ts';
 import { OPS } from './ops/index.ts';
 import { withoutSequences } from './ops/sequences.ts';
 
-/** A damaged file could have any number of kinds, and real ones have a few. */
+/** The error lists at most this many kinds of unsupported ops, because a damaged file could have any number. */
 const MAX_LISTED = 50;
 
 /**

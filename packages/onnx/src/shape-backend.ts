@@ -31,26 +31,27 @@ const pool: ShapeRule = ([x], { filterSize, strides, pad, dimRoundingMode }) =>
   computePool2DInfo(x as Shape4D, filterSize!, strides!, 1, pad!, dimRoundingMode).outShape;
 const reduction: ShapeRule = ([x], { axis, reductionIndices, keepDims }) => {
   const axes = tf.util.parseAxisParam((axis ?? reductionIndices)!, x);
-  return x.flatMap((size, index) => (axes.includes(index) ? (keepDims ? [1] : []) : [size]));
+  if (keepDims) return x.map((size, index) => (axes.includes(index) ? 1 : size));
+  return x.filter((_, index) => !axes.includes(index));
 };
 const padded: ShapeRule = ([x], { paddings }) =>
   (paddings as unknown as [number, number][]).map(([before, after], axis) => before + (x[axis] as number) + after);
-const each = (names: string, rule: ShapeRule): Record<string, ShapeRule> =>
+const ruleForEach = (names: string, rule: ShapeRule): Record<string, ShapeRule> =>
   Object.fromEntries(names.split(/\s+/).map((name) => [name, rule]));
 
 const BOOLEAN_KERNELS = 'IsNan Equal Greater GreaterEqual Less LessEqual LogicalAnd LogicalOr NotEqual'.split(' ');
 
 /** A kernel without a rule runs on zeros, which gives the right shape too, but takes longer. */
 const SHAPE_RULES: Readonly<Record<string, ShapeRule>> = {
-  ...each(
+  ...ruleForEach(
     `Abs Add AddN ClipByValue Cos Elu Erf Exp Floor LeakyRelu Log Log1p Maximum Minimum Multiply Neg Pow Prelu RealDiv
      Reciprocal Relu Relu6 Reverse Rsqrt Select Sigmoid Sin Softmax Softplus Sqrt Square SquaredDifference Sub Tanh`,
     broadcast,
   ),
-  ...each(`Cumsum FloorDiv Mod ${BOOLEAN_KERNELS.join(' ')}`, broadcast),
-  ...each('Max Mean Min Prod Sum', reduction),
-  ...each('AvgPool MaxPool', pool),
-  ...each('MirrorPad PadV2', padded),
+  ...ruleForEach(`Cumsum FloorDiv Mod ${BOOLEAN_KERNELS.join(' ')}`, broadcast),
+  ...ruleForEach('Max Mean Min Prod Sum', reduction),
+  ...ruleForEach('AvgPool MaxPool', pool),
+  ...ruleForEach('MirrorPad PadV2', padded),
   Conv2D: convolution(false),
   DepthwiseConv2dNative: convolution(true),
   Conv2DBackpropInput: (_, { inputShape }) => inputShape!,
@@ -84,9 +85,10 @@ const SHAPE_RULES: Readonly<Record<string, ShapeRule>> = {
 };
 
 let computesValues = false;
-/** Activations share this buffer, whose pages the system never has to provide. */
+/** All placeholders share this buffer. Nothing writes to it, so it takes no physical memory. */
 let zeros = new ArrayBuffer(0);
 
+/** Wraps a kernel so that it checks its result's size, and returns a placeholder unless values are wanted. */
 function withShapeRule(kernel: tf.KernelFunc, name: string, rule: ShapeRule): tf.KernelFunc {
   return (call) => {
     const inputs = Object.values(call.inputs ?? {}) as tf.TensorInfo[];
@@ -95,10 +97,12 @@ function withShapeRule(kernel: tf.KernelFunc, name: string, rule: ShapeRule): tf
     const size = numElements(shape);
     const products = /Conv2|MatMul/i.test(name) ? (size * numElements(shapes[1])) / (shapes[1].at(-1) ?? 1) : 0;
     const isTooLarge = size > MAX_CONSTANT_VALUES || products > MAX_FOLDED_PRODUCTS;
+    // A kernel without inputs, such as Fill, always runs, because no input tells its result's type.
     if (isTooLarge && (computesValues || inputs.length === 0))
       throw new Error(`its result of shape [${shape.join(', ')}] is too large`);
     if (shape.some((side) => side < 0)) throw new Error(`its input [${shapes[0].join(', ')}] is too small`);
-    const dtype = BOOLEAN_KERNELS.includes(name) ? 'bool' : inputs[name === tf.Select ? 1 : 0]?.dtype;
+    const firstOperand = name === tf.Select ? inputs[1] : inputs[0]; // Select's input 0 is its condition.
+    const dtype = BOOLEAN_KERNELS.includes(name) ? 'bool' : firstOperand?.dtype;
     return computesValues || dtype === undefined ? kernel(call) : placeholder(shape, dtype);
   };
 }

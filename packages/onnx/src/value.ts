@@ -109,11 +109,11 @@ export function transposed<T extends Pick<OnnxTensor, 'shape' | 'values'>>(tenso
 
 /** A transpose that moves only axes of size 1 is a reshape. */
 function movesValues(shape: readonly number[], axes: AxisOrder): boolean {
-  const longer = axes.filter((axis) => shape[axis] !== 1);
-  return longer.some((axis, index) => axis < (longer[index - 1] ?? 0));
+  const nonUnitAxes = axes.filter((axis) => shape[axis] !== 1);
+  return nonUnitAxes.some((axis, index) => axis < (nonUnitAxes[index - 1] ?? 0));
 }
 
-/** The tracer takes a constant of more values for a forgotten input, so a larger one is made of several. */
+/** The tracer limits the size of a constant, so a large one is concatenated from parts of this many values. */
 const MAX_CONSTANT_VALUES = 16_384;
 
 function constantTensor({ dtype, shape, values }: OnnxTensor): tf.Tensor {

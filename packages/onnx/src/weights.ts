@@ -49,7 +49,7 @@ export function onnxWeights(graph: OnnxGraph): Map<string, OnnxWeight> {
     nodes.flatMap((node) => [...subgraphsOf(node).flatMap((branch) => withBranches(branch.nodes)), node]);
   const nodes = withBranches(graph.nodes);
   const consumers = consumersOf(nodes);
-  const constants = assertConstant(nodes);
+  const constants = requiredConstants(nodes);
   const weights = new Map<string, OnnxWeight>();
   for (const [name, { dtype, shape }] of graph.initializers) {
     const readers = consumers.get(name) ?? [];
@@ -65,7 +65,7 @@ export function onnxWeights(graph: OnnxGraph): Map<string, OnnxWeight> {
 }
 
 /** Returns the tensors from which shapes, axes and the like are computed. */
-function assertConstant(nodes: readonly OnnxNode[]): Set<string> {
+function requiredConstants(nodes: readonly OnnxNode[]): Set<string> {
   const names = new Set<string>();
   for (const node of nodes.toReversed()) {
     if (node.opType === 'Shape' || node.opType === 'Size') continue;
@@ -80,6 +80,11 @@ function assertConstant(nodes: readonly OnnxNode[]): Set<string> {
   return names;
 }
 
+/**
+ * Guesses an initializer's role from one node that reads it, or returns undefined for a constant. A declared parameter
+ * trains. So does a tensor with a name from PyTorch, unless it looks like a buffer or a literal. A tensor with a
+ * generated name trains only where a layer's parameter would be.
+ */
 function roleIn(
   { opType, inputs }: OnnxNode,
   name: string,
@@ -91,17 +96,24 @@ function roleIn(
   if (!isDeclared && BUFFER_NAME.test(name)) return undefined;
   const numLongAxes = shape.filter((size) => size > 1).length;
   if (isDeclared || !GENERATED_NAME.test(name)) {
-    if (role !== undefined || (!isDeclared && shape.length === 0 && !name.includes('.'))) return role;
+    if (role !== undefined) return role;
+    const isScalarLiteral = !isDeclared && shape.length === 0 && !name.includes('.');
+    if (isScalarLiteral) return undefined;
     return numLongAxes > 1 && /weight$/.test(name) ? 'weight' : 'bias';
   }
-  // A layer without a bias or a scale may get constant ones. Those that a batch norm was folded into have lost both names.
+  // An exporter may give a constant bias to a layer that has none. But if the weight's name is generated too, a batch
+  // norm was folded into the layer, and the bias is real.
   if (role === 'bias') return GENERATED_NAME.test(inputs[1] ?? '') ? role : undefined;
   if (role === 'weight' || role === 'prelu' || opType === 'BatchNormalization') return role;
   // A vector that was reshaped to broadcast is a layer's scale or bias. A larger table may be a mask.
   if (numLongAxes !== 1) return undefined;
-  return opType === 'Mul' ? 'norm-scale' : opType === 'Add' ? 'bias' : undefined;
+  if (opType === 'Mul') return 'norm-scale';
+  return opType === 'Add' ? 'bias' : undefined;
 }
 
+/**
+ * Returns the order of axes in which TensorFlow computes with a weight: HWIO or WIO for filters, and IO for matrices.
+ */
 function orderFor(readers: readonly OnnxNode[], name: string, rank: number): AxisOrder {
   const isFilter = readers.some(({ opType, inputs }) => opType.startsWith('Conv') && inputs[1] === name);
   if (isFilter && (rank === 3 || rank === 4)) return rank === 4 ? FILTER_ORDER : [2, 1, 0];

@@ -13,7 +13,7 @@ const { AttributeType } = onnx.AttributeProto;
 /** These values of TensorProto.DataType are uint8, int32 and int64, in which graphs take pixels. */
 const INTEGER_TYPES: readonly unknown[] = [2, 6, 7];
 
-/** The bytes of a packed list that count as one field, which is about as much memory as a message takes. */
+/** This many bytes of a packed list count as one field, because they decode to about the memory of one message. */
 const PACKED_BYTES = { int64s: 1, int32s: 16, floats: 64, doubles: 128 };
 
 /** Decodes an untrusted file's messages within a limit on their memory. @throws Error that says what is wrong */
@@ -21,17 +21,24 @@ export function decodeModel(bytes: Uint8Array): ModelProto {
   const reader = protobuf.Reader.create(bytes);
   let numFields = 0;
   const count = (fields: number): void => {
-    if ((numFields += fields) > MAX_ONNX_FIELDS) throw new Error(`it has more than ${MAX_ONNX_FIELDS} protobuf fields`);
+    numFields += fields;
+    if (numFields > MAX_ONNX_FIELDS) throw new Error(`it has more than ${MAX_ONNX_FIELDS} protobuf fields`);
   };
   const methods = reader as unknown as Record<string, (list?: unknown) => unknown>;
-  for (const [name, bytesPerField] of [['tag', 0] as const, ...Object.entries(PACKED_BYTES)]) {
+  /** Patches a method of the reader to count its fields first. `peekFields` may read ahead, which is then undone. */
+  const countBefore = (name: string, peekFields: () => number): void => {
     const read = methods[name]?.bind(reader);
     methods[name] = (list) => {
       const { pos } = reader;
-      count(bytesPerField === 0 ? 1 : reader.uint32() / bytesPerField);
+      count(peekFields());
       reader.pos = pos;
       return read?.(list);
     };
+  };
+  // Every field begins with a tag, and a packed list continues with its length in bytes.
+  countBefore('tag', () => 1);
+  for (const [name, bytesPerField] of Object.entries(PACKED_BYTES)) {
+    countBefore(name, () => reader.uint32() / bytesPerField);
   }
   const model = onnx.ModelProto.decode(reader);
   if (model.graph == null) throw new Error('it has no graph');
@@ -51,7 +58,7 @@ export function decodeOnnxTensor(bytes: Uint8Array): OnnxTensor {
 
 /** @param weightless The initializers that get only their shape, because their values come from elsewhere. */
 export function graphOf(model: ModelProto, weightless: ReadonlySet<string> = new Set()): OnnxGraph {
-  const opset = Number(model.opsetImport?.find(({ domain }) => isDefault(domain))?.version ?? 1);
+  const opset = Number(model.opsetImport?.find(({ domain }) => isDefaultDomain(domain))?.version ?? 1);
   return { ...convertGraph(model.graph), parameters: declaredParameters(model.graph) };
 
   function convertGraph({ node, initializer, input, output }: onnx.GraphProto.$Properties): OnnxGraph {
@@ -76,7 +83,7 @@ export function graphOf(model: ModelProto, weightless: ReadonlySet<string> = new
 
   function convertNode({ opType, domain, name, input, output, attribute }: onnx.NodeProto.$Properties): OnnxNode {
     return {
-      opType: `${isDefault(domain) ? '' : `${domain}.`}${opType}`,
+      opType: `${isDefaultDomain(domain) ? '' : `${domain}.`}${opType}`,
       name: name ?? '',
       inputs: input ?? [],
       outputs: output ?? [],
@@ -97,7 +104,7 @@ export function graphOf(model: ModelProto, weightless: ReadonlySet<string> = new
   }
 }
 
-function isDefault(domain: string | null | undefined): boolean {
+function isDefaultDomain(domain: string | null | undefined): boolean {
   return !domain || domain === 'ai.onnx';
 }
 

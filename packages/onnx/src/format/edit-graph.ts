@@ -58,16 +58,21 @@ function untieAliases(graph: GraphProto): void {
   });
 }
 
-/** An optimizer merges equal initializers, such as a new batch norm's scale and variance. A norm that runs twice stays shared. */
+/**
+ * Gives each batch norm its own copy of any initializer that it shares, because graph optimizers merge equal ones, such
+ * as an untrained scale and variance. Nodes with the same four tensors are one layer that runs twice.
+ */
 function untieBatchNorms(graph: GraphProto): void {
   const initializers = new Map(graph.initializer.map((tensor) => [tensor.name, tensor]));
   const norms = graph.node.filter(({ opType }) => opType === 'BatchNormalization');
   const others = graph.node.filter(({ opType }) => opType !== 'BatchNormalization' && opType !== 'Shape');
+  // Only an initializer's owner keeps it. That is any other op (''), or else the first batch norm input to read it.
   const owners = new Map(others.flatMap(({ input }) => (input ?? []).map((name) => [name, ''])));
   norms.forEach((node, index) => {
     const inputs = node.input ?? [];
     node.input = inputs.map((name, position) => {
-      const [original, owner] = [initializers.get(name), `${position} ${inputs.slice(1).join()}`];
+      const original = initializers.get(name);
+      const owner = `${position} ${inputs.slice(1).join()}`;
       if (!owners.has(name)) owners.set(name, owner);
       if (original === undefined || owners.get(name) === owner) return name;
       const copy = `onnx::BatchNormalization_${index}_${position}`;

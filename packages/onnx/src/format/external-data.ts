@@ -25,7 +25,7 @@ export async function externalBytes(
     throw new Error(`${what}, expected a file in the same folder`);
   }
   await fetchBeside?.(location);
-  // The data lies beside a link in the Hub's cache, and usually beside the target of a user's own link.
+  // If `path` is a symlink, the Hugging Face cache has the data beside the link, and a user has it beside the target.
   const beside = join(dirname(path), location);
   const dataPath = existsSync(beside) ? beside : join(dirname(await realpath(path)), location);
   const stats = await stat(dataPath).catch(() => null);

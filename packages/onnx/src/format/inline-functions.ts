@@ -3,6 +3,8 @@ import type { onnx } from '../../generated/onnx.js';
 type Node = onnx.NodeProto.$Properties;
 type Attribute = onnx.AttributeProto.$Properties;
 
+/** A copied node or tensor counts as this many protobuf fields towards the file's limit. */
+const FIELDS_PER_COPY = 10;
 /** Exporters make one function for each module, so calls nest as deeply as modules do. */
 const MAX_DEPTH = 64;
 
@@ -16,7 +18,7 @@ interface Scope {
 /**
  * Replaces each call of one of a model's local functions with the function's nodes, and removes the functions.
  *
- * @param count Is told the size of each node that is made, and throws when they are too many.
+ * @param count Receives the number of protobuf fields that each copy adds, and throws when the total is too large.
  */
 export function inlineFunctions(model: onnx.ModelProto.$Properties, count: (size: number) => void): void {
   const { graph, functions } = model;
@@ -28,6 +30,7 @@ export function inlineFunctions(model: onnx.ModelProto.$Properties, count: (size
   model.opsetImport = [...new Map(opsets.map((opset) => [opset.domain, opset])).values()];
   model.functions = [];
 
+  /** Copies nodes into a scope. It recurses into the body of each call, and through `resolve` into subgraphs. */
   function expand(nodes: readonly Node[] | null | undefined, scope: Scope): Node[] {
     if (scope.depth > MAX_DEPTH) throw new Error(`its functions call each other more than ${MAX_DEPTH} deep`);
     return (nodes ?? []).flatMap((original) => {
@@ -35,9 +38,10 @@ export function inlineFunctions(model: onnx.ModelProto.$Properties, count: (size
       const input = (original.input ?? []).map(scope.rename);
       const output = (original.output ?? []).map(scope.rename);
       const attribute = (original.attribute ?? []).flatMap((each) => resolve(each, scope));
-      count(10 + input.length + output.length + attribute.length);
+      count(FIELDS_PER_COPY + input.length + output.length + attribute.length);
       const called = byName.get(`${domain}.${opType}.${overload}`);
       if (called === undefined) return [{ ...original, name: scope.rename(name), input, output, attribute }];
+      // The body's inputs and outputs take the caller's names, and its other tensors get a unique prefix.
       const prefix = `${opType?.slice(0, 100)}_${numCalls++}/`;
       const actual = new Map([
         ...(called.input ?? []).map((formal, index) => [formal, input[index] ?? ''] as const),
@@ -52,16 +56,16 @@ export function inlineFunctions(model: onnx.ModelProto.$Properties, count: (size
     });
   }
 
-  /** An attribute that refers to one that the call leaves out is left out too. */
+  /** Replaces a reference to a function's attribute with the value that the call has for it, or drops it if none. */
   function resolve(attribute: Attribute, scope: Scope): Attribute[] {
     const { name = '', refAttrName, g } = attribute;
     if (refAttrName) {
-      const given = scope.attributes.find((each) => each.name === refAttrName);
-      return given === undefined ? [] : [{ ...given, name }];
+      const passed = scope.attributes.find((each) => each.name === refAttrName);
+      return passed === undefined ? [] : [{ ...passed, name }];
     }
     if (g == null) return [attribute];
     const renamed = <T extends { name?: string | null }>(values: readonly T[] | null | undefined): T[] => {
-      count(10 * (values?.length ?? 0));
+      count(FIELDS_PER_COPY * (values?.length ?? 0));
       return (values ?? []).map((value) => ({ ...value, name: scope.rename(value.name) }));
     };
     const parts = { input: renamed(g.input), output: renamed(g.output), initializer: renamed(g.initializer) };

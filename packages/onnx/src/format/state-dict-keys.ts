@@ -1,7 +1,7 @@
 // Relates the initializers of an ONNX graph to the `state_dict` of the PyTorch model that it was exported from.
 import type { GraphProto } from './model-proto.ts';
 
-/** An initializer gets this prefix if Circlet needs its name. */
+/** An initializer gets this prefix if its name collides with one of Circlet's own. */
 export const RENAMED = 'onnx.';
 
 export interface StateDictKey {
@@ -55,13 +55,16 @@ export function stateDictKeys(graph: GraphProto): Map<string, StateDictKey> {
   for (const name of ranks.keys()) {
     if (isKey(originalName(name))) keys.set(name, { key: originalName(name), isTransposed: false });
   }
-  const biases = new Map<string, string>();
+  // `nn.Linear` is exported as Add(MatMul(x, unnamed), 'fc.bias'), so the unnamed matrix must be 'fc.weight'.
+  const biasAddedTo = new Map<string, string>();
   for (const { opType, input } of graph.node) {
     const bias = input?.find((name) => name.endsWith('.bias') && keys.has(name));
-    if (opType === 'Add' && bias !== undefined) for (const name of input ?? []) biases.set(name, originalName(bias));
+    if (opType === 'Add' && bias !== undefined)
+      for (const name of input ?? []) biasAddedTo.set(name, originalName(bias));
   }
   for (const { opType, input, output } of graph.node) {
-    const [weight = '', key] = [input?.[1], biases.get(output?.[0] ?? '')?.replace(/bias$/, 'weight')];
+    const weight = input?.[1] ?? '';
+    const key = biasAddedTo.get(output?.[0] ?? '')?.replace(/bias$/, 'weight');
     const isUnnamed = opType === 'MatMul' && ranks.get(weight) === 2 && !keys.has(weight);
     if (isUnnamed && key !== undefined && !ranks.has(key)) keys.set(weight, { key, isTransposed: true });
   }

@@ -29,7 +29,9 @@ export function typedTensor(tensor: onnx.TensorProto.$Properties, withValues: bo
   if (kind === 'BOOL') return { dtype: 'bool', shape, values: Uint8Array.from(values) };
   // float32 rounds integers above 2^24, so those of the wide types are read again.
   const { buffer } = new Uint8Array(tensor.rawData ?? []);
-  const fromRaw = kind === 'I64' ? new BigInt64Array(buffer) : kind === 'I32' ? new Int32Array(buffer) : values;
+  let fromRaw: ArrayLike<number | bigint> = values;
+  if (kind === 'I64') fromRaw = new BigInt64Array(buffer);
+  if (kind === 'I32') fromRaw = new Int32Array(buffer);
   const exact = [fromRaw, tensor.int64Data, tensor.int32Data].find((data) => data?.length === values.length) ?? values;
   const saturated = (_: number, at: number): number => Math.max(-(2 ** 31), Math.min(2 ** 31 - 1, Number(exact[at])));
   return { dtype: 'int32', shape, values: Int32Array.from(values, saturated) };
@@ -65,8 +67,8 @@ export function decodeTensor(tensor: onnx.TensorProto.$Properties, withValues: b
       return decodeValues(kind, new Uint8Array(rawData));
     }
     if (HALVES.includes(kind)) return decodeValues(kind, new Uint8Array(Uint16Array.from(int32Data ?? []).buffer));
-    const given = [floatData, int32Data, int64Data, doubleData].find((data) => data != null && data.length > 0);
-    return Float32Array.from(given ?? [], Number);
+    const filledField = [floatData, int32Data, int64Data, doubleData].find((data) => data != null && data.length > 0);
+    return Float32Array.from(filledField ?? [], Number);
   }
 }
 
@@ -75,7 +77,7 @@ export function shapeOf({ dims }: onnx.TensorProto.$Properties): number[] {
   return Array.from(dims ?? [], Number);
 }
 
-/** Tells whether a tensor holds its values. The weights of a stored graph do not. */
+/** Tells whether a tensor holds its values. Circlet stores a graph without those of the weights that it trains. */
 export function hasValues(tensor: onnx.TensorProto.$Properties): boolean {
   const { rawData, floatData, int32Data, int64Data } = tensor;
   return numElements(shapeOf(tensor)) === 0 || [rawData, floatData, int32Data, int64Data].some((data) => data?.length);

@@ -17,9 +17,9 @@ function byHead(x: Value, numHeads: number): tf.Tensor4D {
 
 /** In grouped-query attention, several heads of the queries share one of the keys and values. */
 function repeatHeads(x: tf.Tensor4D, numHeads: number): tf.Tensor {
-  const [batch, given, length, features] = x.shape;
-  if (given === numHeads) return x;
-  return tf.reshape(tf.tile(x, [1, 1, numHeads / given, 1]), [batch, numHeads, length, features]);
+  const [batch, numSharedHeads, length, features] = x.shape;
+  if (numSharedHeads === numHeads) return x;
+  return tf.reshape(tf.tile(x, [1, 1, numHeads / numSharedHeads, 1]), [batch, numHeads, length, features]);
 }
 
 /** Turns a mask of the allowed keys into a term for the scores. */

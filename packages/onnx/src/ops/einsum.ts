@@ -29,7 +29,7 @@ function labelsOf(term: string, numUnnamed: number): string[] {
 function einsum(equation: string, values: readonly Value[]): Value {
   const { terms, output } = parse(equation);
   const numUnnamed = values.map(({ shape }, index) => shape.length - labelsOf(terms[index] ?? '', 0).length);
-  const wanted = labelsOf(output, Math.max(...numUnnamed));
+  const outputLabels = labelsOf(output, Math.max(...numUnnamed));
   const sizes = new Map<string, number>();
   const shapeOf = (labels: readonly string[]): number[] => labels.map((label) => sizes.get(label) ?? 1);
   // An axis of size 1 is dropped, which broadcasts it.
@@ -54,18 +54,20 @@ function einsum(equation: string, values: readonly Value[]): Value {
     return summed.length === 0 ? tf.reshape(ordered, shape) : tf.sum(tf.reshape(ordered, [...shape, -1]), -1);
   }
 
+  // Operands are contracted from left to right. A label that both have is a batch axis if the output or a later operand
+  // needs it, and is otherwise summed over.
   const product = operands.reduce((a, b, index) => {
-    const needed = [...wanted, ...operands.slice(index + 1).flatMap(({ labels }) => labels)];
+    const needed = [...outputLabels, ...operands.slice(index + 1).flatMap(({ labels }) => labels)];
     const shared = a.labels.filter((label) => b.labels.includes(label));
     const batch = shared.filter((label) => needed.includes(label));
     const inner = shared.filter((label) => !needed.includes(label));
-    const own = ({ labels }: Operand): string[] =>
+    const keptLabels = ({ labels }: Operand): string[] =>
       labels.filter((label) => needed.includes(label) && !shared.includes(label));
-    const labels = [...batch, ...own(a), ...own(b)];
-    const result = tf.matMul(grouped(a, [batch, own(a), inner]), grouped(b, [batch, inner, own(b)]));
+    const labels = [...batch, ...keptLabels(a), ...keptLabels(b)];
+    const result = tf.matMul(grouped(a, [batch, keptLabels(a), inner]), grouped(b, [batch, inner, keptLabels(b)]));
     return { value: reshape(valueOf(result), shapeOf(labels)), labels };
   });
-  return reshape(valueOf(grouped(product, [wanted.filter((label) => sizes.has(label))])), shapeOf(wanted));
+  return reshape(valueOf(grouped(product, [outputLabels.filter((label) => sizes.has(label))])), shapeOf(outputLabels));
 }
 
 export const EINSUM: Op = {

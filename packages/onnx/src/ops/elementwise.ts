@@ -3,6 +3,8 @@ import type { OnnxType } from '../graph.ts';
 import { attribute, type Op, type OpCall, type OpTable } from '../op.ts';
 import { aligned, isConstant, numbersOf, tensorOf, type Value, valueOf } from '../value.ts';
 
+// A `Value` is a tensor or a constant whose axes may be stored in another `order` than ONNX's, like `channels_last`.
+
 type Binary = (a: tf.Tensor, b: tf.Tensor) => tf.Tensor;
 
 /** Applies an elementwise function to a value, in whatever order its axes are stored. */
@@ -139,6 +141,7 @@ export const ELEMENTWISE_OPS: OpTable = {
   Or: binary(tf.logicalOr),
   Xor: binary(tf.logicalXor),
   IsInf: unary((x, node) => {
+    // Nothing equals NaN, so a sign that is turned off is never detected.
     const detects = (name: string, infinity: number): tf.Tensor =>
       tf.equal(x, attribute(node, name, 1) === 0 ? NaN : infinity);
     return tf.logicalOr(detects('detect_positive', Infinity), detects('detect_negative', -Infinity));

@@ -40,28 +40,21 @@ export const FILLING_OPS: OpTable = {
     },
   },
   EyeLike: {
-    run(
-      [
-        {
-          shape: [numRows = 0, numColumns = 0],
-          dtype,
-        },
-      ],
-      node,
-    ) {
+    run([{ shape, dtype }], node) {
+      const [numRows = 0, numColumns = 0] = shape;
       const isOne = tf.equal(diagonals(numRows, numColumns), attribute(node, 'k', 0));
       return cast(valueOf(isOne), TYPES.get(attribute(node, 'dtype', 0)) ?? dtype);
     },
   },
   Trilu: {
     constantInputs: [1],
-    run([x, ...given], node) {
-      const [k = 0] = given[0] === undefined ? [] : numbersOf(given[0]);
+    run([x, ...optional], node) {
+      const [k = 0] = optional[0] === undefined ? [] : numbersOf(optional[0]);
       const isKept = attribute(node, 'upper', 1) === 0 ? tf.lessEqual : tf.greaterEqual;
-      const [tensor, [numRows = 0, numColumns = 0]] = [tensorOf(x), x.shape.slice(-2)];
-      return tensor.size === 0
-        ? x
-        : valueOf(tf.where(isKept(diagonals(numRows, numColumns), k), tensor, tf.zerosLike(tensor)));
+      const tensor = tensorOf(x);
+      if (tensor.size === 0) return x;
+      const [numRows = 0, numColumns = 0] = x.shape.slice(-2);
+      return valueOf(tf.where(isKept(diagonals(numRows, numColumns), k), tensor, tf.zerosLike(tensor)));
     },
   },
   // The TorchScript exporter uses this op on constants, for `arange` and for indexing with a mask.
@@ -78,8 +71,8 @@ export const FILLING_OPS: OpTable = {
   Tile: { constantInputs: [1], run: ([x, repeats]) => tile(x, numbersOf(repeats)) },
   Expand: {
     constantInputs: [1],
-    run([x, given]) {
-      const shape = tf.backend_util.assertAndGetBroadcastShape([...x.shape], numbersOf(given));
+    run([x, targetShape]) {
+      const shape = tf.backend_util.assertAndGetBroadcastShape([...x.shape], numbersOf(targetShape));
       const padded = shape.map((_, axis) => x.shape[axis - shape.length + x.shape.length] ?? 1);
       return tile(
         reshape(x, padded),
@@ -87,9 +80,12 @@ export const FILLING_OPS: OpTable = {
       );
     },
   },
+  // The next two are pixel shuffles. The depth axis is [side, side, channels] in mode DCR, and otherwise [channels,
+  // side, side] as in PyTorch. Both build an NHWC result, which the last `permute` views as NCHW.
   DepthToSpace: {
     run([x], node) {
-      const [[batch = 0, depth = 0, height = 0, width = 0], side] = [x.shape, attribute(node, 'blocksize', 1)];
+      const [batch = 0, depth = 0, height = 0, width = 0] = x.shape;
+      const side = attribute(node, 'blocksize', 1);
       const channels = depth / side ** 2;
       const blocks =
         attribute(node, 'mode', 'DCR') === 'DCR'
@@ -100,7 +96,8 @@ export const FILLING_OPS: OpTable = {
   },
   SpaceToDepth: {
     run([x], node) {
-      const [[batch = 0, channels = 0, height = 0, width = 0], side] = [x.shape, attribute(node, 'blocksize', 1)];
+      const [batch = 0, channels = 0, height = 0, width = 0] = x.shape;
+      const side = attribute(node, 'blocksize', 1);
       const [rows, columns] = [height / side, width / side];
       const axes = attribute(node, 'mode', 'DCR') === 'DCR' ? [0, 2, 4, 3, 5, 1] : [0, 2, 4, 1, 3, 5];
       const blocks = permute(reshape(x, [batch, channels, rows, side, columns, side]), axes);

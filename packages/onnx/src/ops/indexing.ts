@@ -14,7 +14,10 @@ import {
 } from '../value.ts';
 import { reshape } from './shapes.ts';
 
-/** Returns one of ONNX's axes without its sign, and checks it. */
+// A `Value` is a tensor or a constant whose axes may be stored in another `order` than ONNX's, like `channels_last`.
+// Shapes: B = batch, K = indices, R = rows of the data, D = values in a row.
+
+/** Converts an axis that may count from the end to one that counts from the start. It throws if there is none. */
 export function positiveAxis(x: Value, axis: number): number {
   return x.order[storedAxis(x, axis)] as number;
 }
@@ -31,19 +34,20 @@ export function sliceAxis(x: Value, axis: number, start: number, end: number, st
   if (count === size && step === 1) return x;
   const shape = tensor.shape.with(stored, count);
   if (numElements(shape) === 0) return valueOf(tf.zeros(shape, x.dtype), x.order);
+  // A negative step takes the same elements in ascending order, and reverses them afterwards.
   const span = (count - 1) * Math.abs(step);
   const lowest = step > 0 ? first : first - span;
   const begin = shape.map(() => 0).with(stored, lowest);
   const strides = shape.map(() => 1).with(stored, Math.abs(step));
-  const sliced =
-    span < count
-      ? tf.slice(tensor, begin, shape)
-      : tf.stridedSlice(tensor, begin, shape.with(stored, lowest + span + 1), strides);
+  const isContiguous = span < count;
+  const sliced = isContiguous
+    ? tf.slice(tensor, begin, shape)
+    : tf.stridedSlice(tensor, begin, shape.with(stored, lowest + span + 1), strides);
   return valueOf(step > 0 ? sliced : tf.reverse(sliced, stored), x.order);
 }
 
 /** Adds the size of their axis to negative indices. */
-function fromStart(indices: tf.Tensor, size: number | readonly number[]): tf.Tensor {
+function wrapNegative(indices: tf.Tensor, size: number | readonly number[]): tf.Tensor {
   const isNegative = tf.cast(tf.less(indices, tf.scalar(0, 'int32')), 'int32');
   return tf.add(indices, tf.mul(isNegative, tf.tensor(size as number[], undefined, 'int32')));
 }
@@ -51,14 +55,14 @@ function fromStart(indices: tf.Tensor, size: number | readonly number[]): tf.Ten
 function gather(x: Value, indices: Value, axis: number): Value {
   const size = x.shape[axis] as number;
   const shape = x.shape.toSpliced(axis, 1, ...indices.shape);
-  const known = isConstant(indices) ? numbersOf(indices) : undefined;
-  const outside = known?.find((index) => index < -size || index >= size);
+  const constantIndices = isConstant(indices) ? numbersOf(indices) : undefined;
+  const outside = constantIndices?.find((index) => index < -size || index >= size);
   if (outside !== undefined) throw new Error(`its index ${outside} is outside an axis of size ${size}`);
-  const positive = known?.map((index) => (index + size) % size);
+  const positive = constantIndices?.map((index) => (index + size) % size);
   const [first = 0] = positive ?? [];
   // A slice has a cheaper gradient.
   if (positive?.length === 1) return reshape(sliceAxis(x, axis, first, first + 1), shape);
-  const flat = positive ? tensorOf(integers(positive)) : fromStart(tf.reshape(tensorOf(indices), [-1]), size);
+  const flat = positive ? tensorOf(integers(positive)) : wrapNegative(tf.reshape(tensorOf(indices), [-1]), size);
   return reshape(valueOf(tf.gather(tensorOf(x, x.order), flat, storedAxis(x, axis)), x.order), shape);
 }
 
@@ -68,7 +72,7 @@ function gather(x: Value, indices: Value, axis: number): Value {
 function rowsOfTuples(indices: Value, shape: readonly number[]): tf.Tensor {
   const sizes = shape.slice(0, indices.shape.at(-1));
   const strides = tf.tensor1d([...tf.util.computeStrides(sizes), 1], 'int32');
-  return tf.sum(tf.mul(fromStart(tf.reshape(tensorOf(indices), [-1, sizes.length]), sizes), strides), 1);
+  return tf.sum(tf.mul(wrapNegative(tf.reshape(tensorOf(indices), [-1, sizes.length]), sizes), strides), 1);
 }
 
 /** Returns the rows, each of one value, for indices along one axis as in `torch.gather`. */
@@ -76,7 +80,7 @@ function rowsOfElements(indices: Value, shape: readonly number[], axis: number):
   const offsets = indices.shape.map((count, other) => {
     const positions =
       other === axis
-        ? fromStart(tensorOf(indices), shape[axis] as number)
+        ? wrapNegative(tensorOf(indices), shape[axis] as number)
         : tf.reshape(tf.range(0, count, 1, 'int32'), shape.map(() => 1).with(other, count));
     return tf.mul(positions, tf.scalar(numElements(shape.slice(other + 1)), 'int32'));
   });
@@ -124,10 +128,10 @@ export function chunks(size: number, length: number): number[] {
 export const INDEXING_OPS: OpTable = {
   Slice: {
     constantInputs: [1, 2, 3, 4],
-    run([x, ...given], node) {
+    run([x, ...optional], node) {
       // Before op set 10, these are attributes.
       const [starts = [], ends = [], axes = [], steps = []] = ['starts', 'ends', 'axes', 'steps'].map((name, index) =>
-        given[index] === undefined ? attribute(node, name, []) : numbersOf(given[index]),
+        optional[index] === undefined ? attribute(node, name, []) : numbersOf(optional[index]),
       );
       return starts.reduce(
         (sliced, start, index) => sliceAxis(sliced, axes[index] ?? index, start, ends[index] ?? 0, steps[index]),
@@ -138,6 +142,7 @@ export const INDEXING_OPS: OpTable = {
   Concat: {
     run(inputs, node) {
       const axis = positiveAxis(inputs[0], attribute(node, 'axis', 0));
+      // Empty inputs are skipped. As in `torch.cat`, that includes a tensor of shape [0] among those of any rank.
       const parts = (inputs as readonly Value[]).filter(({ shape }) => shape[axis] !== 0 && shape.join() !== '0');
       if (parts.length <= 1) return parts[0] ?? inputs[0];
       const { tensors, order } = aligned(parts);
@@ -146,10 +151,10 @@ export const INDEXING_OPS: OpTable = {
   },
   Split: {
     constantInputs: [1],
-    run([x, ...given], node) {
+    run([x, ...optional], node) {
       const axis = positiveAxis(x, attribute(node, 'axis', 0));
       const size = x.shape[axis] as number;
-      const listed = given[0] === undefined ? attribute(node, 'split', []) : numbersOf(given[0]);
+      const listed = optional[0] === undefined ? attribute(node, 'split', []) : numbersOf(optional[0]);
       const sizes = listed.length > 0 ? [...listed] : chunks(size, Math.ceil(size / node.outputs.length));
       return tf.split(tensorOf(x, x.order), sizes, storedAxis(x, axis)).map((part) => valueOf(part, x.order));
     },

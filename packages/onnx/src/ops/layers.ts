@@ -26,9 +26,10 @@ export const LAYER_OPS: OpTable = {
       const [, , , meanName = '', varianceName = ''] = node.inputs;
       const epsilon = attribute(node, 'epsilon', 1e-5);
       return mapChannelsLast(x, (stored) => {
-        const isMap = stored.rank === 2 || stored.rank === 4;
-        const input = isMap ? stored : tf.reshape(stored, [-1, scale_C.size]);
-        if (!mode.training || mode.batchNorm === 'frozen' || isConstant(others[2] as Value)) {
+        const hasSupportedRank = stored.rank === 2 || stored.rank === 4;
+        const input = hasSupportedRank ? stored : tf.reshape(stored, [-1, scale_C.size]);
+        const runningMean = others[2] as Value;
+        if (!mode.training || mode.batchNorm === 'frozen' || isConstant(runningMean)) {
           return batchNormInference(input, scale_C, offset_C, mean_C, variance_C, { epsilon });
         }
         const synchronised = mode.batchNorm === 'synchronised';

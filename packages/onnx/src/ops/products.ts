@@ -6,6 +6,7 @@ import { identityOrder, storedAxis, tensorOf, type Value, valueOf } from '../val
 import { combine, mapValue } from './elementwise.ts';
 import { permute, reshape } from './shapes.ts';
 
+// A `Value` is a tensor or a constant whose axes may be stored in another `order` than ONNX's, like `channels_last`.
 // Shapes: M = rows, I, O = input and output features.
 
 export const PRODUCT_OPS: OpTable = {
@@ -17,7 +18,7 @@ export const PRODUCT_OPS: OpTable = {
       const right = b.shape.length === 1 ? reshape(b, [...b.shape, 1]) : b;
       const product = batchedProduct(left, right);
       const [rows = 1, columns = 1] = product.shape.slice(-2);
-      const sides = [...(left === a ? [rows] : []), ...(right === b ? [columns] : [])];
+      const sides = [...(a.shape.length === 1 ? [] : [rows]), ...(b.shape.length === 1 ? [] : [columns])];
       return reshape(product, [...product.shape.slice(0, -2), ...sides]);
     },
   },
@@ -28,7 +29,8 @@ export const PRODUCT_OPS: OpTable = {
         attribute(node, flag, 0) === 0 || x.shape.length < 2 ? x : permute(x, lastTwoSwapped(x.shape.length));
       const [left, b_IO] = [oriented(a, 'transA'), tensorOf(oriented(b, 'transB')) as tf.Tensor2D];
       const [alpha, beta] = [attribute(node, 'alpha', 1), attribute(node, 'beta', 1)];
-      if (alpha === 1 && beta === 1 && c?.shape.join() === String(b_IO.shape[1])) {
+      const hasBiasVector = c !== undefined && c.shape.length === 1 && c.shape[0] === b_IO.shape[1];
+      if (alpha === 1 && beta === 1 && hasBiasVector) {
         return mapRows(left, (a_MI) => linear(a_MI, b_IO, tensorOf(c) as tf.Tensor1D));
       }
       const scaled = (x: Value, factor: number): Value => (factor === 1 ? x : mapValue(x, (y) => tf.mul(y, factor)));
@@ -38,7 +40,7 @@ export const PRODUCT_OPS: OpTable = {
   },
 };
 
-/** Applies a function of a matrix whose rows lie along one axis of `x`, by default the last. The others keep their order. */
+/** Flattens `x` to a matrix with `axis` as its columns, applies `body`, and restores the other axes. */
 export function mapRows(x: Value, body: (x_MI: tf.Tensor2D) => tf.Tensor2D, axis: number = x.shape.length - 1): Value {
   const order = [...x.order.filter((other) => other !== axis), axis];
   const stored = tensorOf(x, order);
@@ -61,6 +63,7 @@ function batchedProduct(a: Value, b: Value): Value {
     const shape = [...batch, ...tensor.shape.slice(-2)];
     return [tf.util.arraysEqual(shape, tensor.shape) ? tensor : tf.broadcastTo(tensor, shape), isTransposed];
   };
-  const [[left, transposeA], [right, transposeB]] = [operand(a), operand(b)];
+  const [left, transposeA] = operand(a);
+  const [right, transposeB] = operand(b);
   return valueOf(tf.matMul(left, right, transposeA, transposeB));
 }

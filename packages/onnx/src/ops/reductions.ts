@@ -7,6 +7,8 @@ import { cast, combine, mapValue } from './elementwise.ts';
 import { gatherElements } from './indexing.ts';
 import { axesOf } from './shapes.ts';
 
+// A `Value` is a tensor or a constant whose axes may be stored in another `order` than ONNX's, like `channels_last`.
+
 type Reduce = (x: tf.Tensor, axes: number[], keepDims: boolean) => tf.Tensor;
 
 /** Applies a function that works along the last axis of a tensor to any axis of a value. */
@@ -26,10 +28,11 @@ export function reduce(x: Value, axes: readonly number[], keepDims: boolean, com
 function reduction(compute: Reduce): Op {
   return {
     constantInputs: [1],
-    run([x, given], node) {
-      const listed = axesOf(given, node, x.shape.length);
+    run([x, axesInput], node) {
+      const listed = axesOf(axesInput, node, x.shape.length);
       const reducesAll = listed.length === 0 && attribute(node, 'noop_with_empty_axes', 0) === 0;
       const axes = reducesAll ? identityOrder(x.shape.length) : listed;
+      // Sums and products of integers are the exception, because float32 would round large ones.
       const isExact = x.dtype === 'int32' && [tf.sum, tf.prod].some((exact) => exact === compute);
       const keepDims = attribute(node, 'keepdims', 1) !== 0;
       return cast(reduce(isExact ? x : cast(x, 'float32'), axes, keepDims, compute), x.dtype);
@@ -91,8 +94,8 @@ export const REDUCTION_OPS: OpTable = {
   },
   TopK: {
     constantInputs: [1],
-    run([x, given], node) {
-      const k = node.opset < 10 ? attribute(node, 'k', 1) : numbersOf(given)[0];
+    run([x, kInput], node) {
+      const k = node.opset < 10 ? attribute(node, 'k', 1) : numbersOf(kInput)[0];
       const [axis, isLargest] = [attribute(node, 'axis', -1), attribute(node, 'largest', 1) !== 0];
       const indices = alongLastAxis(x, axis, (tensor) => {
         const keys = stopGradient(tensor);

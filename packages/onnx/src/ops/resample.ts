@@ -42,6 +42,7 @@ const PAD_MODES: Readonly<Record<string, (at: number, size: number) => number>> 
   wrap: (at, size) => ((at % size) + size) % size,
 };
 
+/** Like `F.interpolate`, one axis at a time. `nearest` gathers, and the other modes multiply by a matrix of weights. */
 const resize: Op = {
   constantInputs: [1, 2, 3],
   refuses: (node) =>
@@ -49,24 +50,25 @@ const resize: Op = {
     unknownChoice(node, 'coordinate_transformation_mode', Object.keys(COORDINATES)) ??
     unknownChoice(node, 'nearest_mode', Object.keys(ROUNDINGS)),
   run([x, ...others], node) {
-    // Before op set 11, the scales come first and the coordinates are asymmetric.
+    // The inputs are a region of interest, which is ignored, the scales and the sizes. Before op set 11, there is no
+    // region and the coordinates are asymmetric.
     const isOld = node.opset < 11;
-    const [, scales = [], sizes = []] = (isOld ? [undefined, ...others] : others).map((each, index) =>
-      each === undefined || index === 0 ? undefined : numbersOf(each),
-    );
+    const [scales = [], sizes = []] = others.slice(isOld ? 0 : 1).map((input) => input && numbersOf(input));
     const axes = node.attributes['axes'] === undefined ? [...x.shape.keys()] : axesOf(undefined, node, x.shape.length);
     const ratios = sizes.map((size, index) => size / (x.shape[axes[index] as number] as number));
     const policy = attribute(node, 'keep_aspect_ratio_policy', 'stretch');
-    const common = policy === 'stretch' ? undefined : (policy === 'not_larger' ? Math.min : Math.max)(...ratios);
+    const pickRatio = policy === 'not_larger' ? Math.min : Math.max;
+    const uniformScale = policy === 'stretch' ? undefined : pickRatio(...ratios);
     const coordinate =
       COORDINATES[attribute(node, 'coordinate_transformation_mode', isOld ? 'asymmetric' : 'half_pixel')];
     const round = ROUNDINGS[attribute(node, 'nearest_mode', isOld ? 'floor' : 'round_prefer_floor')];
     return axes.reduce((y, axis, index) => {
       const size = x.shape[axis] as number;
-      const scale =
-        (sizes.length > 0 ? (common ?? ratios[index]) : scales[index]) ?? attribute(node, 'scales', [])[index] ?? 1;
-      // The sizes of a file with a fixed batch include it.
-      if (scale === 1 || (axis === 0 && x.shape.length > 2)) return y;
+      const scaleFromInputs = sizes.length > 0 ? (uniformScale ?? ratios[index]) : scales[index];
+      const scale = scaleFromInputs ?? attribute(node, 'scales', [])[index] ?? 1;
+      // The batch is never resized, although `sizes` may hold the batch size that the file was exported with.
+      const isBatchAxis = axis === 0 && x.shape.length > 2;
+      if (scale === 1 || isBatchAxis) return y;
       const outSize = sizes.length > 0 ? Math.round(size * scale) : Math.floor(Math.fround(size * scale));
       const positions = positionsOf(outSize, size).map((at) => coordinate!(at, { size, outSize, scale }));
       if (attribute(node, 'mode', 'nearest') === 'nearest') {
@@ -89,9 +91,10 @@ export const RESAMPLING_OPS: OpTable = {
   Pad: {
     constantInputs: [1, 2, 3],
     refuses: (node) => unknownChoice(node, 'mode', ['constant', ...Object.keys(PAD_MODES)]),
-    run([x, given, constant, givenAxes], node) {
-      const pads = node.opset < 11 ? attribute(node, 'pads', []) : numbersOf(given);
-      const axes = givenAxes === undefined ? [...x.shape.keys()] : axesOf(givenAxes, node, x.shape.length);
+    run([x, padsInput, constant, axesInput], node) {
+      const pads = node.opset < 11 ? attribute(node, 'pads', []) : numbersOf(padsInput);
+      const axes = axesInput === undefined ? [...x.shape.keys()] : axesOf(axesInput, node, x.shape.length);
+      // `pads` lists the amounts before all axes, and then the amounts after them.
       const amountsOf = (axis: number): [number, number] =>
         axes.includes(axis) ? [pads[axes.indexOf(axis)] ?? 0, pads[axes.length + axes.indexOf(axis)] ?? 0] : [0, 0];
       const inside = PAD_MODES[attribute(node, 'mode', 'constant')];
@@ -100,7 +103,8 @@ export const RESAMPLING_OPS: OpTable = {
         return valueOf(padOrCrop(tensorOf(x, x.order), x.order.map(amountsOf), value), x.order);
       }
       return axes.reduce((y, axis) => {
-        const [[before, after], size] = [amountsOf(axis), x.shape[axis] as number];
+        const [before, after] = amountsOf(axis);
+        const size = x.shape[axis] as number;
         if (before === 0 && after === 0) return y;
         // A negative amount crops before the other end is padded.
         const [first, numKept] = [Math.max(-before, 0), size + Math.min(before, 0) + Math.min(after, 0)];

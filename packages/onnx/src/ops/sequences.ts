@@ -9,8 +9,9 @@ const PART: Op = {
   constantInputs: [1, 2],
   run([x, position, split], node) {
     const axis = positiveAxis(x, attribute(node, 'axis', 0));
-    const given = split === undefined ? [1] : numbersOf(split);
-    const lengths = split?.shape.length === 1 ? given : chunks(x.shape[axis] as number, given[0] ?? 1);
+    // As in `torch.split`, a vector lists each part's length, and a scalar is the length of all parts.
+    const splitSizes = split === undefined ? [1] : numbersOf(split);
+    const lengths = split?.shape.length === 1 ? splitSizes : chunks(x.shape[axis] as number, splitSizes[0] ?? 1);
     const [index = 0] = numbersOf(position);
     const length = lengths.at(index);
     if (length === undefined) throw new Error(`a sequence of ${lengths.length} has no element ${index}`);

@@ -13,6 +13,8 @@ import {
   valueOf,
 } from '../value.ts';
 
+// A `Value` is a tensor or a constant with a memory format: axis i of `stored` is axis `order[i]` of ONNX's `shape`.
+
 /** The ops that move no values: they read a shape, or see the same values under another one. */
 export const SHAPE_OPS: OpTable = {
   Identity: { run: ([x]) => x },
@@ -54,8 +56,8 @@ export const SHAPE_OPS: OpTable = {
   },
   Squeeze: {
     constantInputs: [1],
-    run([x, given], node) {
-      const axes = axesOf(given, node, x.shape.length);
+    run([x, axesInput], node) {
+      const axes = axesOf(axesInput, node, x.shape.length);
       return reshape(
         x,
         x.shape.filter((size, axis) => (axes.length === 0 ? size !== 1 : !axes.includes(axis))),
@@ -64,9 +66,9 @@ export const SHAPE_OPS: OpTable = {
   },
   Unsqueeze: {
     constantInputs: [1],
-    run([x, given], node) {
-      const rank = x.shape.length + axesOf(given, node, 0).length;
-      const axes = axesOf(given, node, rank);
+    run([x, axesInput], node) {
+      const rank = x.shape.length + axesOf(axesInput, node, 0).length;
+      const axes = axesOf(axesInput, node, rank);
       const sizes = [...x.shape];
       return reshape(
         x,
@@ -111,14 +113,17 @@ export function reshape(x: Value, shape: readonly number[]): Value {
 function viewOrder(x: Value, shape: readonly number[]): AxisOrder | null {
   if (numElements(shape) === 0) return identityOrder(shape.length);
   // A run is a sequence of axes that follow each other both in ONNX and in memory, so it can be divided in any way.
-  const longer = x.order.filter((axis) => x.shape[axis] !== 1);
+  const nonUnitAxes = x.order.filter((axis) => x.shape[axis] !== 1);
   const runs: { size: number; readonly position: number; end: number }[] = [];
-  for (const axis of longer.toSorted((a, b) => a - b)) {
-    const [size, position, last] = [x.shape[axis] as number, longer.indexOf(axis), runs.at(-1)];
+  for (const axis of nonUnitAxes.toSorted((a, b) => a - b)) {
+    const size = x.shape[axis] as number;
+    const position = nonUnitAxes.indexOf(axis);
+    const last = runs.at(-1);
     if (last?.end === position) Object.assign(last, { size: last.size * size, end: position + 1 });
     else runs.push({ size, position, end: position + 1 });
   }
-  // Each new axis takes its size from the current run. An axis of size 1 stays beside its neighbour.
+  // Each new axis divides its size out of the current run, and takes that run's position in memory. A run is used up at
+  // size 1. An axis of size 1 stays behind the axis before it, or comes first (−1) if there is none.
   const positions: number[] = [];
   for (const size of shape) {
     if (size !== 1 && runs[0]?.size === 1) runs.shift();

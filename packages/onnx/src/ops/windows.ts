@@ -42,17 +42,19 @@ export const WINDOW_OPS: OpTable = {
     run([x, filter, bias], node) {
       const axes = slidings(node, x, filter.shape.slice(2));
       const [rows, columns] = axes;
-      const isSquare = rows.stride === columns.stride;
+      // `conv2d` takes one stride for both axes. With unequal ones it runs with 1, and its result is subsampled.
+      const hasEqualStrides = rows.stride === columns.stride;
       const x_BHWC = asImages(x, CHANNELS_LAST);
-      const isSame = isSquare && padsLikeSame(axes);
+      const isSame = hasEqualStrides && padsLikeSame(axes);
       const y_BHWC = conv2d(isSame ? x_BHWC : pad(x_BHWC, rows.pads, columns.pads), asImages(filter, FILTER_ORDER), {
-        stride: isSquare ? rows.stride : 1,
+        stride: hasEqualStrides ? rows.stride : 1,
         padding: isSame ? 'same' : 'valid',
         groups: attribute(node, 'group', 1),
         dilation: [rows.dilation, columns.dilation],
       });
+      if (hasEqualStrides) return likeInput(x, y_BHWC, bias);
       const strides = [1, rows.stride, columns.stride, 1];
-      return likeInput(x, isSquare ? y_BHWC : tf.stridedSlice(y_BHWC, [0, 0, 0, 0], y_BHWC.shape, strides), bias);
+      return likeInput(x, tf.stridedSlice(y_BHWC, [0, 0, 0, 0], y_BHWC.shape, strides), bias);
     },
   },
   ConvTranspose: {
@@ -73,15 +75,17 @@ export const WINDOW_OPS: OpTable = {
           'valid',
         );
       });
-      const extra = forTwoAxes(attribute(node, 'output_padding', []), 0);
-      const wanted = forTwoAxes(attribute(node, 'output_shape', []), 0);
+      const outputPadding = forTwoAxes(attribute(node, 'output_padding', []), 0);
+      const outputShape = forTwoAxes(attribute(node, 'output_shape', []), 0);
       const autoPad = attribute(node, 'auto_pad', 'NOTSET');
       // The pads of a transposed convolution crop its result.
       const margins = [rows, columns].map((axis, index): Pair => {
-        const added = extra[index] as number;
-        const size = wanted[index] || (autoPad.startsWith('SAME') ? axis.size * axis.stride : 0);
+        const added = outputPadding[index] as number;
+        // A size of 0 means that the node prescribes none, so its explicit pads apply.
+        const size = outputShape[index] || (autoPad.startsWith('SAME') ? axis.size * axis.stride : 0);
         const [before, after] =
           size === 0 ? axis.pads : halves(fullSize(axis) + added - size, autoPad === 'SAME_UPPER');
+        // A result that is smaller than the prescribed size is padded only at its end.
         return before < 0 ? [0, added - after - before] : [-before, added - after];
       }) as [Pair, Pair];
       return likeInput(x, padOrCrop(tf.concat(parts, 3), [[0, 0], ...margins, [0, 0]]), bias);
@@ -102,7 +106,7 @@ export const WINDOW_OPS: OpTable = {
     run([x], node) {
       const { axes, kernel, strides, pads } = pooling(node, x);
       const y_BHWC = tf.avgPool(pad(asImages(x, CHANNELS_LAST), ...pads), kernel, strides, 'valid');
-      // TensorFlow divides by the whole window, but only the cells that count may be in the divisor.
+      // TensorFlow divides by the whole window. These factors take the cells that do not count out of the divisor.
       const countsPads = attribute(node, 'count_include_pad', 0) === 1;
       const [rows = [], columns = []] = axes.map(({ size, kernel: cells, stride, pads: [before, after] }, index) => {
         const [first, end] = countsPads ? [-before, size + after] : [0, size];
@@ -165,12 +169,13 @@ function slidings(node: OnnxNode, x: Value, kernelShape: readonly number[]): [Sl
   const allPads = attribute(node, 'pads', []);
   const autoPad = attribute(node, 'auto_pad', 'NOTSET');
   const along = (index: 0 | 1): Sliding => {
-    const of = (values: readonly number[], fallback: number): number => forTwoAxes(values, fallback)[index];
-    const [size, kernel] = [of(x.shape.slice(2), 1), of(kernelShape, 1)];
-    const [stride, dilation] = [of(attribute(node, 'strides', []), 1), of(attribute(node, 'dilations', []), 1)];
+    const pick = (values: readonly number[], fallback: number): number => forTwoAxes(values, fallback)[index];
+    const [size, kernel] = [pick(x.shape.slice(2), 1), pick(kernelShape, 1)];
+    const [stride, dilation] = [pick(attribute(node, 'strides', []), 1), pick(attribute(node, 'dilations', []), 1)];
     const axis = { size, kernel, stride, dilation, extent: (kernel - 1) * dilation + 1 };
-    const given: Pair = [of(allPads.slice(0, allPads.length / 2), 0), of(allPads.slice(allPads.length / 2), 0)];
-    return { ...axis, pads: autoPad.startsWith('SAME') ? halves(samePadding(axis), autoPad === 'SAME_UPPER') : given };
+    const numAxes = allPads.length / 2;
+    const pads: Pair = [pick(allPads.slice(0, numAxes), 0), pick(allPads.slice(numAxes), 0)];
+    return { ...axis, pads: autoPad.startsWith('SAME') ? halves(samePadding(axis), autoPad === 'SAME_UPPER') : pads };
   };
   return [along(0), along(1)];
 }
@@ -192,11 +197,11 @@ function pooling(node: OnnxNode, x: Value): { axes: Sliding[]; kernel: Pair; str
   const pads = axes.map(({ size, kernel, stride, pads: [before, after] }): Pair => {
     if (attribute(node, 'ceil_mode', 0) === 0) return [before, after];
     // No window starts in the padding at the end.
-    const last = Math.min(
+    const lastWindow = Math.min(
       Math.ceil((before + size + after - kernel) / stride),
       Math.ceil((before + size) / stride) - 1,
     );
-    return [before, Math.max(0, last * stride + kernel - before - size)];
+    return [before, Math.max(0, lastWindow * stride + kernel - before - size)];
   }) as [Pair, Pair];
   return { axes, pads, kernel: [axes[0].kernel, axes[1].kernel], strides: [axes[0].stride, axes[1].stride] };
 }
