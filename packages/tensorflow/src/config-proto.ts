@@ -49,6 +49,7 @@ export function encodeConfigProto(
 ): Uint8Array {
   const { intraOpThreads, interOpThreads, gpuMemoryFraction, gpuMemoryGrowth = true, xla } = options;
   const writer = protobuf.Writer.create();
+  // A field's tag is (number << 3) | wire type. The type is 0 for an integer, 1 for a double and 2 for a message.
   const integer = (field: number, value: number): void => void writer.uint32(field << 3).uint32(value);
   const message = (field: number, writeFields: () => void): void => {
     writer.uint32((field << 3) | 2).fork();

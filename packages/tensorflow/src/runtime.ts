@@ -47,13 +47,13 @@ let hasOneDnnOps: boolean | undefined;
 
 /** Tells whether oneDNN is turned on, and this build of TensorFlow has its ops. */
 export function usesOneDnn({ api, context }: Runtime): boolean {
+  if (process.arch !== 'x64' || process.env['TF_ENABLE_ONEDNN_OPTS'] !== '1') return false;
   const probe = (): boolean => {
     api.TFE_DeleteOp(checked(api, 'oneDNN', (status) => api.TFE_NewOp(context, '_MklLayerNorm', status)));
     return true;
   };
-  return (
-    process.arch === 'x64' && process.env['TF_ENABLE_ONEDNN_OPTS'] === '1' && (hasOneDnnOps ??= tryOr(probe, false))
-  );
+  hasOneDnnOps ??= tryOr(probe, false);
+  return hasOneDnnOps;
 }
 
 /** The TensorFlow library of this process, and its one eager context. */

@@ -43,9 +43,10 @@ export function tensorflowEngine(runtime: Runtime): Engine {
 
 function describe({ version, devices, emulatesBf16, options }: Runtime): string {
   const { intraOpThreads, tf32, xla, deterministic } = options;
+  const cpu = emulatesBf16 ? 'CPU without bf16' : 'CPU';
   const gpus = gpusOf({ devices }).length;
   return [
-    `TensorFlow ${version} on ${gpus > 0 ? `${gpus} GPU` : emulatesBf16 ? 'CPU without bf16' : 'CPU'}`,
+    `TensorFlow ${version} on ${gpus > 0 ? `${gpus} GPU` : cpu}`,
     ...(intraOpThreads === undefined ? [] : [`${intraOpThreads} ${intraOpThreads === 1 ? 'thread' : 'threads'}`]),
     ...(tf32 === true && gpus > 0 ? ['TF32'] : []),
     ...(xla === true ? ['XLA'] : []),

@@ -53,8 +53,9 @@ function describeGpu({ name, capability, tf32, directory }: GpuTarget): string {
 
 /** Creates the folder, and removes old and truncated entries. It returns false if the folder cannot be used. */
 function isUsable(directory: string): boolean {
-  // TF_XLA_FLAGS is split at whitespace.
-  if ((HAS_UTF8_ENVIRONMENT ? /\s/ : /[^!-~]/).test(directory)) return false;
+  // TF_XLA_FLAGS is split at whitespace. If environment variables are not UTF-8, only printable ASCII is safe.
+  const unsafeCharacter = HAS_UTF8_ENVIRONMENT ? /\s/ : /[^!-~]/;
+  if (unsafeCharacter.test(directory)) return false;
   try {
     mkdirSync(directory, { recursive: true });
     const { bavail, bsize } = statfsSync(directory);
@@ -83,9 +84,9 @@ export function isCompleteMessage(bytes: Uint8Array): boolean {
   try {
     while (reader.pos < reader.len) {
       const tag = reader.uint32();
-      const wireType = tag & 7;
+      const [fieldNumber, wireType] = [tag >>> 3, tag & 7];
       // XLA's entries have only integers (0) and length-delimited fields (2), and no field has the number 0.
-      if (tag < 8 || (wireType !== 0 && wireType !== 2)) return false;
+      if (fieldNumber === 0 || (wireType !== 0 && wireType !== 2)) return false;
       reader.skipType(wireType);
     }
   } catch {

@@ -96,7 +96,8 @@ export function registerTfjsBackend(runtime: Runtime): TfjsBackend {
 
   // tfjs may call the factory again, and must then get the same instance, because tensors belong to one.
   const instance = new TensorFlowBackend(binding, '@tensorflow/tfjs-node-gpu');
-  tf.registerBackend(BACKEND_NAME, () => instance, 3);
+  const priority = 3; // This is tfjs-node's priority, which is above those of the cpu and wasm backends.
+  tf.registerBackend(BACKEND_NAME, () => instance, priority);
   const backend: TfjsBackend = {
     backend: tf.findBackend(BACKEND_NAME) as KernelBackend,
     eager,

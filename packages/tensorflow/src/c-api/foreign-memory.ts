@@ -14,7 +14,8 @@ const ARE_VIEWS_COPIES = 'electron' in process.versions;
 let memcpy: NativeFunction | undefined;
 
 function copy(target: Pointer | ArrayBufferLike, source: Pointer | ArrayBufferLike, numBytes: number): void {
-  (memcpy ??= cLibrary().func('void memcpy(void *target, const void *source, size_t size)'))(target, source, numBytes);
+  memcpy ??= cLibrary().func('void memcpy(void *target, const void *source, size_t size)');
+  memcpy(target, source, numBytes);
 }
 
 /** Returns a view of TensorFlow's memory. Call `flushView` after writing, and `detachView` before TensorFlow frees the memory. */

@@ -60,7 +60,7 @@ function openDll(directory: string, logLevel: LogLevel): LibraryHandle[] {
   // A TensorFlow that pip has installed lacks the copy of Python's DLL.
   const hasPython = readdirSync(dirname(path)).some((name) => /^python3\d+\.dll$/.test(name));
   if (!hasPython) findWindowsPython().libraries.forEach(keepLoaded);
-  // The DLL does not export Abseil's log level, so its log is shown whole or not at all.
+  // The DLL does not export Abseil's log level, so its log is discarded at level 3 (fatal only), and otherwise shown.
   if (logLevel === 3) discardNativeStderr();
   try {
     keepLoaded(path);

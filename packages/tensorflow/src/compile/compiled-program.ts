@@ -19,6 +19,7 @@ import { hostQueue } from './host-queue.ts';
 import { createPortServer, unlessAborted } from './port-server.ts';
 import type { TracedProgram } from './traced-program.ts';
 
+const UNLIMITED_CAPACITY = -1;
 const TF_CANCELLED = 1;
 
 /** The collective ops of a process group with one rank, which return their inputs. */
@@ -31,6 +32,9 @@ const SINGLE_RANK: Collectives = {
 /**
  * Traces a tfjs function into a TensorFlow graph, and returns it as a `Program`: a compiled graph that can be run many
  * times. While it runs on a thread of Node's pool, JavaScript performs its collective ops, which are called ports.
+ *
+ * `run` uploads the inputs, `start` waits for the previous call and for free threads, and `execute` calls TensorFlow. A
+ * frozen graph has its weights folded in, as by `torch.jit.freeze`. It has no state, so its runs may overlap.
  */
 export function compileProgram(
   runtime: Runtime,
@@ -40,7 +44,8 @@ export function compileProgram(
 ): Program {
   const { api, context } = runtime;
   const traced = traceForThisCpu(runtime, tfjs, definition);
-  // The layout optimizer cannot look into a function, and would transpose all its inputs and outputs.
+  // Equal groups of XLA ops share one compiled function, unless the graph is to be converted to NCHW. The layout
+  // optimizer cannot look into a function, and would transpose all its inputs and outputs.
   const add = definition.xla === true && !traced.channelsFirst ? addFunctionSharingClusters : addFunction;
   const body = { ...traced, outputs: traced.outputs.map(({ node }) => node) };
   const frozenHandles = Object.keys(definition.inputs).map((name) =>
@@ -51,21 +56,22 @@ export function compileProgram(
   add(runtime, functionName, frozen ?? body);
   traced.graph.delete();
   frozen?.graph.delete();
-  const configProto = encodeConfigProto(runtime.options, traced.channelsFirst, frozen !== null && usesOneDnn(runtime));
+  const isOptimized = frozen !== null && usesOneDnn(runtime);
+  const configProto = encodeConfigProto(runtime.options, traced.channelsFirst, isOptimized);
   const isSequential = definition.sequential === true && gpusOf(runtime).length === 0;
   const attributes = isSequential ? [stringAttribute('executor_type', 'SINGLE_THREADED_EXECUTOR')] : [];
   const call = { configProto, attributes };
   const server = createPortServer(runtime, functionName, traced.ports);
   // Wherever a run may be stopped, the graph passes a dummy token through this queue, which fails once cancelled.
   const tokens = traced.hasCancellationPoints
-    ? hostQueue(runtime, `${functionName}/cancellation`, [DT.INT32], -1)
+    ? hostQueue(runtime, `${functionName}/cancellation`, [DT.INT32], UNLIMITED_CAPACITY)
     : null;
   const queues = [...server.queues, ...(tokens === null ? [] : [tokens.resource])];
   // A run blocks one pool thread for the graph, and one for each stream (lane) of collective ops.
   const threads = 1 + new Set(server.ports.map(({ lane }) => lane)).size;
   const variables =
     frozen?.weights ?? Object.values(definition.variables).map((variable) => (variable as NativeVariable).resource);
-  let running = false;
+  let rejectsNewRuns = false;
   /** TensorFlow's last call, or null when idle. It may return long after an aborted `run` has rejected. */
   let pendingCall: Promise<void> | null = null;
 
@@ -77,13 +83,13 @@ export function compileProgram(
     peakBytes: traced.graph.peakMemory.finish(),
 
     async run(inputs, options = {}) {
-      if (running) {
+      if (rejectsNewRuns) {
         throw new ProgramDefinitionError(definition.name, 'a run has not ended yet; await it before the next one');
       }
       if (options.signal?.aborted === true) {
         throw abandonedError(options.signal);
       }
-      running = frozen === null;
+      rejectsNewRuns = frozen === null;
       const uploads: NativeTensor[] = [];
       try {
         const values = changingInputs.map(([name, spec]) => {
@@ -103,7 +109,7 @@ export function compileProgram(
           ]),
         );
       } finally {
-        running = false;
+        rejectsNewRuns = false;
         for (const upload of uploads) {
           upload[Symbol.dispose]();
         }

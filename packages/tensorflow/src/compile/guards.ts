@@ -138,8 +138,8 @@ function forbidAssignment(position: TracePosition): () => void {
 /** Returns `file:line:column` of the innermost stack frame outside tfjs and Circlet, if there is one. */
 function userLocation(stack: string): string | undefined {
   const frames = stack.split('\n').filter((line) => line.trimStart().startsWith('at '));
-  // A plugin's URL has a query, wherever its file lies.
-  const frame = frames.find((line) => QUERY.test(line) || !LIBRARY_FRAME.test(line))?.replace(QUERY, '');
+  // Plugins are imported with a query in their URL, which marks them as user code even inside node_modules.
+  const frame = frames.find((line) => URL_QUERY.test(line) || !LIBRARY_FRAME.test(line))?.replace(URL_QUERY, '');
   return frame === undefined ? undefined : /\(?(?:file:\/\/)?([^\s()]+:\d+:\d+)\)?\s*$/.exec(frame)?.[1];
 }
 
@@ -154,7 +154,7 @@ function currentStack(): string {
   }
 }
 
-const QUERY = /\?[\w-]+=\w+(?=:\d)/;
+const URL_QUERY = /\?[\w-]+=\w+(?=:\d)/;
 
 const LIBRARY_FRAME =
   /node_modules[\\/]|[\\/](?:packages|apps)[\\/]\w+[\\/]dist[\\/]|[\\/]tfjs-\w+[\\/]|[\\/](?:packages|@circlet)[\\/](?:tensorflow|ops)[\\/](?:src|dist)[\\/]|\(?node:|<anonymous>|\bnative\b/;

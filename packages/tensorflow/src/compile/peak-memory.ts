@@ -49,6 +49,11 @@ export class PeakMemory {
     this.#outputsOf.clear();
     this.#calls.clear();
     let live = 0;
-    return changes.reduce((peak, change) => Math.max(peak, (live += change)), 0);
+    let peak = 0;
+    for (const change of changes) {
+      live += change;
+      peak = Math.max(peak, live);
+    }
+    return peak;
   }
 }

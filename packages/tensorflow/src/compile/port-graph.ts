@@ -53,6 +53,7 @@ export class PortGraph {
     const sent = values.filter(isSentUncopied).map((value, index) => this.#unshared(value, `${name}/${index}`));
     if (small.length > 0) sent.push(this.#concatenated(small, name));
     const sums = this.#add({ ...request, name, kind: 'allReduce' }, sent, sent.map(lengthOf));
+    // The last sum holds all small tensors. Each value then takes the next result of its kind, large or small.
     const parts = small.length > 0 ? this.#graph.split(sums.pop() as GraphNode, small.map(lengthOf)) : [];
     return values.map((value) => (isSentUncopied(value) ? sums : parts).shift() as GraphNode);
   }

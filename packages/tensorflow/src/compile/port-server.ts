@@ -65,7 +65,7 @@ export function createPortServer(runtime: Runtime, program: string, nodes: reado
   ): Promise<void>[] => {
     const exchanges: Promise<void>[] = [];
     let lastDequeue: Promise<unknown> = Promise.resolve();
-    let lastTurn: Promise<void> = Promise.resolve();
+    let lastReady: Promise<void> = Promise.resolve();
     let lastEndMs = 0;
     // The time in which ops overlap counts for the earlier one.
     const report = (times: PortTimes): void => {
@@ -75,17 +75,20 @@ export function createPortServer(runtime: Runtime, program: string, nodes: reado
     for (const port of ports.filter((each) => each.lane === lane)) {
       // Tensors are dequeued ahead of the communication, one port at a time, so a lane blocks only one pool thread.
       const outbound = lastDequeue.then(() => takeOutbound(runtime, port, cancellation));
-      // Communication follows the start order, which all ranks share.
-      const turn = Promise.all([outbound, lastTurn, exchanges.at(-MAX_IN_FLIGHT[lane])]);
-      const skip = (error: unknown): never => {
+      // A port starts once its tensors have arrived, the previous port has started, and the port MAX_IN_FLIGHT places
+      // before it has ended. All ranks thus communicate in the same order.
+      const ready = Promise.all([outbound, lastReady, exchanges.at(-MAX_IN_FLIGHT[lane])]);
+      const releaseAndRethrow = (error: unknown): never => {
         void outbound.then(({ release }) => release(), noop);
         throw error;
       };
-      exchanges.push(turn.then(([tensors]) => exchange(runtime, port, tensors, collectives, signal, report), skip));
+      exchanges.push(
+        ready.then(([tensors]) => exchange(runtime, port, tensors, collectives, signal, report), releaseAndRethrow),
+      );
       lastDequeue = outbound;
-      lastTurn = turn.then(noop);
+      lastReady = ready.then(noop);
     }
-    return [lastDequeue.then(noop), lastTurn, ...exchanges];
+    return [lastDequeue.then(noop), lastReady, ...exchanges];
   };
 
   return {

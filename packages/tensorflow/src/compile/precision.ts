@@ -72,7 +72,10 @@ export function inputTypes(
   const all = [...inputs.keys()];
   const candidates = PRODUCT_OPS.has(op) || FOLLOWING_OPS.has(op) ? all : (LOW_PRECISION_INPUTS[op] ?? []);
   const lowInputs = !fp32Scope && (PRODUCT_OPS.has(op) || candidates.some(isLow)) ? candidates : [];
-  return inputs.map((node, index) => (isFloat(node) ? (lowInputs.includes(index) ? lowType : DT.FLOAT) : null));
+  return inputs.map((node, index) => {
+    if (!isFloat(node)) return null;
+    return lowInputs.includes(index) ? lowType : DT.FLOAT;
+  });
 }
 
 const COMPARISONS: ReadonlySet<string> = new Set(['Equal', 'NotEqual', 'Less', 'LessEqual', 'Greater', 'GreaterEqual']);

@@ -57,7 +57,10 @@ export class Recomputation {
     try {
       const value = body();
       if (outer === null) state.result = resultOf(value);
-      return { value, section: { begin: (gradient) => void (state.trigger ??= operationOf(gradient)) } };
+      const begin = (gradient: GraphNode): void => {
+        state.trigger ??= operationOf(gradient);
+      };
+      return { value, section: { begin } };
     } finally {
       this.#open = outer;
     }
@@ -78,6 +81,7 @@ export class Recomputation {
     return op.recomputed[node.output.index] as GraphNode;
   }
 
+  /** Copies an op, after `insteadOf` has recursively copied the ops of the section that compute its inputs. */
   #recompute(op: RecordedOp, trigger: Predecessor, original: Pointer): readonly GraphNode[] {
     const inputs = op.inputs.map((input) =>
       isNode(input) ? this.insteadOf(input) : input.map((node) => this.insteadOf(node)),

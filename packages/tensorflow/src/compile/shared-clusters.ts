@@ -11,7 +11,7 @@ const COMPILABLE_OPS: ReadonlySet<string> = new Set(
    Mul Neg RealDiv Relu Relu6 Reshape Rsqrt Select SelectV2 Sigmoid Softmax Sqrt Square Sub Sum Tanh`.split(/\s+/),
 );
 
-/** The ops of one XLA cluster, as a function. */
+/** A cluster is a group of ops with the same `_XlaScope` attribute, such as one GELU, which XLA compiles together. */
 interface Cluster {
   /** This hash of the ops, shapes and constants is equal for clusters that compute the same. */
   readonly name: string;
@@ -38,6 +38,7 @@ export function addFunctionSharingClusters(runtime: Runtime, name: string, body:
   if (order === null) return addFunction(runtime, name, body);
   const graph = new Graph(runtime.api);
   try {
+    // A TensorFlow graph cannot be edited, so it is copied unit by unit. A unit is a single op or a whole cluster.
     const values: Copies = new Map();
     const operations = new Map<Pointer, Pointer>();
     const waitFor = (members: readonly RecordedOp[]) =>
@@ -73,7 +74,7 @@ export function addFunctionSharingClusters(runtime: Runtime, name: string, body:
   }
 }
 
-/** Returns the ops that the function needs, in their order. A value that only other ops read need not be written. */
+/** Drops dead ops, so that a cluster gets no output that only they would read. The others keep their order. */
 function neededOps({ graph, inputs, outputs, effects }: FunctionBody): Map<Pointer, RecordedOp> {
   const needed = new Set([...[...inputs, ...outputs].map(({ output }) => output.oper), ...effects]);
   for (const op of graph.recorded.toReversed()) {
@@ -82,6 +83,7 @@ function neededOps({ graph, inputs, outputs, effects }: FunctionBody): Map<Point
   return new Map(graph.recorded.filter(({ operation }) => needed.has(operation)).map((op) => [op.operation, op]));
 }
 
+/** Groups the ops by scope, finds the values that are read outside each scope, and keeps the clusters that recur. */
 function repeatedClusters(ops: ReadonlyMap<Pointer, RecordedOp>, body: FunctionBody): Cluster[] {
   const scopes = new Map<unknown, { readonly members: RecordedOp[]; readonly outputs: Map<string, GraphNode> }>();
   const noteRead = (node: GraphNode, readerScope?: unknown): void => {
@@ -107,23 +109,23 @@ function repeatedClusters(ops: ReadonlyMap<Pointer, RecordedOp>, body: FunctionB
 /** Describes ops as a function, or returns null if they cannot be one. Small constants become part of it. */
 function maybeCluster(
   members: readonly RecordedOp[],
-  read: GraphNode[],
+  readOutside: GraphNode[],
   ops: ReadonlyMap<Pointer, RecordedOp>,
 ): Cluster | null {
-  if (read.length === 0 || members.some(({ type }) => !COMPILABLE_OPS.has(type))) return null;
+  if (readOutside.length === 0 || members.some(({ type }) => !COMPILABLE_OPS.has(type))) return null;
   const positions = new Map(members.map(({ operation }, position) => [operation, position]));
   const inputs: GraphNode[] = [];
+  /** Names a value independently of its graph. A value from outside is added to `inputs` when it is first seen. */
   const describe = (node: GraphNode): string => {
     const { oper, index } = node.output;
     if (positions.has(oper)) return `op ${positions.get(oper)}:${index}`;
     const constantKey = ops.get(oper)?.constantKey;
     if (constantKey !== undefined) return `constant ${constantKey}`;
-    const known = inputs.findIndex((input) => keyOf(input) === keyOf(node));
-    return `input ${known < 0 ? inputs.push(node) - 1 : known} ${node.dtype} ${node.shape.join()}`;
+    return `input ${findOrAppend(inputs, node, keyOf)} ${node.dtype} ${node.shape.join()}`;
   };
-  const lines = members.map((op) => [op.type, unmarked(op), op.inputs.flat().map(describe)]);
-  read.sort((a, b) => describe(a).localeCompare(describe(b), 'en'));
-  const { outputs, results } = withoutCopies(members, read);
+  const lines = members.map((op) => [op.type, nonXlaAttributes(op), op.inputs.flat().map(describe)]);
+  readOutside.sort((a, b) => describe(a).localeCompare(describe(b), 'en'));
+  const { outputs, results } = withoutCopies(members, readOutside);
   // TensorFlow keeps int32 tensors on the host, and XLA compiles again whenever one that is a shape changes.
   if ([...inputs, ...outputs].some(({ dtype, isStatic }) => dtype === DT.INT32 || !isStatic)) return null;
   const hash = createHash('sha256').update(JSON.stringify([lines, outputs.map(describe)]));
@@ -136,25 +138,31 @@ function maybeCluster(
  */
 function withoutCopies(
   members: readonly RecordedOp[],
-  read: readonly GraphNode[],
+  readOutside: readonly GraphNode[],
 ): Pick<Cluster, 'outputs' | 'results'> {
+  // This is common subexpression elimination: a value's content is the key of the first value that equals it.
   const contents = new Map<Pointer, string>();
   const firstWith = new Map<string, string>();
   // Every compilable op has one output.
   const contentOf = (node: GraphNode): string => contents.get(node.output.oper) ?? keyOf(node);
   for (const op of members) {
     const operands = op.inputs.flat();
-    const text = JSON.stringify([op.type, unmarked(op), operands.map((node) => [contentOf(node), node.shape])]);
+    const text = JSON.stringify([op.type, nonXlaAttributes(op), operands.map((node) => [contentOf(node), node.shape])]);
     if (!firstWith.has(text)) firstWith.set(text, `${op.operation}:0`);
     const isView = op.type === 'Identity' || op.type === 'Reshape';
     contents.set(op.operation, isView ? contentOf(operands[0] as GraphNode) : (firstWith.get(text) as string));
   }
   const outputs: GraphNode[] = [];
-  const results = read.map((node) => {
-    const known = outputs.findIndex((output) => contentOf(output) === contentOf(node));
-    return { node, index: known < 0 ? outputs.push(node) - 1 : known };
-  });
+  const results = readOutside.map((node) => ({ node, index: findOrAppend(outputs, node, contentOf) }));
   return { outputs, results };
+}
+
+/** Returns the index of the entry that has the same key as `node`, and appends `node` if there is none. */
+function findOrAppend(nodes: GraphNode[], node: GraphNode, key: (node: GraphNode) => string): number {
+  const index = nodes.findIndex((other) => key(other) === key(node));
+  if (index !== -1) return index;
+  nodes.push(node);
+  return nodes.length - 1;
 }
 
 /** Orders the clusters and the other ops, each after all that it needs. Returns null if a cluster would need itself. */
@@ -200,11 +208,11 @@ function registerCluster(runtime: Runtime, cluster: Cluster, ops: ReadonlyMap<Po
     const operations = new Map<Pointer, Pointer>();
     const valueOf = (node: GraphNode): GraphNode => {
       const { oper } = node.output;
-      const known = values.get(keyOf(node));
+      const input = values.get(keyOf(node));
       // A value that is neither an input nor computed here is a constant.
-      return known ?? withOperation(node, operations.get(oper) ?? copyOp(graph, ops.get(oper) as RecordedOp, valueOf));
+      return input ?? withOperation(node, operations.get(oper) ?? copyOp(graph, ops.get(oper) as RecordedOp, valueOf));
     };
-    for (const op of cluster.ops) operations.set(op.operation, copyOp(graph, op, valueOf, unmarked(op)));
+    for (const op of cluster.ops) operations.set(op.operation, copyOp(graph, op, valueOf, nonXlaAttributes(op)));
     const [inputs, outputs] = [cluster.inputs.map(valueOf), cluster.outputs.map(valueOf)];
     addFunction(runtime, cluster.name, { graph, inputs, outputs, effects: [] });
     registered.add(cluster.name);
@@ -233,7 +241,7 @@ function scopeOf({ attributes }: RecordedOp): unknown {
   return attributes.find(({ name }) => name === '_XlaScope')?.value;
 }
 
-function unmarked({ attributes }: RecordedOp): RecordedOp['attributes'] {
+function nonXlaAttributes({ attributes }: RecordedOp): RecordedOp['attributes'] {
   return attributes.filter(({ name }) => !name.startsWith('_Xla'));
 }
 

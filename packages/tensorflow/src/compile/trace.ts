@@ -48,7 +48,7 @@ export interface TraceOptions extends Pick<ProgramDefinition, 'precision' | 'can
   readonly emulatesBf16: boolean;
   /** The convolutions that must not use Winograd's algorithm, by their `size` joined with `x`. Default: none. */
   readonly directConvolutions?: ReadonlySet<string>;
-  /** Whether `freeze` will rewrite the graph. Default: false. */
+  /** Whether `freeze` will fold constant weights into the graph, as `torch.jit.freeze` does. Default: false. */
   readonly isFrozen?: boolean;
 }
 
@@ -254,8 +254,8 @@ export class Trace implements TensorBinding {
   ): GraphNode[] {
     const ids = [...inputs, ...awaited.slice(0, 1)].map(({ output }) => `${output.oper}:${output.index}`);
     const key = [name, ...ids].join(' ');
-    const known = this.#calls.get(key);
-    if (known !== undefined) return known;
+    const cached = this.#calls.get(key);
+    if (cached !== undefined) return cached;
     const attributes = xlaCallAttributes(name, inputs, outputs);
     const results = this.runUncast('PartitionedCall', attributes, inputs, outputs.length, awaited.map(operationOf));
     // TensorFlow does not infer the shapes of a call's results; a Reshape costs nothing when it runs.
@@ -300,10 +300,12 @@ export class Trace implements TensorBinding {
     const [first] = operands;
     const lowType = this.#lowType;
     const isLow = (node: GraphNode | undefined) => node?.dtype === lowType;
-    const adapted =
-      lowType !== null && (isLow(first) || (first?.dtype !== DT.FLOAT && operands.some(isLow)))
-        ? attributes.map((a) => (a.name === 'T' && a.value === DT.FLOAT ? typeAttribute('T', lowType) : a))
-        : attributes;
+    // tfjs sets the op's type `T` to float32, so it must follow the cast. The first operand decides, unless it is a
+    // shape or a condition.
+    const computesIn16Bits = lowType !== null && (isLow(first) || (first?.dtype !== DT.FLOAT && operands.some(isLow)));
+    const adapted = computesIn16Bits
+      ? attributes.map((a) => (a.name === 'T' && a.value === DT.FLOAT ? typeAttribute('T', lowType) : a))
+      : attributes;
     const outputs = this.runUncast(name, adapted, operands, numOutputs);
     const inputShapes = inputs.map(({ shape }) => shape);
     this.#flops += productFlops(name, inputShapes, outputs[0]?.shape ?? []);
@@ -349,9 +351,9 @@ export class Trace implements TensorBinding {
     // Each layer that XLA fuses gets its own cast to float32. If it shared the cast with its backward pass, the float32
     // copy would be written to memory and kept.
     const key = castKey(node, dtype) + (dtype === DT.FLOAT ? (this.xla.layerCluster ?? '') : '');
-    const known = this.#casts.get(key);
-    if (known !== undefined) {
-      return this.recomputation.insteadOf(known);
+    const cached = this.#casts.get(key);
+    if (cached !== undefined) {
+      return this.recomputation.insteadOf(cached);
     }
     const attributes = [typeAttribute('SrcT', node.dtype), typeAttribute('DstT', dtype)];
     const [cast] = this.runUncast('Cast', attributes, [node], 1) as [GraphNode];

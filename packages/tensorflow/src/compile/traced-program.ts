@@ -24,7 +24,7 @@ export interface TracedProgram {
   /** Whether the graph has cancellation points: ops that pass a dummy token through a queue, to allow an abort. */
   readonly hasCancellationPoints: boolean;
   readonly updatesVariables: boolean;
-  /** Whether the graph was recorded for `freeze`. */
+  /** Whether `freeze` will fold constant weights into the graph, as `torch.jit.freeze` does. */
   readonly isFrozen: boolean;
   /** Whether TensorFlow's layout optimizer should convert the graph from NHWC to NCHW. */
   readonly channelsFirst: boolean;

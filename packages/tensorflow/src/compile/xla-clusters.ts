@@ -46,7 +46,8 @@ export class XlaClusters {
 
   /** Marks the ops that `body` adds. A scope inside another one is part of it. */
   scope<T>(body: () => T): T {
-    if (this.#depth++ === 0) this.#cut();
+    if (this.#depth === 0) this.#cut();
+    this.#depth++;
     try {
       return body();
     } finally {
@@ -90,17 +91,21 @@ export class XlaClusters {
    * @param original - The op of the forward pass that this one repeats for activation checkpointing.
    */
   mark(op: AddedOp, add: (attributes: readonly OpAttribute[]) => GraphNode[], original?: Pointer): GraphNode[] {
-    const cluster = original === undefined || this.#compilesProducts ? this.#clusterFor(op) : this.#twinOf(original);
+    const repeatsLayer = original !== undefined && !this.#compilesProducts;
+    const cluster = repeatsLayer ? this.#recomputedClusterOf(original) : this.#clusterFor(op);
     if (cluster === undefined) return add(op.attributes);
     const outputs = add([...op.attributes, boolAttribute('_XlaCompile', true), stringAttribute('_XlaScope', cluster)]);
     for (const { output } of outputs) this.#clusterOfOp.set(output.oper, cluster);
     this.#compilesProducts ||= PRODUCT_OPS.has(op.type);
-    if (op.type === 'Conv2DBackpropFilter' && ++this.#numFilterGradients === FILTER_GRADIENTS_PER_CLUSTER) this.#cut();
+    if (op.type === 'Conv2DBackpropFilter') {
+      this.#numFilterGradients++;
+      if (this.#numFilterGradients === FILTER_GRADIENTS_PER_CLUSTER) this.#cut();
+    }
     return outputs;
   }
 
   /** Returns the cluster of an op that activation checkpointing repeats, so that it is fused like its original. */
-  #twinOf(original: Pointer): string | undefined {
+  #recomputedClusterOf(original: Pointer): string | undefined {
     const cluster = this.#clusterOfOp.get(original);
     return cluster === undefined ? undefined : `${cluster}_recomputed`;
   }

@@ -3,7 +3,7 @@ import { type Graph, type GraphNode, typeAttribute } from '../compile/graph.ts';
 import { DT } from '../dtypes.ts';
 import type { OpAttribute, TensorValues } from '../native-binding.ts';
 
-/** A tensor of a graph that is being rewritten. TensorFlow's own graphs can only grow. */
+/** A symbolic tensor in a JavaScript copy of a graph. Rewriting needs the copy, because TensorFlow's can only grow. */
 export interface Expression {
   readonly op: Op;
   /** Its position among the op's outputs. */
@@ -72,7 +72,7 @@ export function expressionsOf(graph: Graph, frozen: ReadonlyMap<Pointer, Pointer
     const handle = frozen.get(operation);
     // XLA's functions stay in the graph. They transform Winograd's filters, which would take four times the memory.
     const isFoldable = inputs.length > 0 && type !== 'PartitionedCall' && inputs.every(({ op }) => op.isConstant);
-    const isConstant = isFoldable || (values ?? handle) !== undefined;
+    const isConstant = isFoldable || values !== undefined || handle !== undefined;
     const numOutputs = graph.api.TF_OperationNumOutputs(operation);
     const listLengths = groups.map((group) => (Array.isArray(group) ? group.length : null));
     ops.set(operation, { type, inputs, listLengths, attributes, numOutputs, isConstant, values, handle });
@@ -83,7 +83,7 @@ export function expressionsOf(graph: Graph, frozen: ReadonlyMap<Pointer, Pointer
 /** Returns one result of each op that the outputs need, with every op after its inputs. */
 export function inOrder(outputs: readonly Expression[], isWanted: (op: Op) => boolean): Expression[] {
   const ordered = new Map<Op, Expression>();
-  // A deep network would overflow the call stack.
+  // This depth-first search has its own stack, because recursion would overflow on a deep network.
   const stack = outputs.filter(({ op }) => isWanted(op));
   for (let x = stack.at(-1); x !== undefined; x = stack.at(-1)) {
     const missing = x.op.inputs.filter(({ op }) => isWanted(op) && !ordered.has(op));
@@ -107,19 +107,21 @@ export function rewrite(outputs: readonly Expression[], rules: readonly Rule[]):
     numReaders.set(op, (numReaders.get(op) ?? 0) + 1);
   }
   const results = new Map<Op, Expression>();
-  const current = (x: Expression): Expression => {
+  // Rules apply only to ops with one output. An output of any other op keeps its index and shape.
+  const rewritten = (x: Expression): Expression => {
     const result = results.get(x.op) ?? x;
     return x.index === 0 && x.op.numOutputs === 1 ? result : { ...x, op: result.op };
   };
   const shared = new Set<Op>();
   const isShared = ({ op }: Expression): boolean => shared.has(op);
   for (const y of order.filter(({ op }) => op.inputs.length > 0)) {
-    let result: Expression = { ...y, op: { ...y.op, inputs: y.op.inputs.map(current) } };
+    let result: Expression = { ...y, op: { ...y.op, inputs: y.op.inputs.map(rewritten) } };
     for (const rule of y.op.numOutputs === 1 ? rules : []) result = rule(result, isShared) ?? result;
     results.set(y.op, result);
     if (numReaders.get(y.op) === 1) continue;
+    // Rules look through a Reshape, so the input of a shared Reshape is shared too.
     shared.add(result.op);
     if (result.op.type === 'Reshape') shared.add(inputOf(result).op);
   }
-  return outputs.map(current);
+  return outputs.map(rewritten);
 }

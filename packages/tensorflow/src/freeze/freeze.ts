@@ -11,14 +11,15 @@ import { COMMON_RULES, ONEDNN_RULES } from './rules.ts';
 /** TensorFlow copies a `Const` several times while it loads a graph, so a larger tensor is an argument of each call. */
 const MAX_CONST_VALUES = 2 ** 15;
 
-/** Its inputs are those that were not frozen, followed by `weights`. */
+/** A frozen graph. It takes the inputs that were not frozen, followed by `weights`, which are its large constants. */
 export interface FrozenBody extends FunctionBody, Disposable {
   readonly weights: readonly Pointer[];
 }
 
 /**
  * Rewrites a recorded graph for inputs that never change, as `torch.jit.freeze` does. Whatever depends only on them is
- * computed now. The caller deletes both graphs.
+ * computed at once. The graph is converted to expressions, rewritten by the rules, and built again as a new graph. The
+ * caller deletes both graphs.
  *
  * @param frozen - For each input, its tensor if that never changes. It must outlive the result.
  */
@@ -34,44 +35,48 @@ export function freeze(runtime: Runtime, body: FunctionBody, frozen: readonly (P
   const nodes = new Map<Op, GraphNode[]>();
   const inputs: GraphNode[] = [];
   const weights: Pointer[] = [];
-  const folder = constantFolder(runtime);
+  const constants = constantEvaluator(runtime);
   const addInput = ({ shape, dtype }: Expression): GraphNode => {
     inputs.push(graph.placeholder('input', shape, dtype));
     return inputs.at(-1) as GraphNode;
   };
   const addConstant = (x: Expression): GraphNode => {
     if (numElements(x.shape) <= MAX_CONST_VALUES && x.dtype !== DT.DOUBLE) {
-      return graph.constant(x.shape, x.dtype, x.op.values ?? readHandleSync(runtime, folder.evaluate(x)));
+      return graph.constant(x.shape, x.dtype, x.op.values ?? readHandleSync(runtime, constants.evaluate(x)));
     }
-    weights.push(folder.evaluate(x));
+    weights.push(constants.evaluate(x));
     return addInput(x);
   };
   const nodeOf = (x: Expression): GraphNode => {
     const results = nodes.get(x.op) ?? [];
     nodes.set(x.op, results);
-    return (results[x.index] ??= addConstant(x));
+    // All other ops are added before their readers, so a missing node is a constant.
+    const node = results[x.index] ?? addConstant(x);
+    results[x.index] = node;
+    return node;
   };
   try {
     for (const x of body.inputs.map(expressionOf)) if (!x.op.isConstant) nodes.set(x.op, [addInput(x)]);
     for (const { op } of inOrder(outputs, ({ isConstant, type }) => !isConstant && type !== 'Placeholder')) {
       const operands = op.inputs.map(nodeOf);
+      // The flat operands are regrouped into arguments: one tensor for a length of null, and otherwise a list.
       const groups = op.listLengths?.map((length) =>
         length === null ? (operands.shift() as GraphNode) : operands.splice(0, length),
       );
       nodes.set(op, graph.add(op.type, groups ?? operands, op.attributes, op.numOutputs));
     }
     const results = outputs.map(nodeOf);
-    folder.keepOnly(weights);
-    return { graph, inputs, outputs: results, effects: [], weights, [Symbol.dispose]: () => folder.keepOnly([]) };
+    constants.keepOnly(weights);
+    return { graph, inputs, outputs: results, effects: [], weights, [Symbol.dispose]: () => constants.keepOnly([]) };
   } catch (error) {
-    folder.keepOnly([]);
+    constants.keepOnly([]);
     graph.delete();
     throw error;
   }
 }
 
 /** Computes constant expressions op by op, and owns the results. */
-function constantFolder(runtime: Runtime): {
+function constantEvaluator(runtime: Runtime): {
   evaluate(x: Expression): Pointer;
   keepOnly(handles: readonly Pointer[]): void;
 } {

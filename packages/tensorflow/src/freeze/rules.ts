@@ -1,12 +1,15 @@
 // These rules make a graph with constant weights faster on a CPU (docs/design-notes.md#frozen-graphs). None changes a
-// result beyond rounding.
+// result beyond rounding. A rule gets an op's result `y`, and returns its replacement, or undefined if it has none.
 import { boolAttribute, intAttribute, stringAttribute } from '../compile/graph.ts';
 import { DT, numElements } from '../dtypes.ts';
 import type { OpAttribute } from '../native-binding.ts';
 import { apply, attributeOf, type Expression, FLOAT, inputOf, reshaped, type Rule, vector } from './expression.ts';
 
+/**
+ * oneDNN's convolution takes the images, the filter and the bias, followed by the operands of its other `fused_ops`.
+ */
 const CONVOLUTION = '_MklNativeFusedConv2D';
-/** The ops that it can apply after its bias. */
+/** The sequences of ops that this convolution can apply after its bias. */
 const FUSIONS = ['Relu', 'Relu6', '_FusedHardSwish', '_MklSwish', 'Add', 'Add,Relu', 'Add,Relu6'];
 
 /** TensorFlow's names for the activations of `@circlet/ops` that a convolution can apply. */
@@ -29,19 +32,20 @@ const reverseFilter: Rule = (y) => {
   const [x, filter] = [inputOf(y), inputOf(y, 1)];
   const isPadded = spatialPaddingOf(x) !== undefined;
   const reversed = isPadded ? inputOf(x) : x;
+  // The input channels are axis 3 of the NHWC images, and axis 2 of the HWIO filter.
   if (reversed.op.type !== 'ReverseV2' || inputOf(reversed, 1).op.values?.join() !== '3') return undefined;
-  const image = isPadded ? changed(x, x.op.inputs.with(0, inputOf(reversed))) : inputOf(reversed);
-  return changed(y, [image, apply('ReverseV2', [filter, vector(Int32Array.of(2))], filter.shape)]);
+  const image = isPadded ? withInputs(x, x.op.inputs.with(0, inputOf(reversed))) : inputOf(reversed);
+  return withInputs(y, [image, apply('ReverseV2', [filter, vector(Int32Array.of(2))], filter.shape)]);
 };
 
-/** Repeats the mean or the deviation of an image's channels for a whole row. */
+/** Tiles a short per-channel operand, such as the RGB mean, to a whole image row, which broadcasts faster. */
 const widenOperand: Rule = (y) => {
   if (!/^(Add|AddV2|Sub|Mul|Div|RealDiv)$/.test(y.op.type) || y.shape.length !== 4) return undefined;
   const operand = inputOf(y, 1);
   const length = numElements(operand.shape);
   if (!isPerChannel(operand, y) || length === 1 || length >= MIN_BROADCAST_LENGTH) return undefined;
   const row = [1, 1, ...y.shape.slice(2)];
-  return changed(y, [inputOf(y), apply('BroadcastTo', [operand, vector(Int32Array.from(row))], row)]);
+  return withInputs(y, [inputOf(y), apply('BroadcastTo', [operand, vector(Int32Array.from(row))], row)]);
 };
 
 /** oneDNN's fast kernels need a filter in their own layout. They keep such a copy if they know that it is constant. */
@@ -50,8 +54,10 @@ const packFilter: Rule = (y) => {
   if (!(isDepthwise || y.op.type === 'Conv2D') || !hasConstantWeights(y)) return undefined;
   if (attributeOf(y, 'data_format') !== 'NHWC' || attributeOf(y, 'padding') === 'EXPLICIT') return undefined;
   // A depthwise convolution becomes a grouped one, which has the same kernel, and can also pad and add.
-  const given = inputOf(y, 1);
-  const filter = isDepthwise ? reshaped(given, [...given.shape.slice(0, 2), 1, y.shape[3] as number]) : given;
+  const originalFilter = inputOf(y, 1);
+  const filter = isDepthwise
+    ? reshaped(originalFilter, [...originalFilter.shape.slice(0, 2), 1, y.shape[3] as number])
+    : originalFilter;
   const window = y.op.attributes.filter(({ name }) => ['strides', 'padding', 'dilations'].includes(name));
   return convolution(inputOf(y), filter, y.shape, window);
 };
@@ -71,10 +77,11 @@ const packMatrix: Rule = (y) => {
 const POINTWISE = [intAttribute('strides', [1, 1, 1, 1]), stringAttribute('padding', 'VALID')];
 
 const fusePadding: Rule = (y) => {
-  const padding = y.op.type === CONVOLUTION && attributeOf(y, 'padding') === 'VALID' && spatialPaddingOf(inputOf(y));
-  if (!padding) return undefined;
+  if (y.op.type !== CONVOLUTION || attributeOf(y, 'padding') !== 'VALID') return undefined;
+  const padding = spatialPaddingOf(inputOf(y));
+  if (padding === undefined) return undefined;
   const attributes = [stringAttribute('padding', 'EXPLICIT'), intAttribute('explicit_paddings', padding)];
-  return changed(y, y.op.inputs.with(0, inputOf(inputOf(y))), attributes);
+  return withInputs(y, y.op.inputs.with(0, inputOf(inputOf(y))), attributes);
 };
 
 /** Lets a convolution add its bias and a residual, and apply its activation, before it writes its result. */
@@ -83,16 +90,17 @@ const fuseIntoConvolution: Rule = (y, isShared) => {
   for (const [position, x] of y.op.inputs.entries()) {
     const conv = x.op.type === 'Reshape' ? inputOf(x) : x;
     if (conv.op.type !== CONVOLUTION || isShared(conv) || numElements(x.shape) !== numElements(y.shape)) continue;
-    const [, ...earlier] = attributeOf(conv, 'fused_ops') as string[];
+    const [, ...afterBias] = attributeOf(conv, 'fused_ops') as string[];
     const others = y.op.inputs.toSpliced(position, 1);
     const [term] = others;
-    if (name === 'Add' && term && earlier.length === 0 && isPerChannel(term, conv)) {
+    // A constant that is added right after the bias becomes part of the bias. Any other op is appended to `fused_ops`.
+    if (name === 'Add' && term && afterBias.length === 0 && isPerChannel(term, conv)) {
       const bias = inputOf(conv, 2);
       const sum = apply('AddV2', [bias, reshaped(term, [numElements(term.shape)])], bias.shape);
-      return reshaped(changed(conv, conv.op.inputs.with(2, sum)), y.shape);
+      return reshaped(withInputs(conv, conv.op.inputs.with(2, sum)), y.shape);
     }
     const isBroadcast = others.some(({ shape }) => numElements(shape) !== numElements(y.shape));
-    if (isBroadcast || !FUSIONS.includes([...earlier, name].join())) continue;
+    if (isBroadcast || !FUSIONS.includes([...afterBias, name].join())) continue;
     const operands = others.map((other) => reshaped(other, conv.shape));
     return reshaped(withFusedOp(conv, name, operands), y.shape);
   }
@@ -125,12 +133,12 @@ function withFusedOp(conv: Expression, name: string, operands: readonly Expressi
   const names = [...((attributeOf(conv, 'fused_ops') as string[] | undefined) ?? []), name];
   const inputs = [...conv.op.inputs, ...operands];
   const numArgs = inputs.length - 2;
-  const { op } = changed(conv, inputs, [stringAttribute('fused_ops', names), intAttribute('num_args', numArgs)]);
+  const { op } = withInputs(conv, inputs, [stringAttribute('fused_ops', names), intAttribute('num_args', numArgs)]);
   // The op has a second list, of arguments in host memory.
   return { ...conv, op: { ...op, listLengths: [null, null, numArgs, 0] } };
 }
 
-function changed(y: Expression, inputs: readonly Expression[], attributes: readonly OpAttribute[] = []): Expression {
+function withInputs(y: Expression, inputs: readonly Expression[], attributes: readonly OpAttribute[] = []): Expression {
   const kept = y.op.attributes.filter((old) => !attributes.some(({ name }) => name === old.name));
   return { ...y, op: { ...y.op, inputs, attributes: [...kept, ...attributes] } };
 }
@@ -149,12 +157,14 @@ function isPerChannel({ op, shape }: Expression, y: Expression): boolean {
 function spatialPaddingOf({ op }: Expression): number[] | undefined {
   const [, margins, fill] = op.inputs.map((input) => input.op.values as ArrayLike<number> | undefined);
   if (op.type !== 'PadV2' || margins === undefined || fill?.[0] !== 0) return undefined;
-  return [0, 1, 6, 7].every((at) => margins[at] === 0) ? Array.from(margins) : undefined;
+  const batchAndChannelMargins = [margins[0], margins[1], margins[6], margins[7]];
+  return batchAndChannelMargins.every((margin) => margin === 0) ? Array.from(margins) : undefined;
 }
 
 /** Returns the name that an op would have in `fused_ops`. */
 function fusedNameOf(y: Expression): string {
   if (/^(AddV2|BiasAdd)$/.test(y.op.type)) return 'Add';
+  // An activation is a call of a function named `circlet_<layer>_<shapes>`.
   const layer = y.op.type === 'PartitionedCall' ? (attributeOf(y, 'f') as string).split('_')[1] : undefined;
   return FUSED_ACTIVATIONS.get(layer ?? '') ?? y.op.type;
 }

@@ -48,8 +48,8 @@ export async function listGpus(environment: NodeJS.ProcessEnv, options?: QueryOp
     if (END_OF_LIST.test(entry)) break;
     const gpu = findGpu(entry, installed, environment);
     if (gpu === undefined) {
-      const known = installed.map(({ id }) => id).join(', ');
-      const problem = `'${entry}' in CUDA_VISIBLE_DEVICES=${visible} identifies no GPU of this host (${known}), so CUDA ignores it and all later entries.`;
+      const installedIds = installed.map(({ id }) => id).join(', ');
+      const problem = `'${entry}' in CUDA_VISIBLE_DEVICES=${visible} identifies no GPU of this host (${installedIds}), so CUDA ignores it and all later entries.`;
       return { gpus, numInstalled, problem };
     }
     if (gpus.some(({ uuid }) => uuid === gpu.uuid)) {
@@ -73,7 +73,8 @@ function findGpu(entry: string, installed: readonly Gpu[], environment: NodeJS.P
     const uuidOf = (gpu: Gpu): string => (entry.startsWith('GPU-') ? gpu.board.uuid : gpu.uuid);
     const matches = installed.filter((gpu) => uuidOf(gpu).startsWith(entry));
     const [first] = matches;
-    return first !== undefined && new Set(matches.map(uuidOf)).size === 1 ? { ...first, id: first.uuid } : undefined;
+    const isUniquePrefix = new Set(matches.map(uuidOf)).size === 1;
+    return first !== undefined && isUniquePrefix ? { ...first, id: first.uuid } : undefined;
   }
   // CUDA reads the leading digits and ignores the rest of the entry.
   const index = Number.parseInt(entry, 10);

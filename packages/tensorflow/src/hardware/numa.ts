@@ -27,10 +27,10 @@ export function numaBindingOf(busId: string, minCpus: number, root = '/'): NumaB
     const gpus = existsSync(join(root, driver))
       ? readdirSync(join(root, driver)).filter((name) => name.includes(':'))
       : [];
-    const numNeighbours = gpus.filter((name) => Number(read(`${driver}/${name}/numa_node`)) === node).length;
-    return cpus.length >= Math.max(1, minCpus) * Math.max(1, numNeighbours) && cpus.length < allowed.size
-      ? { node, cpus }
-      : null;
+    const numGpusOnNode = gpus.filter((name) => Number(read(`${driver}/${name}/numa_node`)) === node).length;
+    const hasEnoughCpus = cpus.length >= Math.max(1, minCpus) * Math.max(1, numGpusOnNode);
+    const isAlreadyConfined = cpus.length >= allowed.size;
+    return hasEnoughCpus && !isAlreadyConfined ? { node, cpus } : null;
   } catch {
     // Virtual machines and single-socket hosts report node -1, and some containers have no sysfs.
     return null;
@@ -43,6 +43,7 @@ export function numaBindingOf(busId: string, minCpus: number, root = '/'): NumaB
  */
 export function bindToCpus(cpus: readonly number[]): boolean {
   const setAffinity = koffi.load(null).func('sched_setaffinity', 'int', ['int', 'size_t', 'const uint8_t *']);
+  // The mask is a whole number of 64-bit words. CPU n is bit n mod 8 of byte ⌊n / 8⌋.
   const mask = Buffer.alloc(8 * Math.ceil((Math.max(...cpus) + 1) / 64));
   for (const cpu of cpus) mask[cpu >> 3] = (mask[cpu >> 3] ?? 0) | (1 << (cpu & 7));
   if (setAffinity(process.pid, mask.length, mask) !== 0) return false;

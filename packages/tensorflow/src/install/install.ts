@@ -56,8 +56,9 @@ export async function installTensorflow(options: InstallOptions): Promise<string
   if (isInstalled(installation)) {
     return libraryDirectory(installation);
   }
-  const linked = machine.platform === 'win32' ? findWindowsPython() : null;
-  const python = linked === null ? await findPython() : linked.withPip;
+  // On Windows, TensorFlow links to a Python's DLL. `python` runs pip, and is null if Circlet must download by itself.
+  const windowsPython = machine.platform === 'win32' ? findWindowsPython() : null;
+  const python = windowsPython === null ? await findPython() : windowsPython.withPip;
   // Settings that forbid a download are refused before anything is created.
   if (python === null) packageIndex(pipSettings(process.env));
   const parent = dirname(installation);
@@ -65,23 +66,23 @@ export async function installTensorflow(options: InstallOptions): Promise<string
   const draftPrefix = `.${basename(installation)}-`;
   const workFolder = join(parent, draftPrefix + ownerTag());
   const removeLeftovers = async (): Promise<void> => {
-    for (const left of await abandonedDrafts(parent, draftPrefix)) rmSync(left, { recursive: true, force: true });
+    for (const draft of await abandonedDrafts(parent, draftPrefix)) rmSync(draft, { recursive: true, force: true });
   };
   try {
     const onWait = (holder: string): void => report.line(`${holder} is installing TensorFlow; waiting for it`);
     await using _lock = await acquireLock(`${installation}.lock`, { onWait, signal });
     if (isInstalled(installation)) return libraryDirectory(installation);
     await removeLeftovers();
-    checkSpace(parent, options.neededBytes ?? NEEDED_BYTES[linked === null ? choice.flavour : 'windows']);
+    checkSpace(parent, options.neededBytes ?? NEEDED_BYTES[windowsPython === null ? choice.flavour : 'windows']);
     mkdirSync(workFolder);
     using _heartbeat = keepAlive(workFolder);
     report.line(
       `installing TensorFlow ${TENSORFLOW_VERSION} (${choice.flavour}) into ${parent}; this is needed only once`,
     );
-    await downloadAndUnpack(workFolder, choice, python, linked, options);
+    await downloadAndUnpack(workFolder, choice, python, windowsPython, options);
     if (existsSync(installation) && !isInstalled(installation)) renameSync(installation, join(workFolder, 'damaged'));
     renameSync(join(workFolder, 'files'), installation);
-    // The files of an installer on another host may have seemed alive before.
+    // The work folder of a dead installer on another host may have been too recent to count as abandoned at first.
     await removeLeftovers();
   } catch (cause) {
     signal?.throwIfAborted();
@@ -99,20 +100,20 @@ async function downloadAndUnpack(
   workFolder: string,
   choice: WheelChoice,
   python: string | null,
-  linked: WindowsPython | null,
+  windowsPython: WindowsPython | null,
   options: InstallOptions,
 ): Promise<void> {
   const { report, wheels = PINNED_WHEELS } = options;
   const { platforms } = choice;
   const signal = options.signal === undefined ? {} : { signal: options.signal };
   const files = join(workFolder, 'files');
-  const add = async (named: string, wanted: (path: string) => boolean): Promise<void> => {
+  const installWheel = async (requested: string, wanted: (path: string) => boolean): Promise<void> => {
     const directory = mkdtempSync(join(workFolder, 'wheel-'));
-    const pinned = pinnedWheel(wheels, named, platforms, linked?.version);
-    const requirement = pinned === null ? named : `${pinned.project}==${pinned.version}`;
+    const pinned = pinnedWheel(wheels, requested, platforms, windowsPython?.version);
+    const requirement = pinned === null ? requested : `${pinned.project}==${pinned.version}`;
     const onBytes = (bytes: number, total: number | null): void =>
       report.progress(`downloading ${requirement}`, bytes, total);
-    const request = { requirement, platforms, pythonVersion: linked?.version, directory, onBytes, ...signal };
+    const request = { requirement, platforms, pythonVersion: windowsPython?.version, directory, onBytes, ...signal };
     let wheel: string;
     if (python !== null) wheel = await downloadWheel({ python, ...request });
     else if (pinned !== null) wheel = await downloadPinnedWheel(pinned, request);
@@ -124,10 +125,10 @@ async function downloadAndUnpack(
       onBytes: (bytes, total) => report.progress(`unpacking ${requirement}`, bytes, total),
       ...signal,
     });
-    // One wheel at a time on the disk.
+    // Each wheel is removed before the next download, to save disk space.
     rmSync(directory, { recursive: true });
   };
-  await add(`${choice.name}==${TENSORFLOW_VERSION}`, isLibraryOrLicence);
+  await installWheel(`${choice.name}==${TENSORFLOW_VERSION}`, isLibraryOrLicence);
   if (!hasLibraries(libraryDirectory(files))) {
     throw new InstallError(
       `the wheel of ${choice.name} ${TENSORFLOW_VERSION} has no libtensorflow_cc`,
@@ -135,13 +136,13 @@ async function downloadAndUnpack(
     );
   }
   // With its own copy of Python's DLL, the installation outlasts an update of Python.
-  for (const library of linked?.libraries ?? []) {
+  for (const library of windowsPython?.libraries ?? []) {
     writeFileSync(join(libraryDirectory(files), dirname(WINDOWS_LIBRARY), basename(library)), readFileSync(library));
   }
   if (choice.flavour === 'gpu') {
     // The GPU library finds CUDA through its run path ../nvidia/*/lib, so the wheels' layout is kept.
     for (const requirement of cudaRequirements(readMetadata(files))) {
-      await add(requirement, (path) => isCudaFile(path) || isLicence(path));
+      await installWheel(requirement, (path) => isCudaFile(path) || isLicence(path));
     }
   }
   writeFileSync(join(files, COMPLETE_MARK), `${choice.name} ${TENSORFLOW_VERSION}\n`);

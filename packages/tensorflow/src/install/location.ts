@@ -71,7 +71,8 @@ export function locateRuntime(
     const remedy = `choose another with --dir, or go back to the downloaded ones: '${commandLine('install')} --download'`;
     return { directory: assertHasLibraries(choice.directory, 'circlet install --dir', remedy), source: 'chosen' };
   }
-  const flavours: readonly Flavour[] = forCpu ? ['cpu', 'gpu'] : choice === null ? ['gpu', 'cpu'] : [choice.flavour];
+  const flavoursForGpu: readonly Flavour[] = choice === null ? ['gpu', 'cpu'] : [choice.flavour];
+  const flavours: readonly Flavour[] = forCpu ? ['cpu', 'gpu'] : flavoursForGpu;
   const installation = flavours.map((flavour) => installDirectory(flavour, cache)).find(isInstalled);
   if (installation === undefined) {
     throw new RuntimeMissingError(`TensorFlow ${TENSORFLOW_VERSION} is not installed in ${cache}`);
@@ -87,8 +88,9 @@ export function isCpuBuild(directory: string, cache: string = cacheDirectory()):
 /** Returns the stored choice, or null if the build that fits the machine is to be downloaded. */
 export function readChoice(cache: string = cacheDirectory()): Choice | null {
   const file = choiceFile(cache);
-  const text = existsSync(file) ? readFileSync(file, 'utf8').trim() : null;
-  return text === null ? null : text === 'cpu' || text === 'gpu' ? { flavour: text } : { directory: text };
+  if (!existsSync(file)) return null;
+  const text = readFileSync(file, 'utf8').trim();
+  return text === 'cpu' || text === 'gpu' ? { flavour: text } : { directory: text };
 }
 
 /** Stores a choice, or removes it for null. @throws RuntimeMissingError when the chosen folder has no libraries */

@@ -27,7 +27,8 @@ const OPTIONS = ['--from-python', '--dir', '--download', '--flavour', '--help'];
 const args = parse(process.argv.slice(2));
 const unknown = [...args.keys()].filter((name) => !OPTIONS.includes(name));
 if (process.argv[2] === '--') {
-  // The flags of another command follow, of which only --device matters here.
+  // The flags of another command follow, of which only the last --device matters. Joining them with NUL lets one
+  // pattern match both `--device=gpu` and `--device gpu`.
   const [, device = 'auto'] = [...process.argv.join('\0').matchAll(/\0--device[=\0]([^\0]*)/g)].at(-1) ?? [];
   process.exitCode = await exitCodeOf((signal) => installForDevice(device, signal));
 } else if (unknown.length > 0) {

@@ -48,8 +48,10 @@ function entriesOf(file: string): [string, string][] {
     const [, key, value = ''] = /^(.*?)\s*[=:]\s*(.*)$/.exec(line) ?? [];
     // A line that is indented more than its option continues that option's value.
     if (last !== null && indent > last.indent) last.entry[1] = `${last.entry[1]}\n${line}`.trim();
-    else if (header !== undefined) [section, last] = [header, null];
-    else if (key !== undefined) {
+    else if (header !== undefined) {
+      section = header;
+      last = null;
+    } else if (key !== undefined) {
       last = { entry: [`${section}.${key.toLowerCase().replaceAll('_', '-').replace(/^--/, '')}`, value], indent };
       entries.push(last.entry);
     }
@@ -75,6 +77,6 @@ export function pipCertificates(
   };
   const bundle = setting('cert') || env['REQUESTS_CA_BUNDLE'] || env['CURL_CA_BUNDLE'];
   const ca = read(bundle, "PIP_CERT, pip.conf's cert, REQUESTS_CA_BUNDLE or CURL_CA_BUNDLE");
-  const own = read(setting('client-cert'), "PIP_CLIENT_CERT or pip.conf's client-cert");
-  return { ...(ca && { ca }), ...(own && { cert: own, key: own }) };
+  const clientPem = read(setting('client-cert'), "PIP_CLIENT_CERT or pip.conf's client-cert");
+  return { ...(ca && { ca }), ...(clientPem && { cert: clientPem, key: clientPem }) };
 }

@@ -10,7 +10,7 @@ import { gpusOf, type Runtime, usesOneDnn } from '../runtime.ts';
 
 /** A layer with fewer values stays separate ops, because it would not repay the time of its compilation. */
 const MIN_VALUES = 2 ** 16;
-/** A frozen graph runs far more often than a training step. */
+/** A frozen graph (for inference, with constant weights) runs far more often, so smaller layers repay compilation. */
 const MIN_FROZEN_VALUES = 2 ** 13;
 
 type OneDnnLayer = (trace: Trace, inputs: readonly GraphNode[], layer: FusedLayer) => GraphNode[] | null;
@@ -45,8 +45,10 @@ export function addFusedLayer(
   const tensorOf = (node: GraphNode): tf.Tensor => tfjs.backend.createOutputTensor(trace.register(node));
   const oneDnnLayer = ONEDNN_LAYERS[name];
   if (oneDnnLayer !== undefined) {
-    return usesOneDnn(runtime) ? (oneDnnLayer(trace, inputs, layer)?.map(tensorOf) ?? null) : null;
+    if (!usesOneDnn(runtime)) return null;
+    return oneDnnLayer(trace, inputs, layer)?.map(tensorOf) ?? null;
   }
+  // Under mixed precision, a layer between two matrix products keeps their 16-bit type, which saves a cast.
   const firstOutputType = feedsProducts && inputs[0]?.dtype === trace.productType ? trace.productType : DT.FLOAT;
   return trace
     .callFused(functions.get({ name: `${name}${epsilon}`, inputs, firstOutputType, body }), inputs)

@@ -97,7 +97,8 @@ function winogradConvolution(
   const tensorOperands = kernel.operands.map((name) => inputs[name]) as unknown as Operands;
   const filterShape = kernel.filterShape(tensorOperands, attrs);
   if (trace === undefined || !isSuitable(tensorOperands[0].shape, filterShape, attrs)) return null;
-  // For one image, transforming the filter in every run costs more than the tiles save over a packed filter.
+  // A frozen graph (with constant weights) prepares a direct convolution's filter once. For a single image, that beats
+  // transforming the filter in every run.
   if (trace.isFrozen && tensorOperands[0].shape[0] === 1) return null;
   const { backend } = tfjs;
   const nodesOf = (tensors: readonly tf.Tensor[]) => backend.getInputTensorIds(tensors).map((id) => trace.node(id));

@@ -59,6 +59,7 @@ export function inputGradientAxis({ tile, input }: MinimalFiltering, x: tf.Tenso
   const parts = slices(x).map((part) => tf.reshape(part, [outer, lines, tiles, 1, inner]));
   const cells = transposed(input);
   const none: [number, number] = [0, 0];
+  // Tiles overlap, so a tile's first M cells go to its own block, and its last two are added to the next block.
   const ofThisBlock = tf.pad(linearCombination(cells.slice(0, tile), parts, 3), [none, none, [0, 1], none, none]);
   const ofNextBlock = tf.pad(linearCombination(cells.slice(tile), parts, 3), [none, none, [1, 0], [0, tile - 2], none]);
   const blocks = tf.reshape(tf.add(ofThisBlock, ofNextBlock), [outer, lines, (tiles + 1) * tile, inner]);
