@@ -1,4 +1,5 @@
-// A face model finds and aligns the faces of a photo before it embeds them. This file runs its detector.
+// A face model finds and aligns the faces of a photo before it embeds them. This file runs its detector, YuNet.
+// A view is one input of the detector: a resized photo, or a tile of a large one.
 import type { ProgressStream } from '@circlet/common';
 import { phaseProgress } from '@circlet/common/progress';
 import type { ImageDataset, Pixels } from '@circlet/data';
@@ -39,6 +40,7 @@ export function faceDetector({ bytes, sha256 }: DetectorFile, engine: Engine, co
     return (runs.get(name) as Run)(image);
   };
   const detect: Detector['detect'] = async (view, minScore) => {
+    // For a graph of a fixed size, the view is shrunk to fit, and the coordinates of its faces are scaled back.
     const size = network.fixedSize ?? view;
     const scale = Math.min(1, size.height / view.height, size.width / view.width);
     const input = size === view ? view : smoothWarp(view, { a: scale, b: 0, tx: 0, ty: 0 }, size);

@@ -34,7 +34,7 @@ export interface FoundModel {
 }
 
 export interface PrecisionFlag {
-  /** The default is fp32, in which all doors and exports agree. `auto` is bf16 on a device that has it. */
+  /** The default is fp32, in which all commands and exports agree. `auto` is bf16 on a device that has it. */
   readonly precision?: Recipe['precision'] | 'auto' | undefined;
 }
 
@@ -48,7 +48,7 @@ export function findModel(given: string, { precision = 'fp32' }: PrecisionFlag =
   const recipe = recipeOf(recipeFile, precision === 'auto' ? fastestPrecision() : precision);
   mustBeDefined(recipe, activePlugins(), 'backbone', recipe.model.backbone);
   const { files, hash } = activePlugins();
-  // A run's hash covers all its plugins, so it says nothing about fewer files, such as the backbone's alone.
+  // `pluginsHash` covers all plugin files of the run, so it can be compared only if as many files are loaded.
   const isEdited =
     backbonePlugin(recipe) !== undefined && files.length === recipe.plugins?.length && hash !== recipe.pluginsHash;
   const edited =

@@ -50,13 +50,22 @@ export function photoFaces(
   minFaceSize?: number,
 ): (photo: Photo, signal?: AbortSignal) => Promise<AlignedFace[]> {
   const search = async (photos: readonly (Photo & { readonly pixels: Pixels | null })[]): Promise<AlignedFace[][]> => {
-    const { bytes, name, decoding, scope, face: given, skipsSharpness, pixels } = photos[0] as (typeof photos)[number];
+    const {
+      bytes,
+      name,
+      decoding,
+      scope,
+      face: knownFace,
+      skipsSharpness,
+      pixels,
+    } = photos[0] as (typeof photos)[number];
     const photo =
       pixels ??
       (await decodePixels(bytes, decoding, resize).catch((error: unknown) => {
         throw new CorruptImageError(name, messageOf(error));
       }));
-    const faces = given === undefined ? await findFaces(photo, detector, scope, minFaceSize) : [{ ...given, score: 1 }];
+    const faces =
+      knownFace === undefined ? await findFaces(photo, detector, scope, minFaceSize) : [{ ...knownFace, score: 1 }];
     return [
       faces.map((face) => ({
         ...face,
@@ -65,14 +74,16 @@ export function photoFaces(
       })),
     ];
   };
-  const [small, large] = [batcher([1], search), batcher([1], search)];
+  // A batcher with a batch size of 1 is a queue that runs one search at a time.
+  const [searchSmall, searchLarge] = [batcher([1], search), batcher([1], search)];
   let numWaiting = 0;
   return async (photo, signal) => {
     try {
-      const pixels = ++numWaiting > MAX_DECODED_PHOTOS ? null : await maybeDecodeSandboxed(photo.bytes);
-      // A decoder process tries any other file first, so that one that crashes or stalls a decoder never reaches this process.
+      numWaiting++;
+      const pixels = numWaiting > MAX_DECODED_PHOTOS ? null : await maybeDecodeSandboxed(photo.bytes);
+      // A file that was not decoded in the sandbox is first tried in a child process, in case it crashes the decoder.
       if (pixels === null) await decoder.decode(photo.bytes, photo.name, photo.decoding);
-      return await (isLargePhoto(photo.bytes) ? large : small)({ ...photo, pixels }, signal);
+      return await (isLargePhoto(photo.bytes) ? searchLarge : searchSmall)({ ...photo, pixels }, signal);
     } finally {
       numWaiting--;
     }

@@ -107,8 +107,8 @@ export interface ResidentModel extends AsyncDisposable {
 /** @throws WorkerUsageError, PluginError, CheckpointError */
 export async function openResidentModel(options: ResidentModelOptions): Promise<ResidentModel> {
   const { threads, maxBatch, onBatch } = options;
-  // V8 counts short-lived pixels against the growth of its small heap, and would collect all of it every few photos.
-  // This is the largest growth that it chooses by itself.
+  // Short-lived pixel buffers count towards V8's heap growth, and would trigger a full garbage collection every few
+  // photos. 300% is the largest growth between collections that V8 chooses by itself.
   setFlagsFromString('--heap-growing-percent=300');
   const found = findModel(options.model, options);
   const { recipe } = found;
@@ -126,7 +126,7 @@ export async function openResidentModel(options: ResidentModelOptions): Promise<
   const decoder = bytesDecoder({ shape, resize: recipe.data.resize, processes });
   const warmUp = (size: number): Promise<unknown> =>
     trainer.embed(new Uint8Array(size * shape.height * shape.width * shape.channels), size, size);
-  // TensorFlow packs the weights in its first run, on threads of its own, while this one hashes them.
+  // TensorFlow packs the weights in its first run, on threads of its own, while the main thread hashes them.
   const [, sha256] = await Promise.all([warmUp(1), setImmediate().then(() => modelHash(recipe, tensors))]);
 
   // Each batch size is a compiled graph, unless the images run side by side.
@@ -252,7 +252,7 @@ async function forEachImage<Result>(
   return Promise.all(results);
 }
 
-/** Resolves links such as `runs/latest`, which moves on. A model's file may be a link into a cache, and stays one. */
+/** Resolves folder links such as `runs/latest`, whose target changes. A file's link into a cache is not resolved. */
 function pinnedPath(path: string): string {
   return statSync(path).isDirectory() ? realpathSync(path) : join(realpathSync(dirname(path)), basename(path));
 }

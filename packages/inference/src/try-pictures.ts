@@ -5,7 +5,7 @@ import { locateTensorflow } from '@circlet/tensorflow';
 import type { Trainer } from '@circlet/training';
 import { findModel, loadFrozen, readEmbeddingTensors } from './open-model.ts';
 
-/** Each gives the brightness of a channel at a point. All three go from 0 to 1. */
+/** The test images are a gradient, a checkerboard, a disc and stripes. x, y and the brightness go from 0 to 1. */
 const PICTURES: readonly ((x: number, y: number, channel: number) => number)[] = [
   (x, y, channel) => [x, y, 1 - x][channel] as number,
   (x, y) => (Math.floor(6 * x) + Math.floor(6 * y)) % 2,
@@ -20,7 +20,7 @@ const MAX_SIMILARITY = 0.95;
 const REMEDY =
   'It probably expects another range of pixels, or its output is no embedding. Check --mean, --std and --onnx-output against its documentation (docs/weights-and-export.md#check-an-import).';
 
-/** Embeds a few unlike pictures, and returns a warning if they get one embedding, or none. */
+/** Embeds the test images, and returns a warning if their embeddings are almost equal or not finite. */
 export async function tryPictures(trainer: Pick<Trainer, 'embed'>, model: Recipe['model']): Promise<string | null> {
   const [height, width, channels] = model.inputShape;
   const [count, length, dimension] = [PICTURES.length, height * width * channels, model.embeddingDimension];

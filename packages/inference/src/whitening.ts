@@ -16,7 +16,7 @@ export interface AffineMap {
   readonly bias_D: Float32Array;
 }
 
-/** The factorisation lets heartbeats pass after this many rows, because it takes seconds in 2,048 dimensions. */
+/** The factorisation takes seconds in 2,048 dimensions, so it yields to the event loop after this many rows. */
 const ROWS_PER_TURN = 32;
 
 /** @param multiply - Returns A · Bᵀ for two matrices whose rows have the given length. */
@@ -27,11 +27,15 @@ export async function classScatter(
 ): Promise<ClassScatter> {
   const numImages = labels.length;
   const dimension = features_ND.length / numImages;
-  const members = new Map<string, number[]>();
-  labels.forEach((label, row) => members.get(label)?.push(row) ?? members.set(label, [row]));
+  const rowsByClass = new Map<string, number[]>();
+  labels.forEach((label, row) => {
+    const rows = rowsByClass.get(label);
+    if (rows === undefined) rowsByClass.set(label, [row]);
+    else rows.push(row);
+  });
   const mean_D = new Float64Array(dimension);
   const offsets_DN = new Float32Array(dimension * numImages);
-  for (const rows of members.values()) {
+  for (const rows of rowsByClass.values()) {
     const units = rows.map((row) => normalised(features_ND.subarray(row * dimension, (row + 1) * dimension)));
     for (let d = 0; d < dimension; d++) {
       const sum = units.reduce((total, unit) => total + (unit[d] as number), 0);
@@ -57,6 +61,7 @@ export async function whitening({ mean_D, scatter_DD }: ClassScatter, shrinkage:
   for (let row = 0; row < dimension; row++) {
     for (let column = 0; column <= row; column++) {
       const rest = at(row, column) - dot(lower_DD, row * dimension, lower_DD, column * dimension, column);
+      // The term shrinkage · I is added here, on the diagonal.
       lower_DD[row * dimension + column] = column < row ? rest / at(column, column) : Math.sqrt(rest + shrinkage);
     }
     if (row % ROWS_PER_TURN === 0) await yieldToEventLoop();
@@ -65,10 +70,10 @@ export async function whitening({ mean_D, scatter_DD }: ClassScatter, shrinkage:
   const bias_D = new Float64Array(dimension);
   const solution_D = new Float64Array(dimension);
   for (let row = 0; row < dimension; row++) {
-    // This row of L⁻ᵀ solves L · x = e, where e is the row's unit vector.
+    // This row of L⁻ᵀ solves L · x = e by forward substitution, where e is the row's unit vector.
     for (let column = row; column < dimension; column++) {
-      const known = dot(lower_DD, column * dimension + row, solution_D, row, column - row);
-      const value = (Number(column === row) - known) / at(column, column);
+      const solvedTerms = dot(lower_DD, column * dimension + row, solution_D, row, column - row);
+      const value = (Number(column === row) - solvedTerms) / at(column, column);
       matrix_DD[row * dimension + column] = solution_D[column] = value;
       bias_D[column] = (bias_D[column] as number) - (mean_D[row] as number) * value;
     }

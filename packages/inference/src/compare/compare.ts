@@ -33,7 +33,8 @@ export async function compareImages(flags: CompareFlags, print: (line: string) =
 
 function comparisonLines(comparison: Comparison, stored: Threshold | null): string[] {
   const { same, similarity, threshold, falseAcceptRate, falseRejectRate, warnings } = comparison;
-  const shown = similarity.toFixed(Math.max(3, String(threshold).split('.')[1]?.length ?? 0));
+  const thresholdDecimals = String(threshold).split('.')[1]?.length ?? 0;
+  const shown = similarity.toFixed(Math.max(3, thresholdDecimals));
   if (same === null) return [`similarity ${shown}`, ...warnings, 'Or choose a threshold with --threshold=COSINE.'];
   const rates =
     stored === null || falseAcceptRate === null || falseRejectRate === null

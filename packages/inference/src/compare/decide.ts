@@ -41,8 +41,9 @@ export function decisionRule(
   if (threshold !== undefined) {
     if (far !== undefined) throw new WorkerUsageError('Both threshold and far choose the threshold. Give one of them.');
     const value = String(threshold).trim() === '' ? NaN : Number(threshold);
-    const known = stored === null ? undefined : [stored, ...stored.stricter].find((point) => point.value === value);
-    if (known !== undefined) return calibrated(known);
+    const storedPoint =
+      stored === null ? undefined : [stored, ...stored.stricter].find((point) => point.value === value);
+    if (storedPoint !== undefined) return calibrated(storedPoint);
     if (Math.abs(value) <= 1) return { threshold: value, ...unknownRates, warnings: [] };
     throw new WorkerUsageError(`Expected a threshold from -1 to 1, got '${String(threshold).slice(0, 40)}'.`);
   }

@@ -101,7 +101,7 @@ export function metadataOf({ model, data, unitLength, mirrored }: EmbeddingSetti
 }
 
 /**
- * Describes why stored embeddings are not an earlier state of the wanted ones, such as `another model`, or returns null.
+ * Returns why the stored embeddings cannot be updated to the wanted ones, such as `another model`, or null if they can.
  * @param formerHash The hash that older files hold for the wanted model.
  */
 export function differenceOf(stored: EmbeddingSettings, wanted: EmbeddingSettings, formerHash?: string): string | null {

@@ -1,4 +1,5 @@
-// An update of an embeddings file reuses the row of every image whose content and crop are unchanged, wherever it lies now.
+// An update of an embeddings file reuses the row of every image whose digest (a hash of its content and crop) is
+// unchanged, even if the image has moved. An item is an image's index in the current data set, or -1 if it is absent.
 import { closeSync, existsSync, openSync, readdirSync, readSync } from 'node:fs';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
@@ -30,7 +31,7 @@ export interface DigestedImages {
 /** The numbers of images that have changed since a file was written. An image in another folder counts as renamed. */
 export type Changes = Record<'added' | 'removed' | 'replaced' | 'renamed' | 'relabelled', number>;
 
-/** The rows that earlier calls have left for the images of today. */
+/** The rows that earlier calls have left for the current images. */
 export interface EarlierRows extends Disposable {
   /** It is null unless a finished file is updated. */
   readonly changes: Changes | null;
@@ -52,6 +53,7 @@ export async function earlierRows(
   images: DigestedImages,
   formerHash?: string,
 ): Promise<EarlierRows> {
+  // `about` is the metadata of the finished output, or null if there is none.
   const about = await settleOutput(files, settings, formerHash);
   if (about?.checksums !== undefined && String(about.checksums) !== String(await checksumsOf(files))) {
     throw new WorkerUsageError(
@@ -62,12 +64,14 @@ export async function earlierRows(
   const whyNotReused = outdated && whyNoRowFits(outdated, settings);
   const sources = setAsideRows(files, settings);
   if (outdated !== null && whyNotReused === null) sources.push({ ...files, rows: outdated.rows });
-  const numIndexed = outdated === null && sources.length === 0 ? 0 : images.dataset.items.length;
+  const needsLookups = outdated !== null || sources.length > 0;
+  const numIndexed = needsLookups ? images.dataset.items.length : 0;
   const firstWithDigest = indexBy(numIndexed, images.digestAt);
   const isChanged = outdated?.checksums !== undefined && !isCurrent(outdated, settings);
   const changes = isChanged ? await changesSince(files, images, firstWithDigest) : null;
   if (outdated !== null) assertSameImages(files, outdated, settings, changes);
   const rows = await locateRows(sources, settings, numIndexed, firstWithDigest);
+  // Identical images share one row, which is filed under the first of them.
   const firstCopyOf = (item: number): number => firstWithDigest(images.digestAt(item));
   return {
     changes,
@@ -92,6 +96,7 @@ function assertSameImages(
   changes: Changes | null,
 ): void {
   if (data.path === wanted.data.path) return;
+  // The data counts as moved if most of its images are still there or, without that count, if its listing is the same.
   const isMoved =
     changes === null
       ? data.fingerprint === wanted.data.fingerprint
@@ -99,6 +104,7 @@ function assertSameImages(
   if (!isMoved) throw alreadyHolds(files, `other data (${data.path})`);
 }
 
+/** Lists the partial outputs that were set aside because their images changed, and whose rows fit the settings. */
 function setAsideRows({ unfinished, items }: EmbeddingFiles, settings: EmbeddingSettings): RowFiles[] {
   const names = existsSync(unfinished) ? readdirSync(unfinished).filter((name) => name.startsWith(SET_ASIDE)) : [];
   return names.flatMap((name) => {
@@ -130,6 +136,7 @@ async function locateRows(
       const item = firstWithDigest(fieldsOf(value)['digest']);
       if (item >= 0) {
         sourceOf[item] = source;
+        // Without a separate list of `items`, the line itself holds the embedding. Otherwise rows are raw float32.
         offsets[item] = items === null ? offset : LAYOUTS[layout].headerBytes + 4 * dimension * row;
         sizes[item] = items === null ? bytes : 4 * dimension;
       }
@@ -151,7 +158,7 @@ async function locateRows(
   };
 }
 
-/** Compares the images that a finished output lists with those of today. */
+/** Compares the images that a finished output lists with the current images. */
 async function changesSince(
   files: EmbeddingFiles,
   { dataset, digestAt }: DigestedImages,
@@ -161,8 +168,8 @@ async function changesSince(
   const withId = indexBy(numImages, (item) => dataset.items.at(item)?.id);
   const changes = { added: 0, removed: 0, replaced: 0, renamed: 0, relabelled: 0 };
   const isListed = new Uint8Array(numImages);
-  // This counts the names that are gone, at the first of today's images that has the same content.
-  const numGone = new Int32Array(numImages);
+  // This counts the removed files by content. A new file with the content of a removed one counts as renamed.
+  const numRemovedCopies = new Int32Array(numImages);
   for (const list of [files.items ?? files.embeddings, files.broken].filter((path) => existsSync(path))) {
     for await (const line of jsonLines(list)) {
       const { id, digest, class: className } = fieldsOf(line);
@@ -170,7 +177,7 @@ async function changesSince(
       if (item < 0) {
         changes.removed++;
         const copy = firstWithDigest(digest);
-        if (copy >= 0) numGone[copy] = (numGone[copy] as number) + 1;
+        if (copy >= 0) numRemovedCopies[copy] = (numRemovedCopies[copy] as number) + 1;
         continue;
       }
       isListed[item] = 1;
@@ -181,8 +188,8 @@ async function changesSince(
   isListed.forEach((listed, item) => {
     if (listed === 1) return;
     const copy = firstWithDigest(digestAt(item));
-    const numLeft = numGone[copy] ?? 0;
-    if (numLeft > 0) numGone[copy] = numLeft - 1;
+    const numLeft = numRemovedCopies[copy] ?? 0;
+    if (numLeft > 0) numRemovedCopies[copy] = numLeft - 1;
     changes[numLeft > 0 ? 'renamed' : 'added']++;
   });
   return { ...changes, removed: changes.removed - changes.renamed };

@@ -145,18 +145,18 @@ export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependen
   // Windows cannot replace a file that is open.
   earlier[Symbol.dispose]();
   const about = await output.finish();
-  const isPartial = items.length < numImages - before;
+  const reusesRows = items.length < numImages - before;
   // An update tries the unreadable images again, which is no work worth reporting.
-  const done = items.length - (isPartial ? about.broken - brokenBefore : 0);
-  const rate = done === 0 ? null : done / Math.max(1e-3, seconds);
-  const computed = isPartial ? `, ${formatCount(done)} computed and the others reused` : '';
+  const numComputed = items.length - (reusesRows ? about.broken - brokenBefore : 0);
+  const rate = numComputed === 0 ? null : numComputed / Math.max(1e-3, seconds);
+  const computed = reusesRows ? `, ${formatCount(numComputed)} computed and the others reused` : '';
   const speed = rate === null ? ', all from an earlier run' : `${computed}, ${rateText(rate)} images/s`;
   print(`${formatCount(about.rows)} embeddings of ${about.dimension} dimensions in ${flags.output}${speed}`);
   (await unreadableImageLines(about.broken, files.broken, recipe)).forEach((line) => print(line));
   if (numZero > 0) print(`${formatCount(numZero)} embeddings are zero: they have no direction`);
   const { rows, dimension, broken } = about;
   const { sha256 } = about.model;
-  const measured = { embedded: done, seconds, imagesPerSecond: rate, changes };
+  const measured = { embedded: numComputed, seconds, imagesPerSecond: rate, changes };
   const result = { output: resolve(flags.output), rows, dimension, broken, model: sha256, fingerprint, ...measured };
   if (flags.json === true) print(JSON.stringify(result));
   return result;

@@ -43,8 +43,9 @@ export async function settleOutput(
       `--output: process ${pid} is writing ${files.embeddings}; wait for it, or name another file`,
     );
   }
-  const moving = join(files.unfinished, PARTS.about);
-  if (existsSync(moving)) await publish(files, readAbout(moving));
+  // The metadata is written last, so a folder that still holds it has complete files that were not all moved out.
+  const unpublishedAbout = join(files.unfinished, PARTS.about);
+  if (existsSync(unpublishedAbout)) await publish(files, readAbout(unpublishedAbout));
   const about = await ownOutput(files);
   const difference = about && differenceOf(about, settings, formerHash);
   if (difference !== null) throw alreadyHolds(files, difference);
@@ -64,6 +65,7 @@ async function ownOutput(files: EmbeddingFiles): Promise<EmbeddingsAbout | null>
     new WorkerUsageError(
       `--output: ${path} already exists and was not written by this command; choose another path, or remove that file`,
     );
+  // A file is foreign if `read` returns false or finds it damaged.
   const isOwn = async (read: () => unknown): Promise<boolean> => {
     try {
       return (await read()) !== false;
@@ -105,7 +107,7 @@ async function setAsideOutdated(files: EmbeddingFiles, wanted: EmbeddingSettings
   }
   if (isCurrent(begun, wanted)) return;
   const folder = await mkdtemp(join(files.unfinished, SET_ASIDE));
-  // The progress moves first, because without it the other files count for nothing.
+  // The progress file moves first, so that a call after a crash here does not try to resume from the other files.
   for (const name of [PROGRESS, PARTS.items, PARTS.embeddings]) {
     await moveIfThere(join(files.unfinished, name), join(folder, name));
   }
@@ -130,7 +132,7 @@ export async function publish(files: EmbeddingFiles, about: EmbeddingsAbout): Pr
   if (files.items !== null) await moveIfThere(join(folder, PARTS.items), files.items);
   if (about.broken > 0) await moveIfThere(join(folder, PARTS.broken), files.broken);
   await moveIfThere(join(folder, PARTS.embeddings), files.embeddings);
-  // A progress that outlived its files would read as damage.
+  // The progress file is removed before the last move, because the next call would report its missing parts as damage.
   await rm(join(folder, PROGRESS), { force: true });
   syncFolder(dirname(files.embeddings));
   await moveIfThere(join(folder, PARTS.about), files.about);

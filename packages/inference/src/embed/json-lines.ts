@@ -2,6 +2,8 @@ import { createReadStream } from 'node:fs';
 import { EmbeddingsDamagedError } from '../errors.ts';
 import { MAX_EMBEDDING_LINE_BYTES } from '../limits.ts';
 
+const NEWLINE = 0x0a;
+
 /** Streams a JSON lines file, holding one megabyte and one line in memory. @throws EmbeddingsDamagedError */
 export function jsonLines(path: string): AsyncGenerator<unknown> {
   return mappedLines(path, (value) => value);
@@ -28,7 +30,7 @@ async function* mappedLines<T>(
   for await (const chunk of createReadStream(path, { highWaterMark: 2 ** 20 }) as AsyncIterable<Buffer>) {
     const bytes = rest.length === 0 ? chunk : Buffer.concat([rest, chunk]);
     let from = 0;
-    for (let end = bytes.indexOf(10); end >= 0; end = bytes.indexOf(10, from)) {
+    for (let end = bytes.indexOf(NEWLINE); end >= 0; end = bytes.indexOf(NEWLINE, from)) {
       yield map(parsed(path, ++number, bytes.toString('utf8', from, end)), offset, end - from);
       offset += end + 1 - from;
       from = end + 1;

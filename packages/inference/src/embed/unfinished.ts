@@ -65,7 +65,7 @@ export async function openEmbeddings(
     await mkdir(files.unfinished, { recursive: true });
     const begun = readProgress(files) ?? freshProgress(settings);
     await writeProgress(files, begun);
-    return await writing(files, begun, saveEveryMs);
+    return await openWriter(files, begun, saveEveryMs);
   });
 }
 
@@ -91,7 +91,7 @@ function finishedEmbeddings(about: EmbeddingsAbout): UnfinishedEmbeddings {
   };
 }
 
-async function writing(
+async function openWriter(
   files: EmbeddingFiles,
   begun: SavedProgress,
   saveEveryMs: number,
@@ -168,7 +168,8 @@ async function openParts(
   try {
     for (const part of ['embeddings', 'items', 'broken'] as const) {
       const path = join(unfinished, PARTS[part]);
-      const handle = (handles[part] = await open(path, existsSync(path) ? 'r+' : 'w'));
+      const handle = await open(path, existsSync(path) ? 'r+' : 'w');
+      handles[part] = handle;
       const { size } = await handle.stat();
       if (size < written[part]) {
         throw new EmbeddingsDamagedError(path, `it should have ${written[part]} bytes at least, it has ${size}`);

@@ -4,7 +4,7 @@ import { contentDigest, type ImageDataset, imageDigests } from '@circlet/data';
 import type { DigestedImages, EarlierRows } from './earlier-rows.ts';
 import { type EmbeddedBlock, embeddedItem } from './embed-images.ts';
 
-/** The images as they were at the time `readMs`. `content` is the hash of all their digests. */
+/** A data set with each image's digest (content hash) at the time `readMs`. `content` is the hash of all digests. */
 export interface ReadImages extends DigestedImages {
   readonly content: string;
   readonly readMs: number;
@@ -20,7 +20,7 @@ export async function readDigests(dataset: ImageDataset, stream: ProgressStream)
   const [digests, isReadable] = [Buffer.alloc(DIGEST_BYTES * numImages), new Uint8Array(numImages)];
   const readMs = Date.now();
   using display = progressDisplay(stream);
-  display.isDue(0);
+  display.isDue(0); // This starts the throttle's interval, so that a short read shows no progress.
   const onProgress = (numDone: number): void => {
     if (!display.isDue(display.isTerminal ? 200 : 10_000)) return;
     display.show(`reading ${formatCount(numDone)} of ${formatCount(numImages)} images`);
@@ -52,6 +52,7 @@ export async function* updatedBlocks(options: UpdateOptions): AsyncGenerator<Emb
   const { images, earlier, computed, dimension } = options;
   const { dataset, digestAt } = images;
   let next = options.first;
+  /** Yields the images from `next` to the end of a computed block. The rows that it lacks come from `earlier`. */
   async function* mergeUpTo(block: EmbeddedBlock): AsyncGenerator<EmbeddedBlock> {
     const rowOf = new Map(block.items.map(({ item }, row) => [item, row]));
     const changed = await changedSinceRead(images, [...rowOf.keys()]);
@@ -83,6 +84,7 @@ export async function* updatedBlocks(options: UpdateOptions): AsyncGenerator<Emb
     }
   }
   for await (const block of computed) yield* mergeUpTo(block);
+  // An empty block at the end flushes the reused rows after the last computed one.
   yield* mergeUpTo({ next: dataset.items.length, items: [], rows_BD: new Float32Array(), broken: [], numZero: 0 });
 }
 

@@ -116,7 +116,8 @@ function mergeCounts(
   let counts: DistractorCounts | undefined;
   for (const file of files) {
     const read = readCounts(file);
-    if (read.origin.data.split(' ')[0] !== dataset.fingerprint) throw otherData(file);
+    const [fingerprint] = read.origin.data.split(' ');
+    if (fingerprint !== dataset.fingerprint) throw otherData(file);
     origins.set(file, { ...read.origin, ranges: read.counts.ranges });
     // The parts are merged one at a time, so that only two are in memory.
     counts = mergeDistractorCounts(counts === undefined ? [read.counts] : [counts, read.counts]);
@@ -153,8 +154,12 @@ async function countRange(
     for (let begin = range.first; begin < end; begin += BLOCK) {
       const { embeddings_ND, items_N } = await input.embed(distractors.subarray(begin, Math.min(end, begin + BLOCK)));
       // Corrupt images are missing from `items_N`, so each embedding's index among the distractors is looked up.
-      let position = begin - 1;
-      const positions = items_N.map((item) => (position = distractors.indexOf(item, position + 1)));
+      let searchFrom = begin;
+      const positions = items_N.map((item) => {
+        const position = distractors.indexOf(item, searchFrom);
+        searchFrom = position + 1;
+        return position;
+      });
       yield { embeddings: embeddings_ND, positions };
     }
   }

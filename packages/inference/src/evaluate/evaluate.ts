@@ -79,7 +79,11 @@ const EMBEDDING_CONVENTIONS = {
   append: 'of the image followed by that of its mirror image',
 } as const;
 
-/** Evaluates a trained model on images. @throws WorkerUsageError, and the errors of the data, the model and the protocol */
+/**
+ * Evaluates a trained model by a protocol, which is a benchmark's rules of evaluation. It selects the held-out images,
+ * drops duplicates (copies), embeds and scores the rest, prints the scores, and stores a threshold if asked to.
+ * @throws WorkerUsageError, and the errors of the data, the model and the protocol
+ */
 export async function evaluateModel(options: EvaluateOptions): Promise<Evaluation> {
   const { print, threads, flip = false, singleShot = false, sphereface = false, includeTrained = false } = options;
   const [ks, reRanking] = [kList(options.ks), reRankingOf(options.reRank)];
@@ -102,17 +106,19 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
   const { dataset, notes, statusOf, trainedImages } = await inPhase(
     options.terminal,
     'Looking for trained classes',
-    (onShare) => selectImages(fullDataset, source, model, options, onShare),
+    (onProgress) => selectImages(fullDataset, source, model, options, onProgress),
   );
   // The protocol lists the images to embed first, and `score` may embed more. `calibration` has the pairs that a
   // threshold can be calibrated on. Shapes: N = images, D = embedding dimension.
   const { items: listed, numEmbeddedLater = 0, calibration, score } = protocol(dataset);
-  if (sphereface && typeof calibration !== 'object') {
+  const hasListedPairs = typeof calibration === 'object';
+  if (sphereface && !hasListedPairs) {
     throw new WorkerUsageError('--sphereface needs listed pairs of images. Pass --pairs, or leave the flag out.');
   }
   const status = await statusOf(listed);
   const calibrates = options.saveThreshold === true;
-  const mirroring = sphereface ? 'append' : flip ? 'add' : 'none';
+  const flipMirroring = flip ? 'add' : 'none';
+  const mirroring = sphereface ? 'append' : flipMirroring;
   const calibrationFlags = {
     flip: mirroring !== 'none',
     scoresSingleImages: calibration !== undefined,
@@ -216,6 +222,7 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
   if (savedThreshold !== undefined) {
     [...thresholdLines(savedThreshold), `The threshold is stored in ${model.path}`].forEach((line) => print(line));
   }
+  // A high equal error rate gets a warning, but a saved threshold has its own warnings. A rate of 0 never warns.
   const rate = savedThreshold === undefined && 'equalErrorRate' in scored ? (scored.equalErrorRate as number) : 0;
   const warning = unfitWarning({ falseAcceptRate: rate, falseRejectRate: rate });
   if (warning !== null) print(warning);
@@ -224,6 +231,7 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
   return evaluation;
 }
 
+/** Runs a task under a progress line. The task reports its finished fraction to `onShare`. */
 async function inPhase<T>(
   terminal: ProgressStream,
   title: string,

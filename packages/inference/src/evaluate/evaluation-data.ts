@@ -45,10 +45,10 @@ export interface DataSelection {
 export interface SelectedImages {
   readonly dataset: ImageDataset;
   readonly notes: readonly string[];
-  /** Says whether those of its images that a protocol scores are held out. */
+  /** Says whether the images with these indices in `dataset` were held out from training. */
   readonly statusOf: (items: Int32Array) => Promise<HeldOutStatus>;
   /** Finds the training images that can still be read. */
-  readonly trainedImages: (onShare?: (share: number) => void) => Promise<ImageDataset[]>;
+  readonly trainedImages: (onProgress?: (fraction: number) => void) => Promise<ImageDataset[]>;
 }
 
 const LABEL_KEYS = ['layout', 'classLevel', 'unknownLabels', 'namePattern', 'columns'] as const;
@@ -71,15 +71,23 @@ export function openEvaluationData(source: string, recipe: Recipe, selection: Da
 }
 
 /**
- * Selects the images to evaluate: a data set's own evaluation split (`part`) or pairs, or else the classes that the
- * model was not trained on. @throws WorkerUsageError, DataError
+ * Selects the images to evaluate. A model's training record lists the classes that it was trained on, with hashes of
+ * all or some of their images. The first rule that applies decides:
+ *
+ * 1. A data set with predefined splits (`Part`) is evaluated on its evaluation splits.
+ * 2. A benchmark that lists its own images or pairs is used whole, and so is any data with `--include-trained`.
+ * 3. Without a training record, the recipe's held-out split is the best guess.
+ * 4. The trained classes are left out, if enough other classes remain.
+ * 5. The trained images are left out, if the record lists them all and enough other images remain.
+ *
+ * @throws WorkerUsageError, DataError
  */
 export async function selectImages(
   whole: ImageDataset,
   source: string,
   model: Pick<FoundModel, 'path' | 'recipe'>,
   selection: DataSelection,
-  onShare?: (share: number) => void,
+  onProgress?: (fraction: number) => void,
 ): Promise<SelectedImages> {
   const { data } = model.recipe;
   const hasPairs = selection.pairs !== undefined || whole.pairs !== undefined;
@@ -87,46 +95,44 @@ export async function selectImages(
   const record = (await trainingRecordOf(model.path, source)) ?? UNKNOWN_TRAINING;
   const isTrainingSource = isSameSource(source, data.source);
   // Other label flags would give another split than the one that the model was trained with.
-  const isRelabeled =
-    needsNewReader(data, selection.labels) ||
-    LABEL_KEYS.some((key) => (Number(selection.labels[key]) || (selection.labels[key] ?? data[key])) !== data[key]);
-  const byRecipe = (): ImageDataset =>
-    (isTrainingSource && !isRelabeled ? splitDataset(whole, data).unseen : null) ?? whole;
-  const overlap = await findOverlap(record, whole, { onShare });
+  const canRepeatSplit = isTrainingSource && !changesLabels(data, selection.labels);
+  const heldOutByRecipe = (): ImageDataset => (canRepeatSplit ? splitDataset(whole, data).unseen : null) ?? whole;
+  // `overlap.trained` names the classes of this data that the model was trained on.
+  const overlap = await findOverlap(record, whole, { onShare: onProgress });
   const evidence = { record, overlap, isTrainingSource };
   const selected = (dataset: ImageDataset, ...notes: string[]): SelectedImages => ({
     dataset,
     notes,
     statusOf: (items) => heldOutStatus(dataset, items, evidence),
-    trainedImages: (onFound) => trainedImagesAtHand(evidence, model.recipe, whole, onFound),
+    trainedImages: (onSearchProgress) => trainedImagesAtHand(evidence, model.recipe, whole, onSearchProgress),
   });
   if (parts.length > 0) {
     const isEvaluated = ({ part }: Item): boolean => part !== undefined && parts.includes(part);
     const notes = parts.length === 1 ? [`evaluated split: ${parts.join()}`] : [];
     if (isTrainingSource) return selected(imagesWhere(whole, `${whole.name} (unseen)`, isEvaluated), ...notes);
-    return selected(parts.join() === 'validation' ? imagesWhere(whole, whole.name, isEvaluated) : whole, ...notes);
+    // The protocols pick the test, query and gallery images by themselves, so only `validation` needs a subset.
+    return selected(isOnlyPart(parts, 'validation') ? imagesWhere(whole, whole.name, isEvaluated) : whole, ...notes);
   }
-  const hasProtocol = hasPairs || whole.lists.length > 0 || selection.protocol === 'megaface';
-  if (hasProtocol || selection.includeTrained === true) return selected(whole);
+  const isBenchmark = hasPairs || whole.lists.length > 0 || selection.protocol === 'megaface';
+  if (isBenchmark || selection.includeTrained === true) return selected(whole);
 
-  // Without a record, the recipe's split is the best guess.
-  if (record.runs.length === 0) return selected(byRecipe());
+  if (record.runs.length === 0) return selected(heldOutByRecipe());
   if (overlap.trained.size === 0) return selected(whole);
   const isUntrained = ({ classIndex }: Item): boolean => !overlap.trained.has(whole.classes[classIndex] as string);
-  const untrained = imagesWhere(whole, `${whole.name} (unseen)`, isUntrained);
-  if (canBeScored(untrained)) {
+  const untrainedClasses = imagesWhere(whole, `${whole.name} (unseen)`, isUntrained);
+  if (canBeScored(untrainedClasses)) {
     return selected(
-      untrained,
+      untrainedClasses,
       `${overlap.trained.size} classes that the model was trained on are left out (--include-trained scores them too)`,
     );
   }
-  if (!record.runs.every(({ hasAllImages }) => hasAllImages)) return selected(byRecipe());
+  if (!record.runs.every(({ hasAllImages }) => hasAllImages)) return selected(heldOutByRecipe());
   const trainedImages = await findTrainedImages(record, whole);
-  const others = imagesWhere(whole, `${whole.name} (held out)`, (_, index) => !trainedImages.has(index));
-  if (trainedImages.size === 0) return selected(byRecipe());
-  return canBeScored(others)
+  const untrainedImages = imagesWhere(whole, `${whole.name} (held out)`, (_, index) => !trainedImages.has(index));
+  if (trainedImages.size === 0) return selected(heldOutByRecipe());
+  return canBeScored(untrainedImages)
     ? selected(
-        others,
+        untrainedImages,
         `${trainedImages.size} images that the model was trained on are left out (--include-trained scores them too)`,
       )
     : selected(whole, 'these images include those that the model was trained on');
@@ -136,16 +142,25 @@ export async function selectImages(
 function partsToEvaluate(whole: ImageDataset, split: string | undefined): readonly Part[] {
   const preferred = split === undefined ? 'test' : partOfName(split);
   const parts = evaluatedParts(whole, preferred === 'validation' ? preferred : 'test');
-  if ((preferred !== 'validation' && preferred !== 'test') || (split !== undefined && parts.join() !== preferred)) {
-    const found = parts.length === 0 ? 'has no splits' : `is evaluated on ${parts.slice(-2).join(' and ')}`;
+  const isEvaluationSplit = preferred === 'validation' || preferred === 'test';
+  const fitsData = split === undefined || (isEvaluationSplit && isOnlyPart(parts, preferred));
+  if (!fitsData) {
+    const named = parts.includes('query') ? 'query and gallery' : parts.join();
+    const found = parts.length === 0 ? 'has no splits' : `is evaluated on ${named}`;
     throw new WorkerUsageError(`--split=${split} does not fit ${whole.name}, which ${found}. Leave it out.`);
   }
   return parts;
 }
 
+function isOnlyPart(parts: readonly Part[], part: Part): boolean {
+  return parts.length === 1 && parts[0] === part;
+}
+
 function imagesWhere(whole: ImageDataset, name: string, isKept: (item: Item, index: number) => boolean): ImageDataset {
   const classIndices = new Set<number>();
-  whole.items.forEach((item, index) => isKept(item, index) && classIndices.add(item.classIndex));
+  whole.items.forEach((item, index) => {
+    if (isKept(item, index)) classIndices.add(item.classIndex);
+  });
   return subset(
     whole,
     [...classIndices].sort((a, b) => a - b),
@@ -155,8 +170,20 @@ function imagesWhere(whole: ImageDataset, name: string, isKept: (item: Item, ind
   );
 }
 
+/** The metrics need at least two classes, and a class with at least two images. */
 function canBeScored(dataset: ImageDataset): boolean {
   return dataset.classes.length >= 2 && countPaired(classSizes(dataset)) > 0;
+}
+
+/** Returns whether the flags label the images differently than the recipe does. */
+function changesLabels(data: Recipe['data'], labels: LabelFlags): boolean {
+  if (needsNewReader(data, labels)) return true;
+  return LABEL_KEYS.some((key) => {
+    const flag = labels[key];
+    // A flag such as `--class-level=2` may arrive as text, whereas the recipe holds a number.
+    const value = Number(flag) || (flag ?? data[key]);
+    return value !== data[key];
+  });
 }
 
 /** Returns whether label flags need newer data loading rules than version 1, which an old recipe may pin. */
@@ -166,5 +193,7 @@ function needsNewReader(data: Recipe['data'], { layout, namePattern, columns, im
 
 /** `emoji` names a built-in data set, and any other source is a path. */
 function isSameSource(a: string, b: string | null): boolean {
-  return a === (b ?? '') || (b !== null && a !== 'emoji' && b !== 'emoji' && resolve(a) === resolve(b));
+  if (b === null) return a === '';
+  if (a === b) return true;
+  return a !== 'emoji' && b !== 'emoji' && resolve(a) === resolve(b);
 }

@@ -21,7 +21,7 @@ export interface Evidence {
   readonly isTrainingSource: boolean;
 }
 
-/** Judges the `items` of a data set by the model's training record. */
+/** Tells whether the images `items` are held out. The `record` lists the classes and images of the training. */
 export async function heldOutStatus(
   dataset: ImageDataset,
   items: Int32Array,
@@ -53,7 +53,7 @@ export async function heldOutStatus(
       : 'the model has no readable record of its training data';
     return status(null, `it is unknown whether these classes are held out, because ${why}`);
   }
-  // The classes of a benchmark's pairs are mere numbers.
+  // A namesake shares only its name with a trained class. Benchmarks of pairs number their classes, so they are exempt.
   const namesakes = dataset.pairs === undefined ? classes.filter((name) => overlap.namesakes.has(name)) : [];
   if (namesakes.length === 0) return status(true, null);
   return status(

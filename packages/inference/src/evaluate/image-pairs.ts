@@ -8,7 +8,7 @@ const FACELESS_RULE = 'a pair with a photo in which no face is found is judged t
  * Returns the verification of pairs of a data set's images. No pair is skipped, because the folds would shift and the
  * score would not be comparable.
  *
- * @param unreadableError - Describes a corrupt image, given its position in `pairs.items`.
+ * @param unreadableError - Describes a corrupt image, given its position in `pairs.items`, which has two for each pair.
  */
 export function imagePairs(
   pairs: DatasetPairs,
@@ -25,9 +25,10 @@ export function imagePairs(
       const rows = items.map((item, position) => {
         const row = rowOf.get(item);
         if (row !== undefined) return row;
-        if (dataset.locate(item).face !== null) throw unreadableError(position);
-        rejected.add(position >> 1);
-        return 0;
+        const hasNoFace = dataset.locate(item).face === null;
+        if (!hasNoFace) throw unreadableError(position);
+        rejected.add(Math.floor(position / 2));
+        return 0; // Any row will do, because a rejected pair gets the lowest similarity.
       });
       const scores = evaluateListedPairs({
         embeddings,

@@ -35,7 +35,8 @@ export function pairsProtocol(path: string): Protocol<ListedPairsScores> {
     const items = pairs.map((row) => images[row] as number);
     return imagePairs({ items, same }, list.numFolds, (position) => {
       const reason = `the image ${ids[items[position] as number]} cannot be read; repair it, because the protocol needs every pair of the list`;
-      return new PairListError(list.pairs[position >> 1]?.line ?? 0, reason);
+      const pairIndex = Math.floor(position / 2);
+      return new PairListError(list.pairs[pairIndex]?.line ?? 0, reason);
     });
   };
 }

@@ -18,12 +18,15 @@ export function pathPairs(
   const { pairs, numFolds, isReordered } = arrangeFolds(listed);
   const items = locatePathPairs(path, pairs, dataset);
   const same = Uint8Array.from(pairs, (pair) => Number(pair.same));
-  const scoring = imagePairs({ items, same }, numFolds, (position) => {
+  // `items` holds two image indices for each pair, and `position` is an index into it.
+  const unreadableError = (position: number): PairListError => {
     const id = dataset.items.at(items[position] as number)?.id;
-    const line = pairs[position >> 1]?.line ?? 0;
+    const line = pairs[Math.floor(position / 2)]?.line ?? 0;
     return new PairListError(line, `the image ${id} cannot be read; repair it or remove its pairs`);
-  });
+  };
+  const scoring = imagePairs({ items, same }, numFolds, unreadableError);
   if (!isReordered) return scoring;
+  // The `conventions` are printed with the scores, and must say that the folds were assigned round-robin.
   const folds = `${numFolds} stratified folds, to which the same and then the different pairs are dealt in turn`;
   return {
     ...scoring,
@@ -51,12 +54,16 @@ export function arrangeFolds(listed: readonly PathPair[]): {
     throw new PairListError(listed.at(-1)?.line ?? 1, `the list has ${counts}; verification needs at least 2 of each`);
   }
   const sorted = [...same, ...different];
-  const dealt = Array.from({ length: numFolds }, (_, fold) => sorted.filter((_pair, at) => at % numFolds === fold));
-  // The list already mixes them if each contiguous fold, which is as long as the dealt one, has both kinds of pair.
-  let end = 0;
-  const isMixed = dealt.every(({ length }) => {
-    end += length;
-    return new Set(listed.slice(end - length, end).map((pair) => pair.same)).size === 2;
-  });
-  return { pairs: isMixed ? listed : dealt.flat(), numFolds, isReordered: !isMixed };
+  const roundRobinFolds = Array.from({ length: numFolds }, (_, fold) =>
+    sorted.filter((_pair, at) => at % numFolds === fold),
+  );
+  // The list keeps its order only if cutting it into folds of the same sizes gives each fold both kinds of pair.
+  let begin = 0;
+  for (const { length } of roundRobinFolds) {
+    const fold = listed.slice(begin, begin + length);
+    const hasBothKinds = fold.some((pair) => pair.same) && fold.some((pair) => !pair.same);
+    if (!hasBothKinds) return { pairs: roundRobinFolds.flat(), numFolds, isReordered: true };
+    begin += length;
+  }
+  return { pairs: listed, numFolds, isReordered: false };
 }

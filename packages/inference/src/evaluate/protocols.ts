@@ -43,7 +43,7 @@ const protocols: Readonly<Record<string, (options: ProtocolOptions) => Protocol>
     })),
   verification: () => (dataset) =>
     dataset.pairs === undefined
-      ? onAllImages(async (input) => ({ ...(await evaluateVerification(compared(input, input))) }))(dataset)
+      ? onAllImages(async (input) => ({ ...(await evaluateVerification(metricInput(input, input))) }))(dataset)
       : builtInPairs(dataset, dataset.pairs),
   're-identification': (options) => onAllImages((input) => reIdentification(input, options)),
   templates: ({ data }) => templatesProtocol(data),
@@ -56,13 +56,14 @@ const WITH_CURVE: readonly string[] = ['verification', 'templates', 'megaface'];
 /** Returns the protocol that the flags select, or else the data's default. @throws WorkerUsageError, PairListError */
 export function protocolOf(options: ProtocolOptions): Protocol {
   const { protocol, pairs, ks, reRanking, singleShot, curve, share } = options;
-  const make = (name: string): Protocol => {
-    const made = Object.hasOwn(protocols, name) ? protocols[name] : undefined;
-    if (made !== undefined) return made(options);
+  const protocolNamed = (name: string): Protocol => {
+    const factory = Object.hasOwn(protocols, name) ? protocols[name] : undefined;
+    if (factory !== undefined) return factory(options);
     throw new WorkerUsageError(`--protocol: expected ${Object.keys(protocols).join(', ')}, got '${name}'`);
   };
   const requested = protocol ?? (pairs === undefined ? undefined : 'verification');
-  if (requested !== undefined) make(requested);
+  // This call only rejects an unknown name, before the data is opened.
+  if (requested !== undefined) protocolNamed(requested);
   if (pairs !== undefined && requested !== 'verification') {
     throw new WorkerUsageError(
       `--pairs needs --protocol=verification, not --protocol=${requested}; leave one of them out`,
@@ -92,7 +93,7 @@ export function protocolOf(options: ProtocolOptions): Protocol {
   return (dataset) => {
     const name = requested ?? (dataset.pairs === undefined ? 'retrieval' : 'verification');
     if (curve !== undefined) assertHasCurve(name);
-    return make(name)(dataset);
+    return protocolNamed(name)(dataset);
   };
 }
 
@@ -125,7 +126,7 @@ async function reIdentification(
 ): Promise<Printable<ReIdentificationScores>> {
   const parts = queriesAndGallery(input.dataset, input, input.dimension);
   const withCameras = (embedded: Embedded): CameraEmbeddings => ({
-    ...compared(input, embedded),
+    ...metricInput(input, embedded),
     cameras: requireCameras(input.dataset, embedded),
   });
   const scores = await evaluateReIdentification({
@@ -142,7 +143,7 @@ async function reIdentification(
 }
 
 /** Returns labelled embeddings for a metric, with the function that computes their cosines on TensorFlow. */
-function compared({ dimension, dataset, onShare }: ProtocolInput, embedded: Embedded) {
+function metricInput({ dimension, dataset, onShare }: ProtocolInput, embedded: Embedded) {
   return { ...labelled(dataset, embedded, dimension), similarityBlock: engineSimilarity(), onShare };
 }
 

@@ -7,14 +7,15 @@ import { datasetOptionsOf } from '@circlet/training/loader';
 import type { Evidence } from './held-out-status.ts';
 
 /**
- * Returns those training images that can still be found, so that their copies are not scored. It looks in the data at
- * hand, and in the model's own data if that lies elsewhere and is small enough for the record to list every image.
+ * Returns the training images that can still be found, so that their duplicates are not scored. It looks in `dataset`,
+ * and in the model's training data if that lies elsewhere. The model's `record` identifies training images by their
+ * hashes, and the training data is searched only if the record lists them all.
  */
 export async function trainedImagesAtHand(
   { record, overlap, isTrainingSource }: Evidence,
   { data }: Recipe,
   dataset: ImageDataset,
-  onShare?: (share: number) => void,
+  onProgress?: (fraction: number) => void,
 ): Promise<ImageDataset[]> {
   if (dataset.isBenchmark === true || record.runs.length === 0) return [];
   const hasAllImages = record.runs.every((run) => run.hasAllImages);
@@ -29,9 +30,10 @@ export async function trainedImagesAtHand(
   }
   const trainedOf = async (images: ImageDataset, at: number): Promise<ImageDataset> => {
     const listed = await findTrainedImages(record, images, {
-      onShare: (share) => onShare?.((at + share) / datasets.length),
+      onShare: (fraction) => onProgress?.((at + fraction) / datasets.length),
     });
-    // The record of a large set lists a sample of each class, which then stands for the class's training split.
+    // The record of a large set lists only a sample of each class. Unless single images were held out, every image of a
+    // trained class in the training split then counts as trained.
     const isSample = !hasAllImages && data.unseenBy !== 'image';
     const isTrained = ({ classIndex, part = 'train' }: Item, item: number): boolean =>
       listed.has(item) || (isSample && part === 'train' && overlap.trained.has(images.classes[classIndex] as string));

@@ -38,8 +38,8 @@ export function videoPairs(list: PairList, dataset: ImageDataset): Scoring<Liste
 
 /** A pair cannot be skipped, because the folds would shift and the score would not be comparable. */
 function assertAllEmbedded(list: PairList, pairs: Int32Array, embedded: Int32Array): void {
-  const known = new Set(embedded);
-  const position = pairs.findIndex((video) => !known.has(video));
+  const embeddedVideos = new Set(embedded);
+  const position = pairs.findIndex((video) => !embeddedVideos.has(video));
   const pair = list.pairs[Math.floor(position / 2)];
   if (pair === undefined) return;
   const { name, number } = position % 2 === 0 ? pair.first : pair.second;

@@ -56,6 +56,7 @@ export async function searchQueries(
   }
   const { dimension } = index.about;
   const found = await searchGallery({ queries, dimension, numNeighbours, blocks: blocks(), similarityBlock });
+  // An index of fewer than K rows pads the results with -1.
   const itemsByRow = await index.itemsOf(new Set(found.rows_QK.filter((row) => row >= 0)));
   return items.map((query, position) => ({ query, neighbours: neighboursOf(found, position, itemsByRow) }));
 }

@@ -60,10 +60,20 @@ const FRACTION_OF_TRAINING = 1 / 8;
 /** It may embed this many images even after a very short training. */
 const MIN_IMAGES_IF_SHORT = 512;
 
-/** Embeds a model's held-out images, and writes the summary that its report needs. @throws WorkerUsageError */
-export async function summarise({ model: given, out, threads, isAfterRun, print }: SummariseOptions): Promise<void> {
+/**
+ * Writes the summary that a model's report needs. It samples the held-out images, and scores them with the initial
+ * weights, with the trained weights and as raw pixels. Right after a run, it reuses the embeddings that the run `kept`.
+ * @throws WorkerUsageError
+ */
+export async function summarise({
+  model: modelPath,
+  out,
+  threads,
+  isAfterRun,
+  print,
+}: SummariseOptions): Promise<void> {
   const begun = performance.now();
-  const model = findModel(given);
+  const model = findModel(modelPath);
   const { recipe } = model;
   const { seed, data } = recipe;
   const isProbe = recipe.model.linearProbe === true;
@@ -77,7 +87,7 @@ export async function summarise({ model: given, out, threads, isAfterRun, print 
     );
   }
   // The data may have changed since the run, so the model's record decides what is held out. A run reports on `val`.
-  const split = evaluatedParts(fullDataset, 'validation').join() === 'validation' ? 'val' : undefined;
+  const split = evaluatedParts(fullDataset, 'validation').includes('validation') ? 'val' : undefined;
   const selected = isAfterRun ? null : await selectImages(fullDataset, data.source ?? '', model, { split, labels: {} });
   const dataset = selected?.dataset ?? unseen;
   const measured = measuredItems(dataset);
@@ -106,6 +116,7 @@ export async function summarise({ model: given, out, threads, isAfterRun, print 
   const scoresOf = ({ embeddings_ND, items_N }: Embedded, length = dimension): Promise<PairScores> =>
     pairScores(embeddings_ND, length, labelsOf(dataset, items_N), similarityBlock);
 
+  // No network is needed if the run kept the embeddings from both before and after training.
   await using trainer = kept?.pretrained === undefined ? untrainedModel(recipe, { directory, threads }) : null;
   const features =
     isProbe && trainer !== null ? featureCache(loader, (images, count) => trainer.features(images, count)) : null;
