@@ -73,6 +73,7 @@ export function evaluateDistractors(options: DistractorOptions): DistractorScore
   const genuine = emptyHistogram();
   for (let probe = 0; probe < probes.unit.count; probe += 1) {
     for (let pair = probes.starts[probe] as number; pair < (probes.starts[probe + 1] as number); pair += 1) {
+      // Each pair is listed in both orders, and verification counts it once.
       if ((probes.mates[pair] as number) > probe) countScore(genuine, probes.similarities[pair] as number);
     }
   }
@@ -109,6 +110,7 @@ export function evaluateDistractors(options: DistractorOptions): DistractorScore
  */
 export function mustCountAll(ranges: readonly DistractorRange[], numDistractors: number): void {
   let next = 0;
+  // The empty range at the end reveals a gap after the last real range.
   for (const { first, count } of [...ranges, { first: numDistractors, count: 0 }].sort((a, b) => a.first - b.first)) {
     if (first !== next) {
       throw new EvaluationInputError(

@@ -34,6 +34,7 @@ export function countByFold(
     numSame: new Int32Array(numFolds),
     numDifferent: new Int32Array(numFolds),
   };
+  // Each pair is counted at the first threshold that accepts it. A cumulative sum then adds it to the higher ones.
   const folds = foldOf(distances.length, numFolds);
   for (let pair = 0; pair < distances.length; pair += 1) {
     const fold = folds[pair] as number;

@@ -4,6 +4,7 @@ import { type Neighbours, nearestNeighbours } from './nearest-neighbours.ts';
 import { assertSameDimension, type BlockOptions, forEachQuery } from './similarity.ts';
 
 // Shapes: N = queries and gallery together, queries first; Q = queries, G = gallery.
+// The squared Euclidean distance of unit vectors is 2 − 2 · cosine. `smallest_N` holds each image's lowest cosine.
 
 /** The options of k-reciprocal re-ranking (Zhong et al., CVPR 2017, section 3). The defaults are the paper's for Market-1501. */
 export interface ReRanking {
@@ -46,12 +47,12 @@ export async function forEachReRankedQuery(
   const imagesByPosition = invertedIndex(averaged);
   await forEachQuery(queries, all, options, (query, similarities_N) => {
     const shared = sharedWeights(averaged[query] as SparseVector, averaged, imagesByPosition);
-    const largest = 2 - 2 * (neighbours.smallest_N[query] as number);
+    const maxDistance = 2 - 2 * (neighbours.smallest_N[query] as number);
     const row = similarities_N.subarray(queries.count).map((similarity, index) => {
       const common = shared[queries.count + index] as number;
       const jaccard = 1 - common / (2 - common);
       // If all embeddings equal the query's, the largest distance is 0.
-      const original = largest > 0 ? Math.max(0, 2 - 2 * similarity) / largest : 0;
+      const original = maxDistance > 0 ? Math.max(0, 2 - 2 * similarity) / maxDistance : 0;
       return -((1 - lambda) * jaccard + lambda * original);
     });
     visit(query, row);
@@ -101,10 +102,10 @@ function encode(all: UnitEmbeddings, neighbours: Neighbours, k1: number): Sparse
       if (numShared > (2 / 3) * further.length) further.forEach((position) => expanded.add(position));
     }
     const positions = Int32Array.from(expanded).sort();
-    const largest = 2 - 2 * (neighbours.smallest_N[index] as number);
+    const maxDistance = 2 - 2 * (neighbours.smallest_N[index] as number);
     const weights = Float64Array.from(positions, (position) => {
       const distance = Math.max(0, 2 - 2 * rowProduct(all, index, position));
-      return Math.exp(largest > 0 ? -distance / largest : 0);
+      return Math.exp(maxDistance > 0 ? -distance / maxDistance : 0);
     });
     const total = weights.reduce((sum, weight) => sum + weight, 0);
     return { positions, weights: weights.map((weight) => weight / total) };

@@ -92,16 +92,17 @@ export function evaluateListedPairs(options: ListedPairsOptions): ListedPairsSco
 /** Works like `pairDistances`, after subtracting from each pair's embeddings the mean of those in the other folds. */
 function centredDistances({ embeddings, dimension, pairs, same, numFolds }: ListedPairsOptions): Float64Array {
   const foldOfPair = foldOf(same.length, numFolds);
+  const foldAt = (position: number): number | undefined => foldOfPair[Math.floor(position / 2)];
   const rows = Array.from(pairs);
   const distances = new Float64Array(same.length);
   for (let fold = 0; fold < numFolds; fold++) {
-    const otherRows = rows.filter((_, position) => foldOfPair[position >> 1] !== fold);
+    const otherRows = rows.filter((_, position) => foldAt(position) !== fold);
     const mean_D = Float64Array.from(
       { length: dimension },
       (_, d) => otherRows.reduce((sum, row) => sum + (embeddings[row * dimension + d] ?? 0), 0) / otherRows.length,
     );
     const centred = embeddings.map((value, at) => value - (mean_D[at % dimension] as number));
-    const ownRows = rows.filter((_, position) => foldOfPair[position >> 1] === fold);
+    const ownRows = rows.filter((_, position) => foldAt(position) === fold);
     if (ownRows.length > 0) distances.set(pairDistances(centred, dimension, ownRows), foldOfPair.indexOf(fold));
   }
   return distances;

@@ -37,7 +37,9 @@ function nearest(row: Float32Array, query: number, numNeighbours: number): Int32
     const similarity = row[index] as number;
     const isFull = numKept === numNeighbours;
     if (isFull && (numKept === 1 || similarity <= (row[kept[numKept - 1] as number] as number))) continue;
-    let slot = isFull ? numKept - 1 : numKept++;
+    if (!isFull) numKept += 1;
+    // The new neighbor moves up from the last slot, but never into slot 0, which holds the query.
+    let slot = numKept - 1;
     while (slot > 1 && (row[kept[slot - 1] as number] as number) < similarity) {
       kept[slot] = kept[slot - 1] as number;
       slot -= 1;

@@ -30,8 +30,8 @@ export function locateVideoPairs(list: PairList, paths: readonly string[], where
   const frames: { readonly image: number; readonly video: number }[] = [];
   const locate = ({ name, number }: ListedImage, line: number): number => {
     const key = `${name}/${number}`;
-    const known = videoOf.get(key);
-    if (known !== undefined) return known;
+    const existing = videoOf.get(key);
+    if (existing !== undefined) return existing;
     const [folder, another] = found.get(key) ?? [];
     if (folder === undefined) {
       throw new PairListError(line, `expected images of the video ${key} in ${where}: no folder is called so`);
@@ -68,9 +68,9 @@ function findVideos(paths: readonly string[]): ReadonlyMap<string, readonly Vide
   const byKey = new Map<string, VideoFolder[]>();
   paths.forEach((file, image) => {
     const path = file.slice(0, Math.max(0, file.lastIndexOf('/')));
-    const known = byPath.get(path);
-    if (known !== undefined) {
-      known.images.push(image);
+    const existing = byPath.get(path);
+    if (existing !== undefined) {
+      existing.images.push(image);
       return;
     }
     const folder = { path, images: [image] };

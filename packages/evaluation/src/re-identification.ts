@@ -81,6 +81,7 @@ export async function evaluateReIdentification(options: ReIdentificationOptions)
     const sameCamera = mates.filter((index) => options.gallery.cameras[index] === camera);
     const ranks = positiveRanks(row, positives, [...junk, ...sameCamera], scratch);
     numValid += 1;
+    // In a single-shot gallery the rank is random, and `chances[r]` is the probability of rank r + 1.
     const chances = singleShot ? rankChances(row, positives, others(label), highestK) : null;
     const hitWithin = (k: number): number =>
       chances?.subarray(0, k).reduce((sum, chance) => sum + chance) ?? Number((ranks[0] as number) <= k);

@@ -37,6 +37,7 @@ export function rocOfScores(scores: ArrayLike<number>, same: ArrayLike<number | 
   const thresholds = new Float64Array(scores.length);
   const genuine = new Float64Array(scores.length);
   const impostor = new Float64Array(scores.length);
+  // The two sorted lists are merged, with `g` and `i` as their cursors. Equal scores share one threshold.
   let [g, i, last] = [0, 0, -1];
   while (g < numGenuine || i < numImpostor) {
     const threshold = Math.max(genuineScores[g] ?? -Infinity, impostorScores[i] ?? -Infinity);
@@ -73,7 +74,10 @@ export function rocOfCounts({ thresholds, genuine, impostor }: ScoreCounts): Roc
 /** Replaces the counts with their cumulative sums, and returns the total. */
 function accumulate(counts: Float64Array): number {
   let sum = 0;
-  for (let k = 0; k < counts.length; k += 1) counts[k] = sum += counts[k] as number;
+  for (let k = 0; k < counts.length; k += 1) {
+    sum += counts[k] as number;
+    counts[k] = sum;
+  }
   return sum;
 }
 

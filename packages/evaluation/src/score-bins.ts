@@ -20,10 +20,10 @@ export function scoreBins(curve: RocCurve, numBins: number): ScoreBins {
   const [genuine, impostor] = [new Array<number>(numBins).fill(0), new Array<number>(numBins).fill(0)];
   thresholds.forEach((threshold, index) => {
     const bin = Math.min(numBins - 1, Math.max(0, Math.floor(((threshold + 1) / 2) * numBins)));
-    const more = (counts: Float64Array): number =>
+    const countAtThreshold = (counts: Float64Array): number =>
       (counts[index] as number) - (index === 0 ? 0 : (counts[index - 1] as number));
-    genuine[bin] = (genuine[bin] as number) + more(genuineAccepted) / numGenuine;
-    impostor[bin] = (impostor[bin] as number) + more(impostorAccepted) / numImpostor;
+    genuine[bin] = (genuine[bin] as number) + countAtThreshold(genuineAccepted) / numGenuine;
+    impostor[bin] = (impostor[bin] as number) + countAtThreshold(impostorAccepted) / numImpostor;
   });
   return { numBins, genuine, impostor };
 }

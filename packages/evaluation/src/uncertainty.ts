@@ -52,7 +52,7 @@ export function estimateOverClasses({ counts, sums }: ClassSums): Estimate {
   return { mean, standardError, margin: marginOf(standardError, numClasses, numQueries) };
 }
 
-/** Where all classes score alike, as at 100%, the standard error is 0, and the margin follows the rule of three. */
+/** Where all classes score alike, as at 100%, the standard error is 0, and the margin is 3/n (the rule of three). */
 export function marginOf(standardError: number, numClasses: number, numTrials: number): number {
   return Math.min(1, standardError < 1e-12 ? 3 / numTrials : studentQuantile(numClasses - 1) * standardError);
 }
@@ -60,7 +60,9 @@ export function marginOf(standardError: number, numClasses: number, numTrials: n
 /** Returns the 97.5% quantile of Student's t distribution, to 0.2% (Abramowitz and Stegun, 26.7.5). */
 function studentQuantile(degreesOfFreedom: number): number {
   const series = [1.959964, 2.372272, 2.822499, 2.55585, 1.589534];
-  return [12.706, 4.303][degreesOfFreedom - 1] ?? sum(series.map((term, power) => term / degreesOfFreedom ** power));
+  // The series is too inexact for 1 and 2 degrees of freedom.
+  const tabulated = [12.706, 4.303];
+  return tabulated[degreesOfFreedom - 1] ?? sum(series.map((term, power) => term / degreesOfFreedom ** power));
 }
 
 export function sum(values: readonly number[]): number {

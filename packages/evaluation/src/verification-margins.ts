@@ -5,10 +5,11 @@ import { type FarRule, tarAtFar } from './tar-at-far.ts';
 import { forEachSampledPair } from './threshold/sample-pairs.ts';
 import { marginOf, sum } from './uncertainty.ts';
 
-/** The classes are dealt into this many groups, each of which costs one ROC curve. */
+/** The jackknife assigns the classes round-robin to this many groups, each of which costs one ROC curve. */
 const MAX_GROUPS = 20;
 
 export interface SampledPair {
+  /** The row of the pair's second embedding. */
   readonly second: number;
   readonly isSame: boolean;
   /** A bit mask of the groups of its two classes. */
@@ -21,7 +22,7 @@ export interface SampledPair {
 export function pairsByRow(labels: ArrayLike<number>): SampledPair[][] {
   const groupByClass = new Map<number, number>();
   // Same pairs come first, so their classes spread evenly over the groups.
-  const groupOf = (row: number): number => {
+  const groupBitOf = (row: number): number => {
     const label = labels[row] as number;
     if (!groupByClass.has(label)) groupByClass.set(label, 1 << (groupByClass.size % MAX_GROUPS));
     return groupByClass.get(label) as number;
@@ -29,7 +30,7 @@ export function pairsByRow(labels: ArrayLike<number>): SampledPair[][] {
   const byRow = Array.from(labels, (): SampledPair[] => []);
   forEachSampledPair(labels, (first, second) => {
     const isSame = labels[first] === labels[second];
-    byRow[first]?.push({ second, isSame, groups: groupOf(first) | groupOf(second), score: NaN });
+    byRow[first]?.push({ second, isSame, groups: groupBitOf(first) | groupBitOf(second), score: NaN });
   });
   return byRow;
 }
@@ -47,7 +48,9 @@ export function verificationMargins(
   const thresholds = Float64Array.from(new Set(pairs.map(({ score }) => score)));
   const numSame = pairs.filter(({ isSame }) => isSame).length;
   const measurable = fars.filter((far) => far * (pairs.length - numSame) >= MIN_FALSE_ACCEPTS);
-  const numGroups = 32 - Math.clz32(pairs.reduce((mask, { groups }) => mask | groups, 0));
+  const usedGroups = pairs.reduce((mask, { groups }) => mask | groups, 0);
+  const numGroups = 32 - Math.clz32(usedGroups); // This is the mask's bit length.
+  // Each replicate holds the metrics of the pairs that remain without one group.
   const replicates: number[][] = [];
   for (let group = 0; group < numGroups; group++) {
     const [genuine, impostor] = [new Float64Array(thresholds.length), new Float64Array(thresholds.length)];

@@ -22,14 +22,17 @@ export function chooseThreshold(scored: readonly ScoredPair[]): Omit<Threshold, 
   const samePairs = pairs.isSame.reduce((sum, isSame) => sum + isSame, 0);
   const differentPairs = scored.length - samePairs;
   const targets = TARGET_FALSE_ACCEPT_RATES.filter((rate) => rate * differentPairs >= MIN_FALSE_ACCEPTS);
-  const values = fitThresholds(pairs, 0, targets);
+  const noFolds = 0;
+  const values = fitThresholds(pairs, noFolds, targets);
   if (values === null) return null;
-  const valuesWithout = new Map([...new Set(pairs.folds)].map((mask) => [mask, fitThresholds(pairs, mask, targets)]));
-  const crossValidated = ![...valuesWithout.values()].includes(null);
+  const valuesByExcludedFolds = new Map(
+    [...new Set(pairs.folds)].map((mask) => [mask, fitThresholds(pairs, mask, targets)]),
+  );
+  const crossValidated = ![...valuesByExcludedFolds.values()].includes(null);
   const [balanced, ...stricter] = values.map((value, point): OperatingPoint => {
     let [falseAccepts, falseRejects] = [0, 0];
     for (const { similarity, isSame, folds } of scored) {
-      const isAccepted = similarity >= (crossValidated ? (valuesWithout.get(folds)?.[point] as number) : value);
+      const isAccepted = similarity >= (crossValidated ? (valuesByExcludedFolds.get(folds)?.[point] as number) : value);
       if (isAccepted && !isSame) falseAccepts++;
       if (!isAccepted && isSame) falseRejects++;
     }
@@ -78,7 +81,8 @@ function fitThresholds(
     else numDifferent++;
   }
   if (numSame === 0 || numDifferent === 0) return null;
-  // Each candidate is the gap between the last accepted and the first rejected similarity.
+  // The sweep lowers the threshold pair by pair. Each candidate is the gap between the last accepted and the first
+  // rejected similarity. `gaps[0]` is the best equal-error candidate so far, and `gaps[1 + t]` is that for target t.
   const gaps: (readonly [rejected: number, accepted: number])[] = [];
   let [trueAccepts, falseAccepts, lastAccepted] = [0, 0, ABOVE_ALL];
   let [minError, minSum] = [Infinity, Infinity];
@@ -90,7 +94,9 @@ function fitThresholds(
       const frr = 1 - trueAccepts / numSame;
       const error = Math.max(far, frr);
       if (error < minError || (error === minError && far + frr < minSum)) {
-        [minError, minSum, gaps[0]] = [error, far + frr, [similarity, lastAccepted]];
+        minError = error;
+        minSum = far + frr;
+        gaps[0] = [similarity, lastAccepted];
       }
       for (let target = 0; target < targets.length; target++) {
         if (far <= (targets[target] as number)) gaps[target + 1] = [similarity, lastAccepted];

@@ -17,7 +17,10 @@ export function forEachSampledPair(labels: ArrayLike<number>, visit: (first: num
   // With the rows sorted by class, a row's same-class partners end where its class ends, and its other partners begin there.
   const classEnd = new Int32Array(rows.length);
   let end = 0;
-  for (const { length } of classes) classEnd.fill(end + length, end, (end += length));
+  for (const { length } of classes) {
+    classEnd.fill(end + length, end, end + length);
+    end += length;
+  }
   const endOf = (at: number): number => classEnd[at] as number;
   const visitRows = (a: number, b: number): void => visit(rows[a] as number, rows[b] as number);
   sampleRanges(rows.length, (at) => [at + 1, endOf(at)], MAX_SAME_PAIRS, visitRows);
@@ -36,14 +39,17 @@ function sampleRanges(
   for (let row = 0; row < numRows; row++) total += numPartners(row);
   const numSamples = Math.min(limit, total);
   const stride = total / numSamples;
-  let [row, numBefore] = [0, 0];
+  let [row, firstPairOfRow] = [0, 0];
   for (let sample = 0; sample < numSamples; sample++) {
     const begin = Math.floor(sample * stride);
     const end = Math.min(total, Math.floor((sample + 1) * stride));
     // Multiples of the golden ratio spread evenly, so the stride cannot lock onto a class size.
     const pair = begin + Math.floor(((sample * GOLDEN_RATIO) % 1) * (end - begin));
-    while (pair >= numBefore + numPartners(row)) numBefore += numPartners(row++);
-    visit(row, partnersOf(row)[0] + pair - numBefore);
+    while (pair >= firstPairOfRow + numPartners(row)) {
+      firstPairOfRow += numPartners(row);
+      row++;
+    }
+    visit(row, partnersOf(row)[0] + pair - firstPairOfRow);
   }
 }
 
