@@ -63,11 +63,7 @@ export class WeightsMismatchError extends WeightsError {
     super(
       path,
       `${path} does not fit ${network} with ${names} names: ${describe(differences)}; ` +
-        (differences.unexpected.some((name) => /\bprobe\.weight$/.test(name))
-          ? 'the file has a linear layer after its backbone, so pass --set=model.whitening=true to fine-tune it, or --set=model.linearProbe=true'
-          : network.startsWith('vit-')
-            ? 'set size, patchSize, pretrainedImageSize, layerScale and registers under model.vit to those of the model in the file'
-            : 'choose the recipe of the network in the file, or another naming scheme'),
+        mismatchRemedy(network, differences),
     );
     this.differences = differences;
   }
@@ -114,6 +110,15 @@ export class UnsupportedOpError extends WeightsError {
     this.name = 'UnsupportedOpError';
     this.op = op;
   }
+}
+
+function mismatchRemedy(network: string, { unexpected }: WeightDifferences): string {
+  if (unexpected.some((name) => /\bprobe\.weight$/.test(name))) {
+    return 'the file has a linear layer after its backbone, so pass --set=model.whitening=true to fine-tune it, or --set=model.linearProbe=true';
+  }
+  return network.startsWith('vit-')
+    ? 'set size, patchSize, pretrainedImageSize, layerScale and registers under model.vit to those of the model in the file'
+    : 'choose the recipe of the network in the file, or another naming scheme';
 }
 
 function describe({ missing, unexpected, shapes }: WeightDifferences): string {

@@ -99,7 +99,7 @@ function matchNames(
   const map = nameMapOf(network, scheme);
   const isCircletLayout = scheme === 'circlet';
   const needed = new Map([...network.parameters, ...network.buffers].map(({ name, shape }) => [name, shape]));
-  const given = new Set([...inside.keys()].map(map.toCirclet));
+  const namesInFile = new Set([...inside.keys()].map(map.toCirclet));
   const loaded = new Map<string, NamedTensor>();
   const leftOut: string[] = [];
   const unexpected: string[] = [];
@@ -109,16 +109,18 @@ function matchNames(
   // Tensors outside the prefix are used too if the network needs them, as for a BNNeck stored beside the backbone.
   for (const [name, fileName] of outside) {
     const networkName = map.toCirclet(name);
-    if (networkName !== null && needed.has(networkName) && !given.has(networkName) && !used.has(name))
+    if (networkName !== null && needed.has(networkName) && !namesInFile.has(networkName) && !used.has(name))
       used.set(name, fileName);
     else leftOut.push(fileName);
   }
   for (const [name, fileName] of used) {
     const { shape, values } = file.tensors.get(fileName) as NamedTensor;
     const networkName = map.toCirclet(name);
-    const targets = networkName === null ? [] : targetsOf(networkName, needed, given);
-    if (networkName === null || (targets.length === 0 && (map.skipsMismatch(networkName) || isTrainingOnly(name))))
-      leftOut.push(fileName);
+    const targets = networkName === null ? [] : targetsOf(networkName, needed, namesInFile);
+    // A tensor that fills nothing is an error, unless it is known to be irrelevant, as a classifier is.
+    const isIgnorable =
+      networkName === null || (targets.length === 0 && (map.skipsMismatch(networkName) || isTrainingOnly(name)));
+    if (isIgnorable) leftOut.push(fileName);
     else if (targets.length === 0 || targets.some((target) => loaded.has(target))) unexpected.push(fileName);
     for (const target of targets) {
       const targetShape = needed.get(target) as readonly number[];
@@ -158,9 +160,9 @@ const BRANCHES = ['b1', 'b2', 'b3', 'attention'];
 function targetsOf(
   name: string,
   needed: ReadonlyMap<string, readonly number[]>,
-  given: ReadonlySet<string | null>,
+  namesInFile: ReadonlySet<string | null>,
 ): readonly string[] {
-  const copies = BRANCHES.map((branch) => `${branch}.${name}`).filter((target) => !given.has(target));
+  const copies = BRANCHES.map((branch) => `${branch}.${name}`).filter((target) => !namesInFile.has(target));
   return [name, ...copies].filter((target) => needed.has(target));
 }
 
@@ -178,6 +180,7 @@ function namesOf({ tensors, metadata }: WeightsFile, names: Iterable<string>, ne
   return isVit(network) && !isCirclet ? guessVitNames([...names]) : guessNames(network.name, names, isCirclet);
 }
 
+/** Returns all of the network's tensors in its own order. Those that were not loaded get their initial values. */
 function inOrder(network: Network, loaded: ReadonlyMap<string, NamedTensor>, seed: number): TensorMap {
   const specs = [...network.parameters, ...network.buffers];
   const initial = omittedValues(network, loaded, seed);

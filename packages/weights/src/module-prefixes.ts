@@ -40,6 +40,7 @@ export function candidatePrefixes(tensors: TensorMap, network: Network): string[
   const stems = (fitting.length > 0 ? fitting : filters.slice(0, 1)).map(([name]) => name).slice(0, MAX_PREFIXES);
   const ordered = stems.sort((a, b) => Number(SECOND_COPY.test(a)) - Number(SECOND_COPY.test(b)));
   const prefixes = ordered.flatMap((name) => {
+    // The last two segments name the layer and its tensor: `a.b.conv1.weight` gives the prefixes `a.` and `a.b.`.
     const modules = name.split('.', MAX_PREFIXES).slice(0, -2);
     return modules.map((_, index) => `${modules.slice(0, index + 1).join('.')}.`);
   });
@@ -58,7 +59,8 @@ export function submoduleAt(prefix: string, names: readonly string[]): Submodule
       inside.set(named, name);
     } else {
       const parts = name.split('.');
-      outside.push([parts.slice(parts.findIndex((part, index) => part !== modules[index])).join('.'), name]);
+      const numShared = parts.findIndex((part, index) => part !== modules[index]);
+      outside.push([parts.slice(numShared).join('.'), name]);
     }
   }
   return { prefix, inside, outside };

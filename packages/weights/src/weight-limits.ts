@@ -11,7 +11,8 @@ export function weightCounter(path: string, format: string): (shape: readonly nu
     throw new WeightsFormatError(path, format, `expected at most ${limit} ${unit} in it, got ${found}`);
   };
   return (shape) => {
-    assertAtMost(MAX_WEIGHTS_TENSORS, 'tensors', (numTensors += 1));
+    numTensors += 1;
+    assertAtMost(MAX_WEIGHTS_TENSORS, 'tensors', numTensors);
     numValues += numElements(shape);
     assertAtMost(MAX_WEIGHTS_VALUES, 'values', numValues);
   };

@@ -12,11 +12,12 @@ import {
 } from './graph.ts';
 
 // These functions add an op to a graph and work out its shape. An op that would change nothing is left out.
+// Tracing uses a batch of `TRACED_BATCH`, a prime, so its multiples mark the sizes that depend on the batch.
 
 /** Refuses a form of an op that the graph cannot express. `form` continues the op's name, as in "with padding". */
 export class UnsupportedForm extends Error {}
 
-export function only(condition: boolean, form: string): asserts condition {
+export function assertSupported(condition: boolean, form: string): asserts condition {
   if (!condition) throw new UnsupportedForm(form);
 }
 
@@ -44,7 +45,8 @@ export function select(comparison: Comparison, ...xs: [GraphValue, GraphValue, G
 
 export function reduce(name: Reduction, x: GraphValue, axes: readonly number[], keepDims: boolean): GraphValue {
   if (axes.length === 0) return x;
-  const shape = x.shape.flatMap((size, axis) => (axes.includes(axis) ? (keepDims ? [1] : []) : [size]));
+  const reducedAxis = keepDims ? [1] : [];
+  const shape = x.shape.flatMap((size, axis) => (axes.includes(axis) ? reducedAxis : [size]));
   const isGlobalPool = name === 'Mean' && x.shape.length === 4 && axes.join() === '1,2' && !keepDims;
   return node(isGlobalPool ? { kind: 'mean', x } : { kind: 'reduce', name, x, axes, keepDims }, shape);
 }
@@ -60,7 +62,7 @@ export function reshape(x: GraphValue, shape: readonly number[]): GraphValue {
   if (x.shape.length === 4 && shape.length === 2 && shape[0] === TRACED_BATCH && x.shape[0] === TRACED_BATCH) {
     return node({ kind: 'flatten', x }, shape);
   }
-  only(shape.filter(isBatchSized).length <= 1, 'to a shape in which two sizes depend on the batch size');
+  assertSupported(shape.filter(isBatchSized).length <= 1, 'to a shape in which two sizes depend on the batch size');
   return node({ kind: 'reshape', x, sides: shape.map((size) => (isBatchSized(size) ? -1 : size)) }, shape);
 }
 
@@ -98,7 +100,7 @@ export function pad(x: GraphValue, paddings: readonly (readonly [number, number]
 }
 
 function assertNotBatchAxis(x: GraphValue, axis: number): void {
-  only(!isBatchSized(x.shape[axis] as number), 'along the axis of the batch');
+  assertSupported(!isBatchSized(x.shape[axis] as number), 'along the axis of the batch');
 }
 
 export function concat(xs: readonly GraphValue[], axis: number): GraphValue {
@@ -115,20 +117,23 @@ export function matMul(a: GraphValue, b: GraphValue): GraphValue {
 }
 
 /**
- * Repeats x along each axis. An axis of size 1 grows by adding zeros. Zeros for each image are computed from the
- * `images`, so that the graph needs no ops on shapes.
+ * Repeats x along each axis. An axis of size 1 is broadcast by adding zeros. Along the batch axis, those zeros are one
+ * value of each of the `images` times 0, so that the graph works at any batch size without ops on shapes.
  */
 export function tile(x: GraphValue, repeats: readonly number[], images: GraphValue): GraphValue {
   return repeats.reduce((value, copies, axis) => {
     if (copies === 1) return value;
-    const along = value.shape.map((_, other) => (other === axis ? copies : 1));
+    const zerosShape = value.shape.map((_, other) => (other === axis ? copies : 1));
     if (!isBatchSized(copies)) {
       return value.shape[axis] === 1
-        ? binary('add', value, filled(0, along))
+        ? binary('add', value, filled(0, zerosShape))
         : concat(Array<GraphValue>(copies).fill(value), axis);
     }
-    only(copies === TRACED_BATCH && value.shape[axis] === 1, 'by the batch size, other than of an axis of size 1');
-    const corner = [1, 2, 3].reduce((rest, side) => slice(rest, side, 0, 1), images);
-    return binary('add', value, reshape(binary('multiply', corner, filled(0)), along));
+    assertSupported(
+      copies === TRACED_BATCH && value.shape[axis] === 1,
+      'by the batch size, other than of an axis of size 1',
+    );
+    const firstValue_B111 = [1, 2, 3].reduce((rest, side) => slice(rest, side, 0, 1), images);
+    return binary('add', value, reshape(binary('multiply', firstValue_B111, filled(0)), zerosShape));
   }, x);
 }

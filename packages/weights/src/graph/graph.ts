@@ -126,7 +126,8 @@ export function operands(op: GraphOp): GraphValue[] {
     case 'linear':
       return [op.x, op.weight, ...(op.bias === null ? [] : [op.bias])];
     default:
-      return 'xs' in op ? [...op.xs] : 'x' in op ? [op.x] : [op.a, op.b];
+      if ('xs' in op) return [...op.xs];
+      return 'x' in op ? [op.x] : [op.a, op.b];
   }
 }
 

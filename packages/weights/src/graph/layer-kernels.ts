@@ -1,6 +1,6 @@
 import { numElements } from '@circlet/common';
 import * as tf from '@tensorflow/tfjs-core';
-import { binary, filled, node, only, reshape } from './builders.ts';
+import { assertSupported, binary, filled, node, reshape } from './builders.ts';
 import type { Constant, GraphValue, Padding, Sides } from './graph.ts';
 import type { RecordedKernels, Recording } from './kernel-recording.ts';
 
@@ -22,18 +22,18 @@ export const layerKernels: RecordedKernels = {
   },
   AvgPool(call) {
     const { x, size, stride, sides, shape } = poolingWindow(call);
-    only(Math.max(...sides) === 0, 'with padding');
+    assertSupported(Math.max(...sides) === 0, 'with padding');
     return node({ kind: 'averagePool', x, size, stride }, shape);
   },
   CircletBatchNormInference({ value, constant, attrs }) {
-    const given = value('x');
+    const input = value('x');
     // Features [B, C] arrive reshaped to [B, 1, 1, C].
-    const source = given.kind === 'computed' && given.op.kind === 'reshape' ? given.op.x : given;
-    const x = source.shape.length === 2 && source.shape[1] === given.shape[3] ? source : given;
+    const source = input.kind === 'computed' && input.op.kind === 'reshape' ? input.op.x : input;
+    const x = source.shape.length === 2 && source.shape[1] === input.shape[3] ? source : input;
     const affine = { scale: constant('scale'), offset: constant('offset') };
     const statistics = { mean: constant('mean'), variance: constant('variance') };
     const epsilon = attrs['epsilon'] as number;
-    return reshape(node({ kind: 'batchNorm', x, ...affine, ...statistics, epsilon }, x.shape), given.shape);
+    return reshape(node({ kind: 'batchNorm', x, ...affine, ...statistics, epsilon }, x.shape), input.shape);
   },
   // A layer norm of tfjs-layers calls this one, with statistics that it has computed.
   FusedBatchNorm({ value, inputs: { scale = filled(1), offset = filled(0) }, attrs }) {
@@ -48,7 +48,7 @@ export const layerKernels: RecordedKernels = {
 
 function prelu(x: GraphValue, slope: Constant): GraphValue {
   const size = numElements(slope.shape);
-  only(size === (slope.shape.at(-1) ?? 1), 'with a slope for each position');
+  assertSupported(size === (slope.shape.at(-1) ?? 1), 'with a slope for each position');
   return node({ kind: 'prelu', x, slope: reshape(slope, [size]) }, x.shape);
 }
 
@@ -58,21 +58,23 @@ function ownConvolution({ value, constant, attrs }: Recording): GraphValue {
 
 function tfjsConvolution({ value, attrs }: Recording, filter: Constant): GraphValue {
   const [stride, other] = sidesOf(attrs['strides']);
-  only(stride === other, 'with two different strides');
-  only(attrs['dataFormat'] === 'NHWC' && roundsDown(attrs), 'in NCHW, or with rounding up');
+  assertSupported(stride === other, 'with two different strides');
+  assertSupported(attrs['dataFormat'] === 'NHWC' && roundsDown(attrs), 'in NCHW, or with rounding up');
   return convolution(value('x'), filter, stride, attrs['pad'], attrs['dilations']);
 }
 
-function convolution(given: GraphValue, filter: Constant, stride: number, pad: unknown, rates: unknown): GraphValue {
+function convolution(input: GraphValue, filter: Constant, stride: number, pad: unknown, rates: unknown): GraphValue {
   const dilation = sidesOf(rates ?? 1);
   const [height = 0, width = 0, inputsPerGroup = 1, numOut = 0] = filter.shape;
-  const { sides, shape } = windowsOf(given, [height, width], [stride, stride], dilation, pad);
-  const before = given.kind === 'computed' && given.op.kind === 'pad' ? given.op : null;
-  const isAbsorbed = before !== null && [before.paddings[0], before.paddings[3]].flat().every((size) => size === 0);
-  const absorbed = isAbsorbed ? before.paddings.slice(1, 3).flat() : [];
+  const { sides, shape } = windowsOf(input, [height, width], [stride, stride], dilation, pad);
+  const precedingPad = input.kind === 'computed' && input.op.kind === 'pad' ? input.op : null;
+  // A pad op becomes part of the convolution if it leaves the batch (axis 0) and the channels (axis 3) alone.
+  const isAbsorbed =
+    precedingPad !== null && [precedingPad.paddings[0], precedingPad.paddings[3]].flat().every((size) => size === 0);
+  const absorbed = isAbsorbed ? precedingPad.paddings.slice(1, 3).flat() : [];
   const padding = sides.map((pixels, side) => pixels + (absorbed[side] ?? 0)) as unknown as Padding;
-  const groups = (given.shape[3] as number) / inputsPerGroup;
-  const x = isAbsorbed ? before.x : given;
+  const groups = (input.shape[3] as number) / inputsPerGroup;
+  const x = isAbsorbed ? precedingPad.x : input;
   const optional = { ...(groups === 1 ? {} : { groups }), ...(Math.max(...dilation) === 1 ? {} : { dilation }) };
   return node({ kind: 'convolution', x, filter, bias: null, stride, padding, ...optional }, shape.with(3, numOut));
 }
@@ -85,7 +87,7 @@ interface Windows {
 
 function poolingWindow({ value, attrs }: Recording): Windows & { x: GraphValue; size: Sides; stride: Sides } {
   const [x, size, stride] = [value('x'), sidesOf(attrs['filterSize']), sidesOf(attrs['strides'])];
-  only(roundsDown(attrs), 'with rounding up');
+  assertSupported(roundsDown(attrs), 'with rounding up');
   return { x, size, stride, ...windowsOf(x, size, stride, [1, 1], attrs['pad']) };
 }
 
@@ -107,8 +109,8 @@ function windowsOf(x: GraphValue, size: Sides, stride: Sides, dilation: Sides, p
 }
 
 /** Expands a single number to [height, width], like PyTorch's `_pair`. */
-function sidesOf(given: unknown): Sides {
-  return Array.isArray(given) ? (given as unknown as Sides) : [given as number, given as number];
+function sidesOf(size: unknown): Sides {
+  return Array.isArray(size) ? (size as unknown as Sides) : [size as number, size as number];
 }
 
 /** Whether a convolution or pooling has PyTorch's `ceil_mode=False`. */

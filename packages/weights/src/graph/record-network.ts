@@ -9,7 +9,7 @@ import { recording } from './recorder-backend.ts';
 export async function recordNetwork(network: Network, tensors: TensorMap): Promise<Computed> {
   using _methods = chainedOps();
   return await recording([TRACED_BATCH, ...network.inputShape], ({ images, constant, valueOf }) => {
-    const given = (specs: readonly { readonly name: string }[]): Record<string, tf.Tensor> =>
+    const constantsOf = (specs: readonly { readonly name: string }[]): Record<string, tf.Tensor> =>
       Object.fromEntries(
         specs.map(({ name }) => {
           const { shape, values } = tensors.get(name) as { shape: readonly number[]; values: Float32Array };
@@ -17,8 +17,8 @@ export async function recordNetwork(network: Network, tensors: TensorMap): Promi
         }),
       );
     const { embeddings_BD } = network.forward(images as tf.Tensor4D, {
-      parameters: given(network.parameters),
-      buffers: given(network.buffers),
+      parameters: constantsOf(network.parameters),
+      buffers: constantsOf(network.buffers),
       training: false,
       batchNorm: 'per-shard',
     });

@@ -1,6 +1,6 @@
 import * as tf from '@tensorflow/tfjs-core';
 import { UnsupportedOpError } from '../errors.ts';
-import { only, UnsupportedForm } from './builders.ts';
+import { assertSupported, UnsupportedForm } from './builders.ts';
 import { type Constant, type GraphValue, isBatchSized } from './graph.ts';
 import type { RecordedKernels } from './kernel-recording.ts';
 import { layerKernels } from './layer-kernels.ts';
@@ -60,7 +60,7 @@ export async function recording<T>(
 
 class RecorderBackend extends tf.KernelBackend {
   private values = new Map<object, GraphValue>();
-  private made = 0;
+  private numLiterals = 0;
   private readonly images: GraphValue;
 
   constructor(images: GraphValue) {
@@ -80,11 +80,14 @@ class RecorderBackend extends tf.KernelBackend {
     const value = (input: string): GraphValue => inputs[input] as GraphValue;
     const constant = (input: string): Constant => {
       const x = value(input);
-      only(x.kind === 'constant', `with a computed ${input}`);
+      assertSupported(x.kind === 'constant', `with a computed ${input}`);
       return x;
     };
-    const like = call.inputs['t'] ?? tensors[0]?.[1];
-    const dtype = BOOLEAN_KERNEL.test(name) ? 'bool' : ((attrs['dtype'] as tf.DataType | undefined) ?? like?.dtype);
+    // A result has the dtype of the first input. Select begins with its condition, so its true branch `t` counts.
+    const dtypeSource = call.inputs['t'] ?? tensors[0]?.[1];
+    const dtype = BOOLEAN_KERNEL.test(name)
+      ? 'bool'
+      : ((attrs['dtype'] as tf.DataType | undefined) ?? dtypeSource?.dtype);
     try {
       const result = record({ inputs, attrs, images: this.images, value, constant });
       return Array.isArray(result) ? result.map((each) => this.tensorOf(each, dtype)) : this.tensorOf(result, dtype);
@@ -111,9 +114,9 @@ class RecorderBackend extends tf.KernelBackend {
   }
 
   /** Turns literal values into a constant of the graph. Only a repeated number can be sized for any batch. */
-  private literal(given: tf.BackendValues, shape: readonly number[]): GraphValue {
-    const values = Float32Array.from(given as Float32Array);
-    if (!shape.some(isBatchSized)) return { kind: 'constant', name: `constant_${this.made++}`, shape, values };
+  private literal(data: tf.BackendValues, shape: readonly number[]): GraphValue {
+    const values = Float32Array.from(data as Float32Array);
+    if (!shape.some(isBatchSized)) return { kind: 'constant', name: `constant_${this.numLiterals++}`, shape, values };
     const [first = 0] = values;
     if (values.every((value) => value === first)) return filledLike(first, shape, this.images);
     throw new UnsupportedOpError('tensor with a value for each image of the batch');

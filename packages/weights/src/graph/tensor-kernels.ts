@@ -1,13 +1,13 @@
 import { numElements } from '@circlet/common';
 import * as tf from '@tensorflow/tfjs-core';
 import {
+  assertSupported,
   binary,
   concat,
   filled,
   gather,
   matMul,
   node,
-  only,
   pad,
   reduce,
   reshape,
@@ -87,7 +87,7 @@ export const tensorKernels: RecordedKernels = {
   Cast({ value, attrs: { dtype } }) {
     const x = value('x');
     if (dtype === 'bool') return select('Equal', x, ZERO, ZERO, ONE);
-    only(dtype === 'float32' || (x.kind === 'constant' && x.values.every(Number.isInteger)), 'to integers');
+    assertSupported(dtype === 'float32' || (x.kind === 'constant' && x.values.every(Number.isInteger)), 'to integers');
     return x;
   },
 
@@ -121,7 +121,7 @@ export const tensorKernels: RecordedKernels = {
   Transpose: ({ value, attrs }) => transpose(value('x'), attrs['perm'] as number[]),
   Tile: ({ value, attrs, images }) => tile(value('x'), attrs['reps'] as number[], images),
   PadV2({ value, attrs }) {
-    only(attrs['constantValue'] === 0, 'with another value than 0');
+    assertSupported(attrs['constantValue'] === 0, 'with another value than 0');
     return pad(value('x'), attrs['paddings'] as unknown as [number, number][]);
   },
   Concat: ({ inputs, value, attrs }) => concat(Object.values(inputs), axisOf(attrs['axis'], value('0'))),
@@ -140,7 +140,11 @@ export const tensorKernels: RecordedKernels = {
     const axis = axisOf(attrs['axis'], x);
     const sizes = tf.backend_util.prepareSplitSize(infoOf(x), attrs['numOrSizeSplits'] as number, axis);
     let end = 0;
-    return sizes.map((size) => slice(x, axis, (end += size) - size, size));
+    return sizes.map((size) => {
+      const begin = end;
+      end += size;
+      return slice(x, axis, begin, size);
+    });
   },
   Slice({ value, attrs }) {
     const x = value('x');
@@ -180,12 +184,12 @@ export const tensorKernels: RecordedKernels = {
   GatherV2({ value, constant, attrs }) {
     const [x, indices] = [value('x'), constant('indices')];
     const axis = axisOf(attrs['axis'], x);
-    only(attrs['batchDims'] === 0, 'with batchDims');
+    assertSupported(attrs['batchDims'] === 0, 'with batchDims');
     return reshape(gather(x, axis, [...indices.values]), x.shape.toSpliced(axis, 1, ...indices.shape));
   },
   DepthToSpace({ value, attrs }) {
     const x = value('x');
-    only(attrs['dataFormat'] === 'NHWC', 'in NCHW');
+    assertSupported(attrs['dataFormat'] === 'NHWC', 'in NCHW');
     const [size, batch = 0, height = 0, width = 0, depth = 0] = [attrs['blockSize'] as number, ...x.shape];
     const blocks = transpose(reshape(x, [batch * height, width, size, depth / size]), [0, 2, 1, 3]);
     return reshape(blocks, [batch, height * size, width * size, depth / size ** 2]);
@@ -218,7 +222,7 @@ function einsum({ inputs, attrs }: Recording): GraphValue {
   const uses = (label: string): number => [first, second, output].filter((labels) => labels.includes(label)).length;
   const isPlain = (labels: string[]): boolean =>
     new Set(labels).size === labels.length && labels.every((label) => uses(label) > 1);
-  only(
+  assertSupported(
     more.length === 0 && isPlain(first) && isPlain(second),
     'of three operands, or with a label that is repeated or summed alone',
   );
@@ -231,6 +235,7 @@ function einsum({ inputs, attrs }: Recording): GraphValue {
   if (b === undefined) return ordered(a, first, output);
   const sizesOf = (labels: string[]): number[] =>
     labels.map((label) => a.shape[first.indexOf(label)] ?? (b.shape[second.indexOf(label)] as number));
+  // The product is [shared, rows, summed] × [shared, summed, columns]. Both operands and the output have `shared`.
   const shared = output.filter((label) => uses(label) === 3);
   const [rows, columns] = [
     output.filter((label) => !second.includes(label)),

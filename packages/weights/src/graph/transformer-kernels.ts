@@ -9,9 +9,9 @@ export const transformerKernels: RecordedKernels = {
   CircletLinear({ value, constant, inputs }) {
     const x = value('x');
     const scale = 'scale' in inputs ? constant('scale').values : Float32Array.of(1);
-    const [weight, bias] = [constant('weight'), constant('bias')].map((given) => ({
-      ...given,
-      values: given.values.map((each, at) => each * (scale[at % scale.length] as number)),
+    const [weight, bias] = [constant('weight'), constant('bias')].map((unscaled) => ({
+      ...unscaled,
+      values: unscaled.values.map((each, at) => each * (scale[at % scale.length] as number)),
     })) as [Constant, Constant];
     return node({ kind: 'linear', x, weight, bias }, x.shape.with(1, bias.shape[0] as number));
   },
@@ -37,6 +37,7 @@ export const transformerKernels: RecordedKernels = {
     const table = tokenTable(call, height, width, dimension);
     const numTokens = table.shape[0] as number;
     const patches_BTD = reshape(patches, [batch, height * width, dimension]);
+    // Zeros take the places of the class and register tokens, which adding the table fills in.
     const padded = pad(patches_BTD, [[0, 0], [numTokens - height * width, 0], [0, 0]]); // prettier-ignore
     return reshape(binary('add', padded, table), [batch * numTokens, dimension]);
   },

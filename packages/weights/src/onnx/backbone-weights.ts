@@ -1,4 +1,5 @@
-// Moves the weights of an ONNX backbone between Circlet, ONNX files and PyTorch's `state_dict`.
+// Moves the weights of an ONNX backbone between Circlet, ONNX files and PyTorch's `state_dict`. A tensor has a `name` in
+// the ONNX graph, and a `key` in the `state_dict`. The probe is a linear layer that Circlet may append.
 import { PROBE_PREFIX } from '@circlet/backbone';
 import type { NamedTensor, TensorMap } from '@circlet/checkpoint';
 import {
@@ -109,7 +110,7 @@ export async function fromInitializers(file: WeightsFile, network: OnnxBackbone)
       const tensor = file.tensors.get(keys.get(name)?.key ?? name);
       return tensor !== undefined && keys.get(name)?.isTransposed === true ? transposed(tensor) : tensor;
     }
-    // A file's projection belongs to its output, and not to an inner tensor.
+    // The file's probe was fitted to the graph's output, so it is not loaded if the graph is cut at an inner tensor.
     if (name.startsWith(PROBE_PREFIX) && network.output !== model.graph.outputs[0]) return undefined;
     const tensor = model.graph.initializers.get(name);
     return tensor && { shape: tensor.shape, values: new Float32Array(tensor.values) };

@@ -10,7 +10,7 @@ interface Size {
   readonly width: number;
 }
 
-/** YuNet as tfjs ops. */
+/** The face detector YuNet as tfjs ops. */
 export interface DetectorNetwork {
   /** The only size of input that the graph takes, or null if it takes any multiple of 32. */
   readonly fixedSize: Size | null;
@@ -37,13 +37,15 @@ export function detectorNetwork(bytes: Uint8Array): DetectorNetwork {
         if (numElements(types.get(name)?.shape ?? []) !== length) throw new Error(`${name} must have ${length} values`);
       }
     };
+    // A graph that runs at an arbitrary trial size counts as taking any size. Otherwise its declared size must work.
     let fixedSize: Size | null = null;
     try {
       assertTakes({ height: 128, width: 256 });
     } catch (error) {
       const [, , height, width] = input.shape;
       if (height == null || width == null) throw error;
-      assertTakes((fixedSize = { height, width }));
+      fixedSize = { height, width };
+      assertTakes(fixedSize);
     }
     const run = graphFunction(graph, names);
     return {

@@ -143,7 +143,8 @@ function nameOf(node: OnnxNode | undefined): string {
 function describe(ours: GraphValue): string {
   if (ours.kind !== 'computed') return 'the images';
   const { op } = ours;
-  const weight =
-    op.kind === 'convolution' ? op.filter : op.kind === 'linear' ? op.weight : op.kind === 'prelu' ? op.slope : null;
-  return weight === null ? `${op.kind} over [${ours.shape.slice(1).join(', ')}]` : `${op.kind} by ${weight.name}`;
+  if (op.kind === 'convolution') return `${op.kind} by ${op.filter.name}`;
+  if (op.kind === 'linear') return `${op.kind} by ${op.weight.name}`;
+  if (op.kind === 'prelu') return `${op.kind} by ${op.slope.name}`;
+  return `${op.kind} over [${ours.shape.slice(1).join(', ')}]`;
 }

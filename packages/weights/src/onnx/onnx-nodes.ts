@@ -35,9 +35,8 @@ export function onnxNodes(output: Computed): Pick<onnx.GraphProto.$Properties, '
   const initializer: onnx.TensorProto.$Properties[] = [];
   /** These hold the name of each value that has been written in the traced layout, and in NCHW. */
   const [tracedNames, nchwNames] = [new Map<GraphValue, string>(), new Map<GraphValue, string>()];
-  /** These values are computed in NCHW. */
-  const maps = new Set<GraphValue>();
-  const layouts = new Map<string, string[]>();
+  const computedInNchw = new Set<GraphValue>();
+  const layoutsByConstant = new Map<string, string[]>();
 
   function add(opType: string, input: string[], ...attribute: OnnxAttribute[]): string {
     const name = `${opType}_${nodes.length}`;
@@ -51,12 +50,13 @@ export function onnxNodes(output: Computed): Pick<onnx.GraphProto.$Properties, '
   }
   /** Writes a constant once for each layout in which it is needed. The first one gets the constant's own name. */
   function constant(value: Constant, layout = '', convert = (): NamedTensor => value): string {
-    const written = layouts.get(value.name) ?? [];
-    const name = (written[0] ?? layout) === layout ? value.name : `${value.name}.${layout || 'traced'}`;
+    const written = layoutsByConstant.get(value.name) ?? [];
+    const isFirstLayout = written.length === 0 || written[0] === layout;
+    const name = isFirstLayout ? value.name : `${value.name}.${layout || 'traced'}`;
     if (written.includes(layout)) return name;
     const { shape, values } = convert();
     initializer.push(floatTensor(name, shape, values));
-    layouts.set(value.name, [...written, layout]);
+    layoutsByConstant.set(value.name, [...written, layout]);
     return name;
   }
   function cached(names: Map<GraphValue, string>, value: GraphValue, write: () => string): string {
@@ -64,14 +64,16 @@ export function onnxNodes(output: Computed): Pick<onnx.GraphProto.$Properties, '
     names.set(value, name);
     return name;
   }
+  /** Returns the name of a value in the traced layout, and first writes the value or its transpose if needed. */
   function traced(value: GraphValue): string {
     if (value.kind === 'constant') return constant(value);
     return cached(tracedNames, value, () =>
-      maps.has(value)
+      computedInNchw.has(value)
         ? add('Transpose', [nchw(value)], integers('perm', TO_NHWC))
         : write((value as Computed).op, false),
     );
   }
+  /** Returns the name of a value in NCHW. Scalars and per-channel constants broadcast, and need no transpose. */
   function nchw(value: GraphValue): string {
     const size = numElements(value.shape);
     if (value.shape.length < 4 && size === 1) return traced(value);
@@ -88,10 +90,12 @@ export function onnxNodes(output: Computed): Pick<onnx.GraphProto.$Properties, '
   function computesInNchw({ op, shape }: Computed): boolean {
     if (shape.length !== 4 || ['reshape', 'transpose', 'softmax', 'batchMatMul'].includes(op.kind)) return false;
     return (
-      ['convolution', 'maxPool', 'averagePool', 'batchNorm'].includes(op.kind) || operands(op).some((x) => maps.has(x))
+      ['convolution', 'maxPool', 'averagePool', 'batchNorm'].includes(op.kind) ||
+      operands(op).some((x) => computedInNchw.has(x))
     );
   }
 
+  /** Adds the nodes of one op, and returns the name of its result. */
   function write(op: GraphOp, isNchw: boolean): string {
     const nameOf = isNchw ? nchw : traced;
     const axisOf = (axis: number): number => (isNchw ? (TO_NHWC[axis] as number) : axis);
@@ -116,7 +120,8 @@ export function onnxNodes(output: Computed): Pick<onnx.GraphProto.$Properties, '
       }
       case 'linear': {
         // A linear layer reads a map that is flattened in CHW order by reordering its weights.
-        const map = op.x.kind === 'computed' && op.x.op.kind === 'flatten' && maps.has(op.x.op.x) ? op.x.op.x : null;
+        const map =
+          op.x.kind === 'computed' && op.x.op.kind === 'flatten' && computedInNchw.has(op.x.op.x) ? op.x.op.x : null;
         const channels = map?.shape[3] ?? 0;
         const x = map === null ? traced(op.x) : add('Flatten', [nchw(map)], integer('axis', 1));
         const weight = constant(op.weight, `linear${channels}`, () => toTorch(op.weight, channels));
@@ -186,7 +191,7 @@ export function onnxNodes(output: Computed): Pick<onnx.GraphProto.$Properties, '
         // A map of one pixel flattens alike in both layouts.
         return add(
           'Flatten',
-          [maps.has(op.x) && numElements(op.x.shape.slice(1, 3)) === 1 ? nchw(op.x) : traced(op.x)],
+          [computedInNchw.has(op.x) && numElements(op.x.shape.slice(1, 3)) === 1 ? nchw(op.x) : traced(op.x)],
           integer('axis', 1),
         );
       default:
@@ -198,9 +203,10 @@ export function onnxNodes(output: Computed): Pick<onnx.GraphProto.$Properties, '
     // A constant or a flatten op is written by its consumer, which knows the layout that it needs.
     if (value.kind === 'constant' || (value.kind === 'computed' && value.op.kind === 'flatten')) continue;
     const isNchw = value.kind === 'input' || computesInNchw(value);
-    if (isNchw) maps.add(value);
+    if (isNchw) computedInNchw.add(value);
     (isNchw ? nchwNames : tracedNames).set(value, value.kind === 'input' ? 'images' : write(value.op, isNchw));
   }
+  // This writes the output if it is a flatten op, so that the last node is the one to rename.
   traced(output);
   Object.assign(nodes.at(-1) ?? {}, { name: 'embeddings', output: ['embeddings'] });
   return { node: nodes, initializer };

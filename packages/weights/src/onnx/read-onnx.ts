@@ -18,6 +18,8 @@ import { weightCounter } from '../weight-limits.ts';
 import type { FetchBeside } from '../weights-source.ts';
 
 const ONNX_FORMAT = 'ONNX file';
+/** A tensor's `dataLocation` says whether its values are in the ONNX file or in a file beside it. */
+const [INLINE, EXTERNAL] = [0, 1];
 
 interface OnnxFile {
   readonly path: string;
@@ -47,11 +49,11 @@ export async function readOnnxFile<Result>(
     const [count, initializers] = [weightCounter(path, ONNX_FORMAT), new Set(proto.graph.initializer)];
     const dataFiles = new Set<string>();
     for (const tensor of tensorsOf(proto.graph)) {
-      if (tensor.dataLocation === 1 || initializers.has(tensor)) count(shapeOf(tensor));
-      if (tensor.dataLocation !== 1) continue;
+      if (tensor.dataLocation === EXTERNAL || initializers.has(tensor)) count(shapeOf(tensor));
+      if (tensor.dataLocation !== EXTERNAL) continue;
       const { bytes, dataPath } = await externalBytes(path, tensor, fetchBeside);
       dataFiles.add(dataPath);
-      Object.assign(tensor, { rawData: bytes, dataLocation: 0, externalData: [] });
+      Object.assign(tensor, { rawData: bytes, dataLocation: INLINE, externalData: [] });
     }
     const metadata = Object.fromEntries((proto.metadataProps ?? []).map(({ key, value }) => [key ?? '', value ?? '']));
     return convert(proto, { dataFiles, metadata });

@@ -28,7 +28,7 @@ export interface OnnxBackbone extends OnnxNetwork {
   readonly proto: ModelProto;
 }
 
-/** A stored graph may come from a stranger's model, so it unpacks to at most this size. */
+/** A stored graph may come from an untrusted model, so it unpacks to at most this size. */
 const MAX_UNPACKED_BYTES = 2 ** 28;
 const WHERE = 'model.onnx.graph';
 
@@ -43,10 +43,11 @@ export function packBackbone(
   const { output, weights } = onnxNetwork(graph, options);
   const needed = new Set<unknown>(nodesFor(graph.nodes, [output]));
   const node = proto.graph.node.filter((_, index) => needed.has(graph.nodes[index]));
-  const read = new Set(nodesOf({ node }).flatMap(({ input }) => input ?? []));
+  const usedNames = new Set(nodesOf({ node }).flatMap(({ input }) => input ?? []));
   const [keys, isConstant] = [stateDictKeys(proto.graph), isConstantTensor(proto.graph)];
-  // A strict `load_state_dict` needs the classifier that is cut off. CLIP's text half would only double the model.
-  const isKept = (name: string): boolean =>
+  // Weights after the output, such as a classifier's, are kept so that an export passes a strict `load_state_dict`.
+  // A graph with several inputs drops them, because a text encoder such as CLIP's would double the model's size.
+  const isKeptForExport = (name: string): boolean =>
     keys.has(name) && graph.inputs.length === 1 && !(hasProjection && name.startsWith(PROBE_PREFIX));
   // The numbers that scale the pixels must not train, so they become Constant nodes.
   const scaling = new Set(images?.range?.constants.filter((name) => weights.has(name)));
@@ -54,16 +55,19 @@ export function packBackbone(
     const attribute = [{ name: 'value', t, type: onnx.AttributeProto.AttributeType.TENSOR }];
     node.unshift({ opType: 'Constant', input: [], output: [t.name ?? ''], attribute });
   }
+  // A constant is stored with its values, a weight with only its shape, and any other initializer is dropped.
   const initializer = proto.graph.initializer.flatMap((tensor) => {
     const name = tensor.name ?? '';
     if (scaling.has(name)) return [];
     // A small constant stays in the graph, because no `state_dict` has it.
     const isSmallConstant =
       isConstant(name) && !keys.has(name) && numElements(shapeOf(tensor)) <= MAX_GRAPH_CONSTANT_VALUES;
-    if (read.has(name) && (!weights.has(name) || isSmallConstant)) return [tensor];
-    return weights.has(name) || isKept(name) ? [{ name, dims: tensor.dims ?? [], dataType: FLOAT }] : [];
+    if (usedNames.has(name) && (!weights.has(name) || isSmallConstant)) return [tensor];
+    return weights.has(name) || isKeptForExport(name) ? [{ name, dims: tensor.dims ?? [], dataType: FLOAT }] : [];
   });
-  const input = proto.graph.input.filter(({ name }) => read.has(name ?? '') && !graph.initializers.has(name ?? ''));
+  const input = proto.graph.input.filter(
+    ({ name }) => usedNames.has(name ?? '') && !graph.initializers.has(name ?? ''),
+  );
   const { irVersion = null, opsetImport = [] } = proto;
   const stored = {
     irVersion,

@@ -30,7 +30,7 @@ export function encodeBackbone(
   tensors: TensorMap,
   { version, metadata }: OnnxOptions,
 ): Uint8Array {
-  // The network's own messages stay as they are.
+  // Encoding and decoding makes a deep copy, so that `network.proto` is not changed.
   const model = decodeModel(onnx.ModelProto.encode(network.proto).finish());
   const { graph } = model;
   const trained = toInitializers(network, tensors);
@@ -49,11 +49,12 @@ export function encodeBackbone(
     graph.node.push(...projectionNodes(output, hasAxesInput));
     output = `${PROBE_PREFIX}output`;
   }
-  const read = new Set(nodesOf(graph).flatMap(({ input }) => input ?? []));
-  graph.initializer = graph.initializer.filter(({ name }) => read.has(name ?? ''));
+  const usedNames = new Set(nodesOf(graph).flatMap(({ input }) => input ?? []));
+  graph.initializer = graph.initializer.filter(({ name }) => usedNames.has(name ?? ''));
 
+  // The import prefixed the names that clash with Circlet's own. Each gets its original name back if that is free.
   for (const name of [...trained.keys()].filter((each) => each.startsWith(RENAMED))) {
-    if (!read.has(name.slice(RENAMED.length))) renameTensor(graph, name, name.slice(RENAMED.length));
+    if (!usedNames.has(name.slice(RENAMED.length))) renameTensor(graph, name, name.slice(RENAMED.length));
   }
 
   const [height, width, channels] = network.inputShape;
@@ -72,6 +73,7 @@ export function encodeBackbone(
     [graph.output[0], 'embeddings'],
   ] as [{ name: string }, string][]) {
     if (name === wanted) continue;
+    // Any other tensor that has the wanted name is renamed first.
     renameTensor(graph, wanted, `${wanted}_${graph.node.length}`);
     renameTensor(graph, name, wanted);
   }

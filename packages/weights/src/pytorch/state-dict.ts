@@ -71,6 +71,7 @@ export function stateDictIn(value: PickleValue): CheckpointEntry & { readonly te
   return { tensors: withoutWrappers(tensors), keys, skipped };
 }
 
+/** Returns the tensors of `value` itself, or of its best nested entry if that has more. `keys` lead to `value`. */
 function findWeights(value: PickleValue, keys: readonly string[], search: Search): Found {
   const tensors: Tensors = new Map();
   if (value instanceof OpaqueObject) {
@@ -100,7 +101,8 @@ function collectModule(module: OpaqueObject, prefix: string, tensors: Tensors, s
   const { state, className } = module;
   if (!(state instanceof Map)) return;
   if (depth > MAX_MODULE_DEPTH) throw new Error(`its modules are nested more than ${MAX_MODULE_DEPTH} deep`);
-  const groups = className.startsWith('__torch__.')
+  const isTorchScript = className.startsWith('__torch__.');
+  const groups = isTorchScript
     ? [state]
     : ['_parameters', '_buffers', '_modules'].map((group) => state.get(group) ?? null);
   for (const [name, member] of groups.flatMap((group) => entriesOf(group, search))) {

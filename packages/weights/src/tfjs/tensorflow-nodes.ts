@@ -63,8 +63,8 @@ export function tensorflowNodes(output: Computed, dialect: Dialect): TensorflowG
     return name;
   }
   function nameOf(value: GraphValue): string {
-    const known = names.get(value);
-    if (known !== undefined) return known;
+    const existing = names.get(value);
+    if (existing !== undefined) return existing;
     const { name, shape, values } = value as Constant; // All other values were written before their consumers.
     if (!written.has(name)) written.add(constant(name, shape, values));
     return name;
