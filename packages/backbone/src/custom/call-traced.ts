@@ -21,14 +21,16 @@ interface TapeNode {
  * @param valueOf Returns the tensor that an op reads in place of a variable, or throws if the variable is not allowed.
  */
 export function callTraced<T>(definition: Definition, call: () => T, valueOf: (variable: Variable) => Tensor): T {
-  if (definition.file === undefined) return call();
+  const isBuiltIn = definition.file === undefined;
+  if (isBuiltIn) return call();
   const engine = tf.engine() as unknown as Engine;
   const { runKernelFunc } = engine;
   const resolved = (x: Tensor): Tensor => (x instanceof tf.Variable ? valueOf(x as Variable) : x);
-  engine.runKernelFunc = ({ inputs: given, ...rest }) => {
-    const inputs = Array.isArray(given)
-      ? given.map(resolved)
-      : Object.fromEntries(Object.entries(given).map(([name, x]) => [name, resolved(x)]));
+  engine.runKernelFunc = ({ inputs: rawInputs, ...rest }) => {
+    const inputs = Array.isArray(rawInputs)
+      ? rawInputs.map(resolved)
+      : Object.fromEntries(Object.entries(rawInputs).map(([name, x]) => [name, resolved(x)]));
+    // While gradients are recorded, the op appends its node to the autograd tape at this index.
     const numNodes = engine.state.activeTape?.length ?? 0;
     const outputs = runKernelFunc.call(engine, { ...rest, inputs });
     const node = engine.state.activeTape?.[numNodes];

@@ -81,6 +81,7 @@ export function convertLayer(
     }
   }
   const weightOf: WeightOf = (key, context) => readers.get(byKey.get(key) as LayerWeight)?.(context);
+  // While `body` runs, the layer reads the tensors of this forward pass in place of its own variables.
   const withWeights = <T>(context: ForwardContext, body: () => T): T => {
     for (const [weight, read] of readers) weight.read = () => read(context);
     try {
@@ -90,13 +91,11 @@ export function convertLayer(
       for (const weight of readers.keys()) delete (weight as Partial<LayerWeight>).read;
     }
   };
-  const forward: Forward | null = isBatchNorm
-    ? batchNorm(path, config, weightOf, reject)
-    : kind === 'Dropout'
-      ? dropout(Number(config['rate']), scope.nextRandomIndex())
-      : kind === 'Conv2D' || kind === 'Dense'
-        ? convOrDense(layer, config, weightOf)
-        : null;
+  // `forward` stays null for a layer that runs its own `call`.
+  let forward: Forward | null = null;
+  if (isBatchNorm) forward = batchNorm(path, config, weightOf, reject);
+  else if (kind === 'Dropout') forward = dropout(Number(config['rate']), scope.nextRandomIndex());
+  else if (kind === 'Conv2D' || kind === 'Dense') forward = convOrDense(layer, config, weightOf);
   return {
     run(inputs, context, callArgs) {
       const [first] = inputs as [tf.Tensor];

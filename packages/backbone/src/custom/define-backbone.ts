@@ -82,7 +82,8 @@ export function networkFrom<Options>(
     const remedy = 'Return a layer of nn, or fromLayersModel(model) for a tf.LayersModel; await nothing inside build.';
     throw pluginFailure(definition, `returned ${describeValue(built)} from build. ${remedy}`);
   });
-  if (file === undefined) return network;
+  const isBuiltIn = file === undefined;
+  if (isBuiltIn) return network;
   const problem = problemOf(network, context);
   if (problem !== null) throw pluginFailure(definition, problem);
   return {

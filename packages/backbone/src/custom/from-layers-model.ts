@@ -31,40 +31,18 @@ export interface LayersModelLike {
 export function fromLayersModel(model: LayersModelLike): Network {
   const root = checkedModel(model);
   const [input, output] = [root.inputs[0], root.outputs[0]] as [SymbolicValue, SymbolicValue];
+  // Converting a layer registers its weights in `table`. A layer that is used in several places is converted once.
   const table = networkTable();
   const scope = moduleScope(table);
   const trainable = new Set(root.trainableWeights);
   const converted = new Map<TfjsLayer, ConvertedLayer>();
-  const declare = ({ layers }: TfjsModel, path: string): void =>
+  const convertLayers = ({ layers }: TfjsModel, path: string): void =>
     layers.forEach((layer, index) => {
       const layerPath = childPath(path, stableName(layer, index));
-      if (isModel(layer)) declare(layer, layerPath);
+      if (isModel(layer)) convertLayers(layer, layerPath);
       else if (!converted.has(layer)) converted.set(layer, convertLayer(layer, layerPath, scope, trainable));
     });
-  declare(root, '');
-
-  const run = ({ inputs, outputs }: TfjsModel, given: readonly tf.Tensor[], context: ForwardContext): tf.Tensor[] => {
-    const known = new Map(inputs.map((symbolic, index) => [symbolic, given[index] as tf.Tensor]));
-    // A layer call with several outputs must run only once. Its outputs share one `inputs` array, which is the key.
-    const calls = new Map<SymbolicValue['inputs'], { layer: TfjsLayer; results: readonly tf.Tensor[] }>();
-    const valueOf = (symbolic: SymbolicValue): tf.Tensor => {
-      const value = known.get(symbolic);
-      if (value !== undefined) return value;
-      const { sourceLayer: layer, callArgs, outputTensorIndex = 0 } = symbolic;
-      let call = calls.get(symbolic.inputs);
-      if (call?.layer !== layer) {
-        const operands = symbolic.inputs.map(valueOf);
-        const results = isModel(layer)
-          ? run(layer, operands, context)
-          : (converted.get(layer) as ConvertedLayer).run(operands, context, callArgs);
-        calls.set(symbolic.inputs, (call = { layer, results }));
-      }
-      const result = call.results[outputTensorIndex] as tf.Tensor;
-      known.set(symbolic, result);
-      return result;
-    };
-    return outputs.map(valueOf);
-  };
+  convertLayers(root, '');
 
   const [, height, width, channels] = input.shape;
   return {
@@ -76,7 +54,7 @@ export function fromLayersModel(model: LayersModelLike): Network {
     buffers: table.buffers,
     folded: table.folded(),
     forward(images_BHWC, context) {
-      const [embeddings_BD] = run(root, [images_BHWC], context) as [tf.Tensor2D];
+      const [embeddings_BD] = runModel(root, [images_BHWC], converted, context) as [tf.Tensor2D];
       const result = { embeddings_BD, features_BD: embeddings_BD };
       if (!context.training) return result;
       return fp32(() => {
@@ -85,6 +63,40 @@ export function fromLayersModel(model: LayersModelLike): Network {
       });
     },
   };
+}
+
+/**
+ * Runs a model's graph, in which a symbolic tensor names the layer and the symbolic inputs that produce it. Each output
+ * is evaluated depth-first with memoization, and a nested model is run by a recursive call.
+ */
+function runModel(
+  { inputs, outputs }: TfjsModel,
+  inputTensors: readonly tf.Tensor[],
+  converted: ReadonlyMap<TfjsLayer, ConvertedLayer>,
+  context: ForwardContext,
+): tf.Tensor[] {
+  const tensors = new Map(inputs.map((symbolic, index) => [symbolic, inputTensors[index] as tf.Tensor]));
+  // A layer call with several outputs must run only once. Its outputs share one `inputs` array, which is the key.
+  const calls = new Map<SymbolicValue['inputs'], { layer: TfjsLayer; results: readonly tf.Tensor[] }>();
+  const evaluate = (symbolic: SymbolicValue): tf.Tensor => {
+    const cached = tensors.get(symbolic);
+    if (cached !== undefined) return cached;
+    const { sourceLayer: layer, callArgs, outputTensorIndex = 0 } = symbolic;
+    let call = calls.get(symbolic.inputs);
+    // The layer is compared too, because two layers may have been applied to the same array.
+    if (call?.layer !== layer) {
+      const operands = symbolic.inputs.map(evaluate);
+      const results = isModel(layer)
+        ? runModel(layer, operands, converted, context)
+        : (converted.get(layer) as ConvertedLayer).run(operands, context, callArgs);
+      call = { layer, results };
+      calls.set(symbolic.inputs, call);
+    }
+    const result = call.results[outputTensorIndex] as tf.Tensor;
+    tensors.set(symbolic, result);
+    return result;
+  };
+  return outputs.map(evaluate);
 }
 
 function isModel(layer: unknown): layer is TfjsModel {
@@ -111,8 +123,8 @@ function checkedModel(model: unknown): TfjsModel {
 }
 
 /**
- * tfjs numbers unnamed layers by a counter of the process, so their names depend on what else was built. Checkpoints need names that
- * do not, so such a layer is named by its class and position.
+ * Returns a layer's name for checkpoints. tfjs numbers unnamed layers by a global counter, which depends on what else
+ * the process has built, so such a layer is named by its class and position instead.
  */
 function stableName(layer: TfjsLayer, index: number): string {
   const kind = layer.getClassName();

@@ -57,8 +57,9 @@ export function mgn(options: MgnOptions = {}): Network {
   const width = 64 * widthMultiplier;
   const stage = (path: string, number: number, blocks: readonly number[], stride: number): Layer => {
     const outChannels = width * 2 ** (number - 1) * BOTTLENECK_EXPANSION;
+    const stageInChannels = number === 1 ? width : outChannels / 2;
     const layers = blocks.map((block) => {
-      const inChannels = block > 0 ? outChannels : number === 1 ? width : outChannels / 2;
+      const inChannels = block === 0 ? stageInChannels : outChannels;
       const options = { inChannels, outChannels, stride: block === 0 ? stride : 1 };
       const layer = bottleneckBlock(table, `${path}layer${number}.${block}`, options);
       return recompute.includes(number) ? checkpointed(layer) : layer;

@@ -54,6 +54,7 @@ const TOTAL_STRIDE = 16;
 export function mobileFaceNet(options: MobileFaceNetOptions = {}): Network {
   const { inputShape = [112, 112, 3], embeddingDimension = 512, widthMultiplier = 1, recompute = [] } = options;
   const shared = { inputShape, embeddingDimension, recompute, dropout: 0, reduction: TOTAL_STRIDE };
+  // This network has a stricter rule for the width, so the shared check gets a width that always passes.
   const problems = sharedProblems({ ...shared, widthMultiplier: 1 });
   if (!(widthMultiplier > 0) || !Number.isInteger(2 * widthMultiplier)) {
     problems.push(`widthMultiplier must be a positive multiple of 0.5, got ${widthMultiplier}`);
@@ -69,6 +70,7 @@ export function mobileFaceNet(options: MobileFaceNetOptions = {}): Network {
     inStage(1, convBnPrelu(table, 'layers.1', { ...kaimingConv(channels, channels, 3), groups: STEM_GROUPS })),
   ];
   STAGES.forEach((stage, index) => {
+    // insightface gives each stage two entries in `layers`: its first block, and the list of its residual blocks.
     const outChannels = stage.channels * widthMultiplier;
     const first = { inChannels: channels, outChannels, stride: 2 };
     body.push(inStage(index + 2, invertedBlock(table, `layers.${2 * index + 2}`, stage.firstInner, first)));

@@ -71,6 +71,7 @@ export function vit(options: VitOptions = {}): Network {
   const table = networkTable();
   const embed = tokenEmbedding(table, settings);
   const blocks = Array.from({ length: depth }, (_, index) => ({
+    // The last block returns only the class token, unless the pooling needs its patch tokens.
     run: transformerBlock(table, `blocks.${index}`, settings, pooling !== 'class-and-mean' && index === depth - 1),
     isCheckpointed: recompute.includes(1 + Math.floor((4 * index) / depth)),
   }));
@@ -84,7 +85,8 @@ export function vit(options: VitOptions = {}): Network {
     }, x_MD);
   const meanPatch = (x_MD: Tensor2D, batch: number): Tensor2D =>
     ops.meanOfTokens(x_MD, batch, 1 + registers, numPatches);
-  /** Returns the tokens that enter block `cut`, in the upper half, and then the middle block's mean if it is pooled. */
+  // The forward pass is split before block `cut`, which is at least depth / 2. `lower` returns the tokens that enter
+  // that block, followed by the mean patch token for `class-and-middle`. `upper` turns those into the embeddings.
   const lower = (images_BHWC: Tensor4D, context: ForwardContext, cut: number): Tensor2D[] => {
     const [batch] = images_BHWC.shape;
     const middle = runBlocks(embed(images_BHWC, context), batch, context, 0, depth / 2);
@@ -100,11 +102,13 @@ export function vit(options: VitOptions = {}): Network {
       1,
     );
   };
+  // The stem is the frozen lower layers, whose output training can cache as one row of S values for each image.
   const stem = (isFrozen: (parameter: string) => boolean): Stem | null => {
     const trained = table.parameters.map((spec) => spec.name).filter((parameter) => !isFrozen(parameter));
-    // The parameters are listed in forward order.
+    // The parameters are listed in forward order, so the cut is at the block of the first trained one.
     const cut = Number(/^blocks\.(\d+)\./.exec(trained[0] ?? '')?.[1] ?? 0);
     const isMiddle = pooling === 'class-and-middle';
+    // The middle mean passes through the final norm, so it can be cached only if that norm is frozen.
     if (cut < depth / 2 || (isMiddle && trained.some((parameter) => parameter.startsWith('norm.')))) return null;
     const tokensLength = (1 + registers + numPatches) * dimension;
     return {
@@ -297,7 +301,9 @@ function checkedSettings(options: VitOptions): Settings {
   const [height, width] = inputShape;
   const nearest = (pixels: number): number => Math.max(1, Math.round(pixels / patchSize)) * patchSize;
   const problems = inputShapeProblems(inputShape, 1);
-  const check = (holds: boolean, problem: string): void => void (holds || problems.push(problem));
+  const check = (holds: boolean, problem: string): void => {
+    if (!holds) problems.push(problem);
+  };
   check(isCount(patchSize), `patchSize must be a positive integer, got ${patchSize}`);
   if (problems.length === 0) {
     check(

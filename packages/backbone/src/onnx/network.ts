@@ -55,6 +55,9 @@ export interface OnnxNetwork extends Network {
   toOnnx(name: string, values: Float32Array): Float32Array;
 }
 
+// A plan lists the nodes (`steps`) that compute some outputs at one batch size, with each tensor's shape (`types`).
+// An `order` is the permutation of a tensor's ONNX axes in which the network holds it.
+
 /** A graph with a dynamic batch is inspected at this size, which exporters' examples rarely have. */
 const TRIAL_BATCH = 3;
 
@@ -89,11 +92,12 @@ export function onnxNetwork(file: OnnxGraph, options: OnnxNetworkOptions): OnnxN
     if (wanted.some((name) => plan.types.get(name)?.shape[0] === batch)) return plan;
     throw new OnnxGraphError('no output has the batch as its first axis');
   });
+  // The graph is cut at `output`. The head pools that tensor, and ends in a linear layer if the width must change.
   const output = options.output ?? defaultOutput(source, whole);
   const head = poolingNodes(whole, input.name, output, inputShape);
   const lastOf = (nodes: readonly OnnxNode[]): string => nodes.at(-1)?.outputs[0] ?? output;
-  const cut = (): OnnxGraph => ({ ...source, nodes: [...source.nodes, ...head] });
-  const pooled = head.length === 0 ? whole : planAt(cut(), fileBatch, [lastOf(head)]);
+  const graphWithHead = (): OnnxGraph => ({ ...source, nodes: [...source.nodes, ...head] });
+  const pooled = head.length === 0 ? whole : planAt(graphWithHead(), fileBatch, [lastOf(head)]);
   const numFeatures = pooled.types.get(lastOf(head))?.shape[1] as number;
   const { embeddingDimension = numFeatures } = options;
   if (embeddingDimension !== numFeatures) {
@@ -103,8 +107,9 @@ export function onnxNetwork(file: OnnxGraph, options: OnnxNetworkOptions): OnnxN
     allWeights.set(bias, { shape: [embeddingDimension], order: [0], role: 'bias' });
     head.push(linear);
   }
-  const [graph, embedding] = [cut(), lastOf(head)];
-  const filePlan = head.length === 0 && wanted.join() === embedding ? whole : planAt(graph, fileBatch, [embedding]);
+  const [graph, embedding] = [graphWithHead(), lastOf(head)];
+  const isAlreadyPlanned = head.length === 0 && wanted.join() === embedding;
+  const filePlan = isAlreadyPlanned ? whole : planAt(graph, fileBatch, [embedding]);
 
   const table = networkTable();
   const weights = new Map<string, OnnxWeight>();
@@ -112,17 +117,19 @@ export function onnxNetwork(file: OnnxGraph, options: OnnxNetworkOptions): OnnxN
     const { shape, order } = allWeights.get(name) as OnnxWeight;
     return transposed({ shape, values }, order).values;
   };
+  // The weights are registered in the order of their first use.
   for (const step of filePlan.steps) {
     for (const name of step.inputs) {
       const weight = allWeights.get(name);
       if (weight === undefined || weights.has(name)) continue;
       weights.set(name, weight);
       const shape = weight.order.map((axis) => weight.shape[axis] as number);
-      const given = source.initializers.get(name)?.values as Float32Array | undefined;
+      // The head's weights are not in the file. A weight that was stored without its values starts at 0.
+      const fileValues = source.initializers.get(name)?.values as Float32Array | undefined;
       const trainable = weight.isFrozen !== true;
-      const initial = given === undefined || given.length === 0 ? 0 : fromOnnx(name, given);
+      const initial = fileValues === undefined || fileValues.length === 0 ? 0 : fromOnnx(name, fileValues);
       if (weight.role === 'buffer') table.buffer(name, shape, initial, momentumOf(step));
-      else table.parameter(name, shape, weight.role, initializerOf(given && initial, numFeatures), { trainable });
+      else table.parameter(name, shape, weight.role, initializerOf(fileValues && initial, numFeatures), { trainable });
     }
   }
 
@@ -160,10 +167,8 @@ export function onnxNetwork(file: OnnxGraph, options: OnnxNetworkOptions): OnnxN
     toOnnx(name, values) {
       const { shape, order } = allWeights.get(name) as OnnxWeight;
       const stored = { shape: order.map((axis) => shape[axis] as number), values };
-      return transposed(
-        stored,
-        order.map((_, axis) => order.indexOf(axis)),
-      ).values;
+      const inverseOrder = order.map((_, axis) => order.indexOf(axis));
+      return transposed(stored, inverseOrder).values;
     },
   };
 }
@@ -205,7 +210,7 @@ function initializerOf(initial: Float32Array | 0 | undefined, inFeatures: number
   return initial === 0 ? { kind: 'constant', value: 0 } : { kind: 'values', values: initial };
 }
 
-/** ONNX's momentum is 1 minus PyTorch's, but some exporters write PyTorch's. */
+/** ONNX's momentum is 1 minus PyTorch's, but some exporters write PyTorch's, which is taken to be the smaller. */
 function momentumOf(batchNorm: OnnxNode): number | undefined {
   const momentum = attribute(batchNorm, 'momentum', 0.9);
   const weight = Number(Math.min(momentum, 1 - momentum).toPrecision(4));

@@ -26,7 +26,7 @@ export interface Endpoint {
   readonly order: AxisOrder;
 }
 
-/** A graph that leads from images to embeddings. */
+/** An ONNX graph from images to embeddings. A plan lists its nodes (`steps`) and tensor shapes for one batch size. */
 export interface PlannedNetwork {
   readonly images: Endpoint;
   readonly embeddings: Endpoint;
@@ -48,6 +48,7 @@ export function segment(network: PlannedNetwork, from: Endpoint, to: Endpoint): 
   const fusedPlan = (batch: number): Plan | null => {
     const plan = network.planFor(batch);
     if (plan === null) return null;
+    // Without the node that produces `from`, the backward search from `to` stops there.
     const later = plan.steps.filter(({ outputs }) => !outputs.includes(from.name));
     return fuse({ ...plan, steps: nodesFor(later, [to.name]) }, from.name, to.name);
   };
@@ -56,20 +57,21 @@ export function segment(network: PlannedNetwork, from: Endpoint, to: Endpoint): 
     const [batch = 0] = x.shape;
     if (!plans.has(batch)) plans.set(batch, fusedPlan(batch));
     const plan = plans.get(batch) ?? null;
-    if (plan === null) return runInParts(x, context);
+    if (plan === null) return runInChunks(x, context);
     const values = new Map<string, Value>([[from.name, valueOf(x, from.order)]]);
     for (const [name, { role, order, shape }] of weights) {
       // Batch norms that train are not given their running statistics, and do not read them.
       const isUnread = role === 'buffer' && trainsBatchNorms(context);
-      const tensor = isUnread ? tf.zeros([...shape]) : (role === 'buffer' ? bufferOf : parameterOf)(context, name);
+      const read = role === 'buffer' ? bufferOf : parameterOf;
+      const tensor = isUnread ? tf.zeros([...shape]) : read(context, name);
       values.set(name, valueOf(tensor, order));
     }
     const steps = context.training ? checkpointedSteps(plan, from.name, recompute) : plan.steps;
     return tensorOf(runPlan({ ...plan, steps }, values, [to.name], context)[0] as Value, to.order);
   };
 
-  /** A graph that works only at the file's batch size runs on one such part after the other. */
-  const runInParts: Segment = (x, context) => {
+  /** Pads the batch and splits it into chunks of `fileBatch`, for a graph that works only at that batch size. */
+  const runInChunks: Segment = (x, context) => {
     const hasBatchNorms = [...weights.values()].some(({ role }) => role === 'buffer');
     if (trainsBatchNorms(context) && hasBatchNorms) {
       throw new OnnxGraphError(
@@ -77,12 +79,12 @@ export function segment(network: PlannedNetwork, from: Endpoint, to: Endpoint): 
       );
     }
     const [batch = 0] = x.shape;
-    const numParts = Math.ceil(batch / fileBatch);
+    const numChunks = Math.ceil(batch / fileBatch);
     const padded = tf.pad(
       x,
-      x.shape.map((_, axis) => [0, axis === 0 ? numParts * fileBatch - batch : 0]),
+      x.shape.map((_, axis) => [0, axis === 0 ? numChunks * fileBatch - batch : 0]),
     );
-    return tf.slice(tf.concat(tf.split(padded, numParts).map((part) => run(part, context))), 0, batch);
+    return tf.slice(tf.concat(tf.split(padded, numChunks).map((chunk) => run(chunk, context))), 0, batch);
   };
   return run;
 }
@@ -102,6 +104,7 @@ export function stemOf(network: PlannedNetwork, isFrozen: (parameter: string) =>
   const shapeOf = (name: string, plan: Plan | null = filePlan): readonly number[] => plan?.types.get(name)?.shape ?? [];
   // A first axis of size 1 need not be the batch, so a second batch size confirms it.
   const other = network.planFor(fileBatch + 1);
+  // The cut is the last tensor between two blocks that depends on no trained weight and has a batch axis.
   const name = blocks
     .slice(0, -1)
     .map((block) => block.at(-1)?.outputs[0] ?? '')
