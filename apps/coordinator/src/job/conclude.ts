@@ -45,9 +45,7 @@ export async function conclude(
         throw new NodeFaultError(outcome.message);
       }
       if (PLUGIN_FAULT.test(outcome.code)) throw Object.assign(new UsageError(outcome.message), { code: outcome.code });
-      throw outcome.userError
-        ? new UsageError(outcome.message)
-        : new RunFailedError(observer.withCrash(outcome.message));
+      throw outcome.userError ? new UsageError(outcome.message) : new RunFailedError(observer.withCrash(outcome));
     case 'cancelled':
       reporter.note(
         'The run was stopped before the first step, ' +

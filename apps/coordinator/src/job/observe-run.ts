@@ -7,7 +7,14 @@ import { COLLAPSE_ADVICE } from '../output/event-text.ts';
 import type { ObservedRun } from '../failover/durable-state.ts';
 import { collapseDetector, describeCollapse } from '../health/collapse.ts';
 import { describeProcess } from '../membership/describe.ts';
-import { agreedPlan, removedMembers, hasCommitted, isInGeneration, type MembershipState } from '../membership/state.ts';
+import {
+  agreedPlan,
+  type Failure,
+  removedMembers,
+  hasCommitted,
+  isInGeneration,
+  type MembershipState,
+} from '../membership/state.ts';
 import { replicaText } from '../output/replica-text.ts';
 import type { Report } from '../output/report.ts';
 import type { Progress, Reporter } from '../output/reporter.ts';
@@ -27,8 +34,8 @@ export interface RunObserver {
   event(event: string, fields: Readonly<Record<string, unknown>>): void;
   /** Logs the evidence of a worker's crash. It may arrive after the worker was declared lost for its silence. */
   crashed(crash: ControlBodies['crashed']): void;
-  /** Adds the evidence of a crash to an error message that names the worker, but not how it ended. */
-  withCrash(message: string): string;
+  /** Returns a failure's message, and adds the evidence of its worker's crash if the message lacks it. */
+  withCrash(failure: Failure): string;
   /** Reports a message of another protocol version. */
   versionMismatch(error: Error): void;
   /** Reports an unauthorized peer. It is called for the 1st, 10th, 100th … with the same reason. */
@@ -235,9 +242,10 @@ export function observeRun(
       directory.log('worker crashed', fields);
       reporter.event('worker crashed', fields);
     },
-    withCrash(message) {
-      const crash = crashes.findLast(({ pid, host }) => message.includes(describeProcess({ pid, host })));
-      if (crash === undefined || message.includes(describeCrash(crash))) return message;
+    withCrash({ message, worker }) {
+      if (worker === undefined) return message;
+      const crash = crashes.findLast(({ pid, host }) => pid === worker.pid && host === worker.host);
+      if (crash === undefined || worker.how === describeCrash(crash)) return message;
       return `The worker ${describeProcess(crash)} ${describeCrash(crash)}: ${message}`;
     },
     versionMismatch(error) {

@@ -24,18 +24,15 @@ export function end(state: MembershipState, outcome: Outcome, reason: string, cu
 }
 
 /** Ends the run as failed, with a message that says how to resume it. */
-export function fail(state: MembershipState, code: string, message: string, culprit?: string): Decision {
-  const text = withResumeHint(message, state);
-  return end(state, { kind: 'failed', code, userError: false, message: text }, text, culprit);
+export function fail(state: MembershipState, failure: Failure, culprit?: string): Decision {
+  const message = withResumeHint(failure.message, state);
+  return end(state, { kind: 'failed', ...failure, userError: false, message }, message, culprit);
 }
 
 /** Returns the last failure with `more` appended, as the error that ends the run. */
 export function failureWith({ lastFailure }: MembershipState, more: string): Failure {
-  const { code, message } = lastFailure ?? {
-    code: 'CIRCLET_COORDINATOR_WORKER_LOST',
-    message: 'all workers have left',
-  };
-  return { code, message: `${message}; ${more}` };
+  const failure = lastFailure ?? { code: 'CIRCLET_COORDINATOR_WORKER_LOST', message: 'all workers have left' };
+  return { ...failure, message: `${failure.message}; ${more}` };
 }
 
 /** Handles a stop request. The workers all-reduce it as a flag at the end of each step, so all stop after the same one. */
@@ -66,6 +63,6 @@ export function concludeIfFinished(state: MembershipState): Decision {
   const finished = { ...writer, skippedImages };
   // `givenUp` is a fatal error that was held back until the remaining workers had saved a checkpoint.
   const { givenUp } = state;
-  if (givenUp !== null && !finished.complete) return fail(state, givenUp.code, givenUp.message);
+  if (givenUp !== null && !finished.complete) return fail(state, givenUp);
   return end(state, { kind: finished.complete ? 'complete' : 'stopped', finished }, 'the run is complete');
 }

@@ -65,7 +65,7 @@ export function formIfPossible(state: MembershipState, nowMs: number): Decision 
   const lacksRank = settings.hasFixedSize && savers.length < settings.numWorkers;
   if (state.hasTrained && lacksRank && (leaverHasWeights || state.stopping)) {
     const failure = failureWith(state, 'a worker was asked to stop before another had received its class weights');
-    return fail(state, failure.code, failure.message);
+    return fail(state, failure);
   }
   return state.hasTrained && leaverHasWeights
     ? prepare({ ...state, stopping: true, cause: 'too few workers would stay' }, nowMs, savers)

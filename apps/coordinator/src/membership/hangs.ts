@@ -36,8 +36,7 @@ export function onStandstill(state: MembershipState, event: Standstill): Decisio
       step === last?.step
         ? `step ${step} has hung ${times} times`
         : `the run has hung ${times} times without lasting progress`;
-    const code = 'CIRCLET_COORDINATOR_STANDSTILL';
-    return fail(state, code, `${what}: ${reason}`);
+    return fail(state, { code: 'CIRCLET_COORDINATOR_STANDSTILL', message: `${what}: ${reason}` });
   }
   const dropped = new Set(stuck);
   const keepsWeights = settings.hasFixedSize

@@ -85,10 +85,11 @@ export function lose(state: MembershipState, member: MemberState, nowMs: number,
   const { hasTrained } = state;
   const { rank, join } = member;
   const reason = `${describe(member)} ${how}${describeStep(state)}`;
+  const failure = { code, message: reason, worker: { host: join.host, pid: join.pid, how } };
   const isRestarted = isLocalWorker(state, member);
-  if (isLostAgain(state, join.slot)) return fail(state, code, `${reason}${AGAIN}`, member.id);
+  if (isLostAgain(state, join.slot)) return fail(state, { ...failure, message: `${reason}${AGAIN}` }, member.id);
   // A worker that was asked to leave is not restarted, and training cannot start without it.
-  if (!hasTrained && isRestarted && member.isLeaving) return fail(state, code, reason, member.id);
+  if (!hasTrained && isRestarted && member.isLeaving) return fail(state, failure, member.id);
   const left = withoutMember(state, member.id);
   const wasInGeneration = isInGeneration(member);
   if (!hasTrained && !isRestarted && !wasInGeneration) {
@@ -101,7 +102,7 @@ export function lose(state: MembershipState, member: MemberState, nowMs: number,
   const next: Decision = {
     state: {
       ...failed,
-      lastFailure: { code, message: reason },
+      lastFailure: failure,
       restarts:
         isRestarted && !member.isLeaving && !state.stopping
           ? withRestart(failed, { slot: join.slot, atMs, reason })
@@ -139,7 +140,7 @@ function onLostProcess(state: MembershipState, slot: number, how: string, nowMs:
   // The failure was already counted when the worker stopped responding.
   const isCounted = state.restarts.some((restart) => restart.slot === slot && !restart.isStarted);
   if (!isCounted && isLostAgain(state, slot)) {
-    return fail(state, 'CIRCLET_COORDINATOR_WORKER_LOST', `${reason}${AGAIN}`);
+    return fail(state, { code: 'CIRCLET_COORDINATOR_WORKER_LOST', message: `${reason}${AGAIN}` });
   }
   if (state.stopping || !state.settings.restartsWorkers) return { state, effects: [] };
   const place = placeOf({ slot, host: '' });
@@ -194,11 +195,13 @@ export function onFailed(
   const isHostSpecific = !isLocalWorker(state, member) && code.startsWith('CIRCLET_DATA_');
   const affectsAll =
     (!state.hasTrained && !isHostSpecific) || (member.hasTrained && affectsAllWorkers(code, userError));
+  const how = `failed: ${message}`;
   if (affectsAll || isLast) {
+    const worker = { host: member.join.host, pid: member.join.pid, how };
     const text = failureText(state, member, { code, message, userError });
-    return end(state, { kind: 'failed', code, userError, message: text }, message, member.id);
+    return end(state, { kind: 'failed', code, userError, message: text, worker }, message, member.id);
   }
-  return lose(state, member, nowMs, { code, how: `failed: ${message}`, isGone: true });
+  return lose(state, member, nowMs, { code, how, isGone: true });
 }
 
 /** With these errors, all ranks would fail in the same way, or would write to the same run folder. */

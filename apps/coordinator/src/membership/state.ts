@@ -108,6 +108,8 @@ export interface MembershipState {
 export interface Failure {
   readonly code: string;
   readonly message: string;
+  /** The worker process that failed, if the failure is that of one worker. `how` completes the sentence "rank 1 …". */
+  readonly worker?: { readonly host: string; readonly pid: number; readonly how: string };
 }
 
 export interface Restart {
@@ -276,7 +278,7 @@ export type Outcome =
   | { readonly kind: 'stopped'; readonly finished: ControlBodies['finished'] }
   /** Stopped on request before there was anything to save. */
   | { readonly kind: 'cancelled'; readonly reason: string }
-  | { readonly kind: 'failed'; readonly message: string; readonly code: string; readonly userError: boolean };
+  | (Failure & { readonly kind: 'failed'; readonly userError: boolean });
 
 export interface Decision {
   readonly state: MembershipState;

@@ -91,6 +91,6 @@ function checkMinWorkers(state: MembershipState, nowMs: number): Decision {
   if (state.stopping && (canSave || state.phase !== 'forming')) return { state: waited, effects: [] };
   const reason = `the run has had only ${workers(numHere)} of at least ${settings.minWorkers} for ${Math.round(settings.waitMs / 1000)} s`;
   const failure = failureWith(state, reason);
-  if (!canSave) return fail(waited, failure.code, failure.message);
+  if (!canSave) return fail(waited, failure);
   return andThen(onStop({ ...waited, givenUp: failure }, reason), (next) => formIfPossible(next, nowMs));
 }
