@@ -11,14 +11,17 @@ function compiled(size: number, hasFixedSize = false, signal = new AbortControll
   const sizes: number[] = [];
   const flight = flightRecord(Date.now);
   const send = vi.fn();
+  let heartbeatPhase: string | null = null;
+  const sendHeartbeat = (): void => void (heartbeatPhase = flight.override);
   const compileAhead = (numRanks: number): boolean => {
     expect(send).toHaveBeenCalledExactlyOnceWith('whereabouts', expect.objectContaining({ phase: 'compiling' }));
+    expect(heartbeatPhase).toBe('compiling');
     const isMissing = sizes.filter((other) => other === numRanks).length < 2;
     if (isMissing) sizes.push(numRanks);
     return isMissing;
   };
   const stepBegan = precompileForResize({ compileAhead }, { size, numMicroBatches: 4, hasFixedSize }, signal, () =>
-    announceCompiling({ send }, flight),
+    announceCompiling({ send, sendHeartbeat }, flight),
   );
   for (let step = 0; step < 12; step++) {
     flight.phase(step, 'gradients');
@@ -27,6 +30,7 @@ function compiled(size: number, hasFixedSize = false, signal = new AbortControll
     vi.runAllTimers();
     expect(flight.whereabouts()).toMatchObject({ phase: 'gradients', idleSeconds: 0 });
     expect(send.mock.lastCall?.[1]).not.toMatchObject({ phase: 'compiling' });
+    expect(heartbeatPhase).toBeNull();
     // A step is not held up by more than one.
     expect(sizes.length).toBeLessThanOrEqual(Math.max(0, step - 2));
   }

@@ -21,6 +21,8 @@ export interface ControlLink extends ControlInbox, AsyncDisposable {
   setPhase(step: number, phase: string): void;
   /** Sets a function whose result, unless it is null, heartbeats report in place of that phase. */
   onPhaseWanted(override: () => string | null): void;
+  /** Sends a heartbeat at once, in addition to the periodic ones. */
+  sendHeartbeat(): void;
   /** Sets the completed fraction of that phase, from 0 to 1. */
   setShareDone(share: number): void;
   /** Sets the function that returns how far this worker has trained, for the `comeBack` message on reconnecting. */
@@ -149,6 +151,10 @@ export async function joinCoordinator(
       recordPhase(phase, step);
     },
     onPhaseWanted: (override) => (phaseOverride = override),
+    sendHeartbeat() {
+      const phase = phaseOverride() ?? position.phase;
+      link.send('heartbeat', { ...position, phase, residentBytes: process.memoryUsage.rss() });
+    },
     setShareDone: (shareDone) => (position = { ...position, shareDone }),
     onComeBack: (listener) => (trainingPosition = listener),
     async [Symbol.asyncDispose]() {
@@ -239,15 +245,7 @@ export async function joinCoordinator(
   let reconnectTimer: NodeJS.Timeout | undefined;
   let connection: ControlConnection | null = null;
   let replaced: ControlConnection | null = null;
-  const heartbeatTimer = setInterval(
-    () =>
-      link.send('heartbeat', {
-        ...position,
-        phase: phaseOverride() ?? position.phase,
-        residentBytes: process.memoryUsage.rss(),
-      }),
-    HEARTBEAT_MS,
-  );
+  const heartbeatTimer = setInterval(() => link.sendHeartbeat(), HEARTBEAT_MS);
   try {
     open();
     startDeadline(patienceMs);

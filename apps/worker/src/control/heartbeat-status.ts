@@ -26,14 +26,19 @@ export function sendHeartbeatStatus(
 }
 
 /** Reports a compilation, which may take minutes or block the event loop, so that it is not taken for a hang. */
-export function announceCompiling(link: Pick<ControlLink, 'send'>, flight: FlightRecord): Disposable {
+export function announceCompiling(link: Pick<ControlLink, 'send' | 'sendHeartbeat'>, flight: FlightRecord): Disposable {
+  // The coordinator's hang detection reads the phase from `whereabouts`, and its silence limit from the last heartbeat.
+  const reportPhase = (): void => {
+    link.send('whereabouts', flight.whereabouts());
+    link.sendHeartbeat();
+  };
   const compiling = flight.overridePhase('compiling');
-  link.send('whereabouts', flight.whereabouts());
+  reportPhase();
   return {
     [Symbol.dispose]() {
       compiling[Symbol.dispose]();
       // Otherwise a worker that stalls before its next report would get a compilation's long deadline.
-      link.send('whereabouts', flight.whereabouts());
+      reportPhase();
     },
   };
 }
