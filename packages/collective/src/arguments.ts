@@ -45,19 +45,19 @@ export function assertLeaves(
   size: number,
   local: { readonly rank: number; readonly numSums: number },
 ): void {
-  let next = 0;
-  const areContiguous = leaves.every(({ first, count }) => {
-    const follows = first === next && Number.isInteger(count) && count > 0;
-    next += count;
-    return follows;
-  });
+  let numLeaves = 0;
+  let areContiguous = true;
+  for (const { first, count } of leaves) {
+    if (first !== numLeaves || !Number.isInteger(count) || count <= 0) areContiguous = false;
+    numLeaves += count;
+  }
   if (leaves.length !== size || !areContiguous) {
     const runs = leaves.map(({ first, count }) => `${first} to ${first + count - 1}`).join(', ');
     throw new CollectiveArgumentError(
       `${operation}: expected ${size} runs of one leaf or more, one per rank and end to end from 0, got [${runs}]`,
     );
   }
-  const expected = subtreesOf(next, leaves.slice(local.rank, local.rank + 1)).length;
+  const expected = subtreesOf(numLeaves, leaves.slice(local.rank, local.rank + 1)).length;
   if (local.numSums !== expected) {
     throw new CollectiveArgumentError(
       `${operation}: expected ${expected} sums on rank ${local.rank}, one of each subtree of its leaves, got ${local.numSums}`,

@@ -54,11 +54,14 @@ export async function bruckReduceScatter(
   await links.drained();
 }
 
-/** One step: the ranks at its distance, and the segments that end with this rank's (`near`) and with `behind`'s (`far`). */
+/** One step of a member's schedule. */
 interface Exchange {
+  /** `ahead` and `behind` are the ranks at this step's distance after and before this member. */
   readonly ahead: number;
   readonly behind: number;
+  /** The consecutive segments that end with this member's own. The all-gather sends them to `ahead`. */
   readonly near: readonly Segment[];
+  /** The consecutive segments that end with that of `behind`, from which the all-gather receives them. */
   readonly far: readonly Segment[];
 }
 
@@ -75,6 +78,7 @@ function exchangesOf(members: readonly number[], self: number, segments: readonl
     return first <= last ? [span(first, last)] : [span(first, size - 1), span(0, last)];
   };
   return distancesOf(size).map((distance) => {
+    // If the size is not a power of two, fewer than `distance` segments are missing in the last step.
     const count = Math.min(distance, size - distance);
     const behind = wrap(position - distance, size);
     return {

@@ -45,14 +45,15 @@ export function memoryTransports(size: number): MemoryTransport[] {
     setImmediate(() => failRank(successor, new GroupAbortedError(origin, reason)));
   };
 
-  const edge = (rank: number, receiver: number, sentAs: string, source: string): Edge => ({
+  /** Returns a connection that sends to one inbox of `receiver`, and receives from the inbox `source` of `rank`. */
+  const edge = (rank: number, receiver: number, receiverInbox: string, source: string): Edge => ({
     send(header, payload) {
       // The payload is copied late, as by a network card, which exposes an algorithm that overwrites it too early.
       setImmediate(() => {
         if (signalOf(rank).aborted) return;
         const copy = payload.slice();
         // Freed payloads become NaN, which exposes any use after `free`.
-        inboxOf(receiver, sentAs).put({ header, payload: copy, free: () => copy.fill(0xff) });
+        inboxOf(receiver, receiverInbox).put({ header, payload: copy, free: () => copy.fill(0xff) });
       });
       return Promise.resolve();
     },

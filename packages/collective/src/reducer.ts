@@ -59,7 +59,7 @@ export function scale(values: Float32Array, factor: number): void {
 }
 
 /**
- * Rounds float32 values to the nearest bfloat16, with ties to even. The relative error is at most 2⁻⁹.
+ * Rounds float32 values to the nearest bfloat16, with ties to even. The relative error is at most 2⁻⁸.
  *
  * @param packed - Receives the results. It may be the first half of the values' own memory.
  */
@@ -67,9 +67,11 @@ function packBfloat16(values: Float32Array, packed: Uint16Array): void {
   const bits = new Uint32Array(values.buffer, values.byteOffset, values.length);
   for (let index = 0; index < bits.length; index++) {
     const word = bits[index] as number;
-    // NaN keeps its sign and stays NaN: rounding could carry it into infinity.
-    packed[index] =
-      (word & 0x7fffffff) > 0x7f800000 ? (word >>> 16) | 0x40 : (word + 0x7fff + ((word >>> 16) & 1)) >>> 16;
+    const upperHalf = word >>> 16;
+    const isNan = (word & 0x7fffffff) > 0x7f800000;
+    // A NaN only gets its quiet bit (0x40), because rounding could turn it into infinity. For other values, the sum
+    // carries into the upper half if the lower half exceeds 0x8000, or equals it while the upper half is odd.
+    packed[index] = isNan ? upperHalf | 0x40 : (word + 0x7fff + (upperHalf & 1)) >>> 16;
   }
 }
 

@@ -72,7 +72,10 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
     const memory = bytes >= sharedMemoryFromBytes ? sharedMemory() : null;
     return memory?.has(lane) === true ? memory : null;
   };
-  /** Returns how an all-gather or a reduce-scatter runs in two levels, or null if it takes one ring over all ranks. */
+  /**
+   * Returns the setting of an all-gather or a reduce-scatter in two levels: within each host, and between the hosts.
+   * Returns null for one ring over all ranks. A single host needs the setting only to use its shared memory.
+   */
   const twoLevels = <C extends GatherCodec>(
     bytes: number,
     codec: C,
@@ -81,7 +84,8 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
     // Shared memory moves 32-bit words.
     const memory = codec.bytesPerElement === 4 ? memoryFor(bytes, lane) : null;
     const isRingOnly = plan().rules.every(({ algorithm }) => algorithm === 'ring');
-    if (hosts.length === 1 ? memory === null : isRingOnly || !gathersInTwoLevels(hosts)) return null;
+    const usesOneRing = hosts.length === 1 ? memory === null : isRingOnly || !gathersInTwoLevels(hosts);
+    if (usesOneRing) return null;
     const phases = memory === null ? localPhasesInFrames(codecs.fp32, codec) : localPhasesInMemory(memory, false, lane);
     return { hosts, phases, codec };
   };
@@ -103,7 +107,10 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
       if (bf16Pairs && operation !== 'sum') {
         return Promise.reject(new CollectiveArgumentError(`allReduce: expected sum with bf16Pairs, got ${operation}`));
       }
-      const combiner = bf16Pairs ? pairReducer : operation === 'max' ? maxReducer(reducer) : reducer;
+      let combiner = reducer;
+      if (bf16Pairs) combiner = pairReducer;
+      else if (operation === 'max') combiner = maxReducer(reducer);
+      // Only a float32 sum or mean can be rounded for the wire. Pairs and maxima travel as unchanged 32-bit words.
       const codec = combiner === reducer ? codecs[wire] : float32Codec(combiner);
       const parts = new TensorList(buffer instanceof Float32Array ? [buffer] : buffer);
       const bytes = 4 * parts.length;
@@ -196,6 +203,7 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
         chunkBytes: choiceFor(plan(), buffer.byteLength).chunkBytes,
         stages: [async (context) => void (sums = await reduce(context))],
       });
+      // The scheduler runs no stage in a group of one rank, whose sum is its own buffer.
       return sums ?? buffer.slice();
     },
 

@@ -103,26 +103,31 @@ export class Scheduler {
     this.#transport.fail(error);
   }
 
+  /**
+   * Queues an op on its lane. If it and the previous op have the same number of stages, and more than one, they are
+   * pipelined: each stage waits for the same stage of the previous op. Otherwise it waits for that whole op.
+   */
   async run(op: QueuedOp): Promise<void> {
     const laneName = op.options.lane ?? op.defaultLane ?? 'bulk';
     const lane = this.#lanes[laneName];
     const sequence = lane.sequence++;
-    const { tail, stagesEnded } = lane;
-    const isPipelined = op.stages.length > 1 && op.stages.length === stagesEnded.length;
+    const { tail: previousOpEnded, stagesEnded: previousStagesEnded } = lane;
+    const isPipelined = op.stages.length > 1 && op.stages.length === previousStagesEnded.length;
     const endStage: (() => void)[] = [];
     lane.stagesEnded = op.stages.map(() => new Promise<void>((resolve) => endStage.push(resolve)));
     const runStages = async (context: RingContext): Promise<void> => {
       for (const [index, stage] of op.stages.entries()) {
         if (isPipelined && index > 0) {
-          await stagesEnded[index];
+          await previousStagesEnded[index];
           context.signal.throwIfAborted();
         }
         await stage(context);
         endStage[index]?.();
       }
     };
-    const turn = isPipelined ? (stagesEnded[0] as Promise<unknown>) : tail;
-    const ended = turn.then(() => this.#start(op, laneName, sequence, runStages));
+    const mayStart = isPipelined ? (previousStagesEnded[0] as Promise<unknown>) : previousOpEnded;
+    const ended = mayStart.then(() => this.#start(op, laneName, sequence, runStages));
+    // Stages that failed or never ran are marked as ended too, so that the next op does not wait forever.
     lane.tail = ended.catch(() => undefined).then(() => endStage.forEach((end) => end()));
     await ended;
   }

@@ -3,7 +3,10 @@ import { copyOf, expectFrame, type RingContext, Sender } from './frames.ts';
 import { chunksOf, type Segment } from './segments.ts';
 
 const EMPTY = new Uint8Array(0);
-const NOTHING: Segment = { begin: 0, end: 0 };
+/** Frames carry these step numbers. A request is an empty frame. */
+const REQUEST_STEP = 0;
+const DATA_STEP = 1;
+const EMPTY_CHUNK: Segment = { begin: 0, end: 0 };
 
 /**
  * Copies the buffer of `source` into that of rank 0, over at most log₂ N + 2 of halving-doubling's connections. The ranks
@@ -14,24 +17,27 @@ export async function sendToRoot(context: RingContext, buffer: Uint8Array, sourc
   const route = routeToRoot(source, context.size);
   const position = route.indexOf(context.self);
   if (source === 0 || position < 0) return;
-  const [from, to] = [route[position - 1], route[position + 1]].map((peer) =>
-    peer === undefined ? null : { ...context, edge: context.direct(peer) },
-  ) as [RingContext | null, RingContext | null];
-  const [request, outgoing] = [from && new Sender(from), to && new Sender(to)];
+  const connectionTo = (peer: number | undefined): RingContext | null =>
+    peer === undefined ? null : { ...context, edge: context.direct(peer) };
+  // Data flows downstream, so `upstream` is null on the source, and `downstream` is null on rank 0.
+  const upstream = connectionTo(route[position - 1]);
+  const downstream = connectionTo(route[position + 1]);
+  const requestSender = upstream && new Sender(upstream);
+  const dataSender = downstream && new Sender(downstream);
   context.setPhase('send');
-  if (to !== null) await expectFrame(to, 0, NOTHING, 1);
-  request?.push({ step: 0, chunk: NOTHING, payload: () => EMPTY });
+  if (downstream !== null) await expectFrame(downstream, REQUEST_STEP, EMPTY_CHUNK, EMPTY.BYTES_PER_ELEMENT);
+  requestSender?.push({ step: REQUEST_STEP, chunk: EMPTY_CHUNK, payload: () => EMPTY });
   for (const chunk of chunksOf({ begin: 0, end: buffer.length }, context.chunkLength)) {
-    const frame = from && (await expectFrame(from, 1, chunk, 1));
+    const frame = upstream && (await expectFrame(upstream, DATA_STEP, chunk, buffer.BYTES_PER_ELEMENT));
     const payload = frame?.payload ?? copyOf(buffer.subarray(chunk.begin, chunk.end));
-    if (outgoing !== null) {
-      outgoing.push({ step: 1, chunk, payload: () => payload });
+    if (dataSender !== null) {
+      dataSender.push({ step: DATA_STEP, chunk, payload: () => payload });
     } else {
       buffer.set(payload, chunk.begin);
       frame?.free();
     }
   }
-  await Promise.all([request?.drained(), outgoing?.drained()]);
+  await Promise.all([requestSender?.drained(), dataSender?.drained()]);
 }
 
 /** Returns the ranks from `source` to rank 0. Each passes on to its closest peer below it, which may share its host. */
@@ -39,9 +45,10 @@ function routeToRoot(source: number, size: number): number[] {
   const route = [source];
   for (let rank = source; rank !== 0;) {
     const { sendAllTo, receiveAllFrom, exchanges } = halvingDoublingSchedule(rank, size, 0);
-    const below = exchanges.map(({ peer }) => peer).filter((peer) => peer < rank);
-    // An extra rank has only one peer. Where there are extra ranks, rank 0 is the first of them.
-    rank = sendAllTo ?? below[0] ?? (receiveAllFrom as number);
+    const lowerPeers = exchanges.map(({ peer }) => peer).filter((peer) => peer < rank);
+    // If the size is not a power of two, ranks 0, 2, … are extra: each has only the next rank as a peer (`sendAllTo`).
+    // Rank 1 then has no lower peer among its exchanges, and reaches rank 0 as its extra rank (`receiveAllFrom`).
+    rank = sendAllTo ?? lowerPeers[0] ?? (receiveAllFrom as number);
     route.push(rank);
   }
   return route;

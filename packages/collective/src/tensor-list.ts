@@ -7,9 +7,13 @@ export class TensorList {
   readonly tensors: readonly (Segment & { readonly values: Float32Array })[];
 
   constructor(values: readonly Float32Array[]) {
-    let begin = 0;
-    this.tensors = values.map((part) => ({ values: part, begin, end: (begin += part.length) }));
-    this.length = begin;
+    let end = 0;
+    this.tensors = values.map((tensor) => {
+      const begin = end;
+      end += tensor.length;
+      return { values: tensor, begin, end };
+    });
+    this.length = end;
   }
 
   /** Returns a view of each tensor that the segment overlaps. */
@@ -33,9 +37,11 @@ export class TensorList {
   }
 
   #overlaps(segment: Segment): (Segment & { readonly values: Float32Array })[] {
-    return this.tensors.flatMap((part) => {
-      const [begin, end] = [Math.max(segment.begin, part.begin), Math.min(segment.end, part.end)];
-      return begin < end ? [{ begin, end, values: part.values.subarray(begin - part.begin, end - part.begin) }] : [];
+    return this.tensors.flatMap((tensor) => {
+      const [begin, end] = [Math.max(segment.begin, tensor.begin), Math.min(segment.end, tensor.end)];
+      return begin < end
+        ? [{ begin, end, values: tensor.values.subarray(begin - tensor.begin, end - tensor.begin) }]
+        : [];
     });
   }
 }

@@ -10,13 +10,14 @@ import { type Hosts, ringsOf } from './topology.ts';
 // An all-gather and a reduce-scatter in two levels. Each rank owns one block of the buffer. A column holds the blocks of
 // the ranks with one local rank, host by host, and only those ranks move it between the hosts. So each block enters a
 // host once, after at most ⌈log₂ H⌉ hops between H hosts. If hosts differ in size, the smallest decides the number of
-// columns, and the blocks of surplus ranks join them in turn. With two hosts of three and two ranks:
+// columns, and the blocks of surplus ranks join them round-robin. With two hosts of three and two ranks:
 //
 //                 column 0        column 1
 //     host A      ranks 0 and 2   rank 1        Rank 2 is a surplus rank.
 //     host B      rank 3          rank 4        Ranks 0 and 3 exchange column 0, and ranks 1 and 4 column 1.
 //
-// `local` lists the ranks of this host, and `across` those that exchange this rank's column.
+// `local` lists the ranks of this host, and `across` those that exchange this rank's column. A cell is one entry of
+// the table: the blocks that one host has in one column.
 
 export interface TwoLevelSetting<C extends GatherCodec> {
   readonly hosts: Hosts;
@@ -35,15 +36,19 @@ export async function twoLevelAllGather(
   const { hosts, phases, codec } = setting;
   const { local, across } = ringsOf(hosts, context.self);
   const blockOf = (rank: number): Float32Array => buffer.subarray(blocks[rank]?.begin, blocks[rank]?.end);
+  // A surplus rank exchanges no column, so it first shares its block within its host.
   if (local.length > numColumnsOf(hosts)) await gatherWithinHost(context, local, local.map(blockOf), codec);
   const { columns, own, parts, segments } = columnsOf(context.self, blockOf, setting);
   // Each column is gathered across the hosts, and then all columns are gathered within each host.
   if (own !== undefined) await bruckAllGather(context, across, new TensorList(own.tensors), own.cells, codec);
   if (local.length > 1) await phases.allGather(subRing(context, local, 0), parts, segments);
-  // The columns that were copied together are copied back into the buffer.
+  // The columns that `columnsOf` has concatenated are copied back into the buffer.
   for (const { views, tensors } of columns.filter(({ views, tensors }) => tensors !== views)) {
     let offset = 0;
-    for (const view of views) view.set((tensors[0] as Float32Array).subarray(offset, (offset += view.length)));
+    for (const view of views) {
+      view.set((tensors[0] as Float32Array).subarray(offset, offset + view.length));
+      offset += view.length;
+    }
   }
 }
 
@@ -70,8 +75,8 @@ export async function twoLevelReduceScatter(
   }
   if (local.length > numColumns) await gatherWithinHost(context, local, cells, codec);
   // A cell may also hold the blocks of surplus ranks, so this rank cuts out its own.
-  const before = inColumn(local.slice(0, localRank), localRank % numColumns, numColumns);
-  const begin = lengthOf(before.map(blockOf));
+  const earlierRanksInCell = inColumn(local.slice(0, localRank), localRank % numColumns, numColumns);
+  const begin = lengthOf(earlierRanksInCell.map(blockOf));
   return (cells[localRank % numColumns] as Float32Array).slice(begin, begin + blockOf(context.self).length);
 }
 
@@ -86,7 +91,7 @@ interface Column {
 
 /**
  * Arranges the buffer in columns, with one of `segments` for each rank of this host. A column that travels over sockets
- * is copied together, because each tensor would be a message of its own. A surplus rank has no `own` column.
+ * is concatenated, because each tensor would be a message of its own. A surplus rank has no `own` column.
  */
 function columnsOf(
   self: number,
@@ -109,7 +114,7 @@ function columnsOf(
   };
 }
 
-/** Gives all ranks of a host the tensor that each has at its local rank. Only hosts with surplus ranks need this. */
+/** All-gathers within a host, where local rank i contributes `tensors[i]`. Only hosts with surplus ranks need this. */
 function gatherWithinHost(
   context: RingContext,
   local: readonly number[],

@@ -68,6 +68,7 @@ const i32x4Shl = simd(0xab);
 const i32x4ShrU = simd(0xad);
 const i32x4Add = simd(0xae);
 
+/** These are the indices of a kernel's vector locals. The imported local `AT` holds the loop's current byte offset. */
 const [WORDS, IS_NAN, ONE, HALF, QUIET, HIGH_MASK, LOW_SUM, HIGH_SUM] = [4, 5, 6, 7, 8, 9, 10, 11];
 
 /** Pushes the offset of the packed terms that belong to the floats at `AT`. */
@@ -101,12 +102,12 @@ function storeLoop(target: number, stepBytes: number, value: (offset: number) =>
   return loop(stepBytes, stores);
 }
 
+const fillLocal = (local: number, value: number): Code => [...i32Const(value), ...i32x4Splat, ...localSet(local)];
+
 const setConstants: Code = [
-  ...[
-    [ONE, 1],
-    [HALF, 0x7fff],
-    [QUIET, 0x400000],
-  ].flatMap(([local = 0, value = 0]) => [...i32Const(value), ...i32x4Splat, ...localSet(local)]),
+  ...fillLocal(ONE, 1),
+  ...fillLocal(HALF, 0x7fff),
+  ...fillLocal(QUIET, 0x400000),
   ...[...i32Const(0xffff), ...i32x4Splat, ...i32Const(16), ...i32x4Shl, ...localSet(HIGH_MASK)],
 ];
 

@@ -40,11 +40,9 @@ export function halvingDoublingSchedule(rank: number, size: number, length: numb
     const peerActiveRank = activeRank ^ distance;
     const peer = peerActiveRank < numExtra ? 2 * peerActiveRank + 1 : peerActiveRank + numExtra;
     const middle = begin + Math.ceil((end - begin) / 2);
-    const halves = [
-      { begin, end: middle },
-      { begin: middle, end },
-    ] as const;
-    const [kept, sent] = (activeRank & distance) === 0 ? halves : [halves[1], halves[0]];
+    const lowerHalf = { begin, end: middle };
+    const upperHalf = { begin: middle, end };
+    const [kept, sent] = activeRank < peerActiveRank ? [lowerHalf, upperHalf] : [upperHalf, lowerHalf];
     exchanges.push({ peer, sent, kept });
     ({ begin, end } = kept);
   }
@@ -62,6 +60,7 @@ export function halvingDoublingSchedule(rank: number, size: number, length: numb
  */
 export const halvingDoublingAllReduce: AllReduce = async (context, parts, { codec, factor }) => {
   const { sendAllTo, receiveAllFrom, exchanges } = halvingDoublingSchedule(context.self, context.size, parts.length);
+  // An extra rank sends its buffer in step 0 and gets the result in the last step. Halving and doubling lie between.
   const lastStep = 2 * Math.floor(Math.log2(context.size)) + 1;
   const wholeBuffer: Segment = { begin: 0, end: parts.length };
   const { to, drained } = linksOf(context, parts);

@@ -23,7 +23,9 @@ export const ringAllReduce: AllReduce = async (context, parts, { codec, factor }
   const segments = evenSegments(parts.length, size);
   const windowLength = Math.max(WINDOW_CHUNKS * chunkLength, MIN_WINDOW_BYTES / codec.bytesPerElement);
   const numWindows = Math.max(1, Math.ceil((segments[0] as Segment).end / windowLength));
-  const [lastSumStep, lastStep] = [size - 2, 2 * size - 3];
+  // Steps count from 0, and each of the two phases has size − 1 of them.
+  const lastSumStep = size - 2;
+  const lastStep = 2 * size - 3;
   const outgoing = new Sender(context);
   const gather = allGatherPhase(context, outgoing, parts, codec);
 
@@ -53,7 +55,7 @@ export const ringAllReduce: AllReduce = async (context, parts, { codec, factor }
           if (factor !== 1) scale(parts.at(chunk), factor);
           gather.send(step + 1, chunk);
         } else {
-          // Each last chunk that arrives starts one chunk of the next window, so that the link never idles.
+          // Each chunk of the last step starts one chunk of the next window, so that the link never idles.
           if (step === lastStep) nextWindow.splice(0, 1).forEach(start);
           gather.receive(frame, chunk, step < lastStep ? step + 1 : null);
         }

@@ -29,16 +29,16 @@ export function localPhasesInMemory(
   queue: Queue,
   gatherQueue: Queue = queue,
 ): LocalPhases {
-  const neither = { reduceScatter: false, allGather: false, bf16Pairs, factor: 1 };
+  const defaults = { reduceScatter: false, allGather: false, bf16Pairs, factor: 1 };
   return {
     isInMemory: true,
     reduceScatter(context, parts, segments) {
       context.setPhase('shared-memory reduce-scatter');
-      return memory.run(context, parts, segments, { ...neither, reduceScatter: true, queue });
+      return memory.run(context, parts, segments, { ...defaults, reduceScatter: true, queue });
     },
     allGather(context, parts, segments) {
       context.setPhase('shared-memory all-gather');
-      return memory.run(context, parts, segments, { ...neither, allGather: true, queue: gatherQueue });
+      return memory.run(context, parts, segments, { ...defaults, allGather: true, queue: gatherQueue });
     },
   };
 }
@@ -74,6 +74,7 @@ export function twoLevelAllReduce(hosts: Hosts, phases: LocalPhases): readonly A
   // Steps are numbered as on the largest host, so that a higher step means more progress on hosts of any size.
   const stepsWithin = Math.max(...hosts.map((ranks) => ranks.length)) - 1;
   const stepsAcross = 2 * (hosts.length - 1);
+  // `local` lists the ranks of this host, and `across` the ranks that own the same segment, one on each host.
   const segmentsFor = (local: readonly number[], { length }: TensorList): Segment[] => {
     const owned = evenSegments(length, numSegments);
     return local.map((_, localRank) => owned[localRank] ?? { begin: length, end: length });
@@ -93,6 +94,7 @@ export function twoLevelAllReduce(hosts: Hosts, phases: LocalPhases): readonly A
     if (isRingAcross(hosts.length, owned.length * codec.bytesPerElement)) {
       return ringAllReduce(ring, owned, { codec, factor });
     }
+    // Bruck's algorithm sends as many bytes as the ring, in fewer and larger steps.
     const segments = evenSegments(owned.length, across.length);
     await bruckReduceScatter(ring, across, owned, segments, codec);
     if (factor !== 1) owned.slices(segments[ring.rank] as Segment).forEach((sums) => scale(sums, factor));

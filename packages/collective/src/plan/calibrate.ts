@@ -65,33 +65,36 @@ export async function calibrate(dependencies: CalibrationDependencies): Promise<
   // A barrier takes size − 1 hops around the ring. `bulk` is the queue (lane) that also carries the gradients.
   const latencySeconds = (await fastestOf(NUM_HOPS, () => group.barrier({ ...options, lane: 'bulk' }))) / (size - 1);
 
-  const [fewest = 1, ...more] = dependencies.streams;
-  useStreams(fewest);
+  const [fewestStreams = 1, ...otherStreamCounts] = dependencies.streams;
+  useStreams(fewestStreams);
   // Bandwidth is measured with an all-reduce, because an all-gather would allocate its result while the link is idle.
-  const sumInChunks = (numTrials: number, bytes: number): Promise<number> => {
-    const buffer = new Float32Array((size * bytes) / 4).fill(0);
+  const timeAllReduce = (numTrials: number, segmentBytes: number): Promise<number> => {
+    const buffer = new Float32Array((size * segmentBytes) / 4).fill(0);
     // As in a large all-reduce, several frames are in flight, so that the link does not wait for a CPU.
     usePlan(
-      fixedPlan(hosts, { chunkBytes: Math.min(DEFAULT_CHUNK_BYTES, Math.max(MIN_TRIAL_CHUNK_BYTES, bytes / 4)) }),
+      fixedPlan(hosts, {
+        chunkBytes: Math.min(DEFAULT_CHUNK_BYTES, Math.max(MIN_TRIAL_CHUNK_BYTES, segmentBytes / 4)),
+      }),
     );
     return fastestOf(numTrials, () => group.allReduce(buffer, options));
   };
-  let bytes = Math.min(FIRST_BYTES, maxSegmentBytes);
-  let seconds = await sumInChunks(1, bytes);
-  while (seconds < MIN_TRIAL_SECONDS && bytes < maxSegmentBytes) {
-    bytes *= 2;
-    seconds = await sumInChunks(1, bytes);
+  let segmentBytes = Math.min(FIRST_BYTES, maxSegmentBytes);
+  let seconds = await timeAllReduce(1, segmentBytes);
+  while (seconds < MIN_TRIAL_SECONDS && segmentBytes < maxSegmentBytes) {
+    segmentBytes *= 2;
+    seconds = await timeAllReduce(1, segmentBytes);
   }
-  seconds = Math.min(seconds, await sumInChunks(NUM_TRIALS - 1, bytes));
-  let streams = fewest;
-  for (const count of more) {
+  seconds = Math.min(seconds, await timeAllReduce(NUM_TRIALS - 1, segmentBytes));
+  // More parallel connections are used only if they are clearly faster.
+  let streams = fewestStreams;
+  for (const count of otherStreamCounts) {
     useStreams(count);
-    const trialSeconds = await sumInChunks(NUM_TRIALS, bytes);
+    const trialSeconds = await timeAllReduce(NUM_TRIALS, segmentBytes);
     if (trialSeconds < CLEARLY_FASTER * seconds) [streams, seconds] = [count, trialSeconds];
   }
   useStreams(streams);
   // Each segment crosses a link twice, as a partial sum and as a result.
-  const secondsPerByte = Math.max(0, seconds / (2 * (size - 1)) - latencySeconds) / bytes;
+  const secondsPerByte = Math.max(0, seconds / (2 * (size - 1)) - latencySeconds) / segmentBytes;
 
   usePlan(fixedPlan(hosts, { chunkBytes: framedBytes / NUM_SMALL_FRAMES }));
   const smallFramesSeconds = await fastestOf(NUM_TRIALS, gather);
@@ -110,7 +113,7 @@ export async function calibrate(dependencies: CalibrationDependencies): Promise<
   if (!hasTwoLevels(hosts)) return measured;
   usePlan(fixedPlan(hosts, { algorithm: 'two-level' }));
   // With many ranks, one segment is so small that the fixed costs would count as costs per byte.
-  const buffer = new Float32Array((bytes / 4) * Math.ceil(size / 4));
+  const buffer = new Float32Array((segmentBytes / 4) * Math.ceil(size / 4));
   const twoLevelSeconds = await fastestOf(NUM_TRIALS, () => group.allReduce(buffer, options));
   const crossHostSeconds = predictSeconds('two-level', buffer.byteLength, DEFAULT_CHUNK_BYTES, measured, hosts);
   return { ...measured, localSecondsPerByte: Math.max(0, twoLevelSeconds - crossHostSeconds) / buffer.byteLength };

@@ -52,11 +52,11 @@ function ringSeconds(size: number, bytes: number, chunkBytes: number, calibratio
   const segment = bytes / size;
   const chunk = Math.min(chunkBytes, segment);
   const transferSeconds = segment * secondsPerByte + numFrames(segment, chunk) * secondsPerFrame;
-  const firstChunk = latencySeconds + secondsPerFrame + chunk * secondsPerByte;
-  const sumOfChunk = chunk * secondsPerSummedByte;
-  const reduceScatter = (size - 1) * Math.max(transferSeconds, firstChunk + sumOfChunk);
-  const allGather = (size - 1) * Math.max(transferSeconds, firstChunk);
-  return reduceScatter + allGather + latencySeconds + sumOfChunk;
+  const firstChunkSeconds = latencySeconds + secondsPerFrame + chunk * secondsPerByte;
+  const addChunkSeconds = chunk * secondsPerSummedByte;
+  const reduceScatter = (size - 1) * Math.max(transferSeconds, firstChunkSeconds + addChunkSeconds);
+  const allGather = (size - 1) * Math.max(transferSeconds, firstChunkSeconds);
+  return reduceScatter + allGather + latencySeconds + addChunkSeconds;
 }
 
 function halvingDoublingSeconds(
@@ -67,40 +67,38 @@ function halvingDoublingSeconds(
   hosts: Hosts,
 ): number {
   const { latencySeconds, secondsPerByte, secondsPerFrame, secondsPerSummedByte } = calibration;
-  const transfer = (part: number, contention: number): number =>
-    latencySeconds + part * secondsPerByte * contention + numFrames(part, chunkBytes) * secondsPerFrame;
-  const sumOfChunk = (part: number): number => Math.min(part, chunkBytes) * secondsPerSummedByte;
+  const transfer = (stepBytes: number, contention: number): number =>
+    latencySeconds + stepBytes * secondsPerByte * contention + numFrames(stepBytes, chunkBytes) * secondsPerFrame;
+  const addChunkSeconds = (stepBytes: number): number => Math.min(stepBytes, chunkBytes) * secondsPerSummedByte;
   const numActive = 2 ** Math.floor(Math.log2(size));
   const perHost = Math.max(...hosts.map((ranks) => ranks.length));
   let seconds = 0;
-  for (let distance = 1, part = bytes / 2; distance < numActive; distance *= 2, part /= 2) {
+  for (let distance = 1, stepBytes = bytes / 2; distance < numActive; distance *= 2, stepBytes /= 2) {
     // At this distance all ranks of a host exchange with another host at once, over the link that they share.
     const contention = hosts.length > 1 && distance >= perHost ? perHost : 1;
-    seconds += 2 * transfer(part, contention) + sumOfChunk(part);
+    seconds += 2 * transfer(stepBytes, contention) + addChunkSeconds(stepBytes);
   }
-  return size === numActive ? seconds : seconds + 2 * transfer(bytes, 1) + sumOfChunk(bytes);
+  // A rank beyond the power of two sends its whole buffer to a peer, and receives the whole result.
+  return size === numActive ? seconds : seconds + 2 * transfer(bytes, 1) + addChunkSeconds(bytes);
 }
 
 function twoLevelSeconds(bytes: number, chunkBytes: number, calibration: Calibration, hosts: Hosts): number {
   const perHost = Math.max(...hosts.map((ranks) => ranks.length));
-  const segments = Math.min(...hosts.map((ranks) => ranks.length));
-  const shared = { ...calibration, secondsPerByte: calibration.secondsPerByte * segments };
-  const acrossHosts = (isRingAcross(hosts.length, bytes / segments) ? ringSeconds : bruckSeconds)(
-    hosts.length,
-    bytes / segments,
-    chunkBytes,
-    shared,
-  );
+  const numSegments = Math.min(...hosts.map((ranks) => ranks.length));
+  const sharedLink = { ...calibration, secondsPerByte: calibration.secondsPerByte * numSegments };
+  const allReduceSeconds = isRingAcross(hosts.length, bytes / numSegments) ? ringSeconds : bruckSeconds;
+  const acrossHosts = allReduceSeconds(hosts.length, bytes / numSegments, chunkBytes, sharedLink);
   // Each host adds two barriers and its two local phases.
   return acrossHosts + 2 * perHost * calibration.latencySeconds + bytes * calibration.localSecondsPerByte;
 }
 
+/** Bruck's reduce-scatter and all-gather each take one step at each of the distances 1, 2, 4, … between ranks. */
 function bruckSeconds(size: number, bytes: number, chunkBytes: number, calibration: Calibration): number {
   const { latencySeconds, secondsPerByte, secondsPerFrame, secondsPerSummedByte } = calibration;
   return distancesOf(size).reduce((seconds, distance) => {
-    const part = (bytes / size) * Math.min(distance, size - distance);
-    const transfer = latencySeconds + part * secondsPerByte + numFrames(part, chunkBytes) * secondsPerFrame;
-    return seconds + 2 * transfer + Math.min(part, chunkBytes) * secondsPerSummedByte;
+    const stepBytes = (bytes / size) * Math.min(distance, size - distance);
+    const transfer = latencySeconds + stepBytes * secondsPerByte + numFrames(stepBytes, chunkBytes) * secondsPerFrame;
+    return seconds + 2 * transfer + Math.min(stepBytes, chunkBytes) * secondsPerSummedByte;
   }, 0);
 }
 

@@ -48,5 +48,6 @@ function gigabits(secondsPerByte: number): string {
 }
 
 function sizeText(bytes: number): string {
-  return bytes < KIB ? `${bytes} B` : bytes < KIB * KIB ? `${bytes / KIB} KiB` : `${bytes / KIB / KIB} MiB`;
+  if (bytes < KIB) return `${bytes} B`;
+  return bytes < KIB * KIB ? `${bytes / KIB} KiB` : `${bytes / KIB / KIB} MiB`;
 }

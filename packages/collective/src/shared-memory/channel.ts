@@ -107,9 +107,13 @@ export class Channel implements Disposable {
   /**
    * Runs this channel's share of a job, and returns the milliseconds that it waited for other ranks.
    *
-   * Round q copies in piece q of the other ranks' segments and waits for barrier q − 1. It then sums piece q − 1 of its own segment,
-   * copies out the others' sums of piece q − 2, and arrives at barrier q. The slot of piece p is last read in round p + 2 if it holds
-   * a sum, and in round p + 1 otherwise. It is next written in round p + 4 or p + 3, after the barrier of that reading round.
+   * The rounds form a pipeline. In round q, this rank:
+   * 1. copies its values for piece q of the other ranks' segments into its region,
+   * 2. waits for barrier q − 1, and sums piece q − 1 of its own segment over all regions,
+   * 3. copies the other ranks' sums of piece q − 2 into its tensors, and arrives at barrier q.
+   *
+   * Slots are safe to reuse. That of piece p is last read in round p + 1 and next written in round p + 3, or one round
+   * later each if it holds a sum. A barrier lies between the two.
    *
    * @throws if the job is cancelled while it waits
    */
@@ -118,6 +122,7 @@ export class Channel implements Disposable {
       job;
     const { rank, index } = this.#options;
     const size = segments.length;
+    /** Returns a slot's byte offset in any region. The slots form an array of shape [channels, DEPTH, ranks]. */
     const slotOf = (owner: number, round: number): number =>
       SLOTS_FROM + (((job.channelsBefore + index) * DEPTH + (round % DEPTH)) * size + owner) * 4 * slotLength;
     const pieceOf = (owner: number, round: number): Segment => {
@@ -148,7 +153,8 @@ export class Channel implements Disposable {
     };
 
     const numPieces = Math.ceil(Math.max(...segments.map(({ begin, end }) => end - begin)) / pieceLength);
-    const lastRound = Math.ceil((numPieces - index) / numChannels) + (allGather ? 1 : 0);
+    const numOwnPieces = Math.ceil((numPieces - index) / numChannels);
+    const lastRound = numOwnPieces + (allGather ? 1 : 0);
     // No slot may be overwritten until all ranks have finished the previous job.
     this.#arrive();
     let waitedMs = this.#waitForPeers();

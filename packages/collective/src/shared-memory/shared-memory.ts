@@ -13,8 +13,9 @@ import { MAX_THREADS } from './region.ts';
 const PIECE_LENGTH = 131_072;
 
 /**
- * A queue has its own threads, barriers and slots, so ops on different queues may overlap. Each lane has one. `gather`
- * runs the last stage of two-level all-reduces, while `bulk` already runs the first stage of the next ones.
+ * A queue has its own threads, barriers and slots, so ops on different queues may overlap. `bulk` sums gradient
+ * buckets, and `urgent` runs small ops that must not wait for them. `gather` runs the final all-gather of a
+ * hierarchical all-reduce, while `bulk` already runs the reduce-scatter of the next one.
  */
 export type Queue = 'bulk' | 'gather' | 'urgent';
 
@@ -100,11 +101,11 @@ export class SharedMemory implements AsyncDisposable {
     // An op that reaches `gather` has passed that check in its first stage.
     if (queue !== 'gather') await ringBarrier(context, 1);
     const queues = [...this.#threads.keys()];
-    const channelsOf = (some: readonly Queue[]): number =>
+    const countChannels = (some: readonly Queue[]): number =>
       some.reduce((sum, each) => sum + this.#numThreadsOf(each), 0);
-    const channelsBefore = channelsOf(queues.slice(0, queues.indexOf(queue)));
+    const channelsBefore = countChannels(queues.slice(0, queues.indexOf(queue)));
     // A slot is the space in shared memory through which one piece passes.
-    const slotLength = Math.min(PIECE_LENGTH, maxSlotLength(size, channelsOf(queues)));
+    const slotLength = Math.min(PIECE_LENGTH, maxSlotLength(size, countChannels(queues)));
     const pieceLength = Math.min(chunkLength, slotLength);
     const numPieces = Math.ceil(Math.max(...segments.map(({ begin, end }) => end - begin)) / pieceLength);
     const numChannels = Math.max(1, Math.min(this.#numThreadsOf(queue), numPieces));
@@ -173,7 +174,8 @@ class ChannelThread {
     this.#worker.on('message', (reply: ChannelReply) => this.#pending.shift()?.(reply));
     this.#worker.on('error', (error) => (cause = error));
     this.#worker.on('exit', () => {
-      const error = (this.#exitError = new Error('a thread of the shared-memory all-reduce has exited', { cause }));
+      const error = new Error('a thread of the shared-memory all-reduce has exited', { cause });
+      this.#exitError = error;
       for (const settle of this.#pending.splice(0)) settle(error);
     });
   }

@@ -74,8 +74,9 @@ export function fastestCipher(): Cipher {
   const fastestMs = (cipher: Cipher): number => {
     const context = openSsl.create();
     try {
-      if (openSsl.init(context, openSsl.types[cipher], null, Buffer.alloc(32), Buffer.alloc(12), 1) !== 1)
-        return Infinity;
+      const [key, nonce] = [Buffer.alloc(32), Buffer.alloc(12)];
+      const status: unknown = openSsl.init(context, openSsl.types[cipher], null, key, nonce, DIRECTION.encrypt);
+      if (status !== STATUS.ok) return Infinity;
       const trials = Array.from({ length: 12 }, () => {
         const beginMs = performance.now();
         openSsl.update(context, text, written, text, text.length);
@@ -88,6 +89,10 @@ export function fastestCipher(): Cipher {
   };
   return (fastest = fastestMs('aes-256-ocb') < fastestMs('aes-256-gcm') ? 'aes-256-ocb' : 'aes-256-gcm');
 }
+
+/** These are the return values of OpenSSL's functions, and the directions of EVP_CipherInit_ex. */
+const STATUS = { failed: 0, ok: 1 };
+const DIRECTION = { decrypt: 0, encrypt: 1 };
 
 /** The commands of EVP_CIPHER_CTX_ctrl, from openssl/evp.h. */
 const GET_TAG = 0x10;
@@ -103,19 +108,19 @@ async function pooledAead(openSsl: OpenSsl, message: AeadMessage, output: Buffer
   const restOutput = Buffer.alloc(rest.length + BLOCK_BYTES);
   const written = new Int32Array(new ArrayBuffer(4));
   const context = openSsl.create();
-  if (context === null) check(0);
+  if (context === null) check(STATUS.failed);
   try {
-    check(init(context, openSsl.types[cipher], null, key, nonce, tag === null ? 1 : 0));
+    check(init(context, openSsl.types[cipher], null, key, nonce, tag === null ? DIRECTION.encrypt : DIRECTION.decrypt));
     check(update(context, null, written, associatedData, associatedData.length));
     const status = await new Promise((resolve) => {
       const done = (error: unknown, returned: unknown): void => resolve(error ?? returned);
       update.async(context, output, written, payload, bulkBytes, done);
     });
-    check(written[0] === bulkBytes ? status : 0);
+    check(written[0] === bulkBytes ? status : STATUS.failed);
     written[0] = 0;
     if (rest.length > 0) check(update(context, restOutput, written, rest, rest.length));
     if (tag !== null) check(control(context, SET_TAG, TAG_BYTES, tag));
-    if (final(context, restOutput.subarray(written[0]), written) !== 1) return null;
+    if (final(context, restOutput.subarray(written[0]), written) !== STATUS.ok) return null;
     // Reading `payload` here also keeps it from being collected while the thread uses it.
     const tailBytes = restOutput.copy(output, bulkBytes, 0, payload.length - bulkBytes);
     const result = {
@@ -163,5 +168,5 @@ function loadOpenSsl(): OpenSsl | null {
 }
 
 function check(status: unknown): void {
-  if (status !== 1) throw new Error('OpenSSL failed to encrypt or decrypt a frame.', { cause: status });
+  if (status !== STATUS.ok) throw new Error('OpenSSL failed to encrypt or decrypt a frame.', { cause: status });
 }

@@ -51,19 +51,22 @@ export async function connectGroup(bound: BoundLanes, options: ConnectGroupOptio
   let memory: SharedMemory | null = null;
   let plan: CollectivePlan = fixedPlan(hosts, options);
   const usePlan = (next: CollectivePlan): void => void (plan = next);
-  const shared = { reducer, hosts, plan: () => plan, sharedMemory: () => memory };
+  const commonOptions = { reducer, hosts, plan: () => plan, sharedMemory: () => memory };
   // The ops that form the group are not the caller's, so they have no listeners and no silence timeout.
-  const setupGroup = ringGroup(transport, { generation: options.generation, ...shared });
+  const setupGroup = ringGroup(transport, { generation: options.generation, ...commonOptions });
+  // Each queue has its own threads in shared memory. `bulk` sums gradient buckets, `urgent` runs small ops, and
+  // `gather` runs the last stage of a hierarchical (two-level) all-reduce.
   const queues: Queue[] = ['bulk'];
   // Two ranks exchange their small buffers in one hop, which is not worth another thread.
   if (size > 2) queues.push('urgent');
   if (hasTwoLevels(hosts)) queues.push('gather');
-  const opened = await SharedMemory.open(local.indexOf(rank), regions, queues, threads).catch(() => null);
+  const openedMemory = await SharedMemory.open(local.indexOf(rank), regions, queues, threads).catch(() => null);
   try {
-    const threadCounts = await agree(setupGroup, options, opened?.numThreads ?? 0);
+    const threadCounts = await agree(setupGroup, options, openedMemory?.numThreads ?? 0);
+    // A host uses shared memory only if all its ranks have opened it.
     const numThreads = Math.min(...local.map((member) => threadCounts[member] ?? 0));
-    if (opened !== null && numThreads > 0) memory = Object.assign(opened, { numThreads });
-    else await opened?.[Symbol.asyncDispose]();
+    if (openedMemory !== null && numThreads > 0) memory = Object.assign(openedMemory, { numThreads });
+    else await openedMemory?.[Symbol.asyncDispose]();
     const numStreams = options.streams == null ? [1, 2, 4] : [options.streams];
     const streams = numStreams.map((count) => Math.min(count, transport.maxStreams));
     const useStreams = (count: number): void => transport.useStreams(count);
@@ -79,10 +82,10 @@ export async function connectGroup(bound: BoundLanes, options: ConnectGroupOptio
     }
   } catch (error) {
     await setupGroup[Symbol.asyncDispose]();
-    await opened?.[Symbol.asyncDispose]();
+    await openedMemory?.[Symbol.asyncDispose]();
     throw error;
   }
-  const group = ringGroup(transport, { ...options, ...shared });
+  const group = ringGroup(transport, { ...options, ...commonOptions });
   return {
     ...group,
     plan,
@@ -101,20 +104,22 @@ export async function connectGroup(bound: BoundLanes, options: ConnectGroupOptio
 async function agree(group: Group, overrides: PlanOverrides, numThreads: number): Promise<number[]> {
   const { rank, size } = group;
   const { algorithm = 'auto', chunkBytes, streams } = overrides;
-  const number = algorithm === 'auto' ? -1 : ALGORITHMS.indexOf(algorithm);
+  // An automatic choice travels as the algorithm −1, or as 0 bytes or streams.
+  const algorithmIndex = algorithm === 'auto' ? -1 : ALGORITHMS.indexOf(algorithm);
   // The thread count is shifted, because version 0.1.0 sends 1 here and lays out its shared memory differently. Each
   // version then concludes that the other has no shared memory.
-  const settings = Int32Array.of(numThreads << 1, number, chunkBytes ?? 0, streams ?? 0);
+  const settings = Int32Array.of(numThreads << 1, algorithmIndex, chunkBytes ?? 0, streams ?? 0);
   const counts = new Array<number>(size).fill(settings.length);
   const all = await group.allGather(settings, counts, { name: 'agreement', lane: 'urgent' });
   const settingsOf = (member: number): Int32Array =>
     all.subarray(member * settings.length, (member + 1) * settings.length);
-  const other = counts.findIndex((_, member) =>
+  // Only the first word, the thread count, may differ between ranks.
+  const differingRank = counts.findIndex((_, member) =>
     settingsOf(member).some((word, index) => index > 0 && word !== settings[index]),
   );
-  if (other >= 0) {
+  if (differingRank >= 0) {
     throw new CollectiveArgumentError(
-      `rank ${rank} was given algorithm, chunkBytes and streams ${describe(settings)}, rank ${other} ${describe(settingsOf(other))}; give all ranks the same`,
+      `rank ${rank} was given algorithm, chunkBytes and streams ${describe(settings)}, rank ${differingRank} ${describe(settingsOf(differingRank))}; give all ranks the same`,
     );
   }
   return counts.map((_, member) => (settingsOf(member)[0] ?? 0) >> 1);

@@ -63,12 +63,13 @@ export interface GroupGuard {
 export async function laneGuard({ mode, onStranger }: LaneSecurity): Promise<LaneGuard> {
   if (mode === 'plain') return plainGuard(onStranger);
   const localKeys = newKeyPair();
-  let admit: (keys: ReadonlySet<string>) => void = () => undefined;
-  const members = new Promise<ReadonlySet<string>>((resolve) => (admit = resolve));
+  // The sockets are bound before the group is known. `isMember` waits for this promise, which `admit` resolves.
+  let resolveMembers: (keys: ReadonlySet<string>) => void = () => undefined;
+  const members = new Promise<ReadonlySet<string>>((resolve) => (resolveMembers = resolve));
   const isEncrypted = mode === 'encrypted';
   const onUnproven = (): void => onStranger('no-keys');
   // Passwords travel unencrypted, so in the mode `encrypted` each is single-use and worthless to an eavesdropper.
-  const list = await passwordList({ keys: localKeys, admit: isMember, onUnproven, isSingleUse: isEncrypted });
+  const passwords = await passwordList({ keys: localKeys, admit: isMember, onUnproven, isSingleUse: isEncrypted });
   const curveList = isEncrypted ? await allowList(isMember) : null;
   let numConnections = 0;
   const purposesInUse = new Set<string>();
@@ -76,7 +77,7 @@ export async function laneGuard({ mode, onStranger }: LaneSecurity): Promise<Lan
     mode,
     publicKey: localKeys.publicKey,
     onStranger,
-    pullOptions: list.socketOptions,
+    pullOptions: passwords.socketOptions,
     pushOptions: (peerKey) => passwordOptions(localKeys, peerKey, isEncrypted ? numConnections++ : undefined),
     curve: curveList && {
       pullOptions: { curveSecretKey: localKeys.secretKey, ...curveList.socketOptions },
@@ -88,13 +89,13 @@ export async function laneGuard({ mode, onStranger }: LaneSecurity): Promise<Lan
     },
     admit(identity) {
       if (!identity.keys.every(isPublicKey)) return null;
-      admit(new Set(identity.keys));
+      resolveMembers(new Set(identity.keys));
       return groupGuard(localKeys, identity, isEncrypted, purposesInUse);
     },
     [Symbol.dispose]() {
       // This rejects the connections that are still waiting.
-      admit(new Set());
-      list[Symbol.dispose]();
+      resolveMembers(new Set());
+      passwords[Symbol.dispose]();
       curveList?.[Symbol.dispose]();
     },
   };

@@ -49,9 +49,9 @@ export function watchLiveness(options: LivenessOptions): Liveness {
   const { rank, pull, peers, peerTimeoutMs, onDisconnect, onWithheld } = options;
   const incoming = new Map<string, Incoming>();
   const incomingOf = (peer: number, endpointIndex: number): Incoming => {
-    const known = incoming.get(`${peer} ${endpointIndex}`) ?? { peer, reported: 0, received: 0, numStalls: 0 };
-    incoming.set(`${peer} ${endpointIndex}`, known);
-    return known;
+    const connection = incoming.get(`${peer} ${endpointIndex}`) ?? { peer, reported: 0, received: 0, numStalls: 0 };
+    incoming.set(`${peer} ${endpointIndex}`, connection);
+    return connection;
   };
   const socketOptions = { linger: 0, immediate: true, reconnectInterval: -1 };
   const { heartbeatInterval, heartbeatTimeout } = heartbeat(HEARTBEAT_MS, peerTimeoutMs);
@@ -93,8 +93,12 @@ export function watchLiveness(options: LivenessOptions): Liveness {
   // Stalls are counted in timer ticks, not by the clock, so that a blocked event loop does not blame its peers.
   const timer = setInterval(() => {
     for (const peer of links.keys()) report(peer).catch(() => undefined);
-    for (const each of incoming.values()) {
-      if (each.received < each.reported && each.numStalls++ * HEARTBEAT_MS >= peerTimeoutMs) onWithheld(each.peer);
+    for (const connection of incoming.values()) {
+      if (connection.received < connection.reported) {
+        const stalledMs = connection.numStalls * HEARTBEAT_MS;
+        connection.numStalls++;
+        if (stalledMs >= peerTimeoutMs) onWithheld(connection.peer);
+      }
     }
   }, HEARTBEAT_MS).unref();
   // Closing the socket ends the reading.
@@ -109,9 +113,9 @@ export function watchLiveness(options: LivenessOptions): Liveness {
       sent?.set(endpointIndex, (sent.get(endpointIndex) ?? 0) + 1);
     },
     received(peer, endpointIndex) {
-      const each = incomingOf(peer, endpointIndex);
-      each.received++;
-      each.numStalls = 0;
+      const connection = incomingOf(peer, endpointIndex);
+      connection.received++;
+      connection.numStalls = 0;
     },
     [Symbol.dispose]() {
       clearInterval(timer);

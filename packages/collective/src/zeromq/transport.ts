@@ -38,7 +38,7 @@ interface RingConnection {
   readonly push: PushLane;
   readonly inbox: Inbox;
   /** The connection's index in a rank's endpoints. */
-  readonly at: number;
+  readonly endpointIndex: number;
 }
 
 /**
@@ -72,19 +72,20 @@ export async function zeromqTransport(bound: BoundLanes, options: ZeromqTranspor
   const size = endpoints.length;
   const successor = wrap(rank + 1, size);
   const predecessor = wrap(rank - 1, size);
+  // Each rank offers one bulk connection, and one more for each of its endpoints from STREAMS_FROM on.
   const maxStreams = Math.min(...endpoints.map(({ length }) => 1 + Math.max(0, length - STREAMS_FROM)));
   const keys = endpoints.map((rankEndpoints) => rankEndpoints[KEY_INDEX] ?? '');
   const groupGuard = admitMembers(bound, { job, generation, rank, keys });
-  const connectionAt = (socket: LaneSocket, at: number, lingerMs = 0): RingConnection => {
+  const connectionAt = (socket: LaneSocket, endpointIndex: number, lingerMs = 0): RingConnection => {
     const push = pushLane({
       lingerMs,
       peerTimeoutMs: bound.peerTimeoutMs,
       keys: bound.guard.pushOptions(keys[successor] ?? ''),
-      protect: groupGuard.sender(successor, at),
-      onQueued: () => liveness?.sent(successor, at),
+      protect: groupGuard.sender(successor, endpointIndex),
+      onQueued: () => liveness?.sent(successor, endpointIndex),
       probe: bound.guard.mode === 'authenticated' ? newHeader(FRAME.HELLO, rank, job) : undefined,
     });
-    return { socket, push, inbox: new Inbox(), at };
+    return { socket, push, inbox: new Inbox(), endpointIndex };
   };
   const sends = new PendingSends();
   const bulk = connectionAt(bound.sockets.bulk, 0);
@@ -168,13 +169,13 @@ export async function zeromqTransport(bound: BoundLanes, options: ZeromqTranspor
   if (size > 1) {
     try {
       const ring = Promise.all([...connections.map(receiveHello), ...connections.map(sendHello)]);
-      let isRingClosed = false;
+      let isRingConnected = false;
       void ring.then(
-        () => (isRingClosed = true),
+        () => (isRingConnected = true),
         () => undefined,
       );
       const timeoutError = (): ConnectError => {
-        const absent = isRingClosed ? (direct.missing()[0] ?? predecessor) : predecessor;
+        const absent = isRingConnected ? (direct.missing()[0] ?? predecessor) : predecessor;
         return new ConnectError(rank, absent, `it did not appear within ${connectTimeoutMs} ms`);
       };
       await withTimeout(Promise.all([ring, direct.connected, liveness?.connected]), connectTimeoutMs, timeoutError);
@@ -190,12 +191,12 @@ export async function zeromqTransport(bound: BoundLanes, options: ZeromqTranspor
   }
 
   /** Connects to the successor and identifies this rank. */
-  async function sendHello({ push, at }: RingConnection): Promise<void> {
+  async function sendHello({ push, endpointIndex }: RingConnection): Promise<void> {
     // With two ranks the successor is also the predecessor, so its ABORT arrives directly.
     const withinMs = size === 2 ? ABORT_GRACE_MS.predecessor : ABORT_GRACE_MS.successor;
     push.onDisconnect(() => reportLostAfter(successor, withinMs));
     try {
-      push.connect(endpoints[successor]?.[at] ?? '');
+      push.connect(endpoints[successor]?.[endpointIndex] ?? '');
       await push.send(newHeader(FRAME.HELLO, rank, job), EMPTY);
     } catch (cause) {
       throw new ConnectError(rank, successor, messageOf(cause));
@@ -203,14 +204,14 @@ export async function zeromqTransport(bound: BoundLanes, options: ZeromqTranspor
   }
 
   /** Starts reading a connection, and resolves when the predecessor has identified itself. */
-  function receiveHello({ socket, inbox, at }: RingConnection): Promise<void> {
+  function receiveHello({ socket, inbox, endpointIndex }: RingConnection): Promise<void> {
     socket.watch.onLast(() => reportLostAfter(predecessor, ABORT_GRACE_MS.predecessor));
     return new Promise((resolve, reject) => {
-      const inspector = () => groupGuard.inspector(predecessor, at);
-      const decryptor = () => groupGuard.decryptor(predecessor, at);
+      const inspector = () => groupGuard.inspector(predecessor, endpointIndex);
+      const decryptor = () => groupGuard.decryptor(predecessor, endpointIndex);
       const expected = { ranks: [predecessor], job, generation, size, guard: bound.guard, inspector, decryptor };
       void readLane(socket.pull, expected, {
-        decrypted: () => liveness?.received(predecessor, at),
+        decrypted: () => liveness?.received(predecessor, endpointIndex),
         greeted: () => resolve(),
         frame: (frame) => inbox.put(frame),
         aborted: (origin, reason) => fail(new GroupAbortedError(origin, reason)),
