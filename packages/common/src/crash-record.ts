@@ -33,12 +33,12 @@ const STARTING: Activity = { phase: 'starting', step: 0, lastCall: '', runningCa
 /** With these signals the fault lies in the process itself. The others come from outside. */
 const FAULTS = ['SIGSEGV', 'SIGABRT', 'SIGBUS', 'SIGILL', 'SIGFPE', 'SIGTRAP', 'SIGSYS'];
 
-let record: number | null = null;
+let recordDescriptor: number | null = null;
 const activity = { ...STARTING, runningCalls: [] as string[] };
 
 /** Starts to record this process's activity, if its parent has asked for that. */
 export function startCrashRecord(): void {
-  if (process.env[VARIABLE] !== undefined) record = Number(process.env[VARIABLE]);
+  if (process.env[VARIABLE] !== undefined) recordDescriptor = Number(process.env[VARIABLE]);
   // This process's own children do not inherit the descriptor.
   delete process.env[VARIABLE];
 }
@@ -46,7 +46,7 @@ export function startCrashRecord(): void {
 /** Empties the record, so that a signal that this process sends itself does not count as a crash. */
 export function stopCrashRecord(): void {
   write(null);
-  record = null;
+  recordDescriptor = null;
 }
 
 /** Records the phase that this process enters. */
@@ -68,12 +68,12 @@ export function recordCall(call: string): () => void {
 }
 
 function write(value: Activity | null): void {
-  if (record === null) return;
+  if (recordDescriptor === null) return;
   try {
-    writeSync(record, `${JSON.stringify(value)}\n`, 0);
+    writeSync(recordDescriptor, `${JSON.stringify(value)}\n`, 0);
   } catch {
     // A full disk must not end the work.
-    record = null;
+    recordDescriptor = null;
   }
 }
 
@@ -95,11 +95,11 @@ export function spawnRecorded(
   const inherited = file === null ? {} : { stdio: [...stdio, file], env: { ...env, [VARIABLE]: String(stdio.length) } };
   const child = Object.assign(spawn(command, args, { ...options, ...inherited }), { crash: null as Crash | null });
   if (child.pid === undefined && file !== null) closeSync(file);
-  child.once('exit', (code, sent) => {
-    const signal = sent ?? faultOfExitCode(code);
-    const last = file === null ? { ...STARTING, phase: 'unknown' } : readAndClose(file);
-    if (signal === null || last === null || STOP_SIGNALS.some((stop) => stop === signal)) return;
-    child.crash = { pid: child.pid ?? 0, signal, ...last };
+  child.once('exit', (code, exitSignal) => {
+    const signal = exitSignal ?? faultOfExitCode(code);
+    const lastActivity = file === null ? { ...STARTING, phase: 'unknown' } : readAndClose(file);
+    if (signal === null || lastActivity === null || STOP_SIGNALS.some((stop) => stop === signal)) return;
+    child.crash = { pid: child.pid ?? 0, signal, ...lastActivity };
   });
   return child;
 }
@@ -137,14 +137,14 @@ export function isNativeFault({ signal }: Crash): boolean {
   return FAULTS.includes(signal);
 }
 
+function describeCalls({ lastCall, runningCalls }: Activity): string {
+  if (runningCalls.length > 0) return `during ${[...new Set(runningCalls)].join(' and ')}`;
+  return lastCall === '' ? 'before any call to TensorFlow' : `after ${lastCall} had returned`;
+}
+
 /** Completes a sentence such as "rank 1 …" with the signal, the phase and the native calls. */
 export function describeCrash(crash: Crash): string {
-  const { signal, phase, lastCall, runningCalls } = crash;
-  const call =
-    runningCalls.length > 0
-      ? `during ${[...new Set(runningCalls)].join(' and ')}`
-      : lastCall === ''
-        ? 'before any call to TensorFlow'
-        : `after ${lastCall} had returned`;
+  const { signal, phase } = crash;
+  const call = describeCalls(crash);
   return `${isNativeFault(crash) ? 'crashed with' : 'was killed by'} ${signal} (in the phase '${phase}', ${call})`;
 }

@@ -1,10 +1,10 @@
-// A group is a label that has no name yet. Grouping, training and the server's page all know it by this form.
+// A group is a cluster of images that the user has not named yet. Its label has the form `group-N`.
 
 export function groupLabel(number: number): string {
   return `group-${number}`;
 }
 
-/** Returns the number after the highest in some labels. Give the former ones too, so that a named group's number is not used again. */
+/** Returns the highest group number plus one. Include former labels, so that a renamed group's number is not reused. */
 export function nextGroupNumber(labels: readonly string[]): number {
   return 1 + labels.reduce((last, label) => Math.max(last, groupNumber(label) ?? 0), 0);
 }

@@ -36,8 +36,8 @@ export function progressDisplay(stream: ProgressStream, nowMs = (): number => pe
   const toTop = (): string => {
     const columns = stream.columns || Infinity;
     const rows = shown.map((line) => Math.max(1, Math.ceil(stripVTControlCharacters(line).length / columns)));
-    const above = rows.reduce((sum, count) => sum + count, -1);
-    return above > 0 ? `\r\x1b[${above}A` : '\r';
+    const rowsAboveCursor = rows.reduce((sum, count) => sum + count, 0) - 1;
+    return rowsAboveCursor > 0 ? `\r\x1b[${rowsAboveCursor}A` : '\r';
   };
   const erase = (): void => {
     if (shown.length > 0) stream.write(`${toTop()}${ERASE_BELOW}`);
@@ -78,7 +78,7 @@ export function progressBar(fraction: number, cells: number): string {
 
 /**
  * Shows the progress of a phase, such as `Looking for copies: 40%, 1 min 5 s left`. A short phase shows nothing, and
- * disposing of it erases the line in a terminal.
+ * disposing of it erases the line in a terminal. Call `onShare` with the fraction that is done, from 0 to 1.
  */
 export function phaseProgress(
   stream: ProgressStream,
@@ -87,6 +87,7 @@ export function phaseProgress(
 ): Disposable & { readonly onShare: (share: number) => void } {
   const display = progressDisplay(stream, nowMs);
   const startMs = nowMs();
+  // This starts the throttle's interval, so that the first line appears only after it.
   display.isDue(0);
   return {
     onShare(share) {

@@ -85,10 +85,16 @@ export async function tryLock(path: string): Promise<AsyncDisposable | null> {
 
 /** Repeats {@link tryLock} until it succeeds. @throws The file system's error, and an AbortError. */
 export async function acquireLock(path: string, { onWait, signal }: LockOptions = {}): Promise<AsyncDisposable> {
-  for (let holder = ''; ; await sleep(POLL_MS, undefined, signal && { signal })) {
+  let holder = '';
+  for (;;) {
     const lock = await tryLock(path);
     if (lock !== null) return lock;
-    if (holder === '' && (holder = await readLock(path)) !== '') onWait?.(holder.split('\n', 1).join());
+    // The holder is reported once. A lock reads as empty if it has just been created or removed.
+    if (holder === '') {
+      holder = await readLock(path);
+      if (holder !== '') onWait?.(holder.split('\n')[0] ?? '');
+    }
+    await sleep(POLL_MS, undefined, signal && { signal });
   }
 }
 

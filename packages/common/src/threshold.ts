@@ -56,13 +56,17 @@ const STORED_TRAINED_WARNING = 'The model was trained on some of these classes, 
 
 /** From this error rate on, a model cannot decide whether two images show the same thing. */
 const UNFIT_ERROR_RATE = 0.25;
-const UNFIT = 'This model is not fit for use';
+/**
+ * This text is part of the stored format, so it must not change. Some stored thresholds with high error rates have the
+ * warning and others lack it, and no field tells them apart.
+ */
+const STORED_UNFIT_PREFIX = 'This model is not fit for use';
 
 /** Returns a warning, with what to try, if either error rate is too high for decisions. Otherwise it returns null. */
 export function unfitWarning(rates: Omit<OperatingPoint, 'value'>): string | null {
   if (Math.max(rates.falseAcceptRate, rates.falseRejectRate) < UNFIT_ERROR_RATE) return null;
   return (
-    `${UNFIT} in deciding whether two images match (${formatErrorRates(rates)}); at best it ranks candidates for a person to check. ` +
+    `${STORED_UNFIT_PREFIX} in deciding whether two images match (${formatErrorRates(rates)}); at best it ranks candidates for a person to check. ` +
     'Look for wrong labels with `circlet inspect --model`, crop the images to the object, add classes and images, or train longer or from a larger pretrained model.'
   );
 }
@@ -70,7 +74,7 @@ export function unfitWarning(rates: Omit<OperatingPoint, 'value'>): string | nul
 /** Puts {@link unfitWarning} first among a threshold's warnings, if it applies and is missing. */
 export function withUnfitWarning(threshold: Threshold): Threshold {
   const warning = unfitWarning(threshold);
-  if (warning === null || threshold.warnings.some((text) => text.startsWith(UNFIT))) return threshold;
+  if (warning === null || threshold.warnings.some((text) => text.startsWith(STORED_UNFIT_PREFIX))) return threshold;
   return { ...threshold, warnings: [warning, ...threshold.warnings] };
 }
 

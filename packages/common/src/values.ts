@@ -23,7 +23,7 @@ export function cubic(distance: number, a: number): number {
 /** Returns the median, or NaN for no values. `middle` chooses between the two middle values of an even count. */
 export function median(values: readonly number[], middle: 'mean' | 'lower' | 'upper' = 'mean'): number {
   const sorted = values.toSorted((a, b) => a - b);
-  const lower = sorted[(sorted.length - 1) >> 1] ?? NaN;
-  const upper = sorted[sorted.length >> 1] ?? NaN;
+  const lower = sorted[Math.floor((sorted.length - 1) / 2)] ?? NaN;
+  const upper = sorted[Math.floor(sorted.length / 2)] ?? NaN;
   return { lower, upper, mean: (lower + upper) / 2 }[middle];
 }

@@ -27,29 +27,36 @@ export const f32x4Add: Code = simd(0xe4);
 const END = 0;
 /** The local that holds the loop's current byte offset. */
 export const AT = 1;
-const LOCALS: Code = [1, 8, 0x7b];
+const LOCALS: Code = [1, 8, 0x7b]; // This declares one group of eight v128 locals.
+
+// These codes are from the WebAssembly binary format.
+const SECTION = { type: 1, function: 3, memory: 5, export: 7, code: 10 };
+const EXPORT_KIND = { function: 0, memory: 2 };
+const END_OPCODE = 0x0b;
 
 /**
  * Returns a WebAssembly module that exports these functions and its memory, `mem`. Each function is one short loop, so assembling
  * them here saves a toolchain.
  */
 export function assemble(numPages: number, functions: Readonly<Record<string, Code>>): Uint8Array {
-  const bodies = Object.values(functions).map((code) => sized([...LOCALS, ...code, 0x0b]));
+  const bodies = Object.values(functions).map((code) => sized([...LOCALS, ...code, END_OPCODE]));
   const types = bodies.map(() => [0]);
+  const functionExports = Object.keys(functions).map((name, index) => exported(name, EXPORT_KIND.function, index));
   return Uint8Array.from([
     ...[0x00, 0x61, 0x73, 0x6d, 0x01, 0x00, 0x00, 0x00], // magic, version
-    ...section(1, [[0x60, 4, 0x7f, 0x7f, 0x7f, 0x7f, 0]]), // type 0: (i32, i32, i32, i32) → (). An omitted argument is 0.
-    ...section(3, types),
-    ...section(5, [[0, ...leb(numPages)]]),
-    ...section(7, [...Object.keys(functions).map((name, index) => exported(name, 0, index)), exported('mem', 2, 0)]),
-    ...section(10, bodies),
+    // All functions have type 0, which is (i32, i32, i32, i32) → (). An omitted argument is 0.
+    ...section(SECTION.type, [[0x60, 4, 0x7f, 0x7f, 0x7f, 0x7f, 0]]),
+    ...section(SECTION.function, types),
+    ...section(SECTION.memory, [[0, ...leb(numPages)]]),
+    ...section(SECTION.export, [...functionExports, exported('mem', EXPORT_KIND.memory, 0)]),
+    ...section(SECTION.code, bodies),
   ]);
 }
 
 /** Returns `do { code; AT += stepBytes } while (AT < END)`. */
 export function loop(stepBytes: number, code: Code): Code {
   const next = [...localGet(AT), ...i32Const(stepBytes), 0x6a, ...localTee(AT), ...localGet(END), 0x49]; // i32.add, i32.lt_u
-  return [0x03, 0x40, ...code, ...next, 0x0d, 0, 0x0b]; // br_if 0, end
+  return [0x03, 0x40, ...code, ...next, 0x0d, 0, END_OPCODE]; // loop without a result, …, br_if 0
 }
 
 function exported(name: string, kind: number, index: number): Code {

@@ -36,7 +36,7 @@ const RETRY_MS = 50;
 const MAX_RETRIES = 200;
 
 /** Windows refuses a rename while a reader or a virus scanner has the target, or a file of a moved folder, open. */
-function mayPassLater(error: unknown, target: string): boolean {
+function isRetryable(error: unknown, target: string): boolean {
   const { code = '' } = error as NodeJS.ErrnoException;
   return isWindows && ['EPERM', 'EACCES', 'EBUSY'].includes(code) && !isFolder(target);
 }
@@ -47,7 +47,7 @@ export async function rename(from: string, to: string): Promise<void> {
     try {
       return await fs.promises.rename(from, to);
     } catch (error) {
-      if (numRetries === MAX_RETRIES || !mayPassLater(error, to)) throw error;
+      if (numRetries === MAX_RETRIES || !isRetryable(error, to)) throw error;
       await sleep(RETRY_MS);
     }
   }
@@ -59,7 +59,8 @@ export function renameSync(from: string, to: string): void {
     try {
       return fs.renameSync(from, to);
     } catch (error) {
-      if (numRetries === MAX_RETRIES || !mayPassLater(error, to)) throw error;
+      if (numRetries === MAX_RETRIES || !isRetryable(error, to)) throw error;
+      // This is a synchronous sleep.
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, RETRY_MS);
     }
   }
