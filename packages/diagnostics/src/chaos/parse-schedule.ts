@@ -15,7 +15,7 @@ const WHEN = {
 };
 
 /** The syntax of each fault. `W` is a worker, `T` a number of seconds and `P` a percentage. */
-const FAULTS: readonly { readonly form: string; readonly make: (given: FaultArguments) => Fault }[] = [
+const FAULTS: readonly { readonly form: string; readonly make: (args: FaultArguments) => Fault }[] = [
   { form: 'kill W', make: ({ victim }) => ({ kind: 'kill', victim }) },
   { form: 'stop W for T s', make: ({ victim, forMs }) => ({ kind: 'stop', victim, forMs }) },
   { form: 'stop W', make: ({ victim }) => ({ kind: 'stop', victim, forMs: null }) },
@@ -109,9 +109,9 @@ function parseStep(text: string | undefined, { steps }: ScheduleLimits, refuse: 
 
 function parseKinds(text: string | undefined, refuse: Refuse): readonly FaultKind[] {
   const kinds = text?.split(',').map((kind) => kind.trim()) ?? RANDOM_KINDS;
-  const known = RANDOM_KINDS.filter((kind) => kinds.includes(kind));
-  const unknown = kinds.find((kind) => !known.some((other) => other === kind));
-  return unknown === undefined ? known : refuse(`expected some of ${RANDOM_KINDS.join(', ')}, got '${unknown}'`);
+  const supported = RANDOM_KINDS.filter((kind) => kinds.includes(kind));
+  const unknown = kinds.find((kind) => !supported.some((other) => other === kind));
+  return unknown === undefined ? supported : refuse(`expected some of ${RANDOM_KINDS.join(', ')}, got '${unknown}'`);
 }
 
 function parseFault(words: string, limits: ScheduleLimits, refuse: Refuse): Fault {
@@ -120,6 +120,7 @@ function parseFault(words: string, limits: ScheduleLimits, refuse: Refuse): Faul
     const match = new RegExp(`^${pattern}$`).exec(words);
     if (match === null) continue;
     const { groups = {} } = match;
+    // An argument that the form lacks gets a placeholder, which its `make` ignores.
     return make({
       victim: groups['victim'] === undefined ? 0 : parseVictim(groups['victim'], limits, refuse),
       share: groups['share'] === undefined ? 1 : parsePercentage(groups['share'], refuse),

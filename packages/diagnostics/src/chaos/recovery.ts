@@ -54,7 +54,9 @@ export function watchRecovery(fault: Fault, workers: number, generation: number,
         };
       }
       if (event.event !== 'step') return;
-      const hasResumed = recovery.noticedMs !== null || breaksGeneration(fault) ? isFormedAgain : isOver;
+      // A step counts as resumed only in a new process group or, if the group survives the fault, after the fault.
+      const needsNewGroup = recovery.noticedMs !== null || breaksGeneration(fault);
+      const hasResumed = needsNewGroup ? isFormedAgain : isOver;
       if (!hasResumed) return;
       const hasAllWorkers = isOver && view.workers === workers;
       recovery = {

@@ -88,5 +88,6 @@ export function afterEvent(view: RunView, event: RunEvent): RunView {
  */
 function afterTakeOver(view: RunView, { phase, generation = 0, workers = 0 }: RunEvent): RunView {
   if (phase === 'running') return generation > view.generation ? { ...view, generation, workers } : view;
-  return view.workers > 0 && phase !== 'draining' ? afterEvent(view, { event: 'generation abandoned' }) : view;
+  const hasUnloggedAbandonment = view.workers > 0 && phase !== 'draining';
+  return hasUnloggedAbandonment ? afterEvent(view, { event: 'generation abandoned' }) : view;
 }

@@ -37,6 +37,7 @@ export const DISTURBED = 'disturbed';
 
 /** The callbacks that report a trial's progress. */
 export interface TrialProgress {
+  /** Prints a line for the user. */
   say(text: string): void;
   step(run: 'undisturbed' | 'disturbed', steps: number): void;
   fault(outcome: FaultOutcome): void;
@@ -78,7 +79,7 @@ export async function holdTrial(options: TrialOptions): Promise<TrialResult | nu
   const undisturbed = compares ? await trainUndisturbed(options) : null;
   if (stop.aborted) return null;
   const before = snapshotHost();
-  // Each process of the run takes fault requests on a socket in this folder. Its `Vitals` are its resource usage.
+  // Each process of the run takes fault requests on a socket in this folder.
   const inside = join(folder, 'inside');
   const temporary = join(folder, 'tmp');
   const runFolder = join(ownDisk ?? folder, DISTURBED);
@@ -90,16 +91,17 @@ export async function holdTrial(options: TrialOptions): Promise<TrialResult | nu
     view.members.forEach((pid) => pids.add(pid));
     if (event.event === 'step') progress.step('disturbed', view.steps);
   });
-  const begun = performance.now();
+  const beginMs = performance.now();
+  // These samples of each process's resource usage, and of the number of Prometheus series, reveal leaks.
   const vitals: Vitals[] = [];
   const series: number[] = [];
   const sampleResources = async (): Promise<void> => {
     const { members, workers, steps, metrics } = run.view;
     if (workers !== options.workers) return;
-    const taken = await takeVitals(inside, run.pid, members, steps);
+    const samples = await takeVitals(inside, run.pid, members, steps);
     series.push(await countSeries(metrics));
-    vitals.push(...taken);
-    progress.vitals(taken);
+    vitals.push(...samples);
+    progress.vitals(samples);
   };
   await run.until(({ steps }) => steps >= FIRST_SAMPLE_STEP);
   await sampleResources();
@@ -122,9 +124,9 @@ export async function holdTrial(options: TrialOptions): Promise<TrialResult | nu
   if (isStuck) await run[Symbol.asyncDispose]();
   const { code, signal, errors } = await run.ended;
   if (stop.aborted) return null;
-  const seconds = (performance.now() - begun) / 1000;
+  const seconds = (performance.now() - beginMs) / 1000;
   const leftovers = await leftoversOf({ mark: inside, temporary, before, pids });
-  const known = series.filter((count) => !Number.isNaN(count));
+  const seriesCounts = series.filter((count) => !Number.isNaN(count));
   return {
     outcomes,
     steps: run.view.steps,
@@ -136,7 +138,7 @@ export async function holdTrial(options: TrialOptions): Promise<TrialResult | nu
     audit: auditOf(runFolder),
     bits: undisturbed === null ? null : compareBits(undisturbed, runFolder),
     growth: growthOf(vitals),
-    series: { first: known[0] ?? NaN, last: known.at(-1) ?? NaN },
+    series: { first: seriesCounts[0] ?? NaN, last: seriesCounts.at(-1) ?? NaN },
     leftovers,
   };
 }

@@ -26,7 +26,8 @@ function isSynchronised(): boolean | null {
       stdio: ['ignore', 'pipe', 'ignore'],
       timeout: 2_000,
     }).trim();
-    return answer === 'yes' ? true : answer === 'no' ? false : null;
+    if (answer !== 'yes' && answer !== 'no') return null;
+    return answer === 'yes';
   } catch {
     return null;
   }

@@ -59,11 +59,15 @@ const VOLTA = 7;
 export async function runGpuTrial(devices: readonly (Gpu | null)[]): Promise<GpuTrial> {
   const gpus = devices.filter((device) => device !== null);
   const hasFp16 = gpus.every(({ capability }) => (capability ?? 0) >= VOLTA);
-  const mixedPrecision = gpus.length === 0 || hasNativeBf16(gpus) ? 'bf16' : hasFp16 ? 'fp16' : null;
-  const train = (on: readonly (Gpu | null)[], isReference: boolean): ReturnType<typeof probeInGroup<TrainingProbe>> =>
+  const fallbackPrecision = hasFp16 ? 'fp16' : null;
+  const mixedPrecision = gpus.length === 0 || hasNativeBf16(gpus) ? 'bf16' : fallbackPrecision;
+  const train = (
+    targets: readonly (Gpu | null)[],
+    isReference: boolean,
+  ): ReturnType<typeof probeInGroup<TrainingProbe>> =>
     probeInGroup(
       ['training', JSON.stringify({ numMicroBatches: devices.length, mixedPrecision, isReference })],
-      on.map((device) => gpuEnvironment(device?.id)),
+      targets.map((device) => gpuEnvironment(device?.id)),
       PATIENCE_MS,
     );
   const failed = (device: Gpu | null | undefined, message: string): GpuTrial => {
@@ -82,12 +86,15 @@ export async function runGpuTrial(devices: readonly (Gpu | null)[]): Promise<Gpu
 
 export function compareTrials(ranks: readonly TrainingProbe[], reference: TrainingProbe): TrialComparison[] {
   return reference.trials.map(({ name, precision, losses, update }, index) => {
-    const all = ranks.map(({ trials }) => trials[index]);
+    const byRank = ranks.map(({ trials }) => trials[index]);
     const lossError = Math.max(
-      ...all.flatMap((own) => losses.map((loss, step) => Math.abs((own?.losses[step] ?? NaN) / (loss ?? NaN) - 1))),
+      ...byRank.flatMap((trial) =>
+        losses.map((loss, step) => Math.abs((trial?.losses[step] ?? NaN) / (loss ?? NaN) - 1)),
+      ),
     );
-    const updateError = norm(update.map((value, at) => (all[0]?.update[at] ?? NaN) - (value ?? NaN))) / norm(update);
-    const replicasAreEqual = new Set(all.map((own) => own?.weightsHash)).size === 1;
+    const updateDifference = update.map((value, at) => (byRank[0]?.update[at] ?? NaN) - (value ?? NaN));
+    const updateError = norm(updateDifference) / norm(update);
+    const replicasAreEqual = new Set(byRank.map((trial) => trial?.weightsHash)).size === 1;
     const tolerance = TOLERANCES[precision];
     // A NaN fails both comparisons.
     const passed = replicasAreEqual && lossError <= tolerance.loss && updateError <= tolerance.update;

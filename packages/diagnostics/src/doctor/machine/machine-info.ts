@@ -53,7 +53,8 @@ export function machineInfo({ cache, runs, clock }: { cache: string; runs: strin
 function openFiles(): number | null {
   try {
     const limit = /^Max open files\s+(\S+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1];
-    return limit === undefined ? null : limit === 'unlimited' ? Infinity : Number(limit);
+    if (limit === undefined) return null;
+    return limit === 'unlimited' ? Infinity : Number(limit);
   } catch {
     return null;
   }

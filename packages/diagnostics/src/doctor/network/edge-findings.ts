@@ -15,22 +15,22 @@ type Failure = Obstacle | 'small frames' | 'large frames';
  */
 export function edgeFindings(edges: readonly Edge[], names: readonly string[]): Finding[] {
   const nameOf = (host: number): string => names[host] as string;
-  const silent = grouped(
+  const untestedBySource = grouped(
     edges.flatMap(({ from, to, attempt }) => (attempt === null ? [[from, nameOf(to)] as const] : [])),
   );
-  const failed = grouped(
+  const failuresByTarget = grouped(
     edges.flatMap(({ from, to, attempt }) => {
       const failure = attempt === null ? null : failureOf(attempt);
       return failure === null ? [] : [[to, { from: nameOf(from), failure }] as const];
     }),
   );
   return [
-    ...[...silent].map(([from, to]) =>
+    ...[...untestedBySource].map(([from, to]) =>
       reach.error(
         `${nameOf(from)} stopped answering while it tried to reach ${listSome(to)}; check that its doctor still runs`,
       ),
     ),
-    ...[...failed].flatMap(([to, failures]) =>
+    ...[...failuresByTarget].flatMap(([to, failures]) =>
       [...grouped(failures.map(({ from, failure }) => [failure, from]))].map(([failure, from]) =>
         FINDINGS[failure](listSome(from), nameOf(to)),
       ),

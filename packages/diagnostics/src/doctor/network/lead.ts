@@ -20,6 +20,7 @@ export interface LeadOptions {
   readonly patienceMs: number;
   /** This host's name, versions, devices and local findings, which are compared between hosts. */
   readonly card: Omit<HostCard, keyof OwnAddress | 'isGiven'>;
+  /** Prints a line for the user. */
   readonly say: (text: string) => void;
 }
 
@@ -46,21 +47,23 @@ export async function leadExamination(options: LeadOptions): Promise<readonly Fi
   }
   const { host, port } = hostAndPort(socket.lastEndpoint ?? bind);
   using echo = await startEcho(host, () => Date.now());
-  const shown = hostForOthers(host);
+  const advertisedHost = hostForOthers(host);
   const self: Host = {
-    card: { ...card, ...ownAddress(shown), isGiven: true },
+    card: { ...card, ...ownAddress(advertisedHost), isGiven: true },
     // If this host listens on all addresses, a guest reaches its echo server by the name that the guest has `dialled`.
-    echoFor: ({ dialled }) => tcpAddress(shown === host ? host : dialled, echo.port),
+    echoFor: ({ dialled }) => tcpAddress(advertisedHost === host ? host : dialled, echo.port),
     try: (address) => tryEdge(address),
     dialled: '',
   };
   const guests = new Map<string, Guest>();
-  let arrived: () => void = () => undefined;
-  let tail: Promise<void> = Promise.resolve();
+  let onGuestJoined: () => void = () => undefined;
+  let lastSend: Promise<void> = Promise.resolve();
   const send = (id: string, message: DoctorMessage): Promise<void> => {
     // ZeroMQ allows one send at a time. A guest that has left is noticed by a timeout.
-    tail = tail.then(() => socket.send([Buffer.from(id, 'hex'), encodeMessage(message)])).catch(() => undefined);
-    return tail;
+    lastSend = lastSend
+      .then(() => socket.send([Buffer.from(id, 'hex'), encodeMessage(message)]))
+      .catch(() => undefined);
+    return lastSend;
   };
   let isClosed = false;
   const receive = async (): Promise<void> => {
@@ -72,7 +75,7 @@ export async function leadExamination(options: LeadOptions): Promise<readonly Fi
         guests.set(id, guest);
         const who = readable(`${message.card.name} (${message.card.address})`, 300);
         print(`${who} has joined, ${guests.size + 1} of ${numHosts} hosts`);
-        arrived();
+        onGuestJoined();
       } else if (message === null) {
         print('a peer sent a message that this release does not understand; use the same release on all hosts');
       } else if (message.kind === 'tried') {
@@ -86,17 +89,21 @@ export async function leadExamination(options: LeadOptions): Promise<readonly Fi
     if (!isClosed) throw error;
   });
   try {
-    const all = new Promise<void>((resolve) => (arrived = () => void (guests.size === numHosts - 1 && resolve())));
-    print(`waiting for ${numHosts - 1} more: ${commandLine('doctor')} --peer=${tcpAddress(shown, port)}`);
-    await within(all, patienceMs, undefined);
+    const allJoined = new Promise<void>((resolve) => {
+      onGuestJoined = () => {
+        if (guests.size === numHosts - 1) resolve();
+      };
+    });
+    print(`waiting for ${numHosts - 1} more: ${commandLine('doctor')} --peer=${tcpAddress(advertisedHost, port)}`);
+    await within(allJoined, patienceMs, undefined);
     // Sorting makes the output independent of the order of arrival.
     const inOrder = [...guests.values()].toSorted((one, other) => (one.card.address < other.card.address ? -1 : 1));
     const hosts: Host[] = [self, ...inOrder];
     const cards = hosts.map((member) => member.card);
     const findings = networkFindings(cards, await tryAll(hosts), numHosts);
     for (const id of guests.keys()) void send(id, { kind: 'verdict', findings });
-    const heard = Promise.all([...guests.values()].map((guest) => guest.heard));
-    await within(heard, ACKNOWLEDGE_MS, undefined);
+    const allAcknowledged = Promise.all([...guests.values()].map((guest) => guest.heard));
+    await within(allAcknowledged, ACKNOWLEDGE_MS, undefined);
     return findings;
   } finally {
     isClosed = true;
@@ -130,6 +137,7 @@ async function tryAll(hosts: readonly Host[]): Promise<Edge[]> {
 export function roundsOf(numHosts: number): (readonly [number, number])[][] {
   const numSlots = numHosts + (numHosts % 2);
   return Array.from({ length: Math.max(0, numSlots - 1) }, (_, round) => {
+    // In the circle method, the last slot meets slot `round`, and the others pair up symmetrically around that one.
     const last = numSlots - 1;
     const pairs = Array.from({ length: numSlots / 2 }, (_unused, index): readonly [number, number] =>
       index === 0 ? [round, last] : [(round + index) % last, (round - index + last) % last],

@@ -110,9 +110,9 @@ function sharedGpuFindings(cards: readonly HostCard[], names: readonly string[])
   const owners = grouped(
     cards.flatMap(({ gpus }, index) => [...new Set(gpus)].map((uuid) => [uuid, names[index] as string] as const)),
   );
-  const shared = [...owners].filter(([, of]) => of.length > 1);
+  const shared = [...owners].filter(([, hostNames]) => hostNames.length > 1);
   if (shared.length === 0) return [];
-  const who = listSome([...new Set(shared.flatMap(([, of]) => of))]);
+  const who = listSome([...new Set(shared.flatMap(([, hostNames]) => hostNames))]);
   const what = `${shared.length === 1 ? 'one GPU' : `${shared.length} GPUs`} (${listSome(shared.map(([uuid]) => uuid))})`;
   return [
     check('gpu').error(
@@ -124,7 +124,7 @@ function sharedGpuFindings(cards: readonly HostCard[], names: readonly string[])
 function mtuFindings(cards: readonly HostCard[], names: readonly string[]): Finding[] {
   const groups = groupsOf(cards, names, ({ mtu }) => (mtu === null ? null : String(mtu)));
   if (groups.size < 2) return [];
-  const text = [...groups].map(([mtu, of]) => `${mtu} on ${listSome(of)}`).join('; ');
+  const text = [...groups].map(([mtu, hostNames]) => `${mtu} on ${listSome(hostNames)}`).join('; ');
   return [
     check('mtu').warning(
       `the MTUs differ: ${text}; set the same on all hosts, or large frames may get lost on some path`,

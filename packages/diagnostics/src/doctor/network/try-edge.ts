@@ -63,6 +63,10 @@ export async function tryEdge(address: string): Promise<Attempt> {
   }
 }
 
+/**
+ * Measures in three stages. The fastest of several clock queries gives the latency and the clock offset. One large
+ * message then tests the path's MTU, and its speed sets the message size of the bandwidth test.
+ */
 async function measure(socket: Dealer): Promise<Attempt> {
   const ask = async (kind: string, payload: Uint8Array): Promise<number | null> => {
     await socket.send([kind, '', payload]);
@@ -70,8 +74,8 @@ async function measure(socket: Dealer): Promise<Attempt> {
   };
   // In a clock reading, `workerMs` is this host's time, and `coordinatorMs` the other host's at the same moment.
   let best = { uncertaintyMs: Infinity, workerMs: 0, coordinatorMs: 0 };
-  const first = performance.now();
-  for (let question = 0; question < NUM_QUESTIONS && performance.now() - first < ASK_MS; question++) {
+  const queriesBeginMs = performance.now();
+  for (let question = 0; question < NUM_QUESTIONS && performance.now() - queriesBeginMs < ASK_MS; question++) {
     const [askedMs, begin] = [Date.now(), performance.now()];
     const wallMs = await ask(ASK, new Uint8Array(0));
     if (wallMs === null) return { outcome: 'lost', what: 'small frames' };
@@ -98,18 +102,18 @@ async function measureBandwidth(socket: Dealer, frame: Uint8Array): Promise<numb
   const begin = performance.now();
   const send = (): Promise<void> => socket.send([DATA, '', frame]);
   for (let sent = 0; sent < IN_FLIGHT; sent++) await send();
-  let arrived = 0;
-  let left = IN_FLIGHT;
-  while (left > 0 && performance.now() - begin < MAX_MEASURE_MS) {
+  let numArrived = 0;
+  let numInFlight = IN_FLIGHT;
+  while (numInFlight > 0 && performance.now() - begin < MAX_MEASURE_MS) {
     if ((await receiveTime(socket)) === null) return null;
-    arrived++;
-    left--;
+    numArrived++;
+    numInFlight--;
     if (performance.now() - begin < MEASURE_MS) {
       await send();
-      left++;
+      numInFlight++;
     }
   }
-  return (arrived * frame.length) / ((performance.now() - begin) / 1000);
+  return (numArrived * frame.length) / ((performance.now() - begin) / 1000);
 }
 
 /** Receives the other host's wall clock time, or returns null on a timeout. */
@@ -129,7 +133,7 @@ function isTimeout(error: unknown): boolean {
 
 /** Finds out why a connection fails with a plain TCP socket, because ZeroMQ only retries silently. */
 export function reasonOf(address: string): Promise<Obstacle> {
-  const socket = connect({ ...hostAndPort(address), timeout: PLAIN_MS });
+  const socket = connect({ ...hostAndPort(address), timeout: TCP_PROBE_TIMEOUT_MS });
   return new Promise<Obstacle>((resolve) => {
     socket.on('connect', () => resolve('stranger'));
     socket.on('timeout', () => resolve('silent'));
@@ -137,7 +141,7 @@ export function reasonOf(address: string): Promise<Obstacle> {
   }).finally(() => socket.destroy());
 }
 
-const PLAIN_MS = 2_000;
+const TCP_PROBE_TIMEOUT_MS = 2_000;
 
 const OBSTACLES: Readonly<Record<string, Obstacle>> = {
   ECONNREFUSED: 'refused',
