@@ -127,19 +127,19 @@ function expectedCoverage(
   const { ended, endStep, endPosition } = last;
   if (ended === 'complete' && endStep >= plan.totalSteps) return { end, findings: [] };
   if (ended === 'complete' && recipe.validation.earlyStop !== null) return { end: endPosition, findings: [] };
-  const how =
-    ended === null
-      ? 'the last run has not ended, or it crashed before recording its end'
-      : ended === 'complete'
-        ? 'the last run says that it is complete, but the recipe has no early stop'
-        : `the last run ${ended === 'stopped' ? 'was stopped' : 'failed'}`;
-  const text = `${how}: ${endStep} of ${plan.totalSteps} steps were trained`;
+  const text = `${describeEarlyEnd(ended)}: ${endStep} of ${plan.totalSteps} steps were trained`;
   const rest: Range = [endPosition, end];
   const hasRest = rest[0] < rest[1];
   return {
     end: Math.min(end, endPosition),
     findings: [hasRest ? { kind: 'unfinished', text, positions: rest } : { kind: 'unfinished', text }],
   };
+}
+
+function describeEarlyEnd(ended: GenerationHistory['ended']): string {
+  if (ended === null) return 'the last run has not ended, or it crashed before recording its end';
+  if (ended === 'complete') return 'the last run says that it is complete, but the recipe has no early stop';
+  return `the last run ${ended === 'stopped' ? 'was stopped' : 'failed'}`;
 }
 
 /** Checks that steps are consecutive in the order of their positions. The batch after a skipped one takes its step. */
@@ -152,6 +152,7 @@ function stepFindings(surviving: readonly BatchSpan[]): Finding[] {
   });
 }
 
+/** Checks that each replacement of a corrupt image was recorded once, by a generation that trained its position. */
 function replacementFindings(plan: PositionPlan, { replaced, generations, surviving }: History): Finding[] {
   const seen = new Set<string>();
   return replaced.flatMap((image): Finding[] => {

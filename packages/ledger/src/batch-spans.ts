@@ -40,14 +40,9 @@ export function withoutPositions(
   spans: readonly BatchSpan[],
   [begin, end]: Range,
 ): { readonly remaining: BatchSpan[]; readonly removed: BatchSpan[] } {
-  const pieces = spans.flatMap((span) => [
-    [false, clip(span, 0, begin)] as const,
-    [true, clip(span, begin, end)] as const,
-    [false, clip(span, end, Infinity)] as const,
-  ]);
-  const select = (isCut: boolean): BatchSpan[] =>
-    pieces.flatMap(([inside, piece]) => (inside === isCut && piece !== null ? [piece] : []));
-  return { remaining: select(false), removed: select(true) };
+  const outside = spans.flatMap((span) => [clip(span, 0, begin), clip(span, end, Infinity)]);
+  const inside = spans.map((span) => clip(span, begin, end));
+  return { remaining: outside.filter((span) => span !== null), removed: inside.filter((span) => span !== null) };
 }
 
 /** Returns the record of the steps that are rolled back by resuming at `from`, or null if there are none. */
@@ -68,7 +63,7 @@ function clip(span: BatchSpan, begin: number, end: number): BatchSpan | null {
   const [first, last] = span.positions;
   const positions: Range = [Math.max(first, begin), Math.min(last, end)];
   if (positions[0] >= positions[1]) return null;
-  const perPosition = (span.steps[1] - span.steps[0]) / (last - first);
-  const stepAt = (position: number): number => span.steps[0] + Math.round((position - first) * perPosition);
+  const stepsPerPosition = (span.steps[1] - span.steps[0]) / (last - first);
+  const stepAt = (position: number): number => span.steps[0] + Math.round((position - first) * stepsPerPosition);
   return { ...span, positions, steps: [stepAt(positions[0]), stepAt(positions[1])] };
 }

@@ -15,6 +15,7 @@ export interface Coverage {
 
 /** Compares n unordered ranges of any length with the planned positions 0 … plannedEnd − 1, in O(n log n). */
 export function coverageOf(ranges: readonly Range[], plannedEnd: number): Coverage {
+  // This is a sweep line. `changes` maps each boundary to the number of ranges that begin there minus those that end.
   const changes = new Map<number, number>([
     [0, 0],
     [plannedEnd, 0],
@@ -25,13 +26,13 @@ export function coverageOf(ranges: readonly Range[], plannedEnd: number): Covera
   }
   const bounds = [...changes.keys()].sort((a, b) => a - b);
   const found = { gaps: [] as Range[], duplicates: [] as Range[], beyond: [] as Range[] };
-  let depth = 0;
+  let timesTrained = 0;
   bounds.slice(0, -1).forEach((begin, index) => {
-    depth += changes.get(begin) ?? 0;
+    timesTrained += changes.get(begin) ?? 0;
     const range: Range = [begin, bounds[index + 1] as number];
-    if (depth > 1) appendRange(found.duplicates, range);
-    if (depth === 0 && begin < plannedEnd) appendRange(found.gaps, range);
-    if (depth > 0 && begin >= plannedEnd) appendRange(found.beyond, range);
+    if (timesTrained > 1) appendRange(found.duplicates, range);
+    if (timesTrained === 0 && begin < plannedEnd) appendRange(found.gaps, range);
+    if (timesTrained > 0 && begin >= plannedEnd) appendRange(found.beyond, range);
   });
   return found;
 }

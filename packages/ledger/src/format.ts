@@ -19,6 +19,7 @@ export interface StoredLedger {
 /** The value of the chain before the first record. */
 export const NO_CHAIN = '';
 
+const NEWLINE = 0x0a;
 const CHECKSUM = /^\{"chain":"([0-9a-f]{16})",/;
 const PREFIX_BYTES = '{"chain":"0123456789abcdef",'.length;
 
@@ -44,7 +45,7 @@ export function readLedger(path: string, bytes: Buffer): StoredLedger {
   let chain = NO_CHAIN;
   let wholeBytes = 0;
   for (;;) {
-    const end = bytes.indexOf(0x0a, wholeBytes);
+    const end = bytes.indexOf(NEWLINE, wholeBytes);
     if (end < 0) return { records, chain, wholeBytes, tornBytes: bytes.length - wholeBytes, damage: null };
     const line = bytes.subarray(wholeBytes, end);
     if (records.length === 0) assertKnownFormat(path, line);
@@ -79,8 +80,9 @@ function decodeLine(
 }
 
 function headerProblem(index: number, { kind }: LedgerRecord): string | null {
-  if ((index === 0) === (kind === 'ledger')) return null;
-  return `expected ${index === 0 ? 'the format first' : 'the format in the first record alone'}, got ${kind}`;
+  const isHeader = kind === 'ledger';
+  if (index === 0) return isHeader ? null : `expected the format first, got ${kind}`;
+  return isHeader ? `expected the format in the first record alone, got ${kind}` : null;
 }
 
 /** Recognizes a later format by its number alone, because it may compute checksums differently. */

@@ -109,6 +109,7 @@ export function keepLedger(dependencies: LedgerKeeperDependencies): LedgerKeeper
       const position = batches * plan.globalBatch;
       if (chain === NO_CHAIN) write({ kind: 'ledger', format: LEDGER_FORMAT });
       write({ kind: 'began', run, generation, folder, workers, step, position, plan });
+      // A generation that resumes from older weights rolls back all batches from its position on.
       const abandoned = abandonedBy(surviving, { run, generation, step, position });
       if (abandoned !== null) {
         write(abandoned);
@@ -149,8 +150,8 @@ export function keepLedger(dependencies: LedgerKeeperDependencies): LedgerKeeper
       for (const { position, image, replacement, reason } of images) {
         if (current.replaced.has(position)) continue;
         current.replaced.add(position);
-        const of = { run, generation: current.generation, position, image, replacement };
-        write({ kind: 'replaced', ...of, reason: reason.slice(0, REASON_CHARACTERS) });
+        const fields = { run, generation: current.generation, position, image, replacement };
+        write({ kind: 'replaced', ...fields, reason: reason.slice(0, REASON_CHARACTERS) });
         numReplaced++;
       }
     },

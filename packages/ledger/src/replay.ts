@@ -46,8 +46,8 @@ export function replay(records: readonly LedgerRecord[]): History {
   const history: MutableHistory = { generations: [], surviving: [], replaced: [], refused: [], findings: [] };
   records.forEach((record, index) => {
     // Once a generation has begun and its rollback is recorded, it must start where the surviving batches end.
-    const hasBegun = records[index - 1]?.kind === 'abandoned' || records[index - 1]?.kind === 'began';
-    const resumeProblem = hasBegun && record.kind !== 'abandoned' ? checkResumePosition(history) : null;
+    const followsGenerationStart = records[index - 1]?.kind === 'abandoned' || records[index - 1]?.kind === 'began';
+    const resumeProblem = followsGenerationStart && record.kind !== 'abandoned' ? checkResumePosition(history) : null;
     for (const problem of [resumeProblem, applyRecord(history, record)]) {
       if (problem === null) continue;
       const finding = { kind: problem.kind, text: `record ${index + 1} (${record.kind}): ${problem.text}` } as const;
@@ -128,6 +128,7 @@ function applyBatches(
   return { kind: 'foreign', text };
 }
 
+/** Applies a rollback. It must precede its generation's first batch, and name the steps that its positions had. */
 function abandon(history: MutableHistory, current: GenerationHistory, record: RecordOf<'abandoned'>): Problem {
   const { positions, steps } = record;
   const { remaining, removed } = withoutPositions(history.surviving, positions);
@@ -153,8 +154,10 @@ function end({ replaced }: MutableHistory, current: GenerationHistory, record: R
   current.ended = record.how;
   const numReplaced = replaced.filter(({ run }) => run === record.run).length;
   if (record.step !== current.endStep || record.position !== current.endPosition) {
-    const there = `step ${current.endStep} at position ${current.endPosition}`;
-    return orderProblem(`expected to end before ${there}, got step ${record.step} at position ${record.position}`);
+    const expectedEnd = `step ${current.endStep} at position ${current.endPosition}`;
+    return orderProblem(
+      `expected to end before ${expectedEnd}, got step ${record.step} at position ${record.position}`,
+    );
   }
   return record.replaced === numReplaced
     ? null
