@@ -20,8 +20,8 @@ export function allReduceMoves(bytes: number, cluster: Cluster, algorithm: Strat
     case 'ring': {
       const around = (rank: number) => (rank + 1) % workers;
       return [
-        ...ringPass(around, bytes / workers, workers, true),
-        ...ringPass(around, bytes / workers, workers, false, true),
+        ...ringPass(around, bytes / workers, workers, 'reduce-scatter'),
+        ...ringPass(around, bytes / workers, workers, 'all-gather', { continues: true }),
       ];
     }
     case 'halving-doubling':
@@ -32,10 +32,10 @@ export function allReduceMoves(bytes: number, cluster: Cluster, algorithm: Strat
       // Between hosts, each rank all-reduces its own segment of its host's sum.
       const segment = bytes / perHost;
       return [
-        ...ringPass(withinHost, segment, perHost, true),
-        ...ringPass(toNextHost, segment / numHosts, numHosts, true),
-        ...ringPass(toNextHost, segment / numHosts, numHosts, false, true),
-        ...ringPass(withinHost, segment, perHost, false),
+        ...ringPass(withinHost, segment, perHost, 'reduce-scatter'),
+        ...ringPass(toNextHost, segment / numHosts, numHosts, 'reduce-scatter'),
+        ...ringPass(toNextHost, segment / numHosts, numHosts, 'all-gather', { continues: true }),
+        ...ringPass(withinHost, segment, perHost, 'all-gather'),
       ];
     }
   }
@@ -53,7 +53,7 @@ export function allGatherMoves(bytes: number, cluster: Cluster): readonly Move[]
     adds: false,
     isPipelined: false,
   }));
-  return [...betweenHosts, ...ringPass(nextWithinHost(perHost), bytes * numHosts, perHost, false)];
+  return [...betweenHosts, ...ringPass(nextWithinHost(perHost), bytes * numHosts, perHost, 'all-gather')];
 }
 
 /** Returns the steps of a reduce-scatter of `bytes`, which are those of the all-gather in reverse. */
@@ -70,9 +70,16 @@ function nextWithinHost(perHost: number): Move['to'] {
 
 /**
  * Returns the steps of one pass around a ring of `size` ranks (Patarasuk and Yuan, 2009).
- * @param continues - Whether the pass directly follows another over the same segments.
+ * With `continues`, the pass directly follows another over the same segments.
  */
-function ringPass(to: Move['to'], bytes: number, size: number, adds: boolean, continues = false): Move[] {
+function ringPass(
+  to: Move['to'],
+  bytes: number,
+  size: number,
+  phase: 'reduce-scatter' | 'all-gather',
+  { continues = false } = {},
+): Move[] {
+  const adds = phase === 'reduce-scatter';
   return Array.from({ length: size - 1 }, (_, index) => ({ to, bytes, adds, isPipelined: continues || index > 0 }));
 }
 

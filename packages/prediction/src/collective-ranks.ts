@@ -26,7 +26,7 @@ export interface CollectiveRanksOptions {
 /** The state of one rank's stream (lane), which runs collective ops one at a time, in the same order on all ranks. */
 interface LaneState {
   /** The ops that this stream runs, in order. `position` is the index of the current one. */
-  readonly line: readonly Collective[];
+  readonly ops: readonly Collective[];
   position: number;
   isRunning: boolean;
   /** The algorithm step (move) and chunk that the rank expects next. It handles messages in that order. */
@@ -38,11 +38,16 @@ interface LaneState {
   early: Message[];
 }
 
+/**
+ * An op begins on a rank when its input is ready and its stream is idle, and sends the chunks of its first step (move).
+ * Incoming chunks are handled in order. Each one starts the same chunk of a pipelined next step, and otherwise the
+ * step's last chunk starts the whole next step. After the op's last chunk, the stream tries to begin its next op.
+ */
 export function collectiveRanks(options: CollectiveRanksOptions): CollectiveRanks {
   const { collectives, cluster, numRanks, perHost, numLanes, events, onBegin, onEnd } = options;
-  const lines = Array.from({ length: numLanes }, (_, lane) => collectives.filter((each) => each.lane === lane));
+  const opsByLane = Array.from({ length: numLanes }, (_, lane) => collectives.filter((each) => each.lane === lane));
   const lanes = Array.from({ length: numRanks * numLanes }, (_, index): LaneState => ({
-    line: lines[index % numLanes] as Collective[],
+    ops: opsByLane[index % numLanes] as Collective[],
     position: 0,
     isRunning: false,
     move: 0,
@@ -53,12 +58,12 @@ export function collectiveRanks(options: CollectiveRanksOptions): CollectiveRank
   const isReady = new Uint8Array(numRanks * collectives.length);
   // A rank adds one chunk at a time. This holds the simulated time at which each rank can add the next.
   const adderFreeAt = new Float64Array(numRanks);
-  const totals = collectives.map(({ chunks }) => chunks.reduce((sum, count) => sum + count, 0));
+  const numChunksByOp = collectives.map(({ chunks }) => chunks.reduce((sum, count) => sum + count, 0));
   const { send } = network({ cluster, numRanks, numLanes, perHost, events, onArrival });
 
-  function begin(rank: number, lane: number): void {
+  function tryBegin(rank: number, lane: number): void {
     const state = lanes[rank * numLanes + lane] as LaneState;
-    const collective = state.line[state.position];
+    const collective = state.ops[state.position];
     if (collective === undefined || state.isRunning) return;
     if (isReady[rank * collectives.length + collective.index] === 0) return;
     Object.assign(state, { isRunning: true, move: 0, chunk: 0, numDone: 0 });
@@ -94,35 +99,35 @@ export function collectiveRanks(options: CollectiveRanksOptions): CollectiveRank
     receiveBuffered(message.to, state);
   }
 
-  function isExpected({ isRunning, line, position, move, chunk }: LaneState, message: Message): boolean {
-    return (
-      isRunning && line[position]?.index === message.collective && message.move === move && message.chunk === chunk
-    );
+  function isExpected({ isRunning, ops, position, move, chunk }: LaneState, message: Message): boolean {
+    return isRunning && ops[position]?.index === message.collective && message.move === move && message.chunk === chunk;
   }
 
   function receiveBuffered(rank: number, state: LaneState): void {
-    for (let at = state.early.findIndex((message) => isExpected(state, message)); at >= 0;) {
-      const [message] = state.early.splice(at, 1);
+    for (;;) {
+      const index = state.early.findIndex((message) => isExpected(state, message));
+      if (index < 0) return;
+      const [message] = state.early.splice(index, 1);
       receive(rank, state, message as Message);
-      at = state.early.findIndex((each) => isExpected(state, each));
     }
   }
 
   /** Handles the expected message: adds it if the step reduces, and then forwards it. */
   function receive(rank: number, state: LaneState, { move, chunk, bytes }: Message): void {
-    const collective = state.line[state.position] as Collective;
-    if (++state.chunk === collective.chunks[move]) {
+    const collective = state.ops[state.position] as Collective;
+    state.chunk++;
+    if (state.chunk === collective.chunks[move]) {
       state.chunk = 0;
       state.move++;
     }
-    if (collective.moves[move]?.adds !== true) return done(rank, state, collective, move, chunk);
+    if (collective.moves[move]?.adds !== true) return onChunkDone(rank, state, collective, move, chunk);
     const seconds = bytes / cluster.addBytesPerSecond;
     const end = Math.max(events.nowSeconds, adderFreeAt[rank] as number) + seconds;
     adderFreeAt[rank] = end;
-    events.at(end, () => done(rank, state, collective, move, chunk));
+    events.at(end, () => onChunkDone(rank, state, collective, move, chunk));
   }
 
-  function done(rank: number, state: LaneState, collective: Collective, move: number, chunk: number): void {
+  function onChunkDone(rank: number, state: LaneState, collective: Collective, move: number, chunk: number): void {
     state.numDone++;
     const next = collective.moves[move + 1];
     if (next?.isPipelined === true) sendChunk(rank, collective, move + 1, chunk);
@@ -130,20 +135,20 @@ export function collectiveRanks(options: CollectiveRanksOptions): CollectiveRank
     else if (next !== undefined && chunk === (collective.chunks[move] as number) - 1) {
       sendMove(rank, collective, move + 1);
     }
-    if (state.numDone === totals[collective.index]) finish(rank, state, collective);
+    if (state.numDone === numChunksByOp[collective.index]) finish(rank, state, collective);
   }
 
   function finish(rank: number, state: LaneState, collective: Collective): void {
     state.isRunning = false;
     state.position++;
     onEnd(rank, collective);
-    begin(rank, collective.lane);
+    tryBegin(rank, collective.lane);
   }
 
   return {
     ready(rank, collective) {
       isReady[rank * collectives.length + collective] = 1;
-      begin(rank, (collectives[collective] as Collective).lane);
+      tryBegin(rank, (collectives[collective] as Collective).lane);
     },
   };
 }

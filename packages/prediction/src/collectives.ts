@@ -10,7 +10,7 @@ export interface Collective {
   readonly readySeconds: number;
   /** Whether the op blocks the forward or backward pass, as SyncBatchNorm's does. Gradient buckets do not. */
   readonly isUrgent: boolean;
-  /** The stream that runs the op. Gradient buckets take the streams in turn, and blocking ops have one more. */
+  /** The stream that runs the op. Gradient buckets take the streams round-robin, and blocking ops have one more. */
   readonly lane: number;
   /** The send-and-receive steps of the op's algorithm. */
   readonly moves: readonly Move[];

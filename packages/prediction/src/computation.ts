@@ -44,22 +44,23 @@ export function computation(options: ComputationOptions): Computation {
   }));
   const stateOf = (rank: number): RankState => states[rank] as RankState;
 
-  const arrive = (rank: number): void => {
+  // A rank computes from mark to mark until none is left. At a blocking mark it pauses until `resume` is called.
+  const onMarkReached = (rank: number): void => {
     const state = stateOf(rank);
     const mark = marks[state.nextMark++];
     if (mark === undefined) return onEnd(rank);
     state.computedSeconds = mark.atSeconds;
     onReady(rank, mark.collective);
-    if (!mark.isBlocking) compute(rank);
+    if (!mark.isBlocking) computeToNextMark(rank);
   };
-  const compute = (rank: number): void => {
+  const computeToNextMark = (rank: number): void => {
     const state = stateOf(rank);
     const until = marks[state.nextMark]?.atSeconds ?? computeSeconds;
-    events.at(events.nowSeconds + (until - state.computedSeconds) * state.slowness, () => arrive(rank));
+    events.at(events.nowSeconds + (until - state.computedSeconds) * state.slowness, () => onMarkReached(rank));
   };
 
   return {
-    begin: () => states.forEach((_, rank) => events.at(beginSeconds, () => compute(rank))),
-    resume: compute,
+    begin: () => states.forEach((_, rank) => events.at(beginSeconds, () => computeToNextMark(rank))),
+    resume: computeToNextMark,
   };
 }

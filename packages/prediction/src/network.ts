@@ -61,18 +61,18 @@ export function network({ cluster, numRanks, numLanes, perHost, events, onArriva
   /** Reserves both hosts' links for a message, and returns when its last byte has passed them, without the latency. */
   const throughLink = ({ from, to, bytes, isUrgent }: Message): number => {
     const seconds = bytes / link.bytesPerSecond;
-    const out = Math.floor(from / perHost);
-    const into = Math.floor(to / perHost);
+    const fromHost = Math.floor(from / perHost);
+    const toHost = Math.floor(to / perHost);
     const now = events.nowSeconds;
     if (isUrgent) {
-      outFreeAt[out] = Math.max(now, outFreeAt[out] as number) + seconds;
-      inFreeAt[into] = Math.max(now, inFreeAt[into] as number) + seconds;
+      outFreeAt[fromHost] = Math.max(now, outFreeAt[fromHost] as number) + seconds;
+      inFreeAt[toHost] = Math.max(now, inFreeAt[toHost] as number) + seconds;
       return now + seconds;
     }
-    const begin = Math.max(now, outFreeAt[out] as number);
-    outFreeAt[out] = begin + seconds;
-    const end = Math.max(begin, inFreeAt[into] as number) + seconds;
-    inFreeAt[into] = end;
+    const begin = Math.max(now, outFreeAt[fromHost] as number);
+    outFreeAt[fromHost] = begin + seconds;
+    const end = Math.max(begin, inFreeAt[toHost] as number) + seconds;
+    inFreeAt[toHost] = end;
     return end;
   };
 
@@ -82,7 +82,7 @@ export function network({ cluster, numRanks, numLanes, perHost, events, onArriva
     return end;
   };
 
-  const leave = (stream: Stream, message: Message): void => {
+  const transmit = (stream: Stream, message: Message): void => {
     const { isLocal, bytes } = message;
     const end = isLocal
       ? throughMemory(message)
@@ -98,7 +98,7 @@ export function network({ cluster, numRanks, numLanes, perHost, events, onArriva
     events.at(stream.freeAt, () => {
       stream.willWake = false;
       const next = stream.waiting.shift();
-      if (next !== undefined) leave(stream, next);
+      if (next !== undefined) transmit(stream, next);
       if (stream.waiting.length > 0) wakeWhenFree(stream);
     });
   };
@@ -106,7 +106,7 @@ export function network({ cluster, numRanks, numLanes, perHost, events, onArriva
   return {
     send(message) {
       const stream = streams[message.from * numLanes + message.lane] as Stream;
-      if (stream.waiting.length === 0 && stream.freeAt <= events.nowSeconds) return leave(stream, message);
+      if (stream.waiting.length === 0 && stream.freeAt <= events.nowSeconds) return transmit(stream, message);
       stream.waiting.push(message);
       wakeWhenFree(stream);
     },

@@ -50,8 +50,13 @@ export function stepRecorder(): StepRecorder {
   return {
     add(step) {
       // The ops change when PowerSGD starts to send low-rank factors. The profile then restarts, after another warm-up.
-      if (step.exchanges.some(isFactor) !== isCompressed) [numSeen, isCompressed] = [0, !isCompressed];
-      if (++numSeen <= WARM_UP_STEPS) return;
+      if (step.exchanges.some(isFactor) !== isCompressed) {
+        isCompressed = !isCompressed;
+        numSeen = 0;
+      }
+      numSeen++;
+      if (numSeen <= WARM_UP_STEPS) return;
+      // The earlier steps are kept during the warm-up, so that there is still a profile.
       if (numSeen === WARM_UP_STEPS + 1) steps.length = 0;
       steps.push(withoutWaiting(step));
       if (steps.length > MAX_STEPS) steps.shift();

@@ -45,16 +45,16 @@ export function slownessOf({ cluster, spread }: Pick<Scenario, 'cluster' | 'spre
  */
 export function expectedMaximum(count: number): number {
   const width = (2 * NUM_DEVIATIONS) / INTEGRATION_STEPS;
-  let below = 0;
+  let leftCdf = 0;
   let expected = 0;
-  let before = density(-NUM_DEVIATIONS);
+  let leftDensity = density(-NUM_DEVIATIONS);
   for (let step = 1; step <= INTEGRATION_STEPS; step++) {
     const x = step * width - NUM_DEVIATIONS;
-    const here = density(x);
-    const upTo = Math.min(1, below + ((before + here) / 2) * width);
-    expected += (x - width / 2) * (upTo ** count - below ** count);
-    below = upTo;
-    before = here;
+    const rightDensity = density(x);
+    const rightCdf = Math.min(1, leftCdf + ((leftDensity + rightDensity) / 2) * width);
+    expected += (x - width / 2) * (rightCdf ** count - leftCdf ** count);
+    leftCdf = rightCdf;
+    leftDensity = rightDensity;
   }
   return count === 1 ? 0 : expected;
 }

@@ -49,7 +49,7 @@ export function simulate(
   const collectives = collectivesOf(profile, cluster, strategy);
   const numBuckets = collectives.filter(({ isUrgent }) => !isUrgent).length;
   const events = eventQueue();
-  const watch = allReduceTimer();
+  const timer = allReduceTimer();
   /** Before its update, each rank waits for all buckets and for the end of its backward pass. */
   const numAwaited = Array<number>(numRanks).fill(numBuckets + 1);
   let backwardEndSeconds = 0;
@@ -73,12 +73,12 @@ export function simulate(
     numLanes: strategy.lanes + 1,
     events,
     onBegin(rank, { isUrgent }) {
-      if (rank === 0 && !isUrgent) watch.begins(events.nowSeconds);
+      if (rank === 0 && !isUrgent) timer.begins(events.nowSeconds);
     },
     onEnd(rank, { isUrgent }) {
       if (isUrgent) computing.resume(rank);
       else {
-        if (rank === 0) watch.ends(events.nowSeconds);
+        if (rank === 0) timer.ends(events.nowSeconds);
         onGradientPart(rank);
       }
     },
@@ -95,14 +95,14 @@ export function simulate(
     onReady: (rank, collective) => ranks.ready(rank, collective),
     onEnd(rank) {
       backwardEndSeconds = Math.max(backwardEndSeconds, events.nowSeconds);
-      if (rank === 0) watch.backwardEnds(events.nowSeconds);
+      if (rank === 0) timer.backwardEnds(events.nowSeconds);
       onGradientPart(rank);
     },
   });
 
   computing.begin();
   events.run();
-  return { stepSeconds, backwardEndSeconds, ...watch.totals() };
+  return { stepSeconds, backwardEndSeconds, ...timer.totals() };
 }
 
 /** Sums the time in which a rank had at least one gradient bucket in flight. */
@@ -119,19 +119,19 @@ function allReduceTimer(): AllReduceTimer {
   let since = 0;
   let reduceSeconds = 0;
   let hiddenSeconds: number | undefined;
-  const passed = (nowSeconds: number) => reduceSeconds + (numInFlight > 0 ? nowSeconds - since : 0);
+  const busySecondsAt = (nowSeconds: number) => reduceSeconds + (numInFlight > 0 ? nowSeconds - since : 0);
   return {
     begins(nowSeconds) {
-      reduceSeconds = passed(nowSeconds);
+      reduceSeconds = busySecondsAt(nowSeconds);
       since = nowSeconds;
       numInFlight++;
     },
     ends(nowSeconds) {
-      reduceSeconds = passed(nowSeconds);
+      reduceSeconds = busySecondsAt(nowSeconds);
       since = nowSeconds;
       numInFlight--;
     },
-    backwardEnds: (nowSeconds) => void (hiddenSeconds = passed(nowSeconds)),
+    backwardEnds: (nowSeconds) => void (hiddenSeconds = busySecondsAt(nowSeconds)),
     totals: () => ({ reduceSeconds, hiddenSeconds: hiddenSeconds ?? 0 }),
   };
 }

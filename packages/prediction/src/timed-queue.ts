@@ -20,7 +20,7 @@ export function timedQueue<Item>(): TimedQueue<Item> {
       const entry: Entry<Item> = { at, item, order: order++ };
       let index = heap.length;
       while (index > 0) {
-        const parent = (index - 1) >> 1;
+        const parent = Math.floor((index - 1) / 2);
         const above = heap[parent] as Entry<Item>;
         if (!isBefore(entry, above)) break;
         heap[index] = above;
@@ -32,10 +32,11 @@ export function timedQueue<Item>(): TimedQueue<Item> {
       const first = heap[0];
       const last = heap.pop();
       if (last === undefined || heap.length === 0) return first;
+      // The last entry replaces the root and sifts down, each time past the earlier of the two children.
       let index = 0;
       for (let child = 1; child < heap.length; child = 2 * index + 1) {
-        const other = heap[child + 1];
-        if (other !== undefined && isBefore(other, heap[child] as Entry<Item>)) child++;
+        const rightChild = heap[child + 1];
+        if (rightChild !== undefined && isBefore(rightChild, heap[child] as Entry<Item>)) child++;
         const below = heap[child] as Entry<Item>;
         if (!isBefore(below, last)) break;
         heap[index] = below;
