@@ -8,7 +8,7 @@ import type { QuantileColumn, RunFacts, StepColumn } from './run-facts.ts';
 
 /** Plots the training curves of one run, or of several on the same axes. A curve without values is left out. */
 export function curvePictures(runs: readonly RunFacts[]): readonly Picture[] {
-  const isOne = runs.length === 1;
+  const isSingleRun = runs.length === 1;
   return [
     ...stepCurve(runs, {
       name: 'loss',
@@ -27,7 +27,7 @@ export function curvePictures(runs: readonly RunFacts[]): readonly Picture[] {
       colour: 'speed',
       scale: 'log',
     }),
-    ...(isOne ? runs.flatMap(similarities) : means(runs)),
+    ...(isSingleRun ? runs.flatMap(similarities) : similarityGaps(runs)),
   ];
 }
 
@@ -98,7 +98,7 @@ function similarities(run: RunFacts): Picture[] {
 }
 
 /** Plots the gap between the mean s_p and s_n for each of several runs. */
-function means(runs: readonly RunFacts[]): Picture[] {
+function similarityGaps(runs: readonly RunFacts[]): Picture[] {
   const lines = runs.map((run, index) => {
     const { step, meanPositive, meanNegative } = run.curves.steps;
     const y = meanPositive.map((value, row) => value - (meanNegative[row] ?? NaN));
@@ -108,10 +108,11 @@ function means(runs: readonly RunFacts[]): Picture[] {
   return pictureOf('similarities', 'Mean s_p minus mean s_n', chart, score);
 }
 
+/** Returns a figure whose caption gives each line's first and last value, or none if no line has a finite value. */
 function pictureOf(name: string, title: string, chart: LineChart, format: (value: number) => string): Picture[] {
-  const known = chart.lines.filter(({ y }) => y.some(Number.isFinite));
-  if (known.length === 0) return [];
-  const descriptions = known.map((entry) => {
+  const plotted = chart.lines.filter(({ y }) => y.some(Number.isFinite));
+  if (plotted.length === 0) return [];
+  const descriptions = plotted.map((entry) => {
     const finite = entry.y
       .map((value, index) => ({ value, step: entry.x[index] ?? 0 }))
       .filter((row) => Number.isFinite(row.value));
@@ -120,19 +121,19 @@ function pictureOf(name: string, title: string, chart: LineChart, format: (value
       first === last
         ? `${format(last?.value ?? NaN)} at step ${last?.step ?? 0}`
         : `from ${format(first?.value ?? NaN)} at step ${first?.step ?? 0} to ${format(last?.value ?? NaN)} at step ${last?.step ?? 0}`;
-    return known.length === 1 ? ends : `${entry.name} ${ends}`;
+    return plotted.length === 1 ? ends : `${entry.name} ${ends}`;
   });
   const numMarkers = chart.markers?.length ?? 0;
   const marked = numMarkers === 0 ? '' : ` Dotted lines mark ${counted(numMarkers, 'change')} of workers.`;
   const text = `${descriptions.join('; ')}.${marked}`;
   // The caption is capitalized, unless it starts with a symbol such as s_p.
   const summary = text.startsWith('s_') ? text : text.charAt(0).toUpperCase() + text.slice(1);
-  return [{ name, title, summary, draw: (palette) => lineChart({ ...chart, lines: known }, palette) }];
+  return [{ name, title, summary, draw: (palette) => lineChart({ ...chart, lines: plotted }, palette) }];
 }
 
-function styleOf(run: RunFacts, index: number, runs: readonly RunFacts[], alone: Colour): Omit<Line, 'x' | 'y'> {
-  const style = SERIES_STYLES[index % SERIES_STYLES.length] ?? { colour: alone, dash: '' };
-  return { name: run.name, ...(runs.length === 1 ? { colour: alone, dash: '' } : style) };
+function styleOf(run: RunFacts, index: number, runs: readonly RunFacts[], soloColour: Colour): Omit<Line, 'x' | 'y'> {
+  const style = SERIES_STYLES[index % SERIES_STYLES.length] ?? { colour: soloColour, dash: '' };
+  return { name: run.name, ...(runs.length === 1 ? { colour: soloColour, dash: '' } : style) };
 }
 
 function markersOf(runs: readonly RunFacts[]): RunFacts['history']['markers'] {

@@ -22,31 +22,31 @@ const THUMBNAIL_SIZE = 20;
 
 /** Plots held-out results: the ROC and CMC curves of all runs, then each run's distributions, maps and retrievals. */
 export function embeddingPictures(runs: readonly RunFacts[]): readonly Picture[] {
-  const known = runs.flatMap(({ name, summary }): Summarised[] => (summary === null ? [] : [{ name, summary }]));
-  const [first] = known;
+  const summarised = runs.flatMap(({ name, summary }): Summarised[] => (summary === null ? [] : [{ name, summary }]));
+  const [first] = summarised;
   if (first === undefined) return [];
-  if (runs.length === 1) return [roc(known), cmc(known), ...picturesOf(first.summary, '')];
+  if (runs.length === 1) return [roc(summarised), cmc(summarised), ...picturesOf(first.summary, '')];
   // Figures are grouped by kind, so that those of different runs stand side by side.
-  const kinds = new Map<string, Picture[]>();
+  const picturesByKind = new Map<string, Picture[]>();
   runs.forEach(({ name: run, summary }, index) => {
     if (summary === null) return;
     // A run's name is untrusted text, so its files are named by number.
-    const mark = `-${index + 1}`;
-    for (const picture of picturesOf(summary, mark)) {
+    const suffix = `-${index + 1}`;
+    for (const picture of picturesOf(summary, suffix)) {
       const { name, title } = picture;
-      const labelled = { ...picture, name: `${name}${mark}`, title: `${title}: ${run}` };
-      kinds.set(name, [...(kinds.get(name) ?? []), labelled]);
+      const labelled = { ...picture, name: `${name}${suffix}`, title: `${title}: ${run}` };
+      picturesByKind.set(name, [...(picturesByKind.get(name) ?? []), labelled]);
     }
   });
-  return [roc(known), cmc(known), ...[...kinds.values()].flat()];
+  return [roc(summarised), cmc(summarised), ...[...picturesByKind.values()].flat()];
 }
 
-/** Plots one model's 2-D projections (`map`), retrievals and histograms. `mark` makes its SVG IDs unique. */
-function picturesOf({ scores, untrained, map, gallery }: ModelSummary, mark: string): Picture[] {
-  // Figures of equal height share a row, and the odd one comes last.
+/** Plots one model's 2-D projections (`map`), retrievals and histograms. `suffix` makes its SVG IDs unique. */
+function picturesOf({ scores, untrained, map, gallery }: ModelSummary, suffix: string): Picture[] {
+  // Figures of equal height share a row, so the histograms, which have no partner, come last.
   return [
-    ...maps(map, `map-sheet${mark}`),
-    ...(gallery === null ? [] : galleries(gallery, `gallery-sheet${mark}`)),
+    ...maps(map, `map-sheet${suffix}`),
+    ...(gallery === null ? [] : galleries(gallery, `gallery-sheet${suffix}`)),
     distributions(scores, untrained),
   ];
 }
@@ -74,20 +74,20 @@ function cmc(runs: readonly Summarised[]): Picture {
 }
 
 /** Returns a line for each run and for the raw-pixel baseline. `recall`, `loss` and `muted` name palette colors. */
-function linesOf(runs: readonly Summarised[], of: (scores: PairScores) => Pick<Line, 'x' | 'y'>): Line[] {
+function linesOf(runs: readonly Summarised[], select: (scores: PairScores) => Pick<Line, 'x' | 'y'>): Line[] {
   const models = runs.map(({ name, summary }, index): Line => {
     const style = runs.length === 1 ? { name: 'this model' } : SERIES_STYLES[index % SERIES_STYLES.length];
-    return { name, colour: 'recall', dash: '', ...style, ...of(summary.scores) };
+    return { name, colour: 'recall', dash: '', ...style, ...select(summary.scores) };
   });
   const rawPixels = pixelScores(runs).map(({ name, scores }, index): Line => {
-    return { name, colour: 'muted', dash: index === 0 ? '4 3' : `${4 * index} 3 1 3`, ...of(scores) };
+    return { name, colour: 'muted', dash: index === 0 ? '4 3' : `${4 * index} 3 1 3`, ...select(scores) };
   });
   return [...models, ...rawPixels];
 }
 
-function caption(runs: readonly Summarised[], what: string, of: (scores: PairScores) => number): string {
+function caption(runs: readonly Summarised[], what: string, select: (scores: PairScores) => number): string {
   const models = runs.map(({ name, summary }) => ({ ...summary, name: runs.length === 1 ? 'this model' : name }));
-  return `${what}: ${[...models, ...pixelScores(runs)].map(({ name, scores }) => `${name} ${score(of(scores))}`).join(', ')}.`;
+  return `${what}: ${[...models, ...pixelScores(runs)].map(({ name, scores }) => `${name} ${score(select(scores))}`).join(', ')}.`;
 }
 
 const pixelScores = (runs: readonly Summarised[]): readonly RawPixels<PairScores>[] =>
@@ -95,16 +95,16 @@ const pixelScores = (runs: readonly Summarised[]): readonly RawPixels<PairScores
 
 /** Plots histograms of the cosines of same-class (s_p) and different-class (s_n) pairs, before and after training. */
 function distributions(scores: PairScores, untrained: PairScores | null): Picture {
-  const lines = (of: PairScores, when: string, dash: string): Line[] => [
-    { name: `s_p ${when}`, colour: 'recall', dash, ...binned(of.bins.positive) },
-    { name: `s_n ${when}`, colour: 'loss', dash, ...binned(of.bins.negative) },
+  const lines = ({ bins }: PairScores, when: string, dash: string): Line[] => [
+    { name: `s_p ${when}`, colour: 'recall', dash, ...binned(bins.positive) },
+    { name: `s_n ${when}`, colour: 'loss', dash, ...binned(bins.negative) },
   ];
   const all = [
     ...lines(scores, 'after training', ''),
     ...(untrained === null ? [] : lines(untrained, 'before training', '4 3')),
   ];
-  const means = (of: PairScores): string =>
-    `s_p ${score(meanOf(of.bins.positive))}, s_n ${score(meanOf(of.bins.negative))}`;
+  const means = ({ bins }: PairScores): string =>
+    `s_p ${score(meanOf(bins.positive))}, s_n ${score(meanOf(bins.negative))}`;
   return {
     name: 'distributions',
     title: 'Pair similarities before and after training',

@@ -18,9 +18,8 @@ function leaves(value: unknown, path: string): (readonly [key: string, value: st
   const isList = Array.isArray(value);
   const isBranch = typeof value === 'object' && value !== null && (!isList || value.some((entry) => isObject(entry)));
   if (!isBranch) return [[path, JSON.stringify(value) ?? 'null']];
-  return Object.entries(value).flatMap(([key, entry]) =>
-    leaves(entry, isList ? `${path}[${key}]` : path === '' ? key : `${path}.${key}`),
-  );
+  const prefix = path === '' ? '' : `${path}.`;
+  return Object.entries(value).flatMap(([key, entry]) => leaves(entry, isList ? `${path}[${key}]` : prefix + key));
 }
 
 function isObject(value: unknown): boolean {

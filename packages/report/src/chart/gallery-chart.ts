@@ -4,12 +4,12 @@ import type { Palette } from '../palette.ts';
 import { at, CHART_WIDTH, type Drawing } from './picture.ts';
 import { tileOf } from './tiles.ts';
 
-/** These five are in SVG units: thumbnail side, row height, left margin, gap after the query, and column width. */
+/** The lengths of the layout are in SVG units. */
 const SIDE = 62;
-const ROW = SIDE + 34;
-const FIRST = 4;
-const GAP = 30;
-const STEP = SIDE + 22;
+const ROW_HEIGHT = SIDE + 34;
+const LEFT_MARGIN = 4;
+const GAP_AFTER_QUERY = 30;
+const COLUMN_WIDTH = SIDE + 22;
 const MAX_LABEL_LENGTH = 12;
 
 /** Draws a row for each query and its neighbors. `sheet` is an image of all thumbnails, used from `firstTile` on. */
@@ -20,26 +20,27 @@ export function galleryChart(
   id: string,
   palette: Palette,
 ): Drawing {
-  let index = firstTile;
+  let nextTile = firstTile;
   const drawn = rows.map(({ name, neighbours }, row): Markup => {
-    const y = row * ROW + 4;
-    const query = framed(tileOf(id, sheet, index++, { x: FIRST, y, side: SIDE, name }), FIRST, y, palette('ink'));
+    const y = row * ROW_HEIGHT + 4;
+    const queryTile = tileOf(id, sheet, nextTile++, { x: LEFT_MARGIN, y, side: SIDE, name });
+    const query = framed(queryTile, LEFT_MARGIN, y, palette('ink'));
     const found = neighbours.map((neighbour, rank): Markup => {
-      const x = FIRST + STEP + GAP + rank * STEP;
+      const x = LEFT_MARGIN + COLUMN_WIDTH + GAP_AFTER_QUERY + rank * COLUMN_WIDTH;
       const colour = palette(neighbour.isRight ? 'good' : 'bad');
-      const picture = framed(tileOf(id, sheet, index++, { x, y, side: SIDE, name: neighbour.name }), x, y, colour);
-      return markup`${picture}<text x="${at(x)}" y="${y + SIDE + 14}" fill="${colour}">${neighbour.isRight ? '✓' : '✗'} ${neighbour.cosine.toFixed(2)}</text>${
+      const thumbnail = framed(tileOf(id, sheet, nextTile++, { x, y, side: SIDE, name: neighbour.name }), x, y, colour);
+      return markup`${thumbnail}<text x="${at(x)}" y="${y + SIDE + 14}" fill="${colour}">${neighbour.isRight ? '✓' : '✗'} ${neighbour.cosine.toFixed(2)}</text>${
         neighbour.isRight ? null : markup`<text x="${at(x)}" y="${y + SIDE + 26}">${truncate(neighbour.name)}</text>`
       }`;
     });
-    return markup`${query}<text x="${FIRST}" y="${y + SIDE + 14}">${truncate(name)}</text>${found}`;
+    return markup`${query}<text x="${LEFT_MARGIN}" y="${y + SIDE + 14}">${truncate(name)}</text>${found}`;
   });
   const content = markup`<g font-size="10.5" fill="${palette('muted')}">${drawn}</g>`;
-  return { width: CHART_WIDTH, height: rows.length * ROW + 4, content };
+  return { width: CHART_WIDTH, height: rows.length * ROW_HEIGHT + 4, content };
 }
 
-function framed(picture: Markup, x: number, y: number, colour: string): Markup {
-  return markup`${picture}<rect x="${at(x)}" y="${y}" width="${SIDE}" height="${SIDE}" rx="4" fill="none" stroke="${colour}" stroke-width="2"/>`;
+function framed(thumbnail: Markup, x: number, y: number, colour: string): Markup {
+  return markup`${thumbnail}<rect x="${at(x)}" y="${y}" width="${SIDE}" height="${SIDE}" rx="4" fill="none" stroke="${colour}" stroke-width="2"/>`;
 }
 
 function truncate(name: string): string {

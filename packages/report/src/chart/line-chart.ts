@@ -44,13 +44,16 @@ export function lineChart(chart: LineChart, palette: Palette): Drawing {
   const y = axisOf(chart.y, yValues, [plot.bottom, plot.top], 5);
   const { right, top, bottom } = plot;
   const shown = markers.filter(({ step }) => x(step) >= LEFT && x(step) <= RIGHT);
-  const content = markup`${legend.draw(palette)}${axes(x, y, plot, palette)}${shown.map(
+  const markerLines = shown.map(
     ({ step, text }) =>
       markup`<line x1="${at(x(step))}" x2="${at(x(step))}" y1="${top}" y2="${bottom}" stroke="${palette('warn')}" stroke-dasharray="2 3"><title>${text}</title></line>`,
-  )}${levels.map(
+  );
+  const levelLines = levels.map(
     (level) =>
       markup`<line x1="${LEFT}" x2="${right}" y1="${at(y(level.y))}" y2="${at(y(level.y))}" stroke="${palette(level.colour)}" stroke-dasharray="5 4"/><text x="${right}" y="${at(y(level.y) - 5)}" text-anchor="end" font-size="11.5" fill="${palette(level.colour)}">${level.text}</text>`,
-  )}${lines.map((entry) => drawLine(entry, x, y, palette))}`;
+  );
+  const curves = lines.map((entry) => drawLine(entry, x, y, palette));
+  const content = markup`${legend.draw(palette)}${axes(x, y, plot, palette)}${markerLines}${levelLines}${curves}`;
   return { width: CHART_WIDTH, height: bottom + BELOW, content };
 }
 

@@ -21,8 +21,9 @@ export function line(xs: readonly number[], ys: readonly number[], x: Axis, y: A
 
 /** Returns the SVG path of the area between two curves, or an empty string if it has no area. */
 export function band(xs: readonly number[], low: readonly number[], high: readonly number[], x: Axis, y: Axis): string {
-  const above = outermost(toPoints(xs, high, x, y), (a, b) => a < b);
-  const below = outermost(toPoints(xs, low, x, y), (a, b) => a > b).reverse();
+  // In SVG, y grows downward.
+  const above = outermost(toPoints(xs, high, x, y), 'min');
+  const below = outermost(toPoints(xs, low, x, y), 'max').reverse();
   if (above.length < 2) return '';
   return `${[...above, ...below].map((point, index) => `${index === 0 ? 'M' : 'L'}${at(point.x)} ${at(point.y)}`).join('')}Z`;
 }
@@ -46,18 +47,19 @@ function groupByPixelColumn(points: readonly Point[]): Point[][] {
 function keepExtremes(points: readonly Point[]): Point[] {
   return groupByPixelColumn(points).flatMap((column) => {
     if (column.length < 3) return column;
-    const [lowest, highest] = [argExtreme(column, (a, b) => a > b), argExtreme(column, (a, b) => a < b)];
-    const [first, second] = lowest <= highest ? [lowest, highest] : [highest, lowest];
+    const extremes = [argExtreme(column, 'min'), argExtreme(column, 'max')];
+    const [first, second] = [Math.min(...extremes), Math.max(...extremes)];
     return first === second ? [column[first] as Point] : [column[first] as Point, column[second] as Point];
   });
 }
 
-/** Keeps the outermost point of each pixel column, as `isFurther` orders them. */
-function outermost(points: readonly Point[], isFurther: (a: number, b: number) => boolean): Point[] {
-  return groupByPixelColumn(points).map((column) => column[argExtreme(column, (a, b) => isFurther(b, a))] as Point);
+/** Keeps the point with the smallest or largest y of each pixel column. */
+function outermost(points: readonly Point[], extreme: 'min' | 'max'): Point[] {
+  return groupByPixelColumn(points).map((column) => column[argExtreme(column, extreme)] as Point);
 }
 
-/** Returns the index of the point whose y is greatest in the order that `isLess` defines. */
-function argExtreme(column: readonly Point[], isLess: (a: number, b: number) => boolean): number {
-  return column.reduce((best, point, index) => (isLess((column[best] as Point).y, point.y) ? index : best), 0);
+/** Returns the index of the first point with the smallest or largest y. */
+function argExtreme(column: readonly Point[], extreme: 'min' | 'max'): number {
+  const isBeyond = (a: Point, b: Point): boolean => (extreme === 'min' ? a.y < b.y : a.y > b.y);
+  return column.reduce((best, point, index) => (isBeyond(point, column[best] as Point) ? index : best), 0);
 }

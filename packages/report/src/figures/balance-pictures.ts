@@ -15,13 +15,14 @@ const LABELS = {
  */
 export function balancePictures(panels: readonly BalancePanel[]): readonly Picture[] {
   return panels.flatMap(({ level, runs }) => {
-    const known = runs.filter(({ meanPositive }) => meanPositive.some(Number.isFinite));
-    return known.length === 0 ? [] : [pictureOf(level, known)];
+    const plotted = runs.filter(({ meanPositive }) => meanPositive.some(Number.isFinite));
+    return plotted.length === 0 ? [] : [pictureOf(level, plotted)];
   });
 }
 
 function pictureOf(level: BalancePanel['level'], runs: readonly BalanceRun[]): Picture {
   const lines = runs.flatMap((run, index): Line[] => {
+    // Only the four colors of the series are used, because dashes mark s_n here.
     const colour = SERIES_STYLES[index % 4]?.colour ?? 'loss';
     return [
       { name: `${run.name}: s_p`, colour, x: run.step, y: run.meanPositive },

@@ -14,11 +14,13 @@ const NAMES = { gamma: 'γ', margin: 'm' } as const;
 
 /** The paper claims that Circle loss is more robust to γ and m than other losses. This compares Recall@1 ranges. */
 function robustness({ parameter, lines }: Sweep): string[] {
-  const [circle, ...others] = lines.filter(({ points }) => points.length > 0);
-  if (circle === undefined || circle !== lines[0] || circle.points.length < 2) return [];
-  const circleResult = spread(circle);
+  // A sweep's first line is Circle loss.
+  const [circle] = lines;
+  if (circle === undefined || circle.points.length < 2) return [];
+  const others = lines.slice(1).filter(({ points }) => points.length > 0);
+  const circleSpread = spread(circle);
   const numValues = circle.points.length;
-  const intro = `Over ${numValues} values of ${NAMES[parameter]} the Recall@1 of ${circle.name} spans ${score(circleResult)}`;
+  const intro = `Over ${numValues} values of ${NAMES[parameter]} the Recall@1 of ${circle.name} spans ${score(circleSpread)}`;
   if (others.length === 0) return [`${intro}.`];
   return others.map((other) => {
     const otherBest = Math.max(...scoresOf(other));
@@ -27,7 +29,7 @@ function robustness({ parameter, lines }: Sweep): string[] {
       return `${intro}; at ${numAbove} of them it is above the ${score(otherBest)} of ${other.name}.`;
     }
     const outcome =
-      circleResult < spread(other) ? 'it is the more robust one here' : 'it is not the more robust one here';
+      circleSpread < spread(other) ? 'it is the more robust one here' : 'it is not the more robust one here';
     return `${intro}, that of ${other.name} ${score(spread(other))}: ${outcome}.`;
   });
 }

@@ -116,14 +116,17 @@ function difference(runs: readonly RunFacts[]): Markup {
 
 /** Shows the verification metrics over all pairs of held-out images, and how they are computed. */
 function embeddingSection(runs: readonly RunFacts[]): Markup {
-  const known = runs.flatMap(({ name, summary }) => (summary === null ? [] : [{ name, summary }]));
-  const [first] = known;
+  const summarised = runs.flatMap(({ name, summary }) => (summary === null ? [] : [{ name, summary }]));
+  const [first] = summarised;
   if (first === undefined) {
     return markup`<section class="card"><h2>Verification on held-out images</h2><p class="aside">Run <code>circlet report</code> to compute the ROC and CMC curves, similarity distributions, embedding maps and retrievals from the run’s model.</p></section>`;
   }
   const columns = [
-    ...known.map(({ name, summary }) => ({ name: runs.length === 1 ? 'this model' : name, scores: summary.scores })),
-    ...rawPixelsOf(known.map(({ name, summary: { rawPixels } }) => ({ name, rawPixels }))),
+    ...summarised.map(({ name, summary }) => ({
+      name: runs.length === 1 ? 'this model' : name,
+      scores: summary.scores,
+    })),
+    ...rawPixelsOf(summarised.map(({ name, summary: { rawPixels } }) => ({ name, rawPixels }))),
   ];
   const rows = [
     { name: 'Area under the ROC curve', cells: columns.map(({ scores }) => score(scores.rocAuc)) },

@@ -18,7 +18,17 @@ const NAMES: Readonly<Record<string, string>> = {
 interface Column {
   readonly name: string;
   readonly scores: Scores | null;
+  /** The half-widths of the scores' 95% confidence intervals. */
   readonly margins?: Scores | null | undefined;
+}
+
+/** Returns the runs' scores from before training, or those of trained weights that lost to the pretrained backbone. */
+function comparisonColumns(runs: readonly RunFacts[], kind: 'trained' | 'pretrained'): Column[] {
+  return runs.flatMap((run) => {
+    const scores = run[kind] ?? null;
+    if (scores === null) return [];
+    return [{ name: runs.length === 1 ? kind : `${run.name}, ${kind}`, scores, margins: run.margins?.[kind] }];
+  });
 }
 
 /** Shows the metrics on held-out images beside the pretrained model and raw pixels, and how they are computed. */
@@ -29,13 +39,8 @@ export function scoresSection(runs: readonly RunFacts[]): Markup {
       scores,
       margins: margins?.scores,
     })),
-    ...(['trained', 'pretrained'] as const).flatMap((kind) =>
-      runs.flatMap(({ name, [kind]: scores = null, margins }) =>
-        scores === null
-          ? []
-          : { name: runs.length === 1 ? kind : `${name}, ${kind}`, scores, margins: margins?.[kind] },
-      ),
-    ),
+    ...comparisonColumns(runs, 'trained'),
+    ...comparisonColumns(runs, 'pretrained'),
     ...rawPixelsOf(runs).map((column) => ({
       ...column,
       margins: runs.find(({ rawPixels }) => rawPixels === column.scores)?.margins?.rawPixels,
