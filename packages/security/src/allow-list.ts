@@ -75,8 +75,8 @@ function isValidPassword(name: string, password: string, localKeys: KeyPair): bo
   if (!isPublicKey(publicKey)) return false;
   try {
     const expected = commonSecret(localKeys, publicKey, passwordPurpose(name, localKeys.publicKey));
-    const given = Buffer.from(password);
-    return given.length === 40 && timingSafeEqual(given, Buffer.from(encodeZ85(expected)));
+    const received = Buffer.from(password);
+    return received.length === 40 && timingSafeEqual(received, Buffer.from(encodeZ85(expected)));
   } catch {
     // The key is a point of small order (RFC 7748, section 6.1), which no real key pair has.
     return false;

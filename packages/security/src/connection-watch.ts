@@ -17,6 +17,7 @@ const HANDSHAKE_MS = 2_000;
  * must know at once should also watch its own outgoing connection to that worker.
  */
 export function watchConnections(socket: Pick<Socket, 'events'>, onStranger: OnStranger): ConnectionWatch {
+  // These count the open connections in each state: in the handshake, rejected but not yet closed, and accepted.
   let numHandshakes = 0;
   let numRejected = 0;
   let numAccepted = 0;
@@ -56,6 +57,7 @@ export function watchConnections(socket: Pick<Socket, 'events'>, onStranger: OnS
       onStranger('no-keys');
     });
   }
+  // A disconnect counts for a rejected connection first. If both other states have connections, it stays undecided.
   socket.events.on('disconnect', () => {
     if (numRejected > 0) {
       numRejected--;

@@ -17,15 +17,18 @@ export interface JoinToken {
 
 const PREFIX = 'circlet1-';
 const CHECK_BYTES = 4;
-const BODY_BYTES = 1 + 6 + 3 * KEY_BYTES;
+const EXPIRY_OFFSET = 1;
+const EXPIRY_BYTES = 6;
+const KEYS_OFFSET = EXPIRY_OFFSET + EXPIRY_BYTES;
+const BODY_BYTES = KEYS_OFFSET + 3 * KEY_BYTES;
 
 /** Encodes a token as one word of 152 characters: the mode, the expiry in seconds, the three keys and a checksum. */
 export function encodeJoinToken({ mode, expiresAtMs, coordinatorKey, joinKeys }: JoinToken): string {
   const body = Buffer.alloc(BODY_BYTES);
   body.writeUInt8(SECURITY_MODES.indexOf(mode), 0);
-  body.writeUIntBE(Math.floor(expiresAtMs / 1000), 1, 6);
+  body.writeUIntBE(Math.floor(expiresAtMs / 1000), EXPIRY_OFFSET, EXPIRY_BYTES);
   [coordinatorKey, joinKeys.publicKey, joinKeys.secretKey].forEach((key, index) =>
-    body.set(decodeZ85(key) ?? [], 7 + index * KEY_BYTES),
+    body.set(decodeZ85(key) ?? [], KEYS_OFFSET + index * KEY_BYTES),
   );
   return `${PREFIX}${Buffer.concat([body, checksum(body)]).toString('base64url')}`;
 }
@@ -43,10 +46,11 @@ export function decodeJoinToken(text: string): JoinToken {
   if (!isIntact || mode === undefined || mode === 'plain') {
     throw new JoinTokenError(`expected a whole join token, got ${word.length} characters that are damaged`);
   }
-  const key = (index: number): string => encodeZ85(body.subarray(7 + index * KEY_BYTES, 7 + (index + 1) * KEY_BYTES));
+  const key = (index: number): string =>
+    encodeZ85(body.subarray(KEYS_OFFSET + index * KEY_BYTES, KEYS_OFFSET + (index + 1) * KEY_BYTES));
   return {
     mode,
-    expiresAtMs: 1000 * body.readUIntBE(1, 6),
+    expiresAtMs: 1000 * body.readUIntBE(EXPIRY_OFFSET, EXPIRY_BYTES),
     coordinatorKey: key(0),
     joinKeys: { publicKey: key(1), secretKey: key(2) },
   };

@@ -76,13 +76,16 @@ async function bindWithRetry(socket: Router): Promise<void> {
 
 async function answerAll(socket: Router): Promise<void> {
   let numPending = 0;
-  let tail: Promise<void> = Promise.resolve();
+  let lastSend: Promise<void> = Promise.resolve();
   for await (const parts of socket) {
+    // RFC 27 defines the parts of a request and its reply. The two skipped here are the client's address and identity.
     const [client = '', empty = '', version = '', request = '', name = '', , , mechanismName, ...credentials] = parts;
     const answer = (isAdmitted: boolean): void => {
       const status = isAdmitted ? ['200', 'OK'] : ['400', 'no member'];
       // A socket allows one send at a time. A send fails if the client has left, which then needs no answer.
-      tail = tail.then(() => socket.send([client, empty, version, request, ...status, '', ''])).catch(() => undefined);
+      lastSend = lastSend
+        .then(() => socket.send([client, empty, version, request, ...status, '', '']))
+        .catch(() => undefined);
     };
     const domain = domains.get(String(name));
     if (domain === undefined || String(mechanismName) !== domain.mechanism || numPending >= MAX_PENDING) {

@@ -106,7 +106,7 @@ export async function servePage(routes: PageRoutes, options: PageOptions): Promi
   }
   const hasToken = token === null ? null : bearerCheck(token);
   const hasReadToken = options.readToken === undefined ? () => false : bearerCheck(options.readToken);
-  const takeToken = rateLimiter(limits);
+  const passesRateLimit = rateLimiter(limits);
   const refuse = (
     response: ServerResponse,
     status: number,
@@ -119,10 +119,14 @@ export async function servePage(routes: PageRoutes, options: PageOptions): Promi
     response.writeHead(status, { ...HEADERS, 'content-type': 'text/plain', connection: 'close', ...headers });
     response.end(`${text}\n`);
   };
+  /**
+   * Checks the rate limit and the Host header first. Actions, which have their own token, CORS preflights and the home
+   * page are answered next. All other requests need the bearer token, if there is one, unless their route is open.
+   */
   const handleRequest = (request: IncomingMessage, response: ServerResponse): void => {
     const { method = '', url = '', headers } = request;
     shareResponse(origins, request, response);
-    if (!takeToken()) return refuse(response, 429, 'too many requests', { 'retry-after': '1' });
+    if (!passesRateLimit()) return refuse(response, 429, 'too many requests', { 'retry-after': '1' });
     if (hasToken === null && !isLoopback(hostOf(headers.host))) {
       // This prevents DNS rebinding: a website can point its name at this host, but cannot choose the Host header.
       return refuse(response, 421, 'expected a Host header that names this host');
@@ -143,6 +147,7 @@ export async function servePage(routes: PageRoutes, options: PageOptions): Promi
     if (!isOpen && hasToken !== null && !hasToken(headers.authorization) && !hasReadToken(headers.authorization)) {
       return refuse(response, 401, 'expected the bearer token of this page', { 'www-authenticate': 'Bearer' });
     }
+    // The only other kind of object is a `ResourceRoute`.
     if (typeof route === 'object' && !('open' in route)) return handleResource(route, request, response);
     if (route === undefined && sendRefusal !== undefined) {
       return sendRefusal(response, { status: 404, text: `see ${Object.keys(routes).join(', ')}` }, {});
