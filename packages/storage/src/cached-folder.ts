@@ -69,7 +69,10 @@ export async function openCachedFolder(url: string, options: CachedFolderOptions
     path,
     objects,
     read: rangeReader(plan, folder),
-    readSync: (...range) => (blocking ??= blockingReader(plan))(...range),
+    readSync(...range) {
+      blocking ??= blockingReader(plan);
+      return blocking(...range);
+    },
   };
 }
 
@@ -78,6 +81,7 @@ function totalBytes(objects: readonly S3Object[]): number {
 }
 
 async function evictOldest(root: string, currentName: string, limitBytes: number): Promise<void> {
+  // A cache folder's name ends in its reserved bytes. Any other name gives NaN, and that entry is left alone.
   const reservedBy = (name: string): number => Number(/^[0-9a-f]{32}-(\d+)$/.exec(name)?.[1] ?? NaN);
   await mkdir(join(root, currentName), { recursive: true });
   await utimes(join(root, currentName), new Date(), new Date());
@@ -94,6 +98,7 @@ async function evictOldest(root: string, currentName: string, limitBytes: number
   }
 }
 
+/** Starts a thread that reads the ranges. Each call blocks until the thread has posted its answer and set `done`. */
 function blockingReader(plan: RangePlan): CachedFolder['readSync'] {
   // A thread cannot load TypeScript on Node 20, so tests that run from source use the built file.
   const isSource = import.meta.url.endsWith('.ts');

@@ -36,7 +36,7 @@ export interface PrefixLock extends AsyncDisposable {
  */
 export function lockPrefix(prefix: string, note: (text: string) => void, beatMs: number = HEARTBEAT_MS): PrefixLock {
   const { bucket, key, url } = parseS3Url(prefix);
-  const place = { Bucket: bucket, Key: key === '' ? PREFIX_LOCK : `${key}/${PREFIX_LOCK}` };
+  const lockObject = { Bucket: bucket, Key: key === '' ? PREFIX_LOCK : `${key}/${PREFIX_LOCK}` };
   const request = s3Client();
   const owner = `process ${process.pid} on ${hostname()}\n${ownerTag()}\n`;
   const isOwn = (text: string | null): boolean => text?.startsWith(owner) === true;
@@ -52,34 +52,38 @@ export function lockPrefix(prefix: string, note: (text: string) => void, beatMs:
   const whenLost = new Promise<never>((_resolve, reject) => (onLost = reject));
   whenLost.catch(() => undefined);
 
-  const read = (): Promise<string | null> => request(`lock ${url}`, (sdk) => readText(sdk, place, signal), signal);
+  const read = (): Promise<string | null> => request(`lock ${url}`, (sdk) => readText(sdk, lockObject, signal), signal);
 
-  /** Writes the lock if `isFree` accepts what is there. A write that hangs is given up, and its retry checks again. */
+  /**
+   * Writes the lock if `isFree` accepts the text that is `found` there. `atMs` is when the write began, or null if the
+   * lock was not free. A write that hangs is given up, and its retry checks again.
+   */
   const writeIf = (isFree: (text: string | null) => boolean): Promise<{ found: string | null; atMs: number | null }> =>
     request(
       `lock ${url}`,
       async (sdk) => {
-        const found = await readText(sdk, place, signal);
+        const found = await readText(sdk, lockObject, signal);
         if (!isFree(found)) return { found, atMs: null };
         const atMs = Date.now();
-        const put = new sdk.commands.PutObjectCommand({ ...place, Body: `${owner}${numWrites++}\n` });
+        const put = new sdk.commands.PutObjectCommand({ ...lockObject, Body: `${owner}${numWrites++}\n` });
         await sdk.client.send(put, { abortSignal: AbortSignal.any([signal, AbortSignal.timeout(staleMs / 2)]) });
         return { found, atMs };
       },
       signal,
     );
 
+  /** Takes the lock if it is absent or this process's, if its owner has exited, or if it is unchanged for `staleMs`. */
   async function acquire(): Promise<void> {
-    const first = await read();
-    let found = first;
-    if (first !== null && !isOwn(first) && !hasOwnerEnded(first)) {
-      note(`${url} is locked by ${holderOf(first)}. Waiting up to ${staleMs / 1000} s to see whether it still runs.`);
-      for (let waitedMs = 0; waitedMs < staleMs && found === first; waitedMs += pollMs) {
+    const initial = await read();
+    let found = initial;
+    if (initial !== null && !isOwn(initial) && !hasOwnerEnded(initial)) {
+      note(`${url} is locked by ${holderOf(initial)}. Waiting up to ${staleMs / 1000} s to see whether it still runs.`);
+      for (let waitedMs = 0; waitedMs < staleMs && found === initial; waitedMs += pollMs) {
         await sleep(pollMs, undefined, { signal });
         found = await read();
       }
     }
-    const { atMs } = await writeIf((text) => text === null || text === first || isOwn(text));
+    const { atMs } = await writeIf((text) => text === null || text === initial || isOwn(text));
     // Of two jobs that write at once, the later one keeps the lock.
     if (atMs !== null) await sleep(pollMs);
     found = await read();
@@ -105,12 +109,18 @@ export function lockPrefix(prefix: string, note: (text: string) => void, beatMs:
   /** Takes or renews the lock, or joins the attempt that is under way. */
   function refresh(): Promise<void> {
     if (lost !== null) return Promise.reject(lost);
-    return (refreshing ??= (renewedAtMs === null ? acquire() : renew(renewedAtMs))
+    if (refreshing !== null) return refreshing;
+    const attempt = renewedAtMs === null ? acquire() : renew(renewedAtMs);
+    refreshing = attempt
       .catch((error: unknown) => {
-        if (error instanceof StorageLockedError) onLost((lost = error));
+        if (error instanceof StorageLockedError) {
+          lost = error;
+          onLost(error);
+        }
         throw error;
       })
-      .finally(() => (refreshing = null)));
+      .finally(() => (refreshing = null));
+    return refreshing;
   }
 
   const beat = (): void => void refresh().catch(() => undefined);
@@ -130,8 +140,8 @@ export function lockPrefix(prefix: string, note: (text: string) => void, beatMs:
       const timer = setTimeout(() => released.abort(), beatMs);
       await refreshing?.catch(() => undefined);
       const remove = async (sdk: Sdk): Promise<void> => {
-        if (!isOwn(await readText(sdk, place, signal))) return;
-        await sdk.client.send(new sdk.commands.DeleteObjectCommand(place), { abortSignal: signal });
+        if (!isOwn(await readText(sdk, lockObject, signal))) return;
+        await sdk.client.send(new sdk.commands.DeleteObjectCommand(lockObject), { abortSignal: signal });
       };
       if (numWrites > 0) await request(`unlock ${url}`, remove, signal).catch(() => undefined);
       clearTimeout(timer);
@@ -146,20 +156,20 @@ function holderOf(text: string | null): string {
 /** Returns null if there is no such object. */
 async function readText(
   { client, commands }: Sdk,
-  place: { readonly Bucket: string; readonly Key: string },
+  lockObject: { readonly Bucket: string; readonly Key: string },
   abortSignal: AbortSignal,
 ): Promise<string | null> {
   try {
-    const { Body } = await client.send(new commands.GetObjectCommand(place), { abortSignal });
+    const { Body } = await client.send(new commands.GetObjectCommand(lockObject), { abortSignal });
     return (await Body?.transformToString()) ?? '';
   } catch (error) {
     const { name } = error as Error;
     if (name === 'NoSuchKey') return null;
     if (name !== 'AccessDenied') throw error;
     // Some releases of Ceph deny the read of a missing object to a user who may list only some prefixes of the bucket.
-    const list = new commands.ListObjectsV2Command({ Bucket: place.Bucket, Prefix: place.Key });
+    const list = new commands.ListObjectsV2Command({ Bucket: lockObject.Bucket, Prefix: lockObject.Key });
     const { Contents = [] } = await client.send(list, { abortSignal });
-    if (Contents.some(({ Key }) => Key === place.Key)) throw error;
+    if (Contents.some(({ Key }) => Key === lockObject.Key)) throw error;
     return null;
   }
 }

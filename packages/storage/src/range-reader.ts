@@ -29,10 +29,13 @@ const BLOCK_BYTES = 256 * 1024;
  * host agree on that part, so they share the blocks and stay within the limit without locks.
  */
 export function rangeReader({ objects, blockFolder, cachedBytes }: RangePlan, folder: S3Folder): ReadRange {
+  // `start` is an object's byte offset in the concatenation of all objects.
+  const byName = new Map<string, S3Object & { readonly index: number; readonly start: number }>();
   let start = 0;
-  const byName = new Map(
-    objects.map((object, index) => [object.name, { ...object, index, start: (start += object.bytes) - object.bytes }]),
-  );
+  for (const [index, object] of objects.entries()) {
+    byName.set(object.name, { ...object, index, start });
+    start += object.bytes;
+  }
   const downloads = new Map<string, Promise<Buffer>>();
 
   async function downloadBlock({ name, bytes, etag }: S3Object, offset: number, path: string): Promise<Buffer> {
@@ -49,6 +52,7 @@ export function rangeReader({ objects, blockFolder, cachedBytes }: RangePlan, fo
     return block;
   }
 
+  /** Reads a range within the block that begins at byte `base` of an object. Concurrent misses share one download. */
   async function readFromBlock(
     object: S3Object,
     base: number,
@@ -70,7 +74,8 @@ export function rangeReader({ objects, blockFolder, cachedBytes }: RangePlan, fo
     if (end <= offset) return Buffer.alloc(0);
     const fromServer = (): Promise<Buffer> => folder.read(name, { offset, bytes: end - offset, etag: object.etag });
     const [first, last] = [Math.floor(offset / BLOCK_BYTES), Math.floor((end - 1) / BLOCK_BYTES)];
-    if (object.start + Math.min((last + 1) * BLOCK_BYTES, object.bytes) > cachedBytes) return await fromServer();
+    const lastBlockEnd = Math.min((last + 1) * BLOCK_BYTES, object.bytes);
+    if (object.start + lastBlockEnd > cachedBytes) return await fromServer();
     const blocks = Array.from({ length: last - first + 1 }, (_, index) => first + index);
     const pathOf = (block: number): string => join(blockFolder, `${object.index}-${block}`);
     const parts = blocks.map((block) => {

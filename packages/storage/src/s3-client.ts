@@ -18,7 +18,7 @@ export interface Sdk {
   readonly client: ClientS3.S3Client;
   readonly commands: typeof ClientS3;
   readonly Upload: typeof LibStorage.Upload;
-  /** The same with the bucket in the host name, for a server that refuses it in the path. It is absent if the user chose a style. */
+  /** The fallback for a server that wants the bucket in the host name. It is absent if the user chose a style. */
   readonly virtualHosted?: Sdk;
 }
 
@@ -51,7 +51,8 @@ export function s3Client(): S3Request {
   const retried: S3Request = async (action, operation, signal) => {
     let deadlineMs: number | undefined;
     for (let delayMs = FIRST_RETRY_MS; ; delayMs = Math.min(MAX_RETRY_MS, 2 * delayMs)) {
-      const loaded = await (sdk ??= loadSdk());
+      sdk ??= loadSdk();
+      const loaded: Sdk = await sdk;
       try {
         const result = await operation(loaded);
         hasAnswered = true;
@@ -69,6 +70,7 @@ export function s3Client(): S3Request {
       }
     }
   };
+  // This is a semaphore, in which a finished request hands its slot directly to the next waiting one.
   return async (action, operation, signal) => {
     if (numRunning < MAX_CONCURRENT) numRunning++;
     else await new Promise<void>((resolve) => waiting.push(resolve));
@@ -134,6 +136,7 @@ function explain(action: string, cause: unknown): Error {
   const text = (message === '' ? code : message).replace(/\.$/, '');
   const reason = status >= 300 ? `${text} (${name}, HTTP ${status})` : text;
   if (DISK_ERRORS.includes(code)) return new StorageLocalDiskError(action, reason, { cause });
+  // A status below 300 means that no response arrived (0), or that a successful one failed midway.
   const isTransient = status < 300 || status >= 500 || status === 408 || status === 429 || name === 'RequestTimeout';
   return isTransient && name !== 'CredentialsProviderError'
     ? new StorageUnavailableError(action, reason, { cause })

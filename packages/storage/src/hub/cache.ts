@@ -72,6 +72,7 @@ export class ModelCache {
     await lockFile(handle.fd, onWait);
     if (existsSync(link)) return link;
     if (!existsSync(blob)) await downloadBlob(blob, download);
+    // Where a symbolic link cannot be created or followed, the snapshot gets a copy of the blob.
     await replaceFile(link, (draft) =>
       symlink(relative(dirname(link), blob), draft)
         .then(() => stat(draft))
@@ -92,9 +93,9 @@ export class ModelCache {
 /** Downloads into a private file, which continues a download that has failed or whose process was killed. */
 async function downloadBlob(blob: string, download: (partial: string) => Promise<void>): Promise<void> {
   const [partial, unowned] = [`${blob}.${ownerTag()}.incomplete`, `${blob}.incomplete`];
-  for (const left of [unowned, ...(await abandonedDrafts(dirname(blob), basename(blob)))]) {
+  for (const leftover of [unowned, ...(await abandonedDrafts(dirname(blob), basename(blob)))]) {
     // Of several processes that rename a file, only one succeeds.
-    await rename(left, partial).catch(() => undefined);
+    await rename(leftover, partial).catch(() => undefined);
   }
   using _heartbeat = keepAlive(partial);
   try {

@@ -38,10 +38,10 @@ export function requestMetadata(settings: HubSettings, url: string): Promise<Fil
   // The hub describes a large file in its redirect, and the storage behind the redirect knows nothing of commits.
   const isFinal = (response: Response): boolean => header(response, 'x-linked-etag') !== undefined;
   return send(settings, url, { method: 'HEAD', timeoutMs: settings.metadataTimeoutMs, isFinal }, (response) => {
-    const named = header(response, 'x-repo-commit') ?? '';
-    const commit = isCommitHash(named) ? named : null;
-    const isEntry = (header(response, 'x-error-code') ?? 'EntryNotFound') === 'EntryNotFound';
-    if (response.statusCode === 404 && isEntry) return { etag: null, commit };
+    const commitHeader = header(response, 'x-repo-commit') ?? '';
+    const commit = isCommitHash(commitHeader) ? commitHeader : null;
+    const isAboutFile = (header(response, 'x-error-code') ?? 'EntryNotFound') === 'EntryNotFound';
+    if (response.statusCode === 404 && isAboutFile) return { etag: null, commit };
     if (response.statusCode >= 400) throw failureOf(response);
     const etag = (header(response, 'x-linked-etag') ?? header(response, 'etag') ?? '').replace(/^W\/|"/g, '');
     if (commit === null || !/^([0-9a-f]{40}|[0-9a-f]{64})$/.test(etag)) {
@@ -61,7 +61,8 @@ export async function downloadRest(
   onProgress: (numBytes: number) => void,
 ): Promise<void> {
   const offset = (await stat(path).catch(() => null))?.size ?? 0;
-  if (offset > 0 && offset >= (size ?? Infinity)) return;
+  const isComplete = offset > 0 && size !== null && offset >= size;
+  if (isComplete) return;
   const headers = offset === 0 ? {} : { range: `bytes=${offset}-` };
   await send(settings, url, { method: 'GET', timeoutMs: settings.downloadTimeoutMs, headers }, async (response) => {
     if (response.statusCode === 416) {
@@ -73,7 +74,7 @@ export async function downloadRest(
     let numBytes = response.statusCode === 206 ? offset : 0;
     const file = createWriteStream(path, { flags: numBytes === 0 ? 'w' : 'a', flush: true });
     let interruption: unknown = null;
-    // An interruption ends the file in order, so that every byte that has arrived is kept for the next attempt.
+    // An interruption closes the file normally, so that every byte that has arrived is kept for the next attempt.
     await pipeline(async function* () {
       try {
         for await (const chunk of response.body as AsyncIterable<Buffer>) {
@@ -101,17 +102,24 @@ export async function withRetries<T>(
   onRateLimit: (seconds: number) => void,
   progress: () => number = () => 0,
 ): Promise<T> {
-  for (let numFailures = 0, numRateLimits = 0, best = 0; ;) {
+  let numFailures = 0;
+  let numRateLimits = 0;
+  let maxProgress = 0;
+  for (;;) {
     try {
       return await attempt();
     } catch (error) {
       if (!(error instanceof RequestFailure) || !error.isTransient) throw error;
-      if (progress() > best) [numFailures, numRateLimits, best] = [0, 0, progress()];
+      if (progress() > maxProgress) {
+        maxProgress = progress();
+        numFailures = 0;
+        numRateLimits = 0;
+      }
       if (error.status === 429 || error.retryAfterSeconds !== null) {
-        const usualSeconds = RATE_LIMIT_DELAYS_SECONDS[numRateLimits++];
+        const defaultSeconds = RATE_LIMIT_DELAYS_SECONDS[numRateLimits++];
         // The server rounds its seconds down.
-        const seconds = error.retryAfterSeconds === null ? (usualSeconds ?? 0) : error.retryAfterSeconds + 1;
-        if (usualSeconds === undefined || seconds > MAX_WAIT_SECONDS) throw error;
+        const seconds = error.retryAfterSeconds === null ? (defaultSeconds ?? 0) : error.retryAfterSeconds + 1;
+        if (defaultSeconds === undefined || seconds > MAX_WAIT_SECONDS) throw error;
         onRateLimit(seconds);
         await sleep(1000 * seconds);
       } else {

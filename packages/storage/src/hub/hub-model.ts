@@ -89,9 +89,9 @@ export class HubModel {
 
   /** Works like {@link fetchFile} in the folder of the weights, where an ONNX file has its external data. */
   async fetchBeside(name: string): Promise<string | null> {
-    return /^\w[\w.+-]*$/.test(name)
-      ? await this.fetchFile(posix.join(this.#name.file ?? 'weights', '..', name))
-      : null;
+    if (!/^\w[\w.+-]*$/.test(name)) return null;
+    const folder = posix.dirname(this.#name.file ?? '');
+    return await this.fetchFile(posix.join(folder, name));
   }
 
   /** Returns the first of these files that the model has, without downloading it. A cached file comes first. @throws HubError */
@@ -112,6 +112,7 @@ export class HubModel {
 
   /** Returns the local path of one of the model's files, or null when the model has no such file. @throws HubError */
   async fetchFile(file: string): Promise<string | null> {
+    // The cache returns a path, null for a file that is known to be missing, or undefined if only the Hub can tell.
     const cached = this.#cache.find(this.#commit, file);
     if (cached !== undefined) return cached;
     if (this.#settings.isOffline) {
@@ -121,6 +122,7 @@ export class HubModel {
       );
     }
     const { revision } = this.#name;
+    // If the file is cached for the revision's last known commit, a failed request falls back to it without retries.
     const lastCommit = this.#commit ?? this.#cache.readRef(revision);
     const fallback = this.#cache.find(lastCommit, file);
     try {
@@ -130,10 +132,12 @@ export class HubModel {
       if (metadata.commit === null) return null;
       this.#commit ??= metadata.commit;
       let path: string | null = null;
-      if (metadata.etag === null) await this.#cache.markMissing(this.#commit, file);
-      else
-        path =
-          this.#cache.find(this.#commit, file) ?? (await this.#addToCache(file, { ...metadata, commit: this.#commit }));
+      if (metadata.etag === null) {
+        await this.#cache.markMissing(this.#commit, file);
+      } else {
+        const commit = this.#commit;
+        path = this.#cache.find(commit, file) ?? (await this.#addToCache(file, { ...metadata, commit }));
+      }
       if (revision !== this.#commit) await this.#cache.writeRef(revision, this.#commit);
       return path;
     } catch (error) {
