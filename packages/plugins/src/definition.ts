@@ -37,17 +37,19 @@ export function define<Spec extends { readonly name: string }>(type: DefinitionT
   if (typeof spec !== 'object' || spec === null) {
     reject(`expected one object { name, ${required} }, got ${describeValue(spec)}`);
   }
-  const given = spec as Readonly<Record<string, unknown>>;
-  const { name, options = {}, level = 'pair', read } = given;
+  const fields = spec as Readonly<Record<string, unknown>>;
+  const { name, options = {}, level = 'pair', read } = fields;
   if (typeof name !== 'string' || !/^[a-z][\w.-]{0,63}$/i.test(name)) {
     reject(`expected a name of letters, digits and hyphens, such as "my-${type}", got ${describeValue(name)}`);
   }
   const keys = ['name', 'options', ...KEYS[type]];
-  const unknown = Object.keys(given).find((key) => !keys.includes(key));
+  const unknown = Object.keys(fields).find((key) => !keys.includes(key));
   if (unknown !== undefined) reject(`unknown key ${unknown}; expected ${keys.join(', ')}`);
-  for (const key of read === undefined ? [required] : [required, 'read']) {
-    if (typeof given[key] !== 'function') reject(`expected a function as ${key}, got ${describeValue(given[key])}`);
+  const functionKeys = read === undefined ? [required] : [required, 'read'];
+  for (const key of functionKeys) {
+    if (typeof fields[key] !== 'function') reject(`expected a function as ${key}, got ${describeValue(fields[key])}`);
   }
+  // `~standard` marks a schema of Zod or a similar library. One schema for all options together is not accepted.
   if (typeof options !== 'object' || options === null || Array.isArray(options) || '~standard' in options) {
     reject('expected options with a default or a schema for each key, such as { margin: 0.2, k: z.int().default(4) }');
   }

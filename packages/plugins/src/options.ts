@@ -26,15 +26,15 @@ export function checkOptions(
   given: OptionValues = {},
 ): { readonly values: OptionValues; readonly problems: readonly string[] } {
   const schemas = Object.entries(definition.options ?? {});
-  const known = schemas.map(([key]) => key);
+  const declaredKeys = schemas.map(([key]) => key);
   const problems = Object.keys(given)
-    .filter((key) => !known.includes(key))
-    .map((key) => `${key}: unknown option; ${definition.name} has ${known.join(', ') || 'none'}`);
+    .filter((key) => !declaredKeys.includes(key))
+    .map((key) => `${key}: unknown option; ${definition.name} has ${declaredKeys.join(', ') || 'none'}`);
   const values: Record<string, unknown> = {};
   for (const [key, schema] of schemas) {
-    const written = Object.hasOwn(given, key) ? given[key] : undefined;
-    const { value, issues = [] } = validate(schema, written);
-    const got = written === undefined ? 'it is missing' : `got ${describeValue(written)}`;
+    const input = Object.hasOwn(given, key) ? given[key] : undefined;
+    const { value, issues = [] } = validate(schema, input);
+    const got = input === undefined ? 'it is missing' : `got ${describeValue(input)}`;
     problems.push(...issues.map(({ message }) => `${key}: ${message} (${got})`));
     if (issues.length > 0 || value === undefined) continue;
     // Options must be JSON, because they reach the worker processes inside the recipe (the training config).
@@ -52,19 +52,21 @@ export function optionsFor(definition: Definition, given: OptionValues | undefin
   return values;
 }
 
-function validate(schema: unknown, written: unknown): Validation {
+function validate(schema: unknown, input: unknown): Validation {
   const standard = (schema as Partial<StandardSchema<unknown>> | null)?.['~standard'];
   if (standard !== undefined) {
-    const result = standard.validate(written);
+    const result = standard.validate(input);
     return result instanceof Promise ? { issues: [{ message: 'its schema is asynchronous' }] } : (result as Validation);
   }
-  if (written === undefined) return { value: schema };
-  const fits = schema == null || typeName(written) === typeName(schema);
-  return fits ? { value: written } : { issues: [{ message: `expected ${typeName(schema)}` }] };
+  // The option is declared by its default value. A default of null or undefined allows any type.
+  if (input === undefined) return { value: schema };
+  const fits = schema == null || typeName(input) === typeName(schema);
+  return fits ? { value: input } : { issues: [{ message: `expected ${typeName(schema)}` }] };
 }
 
 function typeName(value: unknown): string {
-  return value === null ? 'null' : Array.isArray(value) ? 'array' : typeof value;
+  if (value === null) return 'null';
+  return Array.isArray(value) ? 'array' : typeof value;
 }
 
 function isPlainData(value: unknown): boolean {

@@ -40,11 +40,11 @@ export function pluginDefinition(
   const ofType = definitions.filter(({ defines }) => defines === type);
   const found = ofType.find((definition) => definition.name === name);
   if (found !== undefined) return found;
-  const known = [...ofType.map((definition) => definition.name), ...builtIn].join(', ') || 'none';
+  const available = [...ofType.map((definition) => definition.name), ...builtIn].join(', ') || 'none';
   const remedy =
     recorded.length > 0
       ? passPlugins(recorded)
-      : `Known are: ${known}. Pass its file with --plugin=FILE, or in a program with the option plugins.`;
+      : `Known are: ${available}. Pass its file with --plugin=FILE, or in a program with the option plugins.`;
   throw new PluginMissingError(
     `the ${type} ${readable(name, 80)} is neither built in nor defined by a loaded plugin. ${remedy}`,
   );
@@ -72,13 +72,12 @@ export function mustMatchPlugins(
   const { plugins = [], pluginsHash = '' } = recorded;
   if (hash === pluginsHash) return;
   if (files.length === 0) throw new PluginMissingError(`the run needs plugins. ${passPlugins(plugins)}`);
-  const theirs = plugins.length === 0 ? 'it has none. Leave --plugin out.' : undefined;
-  throw new PluginDiffersError(
-    `the plugins here (${files.join(', ')}; hash ${hash}) differ from the run's: ` +
-      (theirs ??
-        `it began with ${readable(plugins.join(', '), 500)} (hash ${readable(pluginsHash, 64)}). ` +
-          'Use the same version of these files, and of the files that they import, on every node.'),
-  );
+  const advice =
+    plugins.length === 0
+      ? 'it has none. Leave --plugin out.'
+      : `it began with ${readable(plugins.join(', '), 500)} (hash ${readable(pluginsHash, 64)}). ` +
+        'Use the same version of these files, and of the files that they import, on every node.';
+  throw new PluginDiffersError(`the plugins here (${files.join(', ')}; hash ${hash}) differ from the run's: ${advice}`);
 }
 
 function passPlugins(recorded: readonly string[]): string {

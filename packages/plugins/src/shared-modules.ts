@@ -6,7 +6,7 @@ const CORE = '@tensorflow/tfjs-core';
 /** This backend holds the tensors that a plugin makes outside a training step, such as the weights of a layers model. */
 const CPU_BACKEND = '@tensorflow/tfjs-backend-cpu';
 
-const ours = createRequire(import.meta.url);
+const circletRequire = createRequire(import.meta.url);
 let isHookRegistered = false;
 
 /**
@@ -14,24 +14,28 @@ let isHookRegistered = false;
  * process can have only one tfjs engine. Other modules of the process resolve their imports as before.
  */
 export function shareModulesWith(file: string): void {
-  const tf = ours(CORE) as { version_core: string; io: TfjsIo; findBackend(name: string): { firstUse: boolean } };
-  const theirs = createRequire(file);
+  const tf = circletRequire(CORE) as {
+    version_core: string;
+    io: TfjsIo;
+    findBackend(name: string): { firstUse: boolean };
+  };
+  const pluginRequire = createRequire(file);
   // The plugin's own tfjs-layers would load second copies of these two. If the versions are equal, both paths get the
-  // same entry in the `require` cache. `ours` resolves from Circlet, and `theirs` from the plugin.
+  // same entry in the `require` cache: that of the copy that is loaded already, or else Circlet's.
   for (const name of [CORE, CPU_BACKEND]) {
     try {
-      if ((theirs(`${name}/package.json`) as { version: string }).version !== tf.version_core) continue;
+      if ((pluginRequire(`${name}/package.json`) as { version: string }).version !== tf.version_core) continue;
     } catch {
       continue;
     }
-    const [own, other] = [ours.resolve(name), theirs.resolve(name)];
-    ours.cache[own] ??= ours.cache[other];
-    ours(name);
-    ours.cache[other] ??= ours.cache[own];
+    const [circletPath, pluginPath] = [circletRequire.resolve(name), pluginRequire.resolve(name)];
+    circletRequire.cache[circletPath] ??= circletRequire.cache[pluginPath];
+    circletRequire(name);
+    circletRequire.cache[pluginPath] ??= circletRequire.cache[circletPath];
   }
   if (isHookRegistered) return;
   isHookRegistered = true;
-  ours(CPU_BACKEND);
+  circletRequire(CPU_BACKEND);
   // On its first use, that backend would advise installing tfjs-node.
   tf.findBackend('cpu').firstUse = false;
   loadModelsFromDisk(tf.io);
@@ -51,21 +55,22 @@ function resolveHook(mark: string, home: string, version: string): ResolveHook {
     const { parentURL = home } = context;
     const hash = new URL(parentURL).searchParams.get(mark);
     if (hash === null) return next(specifier, context);
-    const from = async (parent: string, name = specifier) => next(name, { ...context, parentURL: parent });
-    if (/^circlet(?:\/|$)/.test(specifier) || specifier === '@tensorflow/tfjs-core') return from(home);
+    const resolveFrom = async (parent: string, name = specifier) => next(name, { ...context, parentURL: parent });
+    if (/^circlet(?:\/|$)/.test(specifier) || specifier === '@tensorflow/tfjs-core') return resolveFrom(home);
     if (/^@tensorflow\/tfjs-node(?:-gpu)?(?:\/|$)/.test(specifier)) {
       throw new Error(
         `it imports ${specifier}, which would load a second TensorFlow library. Import @tensorflow/tfjs instead; Circlet provides the native backend.`,
       );
     }
     if (specifier === '@tensorflow/tfjs' || specifier === '@tensorflow/tfjs-layers') {
+      // The plugin's own installation comes before Circlet's, and the first one found must match tfjs-core's version.
       const fs = process.getBuiltinModule('node:fs');
       let found = 'none is installed';
       for (const parent of [parentURL, home]) {
-        const manifest = await from(parent, `${specifier}/package.json`).catch(() => null);
+        const manifest = await resolveFrom(parent, `${specifier}/package.json`).catch(() => null);
         if (manifest === null) continue;
         const installed = (JSON.parse(fs.readFileSync(new URL(manifest.url), 'utf8')) as { version: string }).version;
-        if (installed === version) return from(parent);
+        if (installed === version) return resolveFrom(parent);
         found = `version ${installed} is installed`;
         break;
       }
@@ -73,8 +78,9 @@ function resolveHook(mark: string, home: string, version: string): ResolveHook {
         `it needs ${specifier} in version ${version}, to share Circlet's tfjs-core, but ${found}. Run: npm install ${specifier}@${version}`,
       );
     }
-    const resolved = await from(parentURL);
-    if (!/^(?:\.{0,2}\/|file:)/.test(specifier)) return resolved;
+    const resolved = await resolveFrom(parentURL);
+    const isLocalFile = /^(?:\.{0,2}\/|file:)/.test(specifier);
+    if (!isLocalFile) return resolved;
     const url = new URL(resolved.url);
     url.searchParams.set(mark, hash);
     return { ...resolved, url: url.href };

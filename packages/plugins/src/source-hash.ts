@@ -35,6 +35,7 @@ export function fullSourceHash(entry: string): string {
 function hashOfImports(entry: string, locate: (file: string, specifier: string) => string | null): string {
   const files = new Set([entry]);
   const texts: string[] = [];
+  // The loop also visits the files that it adds to the set, so this is a breadth-first search.
   for (const file of files) {
     const text = readFileSync(file, 'utf8').replaceAll('\r\n', '\n');
     texts.push(text);
