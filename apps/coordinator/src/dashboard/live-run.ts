@@ -171,8 +171,8 @@ export function liveRun(options: LiveRunOptions): LiveRun {
     const { step, loss, learningRate, meanPositive, meanNegative } = progress;
     epoch = progress.epoch;
     if (run !== null) ({ remainingSeconds } = rateOf(progress, { ...run, worldSize: worldSize() }, atMs));
-    const now = stepRate(progress);
-    imagesPerSecond = Number.isNaN(imagesPerSecond) ? now : imagesPerSecond + EMA_WEIGHT * (now - imagesPerSecond);
+    const rate = stepRate(progress);
+    imagesPerSecond = Number.isNaN(imagesPerSecond) ? rate : imagesPerSecond + EMA_WEIGHT * (rate - imagesPerSecond);
     const row = { learningRate, meanPositive, meanNegative, imagesPerSecond };
     feed.step({ step: step + 1, loss, lossLeast: loss, lossMost: loss, ...row });
     feed.touch('status');
@@ -203,9 +203,9 @@ export function liveRun(options: LiveRunOptions): LiveRun {
   };
   /** Replays what the previous coordinator had recorded before a failover. */
   const restore = (observed: ObservedRun, events: EarlierRun['events']): void => {
-    const { first, shape, last, lastMs, evaluations } = observed;
-    if (first !== null && shape !== null) onTrainingStart(first, shape.startedAtMs);
-    if (last !== null) onStep(last, lastMs);
+    const { first: firstPlan, shape, last: lastProgress, lastMs, evaluations } = observed;
+    if (firstPlan !== null && shape !== null) onTrainingStart(firstPlan, shape.startedAtMs);
+    if (lastProgress !== null) onStep(lastProgress, lastMs);
     Object.values(evaluations).forEach(onEvaluation);
     withSteps(events, state().step).forEach(({ event, fields, step, timeMs }) => onEvent(event, fields, step, timeMs));
   };

@@ -67,6 +67,7 @@ export function workerList(nowMs: () => number): WorkerList {
       lost = lost.filter(({ atMs }) => now - atMs < LOST_SHOWN_MS);
       const canSpare = canSpareOne(state);
       const present = state.members.map((member) => rowOf(member, state, canSpare));
+      // Workers without a rank (−1) come last. Ties are tested first, because Infinity − Infinity is NaN.
       const order = ({ rank }: WorkerFacts): number => (rank < 0 ? Infinity : rank);
       return [...present, ...lost.map(({ row }) => row)].sort((a, b) =>
         order(a) === order(b) ? 0 : order(a) - order(b),

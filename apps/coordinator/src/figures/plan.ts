@@ -43,49 +43,49 @@ export interface PlanOptions {
   readonly margins: readonly number[];
 }
 
-type Numbers = Readonly<Record<string, number>>;
+type Hyperparameters = Readonly<Record<string, number>>;
 
 interface LossVariant {
   readonly kind: LossRecipe['kind'];
   readonly title: string;
   /** The paper's γ and m for this loss, under their recipe keys. */
-  readonly numbers: Numbers;
+  readonly hyperparameters: Hyperparameters;
 }
 
 /** Circle loss with the paper's γ and m for faces and for retrieval (section 4.1). */
 const CIRCLE: Readonly<Record<Level, LossVariant>> = {
-  class: { kind: 'class-circle', title: 'Circle', numbers: { gamma: 256, margin: 0.25 } },
-  pair: { kind: 'pair-circle', title: 'Circle', numbers: { gamma: 80, margin: 0.4 } },
+  class: { kind: 'class-circle', title: 'Circle', hyperparameters: { gamma: 256, margin: 0.25 } },
+  pair: { kind: 'pair-circle', title: 'Circle', hyperparameters: { gamma: 80, margin: 0.4 } },
 };
 
 /** The paper's baseline: AM-Softmax, whose pair-level form is the unified loss (Eq. 1 and 2). */
 const BASELINE: Readonly<Record<Level, LossVariant>> = {
-  class: { kind: 'am-softmax', title: 'AM-Softmax', numbers: { scale: 64, margin: 0.35 } },
-  pair: { kind: 'unified', title: 'Unified', numbers: { gamma: 80, margin: 0.35 } },
+  class: { kind: 'am-softmax', title: 'AM-Softmax', hyperparameters: { scale: 64, margin: 0.35 } },
+  pair: { kind: 'unified', title: 'Unified', hyperparameters: { gamma: 80, margin: 0.35 } },
 };
 
-const TRIPLET: LossVariant = { kind: 'triplet', title: 'Triplet', numbers: { margin: 0.3 } };
+const TRIPLET: LossVariant = { kind: 'triplet', title: 'Triplet', hyperparameters: { margin: 0.3 } };
 
 /** Plans the runs, each with one loss in place of the recipe's. @throws RecipeInvalidError if one does not fit */
 export function planFigures({ recipe, level, gammas, margins }: PlanOptions): FigurePlan {
   const runs = new Map<string, PlannedRun>();
   /** Adds a run and returns its name. The recipe's other options for that loss are kept. */
-  const runOf = ({ kind, title: lossTitle, numbers }: LossVariant): string => {
-    const name = [kind, ...Object.entries(numbers).map(([key, value]) => `${key}${value}`)].join('-');
-    const loss = { ...(recipe.losses.find((configured) => configured.kind === kind) ?? { kind }), ...numbers };
-    const labels = Object.entries(numbers).map(([key, value]) => `${key === 'margin' ? 'm' : 'γ'} ${value}`);
+  const addRun = ({ kind, title: lossTitle, hyperparameters }: LossVariant): string => {
+    const name = [kind, ...Object.entries(hyperparameters).map(([key, value]) => `${key}${value}`)].join('-');
+    const loss = { ...(recipe.losses.find((configured) => configured.kind === kind) ?? { kind }), ...hyperparameters };
+    const labels = Object.entries(hyperparameters).map(([key, value]) => `${key === 'margin' ? 'm' : 'γ'} ${value}`);
     const title = [lossTitle, ...labels].join(', ');
     runs.set(name, { name, title, recipe: applyOverrides(recipe, { losses: [loss as OverrideValue] }) });
     return name;
   };
-  const circle = withRecipeNumbers(CIRCLE[level], recipe);
-  const baseline = withRecipeNumbers(BASELINE[level], recipe);
+  const circle = withRecipeValues(CIRCLE[level], recipe);
+  const baseline = withRecipeValues(BASELINE[level], recipe);
   const scale = level === 'class' ? 'scale' : 'gamma';
   const sweep = (loss: LossVariant, key: string, values: readonly number[]): PlannedLine => ({
     name: loss.title,
     points: sorted(values).map((value) => ({
       value,
-      run: runOf({ ...loss, numbers: { ...loss.numbers, [key]: value } }),
+      run: addRun({ ...loss, hyperparameters: { ...loss.hyperparameters, [key]: value } }),
     })),
   });
   const panels = [
@@ -95,28 +95,32 @@ export function planFigures({ recipe, level, gammas, margins }: PlanOptions): Fi
   return {
     panels: panels.map((panel) => ({
       level: panel.level,
-      runs: panel.runs.map((loss) => runOf(withRecipeNumbers(loss, recipe))),
+      runs: panel.runs.map((loss) => addRun(withRecipeValues(loss, recipe))),
     })),
     sweeps: [
       { parameter: 'gamma', lines: [sweep(circle, 'gamma', gammas), sweep(baseline, scale, gammas)] },
       {
         parameter: 'margin',
-        lines: [sweep(circle, 'margin', margins), sweep(baseline, 'margin', [baseline.numbers['margin'] ?? NaN])],
+        lines: [
+          sweep(circle, 'margin', margins),
+          sweep(baseline, 'margin', [baseline.hyperparameters['margin'] ?? NaN]),
+        ],
       },
     ],
+    // This field must come last, because computing `panels` and `sweeps` adds the runs.
     runs: [...runs.values()],
   };
 }
 
 /** Uses the recipe's γ and m if it has this loss. */
-function withRecipeNumbers(loss: LossVariant, { losses }: Recipe): LossVariant {
+function withRecipeValues(loss: LossVariant, { losses }: Recipe): LossVariant {
   const configured = losses.find(({ kind }) => kind === loss.kind);
   if (configured === undefined) return loss;
-  const recipeNumbers = configured as unknown as Numbers;
-  const numbers = Object.fromEntries(
-    Object.entries(loss.numbers).map(([key, value]) => [key, recipeNumbers[key] ?? value]),
+  const recipeValues = configured as unknown as Hyperparameters;
+  const hyperparameters = Object.fromEntries(
+    Object.entries(loss.hyperparameters).map(([key, value]) => [key, recipeValues[key] ?? value]),
   );
-  return { ...loss, numbers };
+  return { ...loss, hyperparameters };
 }
 
 function sorted(values: readonly number[]): readonly number[] {

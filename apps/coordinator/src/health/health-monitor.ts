@@ -58,7 +58,9 @@ export function healthMonitor(dependencies: HealthMonitorDependencies): HealthMo
   /** The members of the last generation that trained, including lost ones. */
   let lastTrained: readonly FlightMember[] | null = null;
   let numLostWorkers = 0;
-  let [trainedGeneration, recordedGeneration] = [0, 0];
+  let trainedGeneration = 0;
+  /** The last generation in which a lost worker caused a flight record. */
+  let recordedGeneration = 0;
   const { numShards, hangTimeoutMs = DEFAULT_TIMEOUTS.hangTimeoutMs } = state().settings;
   const watch = hangWatch(
     numShards,
@@ -131,11 +133,9 @@ export function healthMonitor(dependencies: HealthMonitorDependencies): HealthMo
       if (event !== 'worker lost' || !WORKER_LOSS_CODES.includes(String(code)) || lastTrained === null) return;
       if (lastTrained.length > MAX_WORKERS_FOR_OWN_RECORD && recordedGeneration === trainedGeneration) return;
       // Losing a worker that did not train affects no other.
-      if (
-        !lastTrained.some((member) => member.host === host && member.pid === pid) ||
-        ++numLostWorkers > MAX_LOST_WORKER_RECORDS
-      )
-        return;
+      if (!lastTrained.some((member) => member.host === host && member.pid === pid)) return;
+      numLostWorkers++;
+      if (numLostWorkers > MAX_LOST_WORKER_RECORDS) return;
       recordedGeneration = trainedGeneration;
       const present = new Set(state().members.map(({ id }) => id));
       const survivors = lastTrained.filter(({ id }) => present.has(id));
@@ -168,20 +168,22 @@ interface StartWatch {
 
 function startWatch(limitSeconds: number): StartWatch {
   const positions = new Map<string, string>();
-  let movedMs: number | null = null;
+  let lastProgressMs: number | null = null;
   return {
     receive(id, { phase, step, shareDone }, nowMs) {
       const position = `${phase} ${step} ${shareDone}`;
-      if (positions.get(id) !== position) movedMs = nowMs;
+      if (positions.get(id) !== position) lastProgressMs = nowMs;
       positions.set(id, position);
     },
     tick(state, nowMs) {
+      // This forgets the workers that have left. The next heartbeats add the others again.
       if (positions.size > state.members.length) positions.clear();
+      // A worker is busy unless it waits for the next generation or has finished.
       const busy = state.members.find(({ waitingReport, finished }) => waitingReport === null && finished === null);
-      if (busy === undefined || isTraining(state)) movedMs = null;
-      const seconds = (nowMs - (movedMs ??= nowMs)) / 1000;
+      if (busy === undefined || isTraining(state) || lastProgressMs === null) lastProgressMs = nowMs;
+      const seconds = (nowMs - lastProgressMs) / 1000;
       if (busy === undefined || seconds < limitSeconds) return null;
-      movedMs = nowMs;
+      lastProgressMs = nowMs;
       return `no worker has made progress for ${seconds.toFixed(0)} s, and ${describe(busy)} is in the phase '${busy.activity}'`;
     },
   };

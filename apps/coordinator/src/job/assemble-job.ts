@@ -84,6 +84,7 @@ export function assembleJob(context: JobContext, endpoints: JobEndpoints, prefix
       context.job?.workers?.restart(slot);
       failover.save(membership.state);
     },
+    // `begin` records a new process group in the ledger, and `keep` saves the state before any message is sent.
     begin: (before, after) => ledger.changed(before, after),
     keep: failover.saveSoon,
     changed: (before, after) => [observer, history, live].forEach((part) => part.changed(before, after)),

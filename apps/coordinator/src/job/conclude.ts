@@ -58,7 +58,7 @@ export async function conclude(
       if (first === null) throw new RunFailedError('the workers finished without a plan; report this as a bug');
       if (observer.heldOut?.choice?.hasPretrainedInput === true) adoptPretrainedInput(job);
       const report = buildReport({
-        // The workers' hardware may have decided its precision since the start.
+        // The workers' hardware may have decided the recipe's precision since the start.
         recipe: parseStoredRecipe(settings.recipe),
         devices: observer.observed.devices ?? [],
         numWorkers,
@@ -94,7 +94,10 @@ export async function conclude(
   }
 }
 
-/** Makes recipe.yaml, by which every command prepares images, describe the input of the pretrained model that won. */
+/**
+ * The run has kept the pretrained model, which takes another input than the trained one. Every command preprocesses
+ * images by recipe.yaml, so that file gets the pretrained input, and the training's recipe is saved beside it.
+ */
 function adoptPretrainedInput({ membership, directory, reporter }: Job): void {
   const trained = parseStoredRecipe(membership.state.settings.recipe);
   directory.write(TRAINED_RECIPE_FILE, formatRecipe(trained));
@@ -156,7 +159,7 @@ async function storeMetadata({ observer, directory, mirror, reporter }: Job): Pr
     await writeModelMetadata(join(directory.path, MODEL), entries);
     await mirror?.saveFile(MODEL);
   } catch (error) {
-    // The run's folder has the training record too.
+    // Without a threshold no warning is needed, because the run's folder has a copy of the training record.
     if (json === undefined) return null;
     reporter.warn(
       `The threshold was not stored in the model: ${(error as Error).message}. ` +

@@ -63,7 +63,7 @@ export function openDashboard(context: JobContext, { token }: PageToken): Return
 export function openControl(context: JobContext, { socketOptions }: JobSecurity): Promise<ControlServer> {
   const { options, incarnation, onStranger, timeMs } = context;
   const pingMs = pingIntervalMs(options.membership.maxWorkers);
-  // One network failure closes all its connections within this time. `membership` is asked again after it.
+  // One network failure closes all its connections within this time. A tick then lets `membership` decide who is lost.
   const cutMs = allCutMs({ pingIntervalMs: pingMs });
   const decideLater = throttled(() => {
     setTimeout(() => jobOf(context).membership.dispatch({ kind: 'tick', nowMs: timeMs() }), cutMs).unref();
@@ -94,28 +94,32 @@ const SECOND_ROUND_MS = 300;
 
 /** Returns a function that calls `run` at once, and once more for all the calls of the next {@link THROTTLE_MS}. */
 function throttled(run: () => void): () => void {
-  let state: 'idle' | 'resting' | 'wanted' = 'idle';
-  const runAndRest = (): void => {
-    state = 'resting';
-    setTimeout(() => (state === 'wanted' ? runAndRest() : (state = 'idle')), THROTTLE_MS).unref();
+  let state: 'idle' | 'cooldown' | 'pending' = 'idle';
+  const runNow = (): void => {
+    state = 'cooldown';
+    setTimeout(() => {
+      if (state === 'pending') runNow();
+      else state = 'idle';
+    }, THROTTLE_MS).unref();
     run();
   };
   return () => {
-    if (state === 'idle') runAndRest();
-    else state = 'wanted';
+    if (state === 'idle') runNow();
+    else state = 'pending';
   };
 }
 
 /**
  * Sends a heartbeat to each connected worker. A failed send reveals one that disconnected without a message.
  *
- * @param round - The number of a periodic round. In a large run, such a round reaches only a part of the workers.
+ * @param round - The number of a periodic round. In a large run, the workers get these heartbeats round-robin.
  */
 export function sendHeartbeats({ membership, control }: Job, round?: number): void {
   const { members, step, phase } = membership.state;
-  const numParts = round === undefined ? 1 : reportIntervalMs(members.length) / reportIntervalMs(1);
+  const roundsPerHeartbeat = round === undefined ? 1 : reportIntervalMs(members.length) / reportIntervalMs(1);
   members.forEach(({ id, isDisconnected }, index) => {
-    if (isDisconnected || (index + (round ?? 0)) % numParts > 0) return;
+    const isDue = (index + (round ?? 0)) % roundsPerHeartbeat === 0;
+    if (isDisconnected || !isDue) return;
     control.send(id, 'heartbeat', { step, phase, residentBytes: 0, shareDone: 0 });
   });
 }

@@ -57,6 +57,7 @@ export function startLocalWorkers(
 ): WorkerProcesses {
   const workerOptions = { threads, gpus, plugins, verbose, environment: process.env, joinToken, patienceMs, tree };
   const connection = { coordinatorAddress: address, peerTimeoutMs: peerTimeoutMs(timeouts) };
+  // In a multi-node job, `group` starts the workers on all tasks. The token is empty with --security=plain.
   const group = scheduled?.group ?? null;
   const run = { threads: recipe.threads, hasTrained: () => membership.state.hasTrained };
   const start: typeof startWorkers =

@@ -73,6 +73,7 @@ export function observeRun(
   metricsAddress: string,
   before: { readonly observed: ObservedRun; readonly membership: MembershipState } | null = null,
 ): RunObserver {
+  // `shape` holds the run's number of steps, world size and start time. It and `first` are null until training starts.
   let { shape = null, first = null, last = null, lastMs = 0, devices = [] } = before?.observed ?? {};
   const evaluations: Record<string, ControlBodies['evaluation']> = { ...before?.observed.evaluations };
   const replicaDifferences = [...(before?.observed.replicaDifferences ?? [])];
@@ -122,8 +123,8 @@ export function observeRun(
     const gpus = new Map(devices.flatMap(({ gpu }) => (gpu === null ? [] : [[gpu.uuid, gpu.id] as const])));
     tryWriting('run.json', () => updateRunJson(directory, { gpus: [...gpus.values()], devices }));
     if (earlier.length === 0) reporter.note(`The workers are computing on ${describeDevices(devices)}.`);
-    const known = deviceWarnings(earlier);
-    deviceWarnings(devices).forEach((text) => known.includes(text) || reporter.warn(text));
+    const alreadyShown = deviceWarnings(earlier);
+    for (const text of deviceWarnings(devices)) if (!alreadyShown.includes(text)) reporter.warn(text);
   };
 
   const onGenerationStart = (state: MembershipState): void => {

@@ -39,7 +39,8 @@ export async function runJob(
   using buttons = pageToken(options.metrics, context.warn);
   await using page = await openDashboard(context, buttons);
   await using control = await openControl(context, security);
-  // After a failover only the uploads wait for the lock, because the workers must hear from their coordinator at once.
+  // A run in S3 locks its prefix against other jobs. After a failover only the uploads wait for that lock, because the
+  // workers must hear from their coordinator at once.
   const inheritedUrl = predecessor?.state.membership.settings.runUrl;
   await using inheritedLock =
     inheritedUrl === undefined ? undefined : lockPrefix(inheritedUrl, (line) => reporter.note(line));
@@ -62,10 +63,11 @@ export async function runJob(
     // If this process starts no workers itself, the user starts them on other hosts.
     using _tokenFile = options.local === null ? inviteWorkers(job) : null;
     startOrAdoptWorkers(job);
+    // The other promises only reject: when another coordinator takes over, or when the S3 lock is lost.
     const outcome = await Promise.race([
       job.membership.outcome,
       job.whenSuperseded,
-      prefixLock?.whenLost ?? job.whenSuperseded,
+      ...(prefixLock === undefined ? [] : [prefixLock.whenLost]),
     ]);
     return await conclude(job, outcome, { waitForWorkers, stop: reporting.signal });
   } catch (error) {

@@ -50,8 +50,9 @@ export interface RunLedgerOptions {
 /** Opens the run's ledger. It continues the ledger of a resumed run or of a previous coordinator. */
 export function runLedger(options: RunLedgerOptions): RunLedger {
   const { recipe, folder, resumed, takenOver = null, nowMs, warn, onPosition = () => undefined } = options;
-  const before = resumed?.ledger ?? null;
-  const inherited = takenOver === null ? null : inheritedLedger(folder, before);
+  const resumedLedger = resumed?.ledger ?? null;
+  // After a failover, the killed coordinator's ledger takes precedence. It begins with the resumed run's records.
+  const inherited = takenOver === null ? null : inheritedLedger(folder, resumedLedger);
   if (inherited?.stored.damage != null) {
     const { record, problem } = inherited.stored.damage;
     warn(
@@ -62,7 +63,7 @@ export function runLedger(options: RunLedgerOptions): RunLedger {
   if (inherited === null && takenOver?.hasTrained === true) {
     warn('the ledger has no record of this run, so it is rebuilt from what the workers still know');
   }
-  const previous = inherited ?? before;
+  const previous = inherited ?? resumedLedger;
   if (resumed !== null && inherited === null) {
     const damage = previous?.stored.damage;
     if (previous === null) {
@@ -74,11 +75,12 @@ export function runLedger(options: RunLedgerOptions): RunLedger {
       );
     }
   }
-  const history = previous?.bytes.subarray(0, previous.stored.wholeBytes) ?? Buffer.alloc(0);
+  const intactBytes = previous?.bytes.subarray(0, previous.stored.wholeBytes) ?? Buffer.alloc(0);
   const isSameRun = inherited !== null;
   // A ledger that is already in this folder is appended to, because rewriting it could lose all of it in a crash.
-  const isContinuedInPlace = resumed !== null && before !== null && realpathSync(resumed.run) === realpathSync(folder);
-  const store = ledgerFile(folder, history, warn, isSameRun || isContinuedInPlace);
+  const isContinuedInPlace =
+    resumed !== null && resumedLedger !== null && realpathSync(resumed.run) === realpathSync(folder);
+  const store = ledgerFile(folder, intactBytes, warn, isSameRun || isContinuedInPlace);
   const keeper = keepLedger({ store, previous: previous?.stored ?? null, isSameRun, nowMs, told: onPosition });
   // The workers are in the middle of a generation, and a ledger without it would ignore all their steps.
   if (takenOver !== null && isTraining(takenOver)) beginGeneration(keeper, recipe, basename(folder), takenOver);
@@ -122,9 +124,10 @@ function beginGeneration(keeper: LedgerKeeper, recipe: Recipe, folder: string, s
 }
 
 /** Returns the ledger that a killed coordinator wrote for this run, or null if no generation had started. */
-function inheritedLedger(folder: string, before: FoundLedger | null): FoundLedger | null {
+function inheritedLedger(folder: string, resumedLedger: FoundLedger | null): FoundLedger | null {
   const inherited = ledgerOf(folder);
+  // A ledger numbers its runs, and each resume starts the next one.
   const lastRun = (found: FoundLedger | null): number =>
     replay(found?.stored.records ?? []).generations.at(-1)?.run ?? 0;
-  return lastRun(inherited) > lastRun(before) ? inherited : null;
+  return lastRun(inherited) > lastRun(resumedLedger) ? inherited : null;
 }

@@ -51,12 +51,13 @@ export async function follow(leader: Leader, options: FollowOptions): Promise<nu
   const startMs = performance.now();
   let hasWarned = false;
   while (!stop.aborted) {
+    // `obstacle` says why this attempt failed: there is no secret yet, no connection, or the connection ended early.
     let obstacle = `${secret.file} has not appeared. If the nodes share no folder, set ${SECRET_VARIABLE} to the same random text on all of them`;
-    const text = secret.read();
+    const secretText = secret.read();
     const channel =
-      text === null
+      secretText === null
         ? null
-        : await connectToTask(leader.host, port, text, stop).catch((error: NodeJS.ErrnoException) => {
+        : await connectToTask(leader.host, port, secretText, stop).catch((error: NodeJS.ErrnoException) => {
             if (secret.file === null && WRONG_KEY.test(error.code ?? '')) {
               throw new UsageError(
                 `The secret of this task was rejected by ${where}. Set the same ${SECRET_VARIABLE} on all nodes. If another job uses that port, choose one with --rendezvous=HOST:PORT.`,

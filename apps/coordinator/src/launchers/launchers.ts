@@ -66,7 +66,7 @@ const LAUNCHERS: readonly Launcher[] = [
     others: ['PET_MASTER_PORT', 'MASTER_ADDR', 'MASTER_PORT', 'WORLD_SIZE', 'RANK'],
     correct: elasticPyTorchJob,
     meetingPoint: (env) =>
-      join(env['PET_MASTER_ADDR'], env['PET_MASTER_PORT']) ?? env['PET_RDZV_ENDPOINT'] ?? master(env),
+      joinHostPort(env['PET_MASTER_ADDR'], env['PET_MASTER_PORT']) ?? env['PET_RDZV_ENDPOINT'] ?? master(env),
   },
   {
     name: 'a launcher of PyTorch',
@@ -134,7 +134,7 @@ const LAUNCHERS: readonly Launcher[] = [
     signs: ['DMLC_ROLE', 'DMLC_PS_ROOT_URI'],
     others: ['DMLC_PS_ROOT_PORT'],
     worldSize: 'DMLC_NUM_WORKER',
-    meetingPoint: (env) => join(env['DMLC_PS_ROOT_URI'], env['DMLC_PS_ROOT_PORT']),
+    meetingPoint: (env) => joinHostPort(env['DMLC_PS_ROOT_URI'], env['DMLC_PS_ROOT_PORT']),
   },
   {
     name: 'SkyPilot',
@@ -193,7 +193,9 @@ export function launcherHints(environment: Environment): LauncherHint[] {
       ...launcher.correct?.(environment),
     };
     const { rank: taskRank, worldSize: size } = hint;
-    const malformed = [rank, hint.minWorldSize === undefined ? worldSize : undefined, localRank].filter(
+    // An elastic job's world size is `MIN:MAX`, so it need not be a number.
+    const isElastic = hint.minWorldSize !== undefined;
+    const malformed = [rank, isElastic ? undefined : worldSize, localRank].filter(
       (variable) => variable !== undefined && isSet(variable) && number(variable) === null,
     );
     const problems = [
@@ -213,6 +215,7 @@ const FIRST_SPECIAL_STEP = 0xffff_fff0;
 /** SLURM_NTASKS describes the allocation. A batch script is always a single process, and a step may be smaller. */
 function slurmStep(env: Environment): Partial<LauncherHint> {
   const { SLURM_STEP_ID: id, SLURM_STEP_NODELIST: nodes, SLURM_PROCID: rank } = env;
+  // Without a step ID, only a step's node list or a rank above 0 shows that srun has started this process.
   const isStep = id === undefined ? nodes !== undefined || Number(rank) > 0 : Number(id) < FIRST_SPECIAL_STEP;
   if (!isStep) return { worldSize: rank === undefined ? null : 1 };
   const size = Number(env['SLURM_STEP_NUM_TASKS'] ?? env['SLURM_NTASKS']);
@@ -222,11 +225,12 @@ function slurmStep(env: Environment): Partial<LauncherHint> {
 }
 
 function master({ MASTER_ADDR: host, MASTER_PORT: port }: Environment): string | null {
-  return join(host, port);
+  return joinHostPort(host, port);
 }
 
-function join(host: string | undefined, port: string | undefined): string | null {
-  return host === undefined ? null : port === undefined ? host : `${host}:${port}`;
+function joinHostPort(host: string | undefined, port: string | undefined): string | null {
+  if (host === undefined) return null;
+  return port === undefined ? host : `${host}:${port}`;
 }
 
 /** Returns the first host of a Slurm node list, or null: `node[03-05,9],login1` gives `node03`. */

@@ -41,10 +41,15 @@ interface Listeners {
   lost(follower: Follower): void;
 }
 
-/** An elastic job that has its fewest tasks waits this long for more, like torchrun's `last_call_timeout`. */
+/** An elastic job with its minimum of tasks waits this long for more, like torchrun's `last_call_timeout`. */
 const LAST_CALL_MS = 30_000;
 
-/** Opens the rendezvous of a job. @throws PortInUseError */
+/**
+ * Opens the rendezvous of a job. Tasks connect and send their offers, `gather` fixes the list of offers, and `group`
+ * divides the workers among them. A task that connects after that replaces the one with its rank.
+ *
+ * @throws PortInUseError
+ */
 export async function acceptFollowers(
   task: Task,
   leaderOffer: Offer,
@@ -52,6 +57,7 @@ export async function acceptFollowers(
   stop: TaskStop,
   lastCallMs: number = LAST_CALL_MS,
 ): Promise<Followers> {
+  /** The connected followers, by rank. */
   const present = new Map<number, Follower>();
   let offers: Offer[] = [];
   let listeners: Listeners | null = null;
@@ -64,8 +70,12 @@ export async function acceptFollowers(
       else if (message.kind !== 'offer') listeners?.message(message);
       // A task that a scheduler has restarted early must not join the job that is ending. It keeps trying, and finds the next one.
       else if (isClosed || stop.signal.aborted) void channel.close();
-      else admit((follower = { offer: message.offer, channel }));
+      else {
+        follower = { offer: message.offer, channel };
+        admit(follower);
+      }
     }
+    // The connection has ended. Its follower is lost, unless it was never admitted or has been replaced.
     if (follower === null || present.get(follower.offer.rank) !== follower) return;
     present.delete(follower.offer.rank);
     if (!isClosed) listeners?.lost(follower);
@@ -96,22 +106,24 @@ export async function acceptFollowers(
       new Promise<Offer[] | null>((resolve, reject) => {
         const timer = setTimeout(() => reject(missingTasks(task, present, timeoutMs)), timeoutMs).unref();
         let lastCall: NodeJS.Timeout | undefined;
-        const check = (isLastCall = false): void => {
+        const check = (isLastCallOver = false): void => {
           if (offers.length > 0) return;
           const others = [...present.values()].map(({ offer }) => offer).sort((a, b) => a.rank - b.rank);
           const all = [leaderOffer, ...others];
           const isEnough = all.length >= (task.minSize ?? task.size);
           clearTimeout(lastCall);
-          if (isEnough && !isLastCall) lastCall = setTimeout(check, Math.min(lastCallMs, timeoutMs / 2), true).unref();
+          const waitMs = Math.min(lastCallMs, timeoutMs / 2);
+          if (isEnough && !isLastCallOver) lastCall = setTimeout(() => check(true), waitMs).unref();
           // A problem ends the job once all tasks have connected and can get the error. A wrong size ends it at once.
-          const isComplete =
-            all.length === task.size || (isEnough && isLastCall) || others.some(({ size }) => size !== task.size);
+          const hasWrongSize = others.some(({ size }) => size !== task.size);
+          const isComplete = all.length === task.size || (isEnough && isLastCallOver) || hasWrongSize;
           if (!isComplete && !stop.signal.aborted) return;
           clearTimeout(timer);
           if (stop.signal.aborted) return resolve(null);
           const [problem] = all.flatMap((offer) => problemOf(offer, leaderOffer, all) ?? []);
-          if (problem === undefined) resolve((offers = all));
-          else reject(problem);
+          if (problem !== undefined) return reject(problem);
+          offers = all;
+          resolve(offers);
         };
         onChange = () => check();
         stop.signal.addEventListener('abort', onChange);
@@ -132,23 +144,27 @@ export async function acceptFollowers(
         own: placements[0] as Placement,
         limitedTo: (limit) => group(totalWorkers, limit),
         startWorkers(options, handlers, job) {
+          // The environment, the token function and the process tree are local to each task, and are not sent.
           const { environment: _environment, joinToken: _joinToken, tree: _tree, ...common } = options;
-          const workersOf = ({ rank: _rank, ...placement }: Placement) => ({
+          const workerOptionsOf = ({ rank: _rank, ...placement }: Placement) => ({
             ...{ ...common, ...placement, isSupervised: true },
             threads: job.threads ?? placement.threads,
           });
-          const ownerOf = (slot: number): number =>
+          const taskOfSlot = (slot: number): number =>
             placements.findLast(({ firstSlot }) => firstSlot <= slot)?.rank ?? 0;
-          const lose = (slot: number): void => handlers.exited(slot, `was lost with task ${ownerOf(slot)}`, true, []);
+          const reportLost = (slot: number): void =>
+            handlers.exited(slot, `was lost with task ${taskOfSlot(slot)}`, true, []);
           listeners = {
             arrived({ offer, channel }) {
               const index = placements.findIndex(({ rank }) => rank === offer.rank);
               // A replacement keeps the slots of its predecessor, but its node may number the GPUs differently.
-              const idOf = (id: string): string =>
-                offer.gpus[offers[index]?.gpus.findIndex((gpu) => gpu.id === id) ?? 0]?.id ?? id;
-              // A task that an elastic job has started without gets no workers.
+              const currentGpuId = (formerId: string): string => {
+                const gpuIndex = offers[index]?.gpus.findIndex(({ id }) => id === formerId) ?? 0;
+                return offer.gpus[gpuIndex]?.id ?? formerId;
+              };
+              // If an elastic job has started without this task, the task has no placement and gets no workers.
               const placement = placements[index] ?? { ...(placements[0] as Placement), numWorkers: 0, gpus: [] };
-              const workers = workersOf({ ...placement, gpus: placement.gpus.map(idOf) });
+              const workers = workerOptionsOf({ ...placement, gpus: placement.gpus.map(currentGpuId) });
               channel.send({ kind: 'start', workers, token: job.token });
             },
             message(message) {
@@ -158,23 +174,24 @@ export async function acceptFollowers(
                 handlers.exited(message.slot, message.how, message.bySignal, message.lastLines);
             },
             lost({ offer }) {
-              for (let slot = 0; slot < options.numWorkers; slot++) if (ownerOf(slot) === offer.rank) lose(slot);
+              for (let slot = 0; slot < options.numWorkers; slot++)
+                if (taskOfSlot(slot) === offer.rank) reportLost(slot);
             },
           };
           present.forEach(listeners.arrived);
           for (let slot = 0; slot < options.numWorkers; slot++) {
-            if (ownerOf(slot) !== leaderOffer.rank && !present.has(ownerOf(slot))) lose(slot);
+            if (taskOfSlot(slot) !== leaderOffer.rank && !present.has(taskOfSlot(slot))) reportLost(slot);
           }
-          const local = startWorkers({ ...options, ...workersOf(placements[0] as Placement) }, handlers);
+          const local = startWorkers({ ...options, ...workerOptionsOf(placements[0] as Placement) }, handlers);
           return {
             ...local,
             started: [],
             restart(slot) {
-              const follower = present.get(ownerOf(slot));
-              if (ownerOf(slot) === leaderOffer.rank) local.restart(slot);
+              const follower = present.get(taskOfSlot(slot));
+              if (taskOfSlot(slot) === leaderOffer.rank) local.restart(slot);
               else if (follower !== undefined) follower.channel.send({ kind: 'restart', slot });
               // A run in progress waits for the scheduler to replace the task. One that has not begun would wait for ever.
-              else if (!job.hasTrained()) lose(slot);
+              else if (!job.hasTrained()) reportLost(slot);
             },
           };
         },

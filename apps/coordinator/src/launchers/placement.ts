@@ -65,6 +65,7 @@ export function placeWorkers(
   const gpusKey = ({ gpus }: Offer): string => gpus.map(({ uuid }) => uuid).join();
   let numLeft = maxWorkers;
   const assignments = offers.map((offer, index) => {
+    // Tasks that see the same GPUs (`peers`) split them into contiguous ranges of at least one GPU.
     const peers = offers.filter((other) => gpusKey(other) === gpusKey(offer));
     const ids = offer.gpus.map(({ id }) => id);
     if (ids.length > 0 && ids.length < peers.length && totalWorkers === undefined) {
@@ -72,23 +73,25 @@ export function placeWorkers(
         `${peers.length} tasks on ${offer.host} see the same ${ids.length} GPU(s). Start one task for each node or for each GPU, or pass --workers to share GPUs on purpose.`,
       );
     }
-    const at = (position: number): number => Math.floor((position * ids.length) / peers.length);
     const position = peers.indexOf(offer);
-    const gpus = ids.slice(at(position), Math.max(at(position) + 1, at(position + 1)));
-    const share =
+    const firstGpu = Math.floor((position * ids.length) / peers.length);
+    const endGpu = Math.floor(((position + 1) * ids.length) / peers.length);
+    const gpus = ids.slice(firstGpu, Math.max(firstGpu + 1, endGpu));
+    // `totalWorkers` is split evenly, and the first tasks take the remainder.
+    const numWanted =
       totalWorkers === undefined ? Math.max(1, gpus.length) : Math.ceil((totalWorkers - index) / offers.length);
-    const numWorkers = Math.min(share, numLeft);
+    const numWorkers = Math.min(numWanted, numLeft);
     numLeft -= numWorkers;
     return { offer, numWorkers, gpus: gpus.slice(0, numWorkers) };
   });
-  const count = (some: typeof assignments): number => some.reduce((sum, { numWorkers }) => sum + numWorkers, 0);
+  const sumWorkers = (some: typeof assignments): number => some.reduce((sum, { numWorkers }) => sum + numWorkers, 0);
   return assignments.map(({ offer, numWorkers, gpus }, index) => {
-    const neighbours = assignments.filter(
+    const onSameCores = assignments.filter(
       ({ offer: other }) => other.host === offer.host && other.cpuSet === offer.cpuSet,
     );
     const cores =
-      numWorkers === 0 ? 1 : Math.min(offer.cores / count(neighbours), (offer.maxCores ?? Infinity) / numWorkers);
-    const firstSlot = count(assignments.slice(0, index));
+      numWorkers === 0 ? 1 : Math.min(offer.cores / sumWorkers(onSameCores), (offer.maxCores ?? Infinity) / numWorkers);
+    const firstSlot = sumWorkers(assignments.slice(0, index));
     return { rank: offer.rank, firstSlot, numWorkers, gpus, threads: Math.max(1, Math.floor(cores)) };
   });
 }

@@ -59,7 +59,8 @@ export function clusterSpec(variable: string, env: Environment): Topology {
 /**
  * An elastic PyTorchJob sets PET_NNODES to `MIN:MAX`. Unless it has a Master it sets no rank, because torchrun would
  * assign one. Its pods, and their Services, are named `JOB-worker-INDEX`. With `hostNetwork`, HOSTNAME names the node,
- * so the pod's name must come from POD_NAME.
+ * so the pod's name must come from POD_NAME. The rank is PET_NODE_RANK (which the caller reads), else RANK, else the
+ * index in the pod's name. A job of several pods with none of these gets an error (`problems`).
  */
 export function elasticPyTorchJob(env: Environment): Topology {
   const [, min, max] = /^(\d+):(\d+)$/.exec(env['PET_NNODES'] ?? '') ?? [];
@@ -70,11 +71,13 @@ export function elasticPyTorchJob(env: Environment): Topology {
   }
   const name = env['POD_NAME'] || (env['HOSTNAME'] ?? '');
   const [, prefix, index] = /^(.+-worker-)(\d+)$/.exec(name) ?? [];
-  // Nodes are often named like pods, so the name must fit the endpoint. That may also be an etcd server, which says nothing.
+  // A node may also be named `…-worker-N`, so the prefix must match the rendezvous endpoint, `JOB-worker-0`. Any
+  // prefix is accepted if the endpoint has another form, such as the address of an etcd server.
   const [, jobPrefix = prefix] = /^([^.]+-worker-)0(?:[.:]|$)/.exec(env['PET_RDZV_ENDPOINT'] ?? '') ?? [];
   if (prefix !== undefined && prefix === jobPrefix) return { ...size, rank: Number(index), meetingPoint: `${prefix}0` };
   const isPyTorchJob = env['KUBERNETES_SERVICE_HOST'] && env['PET_RDZV_ENDPOINT'] && !env['JOB_COMPLETION_INDEX'];
-  if (!isPyTorchJob || !(Number(max ?? env['PET_NNODES']) > 1)) return size;
+  const hasSeveralPods = Number(max ?? env['PET_NNODES']) > 1;
+  if (!isPyTorchJob || !hasSeveralPods) return size;
   const problem =
     `no variable gives this pod's rank, and '${name}' is not a name of the job's pods. ` +
     'With hostNetwork, set POD_NAME from the field metadata.name';

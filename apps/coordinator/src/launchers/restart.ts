@@ -64,7 +64,8 @@ export async function earlierAttempt(runDir: string | undefined): Promise<Earlie
   await assertNotRunning(folder);
   const finished = finishedReport(folder);
   // The checkpoints of a finished run may have been deleted.
-  const hasCheckpoint = savedStepOf(folder) > (finished === null ? -1 : 0);
+  const stepWithoutCheckpoint = finished === null ? -1 : 0;
+  const hasCheckpoint = savedStepOf(folder) > stepWithoutCheckpoint;
   const recipe = join(folder, existsSync(join(folder, TRAINED_RECIPE_FILE)) ? TRAINED_RECIPE_FILE : 'recipe.yaml');
   const resume = hasCheckpoint ? { ...resumePoint(folder, folder), recipe } : null;
   const [resumeFlag, chosenWith] = [storedText(folder, 'resumeFlag'), storedText(folder, 'chosenWith')];
@@ -92,8 +93,8 @@ function storedText(folder: string, key: string): string | null {
 }
 
 /**
- * Returns the `--resume` that run.json is to keep. A run with a checkpoint continues from its own, so a restart may only repeat the
- * flag, leave it out, or name the run itself.
+ * Returns the `--resume` to store in run.json. A run that has saved a checkpoint continues from that checkpoint, so a
+ * restart may only repeat the original flag, leave it out, or name the run itself.
  *
  * @throws UsageError when the flag names anything else.
  */
@@ -101,8 +102,10 @@ export function originalResume(earlier: EarlierAttempt | null, { resume, runDir,
   if (earlier === null || (earlier.resume === null && earlier.finished === null)) return resume ?? null;
   const { resumeFlag } = earlier;
   if (resume === undefined) return resumeFlag;
-  const named = [resolve(resume), resolve(runs, resume)];
-  if ([resumeFlag, runDir].some((path) => path != null && named.includes(resolve(path)))) return resumeFlag;
+  const possiblePaths = [resolve(resume), resolve(runs, resume)];
+  const isNamedByFlag = (path: string | null | undefined): boolean =>
+    path != null && possiblePaths.includes(resolve(path));
+  if (isNamedByFlag(resumeFlag) || isNamedByFlag(runDir)) return resumeFlag;
   const began = resumeFlag === null ? 'without --resume' : `with --resume=${resumeFlag}`;
   throw new UsageError(
     `${runDir} holds a run that began ${began}, so it cannot start from --resume=${resume}. To start from there, choose another --run-dir. To continue the run in ${runDir}, ${resumeFlag === null ? 'leave --resume out' : 'repeat its --resume'}.`,
@@ -131,18 +134,19 @@ export function isAlreadyDone(
 ): boolean {
   if (resume === null && finished === null) return false;
   // The keys that the recipe leaves to be chosen automatically may differ between the attempts.
-  const open = [
+  const ignoredKeys = [
     written.head.sharded === 'auto' && 'head.sharded',
     written.precision === 'auto' && 'precision',
-    // The detector and the teacher are known by their hashes, wherever they were found.
+    // The face detector and the teacher model are compared by their hashes, so their paths may differ.
     'data.detector',
     'teacher.model',
     written.collective.bf16Buckets === undefined && 'collective.bf16Buckets.megabytes',
   ];
   const stored = readStoredRecipe(recipeFile);
   const differences = recipeDifference([stored, recipe]).filter(
-    ({ key }) => ![...HARDWARE_KEYS, ...open].includes(key),
+    ({ key }) => ![...HARDWARE_KEYS, ...ignoredKeys].includes(key),
   );
+  // The length may change only if there is a checkpoint to continue from.
   const forbidden = differences.filter(({ key }) => resume === null || !LENGTH_KEYS.includes(key));
   if (forbidden.length === 0) {
     if (finished !== null && differences.length === 0) return true;

@@ -36,6 +36,7 @@ const OR_ALONE = 'or pass --standalone to train in this process alone';
 
 /**
  * Works out which task of a job this process is. The flags come first, then the innermost launcher that sets a rank.
+ * A `hint` holds what one launcher's environment variables say: the rank, world size and address (`meetingPoint`).
  *
  * @returns Null without a launcher, and with `--standalone`.
  * @throws UsageError when the launcher leaves the job's size or address open.
@@ -66,25 +67,30 @@ export function resolveTask(
   }
   const size = wholeNumber('--nodes', sizeText, 1, MAX_WORKERS);
   const rank = wholeNumber(`The rank from ${launcher}`, flags.nodeRank ?? String(launcherHint?.rank), 0, size - 1);
-  // MASTER_PORT is left alone, because torchrun's own store listens on it.
+  // MASTER_PORT serves only as a job id and never as the port, because torchrun's own store listens on it.
   const jobId =
     launcherHint === undefined
       ? ''
       : (launcherHint.jobId ?? environment['SLURM_JOB_ID'] ?? environment['MASTER_PORT'] ?? '');
-  const port =
-    BASE_PORT + (jobId === '' ? 0 : 1 + (createHash('sha256').update(jobId).digest().readUInt32BE() % NUM_PORTS));
+  const port = portOfJob(jobId);
   const minSize = flags.nodes === undefined ? launcherHint?.minWorldSize : undefined;
   const task = { launcher, rank, size, minSize, port };
   if (flags.rendezvous !== undefined) return { ...task, ...parseRendezvous(flags.rendezvous) };
   if (size === 1 || launcherHint?.localSize === size) return { ...task, host: LOOPBACK };
-  const named = [environment['MASTER_ADDR'], launcherHint?.meetingPoint, ...hints.map((one) => one.meetingPoint)];
-  const address = named.find((one) => one != null && one !== '');
+  const addresses = [environment['MASTER_ADDR'], launcherHint?.meetingPoint, ...hints.map((one) => one.meetingPoint)];
+  const address = addresses.find((one) => one != null && one !== '');
   if (address == null) {
     throw new UsageError(
       `${launcher} does not say where task 0 runs. Pass --rendezvous=HOST or set MASTER_ADDR on every node, ${OR_ALONE}.`,
     );
   }
   return { ...task, host: parseRendezvous(address).host };
+}
+
+/** Hashes a job's id to a port, so that its tasks agree on one and other jobs on the node most likely get another. */
+function portOfJob(jobId: string): number {
+  if (jobId === '') return BASE_PORT;
+  return BASE_PORT + 1 + (createHash('sha256').update(jobId).digest().readUInt32BE() % NUM_PORTS);
 }
 
 /** Parses `HOST`, `HOST:PORT`, an IPv6 address or `[IPv6]:PORT`. @throws UsageError */
@@ -117,7 +123,8 @@ function hasControllingTerminal(): boolean {
 
 /** Returns a warning when the job seems to have more nodes or tasks than will train together, and otherwise null. */
 export function idleNodesWarning(environment: NodeJS.ProcessEnv, task: Task | null): string | null {
-  if (task !== null && (task.host !== LOOPBACK || task.launcher === '--node-rank')) return null;
+  const isMultiNodeOrManual = task !== null && (task.host !== LOOPBACK || task.launcher === '--node-rank');
+  if (isMultiNodeOrManual) return null;
   const isAlone = (task?.size ?? 1) === 1;
   const isSlurm = task?.launcher === 'Slurm';
   const { SLURM_JOB_NUM_NODES: nodes, SLURM_STEP_ID: step, SLURM_STEP_NUM_TASKS: tasks } = environment;

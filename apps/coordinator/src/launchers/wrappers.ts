@@ -14,6 +14,7 @@ const ALIVE = /^(?:RUNNING|CONFIGURING|RESIZING|SIGNALING|SUSPENDED|STOPPED|)$/;
 
 /** Returns a warning if a wrapper may keep this process from saving a checkpoint on preemption, and otherwise null. */
 export function wrapperWarning(task: Task | null, environment: NodeJS.ProcessEnv): string | null {
+  // `ancestorsOf` lists only the runners (npx, npm or Nx) above this process and their shells, the outermost last.
   const runner = ancestorsOf(hostProcessTree(), process.ppid).at(-1);
   // A container ends with its first process. Other runs that were started by hand outlive their wrappers.
   const isScheduled = (task !== null && task.launcher !== '--node-rank') || runner?.pid === 1;
@@ -27,10 +28,14 @@ export function wrapperWarning(task: Task | null, environment: NodeJS.ProcessEnv
   return `This task was started through ${name}, which exits on SIGTERM, ${risk}. Start circlet directly, or with exec in a script.`;
 }
 
-/** Examines the parent, and under Slurm all ancestors up to the process that Slurm started. It finds none without /proc. */
+/**
+ * Returns the name of an ancestor that neither catches, ignores nor blocks SIGTERM, or null. It reads /proc for the
+ * parent, and under Slurm for all ancestors up to the process that Slurm started (`taskPid`).
+ */
 function ancestorKilledBySigterm(taskPid: string | undefined): string | null {
   let [pid, parent] = [process.pid, process.ppid];
-  while (parent > 0 && (taskPid === undefined ? pid === process.pid : pid !== Number(taskPid))) {
+  const lastPid = taskPid === undefined ? parent : Number(taskPid);
+  while (parent > 0 && pid !== lastPid) {
     let status: string;
     try {
       status = readFileSync(`/proc/${parent}/status`, 'utf8');
@@ -38,6 +43,7 @@ function ancestorKilledBySigterm(taskPid: string | undefined): string | null {
       return null;
     }
     const field = (name: string): string => new RegExp(`^${name}:\\s*(.*)$`, 'm').exec(status)?.[1] ?? '0';
+    // A mask is hexadecimal, with bit n − 1 for signal n. Its last four digits cover the signals 1 to 16.
     const hasSigterm = (mask: string): boolean =>
       ((Number.parseInt(field(mask).slice(-4), 16) >> (constants.signals.SIGTERM - 1)) & 1) === 1;
     if (!['SigCgt', 'SigIgn', 'SigBlk'].some(hasSigterm)) return field('Name');
@@ -56,7 +62,7 @@ export function watchSlurmJob(task: Task, environment: NodeJS.ProcessEnv, stop: 
   if (ancestorsOf(hostProcessTree(), process.ppid).length === 0) return null;
   const ask = (): void => {
     execFile('squeue', ['-h', '-t', 'all', '-j', job, '-o', '%A %T'], { timeout: POLL_MS }, (_error, stdout) => {
-      // The id of an array's last job selects the whole array.
+      // For the last job of a job array, squeue lists the whole array, so this job's line must be picked out.
       const state =
         stdout
           .split('\n')

@@ -25,18 +25,20 @@ export function lossOfDisconnected(
 ): Loss | null {
   const { silenceMs, buildingSilenceMs, coordinatorWaitMs } = settings;
   const { connectionMs, rank, waitingReport } = member;
-  const connected = members.filter(
-    (other) => !other.isDisconnected && (hasCurrentWeights(other) || !hasCurrentWeights(member)),
-  );
-  const firstMs = Math.min(...connected.map((other) => other.connectionMs));
-  // Another worker stayed connected. `connectionMs` is when a worker connected or, if it is away, disconnected.
-  if (firstMs < connectionMs) return nowMs - connectionMs >= allCutMs(settings) ? CUT_OFF : null;
+  // A worker without current weights cannot continue in place of one that has them.
+  const canReplaceMember = (other: MemberState): boolean => hasCurrentWeights(other) || !hasCurrentWeights(member);
+  const connected = members.filter((other) => !other.isDisconnected && canReplaceMember(other));
+  // `connectionMs` is when a worker connected or, if it is disconnected, when its connection ended.
+  const firstConnectedMs = Math.min(...connected.map((other) => other.connectionMs));
+  const hasOtherStayed = firstConnectedMs < connectionMs;
+  if (hasOtherStayed) return nowMs - connectionMs >= allCutMs(settings) ? CUT_OFF : null;
+  // All were cut off. This worker gets `silenceMs` after the first has returned, and until then as long as it retries.
   const isAlone = connected.length === 0;
-  const awayMs = nowMs - (isAlone ? connectionMs : firstMs);
-  // If no other worker is connected, this one gets as long as it keeps retrying. One that is still compiling its graphs
-  // cannot reconnect, so it gets longer. It has no rank yet, and has not reported its state.
+  const awayMs = nowMs - (isAlone ? connectionMs : firstConnectedMs);
   const patienceMs = isAlone ? Math.max(silenceMs, coordinatorWaitMs) : silenceMs;
-  if (awayMs <= (rank < 0 && waitingReport === null ? buildingSilenceMs : patienceMs)) return null;
+  // A worker that has no rank and has not reported its state is still compiling, during which it cannot reconnect.
+  const isCompiling = rank < 0 && waitingReport === null;
+  if (awayMs <= (isCompiling ? buildingSilenceMs : patienceMs)) return null;
   const how = `has not come back within ${(awayMs / 1000).toFixed(0)} s`;
   return { code: 'CIRCLET_COORDINATOR_WORKER_SILENT', how, isGone: false };
 }

@@ -10,20 +10,23 @@ import { andThen, type Decision, isInGeneration, log, type MembershipState, type
  */
 type Candidate = MemberState & { readonly waitingReport: NonNullable<MemberState['waitingReport']> };
 
-/** Lists the workers that can join the next generation: those with weights first, then by rank, slot and arrival. */
+/**
+ * Lists the workers that can join the next generation: those with weights (`hasState`) first, then by rank, slot and
+ * arrival. A slot is the index of a worker that the coordinator started. A rank or slot of −1 means none.
+ */
 export function candidatesOf(state: MembershipState, nowMs: number): Candidate[] {
   const eligible = state.members
     .filter(isCandidate)
     .filter((member) => !member.isLeaving && !member.isDisconnected && !isAside(state, member, nowMs));
-  const orderOf = (member: Candidate, arrival: number): number[] => [
+  const sortKeyOf = (member: Candidate, arrival: number): number[] => [
     member.waitingReport.hasState ? 0 : 1,
     member.rank < 0 ? Infinity : member.rank,
     member.join.slot < 0 ? Infinity : member.join.slot,
     arrival,
   ];
   return eligible
-    .map((member, arrival) => ({ member, order: orderOf(member, arrival) }))
-    .sort((a, b) => compare(a.order, b.order))
+    .map((member, arrival) => ({ member, order: sortKeyOf(member, arrival) }))
+    .sort((a, b) => compareLexicographic(a.order, b.order))
     .map(({ member }) => member);
 }
 
@@ -37,11 +40,14 @@ export function isAside({ health }: MembershipState, member: MemberState, nowMs:
  * Forms the next generation (a process group with fixed members) once every member of the last one has left it or is
  * lost. The first generation waits for all of the run's workers. A run whose class weights (the head) are
  * sharded over the ranks has a fixed world size.
+ *
+ * With too few workers it keeps waiting, unless some were asked to leave. Before training, those are dismissed or stop
+ * the run. Later they join a last generation that saves a checkpoint, or the run fails if a head shard is missing.
  */
 export function formIfPossible(state: MembershipState, nowMs: number): Decision {
   const { settings } = state;
-  const isBetween = state.phase === 'forming' || state.phase === 'draining';
-  if (!isBetween || state.members.some((member) => isInGeneration(member) || isAwaited(member))) {
+  const isBetweenGenerations = state.phase === 'forming' || state.phase === 'draining';
+  if (!isBetweenGenerations || state.members.some((member) => isInGeneration(member) || isAwaited(member))) {
     return { state, effects: [] };
   }
   // If one worker has finished, all have done the last step, and the others were only delayed while exiting.
@@ -62,8 +68,8 @@ export function formIfPossible(state: MembershipState, nowMs: number): Decision 
   // Too few workers would remain, so those that were asked to leave stay to save a checkpoint.
   const savers = [...chosen, ...leaving].filter(isCandidate);
   const leaverHasWeights = leaving.some(({ waitingReport }) => waitingReport?.hasState === true);
-  const lacksRank = settings.hasFixedSize && savers.length < settings.numWorkers;
-  if (state.hasTrained && lacksRank && (leaverHasWeights || state.stopping)) {
+  const lacksHeadShard = settings.hasFixedSize && savers.length < settings.numWorkers;
+  if (state.hasTrained && lacksHeadShard && (leaverHasWeights || state.stopping)) {
     const failure = failureWith(state, 'a worker was asked to stop before another had received its class weights');
     return fail(state, failure);
   }
@@ -96,6 +102,7 @@ function prepare(state: MembershipState, nowMs: number, candidates: readonly Can
   const receivers = laggingRanks(chosen);
   // With a sharded head no rank has another's class weights, so all must restore a checkpoint.
   const source = hasFixedSize && receivers.length > 0 ? -1 : sourceOf(chosen);
+  // The source rank's report says where training continues.
   const waitingReport = chosen[source]?.waitingReport;
   const { step, batches } = waitingReport ?? { step: 0, batches: 0 };
   const record = {
@@ -173,7 +180,7 @@ function laggingRanks(chosen: readonly Candidate[]): number[] {
   );
 }
 
-function compare(a: readonly number[], b: readonly number[]): number {
+function compareLexicographic(a: readonly number[], b: readonly number[]): number {
   const at = a.findIndex((value, index) => value !== b[index]);
   return at < 0 || (a[at] as number) < (b[at] as number) ? -1 : 1;
 }

@@ -20,7 +20,7 @@ type Standstill = Extract<MembershipEvent, { kind: 'standstill' }>;
 /**
  * Handles a permanent hang (standstill) of the generation, the current process group. Workers that are stuck are
  * dropped, and if none with weights remains, training restarts from the last checkpoint. If none is stuck, a message was
- * lost, so the group is formed again and repeats the step.
+ * lost, so the group is formed again and repeats the step. `late` is the stuck rank, `all`, or null for a lost message.
  */
 export function onStandstill(state: MembershipState, event: Standstill): Decision {
   const { generation, late, reason, nowMs } = event;
@@ -28,7 +28,7 @@ export function onStandstill(state: MembershipState, event: Standstill): Decisio
   const stuck = state.members.filter((member) => isStuck(state, member, late));
   if (late !== null && stuck.length === 0) return { state, effects: [] };
   const { step, standstill: last, lastCheckpoint, settings } = state;
-  // Steps that no checkpoint has saved are no gain if each hang sends the run back.
+  // A hang repeats the last one if the run has got no further, or has saved nothing since that one rolled it back.
   const isRepeat = last !== null && (step <= last.step || last.checkpoint === lastCheckpoint);
   const times = isRepeat ? last.times + 1 : 1;
   if (times >= MAX_ATTEMPTS) {
@@ -39,6 +39,7 @@ export function onStandstill(state: MembershipState, event: Standstill): Decisio
     return fail(state, { code: 'CIRCLET_COORDINATOR_STANDSTILL', message: `${what}: ${reason}` });
   }
   const dropped = new Set(stuck);
+  // With a sharded head (`hasFixedSize`), every rank has weights that no other has.
   const keepsWeights = settings.hasFixedSize
     ? stuck.length === 0
     : state.members.some((member) => !dropped.has(member) && hasCurrentWeights(member));

@@ -95,6 +95,7 @@ function predictRank(
 ): Pick<ControlBodies['welcome'], 'rank' | 'worldSize'> {
   const { numWorkers, maxWorkers, hasFixedSize } = settings;
   const { slot } = join;
+  // A worker that the coordinator started is ranked by its index (`slot`), and any other (slot −1) by its arrival.
   if (!hasTrained) return { rank: Math.min(slot < 0 ? members.length : slot, numWorkers - 1), worldSize: numWorkers };
   if (hasFixedSize) {
     const newcomer = { rank: -1, join };
@@ -134,11 +135,12 @@ export function onAvailable(
   nowMs: number,
   report: ControlBodies['available'],
 ): Decision {
+  // A report names the generation that the worker has left, or 0 if it has no rank (−1). Any other report is stale.
   const expected = member.rank < 0 ? 0 : state.generation;
   if (report.generation !== expected) return { state, effects: [] };
   const waitingReport = { ...report, hasState: report.hasState && !member.isOutdated };
-  return checkNumerics(state, member, waitingReport, (alike) =>
-    andThen(fixIfSharded(alike, report), (next) => onCandidate(next, member, nowMs, waitingReport)),
+  return checkNumerics(state, member, waitingReport, (checked) =>
+    andThen(fixIfSharded(checked, report), (next) => onCandidate(next, member, nowMs, waitingReport)),
   );
 }
 

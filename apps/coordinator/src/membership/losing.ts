@@ -97,7 +97,9 @@ export function lose(state: MembershipState, member: MemberState, nowMs: number,
     const fields = { host: join.host, pid: join.pid, joined: left.members.length, reason };
     return { state: left, effects: [log('worker left', fields)] };
   }
-  const failed = member.isLeaving || loss.isShared === true ? left : countFailure(left, join, nowMs, code);
+  // `isShared` means that all workers were lost alike, and `isGone` that the process is known to have ended.
+  const isBlameless = member.isLeaving || loss.isShared === true;
+  const failed = isBlameless ? left : countFailure(left, join, nowMs, code);
   const atMs = isGone ? restartMs(failed.health, placeOf(join), nowMs) : nowMs + RETURN_MS;
   const next: Decision = {
     state: {
@@ -242,6 +244,7 @@ function countFailure(state: MembershipState, join: Place, nowMs: number, code?:
   const place = placeOf(join);
   const { maxFailures = DEFAULT_MAX_FAILURES } = state.settings;
   const limit = code === DIVERGED_AGAIN ? Math.min(1, maxFailures) : maxFailures;
+  // The place is needed if the run has too few workers without its restart.
   const restarts = state.restarts.filter(({ slot }) => placeOf({ slot, host: '' }) !== place);
   const isNeeded = !countWorkers({ ...state, restarts }, nowMs).isEnough;
   const { health, step } = state;

@@ -26,8 +26,8 @@ export function placeOf({ slot, host }: { readonly slot: number; readonly host: 
   return slot >= 0 ? `slot ${slot}` : `host ${host}`;
 }
 
-export function quarantinedUntilMs(all: readonly FailureRecord[], place: string): number {
-  return all.find((health) => health.place === place)?.quarantinedUntilMs ?? 0;
+export function quarantinedUntilMs(records: readonly FailureRecord[], place: string): number {
+  return records.find((record) => record.place === place)?.quarantinedUntilMs ?? 0;
 }
 
 /**
@@ -38,29 +38,34 @@ export function quarantinedUntilMs(all: readonly FailureRecord[], place: string)
  * @param maxFailures - The number of failures that cause a quarantine. With 0, none is counted.
  */
 export function withFailure(
-  all: readonly FailureRecord[],
+  records: readonly FailureRecord[],
   place: string,
   nowMs: number,
   { step, isNeeded, maxFailures }: { step: number; isNeeded: boolean; maxFailures: number },
 ): readonly FailureRecord[] {
-  if (maxFailures === 0) return all;
-  const known = all.find((health) => health.place === place) ?? { place, failuresMs: [], step, quarantinedUntilMs: 0 };
-  const isForgiven = isNeeded && step > known.step;
+  if (maxFailures === 0) return records;
+  const prior = records.find((record) => record.place === place) ?? {
+    place,
+    failuresMs: [],
+    step,
+    quarantinedUntilMs: 0,
+  };
+  const isForgiven = isNeeded && step > prior.step;
   // Returning to a checkpoint and failing again is no progress.
-  const furthest = Math.max(step, known.step);
-  const recent = known.failuresMs.filter((atMs) => !isForgiven && nowMs - atMs < WINDOW_MS);
+  const furthest = Math.max(step, prior.step);
+  const recent = prior.failuresMs.filter((atMs) => !isForgiven && nowMs - atMs < WINDOW_MS);
   const failuresMs = [...recent, nowMs];
   const isQuarantined = failuresMs.length >= maxFailures;
-  const health = isQuarantined
+  const record = isQuarantined
     ? { place, failuresMs: [], step: furthest, quarantinedUntilMs: nowMs + QUARANTINE_MS }
-    : { place, failuresMs, step: furthest, quarantinedUntilMs: known.quarantinedUntilMs };
-  return [...all.filter((other) => other.place !== place), health];
+    : { place, failuresMs, step: furthest, quarantinedUntilMs: prior.quarantinedUntilMs };
+  return [...records.filter((other) => other.place !== place), record];
 }
 
 /** Returns when a place's worker may be restarted after its last failure. */
-export function restartMs(all: readonly FailureRecord[], place: string, nowMs: number): number {
-  const health = all.find((other) => other.place === place);
-  const numFailures = Math.max(1, health?.failuresMs.length ?? 1);
+export function restartMs(records: readonly FailureRecord[], place: string, nowMs: number): number {
+  const record = records.find((other) => other.place === place);
+  const numFailures = Math.max(1, record?.failuresMs.length ?? 1);
   const backOffMs = Math.min(MAX_BACK_OFF_MS, BACK_OFF_MS * 2 ** (numFailures - 1));
-  return Math.max(nowMs + backOffMs, health?.quarantinedUntilMs ?? 0);
+  return Math.max(nowMs + backOffMs, record?.quarantinedUntilMs ?? 0);
 }

@@ -34,15 +34,16 @@ export function onTakenOver(state: MembershipState, alive: readonly number[], no
   const isAlive = (slot: number): boolean => alive.includes(slot);
   const hasJoined = (slot: number): boolean => members.some(({ join }) => join.slot === slot);
   // A process may have been started without being recorded, so it gets time to join before its slot is restarted.
-  const later = { atMs: nowMs + RETURN_MS, isStarted: false };
+  const delayedRestart = { atMs: nowMs + RETURN_MS, isStarted: false };
   const restarts = state.restarts.map((other) =>
-    other.isStarted && !isAlive(other.slot) ? { ...other, ...later } : other,
+    other.isStarted && !isAlive(other.slot) ? { ...other, ...delayedRestart } : other,
   );
+  // Before training starts every local slot is needed, so one without a process, member or restart gets a restart.
   const initial = settings.restartsWorkers && !hasTrained ? [...Array(settings.numWorkers).keys()] : [];
   const missing = initial.filter((slot) => !isAlive(slot) && !hasJoined(slot));
-  const unknown = missing.filter((slot) => !restarts.some((other) => other.slot === slot));
+  const unscheduled = missing.filter((slot) => !restarts.some((other) => other.slot === slot));
   const reason = 'it was not connected when the new coordinator took over';
-  restarts.push(...unknown.map((slot) => ({ slot, ...later, reason })));
+  restarts.push(...unscheduled.map((slot) => ({ slot, ...delayedRestart, reason })));
   const { generation, phase } = state;
   return {
     state: { ...state, members, sinceMs: nowMs, tooFewSinceMs: null, restarts },

@@ -55,15 +55,15 @@ function onMessage(
   message: WorkerMessage,
   sequence: number,
 ): Decision {
-  const known = memberOf(state, id);
+  const sender = memberOf(state, id);
   if (message.kind === 'join') {
-    return known === undefined ? onJoin(state, id, nowMs, message.body) : onJoinedAgain(state, known, nowMs);
+    return sender === undefined ? onJoin(state, id, nowMs, message.body) : onJoinedAgain(state, sender, nowMs);
   }
-  if (known === undefined) return onNonMember(state, id, message);
+  if (sender === undefined) return onNonMember(state, id, message);
   // Workers resend unacknowledged messages, so a sequence number up to the last one received (`heard`) is a repeat.
-  if (sequence > 0 && sequence <= known.heard) return { state, effects: [] };
-  const activity = message.kind === 'heartbeat' ? message.body.phase : known.activity;
-  const member = { ...known, activity, lastHeartbeatMs: nowMs, heard: Math.max(known.heard, sequence) };
+  if (sequence > 0 && sequence <= sender.heard) return { state, effects: [] };
+  const activity = message.kind === 'heartbeat' ? message.body.phase : sender.activity;
+  const member = { ...sender, activity, lastHeartbeatMs: nowMs, heard: Math.max(sender.heard, sequence) };
   const updated = withMember(state, member);
   switch (message.kind) {
     case 'comeBack':

@@ -58,10 +58,8 @@ function planLines(plan: PositionPlan): string[] {
     typeof sampler === 'string'
       ? sampler
       : `P ${sampler.P} × K ${sampler.K}${sampler.cameras === true ? ' × cameras' : ''}${sampler.everyImage === true ? ', every image once' : ''}`;
-  const unseen =
-    unseenEvery === 0
-      ? ''
-      : `, one ${unseenBy === 'folder' ? 'folder of classes' : unseenBy === 'name' ? 'class' : unseenBy} in ${unseenEvery} held out`;
+  const unit = { class: 'class', name: 'class', folder: 'folder of classes', image: 'image' }[unseenBy];
+  const unseen = unseenEvery === 0 ? '' : `, one ${unit} in ${unseenEvery} held out`;
   return [
     row('plan', `${totalSteps} steps of ${globalBatch} samples, ${stepsPerEpoch} per epoch, ${order}, seed ${seed}`),
     row('data', `${numImages} images${unseen}, ${dataFingerprint.slice(0, 16)}`),

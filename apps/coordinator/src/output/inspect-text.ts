@@ -16,7 +16,7 @@ export interface Inspection {
   /** The numbers of the data set's own verification pairs, or null if it has none. */
   readonly pairs: { readonly same: number; readonly different: number } | null;
   readonly splits: readonly SplitSummary[];
-  /** This says whose split is shown. It is null if the data has splits of its own. */
+  /** A sentence on how the data was split. It is null if the data has splits of its own. */
   readonly splitNote: string | null;
   /** The number of classes that a run would both train and evaluate. */
   readonly trainedClasses: number;
@@ -25,7 +25,7 @@ export interface Inspection {
   readonly caveats: readonly string[];
   /** The photos that show no face or several, or null if faces were not looked for. */
   readonly doubtfulFaces: readonly DoubtfulPhoto[] | null;
-  /** The groups of images that show one picture, or null if they were not looked for. */
+  /** The groups of images that are copies of each other, or null if they were not looked for. */
   readonly copies: readonly (readonly Copy[])[] | null;
   /** Those of the groups that span several splits. */
   readonly duplicates: readonly (readonly DuplicateImage[])[] | null;
@@ -126,5 +126,6 @@ function smallestOf(classSizes: SplitSummary['classSizes']): string {
 }
 
 function row([name, ...figures]: readonly (string | number)[]): string {
+  // The third figure has the long heading `class size: min`.
   return String(name).padEnd(11) + figures.map((figure, at) => String(figure).padStart(at === 2 ? 18 : 9)).join('');
 }

@@ -190,7 +190,7 @@ export function formatReport(report: Report, directory: string, style: Style, pa
     if (rawPixels !== null) lines.push(row('  raw pixels', metricCells(rawPixels, margins?.rawPixels)));
     for (const name of [TRAINED_CLASSES, 'margins', SAMPLE, COPIES, SELECTION]) {
       const note = report.conventions.find((line) => line.startsWith(`${name}: `));
-      if (note !== undefined) lines.push('', `${note.slice(name.length + 2)}.`);
+      if (note !== undefined) lines.push('', `${note.slice(`${name}: `.length)}.`);
     }
     if (report.modelStep === 0) lines.push('Training did not pay, so the pretrained backbone was kept.');
   }
@@ -244,6 +244,7 @@ export function formatReport(report: Report, directory: string, style: Style, pa
 function candidateLines({ candidates = [] }: Report, style: Style): string[] {
   if (candidates.length < 2) return [];
   const width = Math.max(...candidates.map(({ name }) => name.length));
+  // Only the first and last of the columns are shown, which are Recall@1 and mAP@R.
   const line = (name: string, cells: readonly string[]): string =>
     row(`  ${name.padEnd(width)}`, [cells[0] ?? '', cells.at(-1) ?? '']);
   const rows = candidates.map(({ name, chosen, scores, margins }) => {

@@ -44,11 +44,11 @@ export function rateMeter(): (progress: Progress, run: RunShape, nowMs: number) 
   let first: { readonly step: number; readonly atMs: number } | null = null;
   return ({ step, images, seconds: phases }, { firstStep, startedAtMs, totalSteps }, nowMs) => {
     first ??= { step, atMs: nowMs };
-    const isLater = step > first.step;
-    const numSteps = Math.max(1, isLater ? step - first.step : step - firstStep + 1);
-    const elapsed = (nowMs - (isLater ? first.atMs : startedAtMs)) / 1000;
-    // What precedes the first step, such as computing a linear probe's features, does not recur.
-    const stepSeconds = !isLater && numSteps === 1 ? phases.reduce((sum, { seconds }) => sum + seconds, 0) : 0;
+    const isAfterFirst = step > first.step;
+    const numSteps = Math.max(1, isAfterFirst ? step - first.step : step - firstStep + 1);
+    const elapsed = (nowMs - (isAfterFirst ? first.atMs : startedAtMs)) / 1000;
+    // A lone first step is timed by its own phases, because `elapsed` includes one-time work such as a linear probe.
+    const stepSeconds = !isAfterFirst && numSteps === 1 ? phases.reduce((sum, { seconds }) => sum + seconds, 0) : 0;
     const seconds = Math.max(1e-3, stepSeconds > 0 ? Math.min(stepSeconds, elapsed) : elapsed);
     const stepsPerSecond = numSteps / seconds;
     return {

@@ -87,8 +87,9 @@ export function textReporter(options: TextReporterOptions): Reporter {
       workers = current;
       if (isLive) {
         if (display.isDue(LIVE_INTERVAL_MS)) draw();
-      } else if (latest === null ? workers.length > 0 : workers.some(isInLongPhase)) {
-        logSlowPhase();
+      } else {
+        const isOutsideSteps = latest === null ? workers.length > 0 : workers.some(isInLongPhase);
+        if (isOutsideSteps) logSlowPhase();
       }
     },
     evaluation: (evaluation) => info(evaluationLine(evaluation)),
@@ -130,7 +131,8 @@ function evaluationLine(evaluation: ControlBodies['evaluation']): string {
     return formatScore(score?.value ?? NaN, score?.margin);
   };
   const model = step === 0 ? 'The pretrained model' : `After step ${step}, the model`;
-  const subject = what === 'raw-pixels' ? 'The raw-pixel baseline' : choice === undefined ? model : 'The chosen model';
+  const modelName = choice === undefined ? model : 'The chosen model';
+  const subject = what === 'raw-pixels' ? 'The raw-pixel baseline' : modelName;
   return `${subject} reaches Recall@1 ${format('recallAt1')} on ${numImages} images of ${numClasses} ${classes} (mAP@R ${format('mapAtR')}).`;
 }
 

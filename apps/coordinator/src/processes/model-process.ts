@@ -36,7 +36,7 @@ export async function startModelProcess<Name extends keyof Protocols>(
     serialization: 'advanced',
     ...OWN_GROUP,
   });
-  // The worker says there what a user must know, such as how it reads the values of a float image.
+  // The worker prints warnings for the user on standard error, such as how it reads the values of a float image.
   const lastLine = watchLastLine(child, (text) => process.emitWarning(text, 'CircletWarning'));
   const pending = new Map<number, { resolve(result: unknown): void; reject(error: Error): void }>();
   let nextId = 0;
@@ -62,6 +62,7 @@ export async function startModelProcess<Name extends keyof Protocols>(
   const ready = new Promise<Protocols[Name]['info']>((resolve, reject) => {
     void ended.then(reject);
     child.on('message', (reply: ModelReply<Protocols[Name]['info']> | TaskReply) => {
+      // `ready` and `error` concern the whole process, while `answer` and `failure` settle one call.
       if (reply.kind === 'ready') resolve(reply.info);
       if (reply.kind === 'error') failure = Object.assign(new TaskError(), reply.error);
       if (reply.kind !== 'answer' && reply.kind !== 'failure') return;

@@ -23,7 +23,7 @@ const SHELL = /^\S*(?:sh -c|cmd\.exe \/d \/s \/c) /;
 /** Returns the runners that started this process and the `sh -c` shells below them, nearest first, or else none. */
 export function ancestorsOf(tree: ProcessTree, parent: number): Ancestor[] {
   const chain: Ancestor[] = [];
-  let runners = 0;
+  let lengthToLastRunner = 0;
   for (let pid = parent; pid > 0;) {
     const info = tree.info(pid);
     if (info === null) break;
@@ -31,10 +31,10 @@ export function ancestorsOf(tree: ProcessTree, parent: number): Ancestor[] {
     const isRunner = RUNNERS.test(info.command) && !SHELL.test(info.command);
     if (!isRunner && !SHELL.test(info.command)) break;
     chain.push({ pid, began: info.began, name: runner ?? 'Nx' });
-    if (isRunner) runners = chain.length;
+    if (isRunner) lengthToLastRunner = chain.length;
     pid = info.parent;
   }
-  return chain.slice(0, runners);
+  return chain.slice(0, lengthToLastRunner);
 }
 
 export function hostProcessTree(): ProcessTree {

@@ -47,11 +47,13 @@ export function onStopRequests(handlers: StopHandlers, sources: StopSources = {}
   const onSignal = (signal: NodeJS.Signals): void => {
     const sinceMs = nowMs() - lastMs;
     isParentGone ||= signal === 'SIGHUP' || exitedAncestor() !== undefined;
-    const isSame = sinceMs < (isParentGone && signal !== 'SIGINT' ? SAME_HANGUP_MS : SAME_PRESS_MS);
+    const isCtrlC = signal === 'SIGINT';
+    const isSameRequest = sinceMs < (isParentGone && !isCtrlC ? SAME_HANGUP_MS : SAME_PRESS_MS);
+    const isSchedulerRepeat = isScheduled && requests > 0 && !isCtrlC;
     lastMs = nowMs();
-    if (isSame || (isScheduled && requests > 0 && signal !== 'SIGINT')) return;
+    if (isSameRequest || isSchedulerRepeat) return;
     requests++;
-    if (requests === 1) handlers.first(signal === 'SIGINT' ? 'interrupted' : `received ${signal}`);
+    if (requests === 1) handlers.first(isCtrlC ? 'interrupted' : `received ${signal}`);
     else handlers.second();
   };
   STOP_SIGNALS.forEach((signal) => emitter.on(signal, onSignal));
@@ -78,10 +80,9 @@ export function exitWithRunner(): void {
   if (HAS_SIGNALS) return;
   const tree = hostProcessTree();
   const ancestors = ancestorsOf(tree, process.ppid);
-  const watch = setInterval(
-    () => ancestors.every((one) => tree.isAlive(one)) || process.exit(EXIT.INTERRUPTED),
-    1_000,
-  ).unref();
+  const watch = setInterval(() => {
+    if (ancestors.some((ancestor) => !tree.isAlive(ancestor))) process.exit(EXIT.INTERRUPTED);
+  }, 1_000).unref();
   // Ctrl-C may end the runner too, while this process stops in order.
   process.once('SIGINT', () => clearInterval(watch));
 }

@@ -78,7 +78,7 @@ export interface WorkerProcessesHandlers {
 const POLL_MS = 250;
 
 /** V8, C++ and C libraries abort their process with these signals. */
-const CRASHES: readonly NodeJS.Signals[] = ['SIGABRT', 'SIGTRAP', 'SIGILL'];
+const ABORT_SIGNALS: readonly NodeJS.Signals[] = ['SIGABRT', 'SIGTRAP', 'SIGILL'];
 
 /** The kernel counts its out-of-memory kills, but does not name the processes. */
 const OOM_KILL_HINT =
@@ -138,12 +138,14 @@ export function startWorkers(options: WorkerProcessesOptions, handlers: WorkerPr
       if (workers.get(slot) === worker) handlers.exited(slot, how, bySignal, lines);
     };
     let isKilledHere = false;
+    // After a crash, `child.crash` holds the signal, the worker's phase and its last native calls.
     const killedBy = (signal: NodeJS.Signals): string =>
       child.crash === null ? `was killed by ${signal}` : describeCrash(child.crash);
-    // A worker that exited or aborted has printed why, so 'close' reports it. Other signals are reported at once.
+    // A worker that exited or aborted has printed why, so it is reported on 'close', when its output is complete. Any
+    // other signal is reported at once, on 'exit'.
     child.on('exit', (_code, signal) => {
       if (child.crash !== null && !isKilledHere) handlers.crashed?.({ host: hostname(), ...child.crash });
-      if (signal === null || CRASHES.includes(signal)) return;
+      if (signal === null || ABORT_SIGNALS.includes(signal)) return;
       const maybeOomKilled = signal === 'SIGKILL' && tree.numOomKills() > oomKillsBefore;
       exited(killedBy(signal), true, maybeOomKilled ? [...output.last, OOM_KILL_HINT] : output.last);
     });
@@ -152,7 +154,7 @@ export function startWorkers(options: WorkerProcessesOptions, handlers: WorkerPr
       const { last, outOfMemory } = output;
       if (signal === null)
         exited(child.crash === null ? `ended with exit code ${code}` : describeCrash(child.crash), false, last);
-      else if (!CRASHES.includes(signal)) return;
+      else if (!ABORT_SIGNALS.includes(signal)) return;
       else if (outOfMemory === null) exited(killedBy(signal), true, last);
       else exited('ran out of memory', true, [outOfMemory, LESS_MEMORY]);
     });

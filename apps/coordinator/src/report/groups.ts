@@ -1,4 +1,4 @@
-// The table and the page of `circlet group`.
+// `circlet group` clusters images or faces by their embeddings. This file formats the groups as CSV and as HTML.
 import { createHash } from 'node:crypto';
 import { escapeHtml, formatCount } from '@circlet/common';
 
@@ -14,10 +14,12 @@ export interface Group {
   readonly images: readonly GroupedImage[];
 }
 
-/** The readers of tables leave out the images of this label. */
-const ALONE = 'unknown';
-/** These limits keep the page at about 10 MB, and its making at that many decoded photos. */
-const [MAX_GROUP_PICTURES, MAX_ALONE_PICTURES, MAX_PICTURES] = [24, 96, 2400];
+/** The label of images that are in no group. They are left out when the CSV is read as a dataset. */
+const UNGROUPED = 'unknown';
+/** These limits on the thumbnails keep the page at about 10 MB, and bound the number of images to decode. */
+const MAX_THUMBNAILS_PER_GROUP = 24;
+const MAX_UNGROUPED_THUMBNAILS = 96;
+const MAX_THUMBNAILS = 2400;
 
 const STYLE = `:root { color-scheme: light dark; font: 16px/1.5 system-ui, sans-serif }
 body { max-width: 72rem; margin: 0 auto; padding: 1rem }
@@ -27,8 +29,8 @@ div { display: grid; grid-template-columns: repeat(auto-fill, minmax(80px, 1fr))
 img { width: 100%; aspect-ratio: 1; border-radius: 4px; overflow: hidden }`;
 
 /** Returns the CSV text, with a row for each image or face. */
-export function groupsTable(groups: readonly Group[], alone: readonly GroupedImage[]): string {
-  const all = [...groups, { label: ALONE, images: alone }];
+export function groupsTable(groups: readonly Group[], ungrouped: readonly GroupedImage[]): string {
+  const all = [...groups, { label: UNGROUPED, images: ungrouped }];
   const hasFaces = all.some(({ images }) => images[0]?.box !== undefined);
   const quoted = (text: string): string => `"${text.replaceAll('"', '""')}"`;
   const rows = all.flatMap(({ label, images }) =>
@@ -49,17 +51,17 @@ export function tableMark(csv: string): string {
 }
 
 /**
- * Returns a page that needs no other file. It shows pictures from all over each of the largest groups.
+ * Returns a self-contained HTML page with an evenly spaced sample of each of the largest groups.
  *
  * @param preview - Returns a small JPEG, or null if the image can no longer be read.
  */
 export async function groupsPage(
   groups: readonly Group[],
-  alone: readonly GroupedImage[],
+  ungrouped: readonly GroupedImage[],
   hasIndex: boolean,
   preview: (image: GroupedImage) => Promise<Buffer | null>,
 ): Promise<string> {
-  let numPictures = 0;
+  let numThumbnails = 0;
   async function section(title: string, images: readonly GroupedImage[], limit: number): Promise<string> {
     const count = Math.min(limit, images.length);
     const tags: string[] = [];
@@ -68,17 +70,17 @@ export async function groupsPage(
       const [name, jpeg] = [escapeHtml(image.path), await preview(image)];
       tags.push(`<img alt="${name}" title="${name}" src="data:image/jpeg;base64,${jpeg?.toString('base64') ?? ''}">`);
     }
-    numPictures += count;
+    numThumbnails += count;
     const size = `${count < images.length ? `${count} of ` : ''}${formatCount(images.length)}`;
     return `<h2>${escapeHtml(title)} <small>${size}</small></h2>\n<div>${tags.join('')}</div>`;
   }
   const sections: string[] = [];
   for (const { label, images } of groups) {
-    if (numPictures < MAX_PICTURES) sections.push(await section(label, images, MAX_GROUP_PICTURES));
+    if (numThumbnails < MAX_THUMBNAILS) sections.push(await section(label, images, MAX_THUMBNAILS_PER_GROUP));
   }
   const numHidden = groups.length - sections.length;
   if (numHidden > 0) sections.push(`<p>Smaller groups that are only in the table: ${formatCount(numHidden)}.</p>`);
-  if (alone.length > 0) sections.push(await section('In no group', alone, MAX_ALONE_PICTURES));
+  if (ungrouped.length > 0) sections.push(await section('In no group', ungrouped, MAX_UNGROUPED_THUMBNAILS));
   return `<!doctype html>
 <html lang="en">
 <meta charset="utf-8">

@@ -53,6 +53,7 @@ export function readRun(run: string): RunFacts {
     recipe: {
       name: recipe.name,
       description: recipe.description,
+      // An imported model's encoded graph is unreadable for people, so the report leaves it out.
       text: text.replace(/^ +graph: \S+\n/m, ''),
       values: withoutGraph(recipe),
     },

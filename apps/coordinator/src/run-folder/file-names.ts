@@ -10,7 +10,7 @@ export const SECRET_FILE = '.job-secret';
 /** Holds the coordinator's keys while the run lasts. Any process that can read it can take over the run. */
 export const KEYS_FILE = 'coordinator.keys';
 
-/** Holds the recipe that was trained, if recipe.yaml describes the input of the pretrained model that won. */
+/** Holds the recipe that was trained, if the run kept the pretrained model and recipe.yaml describes its input. */
 export const TRAINED_RECIPE_FILE = 'recipe-as-trained.yaml';
 
 /** Holds the training curves. */

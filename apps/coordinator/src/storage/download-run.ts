@@ -80,6 +80,7 @@ export function workingFolder(runs: string, runDir: string): string {
 export async function localModel(path: string): Promise<string> {
   if (!isS3Url(path)) return followLatest(path);
   const { url } = parseS3Url(path);
+  // The URL has the form RUN[/checkpoints/step-N][/FILE.safetensors].
   const [, run = url, checkpoint = '', file = MODEL] =
     /^(s3:\/\/.+?)(\/checkpoints\/step-\d+)?(?:\/([^/]+\.safetensors))?$/.exec(url) ?? [];
   const name = `${checkpoint}/${file}`.slice(1);
@@ -122,31 +123,34 @@ async function cachedRun(url: string, isWanted: (name: string) => boolean): Prom
   const bucket = s3Folder(url);
   const folder = localFolder(join(s3CacheFolder(), 'runs'), url);
   const etagsFile = join(folder, '.etags.json');
-  const before = await readFile(etagsFile, 'utf8')
+  const cachedEtags = await readFile(etagsFile, 'utf8')
     .then((text) => new Map(JSON.parse(text) as [string, string][]))
     .catch(() => new Map<string, string>());
-  const now = new Map((await bucket.list()).map(({ name, etag }) => [name, etag]));
-  for (const [name, etag] of before) {
-    if (now.get(name) === etag) continue;
-    // A download replaces a wanted file atomically, so that other processes never miss it.
-    if (!now.has(name) || !isWanted(name)) await rm(join(folder, name), { force: true });
-    before.delete(name);
+  const remoteEtags = new Map((await bucket.list()).map(({ name, etag }) => [name, etag]));
+  for (const [name, etag] of cachedEtags) {
+    if (remoteEtags.get(name) === etag) continue;
+    // An outdated file that is wanted stays until its download replaces it, so that other processes never miss it.
+    if (!remoteEtags.has(name) || !isWanted(name)) await rm(join(folder, name), { force: true });
+    cachedEtags.delete(name);
   }
-  for (const [name, etag] of now) {
-    if (!isWanted(name) || (before.has(name) && existsSync(join(folder, name)))) continue;
+  for (const [name, etag] of remoteEtags) {
+    if (!isWanted(name) || (cachedEtags.has(name) && existsSync(join(folder, name)))) continue;
     await bucket.download(name, join(folder, name));
-    await writeWhole(etagsFile, JSON.stringify([...before.set(name, etag)]));
+    cachedEtags.set(name, etag);
+    await writeWhole(etagsFile, JSON.stringify([...cachedEtags]));
   }
   return folder;
 }
 
+/** Downloads a run below `root` and returns its local path. The URL may end in one checkpoint's folder (`named`). */
 async function downloadToResume(path: string, root: string, warn: Warn): Promise<string> {
   const [, url = '', named] = /^(.+?)(?:\/(checkpoints\/step-\d+))?$/.exec(parseS3Url(path).url) ?? [];
   const bucket = s3Folder(url);
   const objects = await bucket.list();
   const complete = checkpointsIn(objects).filter(({ isComplete }) => isComplete);
   const hasRecipe = objects.some(({ name }) => name === 'recipe.yaml');
-  if (!hasRecipe || !complete.some(({ folder }) => (named ?? folder) === folder)) {
+  const hasCheckpoint = complete.some(({ folder }) => named === undefined || folder === named);
+  if (!hasRecipe || !hasCheckpoint) {
     throw new UsageError(`--resume: expected a run with a checkpoint, found none at ${path}`);
   }
   // Several jobs may resume from one run at once, so a copy is named after its contents and never replaced.
@@ -174,9 +178,11 @@ async function openWorkingFolder(bucket: S3Folder, folder: string, warn: Warn): 
     // The bucket is read first, so that it never seems ahead of a job that still trains in this folder during a --check.
     const remote = await historyOf(async (name) => (has(name) ? await bucket.read(name) : null));
     const local = await historyOf((name) => readFile(join(folder, name)).catch(() => null));
-    if (local.startedAt !== null && local.startedAt === remote.startedAt && beginsWith(local.ledger, remote.ledger))
-      return;
-    if (local.ledger.length > 0 && !beginsWith(remote.ledger, local.ledger)) {
+    // A ledger is an append-only log of trained samples, so one that begins with another has at least its steps.
+    const isSameRun = local.startedAt !== null && local.startedAt === remote.startedAt;
+    if (isSameRun && beginsWith(local.ledger, remote.ledger)) return;
+    const hasLocalOnlySteps = local.ledger.length > 0 && !beginsWith(remote.ledger, local.ledger);
+    if (hasLocalOnlySteps) {
       const aside = `${folder}.superseded-${Date.now()}`;
       await rename(folder, aside);
       warn(
@@ -194,7 +200,7 @@ async function openWorkingFolder(bucket: S3Folder, folder: string, warn: Warn): 
   });
 }
 
-/** Reads a run's start time, which identifies it, and its ledger, the append-only log of trained samples. */
+/** Reads a run's start time, which identifies it, and its ledger. */
 async function historyOf(
   read: (name: string) => Promise<Buffer | null>,
 ): Promise<{ startedAt: string | null; ledger: Buffer }> {
@@ -250,6 +256,7 @@ async function downloadCheckpoints(
     await rm(join(folder, checkpoint.folder), { recursive: true, force: true });
     return null;
   };
+  // A named checkpoint has no fallback. Otherwise the target of `latest` comes first, then the rest, newest first.
   const hasPointer = named === undefined && objects.some(({ name }) => name === LATEST);
   const first = hasPointer ? `checkpoints/${(await bucket.read(LATEST)).toString('utf8').trim()}` : named;
   const others = named === undefined ? complete.filter((other) => other.folder !== first).toReversed() : [];

@@ -59,12 +59,12 @@ export function runMirror(runDirectory: string, url: string, lock?: PrefixLock):
 
   async function saveCheckpoint({ name, path }: CheckpointReference, remote?: BucketCheckpoint): Promise<void> {
     const manifest = `checkpoints/${name}/${MANIFEST}`;
-    // A run that stops where it has just saved writes the same tensors again. The bucket's copy then stays complete
-    // throughout.
-    const isReplaced =
+    // The manifest marks a checkpoint as complete, so it is removed before other tensors replace the uploaded ones. It
+    // stays if the tensors are the same, as when a run stops at a step that it has just saved.
+    const hasOtherTensors =
       remote?.files.includes(MANIFEST) === true &&
       digestsIn(await bucket.read(manifest)) !== digestsIn(await readFile(join(path, MANIFEST)));
-    if (isReplaced) await bucket.remove(manifest);
+    if (hasOtherTensors) await bucket.remove(manifest);
     for (const file of TENSOR_FILES) await bucket.upload(join(path, file), `checkpoints/${name}/${file}`);
     await bucket.upload(join(path, MANIFEST), manifest);
   }
@@ -77,14 +77,15 @@ export function runMirror(runDirectory: string, url: string, lock?: PrefixLock):
     await saveRecords();
     const inBucket = await bucketCheckpoints();
     const local = await localCheckpoints();
-    let hasNewest = false;
+    let hasUploadedLatest = false;
     for (const checkpoint of local) {
       const remote = inBucket.find(({ step }) => step === checkpoint.step);
       if (!isWanted(checkpoint.step, remote?.isComplete === true)) continue;
       await saveCheckpoint(checkpoint, remote);
-      hasNewest ||= checkpoint.name === (await readFile(join(runDirectory, LATEST), 'utf8').catch(() => '')).trim();
+      hasUploadedLatest ||=
+        checkpoint.name === (await readFile(join(runDirectory, LATEST), 'utf8').catch(() => '')).trim();
     }
-    if (hasNewest) await bucket.upload(join(runDirectory, LATEST), LATEST);
+    if (hasUploadedLatest) await bucket.upload(join(runDirectory, LATEST), LATEST);
   }
 
   let queue: Promise<unknown> = Promise.resolve();

@@ -64,7 +64,8 @@ export function scrapeTargets(): ScrapeTargets {
 function targetOf(url: URL, host: string, labels: TargetGroup['labels'] = {}): TargetGroup {
   // A worker that listens on all of its addresses is reached by the name of its host.
   const name = ['0.0.0.0', '[::]'].includes(url.hostname) ? host : url.hostname;
-  const port = url.port === '' ? (url.protocol === 'https:' ? '443' : '80') : url.port;
+  const defaultPort = url.protocol === 'https:' ? '443' : '80';
+  const port = url.port || defaultPort;
   return {
     targets: [`${name}:${port}`],
     labels: { __scheme__: url.protocol.slice(0, -1), __metrics_path__: url.pathname, host, ...labels },

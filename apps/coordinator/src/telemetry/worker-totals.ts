@@ -12,11 +12,11 @@ export interface WorkerTotals {
   valuesOf(metric: string): readonly number[];
 }
 
-/** How a metric's values are combined over workers (its `fold`). `counter` is a sum that includes departed workers. */
+/** How a metric's values are combined over workers. `counter` is a sum that includes departed workers. */
 type Reduction = 'counter' | 'sum' | 'mean' | 'max';
 
 interface TotalMetric {
-  readonly fold: Reduction;
+  readonly reduction: Reduction;
   readonly help: string;
   readonly labels: readonly string[];
 }
@@ -24,70 +24,78 @@ interface TotalMetric {
 /** The metrics that workers may report. Any other is ignored. */
 const METRICS: Readonly<Record<string, TotalMetric>> = {
   circlet_workers_phase_seconds_total: {
-    fold: 'counter',
+    reduction: 'counter',
     help: 'Time spent in each phase of a step, summed over workers.',
     labels: ['phase'],
   },
   circlet_workers_waiting_seconds_total: {
-    fold: 'counter',
+    reduction: 'counter',
     help: 'Time spent waiting for "data" or for other "workers", summed over workers.',
     labels: ['for'],
   },
   circlet_workers_all_reduce_seconds_total: {
-    fold: 'counter',
+    reduction: 'counter',
     help: 'Gradient all-reduce time, summed over workers: "hidden" overlaps the backward pass, and "exposed" follows it.',
     labels: ['part'],
   },
   circlet_workers_collective_seconds_total: {
-    fold: 'counter',
+    reduction: 'counter',
     help: 'Time spent in collective ops by algorithm, summed over workers.',
     labels: ['algorithm'],
   },
   circlet_workers_collective_bus_bytes_total: {
-    fold: 'counter',
+    reduction: 'counter',
     help: 'Bus bytes of collective ops, summed over workers. Divide by their seconds for the mean bus bandwidth per rank.',
     labels: ['algorithm'],
   },
   circlet_workers_edge_waiting_seconds_total: {
-    fold: 'counter',
+    reduction: 'counter',
     help: 'Time that rank "to" waited in collective ops for data from rank "from".',
     labels: ['from', 'to'],
   },
   circlet_workers_flops_total: {
-    fold: 'counter',
+    reduction: 'counter',
     help: 'Floating-point operations of convolutions and matrix products in applied steps, summed over workers.',
     labels: [],
   },
   circlet_workers_hardware_limit_flops: {
-    fold: 'sum',
+    reduction: 'sum',
     help: 'Measured peak FLOP/s of large matrix products, summed over the current workers.',
     labels: [],
   },
   circlet_workers_broken_images: {
-    fold: 'sum',
+    reduction: 'sum',
     help: 'Unreadable images that were skipped, summed over workers.',
     labels: [],
   },
   circlet_workers_strangers_total: {
-    fold: 'counter',
+    reduction: 'counter',
     help: 'Connections, frames and HTTP requests that workers rejected as unauthorized or malformed.',
     labels: ['reason'],
   },
-  circlet_workers_resident_bytes: { fold: 'sum', help: 'Resident memory, summed over worker processes.', labels: [] },
-  circlet_workers_cpu_seconds_total: { fold: 'counter', help: 'CPU time, summed over worker processes.', labels: [] },
+  circlet_workers_resident_bytes: {
+    reduction: 'sum',
+    help: 'Resident memory, summed over worker processes.',
+    labels: [],
+  },
+  circlet_workers_cpu_seconds_total: {
+    reduction: 'counter',
+    help: 'CPU time, summed over worker processes.',
+    labels: [],
+  },
   circlet_workers_gpu_memory_bytes: {
-    fold: 'sum',
+    reduction: 'sum',
     help: 'GPU memory that is "used" by any process, and in "total", summed over the GPUs of all workers.',
     labels: ['state'],
   },
   circlet_workers_gpu_utilization_ratio: {
-    fold: 'mean',
+    reduction: 'mean',
     help: 'GPU utilization from 0 to 1, averaged over the GPUs of all workers.',
     labels: [],
   },
-  circlet_workers_gpu_temperature_celsius: { fold: 'max', help: 'Temperature of the hottest GPU.', labels: [] },
+  circlet_workers_gpu_temperature_celsius: { reduction: 'max', help: 'Temperature of the hottest GPU.', labels: [] },
   circlet_workers_gpu_power_watts: {
-    fold: 'sum',
+    reduction: 'sum',
     help: 'Power draw, summed over the GPUs of all workers.',
     labels: [],
   },
@@ -100,45 +108,46 @@ const MAX_DEPARTED = 512;
 type Values = Map<string, number[]>;
 
 export function workerTotals(registry: Registry): WorkerTotals {
+  /** Each worker's last report, by worker and then by metric. */
   const reported = new Map<string, Map<string, Values>>();
   /** The departed workers, oldest first. */
   const departed = new Set<string>();
   /** The merged counters of the oldest departed workers. */
   const archived = new Map<string, Values>();
-  const reportsOf = (metric: string, fold: Reduction): Values[] => {
+  const reportsOf = (metric: string, reduction: Reduction): Values[] => {
     const all: Values[] = [];
     const before = archived.get(metric);
     if (before !== undefined) all.push(before);
     for (const [process, values] of reported) {
       const workerValues = values.get(metric);
-      if (workerValues !== undefined && (fold === 'counter' || !departed.has(process))) all.push(workerValues);
+      if (workerValues !== undefined && (reduction === 'counter' || !departed.has(process))) all.push(workerValues);
     }
     return all;
   };
-  const reduceMetric = (metric: string, fold: Reduction): Map<string, number> => {
+  const reduceMetric = (metric: string, reduction: Reduction): Map<string, number> => {
     const joined = new Map<string, number[]>();
-    for (const values of reportsOf(metric, fold)) {
+    for (const values of reportsOf(metric, reduction)) {
       values.forEach((workerValues, key) => {
         const before = joined.get(key);
         if (before === undefined) joined.set(key, [...workerValues]);
         else before.push(...workerValues);
       });
     }
-    return new Map([...joined].map(([key, values]) => [key, reduce(values, fold)]));
+    return new Map([...joined].map(([key, values]) => [key, reduce(values, reduction)]));
   };
 
-  for (const [name, { fold, help, labels }] of Object.entries(METRICS)) {
+  for (const [name, { reduction, help, labels }] of Object.entries(METRICS)) {
     const labelsOf = (key: string): Record<string, string> => {
       const values = JSON.parse(key) as string[];
       return Object.fromEntries(labels.map((label, index) => [label, values[index] ?? '']));
     };
     const options = { name, help, labelNames: labels, registers: [registry] };
-    if (fold === 'counter') {
+    if (reduction === 'counter') {
       new Counter({
         ...options,
         collect() {
           this.reset();
-          reduceMetric(name, fold).forEach((value, key) => this.inc(labelsOf(key), value));
+          reduceMetric(name, reduction).forEach((value, key) => this.inc(labelsOf(key), value));
         },
       });
     } else {
@@ -146,7 +155,7 @@ export function workerTotals(registry: Registry): WorkerTotals {
         ...options,
         collect() {
           this.reset();
-          reduceMetric(name, fold).forEach((value, key) => this.set(labelsOf(key), value));
+          reduceMetric(name, reduction).forEach((value, key) => this.set(labelsOf(key), value));
         },
       });
     }
@@ -154,7 +163,7 @@ export function workerTotals(registry: Registry): WorkerTotals {
 
   const archive = (process: string): void => {
     for (const [metric, values] of reported.get(process) ?? []) {
-      if (METRICS[metric]?.fold !== 'counter') continue;
+      if (METRICS[metric]?.reduction !== 'counter') continue;
       const sums = archived.get(metric) ?? new Map<string, number[]>();
       values.forEach((workerValues, key) =>
         sums.set(key, [reduce([...(sums.get(key) ?? []), ...workerValues], 'sum')]),
@@ -170,9 +179,9 @@ export function workerTotals(registry: Registry): WorkerTotals {
       departed.delete(process);
       const values = new Map<string, Values>();
       for (const { metric, labels, value } of totals) {
-        const known = Object.hasOwn(METRICS, metric) ? METRICS[metric] : undefined;
+        const definition = Object.hasOwn(METRICS, metric) ? METRICS[metric] : undefined;
         const fits =
-          known?.labels.length === labels.length && labels.every(({ length }) => length <= MAX_LABEL_CHARACTERS);
+          definition?.labels.length === labels.length && labels.every(({ length }) => length <= MAX_LABEL_CHARACTERS);
         if (!fits || !Number.isFinite(value) || value < 0) continue;
         const series = values.get(metric) ?? new Map<string, number[]>();
         const key = JSON.stringify(labels);
@@ -188,15 +197,15 @@ export function workerTotals(registry: Registry): WorkerTotals {
       if (departed.size > MAX_DEPARTED && first !== undefined) archive(first);
     },
     valuesOf(metric) {
-      const known = Object.hasOwn(METRICS, metric) ? METRICS[metric] : undefined;
-      if (known === undefined) return [];
-      return reportsOf(metric, known.fold).map((values) => reduce([...values.values()].flat(), 'sum'));
+      const definition = Object.hasOwn(METRICS, metric) ? METRICS[metric] : undefined;
+      if (definition === undefined) return [];
+      return reportsOf(metric, definition.reduction).map((values) => reduce([...values.values()].flat(), 'sum'));
     },
   };
 }
 
-function reduce(values: readonly number[], fold: Reduction): number {
+function reduce(values: readonly number[], reduction: Reduction): number {
   const sum = values.reduce((total, value) => total + value, 0);
-  if (fold === 'max') return Math.max(...values);
-  return fold === 'mean' ? sum / values.length : sum;
+  if (reduction === 'max') return Math.max(...values);
+  return reduction === 'mean' ? sum / values.length : sum;
 }

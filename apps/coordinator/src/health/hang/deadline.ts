@@ -45,8 +45,8 @@ interface Duration {
  * becomes slower for good.
  *
  * Durations carry over to later generations. They scale up with more micro-batches per worker, but never down, because
- * not every phase depends on them. A generation's first step may take as long as an earlier first step did, but says
- * nothing about the others once they have been timed.
+ * not every phase depends on them. A generation's first step is slower, so it is timed separately. Its durations count
+ * only in the first step of later generations, and for a phase that has no other measurement.
  *
  * @param initialMicroBatches - The number per worker until `regrouped` is called. Passing the maximum keeps later
  * deadlines from growing too long.
@@ -57,29 +57,30 @@ export function phaseDeadlines(initialMicroBatches: number = 1, floorSeconds: nu
   /** Each phase's longest duration in the first step of a generation. */
   const first = new Map<string, Duration>();
   let microBatches = initialMicroBatches;
-  let isFirst = true;
-  const expected = (known: Duration): number => known.seconds * Math.max(1, microBatches / known.microBatches);
+  let isFirstStep = true;
+  /** Scales a measured duration up to the current number of micro-batches. */
+  const expected = (past: Duration): number => past.seconds * Math.max(1, microBatches / past.microBatches);
   const seconds = (phase: string): number => {
     if (phase === 'compiling') return Math.max(floorSeconds, COMPILING_SECONDS);
     const durations = (recent.get(phase) ?? []).map(expected);
-    const usual = durations.length === 0 ? undefined : median(durations, 'lower');
-    const firstStep = isFirst || usual === undefined ? first.get(phase) : undefined;
-    const known = [usual, firstStep && expected(firstStep)].filter((each) => each !== undefined);
-    return Math.max(floorSeconds, known.length === 0 ? UNKNOWN_SECONDS : FACTOR * Math.max(...known));
+    const estimates = durations.length === 0 ? [] : [median(durations, 'lower')];
+    const firstStep = first.get(phase);
+    if (firstStep !== undefined && (isFirstStep || durations.length === 0)) estimates.push(expected(firstStep));
+    return Math.max(floorSeconds, estimates.length === 0 ? UNKNOWN_SECONDS : FACTOR * Math.max(...estimates));
   };
   return {
     observe(durations) {
       for (const { phase, seconds } of durations) {
         const duration = { seconds, microBatches };
         const longest = first.get(phase);
-        if (!isFirst) recent.set(phase, [...(recent.get(phase) ?? []), duration].slice(-WINDOW));
+        if (!isFirstStep) recent.set(phase, [...(recent.get(phase) ?? []), duration].slice(-WINDOW));
         else if (longest === undefined || seconds > expected(longest)) first.set(phase, duration);
       }
-      isFirst = false;
+      isFirstStep = false;
     },
     regrouped(microBatchesPerWorker) {
       microBatches = microBatchesPerWorker;
-      isFirst = true;
+      isFirstStep = true;
     },
     seconds,
     limitSeconds(phase) {

@@ -48,19 +48,19 @@ export interface Hang {
  * @returns Null while training makes progress, however slowly.
  */
 export function findHang(
-  views: readonly RankStatus[],
+  statuses: readonly RankStatus[],
   deadlineSeconds: (phase: string) => number,
   floorSeconds: number = FLOOR_SECONDS,
 ): Hang | null {
   // No deadline is below the floor, so healthy training needs no search.
-  if (views.every((view) => longestPause(view) < floorSeconds)) return null;
-  const byRank = new Map(views.map((view) => [view.rank, view]));
+  if (statuses.every((status) => longestPause(status) < floorSeconds)) return null;
+  const byRank = new Map(statuses.map((status) => [status.rank, status]));
   const deadlocked = new Set<number>();
-  const hangs = views
-    .flatMap((view) => {
+  const hangs = statuses
+    .flatMap((status) => {
       // A cycle may hold every rank, and is the same from each of them.
-      if (deadlocked.has(view.rank)) return [];
-      const hang = traceFrom(view, views, byRank);
+      if (deadlocked.has(status.rank)) return [];
+      const hang = traceFrom(status, statuses, byRank);
       if (hang.cause.kind === 'circle') hang.cause.ranks.forEach((rank) => deadlocked.add(rank));
       return [hang];
     })
@@ -97,7 +97,11 @@ function deadlineOf({ cause }: Hang, deadlineSeconds: (phase: string) => number,
 /** Workers report every second. A shorter silence than this only means a busy event loop. */
 const SILENT_SECONDS = 3;
 
-function traceFrom(start: RankStatus, views: readonly RankStatus[], byRank: ReadonlyMap<number, RankStatus>): Hang {
+/**
+ * Follows the waits from `start` until a rank has stopped reporting (`silent`), is past the op in which it is awaited
+ * (`lost`), is reached a second time (`circle`), or waits for no other rank (`busy`).
+ */
+function traceFrom(start: RankStatus, statuses: readonly RankStatus[], byRank: ReadonlyMap<number, RankStatus>): Hang {
   const chain: WaitEdge[] = [];
   const visited = new Set<RankStatus>();
   for (let at = start; ;) {
@@ -112,11 +116,15 @@ function traceFrom(start: RankStatus, views: readonly RankStatus[], byRank: Read
       // Reports from different moments can look like a loss. After a real one, both ranks are stalled.
       return { cause: { kind: 'lost', from, to }, seconds: Math.min(wait.seconds, idleSeconds), chain };
     }
-    if (visited.has(at)) return deadlock(chain, [...visited].slice([...visited].indexOf(at)), views);
+    if (visited.has(at)) {
+      const path = [...visited];
+      const cycle = path.slice(path.indexOf(at));
+      return deadlock(chain, cycle, statuses);
+    }
     visited.add(at);
     const wait = blockingWait(whereabouts, incoming?.wait);
     if (wait === undefined) return { cause: { kind: 'busy', rank, phase, step }, seconds: idleSeconds, chain };
-    const to = wait.peer >= 0 ? byRank.get(wait.peer) : missingFrom(wait, at, views);
+    const to = wait.peer >= 0 ? byRank.get(wait.peer) : missingFrom(wait, at, statuses);
     if (to === undefined) return { cause: { kind: 'lost', from: rank, to: wait.peer }, seconds: wait.seconds, chain };
     chain.push({ from: rank, to: to.rank, wait });
     at = to;
@@ -136,19 +144,19 @@ function hasPassed({ waiting }: RankStatus['whereabouts'], incoming: Waiting): b
 }
 
 /** Returns a rank that has not reached a barrier. */
-function missingFrom(wait: Waiting, waiter: RankStatus, views: readonly RankStatus[]): RankStatus | undefined {
-  return views.find(
-    (view) => view !== waiter && !view.whereabouts.waiting.some((other) => isSameCollective(other, wait)),
+function missingFrom(wait: Waiting, waiter: RankStatus, statuses: readonly RankStatus[]): RankStatus | undefined {
+  return statuses.find(
+    (status) => status !== waiter && !status.whereabouts.waiting.some((other) => isSameCollective(other, wait)),
   );
 }
 
-function deadlock(chain: readonly WaitEdge[], members: readonly RankStatus[], views: readonly RankStatus[]): Hang {
+function deadlock(chain: readonly WaitEdge[], members: readonly RankStatus[], statuses: readonly RankStatus[]): Hang {
   const ranks = members.map(({ rank }) => rank).toSorted((a, b) => a - b);
   const cycle = new Set(ranks);
   const inCycle = chain.filter(({ from }) => cycle.has(from));
   const seconds = Math.min(...inCycle.map(({ wait }) => wait.seconds));
   // If one of these ranks has just received data, the cycle is slow but not stuck.
-  const idle = views.filter(({ rank }) => cycle.has(rank)).map(({ whereabouts }) => whereabouts.idleSeconds);
+  const idle = statuses.filter(({ rank }) => cycle.has(rank)).map(({ whereabouts }) => whereabouts.idleSeconds);
   return { cause: { kind: 'circle', ranks }, seconds: Math.min(seconds, ...idle), chain: inCycle };
 }
 

@@ -112,7 +112,7 @@ export function hangWatch(
   };
 }
 
-/** When all ranks are stuck alike, their reports take turns at being the longest. That is still one hang. */
+/** When all ranks are stuck in one phase, the rank with the longest pause keeps changing. That is still one hang. */
 function isSameHang(a: Hang, b: Hang): boolean {
   const commonPhase = ({ cause, chain }: Hang): string | null =>
     cause.kind === 'busy' && chain.length === 0 ? cause.phase : null;

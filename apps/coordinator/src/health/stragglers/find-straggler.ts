@@ -38,6 +38,10 @@ export function findStraggler(timings: readonly RankTimings[], ratio: number = E
   return slowRank(timings, ratio) ?? slowEdge(timings);
 }
 
+/**
+ * Returns the rank with the longest local time if it is slow enough. The cause is `input` if most of its delay is spent
+ * waiting for data, `host` if its host is overloaded, and `compute` otherwise.
+ */
 function slowRank(timings: readonly RankTimings[], minRatio: number): Straggler | null {
   const localSeconds = ({ dataSeconds, computeSeconds, steps }: RankTimings): number =>
     (dataSeconds + computeSeconds) / steps;
@@ -46,15 +50,16 @@ function slowRank(timings: readonly RankTimings[], minRatio: number): Straggler 
   const typical = lowerMedian(timings.map(localSeconds));
   const ratio = localSeconds(slowest) / typical;
   const isNoticeable = localSeconds(slowest) - typical >= MIN_STEP_FRACTION * (slowest.seconds / slowest.steps);
-  if (!(ratio >= minRatio) || !isNoticeable) return null;
+  const isSlow = ratio >= minRatio;
+  if (!isSlow || !isNoticeable) return null;
   const perStep = (of: (timing: RankTimings) => number, timing: RankTimings): number => of(timing) / timing.steps;
-  const excess = (of: (timing: RankTimings) => number): number =>
+  const excessOverOthers = (of: (timing: RankTimings) => number): number =>
     perStep(of, slowest) - lowerMedian(others.map((timing) => perStep(of, timing)));
   const data = ({ dataSeconds }: RankTimings): number => dataSeconds;
   const compute = ({ computeSeconds }: RankTimings): number => computeSeconds;
   const { rank, host } = slowest;
   const where = `rank ${rank} on ${host}`;
-  if (excess(data) > excess(compute)) {
+  if (excessOverOthers(data) > excessOverOthers(compute)) {
     const fraction = (timing: RankTimings): number => timing.dataSeconds / timing.seconds;
     const text =
       `${where} waits for data ${percent(fraction(slowest))} of its time, ` +

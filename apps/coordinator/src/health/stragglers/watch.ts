@@ -10,7 +10,7 @@ export interface AnnouncedStraggler {
 
 /** The state of the straggler detector. */
 export interface DetectorState {
-  /** Each worker's timings since the last round, by id. They are updated in place, unless there are none. */
+  /** Each worker's timings since the last round, by id. The map is updated in place unless it is empty. */
   readonly sums: Map<string, RankTimings>;
   /** The list of workers with which `sums` was last compared. */
   readonly members?: readonly Member[];
@@ -64,11 +64,9 @@ export function addTimings(
   const member = members.find(({ id }) => id === from);
   if (member === undefined) return { state, change: null };
   // The sums are discarded when the workers' ranks have changed, as after one has joined or left.
-  const numCurrent =
-    members === state.members
-      ? state.sums.size
-      : members.reduce((count, { id, rank }) => count + Number(state.sums.get(id)?.rank === rank), 0);
-  const sums = numCurrent > 0 && numCurrent === state.sums.size ? state.sums : new Map<string, RankTimings>();
+  const hasSameRank = ({ id, rank }: Member): boolean => state.sums.get(id)?.rank === rank;
+  const areRanksUnchanged = members === state.members || members.filter(hasSameRank).length === state.sums.size;
+  const sums = areRanksUnchanged && state.sums.size > 0 ? state.sums : new Map<string, RankTimings>();
   sums.set(from, accumulateTimings(sums.get(from) ?? emptyTimings(member.rank, member.host), pace));
   const incomplete = { state: { ...state, sums, members }, change: null };
   if (sums.size < members.length) return incomplete;
@@ -87,13 +85,14 @@ function judgeRound(state: DetectorState, round: readonly RankTimings[]): Detect
     return { state: { ...state, suspect: null, missed: 0 }, change: null };
   }
   const missed = announced === null ? 0 : state.missed + 1;
-  const isNew = found !== null && (announced === null || found.cause === 'network' || found.ratio >= ENTER_RATIO);
-  if (isNew) {
+  // Another rank that was found with STAY_RATIO must still reach ENTER_RATIO. A link has its own threshold.
+  const isSuspect = found !== null && (announced === null || found.cause === 'network' || found.ratio >= ENTER_RATIO);
+  if (isSuspect) {
     const { suspect } = state;
     const first = Math.min(...round.map(({ lastStep, steps }) => lastStep + 1 - steps));
-    const isAgain = suspect !== null && isSame(suspect.straggler, found);
-    const rounds = isAgain ? suspect.rounds + 1 : 1;
-    const firstStep = isAgain ? suspect.firstStep : first;
+    const isSameSuspect = suspect !== null && isSame(suspect.straggler, found);
+    const rounds = isSameSuspect ? suspect.rounds + 1 : 1;
+    const firstStep = isSameSuspect ? suspect.firstStep : first;
     if (rounds >= ENTER_ROUNDS) {
       const began: AnnouncedStraggler = { straggler: found, firstStep };
       return {

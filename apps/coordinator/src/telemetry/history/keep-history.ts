@@ -46,6 +46,7 @@ export function keepHistory(options: HistoryOptions): HistoryKeeper {
   let verifications = before?.verifications;
   // `work` sums the run's images, time and FLOPs. Its `limitPerWorker` is a worker's mean peak FLOP/s.
   let work = before?.work ?? NO_WORK;
+  // `seconds` is the training time so far. `startMs` is backdated by it, so that the time continues after a restart.
   let seconds = steps.column('seconds').at(-1) ?? 0;
   let startMs = membership === null ? null : nowMs() - 1000 * seconds;
   let workers = membership === null ? 0 : worldSizeOf(membership);
@@ -85,7 +86,8 @@ export function keepHistory(options: HistoryOptions): HistoryKeeper {
   const updateWork = (): void => {
     const sum = (metric: string): number => totals.valuesOf(metric).reduce((all, value) => all + value, 0);
     const limits = totals.valuesOf('circlet_workers_hardware_limit_flops').filter((value) => value > 0);
-    const maxOf = (known: number | null, now: number): number | null => (now > 0 ? Math.max(known ?? 0, now) : known);
+    const maxOf = (saved: number | null, reported: number): number | null =>
+      reported > 0 ? Math.max(saved ?? 0, reported) : saved;
     work = {
       ...work,
       processorSeconds: maxOf(work.processorSeconds, sum('circlet_workers_cpu_seconds_total')),

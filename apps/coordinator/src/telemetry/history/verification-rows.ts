@@ -6,6 +6,7 @@ export function withVerificationRow(
   rows: readonly VerificationRow[],
   { step, scores }: ControlBodies['evaluation'],
 ): VerificationRow[] {
-  const earlier = rows.filter((row, index) => row.step < step && (rows.length < MAX_SCORE_ROWS || index % 2 === 0));
+  const thinned = rows.length < MAX_SCORE_ROWS ? rows : rows.filter((_row, index) => index % 2 === 0);
+  const earlier = thinned.filter((row) => row.step < step);
   return [...earlier, { step, accuracies: scores.map(({ name, value }) => ({ name, value })) }];
 }

@@ -2,10 +2,12 @@ import { maskedCrc32c } from '@circlet/data/crc32c';
 import protobuf from 'protobufjs/minimal.js';
 
 // An event file is a TFRecord file of `tensorflow.Event` messages. A field's key is its number times 8 plus its wire type.
+// The constants below are such keys. In protobufjs, `fork` begins a nested message and `ldelim` ends it.
 const EVENT = { wallTime: 9, step: 16, fileVersion: 26, summary: 42, sessionLog: 58 } as const;
 const SUMMARY_VALUE = 10;
 const VALUE = { tag: 10, simpleValue: 21 } as const;
 const SESSION_STATUS = 8;
+/** The value of `SessionLog.START`. */
 const SESSION_START = 1;
 
 /** Returns the record with which every event file begins. */
@@ -60,8 +62,9 @@ export function readRecords(file: Buffer): StoredRecord[] {
     const message = file.subarray(at + 12, end - 4);
     if (end > file.length || maskedCrc32c(message) !== file.readUInt32LE(end - 4)) break;
     const reader = protobuf.Reader.create(message);
-    // The wall time and the step's key take 10 bytes. The first tag follows the summary's length, a key, a length and a key.
+    // The wall time with its key (9 bytes) and the step's key (1 byte) precede the step.
     const step = reader.skip(10).uint32();
+    // Each `skip()` passes one varint: the summary's length, its first value's key and length, and the tag's key.
     const tag = reader.uint32() === EVENT.summary ? reader.skip().skip().skip().skip().string() : null;
     records.push({ bytes: file.subarray(at, end), step, group: tag?.split('/')[0] ?? null });
     at = end;

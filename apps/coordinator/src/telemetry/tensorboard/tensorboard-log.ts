@@ -61,12 +61,14 @@ export function tensorboardLog({ folder: run, resumedRun, warn }: TensorboardOpt
     try {
       // A training step that comes again replaces the old one and all after it. An evaluation may arrive late, and replaces nothing.
       if (group === 'train' && (file === null || step <= (lastSteps.get(group) ?? 0))) file = continueAfter(step - 1);
+      // `Infinity` keeps all stored steps.
       file ??= continueAfter(Infinity);
       if (step <= (lastSteps.get(group) ?? -1)) return;
       if (file.numBytes >= FILE_BYTES) file = openFile([]);
-      const known = Object.entries(scalars).filter(([name, value]) => !Number.isNaN(value) || name === 'loss');
-      if (known.length === 0) return;
-      const tagged = known.map(([name, value]) => [`${group}/${name}`, value] as const);
+      // NaN means that a value was not measured, except for the loss.
+      const measured = Object.entries(scalars).filter(([name, value]) => !Number.isNaN(value) || name === 'loss');
+      if (measured.length === 0) return;
+      const tagged = measured.map(([name, value]) => [`${group}/${name}`, value] as const);
       const record = scalarsRecord(step, tagged);
       appendFileSync(file.path, record);
       file.numBytes += record.length;
