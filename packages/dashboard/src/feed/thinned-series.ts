@@ -59,9 +59,9 @@ export function thinnedSeries<C extends Columns>(
     for (const name of names) {
       const column = valuesOf(name);
       for (let index = 0; index < length; index += 2) {
-        const last = index + 1 >= length;
+        const isUnpaired = index + 1 >= length;
         const countB = index + 1 === length - 1 ? lastCount : stride;
-        column[index / 2] = last
+        column[index / 2] = isUnpaired
           ? (column[index] as number)
           : merged(name, column[index] as number, stride, column[index + 1] as number, countB);
       }

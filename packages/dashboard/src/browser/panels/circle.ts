@@ -10,6 +10,8 @@ import { withAlpha } from './curve.ts';
 const COLOR_STOPS = ['density-0', 'density-1', 'density-2', 'density-3', 'density-4'];
 /** A frame is the histogram of one step, which a slider selects. It fades into the next over this time. */
 const FADE_MS = 450;
+/** The path of the mean similarities over the run is subsampled to no fewer than this many points. */
+const PATH_POINTS = 160;
 /** These margins hold the axes. page.css repeats them. */
 const MARGIN = { left: 40, right: 12, top: 12, bottom: 38 };
 
@@ -29,8 +31,9 @@ export function circle(colours: Colours): { show(page: PageState): void; repaint
   const caption = element('p', { class: 'aside' }, kind, symbol('p'), means[0], symbol('n'), means[1]);
   const empty = element('p', { class: 'empty' }, 'No pairs have been sampled yet.');
   byId('circle').append(caption, picture, scrub, empty);
-  const [before, now] = [element('canvas', { class: 'density' }), element('canvas', { class: 'density' })];
-  picture.append(before, now);
+  const previousLayer = element('canvas', { class: 'density' });
+  const currentLayer = element('canvas', { class: 'density' });
+  picture.append(previousLayer, currentLayer);
   const canvas = canvasIn(picture, () => draw());
   const reducedMotion = matchMedia('(prefers-reduced-motion: reduce)');
 
@@ -48,10 +51,10 @@ export function circle(colours: Colours): { show(page: PageState): void; repaint
     setText(to, `step ${integer(next.step)}`);
     setAttribute(range, 'aria-valuetext', `step ${next.step}`);
     if (shown !== null && !reducedMotion.matches) {
-      paintDensity(before, shown, colours);
-      now.animate({ opacity: [0, 1] }, { duration: FADE_MS, easing: 'ease-out' });
+      paintDensity(previousLayer, shown, colours);
+      currentLayer.animate({ opacity: [0, 1] }, { duration: FADE_MS, easing: 'ease-out' });
     }
-    paintDensity(now, next, colours);
+    paintDensity(currentLayer, next, colours);
     shown = next;
   };
   range.addEventListener('input', () => {
@@ -94,7 +97,7 @@ export function circle(colours: Colours): { show(page: PageState): void; repaint
       if (isAtEnd) range.value = range.max;
       setText(from, `step ${integer(frames[0]?.step ?? 0)}`);
       const [positives, negatives] = [steps.column('meanPositive'), steps.column('meanNegative')];
-      const stride = Math.max(1, Math.floor(positives.length / 160));
+      const stride = Math.max(1, Math.floor(positives.length / PATH_POINTS));
       path = positives.flatMap((positive, index) =>
         index % stride === 0 || index === positives.length - 1 ? [[negatives[index] as number, positive] as const] : [],
       );
@@ -111,7 +114,7 @@ export function circle(colours: Colours): { show(page: PageState): void; repaint
       redraw();
     },
     repaint() {
-      if (shown !== null) paintDensity(now, shown, colours);
+      if (shown !== null) paintDensity(currentLayer, shown, colours);
       draw();
     },
   };
@@ -130,6 +133,7 @@ function cellsOf({ cells, bins }: PairDensity): Float32Array {
   return smooth(smooth(raw, bins, 1), bins, bins);
 }
 
+/** Smooths a square grid along its rows if `stride` is 1, and along its columns if it is `bins`. */
 function smooth(cells: Float32Array, bins: number, stride: number): Float32Array {
   return cells.map((value, index) => {
     const position = Math.floor(index / stride) % bins;
@@ -150,7 +154,8 @@ function paintDensity(canvas: HTMLCanvasElement, frame: PairDensity, colours: Co
     const position = value * (stops.length - 1);
     const low = Math.min(stops.length - 2, Math.floor(position));
     const fraction = position - low;
-    const pixel = 4 * ((bins - 1 - Math.floor(index / bins)) * bins + (index % bins));
+    const rowFromTop = bins - 1 - Math.floor(index / bins);
+    const pixel = 4 * (rowFromTop * bins + (index % bins));
     const [a, b] = [stops[low] as number[], stops[low + 1] as number[]];
     for (let channel = 0; channel < 3; channel++) {
       image.data[pixel + channel] = (a[channel] as number) * (1 - fraction) + (b[channel] as number) * fraction;
@@ -203,10 +208,9 @@ function drawPath(
   if (last === undefined) return;
   context.lineJoin = 'round';
   context.lineCap = 'round';
-  for (const [width, colour] of [
-    [4, withAlpha(colours.of('card'), 0.75)],
-    [1.75, colours.of('ink')],
-  ] as const) {
+  const halo = { width: 4, colour: withAlpha(colours.of('card'), 0.75) };
+  const line = { width: 1.75, colour: colours.of('ink') };
+  for (const { width, colour } of [halo, line]) {
     context.beginPath();
     path.forEach(([negative, positive]) => context.lineTo(x(negative), y(positive)));
     context.lineWidth = width;

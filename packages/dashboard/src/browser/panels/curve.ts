@@ -44,6 +44,8 @@ export interface Curve {
   repaint(): void;
 }
 
+const MARKER_COLOURS: Readonly<Record<Marker['kind'], string>> = { lost: 'bad', joined: 'good', changed: 'muted' };
+
 /** Creates a card with one metric over steps, a cursor for mouse and keys, and markers where the workers changed. */
 export function curve(options: CurveOptions): Curve {
   const { title, colour, colours, format, range, hasPoints = false, hasBand = false, announce } = options;
@@ -57,12 +59,12 @@ export function curve(options: CurveOptions): Curve {
   /** The newest data. `data` is what was last drawn. */
   let latest = data;
   let plot: uPlot | null = null;
-  let now = NaN;
+  let lastValue = NaN;
 
-  const readout = (): void => {
+  const updateReadout = (): void => {
     const index = plot?.cursor.idx ?? data.values.length - 1;
     const isAtCursor = plot?.cursor.idx !== null && plot?.cursor.idx !== undefined;
-    setText(value, isAtCursor ? format(data.values[index] ?? NaN) : format(now));
+    setText(value, isAtCursor ? format(data.values[index] ?? NaN) : format(lastValue));
     const step = data.steps[index];
     setText(at, isAtCursor && step !== undefined ? `step ${integer(step)}${markerAt(step)}` : '');
   };
@@ -71,7 +73,7 @@ export function curve(options: CurveOptions): Curve {
     const near = data.markers.find((marker) => Math.abs(marker.step - step) <= reach);
     return near === undefined ? '' : ` · ${near.text}`;
   };
-  const make = (): uPlot => {
+  const createPlot = (): uPlot => {
     const paint = colours.of(colour);
     const axis: uPlot.Axis = {
       stroke: () => colours.of('muted'),
@@ -85,6 +87,7 @@ export function curve(options: CurveOptions): Curve {
       const level = data.level?.value ?? NaN;
       const low = options.startsAtZero === true ? 0 : Math.min(min, Number.isNaN(level) ? min : level);
       const high = Math.max(max, Number.isNaN(level) ? max : level);
+      // The padding is 8% of the range. A flat curve gets 10% of its value, or 1 if that is 0.
       const room = 0.08 * (high - low) || Math.abs(high) * 0.1 || 1;
       return [options.startsAtZero === true ? 0 : low - room, high + room];
     };
@@ -115,7 +118,7 @@ export function curve(options: CurveOptions): Curve {
           },
         ],
         bands: hasBand ? [{ series: [1, 2], fill: () => withAlpha(colours.of(colour), 0.22) }] : [],
-        hooks: { draw: [drawMarkers], setCursor: [() => readout()] },
+        hooks: { draw: [drawMarkers], setCursor: [() => updateReadout()] },
       },
       columnsOf(data, hasBand),
       container,
@@ -127,10 +130,10 @@ export function curve(options: CurveOptions): Curve {
     if (markers !== data.markers || level?.value !== data.level?.value) return false;
     const [step = NaN, value = NaN, drawn = NaN] = [steps.at(-1), values.at(-1), data.steps.at(-1)];
     const { x, y } = scales as Readonly<Record<'x' | 'y', { readonly min: number; readonly max: number }>>;
-    const isNear = (a: number, b: number): boolean => Math.abs(a - b) < (x.max - x.min) / width;
-    if (!isNear(span[0], data.span[0]) || !isNear(span[1], data.span[1])) return false;
+    const isWithinPixel = (a: number, b: number): boolean => Math.abs(a - b) < (x.max - x.min) / width;
+    if (!isWithinPixel(span[0], data.span[0]) || !isWithinPixel(span[1], data.span[1])) return false;
     if (hasPoints) return steps.length === data.steps.length && step === drawn && value === data.values.at(-1);
-    return isNear(step, drawn) && value >= y.min && value <= y.max;
+    return isWithinPixel(step, drawn) && value >= y.min && value <= y.max;
   };
   const drawMarkers = (u: uPlot): void => {
     const { ctx } = u;
@@ -143,7 +146,7 @@ export function curve(options: CurveOptions): Curve {
     ctx.setLineDash([3 * devicePixelRatio, 3 * devicePixelRatio]);
     for (const { step, kind } of data.markers) {
       const x = Math.round(u.valToPos(step, 'x', true)) + 0.5;
-      const tint = colours.of(kind === 'lost' ? 'bad' : kind === 'joined' ? 'good' : 'muted');
+      const tint = colours.of(MARKER_COLOURS[kind]);
       ctx.strokeStyle = tint;
       ctx.beginPath();
       ctx.moveTo(x, top);
@@ -182,20 +185,21 @@ export function curve(options: CurveOptions): Curve {
   container.addEventListener('keydown', (event) => {
     const last = data.steps.length - 1;
     if (plot === null || last < 0) return;
-    const now = plot.cursor.idx ?? last;
+    const from = plot.cursor.idx ?? last;
     const stride = Math.max(1, Math.round(last / 50));
-    const next = { ArrowLeft: now - stride, ArrowRight: now + stride, Home: 0, End: last, Escape: null }[event.key];
+    const next = { ArrowLeft: from - stride, ArrowRight: from + stride, Home: 0, End: last, Escape: null }[event.key];
     if (next === undefined) return;
     event.preventDefault();
+    // A position outside the plot hides the cursor.
     if (next === null) return plot.setCursor({ left: -10, top: -10 });
     const index = Math.min(last, Math.max(0, next));
     plot.setCursor({ left: plot.valToPos(data.steps[index] as number, 'x'), top: 10 });
-    readout();
+    updateReadout();
     announce(`${title}: ${format(data.values[index] ?? NaN)} at step ${data.steps[index]}`);
   });
   const draw = drawWhenVisible(container, () => {
     data = copied(latest);
-    if (plot === null) plot = make();
+    if (plot === null) plot = createPlot();
     else plot.setData(columnsOf(data, hasBand));
   });
   return {
@@ -204,20 +208,20 @@ export function curve(options: CurveOptions): Curve {
       const isEmpty = next.steps.length === 0;
       root.classList.toggle('is-empty', isEmpty);
       if (isEmpty) return;
-      now = next.values.at(-1) ?? NaN;
+      lastValue = next.values.at(-1) ?? NaN;
       latest = next;
       if (plot === null || !looksUnchanged(plot, next)) {
         container.setAttribute(
           'aria-label',
-          `${title} over ${integer(next.steps.at(-1) ?? 0)} steps: first ${format(next.values[0] ?? NaN)}, now ${format(now)}. Arrow keys read other steps.`,
+          `${title} over ${integer(next.steps.at(-1) ?? 0)} steps: first ${format(next.values[0] ?? NaN)}, now ${format(lastValue)}. Arrow keys read other steps.`,
         );
         draw();
       }
-      readout();
+      updateReadout();
     },
     repaint() {
       plot?.destroy();
-      plot = data.steps.length === 0 ? null : make();
+      plot = data.steps.length === 0 ? null : createPlot();
     },
   };
 }

@@ -2,7 +2,7 @@ import type { Colours } from '../colours.ts';
 import { byId } from '../element.ts';
 import type { PageState } from '../page-state.ts';
 import { figure, score } from '../format.ts';
-import { type Curve, type CurveData, curve } from './curve.ts';
+import { type Curve, curve } from './curve.ts';
 
 /** Plots the loss, validation scores, throughput and learning rate. `rawPixels` is Recall@1 without a network. */
 export function curves(
@@ -33,29 +33,26 @@ export function curves(
     const trained = steps.column('step');
     const first = trained[0] ?? 0;
     const last = status.steps * 10 >= total ? total : (trained.at(-1) ?? 0);
-    const column = { steps: trained, markers, span: [first, Math.max(first + 1, last)] as const };
+    const xAxis = { steps: trained, markers, span: [first, Math.max(first + 1, last)] as const };
     // In a long run each point merges `stride` steps, whose lowest and highest loss are drawn as a band.
-    const between = steps.stride > 1 ? { least: steps.column('lossLeast'), most: steps.column('lossMost') } : {};
+    const band = steps.stride > 1 ? { least: steps.column('lossLeast'), most: steps.column('lossMost') } : {};
     const level = rawPixels === null ? {} : { level: { value: rawPixels, name: 'raw pixels' } };
     const { step, recallAt1 } = scores.columns;
-    const data: readonly CurveData[] = [
-      { ...column, values: steps.column('loss'), ...between },
-      { ...column, steps: step, values: recallAt1, ...level },
-      { ...column, values: steps.column('imagesPerSecond') },
-      { ...column, values: steps.column('learningRate') },
-    ];
-    all.forEach((one, index) => one.show(data[index] as CurveData));
+    loss.show({ ...xAxis, values: steps.column('loss'), ...band });
+    recall.show({ ...xAxis, steps: step, values: recallAt1, ...level });
+    speed.show({ ...xAxis, values: steps.column('imagesPerSecond') });
+    rate.show({ ...xAxis, values: steps.column('learningRate') });
     for (const { name } of verifications.at(-1)?.accuracies ?? []) {
-      const one =
+      const plot =
         accuracies.get(name) ??
         curve({ ...shared, title: `Accuracy on ${name}`, colour: 'recall', format: score, hasPoints: true });
-      if (!accuracies.has(name)) byId('curves').append(one.root);
-      accuracies.set(name, one);
+      if (!accuracies.has(name)) byId('curves').append(plot.root);
+      accuracies.set(name, plot);
       const points = verifications.flatMap((row) =>
         row.accuracies.filter((each) => each.name === name).map(({ value }) => ({ step: row.step, value })),
       );
-      one.show({ ...column, steps: points.map((point) => point.step), values: points.map(({ value }) => value) });
+      plot.show({ ...xAxis, steps: points.map((point) => point.step), values: points.map(({ value }) => value) });
     }
   };
-  return { show, repaint: () => [...all, ...accuracies.values()].forEach((one) => one.repaint()) };
+  return { show, repaint: () => [...all, ...accuracies.values()].forEach((plot) => plot.repaint()) };
 }

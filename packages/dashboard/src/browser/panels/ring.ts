@@ -4,6 +4,8 @@ import type { PageState } from '../page-state.ts';
 import { bytes, percent, plural } from '../format.ts';
 
 const SIZE = 320;
+/** The drawing's height divided by its width. */
+const ASPECT = 0.94;
 const MIDDLE = SIZE / 2;
 /** Above this many ranks, their numbers would overlap and are left out. */
 const MAX_NUMBERED_RANKS = 24;
@@ -35,11 +37,14 @@ export function ring(): (page: PageState) => void {
       ranks.length <= MAX_LABELLED_RANKS || live.edges.every(({ bytesPerSecond }) => bytesPerSecond === null);
     if (!slow.hidden)
       slowestFirst(live.edges).forEach((edge, index) => setText(lines[index] as Element, edgeText(edge)));
-    const isNamed = ranks.length <= MAX_NUMBERED_RANKS;
+    const showsRanks = ranks.length <= MAX_NUMBERED_RANKS;
     // The title is both the tooltip and the description for screen readers.
-    setAttribute(root, 'title', isNamed ? live.edges.map(edgeText).join('\n') : '');
+    setAttribute(root, 'title', showsRanks ? live.edges.map(edgeText).join('\n') : '');
     // The ring is redrawn only if something visible has changed. A large ring shows no throughputs.
-    const key = JSON.stringify([ranks.map(({ rank, state }) => [rank, state]), isNamed ? live.edges : slowest?.from]);
+    const key = JSON.stringify([
+      ranks.map(({ rank, state }) => [rank, state]),
+      showsRanks ? live.edges : slowest?.from,
+    ]);
     if (key === drawn) return;
     drawn = key;
     root.replaceChildren(drawRing(ranks, live.edges, slowest));
@@ -94,37 +99,39 @@ function drawRing(
   edges: readonly EdgeFacts[],
   slowest: EdgeFacts | null,
 ): SVGSVGElement {
-  const svg = shape('svg', { viewBox: `0 0 ${SIZE} ${SIZE * 0.94}`, 'aria-hidden': 'true' });
-  const isNamed = ranks.length <= MAX_NUMBERED_RANKS;
-  const radius = isNamed ? 112 : 128;
-  const nodeRadius = isNamed
+  const svg = shape('svg', { viewBox: `0 0 ${SIZE} ${SIZE * ASPECT}`, 'aria-hidden': 'true' });
+  const showsRanks = ranks.length <= MAX_NUMBERED_RANKS;
+  const radius = showsRanks ? 112 : 128;
+  const nodeRadius = showsRanks
     ? Math.min(19, (radius * Math.PI) / ranks.length / 1.35)
     : Math.max(1.5, (radius * 2) / ranks.length);
   const angle = (rank: number): number => (2 * Math.PI * rank) / Math.max(1, ranks.length) - Math.PI / 2;
+  /** Converts polar coordinates around the ring's centre to x and y. */
   const at = (a: number, r: number): readonly [number, number] => [
     MIDDLE + r * Math.cos(a),
-    MIDDLE * 0.94 + r * Math.sin(a),
+    MIDDLE * ASPECT + r * Math.sin(a),
   ];
   const maxRate = edges.reduce((largest, { bytesPerSecond }) => Math.max(largest, bytesPerSecond ?? 0), 0);
-  const gap = (nodeRadius + 5) / radius;
+  const gapAngle = (nodeRadius + 5) / radius;
   for (const edge of edges) {
     const { from, bytesPerSecond } = edge;
-    const begin = angle(from) + gap;
-    const end = angle(from + 1) - gap - (isNamed ? 7 / radius : 0);
+    const begin = angle(from) + gapAngle;
+    const end = angle(from + 1) - gapAngle - (showsRanks ? 7 / radius : 0);
     if (end <= begin) continue;
     const [x1, y1] = at(begin, radius);
     const [x2, y2] = at(end, radius);
     const isSlowest = edge === slowest;
-    const width = isNamed ? 1.5 + 3 * (maxRate === 0 ? 0 : (bytesPerSecond ?? 0) / maxRate) : 1.5;
-    const isLong = end - begin > Math.PI ? 1 : 0;
+    const width = showsRanks ? 1.5 + 3 * (maxRate === 0 ? 0 : (bytesPerSecond ?? 0) / maxRate) : 1.5;
+    const largeArc = end - begin > Math.PI ? 1 : 0;
     svg.append(
       shape('path', {
         class: isSlowest ? 'edge slowest' : 'edge',
-        d: `M${x1.toFixed(1)} ${y1.toFixed(1)}A${radius} ${radius} 0 ${isLong} 1 ${x2.toFixed(1)} ${y2.toFixed(1)}`,
+        d: `M${x1.toFixed(1)} ${y1.toFixed(1)}A${radius} ${radius} 0 ${largeArc} 1 ${x2.toFixed(1)} ${y2.toFixed(1)}`,
         'stroke-width': (isSlowest ? width + 1.5 : width).toFixed(1),
       }),
     );
-    if (!isNamed) continue;
+    if (!showsRanks) continue;
+    // A triangle at the end of the arc is its arrowhead. A length in pixels divided by `radius` is an angle.
     const size = 5 + width * 0.6;
     const [tipX, tipY] = at(end + (size * 1.3) / radius, radius);
     const [leftX, leftY] = at(end - 1 / radius, radius - size);
@@ -145,9 +152,9 @@ function drawRing(
   for (const { rank, state } of ranks) {
     const [x, y] = at(angle(rank), radius).map((coordinate) => coordinate.toFixed(1)) as [string, string];
     const r = nodeRadius.toFixed(1);
-    if (!isNamed) {
-      const half = `a${r} ${r} 0 1 1`;
-      const dot = `M${x} ${y}m${r} 0${half} ${-2 * Number(r)} 0${half} ${2 * Number(r)} 0`;
+    if (!showsRanks) {
+      const halfCircle = `a${r} ${r} 0 1 1`;
+      const dot = `M${x} ${y}m${r} 0${halfCircle} ${-2 * Number(r)} 0${halfCircle} ${2 * Number(r)} 0`;
       dots.set(state, `${dots.get(state) ?? ''}${dot}`);
       continue;
     }
@@ -158,8 +165,8 @@ function drawRing(
     );
   }
   dots.forEach((d, state) => svg.append(shape('path', { class: 'node', 'data-state': state, d })));
-  if (isNamed) return svg;
-  svg.append(shape('text', { x: MIDDLE, y: MIDDLE * 0.94, 'text-anchor': 'middle' }, plural(ranks.length, 'worker')));
+  if (showsRanks) return svg;
+  svg.append(shape('text', { x: MIDDLE, y: MIDDLE * ASPECT, 'text-anchor': 'middle' }, plural(ranks.length, 'worker')));
   if (slowest !== null) {
     // The dots touch each other, so the slowest link gets a mark outside the ring and a label inside.
     const middle = angle(slowest.from + 0.5);

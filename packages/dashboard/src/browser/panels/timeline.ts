@@ -19,6 +19,9 @@ const KINDS: readonly (readonly [kind: TimelineSpan['kind'], name: string])[] = 
 ];
 /** Above this many ranks, each row shrinks to a thin line. */
 const MAX_TALL_ROWS = 16;
+/** A tall row shows the phases above this y offset, and the collective ops (gradient buckets and others) below it. */
+const BUCKETS_TOP = 22;
+/** The margins around the bars, in pixels. */
 const LEFT = 52;
 const RIGHT = 10;
 const BOTTOM = 26;
@@ -69,7 +72,8 @@ export function timeline(colours: Colours): { show(page: PageState): void; repai
     }
     rows.forEach(({ rank, spans }, index) => {
       const top = index * rowPx;
-      if (isTall || index % Math.ceil(14 / rowPx) === 0) {
+      const rowsPerLabel = Math.ceil(14 / rowPx);
+      if (isTall || index % rowsPerLabel === 0) {
         context.fillStyle = colours.of('muted');
         context.textAlign = 'right';
         // With thin rows, the first label would be cut off at the top.
@@ -80,10 +84,12 @@ export function timeline(colours: Colours): { show(page: PageState): void; repai
         if (isBucket && !isTall) continue;
         context.fillStyle = colours.of(isBucket ? 'span-bucket' : `span-${kind}`);
         const [begin, end] = [x(beginMs), x(endMs)];
-        const barPx = Math.max(1, end - begin - (end - begin > 3 ? 1 : 0));
+        const gapPx = end - begin > 3 ? 1 : 0;
+        const barPx = Math.max(1, end - begin - gapPx);
         context.beginPath();
-        if (isBucket) context.roundRect(begin, top + 24, barPx, 5, 2);
-        else context.roundRect(begin, top + (isTall ? 5 : 0.5), barPx, isTall ? 16 : rowPx - 1, isTall ? 4 : 0);
+        if (isBucket) context.roundRect(begin, top + BUCKETS_TOP + 2, barPx, 5, 2);
+        else if (isTall) context.roundRect(begin, top + 5, barPx, 16, 4);
+        else context.roundRect(begin, top + 0.5, barPx, rowPx - 1, 0);
         context.globalAlpha = isBucket ? 0.75 : 1;
         context.fill();
         context.globalAlpha = 1;
@@ -96,7 +102,7 @@ export function timeline(colours: Colours): { show(page: PageState): void; repai
     const rowPx = rowHeight();
     const row = shownStep.rows[Math.floor(y / rowPx)];
     const ms = ((x - LEFT) / (picture.clientWidth - LEFT - RIGHT)) * shownStep.lengthMs;
-    const isOnBuckets = shownStep.rows.length <= MAX_TALL_ROWS && y % rowPx > 22;
+    const isOnBuckets = shownStep.rows.length <= MAX_TALL_ROWS && y % rowPx > BUCKETS_TOP;
     const span = row?.spans.find(
       ({ kind, beginMs, endMs }) =>
         (kind === 'bucket' || kind === 'other') === isOnBuckets && beginMs <= ms && ms <= endMs,
@@ -129,7 +135,8 @@ export function timeline(colours: Colours): { show(page: PageState): void; repai
       for (const part of [caption, picture, legend, note, descriptions]) part.hidden = shownStep === null;
       if (shownStep === null) return;
       const drawn = new Set(shownStep.rows.flatMap(({ spans }) => spans.map(({ kind }) => kind)));
-      const hidesBuckets = shownStep.rows.length > MAX_TALL_ROWS && drawn.delete('bucket');
+      const hidesBuckets = shownStep.rows.length > MAX_TALL_ROWS && drawn.has('bucket');
+      if (hidesBuckets) drawn.delete('bucket');
       for (const { kind, item } of entries) item.hidden = !drawn.has(kind);
       const notes = [
         drawn.has('passes') ? 'Forward and backward are one bar on a GPU and in the deterministic mode.' : '',

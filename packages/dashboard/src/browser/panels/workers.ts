@@ -7,7 +7,7 @@ import { bytes, integer } from '../format.ts';
 const HEADS = ['Rank', 'State', 'Step', 'Activity', 'Memory', 'Device', 'Process', ''];
 
 /** Rows are grouped by this many, because an IntersectionObserver on hundreds of single rows is slow. */
-const GROUP = 8;
+const ROWS_PER_GROUP = 8;
 
 /** Each update also refreshes this many off-screen rows, the most outdated first. */
 const OFFSCREEN_ROWS_PER_UPDATE = 4;
@@ -63,7 +63,7 @@ export function workers(onDrain: (worker: WorkerFacts) => void): (page: PageStat
   };
   const updateVisible = (): void =>
     [...outdatedRows].filter(({ root }) => visibleGroups.has(root.parentElement)).forEach(update);
-  // Only visible groups are updated at once, although the browser lays out several times as many.
+  // Outdated rows are updated when their group scrolls into view.
   const observer = new IntersectionObserver((entries) => {
     for (const { target, isIntersecting } of entries) visibleGroups[isIntersecting ? 'add' : 'delete'](target);
     updateVisible();
@@ -84,11 +84,14 @@ export function workers(onDrain: (worker: WorkerFacts) => void): (page: PageStat
       row.worker = worker;
       if (row.shown?.state !== worker.state) update(row);
       else if (row.shown !== worker) outdatedRows.add(row);
-      const group = (groups[Math.floor(index / GROUP)] ??= newGroup());
-      const occupant = group.children[index % GROUP] ?? null;
+      const groupIndex = Math.floor(index / ROWS_PER_GROUP);
+      const group = groups[groupIndex] ?? newGroup();
+      groups[groupIndex] = group;
+      const occupant = group.children[index % ROWS_PER_GROUP] ?? null;
       if (occupant !== row.root) group.insertBefore(row.root, occupant);
     });
-    for (const group of groups.splice(Math.ceil(latest.length / GROUP))) {
+    const emptyGroups = groups.splice(Math.ceil(latest.length / ROWS_PER_GROUP));
+    for (const group of emptyGroups) {
       observer.unobserve(group);
       visibleGroups.delete(group);
       group.remove();
