@@ -30,11 +30,13 @@ function count(bytes: Uint8Array, begin: number, end: number, depth: number): nu
       if (shift < 35) value += (byte & 0x7f) * 2 ** shift;
       if (byte < 0x80) return value;
     }
+    // The varint is cut off or longer than 10 bytes. Moving past `end` makes `count` return null.
     at = Infinity;
     return 0;
   };
   while (at < end) {
     const tag = readVarint();
+    // A tag is the field number times 8 plus the wire type, and field numbers start at 1.
     const wire = tag % 8;
     if (tag < 8) return null;
     if (wire === VARINT) readVarint();

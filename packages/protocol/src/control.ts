@@ -9,7 +9,10 @@ export const PROTOCOL_VERSION = 6;
 /** The file in a run's folder that lists skipped batches, with one line of JSON for each batch and rank. */
 export const REFUSED_FILE = 'refused.jsonl';
 
-/** The fields of a generated protobuf class. All are present, because decoding fills in the defaults. */
+/**
+ * The data fields of a generated protobuf class, without its methods and `$` internals. All are read-only and present,
+ * also in nested messages and lists (`Field`), because decoding fills in the defaults.
+ */
 type Fields<T> = {
   readonly [
     K in keyof T as K extends `$${string}` ? never : T[K] extends (...args: never[]) => unknown ? never : K
@@ -171,6 +174,7 @@ export function decodeEnvelope(bytes: Uint8Array): { readonly message: ControlMe
   const envelope = decoded(bytes, () => Envelope.decode(bytes));
   const options = { defaults: true, arrays: true, longs: Number, oneofs: true };
   const plain = Envelope.toObject(envelope, options) as Record<string, unknown> & ControlHead & { body?: ControlKind };
+  // `body` is a protobuf oneof, so `plain.body` holds the name of the field that is set.
   if (plain.body === undefined)
     throw new ProtocolMessageError('expected a control message with a body, got an empty one');
   const body = plain[plain.body] as Record<string, unknown>;
