@@ -73,8 +73,7 @@ export interface BuiltWorker extends AsyncDisposable {
   /** These notes on the worker's automatic choices are logged before the first step. */
   readonly notes: readonly string[];
   readonly metrics: WorkerMetrics;
-  /** The HTTP server that serves `/metrics`. */
-  readonly page: Page;
+  readonly metricsServer: Page;
   /** @throws PlanTooLargeError if the run should use more gradient accumulation or activation checkpointing */
   assertFitsGpu(): void;
   /** Returns the trainer. A sharded head depends on the rank and world size, so a change of them builds a new one. */
@@ -88,16 +87,24 @@ const SHARDED_NOTE =
   'and a lost worker costs the steps since the last checkpoint. ' +
   '--set=head.sharded=false keeps the run fully elastic.';
 
-/** Sets up a worker from the coordinator's `welcome` message. @throws if the data, TensorFlow or recipe is unusable */
+/**
+ * Sets up a worker from the coordinator's `welcome` message, which holds the run's settings. It starts the metrics
+ * server, opens the data, starts TensorFlow and loads the teacher, if the run distills one. The trainer is built later,
+ * by `trainerAt`.
+ *
+ * @param link - The connection to the coordinator, which shows this worker's phase and progress.
+ * @throws if the data, TensorFlow or recipe is unusable
+ */
 export async function buildWorker(
   options: BuildOptions,
   welcome: ControlBodies['welcome'],
   link: ControlLink,
 ): Promise<BuiltWorker> {
-  const { setPhase, setShareDone } = link;
+  const reportPhase = (phase: string): void => link.setPhase(/* step */ 0, phase);
   let recipe = parseStoredRecipe(welcome.recipe);
   mustMatchPlugins(activePlugins(), recipe);
-  // A memory plan sets gradient accumulation and activation checkpointing. The later ones need less GPU memory.
+  // A memory plan sets gradient accumulation and activation checkpointing. The first is in use, and the others are
+  // fallbacks that need less GPU memory.
   const { memoryPlans = [] } = welcome;
   if (memoryPlans[0] !== undefined) recipe = withMemoryPlan(recipe, memoryPlans[0]);
   const metrics = workerMetrics();
@@ -105,12 +112,17 @@ export async function buildWorker(
   const { directory } = locateTensorflow();
   const { deterministic, tf32 } = recipe;
   const device = selectedDevice();
-  const settings = { directory, threads: recipe.threads ?? options.threads, deterministic, tf32 };
-  // Opening a large data set takes minutes. An unusable GPU is reported before that.
-  const gpuRuntime = device?.gpu == null ? null : startTensorflow(settings);
+  const runtimeOptions = { directory, threads: recipe.threads ?? options.threads, deterministic, tf32 };
+  // Opening a large data set takes minutes. On a GPU, TensorFlow starts first, so that an unusable one fails early.
+  const gpuRuntime = device?.gpu == null ? null : startTensorflow(runtimeOptions);
   const decoders = options.decoders ?? recipe.data.decoders ?? defaultDecoders(device);
-  const page = await serveMetrics(metrics, options.metrics);
-  setPhase(0, 'opening the data');
+  const metricsServer = await serveMetrics(metrics, options.metrics);
+  const stopServerAndThrow = async (error: unknown): Promise<never> => {
+    await metricsServer[Symbol.asyncDispose]();
+    throw error;
+  };
+
+  reportPhase('opening the data');
   const source = options.data ?? recipe.data.source ?? '';
   const openRunFolder = (): RunFolder =>
     runFolderClient(
@@ -118,46 +130,43 @@ export async function buildWorker(
       fileRequests(link, () => undefined),
     );
   const findFaces = (photos: ImageDataset, items?: Int32Array) => {
-    setPhase(0, 'finding the faces');
+    reportPhase('finding the faces');
     const runFolder = openRunFolder();
-    const engine = tensorflowEngine(startTensorflow(settings));
-    return findTrainingFaces(photos, recipe, { runFolder, engine, items, onShare: setShareDone });
+    const engine = tensorflowEngine(startTensorflow(runtimeOptions));
+    return findTrainingFaces(photos, recipe, { runFolder, engine, items, onProgress: link.setProgress });
   };
-  const closePage = async (error: unknown): Promise<never> => {
-    await page[Symbol.asyncDispose]();
-    throw error;
-  };
-  // These sets are small, so a fault in them shows before the training data has been read.
-  const verificationSets = await openVerificationSets(
-    recipe,
-    decoders,
-    recipe.data.faces === true ? findFaces : undefined,
-  ).catch(closePage);
+  const faceFinder = recipe.data.faces === true ? findFaces : undefined;
+  // The verification sets (benchmarks such as LFW) are small, so they are opened first to report their errors early.
+  const verificationSets = await openVerificationSets(recipe, decoders, faceFinder).catch(stopServerAndThrow);
   const data = await openTrainingData(
     recipe,
     source,
     welcome.numShards,
-    setShareDone,
+    link.setProgress,
     decoders,
     welcome.runDirectory,
-    recipe.data.faces === true ? findFaces : undefined,
-  ).catch(closePage);
-  // Rank 0 reads the images for the training record now, while no rank waits for it. Saving the record reports a failure.
+    faceFinder,
+  ).catch(stopServerAndThrow);
+  // The training record lists what the model is trained on. Rank 0 computes it here, while no rank waits for it. An
+  // error is ignored, because it is reported when the record is saved.
   if (welcome.rank === 0) await data.trainingRecord().catch(() => undefined);
   // Unless the recipe says whether the head (the class weights) is sharded, the number of classes decides.
-  const isHeadOpen = isHeadLayoutOpen(parseWrittenRecipe(welcome.recipe));
-  if (isHeadOpen) recipe = shardedIfLarge(recipe, data.split.train.classes.length);
-  setPhase(0, 'starting TensorFlow');
-  const runtime = gpuRuntime ?? startTensorflow(settings);
+  const isShardingAutomatic = isHeadLayoutOpen(parseWrittenRecipe(welcome.recipe));
+  if (isShardingAutomatic) recipe = shardedIfLarge(recipe, data.split.train.classes.length);
+
+  reportPhase('starting TensorFlow');
+  const runtime = gpuRuntime ?? startTensorflow(runtimeOptions);
   const engine = tensorflowEngine(runtime);
-  if (recipe.teacher != null) setPhase(0, 'loading the teacher');
-  const teacher = recipe.teacher && (await attachTeacher(data, recipe, openRunFolder(), engine).catch(closePage));
+  if (recipe.teacher != null) reportPhase('loading the teacher');
+  const teacher =
+    recipe.teacher && (await attachTeacher(data, recipe, openRunFolder(), engine).catch(stopServerAndThrow));
   const isGpu = gpusOf(runtime).length > 0;
   metrics.setPeakFlops(await measurePeakFlops(engine, recipe.precision, isGpu));
-  const gpus = isGpu ? watchGpus(device?.gpu?.board.index, metrics.parts.gpus.read) : null;
+  const gpuPolling = isGpu ? watchGpus(device?.gpu?.board.index, metrics.parts.gpus.read) : null;
   const availableBytes = await availableGpuBytes(runtime, device?.gpu?.uuid);
+
   let trainer: Trainer | undefined;
-  let lastPlace: Place = { rank: -1, size: 0 };
+  let lastPlace: Place | undefined;
   const trainerOptions = {
     engine,
     recipe,
@@ -173,7 +182,7 @@ export async function buildWorker(
     engine,
     threads: runtime.options.intraOpThreads,
     notes: [
-      isHeadOpen && recipe.head.sharded ? SHARDED_NOTE : null,
+      isShardingAutomatic && recipe.head.sharded ? SHARDED_NOTE : null,
       ...verificationSets.flatMap(({ warnings }) => warnings),
       teacher?.warning ?? null,
       isGpu ? compilationNote(cudaFacts()) : null,
@@ -181,17 +190,20 @@ export async function buildWorker(
     compute: computeOf(runtime, recipe, decoders),
     arithmetic: deterministic ? arithmeticOf(runtime) : [],
     metrics,
-    page,
+    metricsServer,
     assertFitsGpu() {
-      if (availableBytes === null || memoryPlans.length <= 1 || trainer !== undefined) return;
-      setPhase(0, 'estimating the GPU memory');
+      const canChangePlan = memoryPlans.length > 1 && trainer === undefined;
+      if (availableBytes === null || !canChangePlan) return;
+      reportPhase('estimating the GPU memory');
       const place = { rank: welcome.rank, size: welcome.worldSize };
       assertPlanFits({ ...trainerOptions, place }, memoryPlans, availableBytes);
     },
+    // Embedding uses neither classes nor micro-batches (`numShards`), so both counts are placeholders.
     createEmbedder: (other) =>
       createTrainer({ ...trainerOptions, recipe: other, numClasses: 1, group: null, numShards: 1 }),
     async trainerAt(place) {
-      if (recipe.head.sharded && (place.rank !== lastPlace.rank || place.size !== lastPlace.size)) {
+      const isSamePlace = lastPlace !== undefined && place.rank === lastPlace.rank && place.size === lastPlace.size;
+      if (recipe.head.sharded && !isSamePlace) {
         await trainer?.[Symbol.asyncDispose]();
         trainer = undefined;
       }
@@ -200,18 +212,21 @@ export async function buildWorker(
       return trainer;
     },
     async [Symbol.asyncDispose]() {
-      gpus?.[Symbol.dispose]();
+      gpuPolling?.[Symbol.dispose]();
       teacher?.[Symbol.dispose]();
       await trainer?.[Symbol.asyncDispose]();
       for (const images of [data, ...verificationSets]) await images[Symbol.asyncDispose]();
-      await page[Symbol.asyncDispose]();
+      await metricsServer[Symbol.asyncDispose]();
     },
   };
 }
 
-async function serveMetrics({ registry, stranger }: WorkerMetrics, access: PageAccess): Promise<Page> {
+async function serveMetrics({ registry, countRejection }: WorkerMetrics, access: PageAccess): Promise<Page> {
   try {
-    return await servePage({ '/metrics': registryPage(registry) }, { ...access, onRefused: () => stranger('http') });
+    return await servePage(
+      { '/metrics': registryPage(registry) },
+      { ...access, onRefused: () => countRejection('http') },
+    );
   } catch (cause) {
     if (cause instanceof SecurityError) throw cause;
     const { host, port } = access;

@@ -47,6 +47,7 @@ export async function joinRun(options: JoinOptions): Promise<number> {
   let worker: BuiltWorker | null = null;
   /** The recipe and memory settings for which `worker` was built. */
   let builtFor = '';
+  /** The ID of the run that this worker first joined. */
   let job: string | null = null;
   let hasJoined = false;
   let { token } = options;
@@ -61,11 +62,12 @@ export async function joinRun(options: JoinOptions): Promise<number> {
       const { link, welcome } = joined;
       // The join token may have expired by the time that this worker must join again.
       if (welcome.memberToken !== '') token = decodeJoinToken(welcome.memberToken);
-      if (options.slot < 0)
+      const isStartedByUser = options.slot < 0;
+      if (isStartedByUser)
         tellParent({ kind: 'joined', coordinator: options.coordinator, memberToken: welcome.memberToken });
       job ??= welcome.job;
       if (job !== welcome.job) throw new RunAbortedError(`another run now uses ${options.coordinator}`);
-      const outcome = await runSession(options, link, welcome, async (timeline) => {
+      const outcome = await runSession(options, link, welcome, async (startTimeline) => {
         // Before the first step, `precision: auto` and the gradient accumulation may change with the workers that join.
         const configuration = JSON.stringify([welcome.recipe, welcome.memoryPlans?.[0]]);
         if (configuration !== builtFor) {
@@ -77,7 +79,7 @@ export async function joinRun(options: JoinOptions): Promise<number> {
         worker.assertFitsGpu();
         const { metrics } = worker;
         rejections.reportTo({
-          count: metrics.stranger,
+          count: metrics.countRejection,
           log: (text) => link.send('note', { level: 'warn', text: `rank ${metrics.rank}: ${text}` }),
         });
         relayMetrics(worker, link);
@@ -87,7 +89,7 @@ export async function joinRun(options: JoinOptions): Promise<number> {
         if (gpuName !== '') options.print(`computing on GPU ${gpuId} (${gpuName})`);
         // A route to the coordinator is now known to exist.
         const host = options.host ?? (await hostForPeers(options.coordinator));
-        await participate(worker, link, welcome, timeline(welcome.trace), { ...options, host, mode, rejections });
+        await participate(worker, link, welcome, startTimeline(welcome.trace), { ...options, host, mode, rejections });
       });
       if (typeof outcome === 'number') return outcome;
       // The others have continued without this worker, which wanted to leave anyway.
@@ -156,8 +158,9 @@ async function runSession(
   { printWarning }: JoinOptions,
   link: ControlLink,
   welcome: ControlBodies['welcome'],
-  work: (timeline: (isTraced: boolean) => StepTimeline | null) => Promise<void>,
+  work: (startTimeline: (isTraced: boolean) => StepTimeline | null) => Promise<void>,
 ): Promise<number | string> {
+  // A traced run polls the coordinator's clock. This holder stops the readings when the connection ends.
   using clock = { readings: null as ClockReadings | null, [Symbol.dispose]: () => clock.readings?.[Symbol.dispose]() };
   let timeline: StepTimeline | null = null;
   link.ended.addEventListener('abort', () => {

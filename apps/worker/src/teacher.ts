@@ -10,7 +10,7 @@ import type { TrainingData } from '@circlet/training/loader';
 const BATCH_SIZE = 16;
 
 /**
- * Loads the run's teacher, which the coordinator provides, and adds its embeddings to the batches of `data`.
+ * Loads the model that the run distills (the teacher), and adds its embeddings to the batches of `data`.
  *
  * @throws CheckpointError if the teacher's files have changed or are damaged
  */
@@ -30,8 +30,10 @@ export async function attachTeacher(
   data.useTeacher({
     recipe,
     async embed(images, count) {
-      // Few images of a batch are new in later epochs. They run alone, because a padded batch would waste the time.
-      const numBatched = count - (count % batchSize > batchSize / 2 ? 0 : count % batchSize);
+      // After the first epoch, few images miss the cache. A remainder of up to half a batch runs image by image,
+      // because padding it would waste time.
+      const remainder = count % batchSize;
+      const numBatched = remainder > batchSize / 2 ? count : count - remainder;
       const rest = images.subarray((numBatched * images.length) / count);
       const batched = await network.embed(images, numBatched, batchSize);
       const embeddings = new Float32Array(count * recipe.model.embeddingDimension);
@@ -42,6 +44,7 @@ export async function attachTeacher(
   });
   const [height, width] = recipe.model.inputShape;
   const stored = await typicalImageSize(data.split.train);
+  // The warning applies if the images have at most a quarter of the pixels that the teacher takes.
   const isEnlarged = stored !== null && 4 * stored.height * stored.width <= height * width;
   return {
     warning: isEnlarged

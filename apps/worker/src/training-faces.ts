@@ -10,14 +10,14 @@ interface FaceSearch {
   readonly engine: Engine;
   /** Only these images are searched. The default is all. */
   readonly items?: Int32Array | undefined;
-  readonly onShare: (share: number) => void;
+  readonly onProgress: (fraction: number) => void;
 }
 
 /** Finds the faces of a run's data, with the detector that the coordinator has put in the run's folder. @throws DataError */
 export async function findTrainingFaces(
   dataset: ImageDataset,
   { data }: Recipe,
-  { runFolder, engine, items, onShare }: FaceSearch,
+  { runFolder, engine, items, onProgress }: FaceSearch,
 ): Promise<FaceDataset> {
   const file = detectorFileOf(await runFolder.readDetector());
   if (file.sha256 !== data.detectorSha256) {
@@ -27,6 +27,6 @@ export async function findTrainingFaces(
     detector: faceDetector(file, engine),
     valueRange: data.resize.valueRange,
     items,
-    onShare,
+    onShare: onProgress,
   });
 }

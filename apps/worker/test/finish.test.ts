@@ -22,7 +22,7 @@ function finishing(runDirectory: string, log: FinishContext['log'], wantsToStop:
     link,
     runFolder: sharedRunFolder(runDirectory),
     log,
-    onShare: () => undefined,
+    onProgress: () => undefined,
     complete: true,
     recipe: { model: {}, validation: { bestCheckpoint: false } },
     memory: { features: new Map() },

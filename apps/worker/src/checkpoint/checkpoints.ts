@@ -11,7 +11,7 @@ import { type ImageDataset, type PlannedSampler, samplerState } from '@circlet/d
 import { type CheckpointsRecipe, formatRecipe, type Recipe } from '@circlet/recipe';
 import { beginCheckpoint, type Trainer } from '@circlet/training';
 import type { ControlLink } from '../control/control-link.ts';
-import { broadcastScalar } from '../loop/broadcast-scalar.ts';
+import { broadcastFlag } from '../loop/broadcast-scalar.ts';
 import { encodeProgress, type Progress } from '../loop/progress.ts';
 import { unlessAborted } from '../loop/unless-aborted.ts';
 import { isMultiple } from '../loop/validation.ts';
@@ -30,7 +30,7 @@ export interface Checkpoints {
    * @throws CheckpointWriteError on rank 0 if the last checkpoint of a stopped run fails, or the abort reason as soon
    * as the generation ends.
    */
-  save(occasion: SaveReason): Promise<void>;
+  save(saveReason: SaveReason): Promise<void>;
   /** Waits until no checkpoint is being written. */
   finish(): Promise<void>;
 }
@@ -139,14 +139,15 @@ export function generationCheckpoints(dependencies: CheckpointDependencies): Che
 
   return {
     isDue,
-    async save(occasion) {
+    async save(saveReason) {
       const { step } = trainer;
-      const isLast = occasion === 'complete' || occasion === 'stopped';
+      const isLast = saveReason === 'complete' || saveReason === 'stopped';
+      const isRequired = saveReason !== 'due' || isKept(step);
       const mayBegin = (): Promise<boolean> =>
-        isLast ? saves.untilOnDisk().then(() => true) : saves.mayBegin(step, occasion !== 'due' || isKept(step));
+        isLast ? saves.untilOnDisk().then(() => true) : saves.mayBegin(step, isRequired);
       const startsHere = group.rank === 0 && (await unlessAborted(mayBegin(), ended));
       // Only rank 0 knows whether the previous write has ended, so it decides for all.
-      if ((await broadcastScalar(group, 'checkpoint', startsHere ? 1 : 0)) === 0) return;
+      if (!(await broadcastFlag(group, 'checkpoint', startsHere))) return;
       // Every rank records the path, because all of them restore the best checkpoint together.
       if (progress.best?.step === step) progress.best.path = join(folder, checkpointName(step));
       const upload = group.rank === 0 ? await unlessAborted(runFolder.beginCheckpoint(step), ended) : null;
@@ -163,7 +164,7 @@ export function generationCheckpoints(dependencies: CheckpointDependencies): Che
       saves.begin(step, upload.finish(written as Promise<CheckpointReference>, reachedDisk), isLast, onDisk);
       if (!isLast) return;
       const failure = await unlessAborted(saves.settled(), ended);
-      if (failure !== null && occasion === 'stopped') throw failure;
+      if (failure !== null && saveReason === 'stopped') throw failure;
     },
     finish: async () => void (await unlessAborted(saves.settled(), ended)),
   };

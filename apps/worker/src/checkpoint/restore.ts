@@ -50,7 +50,8 @@ export function assertSameArithmetic(
     // Not every checkpoint names its cuDNN, and how bf16 is computed changes no bit of a run in another precision.
     const isIgnored =
       (localLine.startsWith('cuDNN:') && line === undefined) || (localLine.startsWith('bf16:') && !usesBf16);
-    return isIgnored ? localLine : typeof line === 'string' ? line : 'not known';
+    if (isIgnored) return localLine;
+    return typeof line === 'string' ? line : 'not known';
   });
   const differing = differingArithmetic(local, written, ['here', 'there']);
   if (differing.length > 0) throw new OtherArithmeticError(differing);

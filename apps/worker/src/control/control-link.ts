@@ -24,7 +24,7 @@ export interface ControlLink extends ControlInbox, AsyncDisposable {
   /** Sends a heartbeat at once, in addition to the periodic ones. */
   sendHeartbeat(): void;
   /** Sets the completed fraction of that phase, from 0 to 1. */
-  setShareDone(share: number): void;
+  setProgress(fraction: number): void;
   /** Sets the function that returns how far this worker has trained, for the `comeBack` message on reconnecting. */
   onComeBack(listener: () => Omit<ControlBodies['comeBack'], 'job'>): void;
   /** Sets the listener for a reopened connection. Messages outside `RELIABLE_KINDS` may have been lost. */
@@ -97,7 +97,7 @@ export async function joinCoordinator(
   let backlog: PendingMessage[] = [];
   let hasBeenOpen = false;
   let hasSentFinalMessage = false;
-  let position = { step: 0, phase: 'joining', shareDone: 0 };
+  let status = { step: 0, phase: 'joining', shareDone: 0 };
   let trainingPosition = (): Omit<ControlBodies['comeBack'], 'job'> => ({ generation: 0, batches: 0, refused: [] });
   let phaseOverride = (): string | null => null;
   let reconnected = (): void => undefined;
@@ -147,15 +147,15 @@ export async function joinCoordinator(
     },
     checkpointGranted: inbox.checkpointGranted,
     setPhase(step, phase) {
-      position = { step, phase, shareDone: 0 };
+      status = { step, phase, shareDone: 0 };
       recordPhase(phase, step);
     },
     onPhaseWanted: (override) => (phaseOverride = override),
     sendHeartbeat() {
-      const phase = phaseOverride() ?? position.phase;
-      link.send('heartbeat', { ...position, phase, residentBytes: process.memoryUsage.rss() });
+      const phase = phaseOverride() ?? status.phase;
+      link.send('heartbeat', { ...status, phase, residentBytes: process.memoryUsage.rss() });
     },
-    setShareDone: (shareDone) => (position = { ...position, shareDone }),
+    setProgress: (shareDone) => (status = { ...status, shareDone }),
     onComeBack: (listener) => (trainingPosition = listener),
     async [Symbol.asyncDispose]() {
       // The coordinator must read the final message before it sees this process exit, unless it is lost itself.
@@ -166,7 +166,7 @@ export async function joinCoordinator(
       clearInterval(heartbeatTimer);
       clearTimeout(deadline);
       clearTimeout(reconnectTimer);
-      closeReplaced();
+      closeOldConnection();
       if (stage === 'open') await connection?.[Symbol.asyncDispose]();
       else connection?.close();
     },
@@ -179,21 +179,24 @@ export async function joinCoordinator(
    */
   const adoptPeerTimeout = (runTimeoutMs: number): boolean => {
     const wantedMs = Math.min(runTimeoutMs, MAX_PEER_TIMEOUT_MS);
+    // A timeout of 0 means that the coordinator has sent none.
     if (wantedMs === 0 || wantedMs === peerTimeoutMs) return false;
     peerTimeoutMs = wantedMs;
-    replaced = connection;
+    oldConnection = connection;
     // No deadline runs until one of the two connections ends.
     deadline = undefined;
     stage = 'away';
     open();
     return true;
   };
-  const closeReplaced = (): void => {
-    replaced?.close();
-    replaced = null;
+  const closeOldConnection = (): void => {
+    oldConnection?.close();
+    oldConnection = null;
   };
+  // These handlers form the reconnection loop: `open` connects, `opened` sends `join` or `comeBack`, and `closed`
+  // schedules `open` again. The `deadline` timer ends the link if the coordinator does not answer in time.
   const opened = (): void => {
-    closeReplaced();
+    closeOldConnection();
     hasBeenOpen = true;
     if (membership === null) {
       // The deadline keeps running, because a peer may complete the handshake and never answer.
@@ -213,7 +216,7 @@ export async function joinCoordinator(
     connection?.close();
     // If a connection opens and closes repeatedly, the deadline counts from the first loss.
     if (membership !== null && (stage === 'open' || deadline === undefined)) startDeadline(membership.waitMs);
-    closeReplaced();
+    closeOldConnection();
     if (membership !== null) stage = 'away';
     if (!ended.aborted) reconnectTimer = setTimeout(open, RECONNECT_MS);
   };
@@ -244,7 +247,7 @@ export async function joinCoordinator(
   let deadline: NodeJS.Timeout | undefined;
   let reconnectTimer: NodeJS.Timeout | undefined;
   let connection: ControlConnection | null = null;
-  let replaced: ControlConnection | null = null;
+  let oldConnection: ControlConnection | null = null;
   const heartbeatTimer = setInterval(() => link.sendHeartbeat(), HEARTBEAT_MS);
   try {
     open();

@@ -13,7 +13,7 @@ import { fileRequests } from '../control/file-requests.ts';
 import { announceCompiling, sendHeartbeatStatus } from '../control/heartbeat-status.ts';
 import type { RejectionLog } from '../control/unauthorized-peers.ts';
 import { CoordinatorGoneError } from '../errors.ts';
-import { broadcastScalar } from '../loop/broadcast-scalar.ts';
+import { broadcastFlag } from '../loop/broadcast-scalar.ts';
 import type { EvaluationMemory } from '../loop/evaluation.ts';
 import { initializeHead } from '../loop/initial-head.ts';
 import { loadInitialWeights } from '../loop/pretrained-weights.ts';
@@ -111,11 +111,15 @@ export async function participate(
       endpoints: [...bound.endpoints],
       arithmetic: [...worker.arithmetic],
       shardedHead: recipe.head.sharded,
-      metricsAddress: `${worker.page.origin}/metrics`,
+      metricsAddress: `${worker.metricsServer.origin}/metrics`,
     };
   }
 
-  /** Sets up the generation that `record` describes. In `train`, `readRequests` returns the requests to stop or save. */
+  /**
+   * Sets up the generation that `record` describes. `form` connects the process group, tests its all-reduce, hashes the
+   * data, and gives all ranks one training state: a peer's, else a checkpoint's, else the initial one. `train` then
+   * runs the loop, in which `readRequests` returns the requests to stop or save.
+   */
   function begin(record: ControlBodies['prepare'], signal: AbortSignal): GenerationWork {
     const { rank, members, generation } = record;
     flight.begin(generation, members.length);
@@ -134,10 +138,11 @@ export async function participate(
           group: formed,
           checksCopies: record.resumePath !== '',
           signal,
-          onShare: link.setShareDone,
+          onShare: link.setProgress,
         });
         // `record.source` is the rank that passes its training state to `record.receivers`, or −1 if none has one.
-        if (recipe.head.sharded && record.source < 0) {
+        const hasStateSource = record.source >= 0;
+        if (recipe.head.sharded && !hasStateSource) {
           // Re-sharding replaces the trainer, whose tensors a checkpoint in progress still reads.
           await unlessAborted(saves.settled(), signal);
           rankState.hasState = false;
@@ -149,11 +154,11 @@ export async function participate(
           // A checkpoint that this rank is still writing is the newest one.
           await unlessAborted(saves.settled(), signal);
           if (record.resumePath !== '') link.setPhase(rankTrainer.step, 'restoring');
-          const download = { signal, onProgress: link.setShareDone };
+          const download = { signal, onProgress: link.setProgress };
           await using checkpoint = rank === 0 ? await runFolder.checkpointToResume(log, download) : null;
-          if ((await broadcastScalar(formed, 'resume', checkpoint === null ? 0 : 1)) === 0) return null;
+          if (!(await broadcastFlag(formed, 'resume', checkpoint !== null))) return null;
           link.setPhase(rankTrainer.step, 'restoring');
-          const restored = await restoreAll(rankTrainer, formed, checkpoint, link.setShareDone);
+          const restored = await restoreAll(rankTrainer, formed, checkpoint, link.setProgress);
           data.mustBeThatOf(restored.sampler);
           assertSameArithmetic(restored, worker.arithmetic, recipe.precision === 'bf16');
           checkStepsRemain(rankTrainer.step, data.totalSteps, (text) => rank === 0 && log('note', text));
@@ -173,15 +178,15 @@ export async function participate(
           keepEvidence: replicaEvidence(runFolder),
         });
         replicas = check;
-        if (rank === 0 && record.source < 0) data.warnings.forEach((text) => log('warn', text));
+        if (rank === 0 && !hasStateSource) data.warnings.forEach((text) => log('warn', text));
         await syncRankState(rankState, rankTrainer, formed, record, {
           settle: check.settle,
           restoreCheckpoint,
           async initialize() {
             await loadInitialWeights(rankTrainer, formed, recipe, log);
             const { createEmbedder } = worker;
-            const onShare = link.setShareDone;
-            const shared = { createEmbedder, data, recipe, link, runFolder, memory, log, onShare, signal };
+            const onProgress = link.setProgress;
+            const shared = { createEmbedder, data, recipe, link, runFolder, memory, log, onProgress, signal };
             await saveFirstModel({ ...shared, trainer: rankTrainer, group: formed });
             await initializeHead(rankTrainer, formed, data, recipe, {
               signal,
@@ -190,10 +195,10 @@ export async function participate(
                 if (rank === 0)
                   log('note', `The class weights are initialized from the embeddings of ${numImages} images.`);
               },
-              onProgress: link.setShareDone,
+              onProgress: link.setProgress,
             });
           },
-          onProgress: link.setShareDone,
+          onProgress: link.setProgress,
         });
         return {
           generation,
@@ -201,7 +206,7 @@ export async function participate(
           dataFingerprint: data.fingerprint,
           engine: worker.engine.description,
           compute: worker.compute,
-          metricsAddress: `${worker.page.origin}/metrics`,
+          metricsAddress: `${worker.metricsServer.origin}/metrics`,
           stepsPerEpoch: data.sampler.stepsPerEpoch,
           totalSteps: data.totalSteps,
           firstStep: rankTrainer.step,
@@ -260,6 +265,7 @@ export async function participate(
 
   link.setPhase(0, 'building');
   let trainer = await worker.trainerAt({ rank: welcome.rank, size: welcome.worldSize });
+  // Each call compiles one graph. Yielding to the event loop between them lets heartbeats go out.
   while (trainer.compileAhead(welcome.worldSize)) await new Promise((resolve) => setImmediate(resolve));
   using _heartbeats = sendHeartbeatStatus(link, flight);
   try {

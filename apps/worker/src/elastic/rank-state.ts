@@ -14,7 +14,10 @@ export interface RankState {
   readonly progress: Progress;
   /** The step at which this rank's diverged weights were last overwritten with the majority's, or −∞. */
   healedAt: number;
-  /** The batches that the last generation skipped because their loss or gradient was not finite. */
+  /**
+   * The batches that the last generation skipped because their loss or gradient was not finite. The control protocol
+   * calls a skipped batch `refused`.
+   */
   refused: ControlBodies['available']['refused'][number][];
 }
 
@@ -23,8 +26,11 @@ export function initialRankState(): RankState {
 }
 
 /** Records a skipped batch. Every rank reports these when the generation ends, in case rank 0 is lost. */
-export function recordSkippedBatch({ refused }: RankState, { step, batch, pending }: SkippedBatch): void {
-  refused.push({ step, batch, loss: pending.loss, gradientNorm: pending.gradientNorm });
+export function recordSkippedBatch(
+  { refused: skippedBatches }: RankState,
+  { step, batch, pending }: SkippedBatch,
+): void {
+  skippedBatches.push({ step, batch, loss: pending.loss, gradientNorm: pending.gradientNorm });
 }
 
 /** Returns how far this worker has trained, which it reports between two generations. */
@@ -61,6 +67,7 @@ export async function syncRankState(
   { source, receivers }: ControlBodies['prepare'],
   { settle, restoreCheckpoint, initialize, onProgress }: SyncDependencies,
 ): Promise<void> {
+  // `source` is −1 if no rank has a state.
   if (source >= 0) {
     // The progress is adopted after the copy, so that after an interrupted copy it still matches the old weights.
     const progress = await broadcastJson(group, source, rankState.progress, 'progress');

@@ -174,7 +174,8 @@ function unlikeDevices(hashes: ReplicaComparison['hashes'], devices: readonly st
   for (const [rank, device] of devices.entries()) {
     const replica = hashes[rank]?.join() ?? '';
     if (replica === '') continue;
-    if ((replicaByDevice.get(device) ?? replica) !== replica) return [];
+    const earlierReplica = replicaByDevice.get(device);
+    if (earlierReplica !== undefined && earlierReplica !== replica) return [];
     replicaByDevice.set(device, replica);
   }
   return [...replicaByDevice.keys()];

@@ -7,3 +7,8 @@ export async function broadcastScalar(group: Group, name: string, value: number)
   await group.broadcast(shared, 0, { name, lane: 'urgent' });
   return shared[0] as number;
 }
+
+/** Returns rank 0's `flag` on every rank. */
+export async function broadcastFlag(group: Group, name: string, flag: boolean): Promise<boolean> {
+  return (await broadcastScalar(group, name, flag ? 1 : 0)) === 1;
+}

@@ -19,7 +19,7 @@ import type { Trainer } from '@circlet/training';
 import type { HeldOut, TrainingData } from '@circlet/training/loader';
 import type { RunLogger } from '../checkpoint/restore.ts';
 import type { ControlLink } from '../control/control-link.ts';
-import { broadcastScalar } from './broadcast-scalar.ts';
+import { broadcastFlag } from './broadcast-scalar.ts';
 
 /** What a rank needs to evaluate and save models. */
 export interface EvaluationContext {
@@ -35,7 +35,7 @@ export interface EvaluationContext {
   readonly memory: EvaluationMemory;
   readonly log: RunLogger;
   /** Receives the fraction of a long phase that is done. */
-  readonly onShare: (share: number) => void;
+  readonly onProgress: (fraction: number) => void;
   /** This signal is aborted when the process group is dissolved, as after the loss of a worker. */
   readonly signal: AbortSignal;
 }
@@ -46,7 +46,7 @@ export interface EvaluationMemory {
   readonly features: Map<string, Partial<Record<HeldOut['name'], Embedded | null>>>;
   /** The validation score of the model that was saved before the first step, if there is one. */
   firstModelScore?: number;
-  /** This is halfway between the pretrained model's score and that one. Below it, a validation counts towards an early stop. */
+  /** The mean of `firstModelScore` and the pretrained model's score. A lower score counts towards an early stop. */
   promisingScore?: number;
 }
 
@@ -66,7 +66,8 @@ export function stepKey(step: number): string {
 /** Frees the features of all steps but one. */
 export function forgetSteps({ features }: EvaluationMemory, keptStep?: number): void {
   for (const key of features.keys()) {
-    if (key.startsWith('step ') && key !== stepKey(keptStep ?? NaN)) features.delete(key);
+    const isKept = keptStep !== undefined && key === stepKey(keptStep);
+    if (key.startsWith('step ') && !isKept) features.delete(key);
   }
 }
 
@@ -88,15 +89,15 @@ export async function featuresOf(
   embedder: Trainer = context.trainer,
 ): Promise<Embedded | null> {
   const { group, memory } = context;
-  const known = memory.features.get(backbone) ?? {};
-  if ((await broadcastScalar(group, 'features', Number(images.name in known))) === 0) {
+  const cached = memory.features.get(backbone) ?? {};
+  if (!(await broadcastFlag(group, 'features', images.name in cached))) {
     const embed: Trainer['features'] = (input, count) => embedder.features(input, count);
-    known[images.name] = await embedOnAllRanks(context, images.items, (items, options) =>
+    cached[images.name] = await embedOnAllRanks(context, images.items, (items, options) =>
       embedItems({ embed }, (wanted) => images.load(wanted), items, context.recipe.model.embeddingDimension, options),
     );
-    if (group.rank === 0) memory.features.set(backbone, known);
+    if (group.rank === 0) memory.features.set(backbone, cached);
   }
-  return group.rank === 0 ? (known[images.name] ?? null) : null;
+  return group.rank === 0 ? (cached[images.name] ?? null) : null;
 }
 
 /** Divides images among the ranks, and gathers their embeddings. It returns null if a rank could not embed its share. */
@@ -105,15 +106,15 @@ export async function embedOnAllRanks(
   items: Int32Array,
   embed: (items: Int32Array, options: EmbeddingOptions) => Promise<Embedded>,
 ): Promise<Embedded | null> {
-  const { trainer, recipe, group, link, signal, onShare } = context;
+  const { trainer, recipe, group, link, signal, onProgress } = context;
   link.setPhase(trainer.step, 'evaluation');
   const dimension = recipe.model.embeddingDimension;
   // In a deterministic run the ranks divide whole batches, so that no batch depends on the world size.
   const unit = recipe.deterministic ? BLOCK : 1;
   const numUnits = Math.ceil(items.length / unit);
-  const bound = (rank: number): number => unit * Math.floor((rank * numUnits) / group.size);
-  const localItems = items.subarray(bound(group.rank), bound(group.rank + 1));
-  const embedding = embed(localItems, { signal, onShare });
+  const firstItemOf = (rank: number): number => unit * Math.floor((rank * numUnits) / group.size);
+  const localItems = items.subarray(firstItemOf(group.rank), firstItemOf(group.rank + 1));
+  const embedding = embed(localItems, { signal, onShare: onProgress });
   const local = await embedding.catch(skipEvaluation((error) => warnOfSkip(context, error.message)));
   const options = { name: 'evaluation', signal };
   const ones = Array.from({ length: group.size }, () => 1);
@@ -136,16 +137,16 @@ export async function scoreFeatures(
   features: Embedded | null,
 ): Promise<HeldOutScores | null> {
   if (features === null) return null;
-  const { trainer, recipe, signal, onShare } = context;
+  const { trainer, recipe, signal, onProgress } = context;
   const { dataset, items } = images;
   const distinct = await images
-    .distinct({ signal, onShare })
+    .distinct({ signal, onShare: onProgress })
     .catch(skipEvaluation((error) => warnOfSkip(context, error.message)));
   if (distinct === null) return null;
   const { note } = distinct;
   const { embeddings_ND, items_N } = withoutCopies(features, distinct);
   const embedded = { items_N, embeddings_ND: await trainer.embed(embeddings_ND, items_N.length) };
-  const scores = await scoreUnseen(dataset, embedded, recipe.model.embeddingDimension, { onShare }).catch(
+  const scores = await scoreUnseen(dataset, embedded, recipe.model.embeddingDimension, { onShare: onProgress }).catch(
     skipEvaluation(({ message }) => warnOfSkip(context, note === null ? message : `${message}. ${note}`)),
   );
   if (scores === null) return null;
@@ -203,8 +204,8 @@ export function scoresMessage(
     numTrained > 0
       ? `${numTrained} of the ${numClasses} evaluated classes were also trained, ${where}`
       : 'It is unknown whether the starting model was trained on the evaluated classes';
-  const isMarked = numTrained > 0 || split.hasUnknownAncestor === true;
-  const conventions = { ...(isMarked && { [TRAINED_CLASSES]: trained }), ...scores.conventions };
+  const mayOverlapTraining = numTrained > 0 || split.hasUnknownAncestor === true;
+  const conventions = { ...(mayOverlapTraining && { [TRAINED_CLASSES]: trained }), ...scores.conventions };
   return {
     step,
     what,

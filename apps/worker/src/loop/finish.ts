@@ -5,8 +5,8 @@ import { calibrateOnImages, keepForSummary } from '@circlet/inference';
 import { type ControlBodies, SELECTION } from '@circlet/protocol';
 import { restoreAll } from '../checkpoint/restore.ts';
 import { validationImages } from '../selection/candidates.ts';
-import { type Choice, chooseModel, OWN_INPUT } from '../selection/choose-model.ts';
-import { broadcastScalar } from './broadcast-scalar.ts';
+import { type Choice, chooseModel, PRETRAINED_INPUT } from '../selection/choose-model.ts';
+import { broadcastFlag } from './broadcast-scalar.ts';
 import {
   type EvaluationContext,
   evaluateRawPixels,
@@ -43,7 +43,7 @@ export async function finishTraining(finish: FinishContext): Promise<string> {
   const hasCandidates = recipe.model.whitening === true || recipe.validation.keepPretrained === true;
   // A model that was saved before the first step stays unless a validation has beaten it. Only rank 0 knows of it.
   const isUnbeaten = memory.firstModelScore !== undefined && progress.best === null;
-  const keepsFirstModel = hasCandidates && (await broadcastScalar(group, 'first model', Number(isUnbeaten))) === 1;
+  const keepsFirstModel = hasCandidates && (await broadcastFlag(group, 'first model', isUnbeaten));
   const model = keepsFirstModel ? join(runFolder.path, MODEL_FILE) : await writeModel(finish);
   if (keepsFirstModel && !finish.complete && group.rank === 0)
     log('note', 'No validation has beaten the first model yet, so it is kept. The checkpoint has the steps so far.');
@@ -63,9 +63,10 @@ async function restoreBest(finish: FinishContext): Promise<boolean> {
   const best = recipe.validation.bestCheckpoint ? progress.best : null;
   if (best === null || best.step === trainer.step) return false;
   const last = await evaluateStep(finish, validationImages(finish));
+  // The best score was broadcast in float32, so the last one is rounded likewise.
   const isBetter = last !== null && best.score > Math.fround(last[metricOf(recipe.validation)]);
   await using checkpoint = isBetter ? await openBest(finish, best) : null;
-  if ((await broadcastScalar(group, 'best', checkpoint === null ? 0 : 1)) === 0) return false;
+  if (!(await broadcastFlag(group, 'best', checkpoint !== null))) return false;
   finish.onRestore();
   await restoreAll(trainer, group, checkpoint);
   return true;
@@ -109,7 +110,7 @@ function choiceMessage({ candidates, winner }: Choice): NonNullable<ControlBodie
       scores: scoreList(each.scores),
       isChosen: each === winner,
     })),
-    hasPretrainedInput: winner?.backbone === OWN_INPUT,
+    hasPretrainedInput: winner?.backbone === PRETRAINED_INPUT,
   };
 }
 

@@ -89,13 +89,13 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
     now: () => new Date(),
   });
   // Reports the completed fraction of a long phase. `flight` is the flight recorder, by which hangs are diagnosed.
-  const onShare = (fraction: number): void => {
-    link.setShareDone(fraction);
+  const onProgress = (fraction: number): void => {
+    link.setProgress(fraction);
     observers.flight.markProgress();
   };
   const log: RunLogger = (level, text) => link.send('note', { level, text });
   const { createEmbedder } = worker;
-  const evaluation = { trainer, createEmbedder, data, recipe, group, link, runFolder, memory, log, onShare, signal };
+  const evaluation = { trainer, createEmbedder, data, recipe, group, link, runFolder, memory, log, onProgress, signal };
   // The weights of a step may differ from those that an earlier generation had at that step.
   forgetSteps(memory);
   const validate = async (): Promise<HeldOutScores | null> => {
@@ -139,11 +139,11 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
     await data.cacheFeatures(trainer.stem, {
       position: progress.position,
       signal,
-      onShare,
+      onShare: onProgress,
       isStopped: () => link.stopRequested,
     });
   }
-  const onHeldOut = periodicValidation({
+  const heldOutValidation = periodicValidation({
     settings: recipe.validation,
     stepsPerEpoch: data.sampler.stepsPerEpoch,
     group,
@@ -188,7 +188,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
     // Each step all-reduces these flags, so that all ranks act on any rank's requests after the same step.
     nextCommitFlags: () => createCommitFlags(group.size, trainer, options.readRequests),
     replicas,
-    validation: withVerification(onHeldOut, worker.verificationSets, evaluation),
+    validation: withVerification(heldOutValidation, worker.verificationSets, evaluation),
     checkpoints,
   });
   // `drained` means that the ranks stopped after a step, to form the next generation.
@@ -213,8 +213,8 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
 }
 
 /**
- * Saves what the run trains on, before its first checkpoint. A run that is under way has its record already, unless it
- * resumes one that kept none. Training goes on without a record, since a full disk must not end it.
+ * Saves the training record (what the run trains on) and the list of photos with no face or several. After step 0, the
+ * record is saved only if this host sees that the run folder lacks it. A failed write only warns.
  */
 async function saveTrainingRecord(
   data: TrainingData,

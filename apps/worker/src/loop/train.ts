@@ -1,6 +1,6 @@
 import type { StepCommitFlags, Trainer, StepDecisions } from '@circlet/training';
 import type { TrainingData } from '@circlet/training/loader';
-import type { Checkpoints } from '../checkpoint/checkpoints.ts';
+import type { Checkpoints, SaveReason } from '../checkpoint/checkpoints.ts';
 import type { ReplicaCheck } from '../elastic/replica-check.ts';
 import { NotFiniteError, ReplicasUnsteadyError } from '../errors.ts';
 import type { Phases } from './phases.ts';
@@ -115,8 +115,9 @@ async function validateAndSave(
   { trainer, data, progress, phases, validation, checkpoints, replicas }: TrainingLoop,
   { stop, save }: { readonly stop: boolean; readonly save: boolean },
 ): Promise<boolean> {
+  // `step` counts the applied steps, so the phases below belong to the step numbered `step - 1`.
   const { step } = trainer;
-  // `progress.followed` is the last step whose validation and checkpoint are done.
+  // `lastFollowedUpStep` is the last step whose validation and checkpoint are done.
   const isNew = progress.lastFollowedUpStep < step;
   if (isNew && validation.isDue(step) && progress.lastValidatedStep < step) {
     await phases.run('validation', step - 1, () => validation.run());
@@ -127,8 +128,12 @@ async function validateAndSave(
   if (stop || (isNew && (isDone || isBest || save || checkpoints.isDue(step)))) {
     // The replicas are compared first, so that diverged weights are never saved.
     await phases.run('replica audit', step - 1, () => replicas.settle());
-    const occasion = isDone ? 'complete' : stop ? 'stopped' : isBest ? 'best' : save ? 'asked' : 'due';
-    await phases.run('checkpoint', step - 1, () => checkpoints.save(occasion));
+    let reason: SaveReason = 'due';
+    if (isDone) reason = 'complete';
+    else if (stop) reason = 'stopped';
+    else if (isBest) reason = 'best';
+    else if (save) reason = 'asked';
+    await phases.run('checkpoint', step - 1, () => checkpoints.save(reason));
   }
   progress.lastFollowedUpStep = step;
   return isDone;

@@ -26,7 +26,7 @@ export interface ValidationDependencies {
   readonly step: () => number;
   /** On rank 0, the score before the first step, if it is known. A validation must beat it to count as an improvement. */
   readonly startingScore?: number | undefined;
-  /** On rank 0, a lower score above which training has not stalled, as long as it has not beaten `startingScore`. */
+  /** On rank 0: until a validation beats `startingScore`, scores above this one do not count towards an early stop. */
   readonly promisingScore?: number | undefined;
   /** Returns the metrics on rank 0, and null on other ranks or without held-out classes. */
   readonly evaluate: () => Promise<RetrievalScores | null>;
@@ -43,7 +43,8 @@ export function periodicValidation(dependencies: ValidationDependencies): Valida
       const score = await broadcastScalar(group, 'validation', (await evaluate())?.[metricOf(settings)] ?? NaN);
       // An evaluation that was skipped counts neither as the best nor towards an early stop.
       if (Number.isNaN(score)) return;
-      if (score > (progress.best?.score ?? (await broadcastScalar(group, 'starting score', startingScore)))) {
+      const scoreToBeat = progress.best?.score ?? (await broadcastScalar(group, 'starting score', startingScore));
+      if (score > scoreToBeat) {
         progress.best = { step: step(), score, path: '' };
         progress.validationsSinceBest = 0;
       } else if (progress.best !== null || score <= (await broadcastScalar(group, 'promising score', promisingScore))) {

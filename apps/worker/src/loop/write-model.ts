@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { CheckpointWriteError, saveModel } from '@circlet/training';
-import { broadcastScalar } from './broadcast-scalar.ts';
+import { broadcastFlag } from './broadcast-scalar.ts';
 import type { EvaluationContext } from './evaluation.ts';
 
 export const MODEL_FILE = 'model.safetensors';
@@ -23,11 +23,12 @@ export async function writeModel(context: EvaluationContext): Promise<string> {
   let model = join(runFolder.path, MODEL_FILE);
   const write = (path: string): Promise<void> => saveModel(trainer, group, path);
   for (let retryMs = FIRST_RETRY_MS; ; retryMs = Math.min(LONGEST_RETRY_MS, 2 * retryMs)) {
+    // Only rank 0 writes a file. On the other ranks, `write` sends their rows of a sharded head.
     const saving: Promise<unknown> =
       group.rank === 0 ? runFolder.saveFile(MODEL_FILE, write, signal).then((saved) => (model = saved)) : write(model);
     const failure = await saving.then(() => null, catchWriteError);
     if (failure !== null) await waitForRetry(context, failure, retryMs);
-    if ((await broadcastScalar(group, 'model', failure === null ? 1 : 0)) === 1) return model;
+    if (await broadcastFlag(group, 'model', failure === null)) return model;
   }
 }
 
@@ -39,7 +40,7 @@ function catchWriteError(error: unknown): CheckpointWriteError {
 
 /** Waits for the next attempt, and throws `failure` if the run is asked to stop meanwhile. */
 async function waitForRetry(
-  { link, trainer, log, onShare, signal }: EvaluationContext,
+  { link, trainer, log, onProgress, signal }: EvaluationContext,
   failure: CheckpointWriteError,
   retryMs: number,
 ): Promise<void> {
@@ -54,8 +55,8 @@ async function waitForRetry(
       log('warn', `the run stopped without saving the model of step ${step}, so ${loss}`);
       throw failure;
     }
-    // This wait is no hang, and a restart would lose the weights.
-    onShare(0);
+    // Reporting progress keeps the coordinator from restarting this worker as hung, which would lose the weights.
+    onProgress(0);
     await sleep(STOP_POLL_MS, undefined, { signal });
   }
 }

@@ -25,7 +25,7 @@ export const PRETRAINED = 'pretrained';
 /** Whitening is tried with each of these weights of the identity in the covariance. */
 const SHRINKAGES = [0.9, 0.5, 0.15];
 
-/** Returns the images that choose among the candidates. The held-out ones do only if the recipe spares no others. */
+/** Returns the images that choose among the candidates. Without a validation split, they are the test images. */
 export function validationImages({ data }: Pick<EvaluationContext, 'data'>): HeldOut | null {
   return data.validation ?? data.test;
 }
@@ -34,9 +34,11 @@ export function validationImages({ data }: Pick<EvaluationContext, 'data'>): Hel
 export async function pretrainedCandidates(context: EvaluationContext): Promise<readonly Candidate[]> {
   const { trainer, recipe } = context;
   const loaded = await readWeightsOf(trainer, 'projection');
-  const isNew = loaded.size > 0 && [...loaded.values()].every(({ values }) => values.every((value) => value === 0));
+  // The projection adds its input to its output, so with zero weights it is the identity.
+  const isIdentity =
+    loaded.size > 0 && [...loaded.values()].every(({ values }) => values.every((value) => value === 0));
   // The untouched model's embedding is the class token alone, which is the first half of this pooling.
-  const untouched = isNew && recipe.model.vit?.pooling === 'class-and-middle' ? firstHalf(context) : loaded;
+  const untouched = isIdentity && recipe.model.vit?.pooling === 'class-and-middle' ? firstHalf(context) : loaded;
   return await candidatesOf(context, PRETRAINED, PRETRAINED, untouched, await backboneFeatures(context, PRETRAINED));
 }
 
@@ -81,8 +83,11 @@ export async function candidatesOf(
   for (const shrinkage of SHRINKAGES) {
     const weights = await fit(shrinkage);
     if (weights === null) continue;
-    const refit = async (): Promise<Weights | null> =>
-      data.validation && (await whitener([data.trainSample, train], [data.validation, validation]))(shrinkage);
+    const refit = async (): Promise<Weights | null> => {
+      if (data.validation === null) return null;
+      const fitWithValidation = await whitener([data.trainSample, train], [data.validation, validation]);
+      return fitWithValidation(shrinkage);
+    };
     whitened.push(...(await score({ name: `${name}, whitened`, backbone, projection: weights, refit })));
   }
   const best = highest(context, whitened);

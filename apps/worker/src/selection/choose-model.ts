@@ -10,7 +10,7 @@ import {
   type Weights,
 } from '@circlet/training';
 import type { HeldOut } from '@circlet/training/loader';
-import { broadcastScalar } from '../loop/broadcast-scalar.ts';
+import { broadcastFlag } from '../loop/broadcast-scalar.ts';
 import { type EvaluationContext, featuresOf, type HeldOutScores, scoreFeatures, stepKey } from '../loop/evaluation.ts';
 import { writeModel } from '../loop/write-model.ts';
 import {
@@ -36,48 +36,56 @@ export interface Choice {
   readonly trained?: (HeldOutScores & { readonly step: number }) | null;
 }
 
-/** The key of the pretrained backbone on `validation.pretrainedInput`. */
-export const OWN_INPUT = 'own input';
+/** The key of the pretrained backbone at its native input size and crop (`validation.pretrainedInput`). */
+export const PRETRAINED_INPUT = 'own input';
 const INTERPOLATED = 'interpolated';
 const TRAINED = 'trained';
 
 /**
  * Chooses the final model among the candidates that the recipe allows, writes it, and evaluates it on the held-out
  * images beside the pretrained and the trained model. Every rank must call it. Training cannot continue afterwards.
+ *
+ * A candidate is a backbone and the linear layer after it (the projection, such as a whitening). `backbones` holds the
+ * weights by key: the trained ones, the pretrained ones (at the run's input size and at their native one), and the mean
+ * of both. Only rank 0 scores the candidates, and it broadcasts the winner's key.
  */
 export async function chooseModel(context: EvaluationContext): Promise<Choice> {
   const { trainer, group, data, recipe } = context;
   const { step } = trainer;
   const trained = stepKey(step);
   const backbones = new Map([[trained, await readWeightsOf(trainer, 'backbone')]]);
-  // A probe's layer is what it has trained, so no whitening replaces it.
-  const withTrain =
+  // A linear probe trains the projection itself, so no whitening may replace it.
+  const refitsWhitening =
     recipe.model.whitening === true &&
     recipe.model.linearProbe !== true &&
     (recipe.validation.keepPretrained !== true ||
       whitensAgain(step * recipe.batch.global, data.trainSample.items.length, trainer.stem !== undefined));
   const projection = await readWeightsOf(trainer, 'projection');
-  const trainedFeatures = await backboneFeatures(context, trained, withTrain);
+  const trainedFeatures = await backboneFeatures(context, trained, refitsWhitening);
   const candidates = await candidatesOf(context, TRAINED, trained, projection, trainedFeatures);
 
   const pretrained = await loadPretrained(context, backbones.get(trained) as Weights);
-  const ownRecipe = pretrained && withPretrainedInput(recipe);
-  await using ownTrainer = ownRecipe && context.createEmbedder(ownRecipe);
+  const nativeRecipe = pretrained && withPretrainedInput(recipe);
+  await using nativeEmbedder = nativeRecipe && context.createEmbedder(nativeRecipe);
   const embed = (images: HeldOut, backbone: string): Promise<Embedded | null> => {
-    const isOwn = backbone === OWN_INPUT && ownRecipe !== null && ownTrainer !== null;
-    const embedder = isOwn ? ownTrainer : trainer;
+    const isNative = backbone === PRETRAINED_INPUT && nativeRecipe !== null && nativeEmbedder !== null;
+    const embedder = isNative ? nativeEmbedder : trainer;
     embedder.loadWeights(backbones.get(backbone) as Weights);
-    return featuresOf(context, isOwn ? images.preparedFor(ownRecipe) : images, backbone, embedder);
+    return featuresOf(context, isNative ? images.preparedFor(nativeRecipe) : images, backbone, embedder);
   };
   if (pretrained !== null) {
-    backbones.set(PRETRAINED, pretrained).set(OWN_INPUT, pretrained);
-    const cheap = await pretrainedCandidates(context);
-    candidates.unshift(...cheap);
+    backbones.set(PRETRAINED, pretrained).set(PRETRAINED_INPUT, pretrained);
+    const untrained = await pretrainedCandidates(context);
+    candidates.unshift(...untrained);
     const images = validationImages(context) as HeldOut;
-    if (ownRecipe !== null) {
-      const name = `pretrained, at its own ${ownRecipe.model.inputShape.slice(0, 2).join('×')}${ownRecipe.data.resize.fit === 'cover' ? ' crop' : ''}`;
-      const features = { validation: await embed(images, OWN_INPUT), train: null };
-      candidates.unshift(...(await candidatesOf(context, name, OWN_INPUT, cheap[0]?.projection ?? null, features)));
+    if (nativeRecipe !== null) {
+      const [height, width] = nativeRecipe.model.inputShape;
+      const crop = nativeRecipe.data.resize.fit === 'cover' ? ' crop' : '';
+      const name = `pretrained, at its own ${height}×${width}${crop}`;
+      const features = { validation: await embed(images, PRETRAINED_INPUT), train: null };
+      candidates.unshift(
+        ...(await candidatesOf(context, name, PRETRAINED_INPUT, untrained[0]?.projection ?? null, features)),
+      );
     }
     if (recipe.validation.interpolate === true) {
       backbones.set(INTERPOLATED, meanWeights(pretrained, backbones.get(trained) as Weights));
@@ -92,7 +100,7 @@ export async function chooseModel(context: EvaluationContext): Promise<Choice> {
 
   const winner = bestCandidate(context, candidates);
   const chosen = await broadcastJson(group, 0, winner?.backbone ?? trained, 'chosen model');
-  const isUntrained = chosen === PRETRAINED || chosen === OWN_INPUT;
+  const isUntrained = chosen === PRETRAINED || chosen === PRETRAINED_INPUT;
   const chosenProjection = winner === undefined ? projection : await finalProjection(winner);
   if (isUntrained) trainer.startOver();
   trainer.loadWeights(new Map([...(backbones.get(chosen) as Weights), ...chosenProjection]));
@@ -101,6 +109,7 @@ export async function chooseModel(context: EvaluationContext): Promise<Choice> {
   const evaluate = async (backbone: string, weights: Weights | undefined): Promise<HeldOutScores | null> => {
     if (data.test === null) return null;
     const features = await embed(data.test, backbone);
+    // A rank without the projection must still embed its images, so this check comes second.
     if (weights === undefined) return null;
     trainer.loadWeights(weights);
     return await scoreFeatures(context, data.test, features);
@@ -113,7 +122,8 @@ export async function chooseModel(context: EvaluationContext): Promise<Choice> {
     step: isUntrained ? 0 : step,
     trained: rejected && { ...rejected, step },
     chosen: await evaluate(chosen, chosenProjection),
-    pretrained: pretrained && (await evaluate(chosen === OWN_INPUT ? chosen : PRETRAINED, projectionOf(PRETRAINED))),
+    pretrained:
+      pretrained && (await evaluate(chosen === PRETRAINED_INPUT ? chosen : PRETRAINED, projectionOf(PRETRAINED))),
   };
 }
 
@@ -133,13 +143,14 @@ async function loadPretrained(
       () => true,
       ({ message }: Error) => skip(message),
     );
-  if ((await broadcastScalar(group, 'initial weights', Number(group.rank === 0 && (await load())))) === 0) return null;
+  const isLoaded = group.rank === 0 && (await load()) === true;
+  if (!(await broadcastFlag(group, 'initial weights', isLoaded))) return null;
   await copyState(trainer, group, 0);
   const pretrained = await readWeightsOf(trainer, 'backbone');
   // All candidates share the cached output of the frozen layers, which a resumed run may have trained earlier.
-  const isFrozenLate = ([name, { values }]: [string, StateTensor]): boolean =>
+  const wasTrainedBeforeFreezing = ([name, { values }]: [string, StateTensor]): boolean =>
     rateFactorOf(recipe.optimizer, name) === 0 && !isDeepStrictEqual(values, trained.get(name)?.values);
-  return trainer.stem !== undefined && [...pretrained].some(isFrozenLate)
+  return trainer.stem !== undefined && [...pretrained].some(wasTrainedBeforeFreezing)
     ? skip('some layers were trained before they were frozen. To compare, set data.cacheFeatures=false')
     : pretrained;
 }

@@ -16,7 +16,7 @@ import {
  * call it, after the pretrained weights are loaded and only when the run does not resume.
  */
 export async function saveFirstModel(context: EvaluationContext): Promise<void> {
-  const { trainer, group, data, recipe, memory, signal, onShare, log } = context;
+  const { trainer, group, data, recipe, memory, signal, onProgress, log } = context;
   if (recipe.model.whitening !== true) return;
   if (validationImages(context) === null) {
     if (group.rank === 0) log('warn', 'No whitening is computed, because no images are held out to validate it.');
@@ -24,8 +24,9 @@ export async function saveFirstModel(context: EvaluationContext): Promise<void> 
   }
   if (recipe.validation.keepPretrained !== true) return;
   if (trainer.stem !== undefined) {
-    // Training then uses the output of the frozen layers that is computed here.
-    const options = { position: data.totalSteps, signal, onShare, isStopped: () => false };
+    // This starts to cache the output of the frozen layers (the stem), so that training reuses what is embedded below.
+    // A position at the run's end computes no batch ahead of time.
+    const options = { position: data.totalSteps, signal, onShare: onProgress, isStopped: () => false };
     await data.cacheFeatures(trainer.stem, options);
   }
   const candidates = await pretrainedCandidates(context);
@@ -39,7 +40,8 @@ export async function saveFirstModel(context: EvaluationContext): Promise<void> 
     trainer.loadWeights(best.projection);
     const scoreOf = ({ scores }: Candidate): number => scores[metricOf(recipe.validation)];
     memory.firstModelScore = scoreOf(best);
-    // Training is validated with the pretrained model's whitening, and scores higher once it has its own.
+    // Validations during training keep this whitening, which underrates the trained weights. So early stopping accepts
+    // a score halfway to that of the untouched model, which is the first candidate.
     memory.promisingScore = (scoreOf(best) + scoreOf(candidates[0] ?? best)) / 2;
   }
   await copyState(trainer, group, 0);

@@ -6,12 +6,15 @@ import { applyOverrides, parseWrittenRecipe, type Recipe } from '@circlet/recipe
 import { locateTensorflow, startTensorflow, tensorflowEngine } from '@circlet/tensorflow';
 import { createTrainer, type Trainer } from '@circlet/training';
 
-/** Before `circlet train` chooses its recipe, a trial of a few seconds measures this machine and compares two framings. */
+/**
+ * Before `circlet train` chooses its recipe, a trial of a few seconds measures this machine's speed. It also compares
+ * two framings, which are ways to fit an image to the input: whole, or as a centre crop.
+ */
 export interface TrialOptions {
   /** A recipe whose model, batch size and frozen layers are timed. */
   readonly recipe: string;
   readonly precision: Recipe['precision'];
-  /** A file with the pixels of N whole pictures, which may be followed by the centre crops of the same N. */
+  /** A file with the pixels of N whole images, which may be followed by the centre crops of the same N. */
   readonly pixels: string;
   /** The class of each of the N images, in an order that keeps a class together. */
   readonly labels: readonly number[];
@@ -68,13 +71,14 @@ export async function runTrial(options: TrialOptions): Promise<TrialResult> {
   let [numEmbedded, startSeconds] = [0, 0];
   const isComparing = (): boolean =>
     numFramings > 1 && numEmbedded < labels.length && process.uptime() - startSeconds < maxSeconds;
-  for (; timings.length <= MIN_TIMINGS || isComparing(); numEmbedded += batchSize) {
+  while (timings.length <= MIN_TIMINGS || isComparing()) {
     for (const [framing, rows] of embeddings.entries()) {
       const [embedded, seconds] = await timed(() => trainer.embed(batchAt(numEmbedded, framing), batchSize, batchSize));
       for (const value of embedded) rows.push(value);
       timings.push(seconds);
       startSeconds ||= process.uptime();
     }
+    numEmbedded += batchSize;
   }
   const framings = await compareFramings(embeddings, labels.slice(0, numEmbedded), recipe.model.embeddingDimension);
   const step = options.timesTraining
@@ -89,7 +93,8 @@ async function timeStep(
   { batch: { global: batchSize }, precision }: Recipe,
 ): Promise<Pick<TrialResult, 'gradientSeconds' | 'applySeconds' | 'stem'>> {
   const items = Int32Array.from({ length: batchSize }, (_, at) => at);
-  const labels = items.map((at) => at >> 1);
+  // Each two images form a made-up class, so that every image has a positive.
+  const labels = items.map((at) => Math.floor(at / 2));
   const [stems, gradients, applies]: [number[], number[], number[]] = [[], [], []];
   while (gradients.length <= MIN_TIMINGS) {
     const [input, stemSeconds] = await timed(
@@ -98,7 +103,8 @@ async function timeStep(
     stems.push(stemSeconds);
     const [pending, seconds] = await timed(() => trainer.gradients([{ images: input, items, labels }]));
     gradients.push(seconds);
-    applies.push((await timed(() => trainer.apply(pending)))[1]);
+    const [, applySeconds] = await timed(() => trainer.apply(pending));
+    applies.push(applySeconds);
   }
   return {
     gradientSeconds: typicalTime(gradients) / batchSize,
@@ -137,5 +143,5 @@ async function timed<T>(work: () => Promise<T>): Promise<readonly [result: T, se
 /** Returns the lower quartile, which other programs' short bursts do not move. The first run compiles, and is left out. */
 function typicalTime(timings: readonly number[]): number {
   const sorted = timings.slice(1).sort((a, b) => a - b);
-  return sorted[sorted.length >> 2] as number;
+  return sorted[Math.floor(sorted.length / 4)] as number;
 }

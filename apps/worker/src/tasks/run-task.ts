@@ -66,7 +66,8 @@ async function join(options: TaskOptions<'join'>): Promise<number> {
   const { coordinator, tokenFile, host, data, threads, decoders, slot = -1, peerTimeoutMs } = options;
   // Only a worker that a coordinator started has a slot, which is its index among those workers. The starter `task` is
   // one node's process in a multi-node job.
-  const starter = slot < 0 ? 'user' : options.supervised === true ? 'task' : 'coordinator';
+  let starter: Starter = 'user';
+  if (slot >= 0) starter = options.supervised === true ? 'task' : 'coordinator';
   // A coordinator's own worker outlives it, to wait for a successor.
   if (starter === 'coordinator') process.off('disconnect', endWithParent);
   await loadPlugins(options.plugin);

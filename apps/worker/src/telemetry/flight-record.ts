@@ -71,9 +71,9 @@ export function flightRecord(nowMs: () => number): FlightRecord {
     current = newPhase(phase, at);
   };
   return {
-    begin(next, worldSize = 1) {
+    begin(nextGeneration, worldSize = 1) {
       maxEntries = Math.ceil(MAX_ENTRIES_OF_ALL / worldSize);
-      generation = next;
+      generation = nextGeneration;
       switchPhase('building');
     },
     phase(nextStep, phase) {

@@ -30,7 +30,7 @@ export interface WorkerMetrics extends Pick<CollectiveMetrics, 'collective' | 'w
   /** Counts a batch that was skipped because its loss or gradient was not finite. */
   batchSkipped(): void;
   /** Counts a connection, message or HTTP request that was rejected as unauthorized or malformed. */
-  stranger(reason: StrangerReason): void;
+  countRejection(reason: StrangerReason): void;
   /** Counts a checkpoint that was saved, failed or was skipped (`left out`). `seconds` is the time it took to save. */
   checkpoint(outcome: 'saved' | 'failed' | 'left out', seconds?: number): void;
 }
@@ -160,7 +160,7 @@ export function workerMetrics(): WorkerMetrics {
       steps.inc();
     },
     batchSkipped: () => skippedBatches.inc(),
-    stranger: (reason) => strangers.inc({ reason }),
+    countRejection: (reason) => strangers.inc({ reason }),
     checkpoint(outcome, seconds) {
       checkpoints.inc({ outcome });
       if (seconds !== undefined) writing.observe(seconds);

@@ -24,7 +24,12 @@ export function measurePeakFlops(
 ): Promise<number> {
   const { side, chain } = isGpu ? ON_GPU : ON_CPU;
   return productRate(engine, {
-    ...{ name: 'hardware-limit', precision, chain, x: [side, side], weight: [side, side], runs: 3 },
+    name: 'hardware-limit',
+    precision,
+    chain,
+    x: [side, side],
+    weight: [side, side],
+    runs: 3,
     weights: new Float32Array(side * side).fill(1 / side),
     product: (x, weight) => tf.matMul(x as tf.Tensor2D, weight as tf.Tensor2D),
   });

@@ -79,7 +79,8 @@ function nearestRows(numImages: number, query: number, cosine: (row: number) => 
   let best: { readonly row: number; readonly value: number }[] = [];
   for (let row = 0; row < numImages; row++) {
     const value = cosine(row);
-    if (row === query || (best.length === NEIGHBOURS && !(value > (best.at(-1)?.value ?? -Infinity)))) continue;
+    const isAmongBest = best.length < NEIGHBOURS || value > (best.at(-1)?.value ?? -Infinity);
+    if (row === query || !isAmongBest) continue;
     best = [...best, { row, value }].sort((a, b) => b.value - a.value).slice(0, NEIGHBOURS);
   }
   return best.map(({ row }) => row);
