@@ -52,7 +52,7 @@ export function createTrainer(options: TrainerOptions): Trainer {
   // The gradient graphs are compiled at their first use, because the process group may not exist yet.
   let compiled: GradientStep | null = null;
   let currentGroup = group;
-  const gradients = (): GradientStep => (compiled ??= gradientStep(store, plan, programsOf(plan), currentGroup));
+  const regularStep = (): GradientStep => (compiled ??= gradientStep(store, plan, programsOf(plan), currentGroup));
   const optimizer = optimizerStep(engine, plan, variables);
   const embed = embedder(engine, recipe, plan.model, variables, options.embedPrecision ?? 'fp32');
   const trainingMode = trainingModeEmbedder(engine, recipe, plan.model, variables);
@@ -73,7 +73,7 @@ export function createTrainer(options: TrainerOptions): Trainer {
   };
   let earlySteps: { frozen?: GradientStep; uncompressed?: GradientStep } = {};
   const gradientStepFor = (active: TrainingPlan): GradientStep => {
-    if (active === plan) return gradients();
+    if (active === plan) return regularStep();
     const phase = active.model === plan.model ? 'uncompressed' : 'frozen';
     return (earlySteps[phase] ??= gradientStep(store, active, programsOf(active), currentGroup));
   };
@@ -117,10 +117,10 @@ export function createTrainer(options: TrainerOptions): Trainer {
     numParameters: numParameters(plan),
     gradientShapes: allReducedParameters(plan).map(({ shape }) => shape),
     get flopsPerStep() {
-      return gradients().flops;
+      return regularStep().flops;
     },
     get planHash() {
-      return gradients().planHash;
+      return regularStep().planHash;
     },
     regroup(next) {
       plan = planTraining(options, next);
@@ -149,6 +149,7 @@ export function createTrainer(options: TrainerOptions): Trainer {
       const active = activePlan(plan);
       const compressionInputs =
         active.compression === null ? {} : compression.inputs(active.compression, active.ranks.length);
+      // If fp16 gradients overflow, the step is repeated with half the loss scale.
       for (let { scale } = scaling; ; scale /= 2) {
         const stepOptions = { step, lossScale: scale, compressionInputs, signal, commitFlags };
         const pending = pendingOf(await gradientStepFor(active).run(batches, stepOptions), scale);

@@ -25,7 +25,11 @@ export interface Embedder extends Disposable {
   invalidate(changed: 'trainable' | 'all'): void;
 }
 
-/** Runs the model in evaluation mode. A backbone and the linear layer after it (a probe or whitening) run separately. */
+/**
+ * Runs the model in evaluation mode, in separately compiled stages: the `backbone`, and then the `projection` (a linear
+ * probe or whitening), if there is one. A partly frozen backbone can also run in two halves, so that the output of the
+ * `lower`, frozen layers (the stem) can be cached and fed to the `upper` ones. Pixels are uint8, and features float32.
+ */
 export function embedder(
   engine: Engine,
   recipe: Recipe,
@@ -74,9 +78,9 @@ export function embedder(
       return (await projection?.run(features, count, batchSize)) ?? features;
     },
     async features(images, count) {
-      return (
-        (await (images instanceof Float32Array ? upper : backbone)?.run(images, count)) ?? (images as Float32Array)
-      );
+      const remainingLayers = images instanceof Float32Array ? upper : backbone;
+      // If the stem is the whole backbone, its output already is the features.
+      return (await remainingLayers?.run(images, count)) ?? (images as Float32Array);
     },
     stem: (images, count, batchSize) => (lower ?? backbone).run(images, count, batchSize),
     invalidate(changed) {

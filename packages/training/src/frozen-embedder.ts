@@ -34,13 +34,17 @@ export async function frozenEmbedder(
   const valuesOf = (name: string): Float32Array => tensors.get(name)?.values as Float32Array;
   const common = { ports: false, cancellable: false, sequential: true, variables: {} };
 
+  // `folded` lists the inference weights. Some are computed once, as by folding a batch norm into its convolution.
   const computed = network.folded.filter(({ name }) => !tensors.has(name));
   const unchanged = network.folded.filter(({ name }) => tensors.has(name));
 
   const weights: Record<string, DeviceTensor> = {};
   if (computed.length > 0) {
     using fold = engine.compile({
-      ...{ ...common, name: 'fold', precision: 'fp32', inputs: floatSpecs(specs) },
+      ...common,
+      name: 'fold',
+      precision: 'fp32',
+      inputs: floatSpecs(specs),
       body: ({ inputs }) =>
         Object.fromEntries(computed.map(({ name, value }) => [name, value((source) => inputs[source] as tf.Tensor)])),
     });
@@ -51,16 +55,18 @@ export async function frozenEmbedder(
   const programs = new Map<number, Program>();
   const compile = (count: number): Program =>
     engine.compile({
-      ...{ ...common, name: `embed_${count}`, precision: recipe.precision },
+      ...common,
+      name: `embed_${count}`,
+      precision: recipe.precision,
       inputs: {
         images: { shape: [count, ...network.inputShape], dtype: 'uint8' },
         ...floatSpecs(network.folded),
       },
-      // Each frozen graph has its own copies of the weights, and a batch gains less from them.
+      // Frozen inputs become constants, which cost each graph a copy of the weights. That pays most for single images.
       frozenInputs: count === 1 ? weights : undefined,
-      body({ inputs: { images, ...given } }) {
+      body({ inputs: { images, ...foldedWeights } }) {
         const input_BHWC = normalise(images as tf.Tensor, recipe.data.normalization);
-        return { embeddings: network.forward(input_BHWC, foldedContext(given)).embeddings_BD };
+        return { embeddings: network.forward(input_BHWC, foldedContext(foldedWeights)).embeddings_BD };
       },
     });
   return {

@@ -147,7 +147,7 @@ function orthonormalize(p_KRN: tf.Tensor): tf.Tensor {
   let basis_KJN: tf.Tensor | undefined;
   for (const row_K1N of tf.split(p_KRN, p_KRN.shape[1] as number, 1)) {
     // The second pass removes what rounding left of the first.
-    const rest_K1N = basis_KJN === undefined ? row_K1N : rejected(rejected(row_K1N, basis_KJN), basis_KJN);
+    const rest_K1N = basis_KJN === undefined ? row_K1N : projectOut(projectOut(row_K1N, basis_KJN), basis_KJN);
     const squared_K11 = squaredLength(rest_K1N);
     const isIndependent_K11 = tf.greater(squared_K11, tf.mul(squaredLength(row_K1N), DEPENDENT_BELOW));
     const unit_K1N = tf.mul(rest_K1N, tf.mul(inverseLength(squared_K11), tf.cast(isIndependent_K11, 'float32')));
@@ -157,7 +157,7 @@ function orthonormalize(p_KRN: tf.Tensor): tf.Tensor {
 }
 
 /** Returns the row without its components along the basis. It uses no matrix product, which TF32 would round. */
-function rejected(row_K1N: tf.Tensor, basis_KJN: tf.Tensor): tf.Tensor {
+function projectOut(row_K1N: tf.Tensor, basis_KJN: tf.Tensor): tf.Tensor {
   const components_KJ1 = tf.sum(tf.mul(basis_KJN, row_K1N), 2, true);
   return tf.sub(row_K1N, tf.sum(tf.mul(basis_KJN, components_KJ1), 1, true));
 }

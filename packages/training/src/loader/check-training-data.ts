@@ -51,7 +51,7 @@ export function checkTrainingData(
   return { sampler, split: evaluationIssue === null ? split : { ...split, unseen: null }, warnings };
 }
 
-/** Throws the error of opening the data again. If it found no labeled image and `hasTeacher` holds, it gains a way out. */
+/** Rethrows an error of opening the data. With a teacher and no labeled image, it suggests --unlabeled. */
 export function suggestUnlabeled(error: unknown, hasTeacher: boolean): never {
   if (hasTeacher && error instanceof CircletError && error.code === 'CIRCLET_DATA_NO_IMAGES') {
     error.message += ' To learn from the teacher alone, pass --unlabeled.';
@@ -65,7 +65,7 @@ const CLASS_LEVEL_ADVICE =
 function batchProblems({ data, batch, losses, teacher }: Recipe, { train, unseen }: DatasetSplit): DataProblem[] {
   const problems: DataProblem[] = [];
   const numImages = train.items.length;
-  const numPaired = countPaired(classSizes(train));
+  const numClassesWithPairs = countPaired(classSizes(train));
   // An item's `part` is its predefined split. Without those, every `data.unseenEvery`-th class is held out.
   const isSplitByClass = unseen !== null && train.items.at(0)?.part === undefined;
   const orAll = isSplitByClass
@@ -73,12 +73,13 @@ function batchProblems({ data, batch, losses, teacher }: Recipe, { train, unseen
     : '';
   const orTeacher = teacher == null ? '' : ', or learn from the teacher alone with --unlabeled';
   const tooFewClasses = (text: string): number => problems.push({ code: 'CIRCLET_DATA_TOO_FEW_CLASSES', text });
+  // A sampler that is an object, and not a name, draws P classes with K images each.
   if (train.classes.length < 2 && (losses.length > 0 || typeof data.sampler === 'object')) {
     tooFewClasses(`${train.name} has one class, so no image has a negative. Add classes${orAll}${orTeacher}`);
   }
   const hasOnlyPairLosses = losses.length > 0 && losses.every(isPairLevel) && memoryOf({ losses }) === null;
   const needsPairs = typeof data.sampler === 'object' || hasOnlyPairLosses;
-  if (needsPairs && numPaired === 0) {
+  if (needsPairs && numClassesWithPairs === 0) {
     problems.push({
       code: 'CIRCLET_DATA_ONE_IMAGE_PER_CLASS',
       text: `every class of ${train.name} has one image, so no anchor has a positive. ${CLASS_LEVEL_ADVICE}`,
@@ -86,13 +87,14 @@ function batchProblems({ data, batch, losses, teacher }: Recipe, { train, unseen
   }
   if (typeof data.sampler === 'object') {
     const { P, K } = data.sampler;
-    if (numPaired > 0 && numPaired < P && train.classes.length >= 2) {
+    if (numClassesWithPairs > 0 && numClassesWithPairs < P && train.classes.length >= 2) {
       const advice =
-        numPaired < 2
+        numClassesWithPairs < 2
           ? CLASS_LEVEL_ADVICE
-          : `Pass --batch-size=${powerOfTwoUpTo(numPaired) * K} or add classes${orAll}`;
+          : `Pass --batch-size=${powerOfTwoUpTo(numClassesWithPairs) * K} or add classes${orAll}`;
       tooFewClasses(
-        `a P×K batch takes ${P} classes (data.sampler.P) with at least 2 images each, and ${train.name} has ${numPaired}. ${advice}`,
+        `a P×K batch takes ${P} classes (data.sampler.P) with at least 2 images each, ` +
+          `and ${train.name} has ${numClassesWithPairs}. ${advice}`,
       );
     }
   } else if (numImages < batch.global) {

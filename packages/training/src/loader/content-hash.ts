@@ -4,7 +4,7 @@ import type { Group } from '@circlet/collective';
 import { isOnNetworkDisk } from '@circlet/common/system';
 import { combineDigests, type ImageDataset, imageDigests } from '@circlet/data';
 
-/** The workers together read at most this many images of a copy. Those of a larger data set are spread evenly over it. */
+/** The workers together read at most this many images for a hash. A larger data set is sampled evenly. */
 const MAX_HASHED_IMAGES = 100_000;
 
 /** A digest has 32 hex digits. It travels as a byte that says whether there is one, and its 16 bytes. */
@@ -29,17 +29,21 @@ export interface ContentHash {
 
 /**
  * Hashes the images' bytes and crops. Each rank reads one part of them, and the result does not depend on the number of
- * ranks. Nothing is read if a rank knows the hash from an earlier group, unless `checksCopies` needs more.
+ * ranks. A copy is the data set as one disk stores it, so ranks on different hosts may read different copies.
  *
- * @param known - This rank's earlier result.
+ * 1. The ranks exchange what they know. A hash from an earlier process group is reused, unless a copy must be checked.
+ * 2. Each rank digests its part of the images, and the digests are all-gathered.
+ * 3. With `checksCopies` and several copies, the ranks of each copy also divide all images among themselves.
+ *
+ * @param previous - This rank's earlier result.
  * @throws DataStorageError, and the errors of a collective op
  */
 export async function contentHash(
   dataset: ImageDataset,
-  known: ContentHash | undefined,
+  previous: ContentHash | undefined,
   { group, checksCopies = false, ...reading }: HashOptions,
 ): Promise<ContentHash> {
-  const { signal, onShare } = reading;
+  const { signal, onShare: onProgress } = reading;
   const { rank = 0, size = 1 } = group ?? {};
   const ranks = Array.from({ length: size }, (_, index) => index);
   const gather = async (name: string, local: (string | null)[], counts: number[]): Promise<(string | null)[]> => {
@@ -49,22 +53,29 @@ export async function contentHash(
   };
   const first = dataset.locate(0);
   const isHashed = first.kind !== 'prepared' && first.kind !== 'plugin';
-  const identity = combineDigests([dataset.fingerprint]);
-  const copy = isHashed ? copyOf(first.path) : null;
-  const report = [identity, copy, known?.hash ?? null, known?.coversCopy === true ? copy : null];
+  const datasetId = combineDigests([dataset.fingerprint]);
+  const copyId = isHashed ? copyIdOf(first.path) : null;
+  const report = [datasetId, copyId, previous?.hash ?? null, previous?.coversCopy === true ? copyId : null];
   const reports = await gather(
     'data hash',
     report,
     ranks.map(() => report.length),
   );
-  const column = (at: number): (string | null)[] => ranks.map((other) => reports[report.length * other + at] ?? null);
-  const [identities, copies, hashes, coveredCopies] = [column(0), column(1), column(2), column(3)];
+  const fieldOfAllRanks = (at: number): (string | null)[] =>
+    ranks.map((other) => reports[report.length * other + at] ?? null);
+  const [datasetIds, copyIds, hashes, coveredCopies] = [
+    fieldOfAllRanks(0),
+    fieldOfAllRanks(1),
+    fieldOfAllRanks(2),
+    fieldOfAllRanks(3),
+  ];
   if (!isHashed) return { coversCopy: true };
   // The coordinator will refuse ranks whose data differ. Their parts would not fit together, so each is on its own.
-  if (identities.some((other) => other !== identity)) return await contentHash(dataset, known, reading);
-  const earlier = known?.hash ?? hashes.find((hash) => hash !== null);
-  if (earlier !== undefined && !(checksCopies && coveredCopies.includes(null))) {
-    return known ?? { hash: earlier, coversCopy: false };
+  if (datasetIds.some((other) => other !== datasetId)) return await contentHash(dataset, previous, reading);
+  const earlierHash = previous?.hash ?? hashes.find((hash) => hash !== null);
+  const mustCheckSomeCopy = checksCopies && coveredCopies.includes(null);
+  if (earlierHash !== undefined && !mustCheckSomeCopy) {
+    return previous ?? { hash: earlierHash, coversCopy: false };
   }
 
   const length = Math.min(MAX_HASHED_IMAGES, dataset.items.length);
@@ -73,22 +84,22 @@ export async function contentHash(
     const [begin, end] = [firstOf(part, numParts), firstOf(part + 1, numParts)];
     const itemAt = (index: number): number => Math.floor(((begin + index) * dataset.items.length) / length);
     const items = Int32Array.from({ length: end - begin }, (_, index) => itemAt(index));
-    return imageDigests(dataset, { items, signal, onProgress: (numDone) => onShare?.(numDone / items.length) });
+    return imageDigests(dataset, { items, signal, onProgress: (numDone) => onProgress?.(numDone / items.length) });
   };
   const counts = ranks.map((part) => firstOf(part + 1, size) - firstOf(part, size));
   const digests = await gather('image digests', await readPart(rank, size), counts);
-  const sharers = ranks.filter((other) => copies[other] === copy);
-  if (checksCopies && sharers.length < size) {
+  const ranksOfCopy = ranks.filter((other) => copyIds[other] === copyId);
+  if (checksCopies && ranksOfCopy.length < size) {
     // If an image of this copy was replaced, the rank that reads it gets another hash than the checkpoint has.
-    const part = sharers.indexOf(rank);
-    const begin = firstOf(part, sharers.length);
-    (await readPart(part, sharers.length)).forEach((digest, index) => (digests[begin + index] = digest));
+    const part = ranksOfCopy.indexOf(rank);
+    const begin = firstOf(part, ranksOfCopy.length);
+    (await readPart(part, ranksOfCopy.length)).forEach((digest, index) => (digests[begin + index] = digest));
   }
-  return { hash: combineDigests(digests), coversCopy: checksCopies || sharers.length === size };
+  return { hash: combineDigests(digests), coversCopy: checksCopies || ranksOfCopy.length === size };
 }
 
 /** Returns a digest that is equal on the ranks that read the same file under this path. */
-function copyOf(path: string): string {
+function copyIdOf(path: string): string {
   return combineDigests([isOnNetworkDisk(path) ? '' : hostname(), resolve(path)]);
 }
 

@@ -30,7 +30,7 @@ export function featureCaches(): FeatureCaches {
   let latest: FeatureExtractor;
   return {
     get: (images) => caches.get(images),
-    async fill(requests, extract, { signal, onShare, isStopped }) {
+    async fill(requests, extract, { signal, onShare: onProgress, isStopped }) {
       latest = extract;
       const work = requests.map(({ images, loader, items }) => {
         const cache = caches.get(images) ?? featureCache(loader, (pixels, count) => latest(pixels, count));
@@ -43,7 +43,8 @@ export function featureCaches(): FeatureCaches {
         for await (const count of cache.fill(items)) {
           signal.throwIfAborted();
           if (isStopped()) return;
-          onShare((numDone += count) / total);
+          numDone += count;
+          onProgress(numDone / total);
         }
       }
     },

@@ -13,7 +13,7 @@ export interface HeldOut {
   readonly items: Int32Array;
   /** Returns what `Trainer.features` takes: the pixels, or the cached output of frozen layers. */
   load(items: Int32Array): Promise<TrainingBatch>;
-  /** Finds the copies that must not be scored. The first call decodes these images and the training images once. */
+  /** Finds duplicates, which must not be scored. The first call decodes these images and the training images once. */
   distinct(options?: DecodingOptions): Promise<DistinctImages>;
   /** Returns the same images, prepared as the model of another recipe takes them. */
   preparedFor(recipe: Recipe): HeldOut;
@@ -24,7 +24,7 @@ export interface EvaluationImages extends AsyncDisposable {
   readonly loaders: readonly ImageLoader[];
   loaderOf(images: ImageDataset): ImageLoader;
   /**
-   * @param trained - Returns the images whose copies are not scored.
+   * @param trained - Returns the images that the model has seen. Their duplicates in this split are not scored.
    * @param preferred - Returns the images from which a sample is taken first, if they suffice.
    */
   split(
@@ -39,14 +39,21 @@ export interface EvaluationImages extends AsyncDisposable {
 const MAX_WHITENING_IMAGES = 20_000;
 
 export function evaluationImages(recipe: Recipe, decoders: number, caches: FeatureCaches): EvaluationImages {
-  const opened: { readonly images: ImageDataset; readonly input: Recipe; readonly loader: ImageLoader }[] = [];
-  const loaderOf = (images: ImageDataset, input = recipe): ImageLoader => {
-    const found = opened.find((each) => each.images === images && each.input === input);
+  const opened: { readonly images: ImageDataset; readonly inputRecipe: Recipe; readonly loader: ImageLoader }[] = [];
+  const loaderOf = (images: ImageDataset, inputRecipe = recipe): ImageLoader => {
+    const found = opened.find((each) => each.images === images && each.inputRecipe === inputRecipe);
     if (found !== undefined) return found.loader;
-    const { resize, maxBroken } = input.data;
-    const options = { shape: shapeOf(input), seed: input.seed, resize, processes: decoders, prefetch: 0, maxBroken };
+    const { resize, maxBroken } = inputRecipe.data;
+    const options = {
+      shape: shapeOf(inputRecipe),
+      seed: inputRecipe.seed,
+      resize,
+      processes: decoders,
+      prefetch: 0,
+      maxBroken,
+    };
     const loader = imageLoader(images, options);
-    opened.push({ images, input, loader });
+    opened.push({ images, inputRecipe, loader });
     return loader;
   };
   return {
@@ -59,19 +66,23 @@ export function evaluationImages(recipe: Recipe, decoders: number, caches: Featu
       let sample: Int32Array | undefined;
       let distinct: DistinctImages | undefined;
       const takeSample = (): Int32Array => {
-        const first = preferred?.().slice(0, maxImages);
-        return first?.length === maxImages ? first.sort() : sampleClasses(dataset, maxImages, recipe.seed);
+        const preferredItems = preferred?.().slice(0, maxImages);
+        return preferredItems?.length === maxImages
+          ? preferredItems.sort()
+          : sampleClasses(dataset, maxImages, recipe.seed);
       };
       const itemsOf = (): Int32Array => (sample ??= takeSample());
-      const preparedFor = (input: Recipe): HeldOut => ({
+      const preparedFor = (inputRecipe: Recipe): HeldOut => ({
         name,
         dataset,
         get items() {
           return itemsOf();
         },
-        load: (items) =>
-          (input === recipe ? caches.get(dataset) : undefined)?.load(items) ??
-          loaderOf(dataset, input).load({ items, augment: null }),
+        load(items) {
+          // The cached features hold only for the run's own input size and crop.
+          const cache = inputRecipe === recipe ? caches.get(dataset) : undefined;
+          return cache?.load(items) ?? loaderOf(dataset, inputRecipe).load({ items, augment: null });
+        },
         distinct: async (options) =>
           (distinct ??= await distinctImages(dataset, {
             ...options,

@@ -29,18 +29,21 @@ export function splitForTraining(
   numMicroBatches: number,
   more: readonly ImageDataset[] = [],
 ): TrainingSplit {
-  const { validation, ...own } = withValidation(splitDataset(dataset, recipe.data), recipe);
-  const turned = (images: ImageDataset): ImageDataset => (recipe.data.quarterTurns ? withQuarterTurns(images) : images);
-  const [first, others] = [turned(own.train), more.map(turned)];
-  const given = [recipe.data, ...(recipe.data.more ?? [])];
-  const sets = [first, ...others].map((images, index) => ({ images, weight: given[index]?.weight ?? 1 }));
+  const { validation, ...mainSplit } = withValidation(splitDataset(dataset, recipe.data), recipe);
+  const withRotations = (images: ImageDataset): ImageDataset =>
+    recipe.data.quarterTurns ? withQuarterTurns(images) : images;
+  const [first, others] = [withRotations(mainSplit.train), more.map(withRotations)];
+  const dataRecipes = [recipe.data, ...(recipe.data.more ?? [])];
+  const sets = [first, ...others].map((images, index) => ({ images, weight: dataRecipes[index]?.weight ?? 1 }));
   const train = concatenate(first, others);
   const notes = sets.map(
     ({ images: { name, items, classes }, weight }, index) =>
       `data set ${index + 1} is ${name}, which trains ${items.length} images of ${classes.length} classes with the weight ${weight}`,
   );
   const split =
-    more.length === 0 ? { ...own, train } : { ...own, train: { ...train, notes: [...train.notes, ...notes] } };
+    more.length === 0
+      ? { ...mainSplit, train }
+      : { ...mainSplit, train: { ...train, notes: [...train.notes, ...notes] } };
   const weights = sets.map(({ images, weight }) => ({ numClasses: images.classes.length, weight }));
   const { global } = recipe.batch;
   const { sampler: kind } = recipe.data;
@@ -68,7 +71,7 @@ export function splitForTraining(
   const warnings = [
     ...checked.warnings,
     ...sharedNameWarnings([dataset, ...more]),
-    ...((validation ?? own.unseen) === null ? unusedValidationWarnings(recipe) : []),
+    ...((validation ?? mainSplit.unseen) === null ? unusedValidationWarnings(recipe) : []),
   ];
   return { ...checked, validation, warnings };
 }
@@ -92,13 +95,18 @@ function unusedValidationWarnings({ validation }: Recipe): string[] {
   ];
 }
 
-/** Warns if several data sets have classes of the same name. Numbers do not count, since every set has its own. */
+/** Warns if several data sets have classes of the same name. Numeric names are ignored, since they match by chance. */
 function sharedNameWarnings(datasets: readonly ImageDataset[]): string[] {
   if (datasets.length === 1) return [];
   const seen = new Set<string>();
   const shared = new Set<string>();
   for (const { classes } of datasets) {
-    for (const name of classes) if (/\p{L}[^/]*$/u.test(name)) (seen.has(name) ? shared : seen).add(name);
+    for (const name of classes) {
+      const hasLetterInLastSegment = /\p{L}[^/]*$/u.test(name);
+      if (!hasLetterInLastSegment) continue;
+      if (seen.has(name)) shared.add(name);
+      else seen.add(name);
+    }
   }
   const [example] = shared;
   if (example === undefined) return [];
@@ -124,10 +132,10 @@ function withValidation(
     const text = `validation.classEvery leaves nothing to validate on: ${problem}, lower the value, or remove the key`;
     throw new TrainingDataError([{ code: 'CIRCLET_DATA_TOO_FEW_CLASSES', text }], []);
   }
-  const spared =
+  const heldOut =
     by === 'image'
       ? `${validation?.items.length} of the training images`
       : `${validation?.classes.length} of the training classes`;
-  const note = `${spared} are held out for validation`;
+  const note = `${heldOut} are held out for validation`;
   return { ...split, train: { ...train, notes: [...split.train.notes, note] }, validation };
 }

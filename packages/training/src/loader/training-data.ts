@@ -102,7 +102,7 @@ function faceWarnings(dataset: ImageDataset, { data }: Recipe, found: FaceDatase
  * Opens a run's data, splits it as the recipe says, and starts the decoder processes.
  *
  * @param numMicroBatches The number of micro-batches in a global batch.
- * @param onShare Receives the progress of indexing, from 0 to 1.
+ * @param onProgress Receives the progress of indexing, from 0 to 1.
  * @param decoders The number of decoder processes. The batches do not depend on it.
  * @param runFolder The run's folder, if this host sees it.
  * @param findFaces Finds the faces of the data set, if the recipe has `data.faces`.
@@ -112,7 +112,7 @@ export async function openTrainingData(
   recipe: Recipe,
   source: string,
   numMicroBatches: number,
-  onShare: (share: number) => void = () => undefined,
+  onProgress: (fraction: number) => void = () => undefined,
   decoders = 1,
   runFolder?: string,
   findFaces?: (photos: ImageDataset) => Promise<FaceDataset>,
@@ -120,9 +120,10 @@ export async function openTrainingData(
   const open = (path: string): Promise<ImageDataset> =>
     openDataset(path, {
       ...datasetOptionsOf(recipe.data),
-      onProgress: (numDone, numAll) => onShare(numDone / numAll),
+      onProgress: (numDone, numAll) => onProgress(numDone / numAll),
     }).catch((error: unknown) => suggestUnlabeled(error, recipe.teacher != null && recipe.data.unlabeled !== true));
   const opened = await open(source);
+  // `data.more` names further data sets, which add training classes and are never evaluated.
   const openedMore: ImageDataset[] = [];
   for (const other of recipe.data.more ?? []) openedMore.push(await open(other.source));
   // Data that cannot be split is refused before its faces are sought, which may take hours.
@@ -139,6 +140,7 @@ export async function openTrainingData(
   const { sampler, split, validation, warnings } = splitForTraining(dataset, recipe, numMicroBatches, more);
   const hashes: ContentHash[] = [];
   let content: string | undefined;
+  // The lineage says which held-out classes the initial weights or the teacher were already trained on.
   const lineage = await runRecord(dataset, split, { source, recipe, runFolder, more });
   const { augmentation, maxBroken, resize } = recipe.data;
   const shape = shapeOf(recipe);
@@ -170,9 +172,9 @@ export async function openTrainingData(
   });
   const drawnItems = (): Int32Array => rankLoader.itemsFrom(0, { first: 0, count: numMicroBatches });
   const isPartlyFrozen = cachesFeatures(recipe) && recipe.model.linearProbe !== true;
-  // The images that training draws pass the frozen layers in any case, so they are the cheapest sample.
+  // Whitening prefers the images that training draws, because the frozen layers' output for them is cached anyway.
   const trainSample = evaluated.split('train', split.train, () => [], isPartlyFrozen ? drawnItems : undefined);
-  const whitens = recipe.model.whitening === true;
+  const hasWhitening = recipe.model.whitening === true;
   let drawn: Images | undefined;
   // A run on a time budget may draw few of its images, and only those are searched for copies of the held-out ones.
   const trained = (): Images => {
@@ -180,7 +182,8 @@ export async function openTrainingData(
     if (!isShort) return split.train;
     if (drawn !== undefined) return drawn;
     const items = [...new Set([...trainSample.items, ...drawnItems()])];
-    return (drawn = gatherImages(items.length, (at) => [split.train, items[at] as number]));
+    drawn = gatherImages(items.length, (at) => [split.train, items[at] as number]);
+    return drawn;
   };
   return {
     ...rankLoader,
@@ -206,17 +209,20 @@ export async function openTrainingData(
     shape,
     totalSteps: lastStep,
     evaluation: (items) => evaluated.loaderOf(split.unseen as ImageDataset).load({ items, augment: null }),
+    // Duplicates of seen images are not scored. The final whitening also sees the validation images.
     test:
       split.unseen &&
       evaluated.split('test', split.unseen, () => [
         trained(),
-        ...(validation === null || !whitens ? [] : [validation]),
+        ...(validation === null || !hasWhitening ? [] : [validation]),
       ]),
     validation: validation && evaluated.split('validation', validation, () => [trained()]),
     trainSample,
     cacheFeatures(extract, { position, ...options }) {
-      // The reported scores and the threshold must come from fp32, as those of the saved model do.
-      const heldOut = [validation, isPartlyFrozen && recipe.precision !== 'fp32' ? null : split.unseen]
+      // The test scores and the threshold must come from fp32, but a partly frozen backbone caches in the training
+      // precision. The held-out caches start without `items`, and fill at their first use.
+      const canCacheTest = !isPartlyFrozen || recipe.precision === 'fp32';
+      const heldOut = [validation, canCacheTest ? split.unseen : null]
         .filter((images) => images !== null)
         .map((images) => ({ images, loader: evaluated.loaderOf(images), items: new Int32Array(0) }));
       return caches.fill(
@@ -228,8 +234,8 @@ export async function openTrainingData(
     useTeacher: (model) => void (teacher = teacherCache(split.train, model, decoders)),
     mustBeThatOf(state) {
       resumeSampler(split.train, state as unknown as SamplerState);
-      const saved = (state as unknown as SamplerState).content ?? content;
-      if (saved !== content) throw new DataChangedError(dataset.name, String(saved), String(content));
+      const saved = (state as unknown as SamplerState).content;
+      if (saved != null && saved !== content) throw new DataChangedError(dataset.name, String(saved), String(content));
     },
     get skipped() {
       return [loader, ...evaluated.loaders].flatMap(({ skipped }) =>

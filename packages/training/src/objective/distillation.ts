@@ -33,11 +33,11 @@ export function cosineDistillation(
   return fp32(() => {
     const [student, teacher] = [normalize(student_BD), normalize(teacher_BD)];
     const [size] = student.shape;
-    const own = tf.sum(tf.mul(student, teacher));
+    const positiveSum = tf.sum(tf.mul(student, teacher));
     // An image's positive is the teacher's embedding of it, and its negatives are those of the other images.
-    const others = tf.sub(tf.sum(tf.mul(tf.sum(student, 0), tf.sum(teacher, 0))), own);
-    const means = [tf.div(own, globalBatch), tf.div(others, Math.max(1, size - 1) * globalBatch)];
-    return objective(tf.mul(tf.sub(size, own), weight / globalBatch), means, size);
+    const negativeSum = tf.sub(tf.sum(tf.mul(tf.sum(student, 0), tf.sum(teacher, 0))), positiveSum);
+    const means = [tf.div(positiveSum, globalBatch), tf.div(negativeSum, Math.max(1, size - 1) * globalBatch)];
+    return objective(tf.mul(tf.sub(size, positiveSum), weight / globalBatch), means, size);
   });
 }
 
@@ -74,6 +74,7 @@ export function similarityDistillation(
   });
 }
 
+/** The logged statistics are the mean positive and negative similarity, 0 since there is no margin, and the anchors. */
 function objective(value: tf.Scalar, means: readonly tf.Tensor[], numAnchors: number): Objective {
   const statistics = stopGradient(tf.stack([...means, tf.scalar(0), tf.scalar(numAnchors)])) as tf.Tensor1D;
   return { value, statistics, sample_2RK: null };

@@ -126,13 +126,13 @@ function sumOf(results: readonly { readonly value: tf.Scalar }[]): tf.Scalar {
   return tf.addN(results.map(({ value }) => value));
 }
 
-function statisticsOf(result: BatchResult | undefined, meanScale: number, anchors: number): tf.Tensor1D {
+function statisticsOf(result: BatchResult | undefined, meanScale: number, countScale: number): tf.Tensor1D {
   if (result === undefined) return tf.zeros([NUM_STATISTICS]);
   const { meanPositive, meanNegative, pastBoundary, validAnchors } = result.statistics;
   return tf.stack([
     tf.mul(meanPositive, meanScale),
     tf.mul(meanNegative, meanScale),
     tf.mul(pastBoundary, meanScale),
-    tf.mul(validAnchors, anchors),
+    tf.mul(validAnchors, countScale),
   ]) as tf.Tensor1D;
 }

@@ -64,8 +64,10 @@ export function pluginLoss(recipe: LossEntry, find: () => LossDefinition, settin
     if (built.formula.kind !== undefined) return callFormula(definition, built, x, labels, nonzero_B) as LossResult;
     const value = callFormula(definition, built, inputs());
     const [size] = labels.shape;
-    const isLoss = value instanceof tf.Tensor && value.dtype === 'float32';
-    if (!isLoss || !['', String(size)].includes((value as tf.Tensor).shape.join())) {
+    const isFloatTensor = value instanceof tf.Tensor && value.dtype === 'float32';
+    const isScalarOrPerSample = ({ rank, shape }: tf.Tensor): boolean =>
+      rank === 0 || (rank === 1 && shape[0] === size);
+    if (!isFloatTensor || !isScalarOrPerSample(value as tf.Tensor)) {
       throw pluginFailure(
         definition,
         `returned ${describeValue(value)}. Return a float32 scalar tensor, or a tensor [${size}] with one loss for each sample.`,
@@ -115,12 +117,13 @@ export function pluginLoss(recipe: LossEntry, find: () => LossDefinition, settin
   return { loss: classLoss({}), head, specs };
 }
 
+/** Calls a plugin's loss, whose ops read the trainer's current tensors in place of the loss's own `tf.variable`s. */
 function callFormula(definition: LossDefinition, { formula, names }: BuiltLoss, ...inputs: unknown[]): unknown {
   const call = (): unknown => {
     try {
       return formula(...inputs);
     } catch (error) {
-      // tfjs says this of an `nn.parameter`, which is only a description.
+      // tfjs throws this if an op gets an `nn.parameter`, which describes a parameter and is not a tensor.
       if (messageOf(error).endsWith("TensorLike, but got 'Object'"))
         (error as Error).message += '. Outside an nn.module, create a parameter with tf.variable in build.';
       throw error;
@@ -140,10 +143,10 @@ function callFormula(definition: LossDefinition, { formula, names }: BuiltLoss, 
 const builtLosses = new WeakMap<LossDefinition, Map<string, BuiltLoss>>();
 
 function builtLoss(definition: LossDefinition, recipe: LossEntry, setting: LossSetting): BuiltLoss {
-  const known = builtLosses.get(definition) ?? new Map<string, BuiltLoss>();
+  const byKey = builtLosses.get(definition) ?? new Map<string, BuiltLoss>();
   const key = JSON.stringify([recipe, setting]);
-  const built = known.get(key) ?? build(definition, recipe, setting);
-  builtLosses.set(definition, known.set(key, built));
+  const built = byKey.get(key) ?? build(definition, recipe, setting);
+  builtLosses.set(definition, byKey.set(key, built));
   return built;
 }
 

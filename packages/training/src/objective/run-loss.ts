@@ -65,10 +65,10 @@ export function lossOfRun(
   // A penalty is the network's auxiliary loss for one micro-batch, so it is weighted by that share of the global batch.
   const batchFraction = plan.runSize / plan.batchesInRun / recipe.batch.global;
   for (const penalty of penalties) terms.push(fp32(() => withoutStatistics(tf.mul(penalty, batchFraction))));
-  // The statistics come from the losses over the global batch, if there are any.
   const bufferChanges = model.lossBuffers.map(
     ({ name, shape }) => changes.find((some) => name in some)?.[name] ?? tf.zeros([...shape]),
   );
+  // The statistics are the first term's, so they come from the losses over the global batch if there are any.
   return { ...sumOfObjectives(terms), bufferChanges };
 }
 
@@ -82,7 +82,8 @@ function classLosses(plan: TrainingPlan, outputs: Outputs, parameters: Tensors, 
     withLossTensors(parameters, () =>
       classObjective(losses.classLevel, some, parameters[HEAD] as tf.Tensor2D, labels, recipe.batch.global),
     );
-  if (specsOf(losses.classLevel).every(({ trainable }) => trainable)) return evaluate(outputs, labels_B);
+  const hasBuffers = specsOf(losses.classLevel).some(({ trainable }) => !trainable);
+  if (!hasBuffers) return evaluate(outputs, labels_B);
   return fp32(() => {
     const terms = Array.from({ length: runSize / microBatchSize }, (_, index) => {
       const rows = <X extends tf.Tensor>(x: X): X => tf.slice(x, index * microBatchSize, microBatchSize) as X;
@@ -127,13 +128,13 @@ function directBatchLoss(plan: TrainingPlan, outputs: Outputs, parameters: Tenso
         ranks.length === 1 ? outputs[input] : allGather(outputs[input], { name: input, counts: rowCounts, rank }),
       ]),
     );
-    const compared = {
+    const lossInputs = {
       labels_B: inputs['allLabels'] as tf.Tensor1D,
       head_RD: head?.sharded === true ? (parameters[HEAD] as tf.Tensor2D) : null,
       memory: memoryIn(plan, parameters),
       teacher_BE: inputs[TEACHER],
     };
-    const { value, ...rest } = batchObjective(plan, gathered, compared, ranks.length);
+    const { value, ...rest } = batchObjective(plan, gathered, lossInputs, ranks.length);
     const rows =
       plan.memory === null ? {} : { remembered_BD: gathered[plan.losses.pairLevel[0]?.input ?? 'embeddings'] };
     const counted = straightThrough(value, (x) => tf.div(x, ranks.length));

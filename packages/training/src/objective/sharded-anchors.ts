@@ -61,6 +61,7 @@ function splitLocalAndRemote<X extends tf.Tensor>(rows: X, { rank, rowCounts }: 
   const first = rowCounts.slice(0, rank).reduce((sum, count) => sum + count, 0);
   const numLocal = rowCounts[rank] as number;
   const numRemote = (rows.shape[0] as number) - numLocal;
+  // In the doubled rows, those of all other ranks follow this rank's as one contiguous range.
   return [tf.slice(rows, first, numLocal), tf.slice(tf.concat([rows, rows]), first + numLocal, numRemote)];
 }
 

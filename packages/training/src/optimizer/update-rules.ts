@@ -46,9 +46,9 @@ export function updateGroup(optimizer: OptimizerRecipe, update: Update, scope: P
   fusible(() => {
     const gradient = optimizer.clipNorm === null ? update.gradient : tf.mul(update.gradient, scalars.gradientScale);
     const clipped = { ...update, gradient };
+    const canFuseAdam = update.allowsFusedAdam && group.decayFloor === undefined && gradient.size % SIMD_VALUES === 0;
     if (optimizer.kind === 'sgd') (inPlace ? sgdInPlace : sgd)(optimizer, clipped, scope);
-    else if (inPlace && update.allowsFusedAdam && group.decayFloor === undefined && gradient.size % SIMD_VALUES === 0)
-      adamInPlace(optimizer, clipped, scope);
+    else if (inPlace && canFuseAdam) adamInPlace(optimizer, clipped, scope);
     else adam(optimizer, clipped, scope);
   });
 }

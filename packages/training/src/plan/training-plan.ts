@@ -139,6 +139,7 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
   const runsAtOnce = synchronised || (recipe.batch.keepActivations && !recipe.deterministic);
   // Deterministic mode always runs single micro-batches, so that the bits do not depend on the world size.
   const cached = !runsAtOnce && (recipe.deterministic || ranks.some(({ count }) => count > 1));
+  const gatheringIfNeeded = cached ? 'cached' : 'direct';
   const weightsPerClass = losses.classLevel[0]?.loss.weightsPerClass ?? 1;
   const head = losses.classLevel.length === 0 ? null : planHead(recipe, numClasses, rank, size, weightsPerClass);
   const teacher = planDistillation(recipe);
@@ -160,7 +161,7 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
     losses,
     head,
     teacher,
-    gathering: inputs.length === 0 ? 'none' : cached ? 'cached' : 'direct',
+    gathering: inputs.length === 0 ? 'none' : gatheringIfNeeded,
     memory,
     anchors: canShardAnchors && shardsAnchors(recipe, memory?.size ?? 0) ? { rank, rowCounts } : null,
     numMicroBatches,
@@ -178,7 +179,8 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
 }
 
 function planDistillation(recipe: Recipe): Distillation | null {
-  const [{ teacher, model }, loss] = [recipe, teacherLoss(recipe)];
+  const { teacher, model } = recipe;
+  const loss = teacherLoss(recipe);
   if (teacher == null || loss === null) return null;
   return { loss, weight: teacher.weight, dimension: teacher.dimension ?? model.embeddingDimension };
 }

@@ -1,4 +1,6 @@
-// A run keeps its training record in its folder from the first step on, and a finished model has it in its metadata too.
+// A training record lists the classes and some images that a model and its ancestors (its initial weights and teacher)
+// were trained on, so that an evaluation can tell whether its data is held out. A run keeps the record in its folder
+// from the first step on, and a finished model has it in its metadata too.
 import { createReadStream, existsSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -24,6 +26,9 @@ const METADATA_KEY = 'circlet.trainedOn';
 const MAX_METADATA_LENGTH = 6 * 2 ** 20;
 /** Training data of more images than this is not opened just to check other data against it. */
 const MAX_IMAGES_TO_REOPEN = 200_000;
+/** This limit ends a chain of initial weights that forms a cycle. */
+const MAX_ANCESTOR_DEPTH = 16;
+const FOREIGN_WEIGHTS = /^hf:|\.(?:pth?|bin|ckpt|onnx)$/;
 
 /**
  * Returns what a model and its ancestors were trained on. For a run that kept no record, it is derived from the run's
@@ -40,24 +45,26 @@ export async function trainingRecordOf(
 ): Promise<TrainingRecord | null> {
   if (weights === null || !existsSync(weights)) return null;
   const file = statSync(weights).isDirectory() ? join(weights, 'model.safetensors') : weights;
+  // The file is RUN/model.safetensors or RUN/checkpoints/step-N/model.safetensors.
   const isCheckpoint = basename(dirname(dirname(resolve(file)))) === 'checkpoints';
   const run = resolve(file, isCheckpoint ? '../../..' : '..');
   const metadata = metadataOf(file);
   const inModel = metadata[METADATA_KEY];
-  // Foreign weights have no step and imported ones the step 0. An unfinished run has no model yet.
-  const { step = existsSync(file) ? undefined : '0' } = metadata;
+  // Other programs' weights have no step. Imported weights have step 0, and so does a run that has no model file yet,
+  // so at step 0 only run.json identifies a run.
+  const step = metadata['step'] ?? (existsSync(file) ? undefined : '0');
   const isOfRun = step !== undefined && (step !== '0' || existsSync(join(run, 'run.json')));
   const stored = [
     isOfRun ? recordInFolder(run) : null,
     inModel === undefined ? null : parseTrainingRecord(inModel),
   ].filter((record) => record !== null);
   if (stored.length > 0) return mergeRecords(stored);
-  if (!isOfRun) return (await isOwnOnnx(file)) ? UNKNOWN_TRAINING : null;
-  if (!isFile(join(run, 'recipe.yaml')) || depth > 16) return UNKNOWN_TRAINING;
+  if (!isOfRun) return (await isCircletOnnx(file)) ? UNKNOWN_TRAINING : null;
+  if (!isFile(join(run, 'recipe.yaml')) || depth > MAX_ANCESTOR_DEPTH) return UNKNOWN_TRAINING;
   const recipe = parseStoredRecipe(readTextFile('a recipe', join(run, 'recipe.yaml'), MAX_RECIPE_BYTES));
   const { initialWeights } = recipe.model;
   const isAncestorGone =
-    initialWeights !== null && !existsSync(initialWeights) && !/^hf:|\.(?:pth?|bin|ckpt|onnx)$/.test(initialWeights);
+    initialWeights !== null && !existsSync(initialWeights) && !FOREIGN_WEIGHTS.test(initialWeights);
   const ancestors = isAncestorGone ? UNKNOWN_TRAINING : await trainingRecordOf(initialWeights, source, depth + 1);
   return mergeRecords([await deriveRecord(run, recipe, source), ...(ancestors === null ? [] : [ancestors])]);
 }
@@ -68,11 +75,11 @@ export async function ancestorsRecord(
   source: string,
 ): Promise<TrainingRecord | null> {
   const records = await Promise.all(models.map((weights) => trainingRecordOf(weights ?? null, source)));
-  const known = records.filter((record) => record !== null);
-  return known.length === 0 ? null : mergeRecords(known);
+  const foundRecords = records.filter((record) => record !== null);
+  return foundRecords.length === 0 ? null : mergeRecords(foundRecords);
 }
 
-/** An index asks at every calibration, and deriving a record reads the training data. */
+/** Records are cached, because a search index needs one at every calibration, and deriving it reads the data. */
 const recordsOfLoadedModels = new Map<string, Promise<TrainingRecord | null>>();
 
 /** Returns those labels of some items that a model was trained on, judged by their names and the digests of their images. */
@@ -95,9 +102,10 @@ export function recordMetadata(record: TrainingRecord | null): Record<string, st
   return json === null || json.length > MAX_METADATA_LENGTH ? {} : { [METADATA_KEY]: json };
 }
 
-/** An export keeps no record, but may have been trained. ONNX names its producer after the version of its format. */
-async function isOwnOnnx(file: string): Promise<boolean> {
+/** Returns whether Circlet exported this ONNX file. Such a model may have been trained, but keeps no record. */
+async function isCircletOnnx(file: string): Promise<boolean> {
   const start = await text(createReadStream(file, { end: 10 })).catch(() => '');
+  // The format's version takes two bytes. The producer's name follows, as a protobuf tag (0x12), a length and text.
   return start.slice(2) === '\x12\x07circlet';
 }
 
@@ -111,7 +119,10 @@ function metadataOf(file: string): Readonly<Record<string, string>> {
   }
 }
 
-/** Finds the data that has the fingerprint that the run's ledger begins with, and records it. */
+/**
+ * Rebuilds a run's record from its data, which is recognized by the fingerprint at the start of ledger.jsonl. If a data
+ * set does not match, it is tried again without the files that were added after the run started.
+ */
 async function deriveRecord(run: string, recipe: Recipe, source: string | undefined): Promise<TrainingRecord> {
   const startOf = (name: string): Promise<string> =>
     text(createReadStream(join(run, name), { end: 2 ** 14 })).catch(() => '');
@@ -120,9 +131,9 @@ async function deriveRecord(run: string, recipe: Recipe, source: string | undefi
   if (fingerprint === undefined) return UNKNOWN_TRAINING;
   const startedMs = Date.parse(/"startedAt": "([^"]+)"/.exec(await startOf('run.json'))?.[1] ?? '');
   const isTrainingData = (dataset: ImageDataset): boolean => dataset.fingerprint === fingerprint;
-  const own = recipe.data.source;
-  const canReopen = own !== null && existsSync(own) && Number(numImages) <= MAX_IMAGES_TO_REOPEN;
-  for (const path of new Set([...(canReopen ? [own] : []), ...(source === undefined ? [] : [source])])) {
+  const originalSource = recipe.data.source;
+  const canReopen = originalSource !== null && existsSync(originalSource) && Number(numImages) <= MAX_IMAGES_TO_REOPEN;
+  for (const path of new Set([...(canReopen ? [originalSource] : []), ...(source === undefined ? [] : [source])])) {
     try {
       await using dataset = await openDataset(path, datasetOptionsOf(recipe.data));
       const found = isTrainingData(dataset) ? dataset : [...datasetsAsOf(dataset, startedMs)].find(isTrainingData);

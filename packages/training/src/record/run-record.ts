@@ -16,6 +16,9 @@ export interface RunRecord {
 }
 
 /**
+ * Checks whether a run's ancestors (its initial weights, its teacher, and theirs) were trained on its held-out
+ * (`unseen`) classes, and prepares its training record, which lists what it and they were trained on.
+ *
  * @param runFolder - A resumed run finds its ancestors there, if the initial weights are gone.
  * @param more - The training images of further data sets, each of which is recorded like a run of its own.
  */
@@ -36,10 +39,12 @@ export async function runRecord(
 ): Promise<RunRecord> {
   const { unseen } = split;
   const parents = [recipe.model.initialWeights, recipe.teacher?.model];
-  const resumed =
-    parents.every((weights) => weights == null) || runFolder === undefined ? null : recordInFolder(runFolder);
+  const hasParent = parents.some((weights) => weights != null);
+  const resumed = hasParent && runFolder !== undefined ? recordInFolder(runFolder) : null;
+  // A stored record lists the run's own data sets first, and then those of its ancestors.
+  const numOwnDatasets = 1 + more.length;
   const ancestors =
-    (await ancestorsRecord(parents, source)) ?? (resumed && { ...resumed, runs: resumed.runs.slice(1 + more.length) });
+    (await ancestorsRecord(parents, source)) ?? (resumed && { ...resumed, runs: resumed.runs.slice(numOwnDatasets) });
   const parent = recipe.teacher == null ? 'the starting model' : 'the teacher or the starting model';
   const trainedBefore = new Set<string>();
   const warnings: string[] = [];

@@ -42,7 +42,8 @@ export async function copyState(
     for (let begin = 0; begin < values.length; begin += PIECE_VALUES) {
       const piece = values.subarray(begin, begin + PIECE_VALUES);
       await broadcastPiece(piece);
-      onProgress((done += piece.length) / total);
+      done += piece.length;
+      onProgress(done / total);
     }
   }
   const localDigest = digest.digest();

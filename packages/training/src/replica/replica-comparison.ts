@@ -21,14 +21,18 @@ export async function compareReplicas(
   isCompared: (rank: number) => boolean = () => true,
 ): Promise<ReplicaComparison> {
   const { step, replica } = trainer;
+  // Each hash is two 32-bit words.
   const counts = Array.from({ length: group.size }, (_, rank) => (isCompared(rank) ? 2 * replica.numSlices : 0));
   const local = new Int32Array(counts[group.rank] ?? 0);
   for (let offset = 0; offset < local.length; offset += 2) local.set(await replica.hash(offset / 2), offset);
   const options = { name: 'replica hashes', lane: 'urgent', ...(signal === undefined ? {} : { signal }) } as const;
   const all = await group.allGather(local, counts, options);
   let offset = 0;
-  const next = (): string => hashText(all.subarray(offset, (offset += 2)));
-  return { step, hashes: counts.map((length) => Array.from({ length: length / 2 }, next)) };
+  const nextHash = (): string => {
+    offset += 2;
+    return hashText(all.subarray(offset - 2, offset));
+  };
+  return { step, hashes: counts.map((length) => Array.from({ length: length / 2 }, nextHash)) };
 }
 
 /** Formats a hash in hexadecimal, with the high word first. */

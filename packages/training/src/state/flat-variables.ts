@@ -19,7 +19,11 @@ export class FlatVariable {
     const length = numValues(tensors);
     this.storage = engine.createVariable(name, { shape: [length], dtype: 'float32' }, new Float32Array(length));
     let end = 0;
-    this.views = tensors.map((tensor) => new VariableView(this, tensor, end, (end += numValues([tensor]))));
+    this.views = tensors.map((tensor) => {
+      const begin = end;
+      end += numValues([tensor]);
+      return new VariableView(this, tensor, begin, end);
+    });
   }
 }
 
@@ -89,7 +93,10 @@ export function snapshotAll(variables: readonly Variable[]): DeviceTensor[] {
     shared.set(flat, source);
     const snapshot: DeviceTensor = {
       spec,
-      read: async () => (await (source.values ??= source.tensor.read())).slice(begin, end),
+      async read() {
+        source.values ??= source.tensor.read();
+        return (await source.values).slice(begin, end);
+      },
       [Symbol.dispose]() {
         source.users.delete(snapshot);
         if (source.users.size > 0) return;

@@ -15,7 +15,8 @@ export async function readWeightsOf(trainer: Trainer, part: 'backbone' | 'projec
   using held = trainer.hold();
   const weights = new Map<string, StateTensor>();
   for (const [name, tensor] of modelTensors(held)) {
-    if (name === HEAD || name.startsWith(PROBE_PREFIX) !== (part === 'projection')) continue;
+    const partOfTensor = name.startsWith(PROBE_PREFIX) ? 'projection' : 'backbone';
+    if (name === HEAD || partOfTensor !== part) continue;
     weights.set(name, { shape: tensor.shape, values: await (held.tensors.get(averageName(name)) ?? tensor).read() });
   }
   return weights;
@@ -24,7 +25,7 @@ export async function readWeightsOf(trainer: Trainer, part: 'backbone' | 'projec
 /** Returns the weights with which the linear layer after the backbone computes x · matrix + bias. */
 export function projectionWeights(matrix_DD: Float32Array, bias_D: Float32Array): Weights {
   const { length: dimension } = bias_D;
-  // The layer adds its input to the product.
+  // The layer adds its input to the product, so 1 is subtracted on the diagonal.
   const values = matrix_DD.map((value, at) => (at % (dimension + 1) === 0 ? value - 1 : value));
   return new Map([
     [`${PROBE_PREFIX}weight`, { shape: [dimension, dimension], values }],

@@ -40,7 +40,7 @@ export async function restoreCheckpoint(
   trainer: Trainer,
   group: Group | null,
   path: string,
-  onProgress: (share: number) => void = () => undefined,
+  onProgress: (fraction: number) => void = () => undefined,
 ): Promise<CheckpointState> {
   // The snapshot's arrays are overwritten with the checkpoint's values.
   const { tensors } = await trainer.snapshot();
@@ -51,18 +51,21 @@ export async function restoreCheckpoint(
   const copyPiece: CopyPiece = (name, piece, begin) => {
     missing.delete(name);
     copyLocalRows(tensors.get(name) as StateTensor, piece, begin);
-    onProgress((done += piece.length) / total);
+    done += piece.length;
+    onProgress(done / total);
   };
   const state =
     group === null || group.rank === 0
       ? await readAndSend(tensors, group, path, copyPiece)
       : await receive(group, sizeOf, copyPiece);
+  const emaPrefix = averageName('');
   for (const name of missing) {
     const { values } = tensors.get(name) as StateTensor;
-    const weights = name.startsWith(averageName('')) ? tensors.get(name.slice(averageName('').length)) : undefined;
+    const weights = name.startsWith(emaPrefix) ? tensors.get(name.slice(emaPrefix.length)) : undefined;
     if (weights !== undefined) values.set(weights.values);
     else if (!name.startsWith(LOSS_PREFIX)) values.fill(0);
-    onProgress((done += sizeOf(name)) / total);
+    done += sizeOf(name);
+    onProgress(done / total);
   }
   // The loss scale is broadcast separately, because a checkpoint of another precision has none.
   const scaling = tensors.get(LOSS_SCALING);
@@ -82,6 +85,7 @@ async function readAndSend(
   const state = await scanCheckpoint(path, expectedTensors(tensors), async ({ name, pieces }) => {
     stored.push(name);
     if (name === LOSS_SCALING || !tensors.has(name)) {
+      // The loss scale is broadcast later. A tensor that the trainer lacks is read to its end, and dropped.
       for await (const piece of pieces) tensors.get(name)?.values.set(piece);
       return;
     }
@@ -137,6 +141,7 @@ function expectedTensors(tensors: Tensors): ExpectedTensors {
   };
 }
 
+/** Returns the kinds of per-parameter state among these names, such as `optimizer/momentum/` or `average/` (EMA). */
 function statePrefixesOf(names: readonly string[]): string[] {
   return PARAMETER_STATE_PREFIXES.filter((prefix) => names.some((name) => name.startsWith(prefix)));
 }

@@ -37,7 +37,7 @@ export async function* rowsOfAllRanks(
       if (group.rank === 0) yield piece;
     }
   }
-  // A rank that left now could take rows along that are still on their way.
+  // Without the barrier, a rank could close its sockets before rank 0 has received its rows.
   await group.barrier({ name: 'rows', lane: 'bulk' });
 }
 

@@ -93,6 +93,7 @@ function forwardTraining(
   };
 }
 
+/** Runs the layers after the frozen ones (the stem): the rest of the backbone and the linear layer, if they exist. */
 function forwardAfterStem({ network, stem }: Model, stem_BS: tf.Tensor2D, context: ForwardContext): ForwardResult {
   const features_BD = stem?.finish?.(stem_BS, context) ?? stem_BS;
   const embeddings_BD = network.projection?.project(features_BD, context) ?? features_BD;

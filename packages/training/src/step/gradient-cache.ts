@@ -91,7 +91,9 @@ export function gradientCache(
           ? local
           : await waited(group.allGather(local, counts, { name: 'embeddings', lane: 'urgent', ...options }));
       const ports: PortTimes[] = [];
-      const onPort = (times: PortTimes): void => void (times.port.lane === 'urgent' && ports.push(times));
+      const onPort = (times: PortTimes): void => {
+        if (times.port.lane === 'urgent') ports.push(times);
+      };
       const outputs = await batchLoss.run(
         { embeddings, labels, ...headRows, ...teacher },
         { ...options, ...(collectives === undefined ? {} : { collectives, onPort }) },
@@ -150,7 +152,7 @@ export function compileBatchLoss(
   const sharded = head?.sharded === true;
   const specs = specsOf(plan.losses.pairLevel);
   const trained = specs.filter(({ trainable }) => trainable).map(({ name }) => name);
-  const read = [...(sharded ? [HEAD] : []), ...specs.map(({ name }) => name)];
+  const variableNames = [...(sharded ? [HEAD] : []), ...specs.map(({ name }) => name)];
   return engine.compile({
     name: 'batch-loss',
     precision: 'fp32',
@@ -161,32 +163,36 @@ export function compileBatchLoss(
       ...headRowsInput(plan),
       ...teacherInput(plan, 'similarity'),
     },
-    variables: { ...Object.fromEntries(read.map((name) => [name, parameters[name] as Variable])), ...memory },
+    variables: { ...Object.fromEntries(variableNames.map((name) => [name, parameters[name] as Variable])), ...memory },
     body: (scope) => {
       let statistics: tf.Tensor1D = tf.zeros([NUM_STATISTICS]);
       // For plots, this holds the similarities of R anchors to K partners, and each pair's mark as positive or not.
       let sample_2RK: tf.Tensor3D = tf.zeros([2, 0, 0]);
       const [input] = batchLossInputs(plan) as [LossInput];
       const memory = memoryIn(plan, scope.variables);
-      const ofLosses = Object.fromEntries(specs.map(({ name }) => [name, scope.variables[name] as tf.Tensor]));
+      const lossTensors = Object.fromEntries(specs.map(({ name }) => [name, scope.variables[name] as tf.Tensor]));
       const embeddings = scope.inputs['embeddings'] as tf.Tensor2D;
       const head_RD = sharded ? (parameterInStep(plan, HEAD, scope) as tf.Tensor2D) : null;
       const updates: Record<string, tf.Tensor> = {};
       const { value, grads } = tf.valueAndGrads(() => {
-        const compared = {
+        const lossInputs = {
           labels_B: scope.inputs['labels'] as tf.Tensor1D,
           head_RD,
           memory,
           teacher_BE: scope.inputs[TEACHER],
         };
-        const { result: objective, changes } = withLossTensors(ofLosses, () =>
-          batchObjective(plan, { [input]: embeddings }, compared, 1),
+        const { result: objective, changes } = withLossTensors(lossTensors, () =>
+          batchObjective(plan, { [input]: embeddings }, lossInputs, 1),
         );
         for (const [name, change] of Object.entries(changes)) updates[name] = tf.keep(change);
         statistics = tf.keep(objective.statistics);
         sample_2RK = tf.keep(objective.sample_2RK ?? sample_2RK);
         return objective.value;
-      })([...trained.map((name) => ofLosses[name] as tf.Tensor), embeddings, ...(head_RD === null ? [] : [head_RD])]);
+      })([
+        ...trained.map((name) => lossTensors[name] as tf.Tensor),
+        embeddings,
+        ...(head_RD === null ? [] : [head_RD]),
+      ]);
       trained.forEach((name, index) => (updates[name] = grads[index] as tf.Tensor));
       const [gradients, headGradient] = grads.slice(trained.length) as [tf.Tensor, tf.Tensor | undefined];
       const outputs: Record<string, tf.Tensor> = { loss: value, gradients, statistics, [SIMILARITIES]: sample_2RK };

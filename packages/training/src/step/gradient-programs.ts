@@ -170,6 +170,7 @@ function forwardAndBackward(plan: TrainingPlan, scope: ProgramScope): LocalResul
     (Pick<Objective, 'statistics' | 'sample_2RK' | 'remembered_BD'> & { batchStatistics: tf.Tensor1D }) | undefined;
   let bufferChanges: tf.Tensor1D[] = [];
   const objective = (...values: tf.Tensor[]): tf.Scalar => {
+    // `values` holds the trainable parameters, followed by the copies of each further micro-batch.
     const rest = [...values];
     const parameters = [trainable, ...copies.map(() => copied)].map((specs) => ({
       ...scope.variables,

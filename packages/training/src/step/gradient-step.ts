@@ -74,6 +74,9 @@ interface GradientOptions {
  * `plan.gathering` says how a loss over the global batch gets all embeddings. `direct` all-gathers them inside the
  * graph. `cached` is gradient caching: a first pass embeds all micro-batches and computes the loss's gradient, which
  * the runs then backpropagate. `plan.memory` is the cross-batch memory.
+ *
+ * A step gathers the labels, does the caching pass if there is one, executes the runs (the last one all-reduces), and
+ * then adopts rank 0's gradient norms.
  */
 export function gradientStep(
   store: ProgramStore,
@@ -141,12 +144,13 @@ export function gradientStep(
       const options = signal === undefined ? {} : { signal };
       const runs = plan.runSize === plan.microBatchSize ? microBatches : [joinedBatch(microBatches)];
       // A micro-batch has the same dropout mask on any rank. Micro-batches that are joined into one batch use the first one's seed.
-      const dropoutSeeds = (run: number): Int32Array =>
-        Int32Array.from({ length: 2 * batchesInRun }, (_, index) =>
-          index % 2 === 0
-            ? recipe.seed
-            : step * numMicroBatches + localMicroBatches.first + run * batchesInRun + (index >> 1),
+      const dropoutSeeds = (run: number): Int32Array => {
+        const firstMicroBatch = step * numMicroBatches + localMicroBatches.first + run * batchesInRun;
+        // Each micro-batch gets a pair: the recipe's seed, and its index since the start of training.
+        return Int32Array.from({ length: 2 * batchesInRun }, (_, index) =>
+          index % 2 === 0 ? recipe.seed : firstMicroBatch + Math.floor(index / 2),
         );
+      };
       const { allLabels, headRows } = sampleHeadRows(await gatherLabels(runs, options), step);
       const teacher = await gatherTeacher(runs, options);
       const cached =
@@ -158,7 +162,9 @@ export function gradientStep(
       // "Ports" are the collective ops inside a compiled graph.
       const ports: PortTimes[] = [];
       // A single worker reports no collectives, even in the deterministic mode, where its graphs contain some.
-      const onPort = (times: PortTimes): void => void (plan.ranks.length > 1 && ports.push(times));
+      const onPort = (times: PortTimes): void => {
+        if (plan.ranks.length > 1) ports.push(times);
+      };
       // The deterministic mode adds the micro-batches' gradients along a fixed binary tree. Otherwise each run adds its
       // gradients to `sums`, the outputs of the run before it.
       const tree = reducer === null ? null : microBatchTree(plan, group, reducer);
@@ -204,7 +210,7 @@ export function gradientStep(
         const agreeMs = performance.now() - agreeBeginMs;
         // These are the similarities of R anchors to K partners, for plots, stacked on marks of positive and negative.
         const sample_2RK = sample ?? removeOutput(sums, SIMILARITIES);
-        sample = undefined;
+        sample = undefined; // `sampling.take` disposes of it, so the `catch` below must not.
         const similarities = await sampling.take(sample_2RK);
         if (cachedHead !== null) sums[gradientName(HEAD)] = cachedHead.gradient;
         return {
