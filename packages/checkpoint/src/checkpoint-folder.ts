@@ -38,8 +38,11 @@ export async function listCheckpoints(directory: string): Promise<CheckpointRefe
   const folders = new Map<string, string>(); // Maps a checkpoint's name to its folder's name.
   for (const folder of names) {
     const [, name, replacedSuffix] = /^\.?(step-\d{6,})(\.replaced-\d+)?$/.exec(folder) ?? [];
-    if (name === undefined || folder.startsWith('.') !== (replacedSuffix !== undefined)) continue;
-    if (replacedSuffix === undefined || !folders.has(name)) folders.set(name, folder);
+    const isHidden = folder.startsWith('.');
+    const isFinal = !isHidden && replacedSuffix === undefined;
+    const isMovedAside = isHidden && replacedSuffix !== undefined;
+    if (name === undefined) continue;
+    if (isFinal || (isMovedAside && !folders.has(name))) folders.set(name, folder);
   }
   return [...folders]
     .map(([name, folder]) => ({ name, step: Number(name.slice('step-'.length)), path: join(directory, folder) }))
@@ -119,7 +122,7 @@ export async function removeLeftovers(directory: string): Promise<void> {
     const path = join(directory, name);
     const hidden = join(directory, name.replace('.partial-', '.removed-'));
     await rm(hidden, { recursive: true, force: true });
-    if (hidden === path) continue;
+    if (hidden === path) continue; // Any leftover but a partial checkpoint is removed at this point.
     // The folder is renamed first, because its writer may still be adding files while they are removed.
     await rename(path, hidden).catch((error: unknown) => {
       if (!isMissing(error)) throw error;

@@ -57,6 +57,7 @@ export function missingThresholdHint(model: string): string {
   );
 }
 
+/** A safetensors file has the header's length in 8 bytes, then the header as JSON, and then the tensors. */
 function readHeader(path: string): { readonly json: Buffer; readonly metadata: Readonly<Record<string, string>> } {
   const file = openSync(path, 'r');
   try {

@@ -102,7 +102,7 @@ export function decodeHeader(path: string, json: Uint8Array, dataBytes: number):
   } catch (error) {
     throw damaged('its header is not valid JSON', error);
   }
-  if (json[0] !== 0x7b || !isRecord(header)) throw damaged('its header is not a JSON object');
+  if (json[0] !== '{'.charCodeAt(0) || !isRecord(header)) throw damaged('its header is not a JSON object');
   const { metadata, entries } = parseEntries(header, damaged);
   entries.sort((a, b) => a.begin - b.begin || a.end - b.end);
   let expected = 0;

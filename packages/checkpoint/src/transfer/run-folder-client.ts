@@ -47,7 +47,7 @@ export interface RunFolder {
   saveFile(name: string, write: (path: string) => Promise<void>, signal?: AbortSignal): Promise<string>;
   /** Returns the file of the run's face detector. */
   readDetector(): Promise<Uint8Array>;
-  /** Returns the recipe of the run's teacher, and its weights file, which is downloaded unless this host has that hash at that path. */
+  /** Returns the teacher's recipe and weights file. The file is downloaded unless this host has it at the same path. */
   openTeacher(sha256: string | undefined): Promise<LocalCheckpoint & { readonly recipe: string }>;
   /** Removes old checkpoints. */
   prune(retention: RetentionOptions): Promise<void>;
@@ -113,7 +113,7 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
   let probed: ReturnType<typeof probe> | undefined;
   const access = (): ReturnType<typeof probe> => (probed ??= probe(path, request));
   /** Has the coordinator copy a saved file to object storage, if the run is kept there. Returns the path or URL to show to the user. */
-  const mirrored = async (name: string, fields: RequestFields, signal?: AbortSignal): Promise<string> => {
+  const mirror = async (name: string, fields: RequestFields, signal?: AbortSignal): Promise<string> => {
     const { url } = await access();
     if (url === '') return join(path, name);
     await abortable(request, signal)('mirror', fields).catch((error: unknown) => {
@@ -122,7 +122,7 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
     });
     return `${url}/${name}`;
   };
-  const unreadable = (error: unknown): never => {
+  const throwUnreadable = (error: unknown): never => {
     const { code = '' } = error as NodeJS.ErrnoException;
     // Only errors of a file system, such as ENOSPC, lack an explanation.
     throw /^E[A-Z]+$/.test(code) ? new CheckpointUnreadableError(checkpoints, error) : error;
@@ -134,7 +134,7 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
       const name = checkpointName(step);
       const saved = async (onDisk?: () => void): Promise<CheckpointReference> => {
         if ((await access()).url !== '') onDisk?.();
-        return { name, step, path: await mirrored(`checkpoints/${name}`, { isCheckpoint: true, step }) };
+        return { name, step, path: await mirror(`checkpoints/${name}`, { isCheckpoint: true, step }) };
       };
       if ((await access()).isShared) {
         return {
@@ -146,7 +146,7 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
       const target = { upload: randomId(), isCheckpoint: true, step };
       const staging = await stagingFolder();
       const begun = request('begin', target);
-      begun.catch(() => undefined);
+      begun.catch(() => undefined); // `finish` awaits it and reports its error.
       const discard = async (): Promise<void> => {
         request('discard', target).catch(() => undefined);
         await staging[Symbol.asyncDispose]();
@@ -176,7 +176,7 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
       const saved = join(path, name);
       if ((await access()).isShared) {
         await write(saved);
-        return await mirrored(name, { name }, signal);
+        return await mirror(name, { name }, signal);
       }
       await using staging = await stagingFolder();
       const local = join(staging.path, name);
@@ -190,22 +190,23 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
         signal?.throwIfAborted();
         throw new CheckpointWriteError(saved, error);
       }
-      return await mirrored(name, { name }, signal);
+      return await mirror(name, { name }, signal);
     },
     readDetector: () => readWhole((offset) => request('detector', { offset })),
     async openTeacher(sha256) {
       const recipe = (await readWhole((offset) => request('teacher', { name: 'recipe', offset }))).toString();
       const read = (offset: number): Promise<FileAnswer> => request('teacher', { name: 'weights', offset });
-      const { path: there = '', sizes: [size = 0] = [] } = await read(0);
-      const isTeacher = async (file: string): Promise<boolean> =>
+      const { path: remotePath = '', sizes: [size = 0] = [] } = await read(0);
+      const hasTeacherHash = async (file: string): Promise<boolean> =>
         (await fileDigest(file, false).catch(() => null))?.sha256 === sha256;
-      if (await isTeacher(there)) return { path: there, recipe, [Symbol.asyncDispose]: () => Promise.resolve() };
+      if (await hasTeacherHash(remotePath))
+        return { path: remotePath, recipe, [Symbol.asyncDispose]: () => Promise.resolve() };
       const staging = await stagingFolder();
       const copy = join(staging.path, 'teacher.safetensors');
       try {
         await download(copy, size, read);
-        if (await isTeacher(copy)) return { ...staging, path: copy, recipe };
-        throw new CheckpointDamagedError(there, 'the teacher has changed since the run began');
+        if (await hasTeacherHash(copy)) return { ...staging, path: copy, recipe };
+        throw new CheckpointDamagedError(remotePath, 'the teacher has changed since the run began');
       } catch (error) {
         await staging[Symbol.asyncDispose]();
         throw error;
@@ -218,14 +219,14 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
       await request('prune', { keepLast: retention.keepLast, steps: steps.filter((step) => retention.isKept?.(step)) });
     },
     async checkpointToResume(log, options = {}) {
-      const found = await abortable(request, options.signal)('resume').catch(unreadable);
+      const found = await abortable(request, options.signal)('resume').catch(throwUnreadable);
       found.notes?.forEach(({ level, text }) => log(level === 'warn' ? 'warn' : 'note', text));
-      return (found.path ?? '') === '' ? null : await localCopy(found, request, options).catch(unreadable);
+      return (found.path ?? '') === '' ? null : await localCopy(found, request, options).catch(throwUnreadable);
     },
     openCheckpoint: (step, options = {}) =>
       abortable(request, options.signal)('find', { step })
         .then((found) => localCopy(found, request, options))
-        .catch(unreadable),
+        .catch(throwUnreadable),
   };
 }
 
@@ -281,8 +282,9 @@ async function localCopy(
   request: RequestFunction,
   { signal, onProgress }: DownloadOptions,
 ): Promise<LocalCheckpoint> {
-  const here = await fileDigest(join(path, 'state.json'), false).catch(() => null);
-  if (here !== null && here.sha256 === sha256) return { path, [Symbol.asyncDispose]: () => Promise.resolve() };
+  const localDigest = await fileDigest(join(path, 'state.json'), false).catch(() => null);
+  if (localDigest !== null && localDigest.sha256 === sha256)
+    return { path, [Symbol.asyncDispose]: () => Promise.resolve() };
   const staging = await stagingFolder();
   const totalBytes = sizes.reduce((sum, size) => sum + size, 0);
   let doneBytes = 0;
@@ -290,7 +292,8 @@ async function localCopy(
     for (const [index, name] of CHECKPOINT_FILES.entries()) {
       await download(join(staging.path, name), sizes[index] ?? 0, async (offset) => {
         const answer = await abortable(request, signal)('read', { step, name, offset });
-        onProgress?.((doneBytes += answer.data?.length ?? 0) / totalBytes);
+        doneBytes += answer.data?.length ?? 0;
+        onProgress?.(doneBytes / totalBytes);
         return answer;
       });
     }

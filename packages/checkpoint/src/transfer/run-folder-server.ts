@@ -234,6 +234,7 @@ async function assertDigest(path: string, expected: string): Promise<void> {
 
 /** Lists the resumed run's checkpoints, and the best-scoring ones that they name, which may be in earlier runs. */
 async function checkpointsOfResumed(resumePath: string): Promise<{ readonly step: number; readonly path: string }[]> {
+  // `resumePath` is either one checkpoint, which has a state, or a folder of checkpoints.
   const named = await readCheckpointState(resumePath).catch(() => null);
   const found =
     named === null
