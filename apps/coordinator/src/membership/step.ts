@@ -1,17 +1,19 @@
+import type { ControlBodies } from '@circlet/protocol';
 import { concludeIfFinished, onStop } from './ending.ts';
 import { onAvailable, onJoin, onLeaving } from './joining.ts';
 import { onDisconnected, onExited, onFailed, onSuspect } from './losing.ts';
 import { retryWithLessMemory, withFinalMemoryPlan } from './memory-plan.ts';
 import { onReady } from './preparing.ts';
 import { onEventAfterEnd, onReconnected, onJoinedAgain, onTakenOver } from './reconnecting.ts';
-import { onSettled } from './checkpoint-barrier.ts';
 import { onStandstill } from './hangs.ts';
 import {
   type Decision,
+  isInGeneration,
   log,
   memberOf,
   type MembershipEvent,
   type MembershipState,
+  type MemberState,
   send,
   withMember,
   type WorkerMessage,
@@ -121,4 +123,25 @@ function onNonMember(state: MembershipState, id: string, { kind }: WorkerMessage
 /** Acknowledges a worker's final message. The worker waits for that, so its exit is never seen before the message. */
 function withGoodbye(id: string, { state, effects }: Decision): Decision {
   return { state, effects: [send(id, 'goodbye', {}), ...effects] };
+}
+
+/**
+ * Handles the message `settled`, by which a rank says that it has reported all its trained batches. It is the barrier
+ * before a checkpoint: once every rank of the current process group (generation) has sent it, the effect `record`
+ * flushes the log of trained samples, and the answer `recorded` lets all ranks save. Connections keep their order, so
+ * no report is still in flight.
+ */
+function onSettled(
+  state: MembershipState,
+  member: MemberState,
+  { batches, generation }: ControlBodies['settled'],
+): Decision {
+  if (generation !== state.generation || !isInGeneration(member)) return { state, effects: [] };
+  const updated = withMember(state, { ...member, hasSettled: true });
+  const ranks = updated.members.filter(isInGeneration);
+  if (ranks.some(({ hasSettled }) => !hasSettled)) return { state: updated, effects: [] };
+  const members = updated.members.map((other) => ({ ...other, hasSettled: false }));
+  const recorded = { batches, generation };
+  const answers = ranks.map(({ id }) => send(id, 'recorded', recorded));
+  return { state: { ...state, members, recorded }, effects: [{ kind: 'record' }, ...answers] };
 }
