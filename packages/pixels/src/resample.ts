@@ -60,7 +60,11 @@ function weightsFor(inSize: number, outSize: number, { support: filterSupport, w
     const begin = Math.max(0, Math.trunc(centre - support + 0.5));
     const end = Math.min(inSize, Math.trunc(centre + support + 0.5));
     let sum = 0;
-    for (let i = 0; i < end - begin; i++) sum += exact[i] = weight((i + begin - centre + 0.5) * (1 / filterScale));
+    for (let i = 0; i < end - begin; i++) {
+      const tap = weight((i + begin - centre + 0.5) * (1 / filterScale));
+      exact[i] = tap;
+      sum += tap;
+    }
     for (let i = 0; i < end - begin; i++) {
       const normalized = (exact[i] as number) / (sum === 0 ? 1 : sum);
       weights[outIndex * numWeights + i] = Math.trunc(normalized * 2 ** PRECISION_BITS + (normalized < 0 ? -0.5 : 0.5));

@@ -1,5 +1,5 @@
 import type { Pixels } from './pixels.ts';
-import { SUBPIXELS, SHIFT, type VipsKernel, vipsWeights } from './vips-weights.ts';
+import { nearestSubpixel, SHIFT, type VipsKernel, vipsWeights } from './vips-weights.ts';
 
 /** A box filter runs first, and leaves at least this factor for the resampling kernel, like PIL's `reducing_gap`. */
 const REDUCING_GAP = 2;
@@ -111,12 +111,11 @@ function kernelShrink(
   const result = new Uint8Array(count * outLength * step);
   const sources = new Int32Array(numPoints);
   const offset = (1 + extraPixels) / 2 - 1;
-  let exact = 0;
-  for (let position = 0; position < outLength; position++, exact += shrink) {
-    if (position === 0 || isTileStart(position)) exact = (position + 0.5) * shrink - 0.5 - offset;
-    const first = Math.trunc(exact) - margin;
-    // This picks the weights for the fractional part of the source coordinate, rounded to 1/64 pixel.
-    const taps = weights[((Math.trunc(exact * SUBPIXELS * 2) & (SUBPIXELS * 2 - 1)) + 1) >> 1] as Int32Array;
+  let sourceCoordinate = 0;
+  for (let position = 0; position < outLength; position++, sourceCoordinate += shrink) {
+    if (position === 0 || isTileStart(position)) sourceCoordinate = (position + 0.5) * shrink - 0.5 - offset;
+    const first = Math.trunc(sourceCoordinate) - margin;
+    const taps = weights[nearestSubpixel(sourceCoordinate)] as Int32Array;
     // Clamping for every value in the inner loop would take most of the time.
     for (let i = 0; i < numPoints; i++) sources[i] = Math.min(length - 1, Math.max(0, first + i)) * step;
     for (let line = 0; line < count; line++) {

@@ -1,5 +1,5 @@
 import type { Pixels } from './pixels.ts';
-import { SUBPIXELS, SHIFT, type VipsKernel } from './vips-weights.ts';
+import { nearestSubpixel, SUBPIXELS, SHIFT, type VipsKernel } from './vips-weights.ts';
 
 const SCALE = 2 ** SHIFT;
 
@@ -56,7 +56,7 @@ function tapsAlongAxis(
   const outLength = Math.floor(length * scale + 0.5);
   const clamp = (pixel: number): number => Math.min(length - 1, Math.max(0, pixel));
   // libvips pads the image with a border, so that no coordinate is negative.
-  const border = (kernel === 'linear' ? 0 : 1) + 1;
+  const border = kernel === 'linear' ? 1 : 2;
   return Array.from({ length: outLength }, (_, outIndex) => {
     const exact = sourceCoordinate(outIndex, border);
     const floor = Math.floor(exact);
@@ -71,11 +71,13 @@ function tapsAlongAxis(
 type PixelAt = (row: number, column: number) => number;
 
 function bilinear(pixelAt: PixelAt, columns: Int32Array, rows: Int32Array): number {
-  const [X, Y] = [columns[0] as number, rows[0] as number];
-  const c4 = (Y * X) >> SHIFT;
-  const c2 = ((SCALE - Y) * X) >> SHIFT;
-  const [c1, c3] = [SCALE - Y - c2, Y - c4];
-  return (c1 * pixelAt(1, 1) + c2 * pixelAt(1, 2) + c3 * pixelAt(2, 1) + c4 * pixelAt(2, 2) + SCALE / 2) >> SHIFT;
+  const [fractionX, fractionY] = [columns[0] as number, rows[0] as number];
+  const lowerRight = (fractionY * fractionX) >> SHIFT;
+  const upperRight = ((SCALE - fractionY) * fractionX) >> SHIFT;
+  const [upperLeft, lowerLeft] = [SCALE - fractionY - upperRight, fractionY - lowerRight];
+  const upper = upperLeft * pixelAt(1, 1) + upperRight * pixelAt(1, 2);
+  const lower = lowerLeft * pixelAt(2, 1) + lowerRight * pixelAt(2, 2);
+  return (upper + lower + SCALE / 2) >> SHIFT;
 }
 
 function bicubic(pixelAt: PixelAt, columns: Int32Array, rows: Int32Array): number {
@@ -90,7 +92,7 @@ function bicubic(pixelAt: PixelAt, columns: Int32Array, rows: Int32Array): numbe
 
 /** Returns the four Catmull-Rom weights for a coordinate, which is rounded to 1/64 pixel. */
 function catmullRom(exact: number): Int32Array {
-  const x = (((Math.trunc(exact * SUBPIXELS * 2) & (SUBPIXELS * 2 - 1)) + 1) >> 1) / SUBPIXELS;
+  const x = nearestSubpixel(exact) / SUBPIXELS;
   const left = 1 - x;
   const product = left * (-0.5 * x);
   const [w0, w3] = [left * product, x * product];

@@ -5,6 +5,12 @@ export const SHIFT = 12;
 /** Weights are precomputed for this many subpixel offsets. */
 export const SUBPIXELS = 64;
 
+/** Rounds the fractional part of a coordinate to a subpixel offset from 0 to 64, in integers as libvips does. */
+export function nearestSubpixel(coordinate: number): number {
+  const halfSubpixels = Math.trunc(coordinate * SUBPIXELS * 2) & (SUBPIXELS * 2 - 1);
+  return (halfSubpixels + 1) >> 1;
+}
+
 const KERNELS: Readonly<Record<VipsKernel, Filter>> = {
   linear: { support: 1, weight: (x) => Math.max(0, 1 - Math.abs(x)) },
   cubic: {
