@@ -213,7 +213,7 @@ function classesOfFolders(
   return { classOfFolder, descriptions: description === null ? [] : [description], isGuess };
 }
 
-/** Assigns the splits' roles again, because a split that held only unidentified images has disappeared. */
+/** Decides again which splits serve as query, gallery or test, because dropping unknown labels may empty a split. */
 function withRemainingSplits(labels: LabeledImages['labels']): LabeledImages['labels'] {
   const resolveSplit = resolveSplitRoles(new Set(labels.flatMap((label) => label?.part ?? [])));
   return labels.map((label) => label && { ...label, part: label.part && resolveSplit(label.part) });

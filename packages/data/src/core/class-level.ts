@@ -25,7 +25,7 @@ const OCCASION =
 const VIEW =
   /^(?:front(?:al)?|profile|left|right|back|rear|side|top|bottom|view|pose|angle|scan|indoors?|outdoors?|before|after|day|night|images?|imgs?|photos?|pictures?|crops?)(?:[\s_-]*(?:\d+|view|side|flank))?$/i;
 
-/** Subfolders of these names recur in every parent, and still do not show the same thing. */
+/** Subfolders of these names recur in every parent, but are separate classes, such as forgeries or relatives. */
 const DISTINCT = /forg|fake|spoof|father|mother|parent|child|^son|daughter|husband|wife|brother|sister/i;
 
 /** A rule decides if more than this fraction of the folders follow it. */
@@ -39,48 +39,51 @@ export function classLevelOf(text: string | number): ClassLevel {
 }
 
 /** Warns if the level that the user gave cannot apply to a data set. Do not pass one that a model merely remembers. */
-export function unusedLevelWarnings(dataset: ImageDataset, given: string | number = 'auto'): string[] {
-  if (given === 'auto' || dataset.isByFolders === true) return [];
+export function unusedLevelWarnings(dataset: ImageDataset, requested: string | number = 'auto'): string[] {
+  if (requested === 'auto' || dataset.isByFolders === true) return [];
   const remedy =
     dataset.items.length > 0 && dataset.locate(0).kind === 'prepared'
       ? 'Prepare the folders again with that flag'
       : 'Give the folder of the images, with --layout=classes or splits, to use its subfolders';
   return [
-    `--class-level=${given} has no effect, because the labels of ${readable(dataset.name, 200)} are not read from folders. ${remedy}`,
+    `--class-level=${requested} has no effect, because the labels of ${readable(dataset.name, 200)} are not read from folders. ${remedy}`,
   ];
 }
 
 /** Decides which folders are one class. `folders` are those that hold images, as paths below their split. */
 export function readFolders(folders: readonly string[], requested: ClassLevel): FolderReading {
-  const wrappers = wrapperDepth(folders);
-  const depthOf = (folder: string): number => folder.split('/').length - wrappers;
+  const numWrappers = wrapperDepth(folders);
+  const depthOf = (folder: string): number => folder.split('/').length - numWrappers;
   const depth = folders.reduce((deepest, folder) => Math.max(deepest, depthOf(folder)), 0);
   if (depth < 2) return { classOf: (folder) => folder, description: null };
   const classAt = (level: ClassLevel) => (folder: string) => {
-    if (typeof level === 'number') return folder.split('/', wrappers + level).join('/');
+    if (typeof level === 'number') return folder.split('/', numWrappers + level).join('/');
     return level === 'name' ? fileNameOf(folder) : folder;
   };
   const classesAt = (level: ClassLevel): string[] => [...new Set(folders.map(classAt(level)))];
 
   const deepest = folders.find((folder) => depthOf(folder) === depth) as string;
   const innerNames = classesAt('name');
-  const likeliest = (): ClassLevel => {
-    const areOccasions = isTrueOfMost(classesAt(depth - 1), (folder) => OCCASION.test(fileNameOf(folder)));
+  // In VISIT/PERSON, recurring inner names are the classes. Otherwise, inner levels that only subdivide are dropped.
+  const guessLevel = (): ClassLevel => {
+    const areParentsOccasions = isTrueOfMost(classesAt(depth - 1), (folder) => OCCASION.test(fileNameOf(folder)));
     const isSubdivided = (level: number): boolean =>
       subdividesParents(
         classesAt(level).filter((folder) => depthOf(folder) === level),
         new Set(folders),
       );
-    if (areOccasions && depth === 2) {
-      const areNamed = !isTrueOfMost(innerNames, (name) => OCCASION.test(name) || VIEW.test(name));
-      return areNamed && innerNames.length < MOST * folders.length ? 'name' : 'last';
+    if (areParentsOccasions && depth === 2) {
+      const areIdentities = !isTrueOfMost(innerNames, (name) => OCCASION.test(name) || VIEW.test(name));
+      const areRecurring = innerNames.length < MOST * folders.length;
+      return areIdentities && areRecurring ? 'name' : 'last';
     }
     let level = depth;
     while (level > 1 && isSubdivided(level)) level--;
     return level === depth ? 'last' : level;
   };
-  const chosen =
-    requested === 'auto' ? likeliest() : typeof requested === 'number' && requested >= depth ? 'last' : requested;
+  let chosen = requested;
+  if (requested === 'auto') chosen = guessLevel();
+  else if (typeof requested === 'number' && requested >= depth) chosen = 'last';
 
   const describe = (level: ClassLevel): string =>
     `${classesAt(level).length} classes such as ${readable(classAt(level)(deepest), 100)}`;

@@ -6,7 +6,7 @@ export type HeldOutSide = 'validation' | 'test';
 /** These classes are on the given side, whatever the hash of their name says. */
 export type ClassSides = Readonly<Record<'train' | HeldOutSide, readonly string[]>>;
 
-/** The multiples of these irrational numbers, modulo 1, spread evenly and independently of each other. */
+/** These are the steps of two independent low-discrepancy sequences: their multiples modulo 1 spread evenly. */
 const STEPS: Readonly<Record<HeldOutSide, number>> = { test: (Math.sqrt(5) - 1) / 2, validation: Math.SQRT2 - 1 };
 
 /**

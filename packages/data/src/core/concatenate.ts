@@ -9,7 +9,7 @@ import { itemTable, lazyItem } from './item-table.ts';
 export function concatenate(first: ImageDataset, more: readonly ImageDataset[]): ImageDataset {
   if (more.length === 0) return first;
   const all = [first, ...more];
-  const parts = all.map((dataset, index) => {
+  const segments = all.map((dataset, index) => {
     const sumBefore = (key: 'items' | 'classes' | 'sources'): number =>
       all.slice(0, index).reduce((sum, earlier) => sum + earlier[key].length, 0);
     const offsets = {
@@ -19,9 +19,10 @@ export function concatenate(first: ImageDataset, more: readonly ImageDataset[]):
     };
     return { dataset, prefix: index === 0 ? '' : `${index + 1}:`, ...offsets };
   });
-  const partOf = (index: number) => parts.findLast(({ firstItem }) => firstItem <= index) as (typeof parts)[number];
+  const segmentOf = (index: number) =>
+    segments.findLast(({ firstItem }) => firstItem <= index) as (typeof segments)[number];
   const namesOf = (key: 'classes' | 'sources'): string[] =>
-    parts.flatMap(({ dataset, prefix }) => dataset[key].map((name) => prefix + name));
+    segments.flatMap(({ dataset, prefix }) => dataset[key].map((name) => prefix + name));
   const numItems = all.reduce((sum, { items }) => sum + items.length, 0);
   // Either all items have a predefined split or none has, so the first set decides.
   const part = first.items.at(0)?.part;
@@ -30,7 +31,7 @@ export function concatenate(first: ImageDataset, more: readonly ImageDataset[]):
     classes: namesOf('classes'),
     sources: namesOf('sources'),
     items: itemTable(numItems, (index) => {
-      const { dataset, prefix, firstItem, firstClass, firstSource } = partOf(index);
+      const { dataset, prefix, firstItem, firstClass, firstSource } = segmentOf(index);
       const item = dataset.items.at(index - firstItem) as Item;
       return lazyItem(() => prefix + item.id, {
         classIndex: firstClass + item.classIndex,
@@ -43,7 +44,7 @@ export function concatenate(first: ImageDataset, more: readonly ImageDataset[]):
     fingerprint: digestOf(`circlet-concatenation-1\n${all.map(({ fingerprint }) => fingerprint).join('\n')}`),
     isBenchmark: first.isBenchmark,
     locate(index) {
-      const { dataset, firstItem } = partOf(index);
+      const { dataset, firstItem } = segmentOf(index);
       return dataset.locate(index - firstItem);
     },
   });

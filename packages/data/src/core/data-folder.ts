@@ -31,7 +31,10 @@ export function dataFolder(path: string, { outsideLinks = false }: LinkOptions):
     const stats = lstatSync(systemPath(join(root, name)));
     if (!stats.isSymbolicLink()) return stats;
     const targetStats = statSync(systemPath(join(root, name)));
-    if (!outsideLinks) assertLinkStaysInside((realRoot ??= realPath(root)), join(root, name));
+    if (!outsideLinks) {
+      realRoot ??= realPath(root);
+      assertLinkStaysInside(realRoot, join(root, name));
+    }
     return targetStats;
   };
   // Each folder is checked once, so a file that is not a link costs a single system call.

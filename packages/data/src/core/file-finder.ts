@@ -64,7 +64,9 @@ class FolderNames {
   match(listedName: string): string | null {
     if (this.exact.has(listedName)) return listedName;
     for (const [level, [keyOfName, keyOfListedName]] of SPELLINGS.entries()) {
-      const name = (this.#bySpelling[level] ??= this.#index(keyOfName)).get(keyOfListedName(listedName));
+      const index = this.#bySpelling[level] ?? this.#index(keyOfName);
+      this.#bySpelling[level] = index;
+      const name = index.get(keyOfListedName(listedName));
       if (name !== undefined) return name;
     }
     return null;

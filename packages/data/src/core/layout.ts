@@ -71,6 +71,8 @@ export const classFolders: Labeling = {
 
 /**
  * Decides how the paths below a root give each image its class, its camera and its split, which the code calls `part`.
+ * It finds the split folders first. The classes then come from the user's name pattern, or from a known re-ID naming
+ * scheme if that is requested or class folders are missing, or else from the folders.
  *
  * @param paths - The path of every image below the root, with `/` separators.
  * @throws DataLayoutError if several layouts fit the paths, or the requested one does not; DataOptionsError
@@ -152,6 +154,7 @@ function byFolders(placements: Placements, labeled: Placements, readName: NameRe
  */
 function findSplits(root: string, folders: readonly string[], isForced: boolean): Placements | null {
   const depth = wrapperDepth(folders);
+  // This maps each top-level folder to the image folders in it, and each of those to its path segments below the top.
   const trees = new Map<string, Map<string, string[]>>();
   for (const folder of folders) {
     const [top = '', ...below] = folder.split('/').slice(depth);
@@ -172,7 +175,8 @@ function findSplits(root: string, folders: readonly string[], isForced: boolean)
     const isFlat = (name: string): boolean =>
       [...(trees.get(name)?.values() ?? [])].every(({ length }) => length === 0);
     // A class may be called "train" or "gallery".
-    if (!isForced && names.every(isFlat) && (splits.size === 1 || others.length > splits.size)) return null;
+    const areFewSplitNames = splits.size === 1 || others.length > splits.size;
+    if (!isForced && names.every(isFlat) && areFewSplitNames) return null;
     throw new DataLayoutError(root, `has split folders (${listOf(names)}) beside other folders (${listOf(others)})`, [
       wouldTrainOnEvaluation
         ? `Rename the folder of training images to train, or give the folder ${names[0]} as the data to use it alone`
@@ -189,11 +193,9 @@ function findSplits(root: string, folders: readonly string[], isForced: boolean)
       AS_CLASSES,
     ]);
   }
-  const hasTest = [...splits.values()].includes('test');
+  const evaluatedPart = [...splits.values()].includes('test') ? 'test' : 'validation';
   return new Map(
-    [...splits].flatMap(([top, part]) =>
-      placeTree(top, part, trees.get(top) ?? new Map(), part === (hasTest ? 'test' : 'validation')),
-    ),
+    [...splits].flatMap(([top, part]) => placeTree(top, part, trees.get(top) ?? new Map(), part === evaluatedPart)),
   );
 }
 
@@ -212,15 +214,18 @@ function placeTree(
 ): [string, Placement][] {
   const children = [...new Set([...tree.values()].flatMap((below) => below.slice(0, 1)))];
   const childParts = new Map(children.map((child) => [child, partOfName(child)]));
-  const isRetrieval = children.length === 2 && [...childParts.values()].sort().join() === 'gallery,query';
+  const hasChild = (childPart: Part): boolean => [...childParts.values()].includes(childPart);
+  const isRetrieval = children.length === 2 && hasChild('query') && hasChild('gallery');
   const [only = ''] = children;
+  // A single child as in `train/train` or `train/images` is not a class.
   const isWrapper = children.length === 1 && (only === top || partOfName(only) === part || NOT_A_CLASS.test(only));
   const numChildren = new Map<string, number>();
   for (const folder of tree.keys()) numChildren.set(parentOf(folder), (numChildren.get(parentOf(folder)) ?? 0) + 1);
   return [...tree].map(([folder, below]) => {
     const names = below.slice(isRetrieval || isWrapper ? 1 : 0);
-    if (names.length > 1 && IMAGE_FOLDER.test(fileNameOf(folder)) && numChildren.get(parentOf(folder)) === 1)
-      names.pop();
+    const isImageFolderOfClass =
+      names.length > 1 && IMAGE_FOLDER.test(fileNameOf(folder)) && numChildren.get(parentOf(folder)) === 1;
+    if (isImageFolderOfClass) names.pop();
     const folderPart = isRetrieval && isEvaluated ? (childParts.get(below[0] ?? '') ?? part) : part;
     return [folder, { part: folderPart, below: names.join('/') }];
   });
@@ -243,7 +248,8 @@ function splitsWithinClasses(
   }
   if (partsOf(placements).size < 2) return null;
   const others = nested.filter((folder) => !placements.has(folder) && !isExtra(fileNameOf(folder), splits));
-  if (placements.size <= others.length + folders.length - nested.length) return null;
+  const numOutsideSplits = others.length + folders.length - nested.length;
+  if (placements.size <= numOutsideSplits) return null;
   if (others.length === 0 || isForced) return placements;
   const found = `has split folders (${listOf(splits.keys())}) in its classes, beside other folders (${listOf(others)})`;
   throw new DataLayoutError(root, found, [SKIPPING_OTHERS, AS_CLASSES]);

@@ -79,7 +79,9 @@ export function checkCameraPattern(pattern: string | RegExp | undefined, items: 
   let [numImages, numUnmatched] = [0, 0];
   for (const { id, sourceIndex } of items) {
     numImages++;
-    if (sourceIndex === undefined && ++numUnmatched <= 3) examples.push(readable(id, 100));
+    if (sourceIndex !== undefined) continue;
+    numUnmatched++;
+    if (numUnmatched <= 3) examples.push(readable(id, 100));
   }
   if (numUnmatched === 0) return [];
   const names = examples.join(', ');

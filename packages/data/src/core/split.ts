@@ -46,11 +46,10 @@ export function splitClasses(dataset: ImageDataset, rule: SplitRule): DatasetSpl
   if (rule.kind === 'none') return { train: dataset, unseen: null };
   if (rule.kind === 'unseen-folders' && dataset.items.at(0)?.part !== undefined) {
     // Folders of predefined splits (`part`) are not in the class names, so the images' own paths (`id`) decide.
-    const isBelow = heldOutPredicate([], rule);
     const note = (): string => `split: ${describe(rule)}`;
     return {
-      train: imagesWhere(dataset, 'train', ({ id }) => !isBelow(id, 0), note),
-      unseen: imagesWhere(dataset, 'unseen', ({ id }) => isBelow(id, 0), note),
+      train: imagesWhere(dataset, 'train', ({ id }) => !isBelowAny(id, rule.folders), note),
+      unseen: imagesWhere(dataset, 'unseen', ({ id }) => isBelowAny(id, rule.folders), note),
     };
   }
   const isHeldOut = heldOutPredicate(dataset.classes, rule);
@@ -122,9 +121,10 @@ export function sharedClasses(train: ImageDataset, unseen: ImageDataset): string
     const parts = name.normalize('NFC').split('/');
     return parts.length === 1 ? (parts[0] as string) : parts.filter((part) => partOfName(part) === undefined).join('/');
   };
-  const keyOf = unseen.items.at(0)?.part === undefined ? withoutSplit : looseClassKey;
+  const hasPredefinedSplits = unseen.items.at(0)?.part !== undefined;
+  const keyOf = hasPredefinedSplits ? looseClassKey : withoutSplit;
   const trained = new Set(train.classes.map(keyOf));
-  if (keyOf === withoutSplit) return unseen.classes.filter((name) => trained.has(keyOf(name)));
+  if (!hasPredefinedSplits) return unseen.classes.filter((name) => trained.has(keyOf(name)));
   // One split may divide a class into subfolders: `cat/day1` in train and `cat` in val.
   const withParents = (key: string): string[] => key.split('/').map((_, at, all) => all.slice(0, at + 1).join('/'));
   const trainedParents = new Set([...trained].flatMap(withParents));
@@ -155,16 +155,17 @@ function heldOutPredicate(
   classes: readonly string[],
   rule: HoldOutSplitRule,
 ): (name: string, index: number) => boolean {
-  if (rule.kind === 'unseen-folders') {
-    const { folders } = rule;
-    return (name) => folders.some((folder) => name === folder || name.startsWith(`${folder.replace(/\/+$/, '')}/`));
-  }
+  if (rule.kind === 'unseen-folders') return (name) => isBelowAny(name, rule.folders);
   if (rule.kind === 'by-name') return isHeldOutByName(rule.side, rule.every, rule.sides);
   const isNth = (_: unknown, index: number): boolean => index % rule.every === rule.every - 1;
   if (rule.by === 'class') return isNth;
   const folders = [...new Set(classes.map(parentOf))].sort();
   const unseen = new Set(folders.filter(isNth));
   return (name) => unseen.has(parentOf(name));
+}
+
+function isBelowAny(path: string, folders: readonly string[]): boolean {
+  return folders.some((folder) => path === folder || path.startsWith(`${folder.replace(/\/+$/, '')}/`));
 }
 
 function describe(rule: HoldOutSplitRule): string {
@@ -205,6 +206,7 @@ export function holdOut(dataset: ImageDataset, rule: HoldOutRule, side: HeldOutS
 /** Holds out the last n-th of each class. Neighbouring files are often near-duplicates, so they stay on the same side. */
 function splitImages(dataset: ImageDataset, every: number): DatasetSplit {
   const sizes = new Int32Array(dataset.classes.length);
+  // One pass counts the classes' sizes, and numbers each image within its class from 1.
   const positions = dataset.items.map(({ classIndex }) => (sizes[classIndex] = (sizes[classIndex] as number) + 1));
   const isHeldOut = ({ classIndex }: Item, index: number): boolean => {
     const size = sizes[classIndex] as number;

@@ -30,7 +30,7 @@ export function isUnknownLabel(label: string, unknownLabels = 'auto'): boolean {
   if (unknownLabels === 'keep') return false;
   const listed = unknownLabels.split(',').map(looseClassKey);
   const isUnknown = (name: string): boolean =>
-    listed.some((entry) => (entry === 'auto' ? isUsual(name) : entry === name));
+    listed.some((entry) => (entry === 'auto' ? isUsualUnknownLabel(name) : entry === name));
   const key = looseClassKey(label);
   return isUnknown(key) || (key.includes('/') && isUnknown(key.slice(key.lastIndexOf('/') + 1)));
 }
@@ -39,10 +39,10 @@ export function isUnknownLabel(label: string, unknownLabels = 'auto'): boolean {
 export function unknownLabelTest(options: ReadingOptions): (label: string) => boolean {
   const { readerVersion = READER_VERSION, unknownLabels = 'auto', allowLooseImages = false } = options;
   if (allowLooseImages || (readerVersion < 3 && unknownLabels === 'auto')) return () => false;
-  const answers = new Map<string, boolean>();
+  const cache = new Map<string, boolean>();
   return (label) => {
-    const answer = answers.get(label) ?? isUnknownLabel(label, unknownLabels);
-    answers.set(label, answer);
+    const answer = cache.get(label) ?? isUnknownLabel(label, unknownLabels);
+    cache.set(label, answer);
     return answer;
   };
 }
@@ -65,6 +65,6 @@ export function withoutUnknownClasses(dataset: ImageDataset, options: ReadingOpt
   };
 }
 
-function isUsual(name: string): boolean {
+function isUsualUnknownLabel(name: string): boolean {
   return /^(?:[-−]0*1|\?+|-{2,})$/.test(name) || NOT_IDENTIFIED.test(name.replace(/[\s\p{P}<>]/gu, ''));
 }

@@ -14,6 +14,9 @@ export function walkProgress(
   const fileOffsets = [0];
   let totalBytes = 0;
   // A missing file is reported when it is opened.
-  for (const file of files) fileOffsets.push((totalBytes += statSync(file, { throwIfNoEntry: false })?.size ?? 0));
+  for (const file of files) {
+    totalBytes += statSync(file, { throwIfNoEntry: false })?.size ?? 0;
+    fileOffsets.push(totalBytes);
+  }
   return (file, offset) => onProgress((fileOffsets[file] as number) + offset, totalBytes);
 }

@@ -17,8 +17,10 @@ interface ZipEntry extends FoundFile {
   readonly location: ImageLocation;
 }
 
-// These values are from the zip specification, APPNOTE 4.4.2, 4.4.4 and 4.6.9.
+// These values are from the zip specification, APPNOTE 4.4.2, 4.4.4, 4.4.5 and 4.6.9.
 const MADE_ON_UNIX = 3;
+const STORED = 0;
+const DEFLATED = 8;
 const UTF8_FLAG = 0x800;
 const UNICODE_PATH_FIELD = 0x7075;
 
@@ -103,7 +105,7 @@ function assertValidEntryName(path: string, fileName: string, { fileNameLength }
 function foundFile(path: string, fileName: string, entry: Entry, fileBytes: number): ZipEntry {
   const { compressionMethod, relativeOffsetOfLocalHeader: headerOffset, compressedSize } = entry;
   if (entry.isEncrypted()) throw new ArchiveUnsupportedError(path, fileName, 'encrypted');
-  if (compressionMethod !== 0 && compressionMethod !== 8) {
+  if (compressionMethod !== STORED && compressionMethod !== DEFLATED) {
     throw new ArchiveUnsupportedError(path, fileName, `compressed with method ${compressionMethod}`);
   }
   // The 30-byte local header and the name precede the data.
@@ -116,7 +118,7 @@ function foundFile(path: string, fileName: string, entry: Entry, fileBytes: numb
     headerOffset,
     compressedBytes: compressedSize,
     bytes: entry.uncompressedSize,
-    deflated: compressionMethod === 8,
+    deflated: compressionMethod === DEFLATED,
     crc32: entry.crc32,
   } as const;
   return { path: fileName, bytes: entry.uncompressedSize, location };

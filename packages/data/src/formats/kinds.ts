@@ -95,14 +95,14 @@ export function kindOfFolder(path: string, version: ReaderVersion = READER_VERSI
   // CUHK03 has one image folder for hand-labeled person boxes and one for detected ones.
   const boxes = /^images_(labeled|detected)$/.exec(basename(resolve(path)))?.[1];
   if (boxes !== undefined && existsSync(join(path, `../cuhk03_new_protocol_config_${boxes}.mat`))) return 'cuhk03';
-  const known = kindByMarkers((name) => existsSync(join(path, name)));
-  if (known !== null) return known;
+  const markedKind = kindByMarkers((name) => existsSync(join(path, name)));
+  if (markedKind !== null) return markedKind;
   for (const [kind, names] of MARKER_FILES) {
     const present = names.filter((name) => existsSync(join(path, name)));
     if (present.length < 2 && present.every((name) => AMBIGUOUS_MARKERS.includes(name))) continue;
-    // Queries and a gallery can be evaluated without training images. Version 1 of the reading rules rejects that.
-    if (version > 1 && present.join() === 'query,bounding_box_test') continue;
     const missing = names.filter((name) => !present.includes(name)).join(' and ');
+    // Queries and a gallery can be evaluated without training images. Version 1 of the reading rules rejects that.
+    if (version > 1 && missing === 'bounding_box_train') continue;
     throw new DataKindError(path, `of kind ${kind} by its ${present.join(' and ')}, but has no ${missing}`);
   }
   const entries = entriesOf(path).filter(({ name }) => !isSystemFile(name, version));

@@ -104,10 +104,11 @@ function datasetOf(path: string, images: readonly PickleBytes[], same: Uint8Arra
   const digits = String(images.length - 1).length;
   const classes: string[] = [];
   const items = images.map((_, index): Item => {
-    const pair = index >> 1;
+    const pair = Math.floor(index / 2);
     const sharesPreviousClass = index % 2 === 1 && same[pair] === 1;
     if (!sharesPreviousClass) {
-      const suffix = same[pair] === 1 ? '' : index % 2 === 0 ? '-a' : '-b';
+      const side = index % 2 === 0 ? '-a' : '-b';
+      const suffix = same[pair] === 1 ? '' : side;
       classes.push(`pair-${String(pair).padStart(digits, '0')}${suffix}`);
     }
     return { id: `${name}#${String(index).padStart(digits, '0')}`, classIndex: classes.length - 1 };

@@ -128,10 +128,10 @@ function labelSourceOf({ layout, isByFolders }: ImageDataset): LabelSource {
 
 async function openByKind(source: string, options: OpenDatasetOptions): Promise<ImageDataset> {
   const { kind = 'auto', allowLooseImages = false, readerVersion = READER_VERSION } = options;
-  // `prepare` has judged the usual unknown labels, so a prepared set loses only those that the options list.
-  const ofPrepared = { ...options, readerVersion: 2 } as const;
+  // `circlet prepare` has already dropped or kept labels such as `unknown`. Reader version 2 drops none by default.
+  const preparedOptions = { ...options, readerVersion: 2 } as const;
   if (isS3Url(source) && (kind === 'auto' || kind in READERS)) {
-    return withoutUnknownClasses(await openRemotePrepared(source), ofPrepared);
+    return withoutUnknownClasses(await openRemotePrepared(source), preparedOptions);
   }
   if (allowLooseImages && kind === 'auto' && isImageName(source, readerVersion) && isFile(source)) {
     return withDecoding(await openImageFile(source, options), decodingOf('folder', readerVersion));
@@ -144,7 +144,7 @@ async function openByKind(source: string, options: OpenDatasetOptions): Promise<
   }
   const dataset = (await definition.open({ source, options })) as ImageDataset;
   // A prepared set (the shard files that `circlet prepare` writes) records how its images are decoded.
-  if (found === 'prepared') return withoutUnknownClasses(dataset, ofPrepared);
+  if (found === 'prepared') return withoutUnknownClasses(dataset, preparedOptions);
   const isBenchmark = BENCHMARK_KINDS.includes(found as DatasetKind);
   return withDecoding(
     isBenchmark ? { ...dataset, isBenchmark } : dataset,

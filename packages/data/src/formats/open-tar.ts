@@ -65,7 +65,8 @@ async function openPackedFolder(path: string, tar: string, options: TarOptions):
       addFolder(folders, member.isFolder ? name : parentOf(name));
       if (member.isFolder) continue;
       const { link } = member;
-      const target = link === null ? null : link.isSymbolic ? join(parentOf(name), link.target) : link.target;
+      // A link shares the contents of the earlier member that it points to.
+      const target = link?.isSymbolic === true ? join(parentOf(name), link.target) : link?.target;
       const contents = member.isFile ? member : files.get(cleanArchivePath(target ?? ''));
       if (files.has(name)) skipLog.add('duplicate', name);
       if (contents === undefined) skipLog.add(link === null ? 'specialFile' : 'brokenLink', name);
@@ -91,7 +92,8 @@ async function uncompressed(path: string, { cacheDir = defaultCacheDir(), onProg
     const remedy = 'unpack it into a folder with tar -xf, or decompress it to a .tar';
     throw new FormatUnsupportedError(path, 'compressed with bzip2, xz or zstd', remedy);
   }
-  if (!magic.startsWith('1f8b')) return resolve(path);
+  const isGzip = magic.startsWith('1f8b');
+  if (!isGzip) return resolve(path);
   // Unlike the modification time, the time of the last status change cannot be copied or set back.
   const { size, mtimeMs, ctimeMs } = await stat(path);
   const key = createHash('sha256').update(`${await realpath(path)}\0${size}\0${mtimeMs}\0${ctimeMs}`);

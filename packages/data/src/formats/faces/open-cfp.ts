@@ -43,7 +43,8 @@ async function appendImages(list: string, images: ListedImage[]): Promise<IndexB
       throw new FormatError(list, FORMAT, reason);
     }
     if (indices.has(Number(number))) throw new FormatError(list, FORMAT, `line ${line}: ${number} is used twice`);
-    indices.set(Number(number), images.push({ id, className }) - 1);
+    indices.set(Number(number), images.length);
+    images.push({ id, className });
   }
   return indices;
 }

@@ -5,6 +5,7 @@ import { MAX_MAT_BYTES } from '../../limits.ts';
 
 export const MI_MATRIX = 14;
 const MI_COMPRESSED = 15;
+const [MI_INT8, MI_UINT8, MI_UTF8] = [1, 2, 16];
 
 export interface Element {
   readonly type: number;
@@ -35,6 +36,7 @@ export function* elementsOf(bytes: Buffer): Generator<Element> {
 
 type Read = (data: Buffer, index: number) => number;
 
+/** This maps an element's type code to the size and the reader of one value. */
 const NUMBERS: Readonly<Record<number, readonly [bytes: number, read: Read]>> = {
   1: [1, (data, i) => data.readInt8(i)],
   2: [1, (data, i) => data.readUInt8(i)],
@@ -59,7 +61,7 @@ export function numbersOf({ type, data }: Element): Float64Array {
 }
 
 export function textOf(element: Element): string {
-  if (element.type === 16 || element.type === 1 || element.type === 2) return element.data.toString('utf8');
+  if ([MI_UTF8, MI_INT8, MI_UINT8].includes(element.type)) return element.data.toString('utf8');
   return String.fromCodePoint(
     ...Array.from(numbersOf(element).subarray(0, 4096), (unit) => (unit <= 0x10ffff ? unit : 0xfffd)),
   );

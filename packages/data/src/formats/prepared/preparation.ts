@@ -50,7 +50,7 @@ export interface Preparation extends AsyncDisposable {
 /**
  * Starts a prepared set in a folder, or resumes one that was started there with the same data and options. It first waits
  * for any process, on any host, that is preparing the folder.
- * @param content The data set's `contentDigest`.
+ * @param content The data set's `contentDigest`, which is a hash of all its images' bytes and crops.
  * @param assertSameRecords Checks the folder's records against the data set, if the folder does not store that digest.
  * @throws PrepareError, PrepareWriteError
  */
@@ -65,11 +65,14 @@ export async function openPreparation(
   try {
     if (!existsSync(join(folder, MANIFEST))) opened.push(await acquireLock(join(folder, LOCK_FILE), options));
     const settings = { ...settingsOf(dataset, options), content };
-    const finished = existsSync(join(folder, MANIFEST)) ? await finishedPreparation(folder, dataset, settings) : null;
-    const storedContent = finished ? finished.finished?.from.content : await contentToResume(folder, settings);
+    const complete = existsSync(join(folder, MANIFEST)) ? await finishedPreparation(folder, dataset, settings) : null;
+    const storedContent = complete ? complete.finished?.from.content : await contentToResume(folder, settings);
     if (storedContent === undefined) await assertSameRecords();
     else if (storedContent !== content) throw changedSincePrepared(folder, 'an image or a crop');
-    if (finished !== null) return await closeAll(opened).then(() => finished);
+    if (complete !== null) {
+      await closeAll(opened);
+      return complete;
+    }
     const owner = { host: hostname(), process: process.pid };
     const text = `${JSON.stringify({ ...settings, owner }, null, 2)}\n`;
     await writeFile(join(folder, IN_PROGRESS_FILE), text, { flush: true });
@@ -116,11 +119,12 @@ export function readerVersionOfPrepared(folder: string): ReaderVersion {
     const { decoding = 'version-1' } = JSON.parse(readFileSync(path, 'utf8')) as Partial<Settings>;
     return decoding === 'version-1' ? 1 : READER_VERSION;
   } catch {
-    // Preparing reports a damaged file, or starts again.
+    // The error is ignored here, because `openPreparation` reports a damaged file or replaces it.
     return READER_VERSION;
   }
 }
 
+/** Checks that a complete set was made from this data, and returns a preparation that has nothing left to write. */
 async function finishedPreparation(folder: string, dataset: ImageDataset, settings: Settings): Promise<Preparation> {
   const manifest = readManifest(folder);
   if (manifest.from.fingerprint !== settings.fingerprint || manifest.from.stored !== settings.pixels) {
@@ -180,7 +184,10 @@ async function closeAll(opened: readonly AsyncDisposable[]): Promise<void> {
   await Promise.all(opened.map((file) => file[Symbol.asyncDispose]()));
 }
 
-/** @param opened Receives each file as it is opened, so that the caller can close them if the recovery fails. */
+/**
+ * Rebuilds the index and the logs from the records that the folder's shards already hold, and appends after them.
+ * @param opened Receives each file as it is opened, so that the caller can close them if the recovery fails.
+ */
 async function unfinishedPreparation(
   folder: string,
   dataset: ImageDataset,

@@ -98,7 +98,7 @@ async function readBatch(
   return batch;
 }
 
-/** Returns an image as the prepared set will hold it: as decoded pixels, or as its original file. */
+/** Returns an image as the prepared set will hold it: as pixels if it is aligned, cropped or resized, or else as is. */
 async function imageToStore(
   reader: ImageReader,
   location: ImageLocation,

@@ -54,6 +54,7 @@ export async function openRecordIO(
       }
       if (record.imageBytes === 0) {
         numWithoutImage++;
+        // Record 0 is InsightFace's header. The labels of any other record without an image are a class's key range.
         const [first, end] = record.labels;
         if (key > 0 && files.length === 1 && first !== undefined && end !== undefined) ranges.push({ first, end });
         return;
@@ -171,12 +172,10 @@ function countWrongRanges(ranges: readonly ClassRange[], keys: Float64Array, lab
     if (!(end <= MAX_EXACT_FLOAT32)) return false;
     const [from, to] = [lowerBound(keys, first), lowerBound(keys, end)];
     const isComplete = to - from === end - first;
-    return (
-      !isComplete ||
-      labels.subarray(from, to).some((label) => label !== labels[from]) ||
-      labels[from - 1] === labels[from] ||
-      labels[to] === labels[from]
-    );
+    if (!isComplete) return true;
+    const hasOtherClass = labels.subarray(from, to).some((label) => label !== labels[from]);
+    const continuesOutside = labels[from - 1] === labels[from] || labels[to] === labels[from];
+    return hasOtherClass || continuesOutside;
   }).length;
 }
 

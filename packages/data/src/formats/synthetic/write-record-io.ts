@@ -1,3 +1,5 @@
+import { CHUNK } from '../recordio/framing.ts';
+
 /**
  * Encodes records in MXNet's RecordIO format, as dmlc-core does. A record is split into chunks wherever it contains the
  * magic number 0xced7230a at a multiple of four. A chunk's flag is 0 (whole), 1 (first), 2 (middle) or 3 (last).
@@ -25,9 +27,15 @@ export function recordIo(records: readonly Uint8Array[]): { file: Buffer; offset
       from = offset + 4;
     }
     parts.push(record.subarray(from));
-    parts.forEach((part, i) => writeChunk(parts.length === 1 ? 0 : i === 0 ? 1 : i === parts.length - 1 ? 3 : 2, part));
+    parts.forEach((part, i) => writeChunk(chunkFlag(i, parts.length), part));
   }
   return { file: Buffer.concat(chunks), offsets };
+}
+
+function chunkFlag(index: number, numChunks: number): number {
+  if (numChunks === 1) return CHUNK.WHOLE;
+  if (index === 0) return CHUNK.FIRST;
+  return index === numChunks - 1 ? CHUNK.LAST : CHUNK.MIDDLE;
 }
 
 /** Encodes an image record: the header, the labels if there are several, and the image. */

@@ -137,6 +137,7 @@ function roleOf(text: string): string {
   throw new DataOptionsError([`--columns has no role '${text}'; the roles are ${roles.join(', ')}`]);
 }
 
+/** Assigns columns to roles: first those that the user named, then by the usual names, and last by the fallbacks. */
 function matchColumns(header: readonly string[], names: ColumnNames): Columns {
   const keys = header.map(keyOf);
   const byRole = new Map<string, number>();
@@ -151,6 +152,7 @@ function matchColumns(header: readonly string[], names: ColumnNames): Columns {
     usual
       .flatMap((name) => keys.flatMap((key, index) => (key === name ? [index] : [])))
       .filter((index) => ![...byRole.values()].includes(index));
+  // This gives an unassigned role its best free column, and returns the other columns that would have fitted.
   const assign = (role: string, usual: readonly string[]): number[] => {
     const [column, ...others] = byRole.has(role) || explicit.has(role) ? [] : freeColumns(usual);
     if (column !== undefined) byRole.set(role, column);

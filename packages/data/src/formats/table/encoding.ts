@@ -185,6 +185,7 @@ function alphabet(name: string, letters: string): Encoding {
   return { name, costs: [...costs, PUNCTUATION] };
 }
 
+/** Returns the cost of a sample in an encoding. Each byte sequence costs the bits of the first pattern it matches. */
 function bitsOf(sample: string, { name, costs }: Encoding): number {
   const sequences = new RegExp([...costs.map(([{ source }]) => `(${source})`), '[^]'].join('|'), 'g');
   let bits = name === 'Windows-1252' ? -DEFAULT_ADVANTAGE_BITS : 0;

@@ -28,8 +28,9 @@ const METADATA = /^metadata\.\w+$/i;
 const SHARD = /-\d+-of-\d+(?:-[0-9a-f]{16})?|(?<=^|\/)(?:\d+|part-\d[^/]*)(?=\.parquet$)/;
 
 /**
- * Opens a folder whose labels may be in its subfolders and file names, or in tables such as CSV files. If both have
- * labels and disagree, the error asks the user to choose.
+ * Opens a folder whose labels may be in its subfolders and file names, or in tables such as CSV files. Tables win if
+ * they are Hugging Face metadata, if the user asks for them, or if the folders give no classes. Otherwise both are
+ * read. The tables are then used if they agree with the folders, and if not, the error asks the user to choose.
  *
  * @param isTableRequired - Whether the user asked for a table, by the data format or by naming its columns.
  * @throws DataLayoutError, and the errors of the chosen reader
@@ -56,13 +57,14 @@ export async function openFolderOrTables<File extends FoundFile>(
   if (likeliest.length === 0) return buildIndex(listing, options);
   if (isTableRequired) return await readTables(likeliest);
 
-  const byFolders = await attempt(() => buildIndex(listing, options));
+  const byFolders = await datasetOrError(() => buildIndex(listing, options));
   if (byFolders instanceof DataOptionsError) throw byFolders;
+  // An error about an empty class folder still shows that the folders are meant as classes.
   const hasClasses =
     byFolders instanceof DataError ? byFolders instanceof EmptyClassError : byFolders.classes.length > 1;
   // Without other labels, the error of a table that lacks a label column is the helpful one.
   if (!hasClasses) return await readTables(likeliest);
-  const byTables = labeled.length === 0 ? null : await attempt(() => readTables(labeled));
+  const byTables = labeled.length === 0 ? null : await datasetOrError(() => readTables(labeled));
   if (byTables === null || byTables instanceof DataError) {
     if (byFolders instanceof DataError) throw byFolders;
     if (byTables === null) return byFolders;
@@ -119,7 +121,8 @@ async function findTables(
       const table = await openLabelTable(folder.pathOf(name), columns, options);
       if (hasCertainLabel(table.header, columns)) certain.add(name);
       const numRequired = countRequired(table.header, withImageColumn(table, columns));
-      if (numRequired > 0) (numRequired === 2 ? labeled : unlabeled).push(name);
+      if (numRequired === 2) labeled.push(name);
+      else if (numRequired === 1) unlabeled.push(name);
     } catch (error) {
       if (!(error instanceof DataTableError || error instanceof FormatError)) throw error;
       // Leaving out a damaged shard would lose its images.
@@ -157,7 +160,7 @@ function haveSameClasses(first: ImageDataset, second: ImageDataset): boolean {
   return isCovered && matches.size === length && second.classes.length === length;
 }
 
-async function attempt(open: () => ImageDataset | Promise<ImageDataset>): Promise<ImageDataset | DataError> {
+async function datasetOrError(open: () => ImageDataset | Promise<ImageDataset>): Promise<ImageDataset | DataError> {
   try {
     return await open();
   } catch (error) {

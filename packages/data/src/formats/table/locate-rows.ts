@@ -94,6 +94,10 @@ function applyRule(rule: PathRule, row: TableRow, root: string, finder: FileFind
   return finder.find(all.filter((part) => part !== '').join('/'));
 }
 
+/**
+ * Returns the rule that finds the most files of a sample of rows. Paths are taken as written if most of them exist.
+ * Otherwise rules are tried from the simplest on, and a later one must find more files to win.
+ */
 function chooseRule(rows: readonly TableRow[], { table, root, tableFolder, finder }: ImageSearch): PathRule {
   const stride = Math.ceil(rows.length / SAMPLE_SIZE);
   const sample = rows.filter((_, index) => index % stride === 0);
@@ -116,7 +120,10 @@ function chooseRule(rows: readonly TableRow[], { table, root, tableFolder, finde
         const rules = bases.map((base) => ({ numDropped, base, isInClassFolder }));
         const counts = rules.map(countFound);
         const levelMax = Math.max(0, ...counts);
-        if (levelMax > maxFound) [best, maxFound] = [rules.filter((_, index) => counts[index] === levelMax), levelMax];
+        if (levelMax > maxFound) {
+          best = rules.filter((_, index) => counts[index] === levelMax);
+          maxFound = levelMax;
+        }
       }
     }
   }

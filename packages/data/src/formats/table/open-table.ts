@@ -35,13 +35,16 @@ interface LocatedRow {
   readonly row: TableRow;
   /** For an embedded image, this is a name such as `train.parquet#12/cat.jpg`, with its row's number. */
   readonly file: string;
-  /** The absolute path of an embedded image's copy. */
+  /** An image that is embedded in a Parquet file is copied to this absolute path in the cache. */
   readonly copy: string | undefined;
 }
 
 /**
  * Opens the images that tables of labels (CSV, JSON Lines or Parquet) list, in the order of their rows. A row's `part`
  * is its split, such as `train`. `caveats` are warnings, and `notes` are information. docs/data.md lists the columns.
+ *
+ * It finds each row's file, drops unknown labels, settles the splits, drops repeated rows, and logs the unlisted files.
+ * A row's split comes from a column, or else from its table's name, or else from the folders in its path.
  *
  * @param source - The path that the user gave: the only table, or the folder in which the tables were found.
  * @param listing - The contents of that folder.
@@ -95,8 +98,8 @@ export async function openTables(
   for (const { row } of located) if (isUnknown(row.label)) skipLog.add('unknownLabel', row.label);
   located = located.filter(({ row }) => !isUnknown(row.label));
   if (located.length === 0) throw new NoImagesError(source, skipLog.lines.join('; ') || 'the table has no rows');
-  if (columns['split'] !== '' && !hasSplitColumn && partsOf(located).size < 2)
-    caveats.push(...takePartsFromFolders(located));
+  const isSplitDisabled = columns['split'] === '';
+  if (!isSplitDisabled && !hasSplitColumn && partsOf(located).size < 2) caveats.push(...takePartsFromFolders(located));
   caveats.push(...mergeFloatLabels(located));
   const resolveSplit = resolveSplitRoles(partsOf(located));
   const readCamera = sourcePattern === undefined ? null : patternReader('--camera-pattern', sourcePattern);
@@ -106,21 +109,21 @@ export async function openTables(
     const camera = readCamera === null ? row.camera : readCamera(id)?.identity;
     return { id, file, className: label, source: camera, part: part && resolveSplit(part), box, landmarks };
   });
-  const usedBelow = (base: string): string[] => tables.map((table) => relativePath(base, resolve(table)));
-  const used = usedBelow(root).concat(listedFiles);
+  const tablesRelativeTo = (base: string): string[] => tables.map((table) => relativePath(base, resolve(table)));
+  const used = tablesRelativeTo(root).concat(listedFiles);
   if (listing !== undefined && root === sourceFolder) {
     logUnusedFiles(listing.files, used, skipLog);
   } else {
     logUnusedImages(root, used, skipLog);
     const outside = listing?.files.filter(({ path }) => !resolve(sourceFolder, path).startsWith(root + sep)) ?? [];
-    logUnusedFiles(outside, usedBelow(sourceFolder), skipLog);
+    logUnusedFiles(outside, tablesRelativeTo(sourceFolder), skipLog);
   }
-  // The way to the cache may lead through symbolic links.
+  // Embedded images are read from the cache, whose path may contain symbolic links that leave the root.
   const isEmbedded = located.every(({ copy }) => copy !== undefined);
   const folder = dataFolder(root, { outsideLinks: outsideLinks || isEmbedded });
   const name = basename(resolve(source));
   const dataset = listedDataset({ path: source, name, folder, images, skipLog, isLocated: true });
-  const names = usedBelow(sourceFolder).slice(0, 6);
+  const names = tablesRelativeTo(sourceFolder).slice(0, 6);
   const layout = `table ${names.join(', ')} (${[...descriptions].join('; ')})`;
   return {
     ...dataset,

@@ -47,7 +47,8 @@ export async function parquetTable(path: string, options: ReadOptions): Promise<
   async function* rowGroups(columns: string[], utf8: boolean): AsyncGenerator<Row[]> {
     let rowStart = 0;
     for (const group of metadata.row_groups) {
-      const rows = { rowStart, rowEnd: (rowStart += Number(group.num_rows)) };
+      const rows = { rowStart, rowEnd: rowStart + Number(group.num_rows) };
+      rowStart = rows.rowEnd;
       yield await guarded(() => parquet.parquetReadObjects({ file, metadata, compressors, columns, utf8, ...rows }));
     }
   }
@@ -73,10 +74,15 @@ export async function parquetTable(path: string, options: ReadOptions): Promise<
           if (images !== undefined) cells[pathColumn] = images.rows[row - 1]?.[0] ?? '';
           visit(cells, row);
         };
+        // If only the image column is wanted, the file need not be read again.
         if (names.length === 0) images?.rows.forEach(() => visitRecord({}));
         else for await (const records of rowGroups(names, true)) records.forEach(visitRecord);
       }),
-    embeddedFile: (row) => (images?.rows[row - 1]?.[1] === true ? fileOfRow(images.folder, row) : undefined),
+    embeddedFile(row) {
+      if (images === undefined) return undefined;
+      const [, isEmbedded] = images.rows[row - 1] ?? [];
+      return isEmbedded === true ? fileOfRow(images.folder, row) : undefined;
+    },
   };
 }
 
@@ -137,7 +143,8 @@ async function extractImages(
 ): Promise<{ readonly folder: string; readonly rows: Extracted }> {
   const list = join(folder, 'rows.json');
   const extract = async (cell: unknown, row: number): Promise<Extracted[number]> => {
-    const { bytes = null, path = null } = cell instanceof Uint8Array ? asImageOrPath(cell) : isRecord(cell) ? cell : {};
+    const struct = cell instanceof Uint8Array ? asImageOrPath(cell) : cell;
+    const { bytes = null, path = null }: Row = isRecord(struct) ? struct : {};
     const name = typeof path === 'string' ? path.trim() : '';
     if (!(bytes instanceof Uint8Array)) return [name, false];
     try {
@@ -163,7 +170,7 @@ async function extractImages(
   return { folder, rows: JSON.parse(readFileSync(list, 'utf8')) as Extracted };
 }
 
-/** Some writers do not mark their strings as text, and a path differs from an image file by being one line of it. */
+/** Some writers store paths as binary cells. A cell counts as a path if it is UTF-8 without a NUL or a line feed. */
 function asImageOrPath(bytes: Uint8Array): Row {
   const isPath = isUtf8(bytes) && !bytes.includes(0) && !bytes.includes(10);
   return isPath ? { path: Buffer.from(bytes).toString() } : { bytes };

@@ -62,6 +62,7 @@ export function parsePathPairs(path: string, text: string): PathPair[] | null {
 /** Where spaces separate the cells, a path with spaces ends at its extension. */
 function joinSpacedPaths(cells: readonly string[]): readonly string[] {
   if (cells.length <= 3) return cells;
+  // If the line ends with a path, its first cell is the 0|1.
   let start = isImage(cells.at(-1) ?? '') ? 1 : 0;
   const joined = cells.slice(0, start);
   cells.forEach((cell, index) => {
@@ -120,6 +121,7 @@ export function locatePathPairs(path: string, pairs: readonly PathPair[], datase
     const equalTo = (tail: string): number[] => withTail(tail).filter((index) => ids[index]?.toLowerCase() === tail);
     const index = exact.get(wanted);
     if (index !== undefined) return index;
+    // Images whose path ends with the written one come first, and then those whose whole path is a suffix of it.
     const [found, another] = [withTail(fullPath), ...shorter.map(equalTo)].find(({ length }) => length > 0) ?? [];
     if (found !== undefined && another === undefined) return found;
     const problem = found === undefined ? `is not in ${dataset.name}` : `fits several images of ${dataset.name}`;

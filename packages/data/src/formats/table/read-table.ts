@@ -13,6 +13,8 @@ export type HeaderScore = (cells: readonly string[]) => number;
 
 /** The header may follow this many title or comment rows. */
 const MAX_TITLE_ROWS = 50;
+/** This is twice the highest `HeaderScore`. */
+const COMPLETE_HEADER_SCORE = 4;
 
 /**
  * Opens a CSV, TSV, JSON Lines or Parquet file. For CSV and TSV, it picks the best-scoring delimiter and header row.
@@ -41,15 +43,16 @@ export async function openTableFile(
     let hasData = false;
     forEachRow(text, { delimiter, maxRows: MAX_TITLE_ROWS }, (cells, row) => {
       if (hasData) return;
-      const names = defaultHeader(cells);
-      const header = names ?? cells;
-      // A header in the file beats a default one, and a row of several cells beats a single cell.
-      const score = 2 * scoreHeader(header) + (names === null && cells.length > 1 ? 1 : 0);
-      // Made-up names win only if no header was found, or the best one lacks a column (score < 4) and is not above.
-      const isBetter = names === null || best.score < 1 || (best.lastHeaderRow >= row && best.score < 4);
-      if (score > best.score && isBetter)
-        best = { score, delimiter, header, lastHeaderRow: row - Number(names !== null) };
-      hasData = names !== null;
+      const madeUpHeader = defaultHeader(cells);
+      const isDataRow = madeUpHeader !== null;
+      const header = madeUpHeader ?? cells;
+      // The extra point breaks ties in favour of a real header of several cells.
+      const score = 2 * scoreHeader(header) + (!isDataRow && cells.length > 1 ? 1 : 0);
+      // A made-up header replaces only a useless one, or an incomplete one that does not precede this row of data.
+      const isBestWeak = best.score < 1 || (best.lastHeaderRow >= row && best.score < COMPLETE_HEADER_SCORE);
+      if (score > best.score && (!isDataRow || isBestWeak))
+        best = { score, delimiter, header, lastHeaderRow: isDataRow ? row - 1 : row };
+      hasData = isDataRow;
     });
   }
   const { delimiter, header, lastHeaderRow } = best;

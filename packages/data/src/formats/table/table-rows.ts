@@ -109,6 +109,7 @@ export async function readRows(
     const rival = rivals.find(({ column, agrees }) => !agrees(label, cells[column] ?? ''));
     if (rival !== undefined) throw ambiguousLabel(table, [byRole.get('label') as number, rival.column]);
 
+    // The split comes from the split column, or else from boolean columns. `is_query` or `is_gallery` overrides both.
     let part = partOfName(cell('split'));
     if (byRole.has('split') && part === undefined) unknownSplit ??= `Row ${row} has the split "${cell('split')}".`;
     if (part === undefined && flags.length > 0) {
@@ -117,7 +118,8 @@ export async function readRows(
         const remedy = `Use true or false, or ignore the column with --columns=${unclear}=`;
         throw new DataTableError(path, `Row ${row} has "${cell(unclear)}" in ${nameOf(unclear)}. ${remedy}`);
       }
-      part = flags.find(([role]) => TRUE.test(cell(role)))?.[1] ?? (byRole.has('istrain') ? 'test' : 'train');
+      const [, flaggedPart] = flags.find(([role]) => TRUE.test(cell(role))) ?? [];
+      part = flaggedPart ?? (byRole.has('istrain') ? 'test' : 'train');
       isSplitByFlags = true;
     }
     // In open-metric-learning's tables, an image that is both query and gallery is searched among all the others.
@@ -175,7 +177,8 @@ export async function readRows(
 function sameGrouping(): (first: string, second: string) => boolean {
   const [forward, backward] = [new Map<string, string>(), new Map<string, string>()];
   return (first, second) => {
-    const agrees = (forward.get(first) ?? second) === second && (backward.get(second) ?? first) === first;
+    const isNewPair = !forward.has(first) && !backward.has(second);
+    const agrees = isNewPair || (forward.get(first) === second && backward.get(second) === first);
     forward.set(first, second);
     backward.set(second, first);
     return agrees;

@@ -33,6 +33,8 @@ export async function* tarMembers(
     if (header.length < BLOCK) throw new Error(`at byte ${headerOffset}: it ends within a header`);
     if (header.every((byte) => byte === 0)) return;
     assertChecksum(header, headerOffset);
+    // Types 0, NUL and 7 are files, 1 and 2 are hard and symbolic links, and 5 is a folder. The extended headers are L
+    // and K (GNU's long name and link target), and x and g (pax, for one member and for all).
     const type = String.fromCharCode(header[156] as number);
     const bytes = Number(pax.get('size') ?? sizeOf(header, headerOffset));
     const offset = headerOffset + BLOCK;
