@@ -36,43 +36,59 @@ const BENCHMARK_NOTE =
   "The data has a published benchmark's format, so copies of images are scored like any others. If it is your own, `circlet inspect` lists them";
 
 /**
- * Decides which images an evaluation leaves out, so that copies inflate neither scores nor thresholds. Of each picture it
- * keeps the first image, or the query if there is one. It keeps none of a picture that the model was trained on.
+ * Decides which images an evaluation leaves out, so that copies inflate neither scores nor thresholds. An image and its
+ * copies form a group, of which one image is scored: the first query, or else the first image. A group that copies a
+ * training image is left out entirely, unless too few images would remain.
  */
 export async function distinctImages(dataset: ImageDataset, options: DistinctOptions = {}): Promise<DistinctImages> {
   if (isBenchmark(dataset)) return { leftOut: new Set(), copies: null, hasTrainedImages: false, note: BENCHMARK_NOTE };
   const items = options.items ?? Int32Array.from(dataset.items.keys());
-  const images =
-    items.length === dataset.items.length && items.every((item, at) => item === at)
-      ? dataset
-      : gatherImages(items.length, (at) => [dataset, items[at] as number]);
+  const isWholeDataset = items.length === dataset.items.length && items.every((item, at) => item === at);
+  const images = isWholeDataset ? dataset : gatherImages(items.length, (at) => [dataset, items[at] as number]);
+  // Each image gets the index of its group's first image. Training images come before index 0, so theirs are negative.
   const originals = await findCopies(images, { ...options, earlier: options.trained });
   const itemAt = (at: number): Item => images.items.at(at) as Item;
-  const keptByOriginal = new Map<number, number>();
-  originals.forEach((original, at) => {
-    const kept = keptByOriginal.get(original);
-    if (kept === undefined || (itemAt(at).part === 'query' && itemAt(kept).part !== 'query')) {
-      keptByOriginal.set(original, at);
-    }
-  });
-  const untrainedClasses = [...keptByOriginal].flatMap(([original, at]) => (original < 0 ? [] : itemAt(at).classIndex));
-  const numClasses = new Set(untrainedClasses).size;
-  const canLeaveOutTrained = numClasses > 1 && untrainedClasses.length > numClasses;
-
+  const isTrainingImage = (original: number): boolean => original < 0;
+  const keptByOriginal = keptImageOfGroups(originals, (at) => itemAt(at).part === 'query');
+  const untrainedLabels = [...keptByOriginal]
+    .filter(([original]) => !isTrainingImage(original))
+    .map(([, kept]) => itemAt(kept).classIndex);
+  const canLeaveOutTrained = hasPositiveAndNegativePairs(untrainedLabels);
   const leftOut = new Set<number>();
   const counts = { withinClass: 0, acrossClasses: 0, ofTrainingImages: 0 };
   originals.forEach((original, at) => {
     const kept = keptByOriginal.get(original) as number;
-    if (original < 0) counts.ofTrainingImages++;
-    else if (kept !== at) counts[itemAt(kept).classIndex === itemAt(at).classIndex ? 'withinClass' : 'acrossClasses']++;
-    if (kept !== at || (original < 0 && canLeaveOutTrained)) leftOut.add(items[at] as number);
+    const isExtraCopy = kept !== at;
+    if (isTrainingImage(original)) {
+      counts.ofTrainingImages++;
+      if (isExtraCopy || canLeaveOutTrained) leftOut.add(items[at] as number);
+    } else if (isExtraCopy) {
+      if (itemAt(kept).classIndex === itemAt(at).classIndex) counts.withinClass++;
+      else counts.acrossClasses++;
+      leftOut.add(items[at] as number);
+    }
   });
   const copies = { ...counts, leftOut: leftOut.size };
   const hasTrainedImages = counts.ofTrainingImages > 0 && !canLeaveOutTrained;
   return { leftOut, copies, hasTrainedImages, note: noteOf(copies, items.length, hasTrainedImages) };
 }
 
-/** A prepared set does not record its source's format, but it decodes a benchmark's images as the reference code does. */
+/** Maps each group's original to the index of the image that is kept: its first query, or else its first image. */
+function keptImageOfGroups(originals: Int32Array, isQuery: (index: number) => boolean): Map<number, number> {
+  const keptByOriginal = new Map<number, number>();
+  originals.forEach((original, index) => {
+    const kept = keptByOriginal.get(original);
+    if (kept === undefined || (isQuery(index) && !isQuery(kept))) keptByOriginal.set(original, index);
+  });
+  return keptByOriginal;
+}
+
+function hasPositiveAndNegativePairs(labels: readonly number[]): boolean {
+  const numClasses = new Set(labels).size;
+  return numClasses > 1 && labels.length > numClasses;
+}
+
+/** The output of `circlet prepare` lacks `isBenchmark`, but keeps the `reference` decoding that benchmarks use. */
 function isBenchmark(dataset: ImageDataset): boolean {
   return dataset.isBenchmark === true || (dataset.items.length > 0 && dataset.locate(0).decoding === 'reference');
 }

@@ -1,3 +1,4 @@
+// A fingerprint is a tiny thumbnail and a checksum, both made from the image as an RGB square of SIDE × SIDE pixels.
 // Shapes: N = images, F = bytes of a fingerprint.
 import type { Images } from '../core/image-dataset.ts';
 import {
@@ -15,26 +16,28 @@ export interface CopyOptions extends DecodingOptions {
   readonly earlier?: readonly (Images | Uint8Array)[] | undefined;
 }
 
-/** Decoding takes about this fraction of the time, and the search and the second look take the rest. */
+/** Fingerprinting takes about this fraction of the time, and matching and verifying take the rest. */
 const DECODING_SHARE = 0.95;
-/** A spot of a copy differs from its surroundings in the original by at most this many levels, or by twice its contrast. */
+/** The `limit` of {@link hasSpot} is twice the image's contrast, but at most this many grey levels. */
 const MAX_SPOT_DIFFERENCE = 32;
 
 /**
  * Finds exact, resized and re-encoded copies, without a model. Images whose fingerprints match are decoded again and
- * compared in more detail. Cropped, mirrored and retouched versions count as other pictures.
+ * compared in more detail. Cropped, mirrored and retouched versions do not count as copies.
  *
  * @returns For each image the index of the first one that it is a copy of, which is negative for one of `earlier`, or
  *   else its own index.
  */
 export async function findCopies(images: Images, options: CopyOptions = {}): Promise<Int32Array> {
   const sources = [...(options.earlier ?? []), images];
+  // The images of all sources are numbered consecutively, and `starts` holds each source's offset and then the total.
   const starts = [0];
   for (const source of sources) {
     const count = source instanceof Uint8Array ? source.length / FINGERPRINT_BYTES : source.items.length;
     starts.push((starts.at(-1) as number) + count);
   }
-  const [numEarlier, numAll] = starts.slice(-2) as [number, number];
+  const numEarlier = starts[sources.length - 1] as number;
+  const numAll = starts[sources.length] as number;
   const progress = (begin: number, end: number): DecodingOptions => ({
     ...options,
     onShare: (share) => options.onShare?.(begin + share * (end - begin)),
@@ -45,22 +48,25 @@ export async function findCopies(images: Images, options: CopyOptions = {}): Pro
     parts.push(source instanceof Uint8Array ? source : await imageFingerprints(source, progress(begin, end)));
   }
   const fingerprints_NF = parts.length === 1 ? (parts[0] as Uint8Array) : Buffer.concat(parts);
+  // This holds the index of each image's closest match among the images before it, or −1 if there is none.
   const nearest_N = await nearestEarlier(fingerprints_NF);
 
   const imageAt = (index: number): readonly [Images | Uint8Array, number] => {
     const at = starts.findLastIndex((start) => start <= index);
     return [sources[at] as Images | Uint8Array, index - (starts[at] as number)];
   };
-  const doubtful: number[] = [];
+  // Inexact matches are verified on pixels, unless only a fingerprint is at hand. The list alternates match and image.
+  const toVerify: number[] = [];
   nearest_N.forEach((nearest, index) => {
     if (index < numEarlier || nearest === -1 || imageAt(nearest)[0] instanceof Uint8Array) return;
-    if (checksumOf(fingerprints_NF, nearest) !== checksumOf(fingerprints_NF, index)) doubtful.push(nearest, index);
+    if (checksumOf(fingerprints_NF, nearest) !== checksumOf(fingerprints_NF, index)) toVerify.push(nearest, index);
   });
-  const pairs = gatherImages(doubtful.length, (at) => imageAt(doubtful[at] as number) as readonly [Images, number]);
+  const pairs = gatherImages(toVerify.length, (at) => imageAt(toVerify[at] as number) as readonly [Images, number]);
   let previous: Uint8Array | null = null;
   await forEachSquare(pairs, progress(DECODING_SHARE, 1), (at, square) => {
-    if (at % 2 === 1) {
-      const index = doubtful[at] as number;
+    const isSecondOfPair = at % 2 === 1;
+    if (isSecondOfPair) {
+      const index = toVerify[at] as number;
       const limit = Math.min(MAX_SPOT_DIFFERENCE, 2 * contrastOf(fingerprints_NF, index));
       if (!previous || !square || hasSpot(previous, square, limit) || hasSpot(square, previous, limit)) {
         nearest_N[index] = -1;
@@ -73,7 +79,7 @@ export async function findCopies(images: Images, options: CopyOptions = {}): Pro
     .map((original) => original - numEarlier);
 }
 
-/** Returns the groups of images that show one picture, by their indices. */
+/** Returns the groups of images that are copies of each other, by their indices. */
 export async function copyGroups(images: Images, options?: DecodingOptions): Promise<number[][]> {
   const groups = new Map<number, number[]>();
   (await findCopies(images, options)).forEach((original, index) => {
@@ -105,7 +111,7 @@ function hasSpot(square: Uint8Array, other: Uint8Array, limit: number): boolean 
         highest = Math.max(highest, nearby);
       }
     }
-    const spot = 3 * ((y >> 1) * (SIDE / 2) + (x >> 1)) + channel;
+    const spot = 3 * (Math.floor(y / 2) * (SIDE / 2) + Math.floor(x / 2)) + channel;
     spots[spot] = (spots[spot] as number) + Math.max(0, value - highest, lowest - value);
   }
   return spots.some((sum) => sum > 4 * limit);

@@ -18,7 +18,7 @@ export const FINGERPRINT_BYTES = 308;
 const LUMA = [0.299, 0.587, 0.114];
 
 /** This many images are decoded at a time. */
-const BLOCK = 128;
+const BATCH_SIZE = 128;
 
 export interface DecodingOptions {
   /** The number of decoder processes. Default: 1. */
@@ -33,17 +33,17 @@ const BLANK: Images = {
   locate: () => ({ kind: 'memory', path: 'blank', contents: Buffer.from('P5 1 1 255\n\0') }),
 };
 
-const remembered = new WeakMap<Images, Uint8Array>();
+const cache = new WeakMap<Images, Uint8Array>();
 
-/** Decodes each image once and returns [N, F], which it remembers for this data set object. An unreadable image's row is 0. */
+/** Decodes each image once and returns [N, F], which is cached for each data set. An unreadable image's row is 0. */
 export async function imageFingerprints(images: Images, options: DecodingOptions = {}): Promise<Uint8Array> {
-  const known = remembered.get(images);
-  if (known !== undefined) return known;
+  const cached = cache.get(images);
+  if (cached !== undefined) return cached;
   const fingerprints_NF = new Uint8Array(images.items.length * FINGERPRINT_BYTES);
   await forEachSquare(images, options, (index, square) => {
     if (square !== null) fingerprints_NF.set(fingerprintOf(square), index * FINGERPRINT_BYTES);
   });
-  remembered.set(images, fingerprints_NF);
+  cache.set(images, fingerprints_NF);
   return fingerprints_NF;
 }
 
@@ -69,10 +69,10 @@ export async function forEachSquare(
 ): Promise<void> {
   const { length } = images.items;
   if (length === 0) return;
-  // The loader draws a substitute for an unreadable image, so blank images are appended, of which it always finds one.
+  // The loader replaces an unreadable image by a random other one. Appending blank images ensures that it finds one.
   const padded = gatherImages(2 * length, (index) => (index < length ? [images, index] : [BLANK, 0]));
   const items = itemTable(2 * length, (index) => lazyItem(() => padded.items.at(index)?.id ?? '', { classIndex: 0 }));
-  // A copy is one of the whole picture, whichever face a model takes from it.
+  // Copies are judged by the whole image, so face alignment is switched off.
   const locate: Images['locate'] = (index) => ({ ...padded.locate(index), face: undefined });
   const dataset = imageDataset({ locate, name: '', classes: [''], notes: [], fingerprint: '', items });
   await using loader = imageLoader(dataset, {
@@ -84,32 +84,34 @@ export async function forEachSquare(
     maxBroken: length,
   });
   const requestAt = (begin: number) => ({
-    items: Int32Array.from({ length: Math.min(BLOCK, length - begin) }, (_, at) => begin + at),
+    items: Int32Array.from({ length: Math.min(BATCH_SIZE, length - begin) }, (_, at) => begin + at),
     augment: null,
   });
   loader.prefetch(requestAt(0));
-  for (let begin = 0; begin < length; begin += BLOCK) {
+  for (let begin = 0; begin < length; begin += BATCH_SIZE) {
     signal?.throwIfAborted();
-    if (begin + BLOCK < length) loader.prefetch(requestAt(begin + BLOCK));
+    if (begin + BATCH_SIZE < length) loader.prefetch(requestAt(begin + BATCH_SIZE));
     const batch = await loader.load(requestAt(begin));
     const numBytes = 3 * SIDE ** 2;
     batch.items.forEach((item, at) => {
-      visit(begin + at, item === begin + at ? batch.images.subarray(at * numBytes, (at + 1) * numBytes) : null);
+      const wasReplaced = item !== begin + at;
+      visit(begin + at, wasReplaced ? null : batch.images.subarray(at * numBytes, (at + 1) * numBytes));
     });
     onShare?.((begin + batch.items.length) / length);
   }
 }
 
+/** Average-pools the square: by 4 × 4 pixels for the grey cells, and by 16 × 16 for the coarse RGB cells. */
 function fingerprintOf(square: Uint8Array): Uint8Array {
   const means = new Float32Array(CHECKSUM_OFFSET);
   for (let cell = 0; cell < GREY_BYTES; cell++) {
-    const [row, column] = [cell >> 4, cell & 15];
+    const [row, column] = [Math.floor(cell / 16), cell % 16];
     for (let channel = 0; channel < 3; channel++) {
       let sum = 0;
       for (let y = 4 * row; y < 4 * row + 4; y++) {
         for (let x = 4 * column; x < 4 * column + 4; x++) sum += square[3 * (y * SIDE + x) + channel] as number;
       }
-      const coarse = GREY_BYTES + 3 * (4 * (row >> 2) + (column >> 2)) + channel;
+      const coarse = GREY_BYTES + 3 * (4 * Math.floor(row / 4) + Math.floor(column / 4)) + channel;
       means[cell] = (means[cell] as number) + ((LUMA[channel] as number) * sum) / 16;
       means[coarse] = (means[coarse] as number) + sum / 256;
     }

@@ -1,5 +1,6 @@
 // This file finds similar fingerprints without comparing all pairs. It sorts them by several locality-sensitive hashes
-// and compares neighbours in each order (Charikar, STOC 2002). Shapes: N = images, F = bytes of a fingerprint.
+// and compares neighbours in each order (Charikar, STOC 2002). A fingerprint has 16×16 grey values, 4×4 RGB values and
+// a checksum of the pixels. Shapes: N = images, F = bytes of a fingerprint, H = hashes.
 import { setImmediate } from 'node:timers/promises';
 import { keyedRandom } from '../random.ts';
 import { CHECKSUM_OFFSET, FINGERPRINT_BYTES, GREY_BYTES } from './fingerprints.ts';
@@ -40,7 +41,7 @@ export async function nearestEarlier(fingerprints_NF: Uint8Array): Promise<Int32
     if (nearest_N[later] === earlier) return;
     const contrast = Math.min(contrasts_N[earlier] as number, contrasts_N[later] as number);
     const isExact = checksumOf(fingerprints_NF, earlier) === checksumOf(fingerprints_NF, later);
-    // An exact copy ranks before another picture with the same thumbnail.
+    // Subtracting 1 ranks an exact copy before a different image with the same thumbnail.
     const distance = distanceOf(fingerprints_NF, earlier, later, contrast) - Number(isExact);
     if (distance < (distances_N[later] as number)) [nearest_N[later], distances_N[later]] = [earlier, distance];
   };
@@ -71,7 +72,7 @@ export function originalsOf(fingerprints_NF: Uint8Array, nearest_N: Int32Array):
   nearest_N.forEach((nearest, index) => {
     if (nearest === -1) return;
     const original = originals_N[nearest] as number;
-    // Two copies of one picture may be twice as far from each other as from it.
+    // The limits are doubled, because two copies may be twice as far from each other as from their common source.
     const isNear = distanceOf(fingerprints_NF, original, index, contrastOf(fingerprints_NF, index), 2) < Infinity;
     if (isNear) originals_N[index] = original;
   });
@@ -137,6 +138,7 @@ function hashInto(hashes_NH: Uint32Array, fingerprints_NF: Uint8Array, index: nu
     projections[at] = (GREY_BYTES * (fingerprints_NF[offset + at] as number) - sum) * (SIGNS[at] as number);
   }
   for (let half = 1; half < GREY_BYTES; half *= 2) {
+    // Each butterfly pairs `at` with `at + half`, so the step skips the indices in which the bit `half` is set.
     for (let at = 0; at < GREY_BYTES; at = (at + half + 1) & ~half) {
       const other = projections[at + half] as number;
       projections[at + half] = (projections[at] as number) - other;
@@ -154,6 +156,7 @@ function hashInto(hashes_NH: Uint32Array, fingerprints_NF: Uint8Array, index: nu
 /** Copies at the largest distance differ in 13 ± 4 of the 256 bits, and unrelated images in half of them. */
 const MAX_DIFFERENT_BITS = 40;
 
+/** Tells whether the Hamming distance of two images' hashes rules out a copy. */
 function areHashesFar(hashes_NH: Uint32Array, first: number, second: number): boolean {
   let numBits = 0;
   for (let hash = 0; hash < NUM_HASHES - 1 && numBits <= MAX_DIFFERENT_BITS; hash++) {

@@ -23,10 +23,15 @@ export interface BytesDecoderOptions {
   readonly processes: number;
 }
 
-/** Starts the decoder processes. @throws DecoderStartError */
+/**
+ * Starts the decoder processes. While they work on a large image, small images go to one extra process instead of
+ * waiting. That process starts when it is first needed.
+ *
+ * @throws DecoderStartError
+ */
 export function bytesDecoder(options: BytesDecoderOptions): BytesDecoder {
   const { height, width, channels } = options.shape;
-  const start = (processes: number): DecoderPool =>
+  const startPool = (processes: number): DecoderPool =>
     decoderPool({
       ...options,
       processes,
@@ -36,10 +41,14 @@ export function bytesDecoder(options: BytesDecoderOptions): BytesDecoder {
       cachesImages: false,
       decodeTimeoutMs: 30_000,
     });
-  const main = start(options.processes);
-  /** This decodes the small photos while large ones occupy the others. It starts when it is first needed. */
-  let spare: DecoderPool | undefined;
-  let numLargeInWork = 0;
+  const mainPool = startPool(options.processes);
+  let extraPool: DecoderPool | undefined;
+  let numLargeInFlight = 0;
+  const poolFor = (isLarge: boolean): DecoderPool => {
+    if (isLarge || numLargeInFlight === 0) return mainPool;
+    extraPool ??= startPool(1);
+    return extraPool;
+  };
   return {
     async decode(bytes, name, decoding = 'viewer') {
       const pixels = new Uint8Array(height * width * channels);
@@ -47,22 +56,25 @@ export function bytesDecoder(options: BytesDecoderOptions): BytesDecoder {
       // This is a batch of one image. A null `position` disables augmentation.
       const job = { location, position: null, item: { id: name, classIndex: 0 }, slot: 0 };
       const isLarge = isLargePhoto(bytes);
-      const pool = isLarge || numLargeInWork === 0 ? main : (spare ??= start(1));
-      if (isLarge) numLargeInWork++;
-      const [broken] = await pool
+      const pool = poolFor(isLarge);
+      if (isLarge) numLargeInFlight++;
+      // The pool fills `pixels` and returns the jobs that failed.
+      const [failure] = await pool
         .decode([job], pixels)
         .finally(() => {
-          if (isLarge) numLargeInWork--;
+          if (isLarge) numLargeInFlight--;
         })
         .catch((error: unknown) => {
           if (error instanceof DecoderCrashedError) return [{ reason: 'it crashes or stalls the decoder' }];
           throw error;
         });
-      if (broken !== undefined) throw new CorruptImageError(name, broken.reason);
+      if (failure !== undefined) throw new CorruptImageError(name, failure.reason);
       return pixels;
     },
     async [Symbol.asyncDispose]() {
-      await Promise.all([main, (spare ??= main)].map((pool) => pool[Symbol.asyncDispose]()));
+      // The alias keeps a late `decode` from starting a process that nothing would stop. Disposing twice is harmless.
+      extraPool ??= mainPool;
+      await Promise.all([mainPool[Symbol.asyncDispose](), extraPool[Symbol.asyncDispose]()]);
     },
   };
 }

@@ -85,7 +85,7 @@ export function startDecoder(
 
 const printedNotes = new Set<string>();
 
-/** Every way of using a model decodes through these processes, so this one place tells the user how images were read. */
+/** Prints a decoder's note on how it read images. Several decoders may send the same note. */
 function printOnce(note: string): void {
   if (!printedNotes.has(note)) process.stderr.write(`${NOTE_PREFIX}${note}\n`);
   printedNotes.add(note);

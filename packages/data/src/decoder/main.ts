@@ -97,7 +97,10 @@ async function decodeAll(
       const { location, position } = jobs[jobIndex] as DecodeJob;
       try {
         const isTransformed = position !== null && transforms.length > 0;
-        if (isTransformed || location.kind === 'plugin') await (pluginsLoaded ??= loadPlugins(settings));
+        if (isTransformed || location.kind === 'plugin') {
+          pluginsLoaded ??= loadPlugins(settings);
+          await pluginsLoaded;
+        }
         const crop = position === null ? undefined : trainingCrop(augment, [seed, ...position]);
         const values = await reader.read(location, shape, crop);
         if (position !== null) augmentImage(values, shape, augment, [seed, ...position]);

@@ -37,6 +37,7 @@ export function faceCache(cacheDir: string, detectorSha256: string): FaceCache &
     isWritable,
     get(key) {
       const lines = attempt(() => readFileSync(fileOf(key), 'latin1')) ?? '';
+      // A line is `KEY 0;`, or `KEY NUM_FACES` with ten coordinates and `;`. The semicolon shows that it is complete.
       const entry = new RegExp(`^${key} (?:0|([1-9]\\d*)((?: -?\\d+(?:\\.\\d+)?){10}));$`, 'm').exec(lines);
       if (entry === null) return undefined;
       return { numFaces: Number(entry[1] ?? 0), landmarks: entry[2]?.trim().split(' ').map(Number) ?? [] };

@@ -1,5 +1,7 @@
 // The detector sees upright faces of about 12 to 300 pixels. To find all others, it is shown views of a photo: scaled,
-// turned or cut out. Model hashes and the cache include FACE_RULES_VERSION, so a change that moves an upright face's landmarks needs a new one.
+// rotated or cropped. A close-up is a view centred on one candidate, and roll is a face's rotation in the image plane.
+// If a change moves an upright face's landmarks, increase FACE_RULES_VERSION, which model hashes include, and the
+// CACHE_VERSION of face-cache.ts.
 import { type Pixels, toChannels } from '@circlet/pixels';
 import type { Reduced } from '../image/sharp-input.ts';
 import { prepareSmoothWarp, type SimilarityTransform, smoothWarp } from '../transforms/warp.ts';
@@ -18,12 +20,14 @@ export interface Detector {
 
 /** A weaker detection is ignored, and a stronger one gets a closer look. */
 const CANDIDATE_SCORE = 0.4;
-/** A face must reach these scores. Turned views are many, and fruit reaches 0.86 in the best of them. */
+/** A face must reach these scores. Rotated views need more, because the best of many gives even fruit 0.86. */
 const [MIN_SCORE, MIN_TURNED_SCORE] = [0.82, 0.88];
 /** With this score a face is real, and within 45° of upright. One that is upside down scores a little less. */
 const SURE_SCORE = 0.9;
 /** A turned view's score counts this much less, because most faces are upright. */
 const TURN_PENALTY = 0.03;
+/** A large close-up is discarded if it scores this much less than the view that confirmed the face. */
+const MAX_SCORE_DROP = 0.15;
 const DEGREE = Math.PI / 180;
 const TURNS = [45, -45, 90, -90, 135, -135, 180].map((degrees) => degrees * DEGREE);
 
@@ -33,6 +37,7 @@ const [MIN_SIDE, MAX_SIDE] = [128, 640];
 const FACE_SHARE = 0.58;
 /** The landmarks of a face of these heights in a view show about half of its roll. Those of a smaller one are always level. */
 const [MIN_HEIGHT, MAX_HEIGHT] = [110, 320];
+/** Landmarks underestimate the roll, so a view is rotated by this multiple of what they show. */
 const ROLL_GAIN = 1.5;
 /** Landmarks with more roll than this in their view are not accurate. */
 const MAX_ROLL = 8 * DEGREE;
@@ -57,19 +62,22 @@ const MAX_CLOSE_UPS = 64;
 const MAX_VIEWS_AT_ONCE = 4;
 
 interface View extends Pick<Pixels, 'height' | 'width'> {
-  /** This maps the photo's coordinates to the view's. */
+  /** This maps the photo's coordinates to the view's. Its `a` is scale × cos, and `b` is scale × sin of its angle. */
   readonly transform: SimilarityTransform;
 }
 
 /** A face in the photo's coordinates, with the view in which it was detected. */
-interface Sighting extends Face {
+interface Detection extends Face {
   readonly view: View;
 }
 
-type Look = (view: View) => Promise<Sighting[]>;
+type DetectInView = (view: View) => Promise<Detection[]>;
 
 /**
  * Finds the faces of a photo, with the main face first. That is the largest one, with a preference for the centre.
+ *
+ * It searches the whole photo at a reduced scale, then its quarter turns if that finds nothing, and then tiles at
+ * growing scales for small faces. Each search confirms its uncertain candidates in close-ups.
  *
  * @param scope - With `main`, much smaller faces are not sought once a face has been found, which is faster in a large photo.
  * @param minFaceSize - Faces whose box has no side of this many pixels of the file are neither sought nor returned.
@@ -83,7 +91,7 @@ export async function findFaces(
   const { height, width } = photo;
   const longSide = Math.max(height, width);
   const minSide = minFaceSize * (photo.scale ?? 1);
-  const look: Look = async (view) => {
+  const detectIn: DetectInView = async (view) => {
     const pixels = smoothWarp(photo, view.transform, view);
     const faces = await detector.detect({ ...pixels, channels: 3, values: toChannels(pixels, 3) }, CANDIDATE_SCORE);
     return faces.map((face) => inPhoto(face, view));
@@ -95,24 +103,26 @@ export async function findFaces(
     const faces: Face[] = [];
     const isNew = (face: Face): boolean =>
       isInside(face, photo) && ![...found, ...faces].some((other) => isSameFace(face, other));
-    // Most close-ups go to the background. Where only the main face is wanted, such a face is only counted.
+    // If only the main face is wanted, a much less prominent one is counted without the cost of a close-up.
     const isBystander = (face: Face): boolean =>
       scope === 'main' &&
       faces.some(
         (main) => main.score >= SURE_SCORE && prominenceOf(face, photo) < BYSTANDER_SHARE * prominenceOf(main, photo),
       );
-    const candidates: Sighting[] = [];
+    const candidates: Detection[] = [];
     for (let at = 0; at < views.length; at += numViewsAtOnce) {
-      candidates.push(...(await Promise.all(views.slice(at, at + numViewsAtOnce).map(look))).flat());
+      candidates.push(...(await Promise.all(views.slice(at, at + numViewsAtOnce).map(detectIn))).flat());
     }
     let numCloseUps = 0;
     for (const candidate of candidates.sort((a, b) => b.view.width - a.view.width || b.score - a.score)) {
       // A close-up may correct the size a little.
-      if (!isNew(candidate) || placeOf(candidate).side < 0.7 * minSide) continue;
-      const isFinal = isSure(candidate) || isBystander(candidate) || ++numCloseUps > MAX_CLOSE_UPS;
+      if (!isNew(candidate) || squareOf(candidate).side < 0.7 * minSide) continue;
+      const needsCloseUp = !isSure(candidate) && !isBystander(candidate);
+      if (needsCloseUp) numCloseUps++;
+      const isFinal = !needsCloseUp || numCloseUps > MAX_CLOSE_UPS;
       if (isFinal && !isFace(candidate)) continue;
-      const face = isFinal ? candidate : await lookCloser(candidate, look, longSide <= MAX_SIDE);
-      if (face !== undefined && isNew(face) && placeOf(face).side >= minSide) faces.push(face);
+      const face = isFinal ? candidate : await refineInCloseUps(candidate, detectIn, longSide <= MAX_SIDE);
+      if (face !== undefined && isNew(face) && squareOf(face).side >= minSide) faces.push(face);
     }
     found.push(...faces.sort((a, b) => prominenceOf(b, photo) - prominenceOf(a, photo)));
   };
@@ -151,25 +161,29 @@ export function severalFacesWarning(photo: string): string {
 }
 
 /**
- * Checks a candidate in close-ups, and returns the best sighting of it, or undefined if it is no face.
+ * Checks a candidate in close-ups, and returns the best detection of it, or undefined if it is no face.
  * @param fitsOneView - Whether the unscaled photo needs no tiles, whose edges may cut a face.
  */
-async function lookCloser(candidate: Sighting, look: Look, fitsOneView: boolean): Promise<Sighting | undefined> {
+async function refineInCloseUps(
+  candidate: Detection,
+  detectIn: DetectInView,
+  fitsOneView: boolean,
+): Promise<Detection | undefined> {
   const closeUp = async (
     face: Face,
     angle: number,
     side: number,
     share = FACE_SHARE,
-  ): Promise<Sighting | undefined> => {
-    const place = placeOf(face);
-    const faces = await look(centredView(place.x, place.y, (share * side) / place.side, angle, side));
+  ): Promise<Detection | undefined> => {
+    const square = squareOf(face);
+    const faces = await detectIn(centredView(square.x, square.y, (share * side) / square.side, angle, side));
     return faces.find((other) => isSameFace(face, other));
   };
   // Small views suffice to tell which way is up.
   let best = candidate.score >= SURE_SCORE ? candidate : await closeUp(candidate, angleOf(candidate.view), MIN_SIDE);
   for (const turn of (best?.score ?? 0) >= SURE_SCORE ? [] : TURNS) {
     const turned = await closeUp(candidate, angleOf(candidate.view) + turn, MIN_SIDE);
-    if (meritOf(turned) > meritOf(best)) best = turned;
+    if (penalizedScore(turned) > penalizedScore(best)) best = turned;
   }
   if (best === undefined || !isFace(best)) return undefined;
 
@@ -177,39 +191,43 @@ async function lookCloser(candidate: Sighting, look: Look, fitsOneView: boolean)
   const { score } = best;
   let angle = angleOf(best.view) + ROLL_GAIN * rollInView(best);
   for (let round = 0; round < 4; round++) {
-    const large: Sighting | undefined = await closeUp(best, angle, 2 * MIN_SIDE);
-    if (large === undefined || large.score < score - 0.15) break;
+    const large: Detection | undefined = await closeUp(best, angle, 2 * MIN_SIDE);
+    if (large === undefined || large.score < score - MAX_SCORE_DROP) break;
     best = large;
     if (Math.abs(rollInView(large)) < MAX_ROLL / 2) break;
     angle += ROLL_GAIN * rollInView(large);
   }
   // An upright face keeps the result for the unscaled photo, which is OpenCV's.
-  const isUnscaled = fitsOneView && candidate.view.transform.a === 1 && placeOf(candidate).side <= MAX_HEIGHT;
+  const isUnscaled = fitsOneView && candidate.view.transform.a === 1 && squareOf(candidate).side <= MAX_HEIGHT;
   const isUpright = Math.cos(rollOf(best) - rollOf(candidate)) > Math.cos(MAX_ROLL);
   const isTilted = Math.cos(rollOf(best)) < Math.cos(TILTED);
   if (isUnscaled && isUpright && candidate.score >= MIN_SCORE && !isTilted) return candidate;
 
-  const sightings = [best];
+  const detections = [best];
   for (const [share, degrees] of isTilted ? JITTERS : []) {
     const another = await closeUp(best, rollOf(best) + degrees * DEGREE, 2 * MIN_SIDE, share);
-    if (another !== undefined && another.score >= score - 0.15) sightings.push(another);
+    if (another !== undefined && another.score >= score - MAX_SCORE_DROP) detections.push(another);
   }
   const meanAt = (at: number): number =>
-    sightings.reduce((sum, { landmarks }) => sum + (landmarks[at] as number), 0) / sightings.length;
+    detections.reduce((sum, { landmarks }) => sum + (landmarks[at] as number), 0) / detections.length;
   return { ...best, landmarks: best.landmarks.map((_, at) => meanAt(at)), score: Math.max(score, best.score) };
 }
 
-function isFace({ score, view }: Sighting): boolean {
-  return score >= (view.transform.b === 0 ? MIN_SCORE : MIN_TURNED_SCORE);
+function isTurned(view: View): boolean {
+  return view.transform.b !== 0;
 }
 
-function meritOf(face: Sighting | undefined): number {
-  return face === undefined ? 0 : face.score - (face.view.transform.b === 0 ? 0 : TURN_PENALTY);
+function isFace({ score, view }: Detection): boolean {
+  return score >= (isTurned(view) ? MIN_TURNED_SCORE : MIN_SCORE);
+}
+
+function penalizedScore(face: Detection | undefined): number {
+  return face === undefined ? 0 : face.score - (isTurned(face.view) ? TURN_PENALTY : 0);
 }
 
 /** Tells whether a face had such a good score, size and angle in its view that it needs no close-up. */
-function isSure(face: Sighting): boolean {
-  const height = Math.hypot(face.view.transform.a, face.view.transform.b) * placeOf(face).side;
+function isSure(face: Detection): boolean {
+  const height = Math.hypot(face.view.transform.a, face.view.transform.b) * squareOf(face).side;
   return (
     face.score >= SURE_SCORE && height >= MIN_HEIGHT && height <= MAX_HEIGHT && Math.abs(rollInView(face)) < MAX_ROLL
   );
@@ -223,7 +241,7 @@ function rollOf({ landmarks }: Face): number {
   return Math.atan2(across(1) - down(0), across(0) + down(1));
 }
 
-function rollInView(face: Sighting): number {
+function rollInView(face: Detection): number {
   const roll = rollOf(face) - angleOf(face.view);
   return Math.atan2(Math.sin(roll), Math.cos(roll));
 }
@@ -233,12 +251,12 @@ function angleOf({ transform: { a, b } }: View): number {
   return Math.atan2(-b, a);
 }
 
-function placeOf({ box: [left = 0, top = 0, right = 0, bottom = 0] }: Face): { x: number; y: number; side: number } {
+function squareOf({ box: [left = 0, top = 0, right = 0, bottom = 0] }: Face): { x: number; y: number; side: number } {
   return { x: (left + right) / 2, y: (top + bottom) / 2, side: Math.max(1, right - left, bottom - top) };
 }
 
 function isInside(face: Face, { height, width }: Pixels): boolean {
-  const { x, y } = placeOf(face);
+  const { x, y } = squareOf(face);
   return x >= 0 && y >= 0 && x <= width && y <= height;
 }
 
@@ -248,7 +266,7 @@ function isSameFace(a: Face, b: Face): boolean {
 
 /** Returns the side of a face's visible part, which counts in full at the photo's centre and not at all in a corner. */
 function prominenceOf(face: Face, { height, width }: Pixels): number {
-  const { x, y } = placeOf(face);
+  const { x, y } = squareOf(face);
   const offCentre = Math.hypot(2 * x - width, 2 * y - height) / Math.hypot(width, height);
   return Math.sqrt(sharedArea(face.box, [0, 0, width, height])) * (1 - offCentre);
 }
@@ -278,7 +296,7 @@ function centredView(x: number, y: number, scale: number, angle: number, side: n
 }
 
 /** Maps a face from a view back to the photo. Its box bounds the ellipse inside the view's box, so it does not grow when turned. */
-function inPhoto(face: Face, view: View): Sighting {
+function inPhoto(face: Face, view: View): Detection {
   const { a, b, tx, ty } = view.transform;
   const [cos, sin] = [a / (a * a + b * b), b / (a * a + b * b)];
   const back = (x: number, y: number): [number, number] => [

@@ -37,7 +37,7 @@ export interface FaceDataset {
   readonly warnings: readonly string[];
 }
 
-/** A process claims this many images at a time, and decodes a quarter of them at once. */
+/** A process locks a block of this many images in the shared cache, and decodes a quarter of them at once. */
 const BLOCK = 16;
 const POLL_MS = 200;
 /** These stand in for the number of faces. */
@@ -57,14 +57,16 @@ export async function withFaces(dataset: ImageDataset, options: FaceOptions): Pr
     return { dataset: { ...dataset, locate }, doubtful: [], warnings: [] };
   }
   const { items: wanted = Int32Array.from(dataset.items.keys()) } = options;
-  const items = wanted.filter((item) => givenFace(dataset.locate(item)) === undefined);
+  const items = wanted.filter((item) => annotatedFace(dataset.locate(item)) === undefined);
   const numFaces_N = new Int32Array(dataset.items.length).fill(NOT_SEARCHED);
   const landmarks_N10 = new Float64Array(items.length === 0 ? 0 : 10 * dataset.items.length);
   const cache = faceCache(cacheDir, detector.sha256);
   let pending: Int32Array[] = Array.from({ length: Math.ceil(items.length / BLOCK) }, (_, at) =>
     items.subarray(at * BLOCK, (at + 1) * BLOCK),
   );
-  for (let numDone = 0; pending.length > 0;) {
+  let numDone = 0;
+  // A block that another process has locked is tried again, until its results are in the cache.
+  while (pending.length > 0) {
     const claimedByOthers: Int32Array[] = [];
     for (const block of pending) {
       // Cached blocks are read synchronously, and would starve signals and heartbeats.
@@ -77,7 +79,8 @@ export async function withFaces(dataset: ImageDataset, options: FaceOptions): Pr
         numFaces_N[block[at] as number] = detection?.numFaces ?? UNREADABLE;
         landmarks_N10.set(detection?.landmarks ?? [], 10 * (block[at] as number));
       });
-      onShare?.((numDone += detections?.length ?? 0) / items.length);
+      numDone += detections?.length ?? 0;
+      onShare?.(numDone / items.length);
     }
     pending = claimedByOthers;
     if (pending.length > 0) await sleep(POLL_MS);
@@ -93,19 +96,19 @@ export async function withFaces(dataset: ImageDataset, options: FaceOptions): Pr
   }
   const locate = (item: number): ImageLocation => {
     const [location, faces] = [dataset.locate(item), numFaces_N[item]];
-    if (faces === NOT_SEARCHED) return { ...location, face: givenFace(location) };
+    if (faces === NOT_SEARCHED) return { ...location, face: annotatedFace(location) };
     // An unreadable image gets no landmarks, so that the loader fails on it too, and reports the reason.
     const landmarks = faces === UNREADABLE ? [] : [...landmarks_N10.subarray(10 * item, 10 * item + 10)];
     return { ...location, face: faces === 0 ? null : landmarks };
   };
-  const count = (what: string, images: readonly string[]): string[] =>
+  const warningFor = (what: string, images: readonly string[]): string[] =>
     images.length === 0
       ? []
       : [`${formatCount(images.length)} of ${formatCount(wanted.length)} photos ${what}: ${listSome(images, 5)}`];
   const crowded = doubtful.filter(({ faces }) => faces > 1).map(({ image }) => image);
   const warnings = [
-    ...count('show no face, and are left out', faceless),
-    ...count('show several faces, of which the largest near the centre is used', crowded),
+    ...warningFor('show no face, and are left out', faceless),
+    ...warningFor('show several faces, of which the largest near the centre is used', crowded),
     ...(cache.isWritable
       ? []
       : [`The faces are not cached, because ${cacheDir} cannot be written. Set XDG_CACHE_HOME`]),
@@ -113,7 +116,7 @@ export async function withFaces(dataset: ImageDataset, options: FaceOptions): Pr
   return { dataset: { ...dataset, locate }, doubtful, warnings };
 }
 
-function givenFace(location: ImageLocation): ImageLocation['face'] {
+function annotatedFace(location: ImageLocation): ImageLocation['face'] {
   return location.face ?? (location.kind === 'file' ? location.landmarks : undefined);
 }
 
@@ -125,7 +128,7 @@ async function isAlignedPack(first: ImageLocation, reader: ImageReader): Promise
   return photo?.height === 112 && photo.width === 112;
 }
 
-/** Returns each image's detection, which is undefined if it is unreadable, or null if another process is at this block. */
+/** Returns each image's detection (undefined if it is unreadable), or null if another process has locked the block. */
 async function detectBlock(
   locations: readonly ImageLocation[],
   reader: ImageReader,
@@ -140,21 +143,27 @@ async function detectBlock(
   };
   const images = await Promise.all(locations.map((location) => unlessCorrupt(() => read(location))));
   const detections = images.map((image) => image && cache.get(image.key));
-  const missing = [...images.entries()].filter(([at, image]) => image !== undefined && detections[at] === undefined);
+  const missing = images.flatMap((image, at) =>
+    image !== undefined && detections[at] === undefined ? [{ at, ...image }] : [],
+  );
   const detectMissing = async (): Promise<void> => {
-    for (let next = missing.pop(); next?.[1] !== undefined; next = missing.pop()) {
-      const [at, { key, decode }] = next;
+    for (let next = missing.pop(); next !== undefined; next = missing.pop()) {
+      const { at, key, decode } = next;
       // Another process may have finished the block between the look-up and the claim.
       detections[at] = cache.get(key);
       const photo = detections[at] === undefined ? await unlessCorrupt(decode) : undefined;
       if (photo === undefined) continue;
       const faces = await findFaces(photo, detector, 'main');
-      cache.set(key, (detections[at] = { numFaces: faces.length, landmarks: faces[0]?.landmarks ?? [] }));
+      const detection = { numFaces: faces.length, landmarks: faces[0]?.landmarks ?? [] };
+      detections[at] = detection;
+      cache.set(key, detection);
     }
   };
   const keys = images.map((image) => image?.key ?? '');
   const work = async (): Promise<void> => void (await Promise.all(Array.from({ length: BLOCK / 4 }, detectMissing)));
-  return missing.length === 0 || (await cache.claim(keys, work)) ? detections : null;
+  if (missing.length === 0) return detections;
+  const gotLock = await cache.claim(keys, work);
+  return gotLock ? detections : null;
 }
 
 function unlessCorrupt<Result>(read: () => Promise<Result>): Promise<Result | undefined> {

@@ -39,8 +39,11 @@ export function yunetFaces(outputs: Float32Array, { height, width }: Size, minSc
   const candidates: Face[] = [];
   let offset = 0;
   for (const stride of STRIDES) {
-    const next = (head: keyof typeof VALUES_PER_CELL): Float32Array =>
-      outputs.subarray(offset, (offset += (height / stride) * (width / stride) * VALUES_PER_CELL[head]));
+    const next = (head: keyof typeof VALUES_PER_CELL): Float32Array => {
+      const begin = offset;
+      offset += (height / stride) * (width / stride) * VALUES_PER_CELL[head];
+      return outputs.subarray(begin, offset);
+    };
     const [classes, objectness, boxes, points] = [next('cls'), next('obj'), next('bbox'), next('kps')];
     classes.forEach((probability, cell) => {
       const score = Math.sqrt(Math.min(1, probability) * Math.min(1, objectness[cell] as number));
@@ -74,6 +77,7 @@ export function areaOf([left = 0, top = 0, right = 0, bottom = 0]: readonly numb
   return Math.max(0, right - left) * Math.max(0, bottom - top);
 }
 
+/** Returns the area of two boxes' intersection, which has the larger left and top and the smaller right and bottom. */
 export function sharedArea(a: readonly number[], b: readonly number[]): number {
   return areaOf(a.map((edge, index) => (index < 2 ? Math.max : Math.min)(edge, b[index] as number)));
 }

@@ -21,9 +21,11 @@ export function maybeDecodeBmp(bytes: Uint8Array): Pixels | null {
   const compression = file.readUInt32LE(30);
   if (WRAPPING.includes(compression)) throw new Error('a BMP that wraps a JPEG or PNG is not read; convert it to PNG');
   // The library allocates the palette before it validates the header.
-  if (file.readUInt32LE(46) > file.length) throw new Error('the BMP palette is larger than the file');
-  // The oldest header, of 12 bytes, has its size elsewhere, and the library rejects it.
-  if (file.readUInt32LE(14) > 12)
+  const numPaletteColours = file.readUInt32LE(46);
+  if (numPaletteColours > file.length) throw new Error('the BMP palette is larger than the file');
+  // The oldest header, of 12 bytes, has the image's size elsewhere, and the library rejects it.
+  const headerBytes = file.readUInt32LE(14);
+  if (headerBytes > 12)
     assertPixelCount({ width: file.readUInt32LE(18), height: Math.abs(file.readInt32LE(22)) }, MAX_FULL_SIZE_PIXELS);
   const { height, width, data } = decode(file, { toRGBA: true, maxResolutionInMP: MAX_FULL_SIZE_PIXELS / 1e6 });
   // Many writers leave the alpha channel at zero, and viewers show such an image as opaque.

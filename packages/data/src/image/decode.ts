@@ -63,6 +63,9 @@ interface DecodeOptions extends ResizeOptions {
  * Decodes an image file and resizes it to `shape`. Transparent parts become white, more than 8 bits become 8, and CMYK
  * becomes RGB. The color profile of an RGB image is ignored, as PIL and OpenCV do.
  *
+ * Usually the library sharp, which wraps libvips, decodes and resizes in one pass. Faces, small JPEGs, special formats
+ * and resizing methods that libvips lacks take two steps: they are decoded to pixels, which `fitPixels` resizes.
+ *
  * @param landmarks If five facial landmarks are given, the face is aligned by them (docs/data.md).
  * @throws Error if the image is corrupt or truncated
  */
@@ -79,7 +82,7 @@ export async function decodeImage(
   const small = await maybeDecodeUprightJpeg(bytes, decoding, sizeBeforeCrop(shape, options.cropFraction));
   if (small !== null) return fitPixels(small, shape, options);
   const special =
-    (await maybeDecodeSpecialFormat(bytes, decoding, options)) ?? (await maybeDraft(bytes, shape, options));
+    (await maybeDecodeSpecialFormat(bytes, decoding, options)) ?? (await maybeShrinkOnLoad(bytes, shape, options));
   if (special !== null) return fitPixels(special, shape, options);
   if (isPilKernel(options.kernel) || (options.averagesAreas === true && bytes.length <= MAX_AVERAGED_FILE_BYTES))
     return fitPixels(await decodeUsualFormat(bytes, decoding), shape, options);
@@ -96,7 +99,7 @@ function shrinksOnLoad(bytes: Uint8Array, size: Omit<ImageShape, 'channels'>, op
 }
 
 /** Shrinks a large JPEG to the size that a PIL kernel would give it, which leaves only the crop to do. */
-async function maybeDraft(bytes: Uint8Array, shape: ImageShape, options: DecodeOptions): Promise<Pixels | null> {
+async function maybeShrinkOnLoad(bytes: Uint8Array, shape: ImageShape, options: DecodeOptions): Promise<Pixels | null> {
   const { kernel, fit = 'fill', cropFraction, decoding = 'viewer' } = options;
   const target = sizeBeforeCrop(shape, cropFraction);
   if (!isPilKernel(kernel) || !shrinksOnLoad(bytes, target, options)) return null;
@@ -186,6 +189,7 @@ async function maybeDecodeSpecialFormat(
   decoding: Decoding,
   options: RangeOptions,
 ): Promise<Reduced<Pixels> | null> {
+  // A deep image has more than 8 bits. Without a range of values to map to 8 bits, it is decoded like any other.
   const deep = await maybeReadDeepImage(bytes, decoding);
   const range = deep && rangeFor(deep, options);
   if (deep !== null && range !== null) return { ...toEightBits(deep, range), scale: deep.scale };

@@ -7,7 +7,16 @@ import type { DeepImage } from './value-range.ts';
 
 /** A PNG's bit depth is the byte after its width and height. */
 const PNG_OF_16_BITS = /^\x89PNG[^]{20}\x10/;
-const COLOUR_SPACES: readonly string[] = ['b-w', 'grey16', 'srgb', 'rgb16', 'scrgb'];
+/** This is the value of white in each of libvips' grey and RGB colour spaces. */
+const WHITE_BY_SPACE: Readonly<Record<string, number>> = {
+  'b-w': 255,
+  srgb: 255,
+  grey16: 65_535,
+  rgb16: 65_535,
+  scrgb: 1,
+};
+/** These are values of the TIFF tags SampleFormat and PlanarConfiguration. */
+const [IEEE_FLOAT, INTERLEAVED] = [3, 1];
 /** sharp casts 16-bit grey to unsigned integers, so signed values are raised by this much on their way through it. */
 const INT16_OFFSET = 2 ** 15;
 const UNSUPPORTED = 'is not read; save it with one or three channels of 16-bit integers or 32-bit floats';
@@ -34,9 +43,11 @@ export async function maybeReadDeepImage(bytes: Uint8Array, decoding: Decoding):
 async function readWithSharp(bytes: Uint8Array, decoding: Decoding): Promise<Reduced<DeepImage> | null> {
   const image = openWithSharp(bytes, decoding);
   const { space, depth, channels, bitsPerSample = 16 } = await image.metadata();
-  if (depth === 'uchar' || !COLOUR_SPACES.includes(space)) return null;
+  const white = WHITE_BY_SPACE[space];
+  if (depth === 'uchar' || white === undefined) return null;
   const isFloat = depth === 'float';
-  const type = `${bitsPerSample}-bit ${isFloat ? 'floats' : depth.startsWith('u') ? 'integers' : 'signed integers'}`;
+  const integers = depth.startsWith('u') ? 'integers' : 'signed integers';
+  const type = `${bitsPerSample}-bit ${isFloat ? 'floats' : integers}`;
   if (channels > 4 || (isFloat && space.endsWith('16')))
     throw new Error(`a TIFF of ${channels} × ${type} ${UNSUPPORTED}`);
   const offset = depth === 'short' && space.endsWith('16') ? INT16_OFFSET : 0;
@@ -49,7 +60,7 @@ async function readWithSharp(bytes: Uint8Array, decoding: Decoding): Promise<Red
   const [buffer, length] = [data.buffer as ArrayBuffer, info.height * info.width * info.channels];
   const values = new (depth === 'ushort' ? Uint16Array : Float32Array)(buffer, data.byteOffset, length);
   if (offset !== 0) values.forEach((value, index) => (values[index] = value - offset));
-  const nominalRange = [0, space.endsWith('16') ? 65_535 : space === 'scrgb' ? 1 : 255] as const;
+  const nominalRange = [0, white] as const;
   return {
     height: info.height,
     width: info.width,
@@ -68,7 +79,12 @@ async function readFloat64Tiff(bytes: Uint8Array): Promise<DeepImage> {
   const [header] = decode(bytes, { pages: [0], ignoreImageData: true });
   if (header === undefined) throw new Error('a TIFF without an image');
   const { height, width, samplesPerPixel: channels, bitsPerSample, sampleFormat, planarConfiguration } = header;
-  if (bitsPerSample !== 64 || sampleFormat !== 3 || channels > 4 || (channels > 1 && planarConfiguration !== 1))
+  if (
+    bitsPerSample !== 64 ||
+    sampleFormat !== IEEE_FLOAT ||
+    channels > 4 ||
+    (channels > 1 && planarConfiguration !== INTERLEAVED)
+  )
     throw new Error(`this layout of a TIFF of ${channels} × ${bitsPerSample} bits ${UNSUPPORTED}`);
   assertPixelCount({ height, width }, MAX_FULL_SIZE_PIXELS);
   const values = decode(bytes, { pages: [0] })[0]?.data as Float64Array;

@@ -78,18 +78,18 @@ export async function contentDigest(
       return null;
     }
   };
-  let turnMs = performance.now();
+  let lastYieldMs = performance.now();
   for (let begin = 0; begin < numImages; begin += CONCURRENT_READS) {
     const length = Math.min(CONCURRENT_READS, numImages - begin);
     const digests = await Promise.all(Array.from({ length }, (_, offset) => digestAt(begin + offset)));
     hash.update(`${digests.join('\n')}\n`);
     for (const digest of digests) onDigest?.(digest);
-    if (performance.now() - turnMs < 100) continue;
+    if (performance.now() - lastYieldMs < 100) continue;
     // Reads from the page cache are synchronous, and would starve signals and heartbeats.
     await new Promise(setImmediate);
     signal?.throwIfAborted();
     onProgress?.(begin + length);
-    turnMs = performance.now();
+    lastYieldMs = performance.now();
   }
   return hash.digest().toString('hex', 0, 16);
 }

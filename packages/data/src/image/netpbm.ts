@@ -34,8 +34,10 @@ interface Header extends Omit<Pixels, 'values'> {
 }
 
 function maybeHeader(bytes: Uint8Array): Header | null {
-  const kind = bytes[0] === 0x50 /* P */ ? '2356'.indexOf(String.fromCharCode(bytes[1] ?? 0)) : -1;
-  if (kind < 0) return null;
+  const magic = String.fromCharCode(bytes[0] ?? 0, bytes[1] ?? 0);
+  const isGrey = magic === 'P2' || magic === 'P5';
+  const isRgb = magic === 'P3' || magic === 'P6';
+  if (!isGrey && !isRgb) return null;
   const reader = { bytes, at: 2 };
   const width = nextNumber(reader);
   const height = nextNumber(reader);
@@ -43,7 +45,7 @@ function maybeHeader(bytes: Uint8Array): Header | null {
   if (width < 1 || height < 1 || maxValue < 1 || maxValue > 65535) throw new Error('impossible PGM or PPM header');
   assertPixelCount({ height, width }, MAX_IMAGE_PIXELS);
   reader.at += 1; // Exactly one whitespace character separates the header from the values.
-  return { height, width, channels: kind % 2 === 0 ? 1 : 3, maxValue, isBinary: kind >= 2, reader };
+  return { height, width, channels: isGrey ? 1 : 3, maxValue, isBinary: magic === 'P5' || magic === 'P6', reader };
 }
 
 function readValues<Values extends Uint8Array | Uint16Array>(

@@ -108,6 +108,7 @@ export function imageReader(options: ResizeOptions, cache?: ImageCache): ImageRe
       : decodeCrop(image.bytes, shape, { ...options, decoding }, crop);
   };
   const readFace = async (location: ImageLocation, shape: ImageShape, crop?: ChooseCrop): Promise<Uint8Array> => {
+    // `face` holds the landmarks to align by, or null if the detector found no face.
     if (location.face == null) throw new Error(NO_FACE);
     let values = cache?.get(location);
     if (values == null) {

@@ -79,7 +79,8 @@ export function isLargePhoto(bytes: Uint8Array): boolean {
 
 /** Decodes a baseline JPEG on a system without libturbojpeg. It returns null for a damaged file. */
 export async function maybeDecodeInWasm(bytes: Uint8Array, frame: Frame): Promise<Pixels | null> {
-  const current = await (decoder ??= loadDecoder());
+  decoder ??= loadDecoder();
+  const current = await decoder;
   try {
     current.jpeg.getEncodedBuffer(bytes.length).set(bytes);
     current.jpeg.decode();
@@ -105,7 +106,10 @@ interface JpegTraits {
   readonly numPixels: number;
 }
 
-/** Reads a JPEG's header. Returns null for other files. */
+/**
+ * Reads a JPEG's header, or returns null for other files. Each segment starts with a 2-byte marker and a 2-byte length.
+ * A frame segment has the height at byte 5, the width at byte 7 and the number of channels at byte 9.
+ */
 export function maybeJpegTraits(bytes: Uint8Array): JpegTraits | null {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   if (bytes.length < 4 || view.getUint16(0) !== START_OF_IMAGE) return null;

@@ -69,7 +69,8 @@ export function hasContrast([black, white]: Range, [min, max]: Range): boolean {
 }
 
 /**
- * Chooses the range in which an image is read, and tells the user unless it is the model's own and suits the image.
+ * Chooses the range in which an image is read: the one in the options, or without `valueRange` the nominal one if that
+ * applies, or else one that fits the image's own values. The user gets a note unless a fixed range suits the image.
  *
  * @returns null if the options state no range and the image is to be read as viewers read it.
  */
@@ -81,7 +82,8 @@ export function rangeFor(image: DeepImage, options: RangeOptions): Range | null 
   const note = (text: string): void => onRangeNote?.(`${text} data.resize.valueRange sets the range (docs/data.md).`);
   const isNominal =
     valueRange === undefined && nominalRange !== null && (values instanceof Uint16Array || suits(nominalRange));
-  const fixed = typeof valueRange === 'object' ? valueRange : isNominal ? nominalRange : null;
+  const explicitRange = typeof valueRange === 'object' ? valueRange : null;
+  const fixed = isNominal ? nominalRange : explicitRange;
   if (fixed !== null) {
     if (!suits(fixed)) {
       note(
@@ -98,9 +100,16 @@ export function rangeFor(image: DeepImage, options: RangeOptions): Range | null 
   return usual ?? extent;
 }
 
+function opaqueAlphaOf({ values, channels, isFloat }: DeepImage): number {
+  if (!isFloat) return 65_535;
+  // Programs that write float colours from 0 to 255 do the same with alpha.
+  const hasLargeAlpha = values.some((value, index) => (index + 1) % channels === 0 && value > 2);
+  return hasLargeAlpha ? 255 : 1;
+}
+
 /** Maps a range linearly to 0 to 255. Values outside it are clipped, NaN becomes black, and transparent parts white. */
 export function toEightBits(image: DeepImage, [black, white]: Range): Pixels {
-  const { height, width, channels, values, isFloat } = image;
+  const { height, width, channels, values } = image;
   const [numPixels, hasAlpha] = [height * width, channels % 2 === 0];
   const scale = 255 / (white - black);
   // This array rounds and clips what it is given, and turns NaN into 0.
@@ -109,8 +118,7 @@ export function toEightBits(image: DeepImage, [black, white]: Range): Pixels {
     for (let index = 0; index < values.length; index++) levels[index] = ((values[index] as number) - black) * scale;
     return { height, width, channels: channels as 1 | 3, values: new Uint8Array(levels.buffer) };
   }
-  // Programs that write float colours from 0 to 255 do the same with alpha.
-  const opaque = !isFloat ? 65_535 : values.some((value, index) => (index + 1) % channels === 0 && value > 2) ? 255 : 1;
+  const opaque = opaqueAlphaOf(image);
   for (let pixel = 0; pixel < numPixels; pixel++) {
     for (let colour = 0; colour < 3; colour++) {
       levels[4 * pixel + colour] =

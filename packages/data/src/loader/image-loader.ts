@@ -91,6 +91,7 @@ export function imageLoader(
     const images = new Uint8Array(items.length * imageBytes);
     const numDraws = new Int32Array(items.length);
     let slots = [...items.keys()];
+    // The first round decodes all slots, and each further round decodes replacements for those that failed.
     while (slots.length > 0) {
       const jobs: PoolJob[] = [];
       for (const slot of slots) {
@@ -132,7 +133,9 @@ export function imageLoader(
     if (corrupt.has(itemIndex)) return;
     corrupt.add(itemIndex);
     skipped.push({ id: itemAt(itemIndex).id, reason });
-    if (reason === NO_FACE || ++numBroken <= maxBroken) return;
+    if (reason === NO_FACE) return;
+    numBroken++;
+    if (numBroken <= maxBroken) return;
     throw new TooManyBrokenImagesError(
       maxBroken,
       skipped.filter((image) => image.reason !== NO_FACE),

@@ -1,5 +1,6 @@
-// This file compares a data set with a training record. Content decides first, because folders get renamed and
-// renumbered, and names decide for the classes of which no recorded image is left.
+// This file finds which classes of a data set a model has seen. The model's training record lists each run's trained
+// and held-out classes, with a hash of the name, digests (hashes) of images, and perhaps the first image's thumbnail.
+// Images are compared first, because folders get renamed. Names decide only for classes without a recorded image.
 import { type DecodingOptions, FINGERPRINT_BYTES, gatherImages } from '../copies/fingerprints.ts';
 import { matchFingerprints } from '../copies/match-fingerprints.ts';
 import { indexByClass, itemsOfClass } from '../core/class-index.ts';
@@ -20,7 +21,7 @@ export interface Overlap {
   readonly trained: ReadonlySet<string>;
   /** A run held these out, and none trained them. */
   readonly heldOut: ReadonlySet<string>;
-  /** These have the name of a trained class, such as `17`, in data that has no image in common with its data. */
+  /** These share only a generic name, such as `17`, with a trained class, and the two data sets share no image. */
   readonly namesakes: ReadonlySet<string>;
 }
 
@@ -33,7 +34,10 @@ export interface Sighting {
 /** At most this many images are decoded in search of resized copies. */
 const MAX_DECODED = 10_000;
 
-/** Finds the classes of a data set that a model was trained on. It reads one image of such a class, and all of the others. */
+/**
+ * Finds the classes of a data set that a model was trained on. It hashes the first image of each class, then the other
+ * images of the classes that this leaves open, and last compares the thumbnails of classes without any match.
+ */
 export async function findOverlap(
   record: TrainingRecord,
   dataset: ImageDataset,
@@ -44,15 +48,16 @@ export async function findOverlap(
   const byClass = indexByClass(dataset);
   const labelOf = (item: number): string => classes[items.at(item)?.classIndex as number] as string;
   const recorded = record.runs.flatMap(({ trained, heldOut }) => [...trained, ...heldOut]);
-  const known = new Set(recorded.flatMap(digestsOf));
-  const within = (begin: number, end: number): DecodingOptions => ({
+  const recordedDigests = new Set(recorded.flatMap(digestsOf));
+  const progressBetween = (begin: number, end: number): DecodingOptions => ({
     ...options,
     onShare: (share) => options.onShare?.(begin + share * (end - begin)),
   });
-  const sightIn = async (wanted: readonly number[], stage: DecodingOptions): Promise<Sighting[]> =>
+  const findRecordedAmong = async (wanted: readonly number[], stage: DecodingOptions): Promise<Sighting[]> =>
     (await shortDigests(dataset, wanted, stage)).flatMap((digest, at) =>
-      known.has(digest) ? [{ label: labelOf(wanted[at] as number), digest }] : [],
+      recordedDigests.has(digest) ? [{ label: labelOf(wanted[at] as number), digest }] : [],
     );
+  // This lists the images of the wanted classes. `begin` and `end` slice each class's images.
   const itemsWhere = (isWanted: (index: number) => boolean, begin = 0, end?: number): number[] =>
     classes.flatMap((_, index) => (isWanted(index) ? [...itemsOfClass(byClass, index).subarray(begin, end)] : []));
 
@@ -63,33 +68,34 @@ export async function findOverlap(
       trained.flatMap((each) => digestsOf(each).map((digest) => each.name + digest)),
     ),
   );
-  const firsts = await sightIn(
+  const firstImageMatches = await findRecordedAmong(
     itemsWhere(() => true, 0, 1),
-    within(0, 0.1),
+    progressBetween(0, 0.1),
   );
+  // A class is settled if its first image was trained under the same class name.
   const settled = new Set(
-    firsts
+    firstImageMatches
       .filter(({ label, digest }) => trainedImages.has(`${hashOfLabel.get(label)}${digest}`))
       .map(({ label }) => label),
   );
-  const sightings = firsts.concat(
-    await sightIn(
+  const sightings = firstImageMatches.concat(
+    await findRecordedAmong(
       itemsWhere((index) => !settled.has(classes[index] as string), 1),
-      within(0.1, 0.6),
+      progressBetween(0.1, 0.6),
     ),
   );
 
   // Classes without a known file may have been resized or re-encoded.
-  const sighted = new Set(sightings.map(({ label }) => label));
-  const sightedDigests = new Set(sightings.map(({ digest }) => digest));
+  const matchedLabels = new Set(sightings.map(({ label }) => label));
+  const matchedDigests = new Set(sightings.map(({ digest }) => digest));
   const missing = recorded.filter(
-    (each) => each.thumbnail !== undefined && !digestsOf(each).some((digest) => sightedDigests.has(digest)),
+    (each) => each.thumbnail !== undefined && !digestsOf(each).some((digest) => matchedDigests.has(digest)),
   );
-  const isUnsighted = (index: number): boolean => !sighted.has(classes[index] as string);
-  let candidates = missing.length === 0 ? [] : itemsWhere(isUnsighted);
+  const isUnmatched = (index: number): boolean => !matchedLabels.has(classes[index] as string);
+  let candidates = missing.length === 0 ? [] : itemsWhere(isUnmatched);
   if (candidates.length > MAX_DECODED) {
     const missingNames = new Set(missing.map(({ name }) => name));
-    candidates = itemsWhere((index) => isUnsighted(index) && missingNames.has(names[index] as string)).slice(
+    candidates = itemsWhere((index) => isUnmatched(index) && missingNames.has(names[index] as string)).slice(
       0,
       MAX_DECODED,
     );
@@ -100,10 +106,11 @@ export async function findOverlap(
       ...missing.map(({ thumbnail }) => Buffer.concat([Buffer.from(thumbnail as string, 'base64')], FINGERPRINT_BYTES)),
       await thumbnailsOf(
         gatherImages(candidates.length, (at) => [dataset, candidates[at] as number]),
-        within(0.6, 1),
+        progressBetween(0.6, 1),
       ),
     ]),
   );
+  // A match with a recorded thumbnail counts as that class's first digest. Any other match lies beyond `missing`.
   const copies = candidates.map((item, at) => ({
     label: labelOf(item),
     digest: missing[originals[missing.length + at] as number]?.images,
@@ -122,20 +129,22 @@ export function overlapOf(record: TrainingRecord, classes: readonly string[], si
   const nameOfLabel = new Map(named.map(({ label, name }) => [label, name]));
   const [trained, heldOut, namesakes] = [new Set<string>(), new Set<string>(), new Set<string>()];
   for (const run of record.runs) {
-    const votes = votesOf(run, sightings, nameOfLabel);
-    const numConfirmed = named.filter(({ label, name }) => votes.get(label)?.names.has(name) === true).length;
-    const keepsNames = numConfirmed > 0 && 2 * numConfirmed >= votes.size;
+    const countsByLabel = countMatches(run, sightings, nameOfLabel);
+    const numConfirmed = named.filter(({ label, name }) => countsByLabel.get(label)?.names.has(name) === true).length;
+    // Generic names are trusted if at least half of the classes with matching images still have their recorded name.
+    const keepsNames = numConfirmed > 0 && 2 * numConfirmed >= countsByLabel.size;
     const [trainedNames, heldOutNames] = [run.trained, run.heldOut].map(
       (side) => new Set(side.map(({ name }) => name)),
     );
     for (const { label, name, isWord } of named) {
-      const vote = votes.get(label);
-      if (vote !== undefined) {
+      const counts = countsByLabel.get(label);
+      if (counts !== undefined) {
         // One stray copy of a trained image does not outweigh the images that a run held out.
-        (vote.trained >= 2 || vote.trained >= vote.heldOut ? trained : heldOut).add(label);
+        if (counts.trained >= 2 || counts.trained >= counts.heldOut) trained.add(label);
+        else heldOut.add(label);
       } else if (trainedNames?.has(name) === true) {
         if (isWord || keepsNames) trained.add(label);
-        else if (votes.size === 0) namesakes.add(label);
+        else if (countsByLabel.size === 0) namesakes.add(label);
       } else if (heldOutNames?.has(name) === true && (isWord || keepsNames)) heldOut.add(label);
     }
   }
@@ -149,9 +158,9 @@ export async function findTrainedImages(
   dataset: ImageDataset,
   { items = Int32Array.from(dataset.items.keys()), ...options }: DecodingOptions & { readonly items?: Int32Array } = {},
 ): Promise<Set<number>> {
-  const known = new Set(record.runs.flatMap(({ trained }) => trained.flatMap(digestsOf)));
-  const digests = known.size === 0 ? [] : await shortDigests(dataset, items, options);
-  return new Set(digests.flatMap((digest, at) => (known.has(digest) ? (items[at] as number) : [])));
+  const recordedDigests = new Set(record.runs.flatMap(({ trained }) => trained.flatMap(digestsOf)));
+  const digests = recordedDigests.size === 0 ? [] : await shortDigests(dataset, items, options);
+  return new Set(digests.flatMap((digest, at) => (recordedDigests.has(digest) ? (items[at] as number) : [])));
 }
 
 /** Returns digests as a record has them, and '' for an unreadable image. */
@@ -166,22 +175,22 @@ async function shortDigests(
   );
 }
 
-/** A class has this many images on each side of a run, where they were in the classes `names`. */
-interface Vote {
+/** This counts the images of a class that a run trained and held out. `names` are their recorded classes' hashes. */
+interface MatchCounts {
   trained: number;
   heldOut: number;
   readonly names: Set<string>;
 }
 
-function votesOf(
+function countMatches(
   run: RecordedRun,
   sightings: readonly Sighting[],
   nameOfLabel: ReadonlyMap<string, string>,
-): Map<string, Vote> {
+): Map<string, MatchCounts> {
   const namesOn = (side: readonly RecordedClass[]): Map<string, string> =>
     new Map(side.flatMap((each) => digestsOf(each).map((digest) => [digest, each.name])));
   const nameOfImage = { trained: namesOn(run.trained), heldOut: namesOn(run.heldOut) };
-  const votes = new Map<string, Vote>();
+  const countsByLabel = new Map<string, MatchCounts>();
   for (const { label, digest } of sightings) {
     const found = (['trained', 'heldOut'] as const).flatMap((side) => {
       const name = nameOfImage[side].get(digest?.slice(0, HASH_DIGITS) ?? '');
@@ -190,13 +199,13 @@ function votesOf(
     // An image that the run had on both sides counts for the side on which its class had this name.
     const own = found.filter(({ name }) => name === nameOfLabel.get(label));
     for (const { side, name } of own.length > 0 ? own : found) {
-      const vote = votes.get(label) ?? { trained: 0, heldOut: 0, names: new Set() };
-      votes.set(label, vote);
-      vote[side]++;
-      vote.names.add(name);
+      const counts = countsByLabel.get(label) ?? { trained: 0, heldOut: 0, names: new Set() };
+      countsByLabel.set(label, counts);
+      counts[side]++;
+      counts.names.add(name);
     }
   }
-  return votes;
+  return countsByLabel;
 }
 
 function digestsOf({ images }: RecordedClass): string[] {

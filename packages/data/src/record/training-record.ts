@@ -16,14 +16,14 @@ import { type DigestOptions, imageDigests } from '../image/digest.ts';
 export interface RecordedClass {
   /** This is the hash of the class's name. */
   readonly name: string;
-  /** These are the digests of some or all of its images, end to end. */
+  /** These are the concatenated digests (content hashes) of some or all of its images. */
   readonly images: string;
   /** This is the perceptual fingerprint of the first of them in base64, by which a resized copy is recognized. */
   readonly thumbnail?: string | undefined;
 }
 
 export interface RecordedRun {
-  /** The classes that validated count as trained. */
+  /** Classes that were used for validation count as trained. */
   readonly trained: readonly RecordedClass[];
   readonly heldOut: readonly RecordedClass[];
   /** Whether every trained image has its digest here. */
@@ -39,23 +39,23 @@ export interface TrainingRecord {
 
 /** Names and digests are cut to this many hex digits. */
 export const HASH_DIGITS = 12;
-/** Each side of a run keeps about this many digests, but at least one for each class. */
+/** The trained and the held-out classes each keep about this many digests in all, but at least one per class. */
 const MAX_DIGESTS = 20_000;
 const MAX_THUMBNAILS = 500;
 
 export const UNKNOWN_TRAINING: TrainingRecord = { format: 1, runs: [], isComplete: false };
 
-/** Records the two sides of a run's data. @throws DataStorageError */
+/** Records a run's training and held-out (`unseen`) classes. @throws DataStorageError */
 export async function recordTraining(
   { train, unseen }: DatasetSplit,
   options: DigestOptions = {},
 ): Promise<TrainingRecord> {
   const trained = await recordClasses(train, new Set(), options);
   const heldOut = unseen === null ? [] : await recordClasses(unseen, new Set(sharedClasses(train, unseen)), options);
-  const pictured = [...pickEvenly(trained, MAX_THUMBNAILS), ...pickEvenly(heldOut, MAX_THUMBNAILS)];
-  const images = gatherImages(pictured.length, (at) => (pictured[at] as SampledClass).first);
+  const withThumbnail = [...pickEvenly(trained, MAX_THUMBNAILS), ...pickEvenly(heldOut, MAX_THUMBNAILS)];
+  const images = gatherImages(withThumbnail.length, (at) => (withThumbnail[at] as SampledClass).first);
   const fingerprints = await thumbnailsOf(images, options);
-  pictured.forEach((sampled, at) => {
+  withThumbnail.forEach((sampled, at) => {
     sampled.thumbnail = fingerprints.toString('base64', at * FINGERPRINT_BYTES, (at + 1) * FINGERPRINT_BYTES);
   });
   const stored = ({ first: _, ...recorded }: SampledClass): RecordedClass => recorded;
@@ -78,6 +78,7 @@ export async function thumbnailsOf(images: Images, options: DecodingOptions): Pr
 }
 
 interface SampledClass extends RecordedClass {
+  /** This is the data set and the index of the class's first readable image. */
   readonly first: readonly [ImageDataset, number];
   thumbnail?: string;
 }

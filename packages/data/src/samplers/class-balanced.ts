@@ -32,7 +32,7 @@ export function classBalancedSampler(
   if (stepsPerEpoch === 0) throw new TooFewImagesError(dataset.name, globalBatch, dataset.items.length);
   const byClass = indexByClass(dataset);
   const nonEmptyClasses = [...dataset.classes.keys()].filter((index) => itemsOfClass(byClass, index).length > 0);
-  // A class has as many turns in each cycle as its weight.
+  // A class of weight w appears w times in each permutation, and `turn` numbers those appearances.
   const turns = nonEmptyClasses.flatMap((classIndex) =>
     Array.from({ length: weightOfClass(plan, classIndex) }, (_, turn) => ({ classIndex, turn })),
   );

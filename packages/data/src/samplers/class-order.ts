@@ -35,6 +35,7 @@ export interface Visits {
 
 /** Returns the maximum number of batches of P distinct classes, if class c can be visited `numVisits[c]` times. */
 export function maxSteps(numVisits: Int32Array, classesPerBatch: number): number {
+  // A class fills at most one slot per step, so fewer steps leave fewer usable visits. This iterates to a fixed point.
   const slotsIn = (steps: number): number => numVisits.reduce((sum, count) => sum + Math.min(count, steps), 0);
   let steps = Infinity;
   while (!Number.isFinite(steps) || slotsIn(steps) < steps * classesPerBatch) {

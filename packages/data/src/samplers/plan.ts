@@ -101,7 +101,11 @@ export function checkBatch(
 /** Returns the weight of a class. */
 export function weightOfClass({ weights = [] }: WeightedPlan, classIndex: number): number {
   let end = 0;
-  return weights.find(({ numClasses }) => classIndex < (end += numClasses))?.weight ?? 1;
+  for (const { numClasses, weight } of weights) {
+    end += numClasses;
+    if (classIndex < end) return weight;
+  }
+  return 1;
 }
 
 /** Returns the item indices of an epoch in order, in which each is repeated as often as its class's weight says. */
@@ -110,7 +114,10 @@ export function weightedItems({ items }: Pick<Dataset, 'items'>, plan: WeightedP
   const counts = Int32Array.from(items, ({ classIndex }) => weightOfClass(plan, classIndex));
   const repeated = new Int32Array(counts.reduce((sum, count) => sum + count, 0));
   let end = 0;
-  counts.forEach((count, item) => repeated.fill(item, end, (end += count)));
+  counts.forEach((count, item) => {
+    repeated.fill(item, end, end + count);
+    end += count;
+  });
   return repeated;
 }
 

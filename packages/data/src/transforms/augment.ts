@@ -199,7 +199,8 @@ export function mirror(values: Uint8Array, { width, channels }: ImageShape): voi
   unflipped.set(values);
   const source = new DataView(unflipped.buffer);
   const target = new DataView(values.buffer, values.byteOffset, values.length);
-  // A pixel moves as one word of four bytes. The next pixel overwrites the fourth, for which the last has no room.
+  // For speed, each 3-byte pixel is copied as 4 bytes, and the next pixel overwrites the extra byte. The image's last
+  // pixel has no room for that byte, so it is copied separately.
   const last = values.length - 3;
   for (let row = 0; row < values.length; row += rowBytes) {
     const end = Math.min(row + rowBytes, last);

@@ -25,7 +25,8 @@ export function warp(
   const squaredScale = a * a + b * b;
   // Each output pixel (x', y') is sampled at the inverse transform: (x, y) = (c, s; −s, c) · (x' − tx, y' − ty).
   const [c, s] = [a / squaredScale, b / squaredScale];
-  if (a === 1 && b === 0 && Number.isInteger(tx) && Number.isInteger(ty)) {
+  const isWholePixelShift = a === 1 && b === 0 && Number.isInteger(tx) && Number.isInteger(ty);
+  if (isWholePixelShift) {
     const [first, end] = [Math.max(0, tx), Math.min(width, image.width + tx)];
     for (let row = Math.max(0, ty); row < Math.min(height, image.height + ty) && first < end; row++) {
       const from = ((row - ty) * image.width + first - tx) * channels;
@@ -39,7 +40,7 @@ export function warp(
   return { height, width, channels, values };
 }
 
-/** Samples one output row, which is `dy` below the translation. The inside of an RGB image needs no checks and no loop. */
+/** Samples the output row y' = ty + dy. RGB pixels away from the border take a fast path without bounds checks. */
 function warpRow(image: Pixels, target: Uint8Array, c: number, s: number, tx: number, dy: number, fill: number): void {
   const { height, width, channels, values } = image;
   const rowLength = 3 * width;
@@ -83,14 +84,14 @@ function needsHalving({ height, width }: Pixels, scale: number): boolean {
 }
 
 /** Halving this many rows of a camera's photo takes about a millisecond. */
-const ROWS_PER_TURN = 32;
+const ROWS_PER_YIELD = 32;
 
 /** Makes the halved images that {@link smoothWarp} needs for this scale, and lets the event loop run in between. */
 export async function prepareSmoothWarp(image: Pixels, scale: number): Promise<void> {
   if (!needsHalving(image, scale)) return;
   const half = blankHalf(image);
-  for (let row = 0; row < half.height; row += ROWS_PER_TURN) {
-    halveRows(image, half, row, Math.min(half.height, row + ROWS_PER_TURN));
+  for (let row = 0; row < half.height; row += ROWS_PER_YIELD) {
+    halveRows(image, half, row, Math.min(half.height, row + ROWS_PER_YIELD));
     await setImmediate();
   }
   halves.set(image, half);
@@ -101,8 +102,8 @@ const halves = new WeakMap<Pixels, Pixels>();
 
 /** Averages each 2×2 block. The result is remembered, since a search for faces takes many views of one photo. */
 function halved(image: Pixels): Pixels {
-  const known = halves.get(image);
-  if (known !== undefined) return known;
+  const cached = halves.get(image);
+  if (cached !== undefined) return cached;
   const half = blankHalf(image);
   halveRows(image, half, 0, half.height);
   halves.set(image, half);
