@@ -78,11 +78,17 @@ describe('an ONNX file', () => {
   });
 });
 
-it('an ONNX file whose stem pools over other windows, as fast-reid’s, is refused', async () => {
+it.each([
+  { name: 'ceil_mode', i: 1, type: onnx.AttributeProto.AttributeType.INT }, // as in fast-reid
+  { name: 'kernel_shape', ints: [2, 2], type: onnx.AttributeProto.AttributeType.INTS },
+  { name: 'strides', ints: [1, 1], type: onnx.AttributeProto.AttributeType.INTS },
+])('an ONNX file whose stem pools with other $name is refused', async (changed) => {
   const { graph, ...model } = onnx.ModelProto.decode(readFileSync(golden('resnet50-script.onnx')));
-  const attribute = [{ name: 'ceil_mode', i: 1, type: onnx.AttributeProto.AttributeType.INT }];
-  const node = graph?.node?.map((op) => (op.opType === 'MaxPool' ? { ...op, attribute } : op)) ?? [];
-  const path = join(folder, 'ceil.onnx');
+  const node = (graph?.node ?? []).map((op) => {
+    const others = op.attribute?.filter(({ name }) => name !== changed.name) ?? [];
+    return op.opType === 'MaxPool' ? { ...op, attribute: [...others, changed] } : op;
+  });
+  const path = join(folder, `${changed.name}.onnx`);
   writeFileSync(path, onnx.ModelProto.encode({ ...model, graph: { ...graph, node } }).finish());
   await expect(readWeights(path).then((file) => matchWeights(file, person))).rejects.toMatchObject({
     code: 'CIRCLET_WEIGHTS_STRUCTURE',

@@ -39,11 +39,16 @@ export function isSameOp(op: GraphOp, { opType, attributes }: OnnxNode): boolean
   const integers = (key: string): number[] | undefined =>
     attributes[key] === undefined ? undefined : [attributes[key]].flat().filter((value) => typeof value === 'number');
   const isAll = (key: string, wanted: number): boolean => (integers(key) ?? []).every((value) => value === wanted);
-  if (op.kind === 'linear') return integers('transB')?.[0] === 1;
+  if (op.kind === 'linear') return integers('transB')?.[0] === 1 && isAll('alpha', 1) && isAll('beta', 1);
   if (opType === 'AveragePool')
     return op.kind === 'mean' && integers('kernel_shape')?.join() === op.x.shape.slice(1, 3).join();
   if (op.kind === 'maxPool') {
-    return (integers('pads') ?? [0]).every((pixels) => pixels === op.padding) && isAll('ceil_mode', 0);
+    return (
+      integers('kernel_shape')?.join() === op.size.join() &&
+      (integers('strides') ?? [1, 1]).join() === op.stride.join() &&
+      (integers('pads') ?? [0]).every((pixels) => pixels === op.padding) &&
+      isAll('ceil_mode', 0)
+    );
   }
   if (op.kind !== 'convolution') return true;
   const [top = 0, left = 0, bottom = 0, right = 0] = integers('pads') ?? [];
