@@ -26,8 +26,8 @@ export async function callAsync(
   options: CallOptions = {},
 ): Promise<Pointer[]> {
   const { api } = runtime;
-  const status = api.TF_NewStatus();
   const op = createOp(runtime, name, inputs, options);
+  const status = api.TF_NewStatus();
   try {
     // koffi (the C FFI) writes the results into these arrays, and needs one slot even if there is no result.
     const results: (Pointer | null)[] = new Array<Pointer | null>(Math.max(numOutputs, 1)).fill(null);

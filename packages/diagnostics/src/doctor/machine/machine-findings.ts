@@ -51,15 +51,17 @@ function processorFinding({ processor, processorFlags, arch, platform }: Machine
   if (processorFlags === '') {
     return finding.ok(`${processor}: its instruction sets cannot be read on ${platform}, ${arch}`);
   }
+  // The checks below concern x86's instruction sets.
+  if (arch !== 'x64') return finding.ok(`${processor}: ${arch}`);
   const can = (flag: string): boolean => new RegExp(`\\b${flag}\\b`).test(processorFlags);
-  if (arch === 'x64' && !can('avx')) {
+  if (!can('avx')) {
     return finding.error(
       `${processor} has no AVX, which TensorFlow needs; use another host, ` +
         "or a virtual machine that passes the host's CPU through",
     );
   }
   const level = levelOf(processorFlags);
-  return arch === 'x64' && !can('avx2')
+  return !can('avx2')
     ? finding.warning(`${processor} has AVX but not AVX2, so training is slow here; use another host if there is one`)
     : finding.ok(
         `${processor}: ${level}, bf16 ${x86HasBf16(new Set(processorFlags.split(/\s+/))) ? 'native' : 'not native, fp32 is faster'}`,
