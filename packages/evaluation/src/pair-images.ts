@@ -26,7 +26,7 @@ export function locatePairs(list: PairList, paths: readonly string[], where: str
   const positionOf = (image: ListedImage, line: number): number => {
     const [position, another] = found.get(image.name.normalize('NFC'))?.get(image.number) ?? [];
     if (position === undefined) {
-      const folder = found.has(image.name)
+      const folder = found.has(image.name.normalize('NFC'))
         ? `the folder '${image.name}' has no such number`
         : 'no folder has that name';
       throw new PairListError(line, `expected the image ${pathOf(image)} in ${where}: ${folder}`);

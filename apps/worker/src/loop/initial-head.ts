@@ -21,7 +21,7 @@ export async function initializeHead(
   group: Group,
   { split: { train }, shape }: Pick<TrainingData, 'split' | 'shape'>,
   { head, seed, data: { resize, maxBroken } }: Recipe,
-  { onBegin, ...progress }: InitialHeadOptions,
+  { onBegin, onProgress, signal }: InitialHeadOptions,
 ): Promise<void> {
   if (head.init !== 'mean-embeddings') return;
   const items = sampleEachClass(train, head.initImages ?? DEFAULT_IMAGES_PER_CLASS, seed);
@@ -30,5 +30,5 @@ export async function initializeHead(
   await using loader = imageLoader(train, { shape, seed, resize, maxBroken, prefetch: 0 });
   const load = (wanted: Int32Array) => loader.load({ items: wanted, augment: null });
   const samples = { items, labels, numClasses: train.classes.length, load };
-  await initializeHeadFromEmbeddings(trainer, group, samples, progress);
+  await initializeHeadFromEmbeddings(trainer, group, samples, { signal, onShare: onProgress });
 }
