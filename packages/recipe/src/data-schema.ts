@@ -82,7 +82,7 @@ const data = z.strictObject({
     .union([z.record(z.string(), z.union([z.string(), z.int().min(1)])), z.string().min(1)])
     .default({})
     .describe(
-      'Columns of a table that are not recognized by their names, as { path: file, label: sku } or path=file,label=sku.',
+      'Columns of a table that are not recognised by their names, as { path: file, label: sku } or path=file,label=sku.',
     ),
   imageRoot: optionalText.describe("Folder that holds the images of a table; null: the table's folder."),
   options: optionsSchema.optional().describe('The options of a data set that a plugin defines.'),

@@ -13,7 +13,7 @@ export { gpuMemoryAdvice, LESS_MEMORY } from './batch-plan.ts';
 export { RecipeBatchError, RecipeError, RecipeInvalidError, RecipeNotFoundError } from './errors.ts';
 export { isHeadLayoutOpen, shardedIfLarge } from './head-sharding.ts';
 export { recipeJsonSchema } from './json-schema.ts';
-export { applyOverrides, type OverrideValue, overrideWritten } from './overrides.ts';
+export { applyOverrides, type OverrideValue, overrideWritten, valuesByKey } from './overrides.ts';
 export { MAX_RECIPE_BYTES, MAX_RECIPE_GRAPH_BYTES } from './limits.ts';
 export {
   BUILT_IN_LOSSES,

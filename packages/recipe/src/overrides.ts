@@ -70,6 +70,24 @@ export function overrideWritten(
   return checkSchema(document);
 }
 
+/**
+ * Returns the values that overrides set, parsed but not validated, by dotted key and with aliases resolved. A mapping or
+ * a list also gives a key for each of its entries, so that every spelling of an override can be looked up in one way.
+ */
+export function valuesByKey(overrides: Readonly<Record<string, unknown>>): Record<string, unknown> {
+  const values = new Map<string, unknown>();
+  const add = (key: string, value: unknown): void => {
+    values.set(resolveAliasInKey(key), value);
+    if (typeof value !== 'object' || value === null) return;
+    for (const [name, inner] of Object.entries(value)) add(`${key}.${name}`, inner);
+  };
+  for (const [key, value] of Object.entries(overrides)) {
+    const path = pathOf(key);
+    add(path.join('.'), typeof value === 'string' ? valueOf(value, path) : value);
+  }
+  return Object.fromEntries(values);
+}
+
 type Path = readonly (string | number)[];
 
 /** Reads `losses.0.gamma`, and `losses[0].gamma` as messages spell it. */

@@ -327,7 +327,7 @@ const recipe = z.strictObject({
         .nullable()
         .optional()
         .describe(
-          'Packs gradients as bfloat16 on the device and adds them in float32, like bf16_compress_hook in PyTorch. This halves the copies to the host and the network traffic. {} turns it on and null turns it off. By default it is on for a new run in bf16 on GPUs, unless deterministic or powerSGD is set.',
+          'Packs gradients as bfloat16 on the device and adds them in float32, like bf16_compress_hook in PyTorch. This halves the copies to the host and the network traffic. {} turns it on and null turns it off. By default it is on for a new run in bf16 on GPUs, unless deterministic, powerSGD or wire: fp32 is set. It then takes its size from bucketMegabytes, if that is set.',
         ),
       powerSGD: z
         .strictObject({
