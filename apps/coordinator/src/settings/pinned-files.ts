@@ -28,15 +28,21 @@ export const SFACE_NOTICE =
 /** Returns the path of a repository's file, and checks its hash if one is given. @throws Error with only the reason */
 export async function fetchPinned(hub: HubModel, file: string, sha256: string | null): Promise<string> {
   const path = await hub.fetchFile(file).catch((cause: unknown) => {
-    // The Hub's own remedy, which follows its first sentence, is about other models.
-    throw new Error(messageOf(cause).split(/\.(?: |$)/)[0], { cause });
+    throw new Error(faultOf(cause), { cause });
   });
   if (path === null) throw new Error('the file is not there');
   const found = createHash('sha256')
     .update(await readFile(path))
     .digest('hex');
-  if (found !== (sha256 ?? found)) throw new Error(`${path} has the SHA-256 ${found} instead of ${sha256}`);
+  if (sha256 !== null && found !== sha256) throw new Error(`${path} has the SHA-256 ${found} instead of ${sha256}`);
   return path;
+}
+
+/** Describes a failed download without the remedy in a HubError's message, which is about other models. */
+function faultOf(error: unknown): string {
+  if (!(error instanceof Error && 'fault' in error)) return messageOf(error);
+  const fault = String(error.fault);
+  return error.cause === undefined ? fault : `${fault}: ${messageOf(error.cause)}`;
 }
 
 /** Downloads and verifies SFace, and returns the URL of its file with the commit. @throws UsageError */
