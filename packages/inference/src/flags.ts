@@ -17,7 +17,7 @@ function numeric(flag: string, value: unknown): number {
 export const MODEL: Flag = {
   name: 'model',
   value: 'FILE',
-  help: 'Model file, the folder or s3:// URL of the run that trained it, or hf://OWNER/NAME',
+  help: 'Model file, the folder or s3:// URL of the run that trained it, an ONNX file, or hf://OWNER/NAME',
   default: 'runs/latest',
 };
 
@@ -66,7 +66,7 @@ export const LABEL_FLAGS: readonly Flag[] = section('Labels (docs/data.md)', [
   {
     name: 'columns',
     value: 'ROLE=NAME,…',
-    help: 'Columns of a table that are not recognized, as in path=file,label=sku',
+    help: 'Columns of a table that are not recognised, as in path=file,label=sku',
   },
   { name: 'image-root', value: 'FOLDER', help: 'Folder that holds the images of a table; default: the table’s folder' },
 ]);

@@ -11,6 +11,7 @@ const OTHER_NAMES: Readonly<Record<string, readonly string[]>> = {
   'image-size': ['img-size', 'input-size', 'imgsz'],
   'embedding-dim': ['embedding-size', 'embedding-dimension', 'embed-dim'],
   pretrained: ['weights', 'initial-weights', 'initial-checkpoint'],
+  unlabeled: ['unlabelled'],
   recipe: ['config'],
   decoders: ['num-workers'],
   data: ['data-dir', 'data-path', 'data-root', 'dataset', 'images'],

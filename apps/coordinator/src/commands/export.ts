@@ -30,7 +30,7 @@ export const command: Command<ExportFlags> = {
   description:
     'Exports a model as ONNX, as a tfjs graph model for browsers, as a TensorFlow SavedModel, or as safetensors for PyTorch.',
   flags: [
-    MODEL,
+    { ...MODEL, help: 'Model file, or the folder or s3:// URL of the run that trained it' },
     PLUGIN,
     { name: 'format', value: 'NAME', help: 'Output format: onnx, tfjs, savedmodel or safetensors', isRequired: true },
     { name: 'out', value: 'PATH', help: 'File to write, or folder for tfjs and savedmodel', isRequired: true },
@@ -42,7 +42,7 @@ export const command: Command<ExportFlags> = {
     {
       name: 'names',
       value: 'NAME',
-      help: 'Naming scheme for safetensors: insightface, torchvision, timm, fast-reid, transformers or dinov2; default: that of the network’s origin',
+      help: 'Naming scheme for safetensors: insightface, torchvision, timm, transformers, fast-reid, pretrainedmodels, dinov2 or circlet; default: that of the network’s origin',
     },
   ],
   examples: [

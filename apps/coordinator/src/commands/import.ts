@@ -7,9 +7,9 @@ import { convertWeights, type ImportFlags } from '../operations/import-weights.t
 
 export const command: Command<ImportFlags> = {
   group: 'Use a model',
-  summary: 'Make a model from PyTorch weights',
+  summary: 'Make a model from PyTorch or ONNX weights',
   description:
-    'Makes a model from PyTorch weights. To fine-tune them you need no import: pass --pretrained=FILE to launch.',
+    'Makes a model from PyTorch or ONNX weights. To fine-tune them you need no import: pass --pretrained=FILE to launch.',
   flags: [
     {
       name: 'weights',
@@ -26,7 +26,7 @@ export const command: Command<ImportFlags> = {
     {
       name: 'names',
       value: 'NAME',
-      help: 'Naming scheme of the tensors: insightface, torchvision, timm, fast-reid or circlet; auto detects it',
+      help: 'Naming scheme of the tensors: insightface, torchvision, timm, transformers, fast-reid, pretrainedmodels, dinov2 or circlet; auto detects it',
       default: 'auto',
     },
     ...PRETRAINED_FLAGS,

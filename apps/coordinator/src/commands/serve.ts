@@ -3,6 +3,12 @@ import type { LaunchFlags } from '../operations/coordinate.ts';
 import { launch } from '../operations/launch.ts';
 import { command as launchCommand, MULTI_NODE } from './launch.ts';
 
+/** These flags of `launch` mean something else here, because `serve` starts no workers and ignores its host's GPUs. */
+const OWN_HELP: Readonly<Record<string, string>> = {
+  workers: 'Number of workers to wait for, on all hosts; default: 2, or the resumed run’s',
+  'tensorflow-log': 'Has no effect, because serve starts no workers',
+};
+
 export const command: Command<LaunchFlags> = {
   group: 'Train',
   summary: 'Coordinate the training of workers on other hosts',
@@ -20,7 +26,9 @@ export const command: Command<LaunchFlags> = {
       value: 'FILE',
       help: 'File that holds the join token during the run; default: a file in ~/.circlet',
     },
-    ...launchCommand.flags.filter(({ section }) => section !== MULTI_NODE),
+    ...launchCommand.flags
+      .filter(({ section }) => section !== MULTI_NODE)
+      .map((flag) => ({ ...flag, help: OWN_HELP[flag.name] ?? flag.help })),
   ],
   examples: [
     'serve --bind=tcp://10.0.0.1:7000 --workers=4 --recipe=face-r100 --data=PATH',
