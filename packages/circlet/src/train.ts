@@ -10,7 +10,7 @@ export type RecipeInput = Readonly<Record<string, unknown>>;
 export interface TrainOptions extends CallOptions, LabelOptions {
   /**
    * The name of a built-in recipe, a YAML file or an object. The default is `emoji-quickstart`, or the resumed run's. With `'auto'`,
-   * the recipe is chosen for `data` as `circlet train` does, which takes no `validateEvery`.
+   * the recipe is chosen for `data` as `circlet train` does.
    */
   readonly recipe?: string | RecipeInput;
   /** The training images, such as a folder with a subfolder for each class. */
@@ -50,7 +50,7 @@ export interface TrainOptions extends CallOptions, LabelOptions {
   readonly precision?: 'auto' | 'fp32' | 'bf16' | 'fp16';
   /** Evaluates on the held-out classes every so many steps, as well as at the end. */
   readonly validateEvery?: number;
-  /** Verification sets to score during training, such as `lfw.bin` or `FOLDER,pairs=pairs.txt`. It needs a named recipe. */
+  /** Verification sets to score during training, such as `lfw.bin` or `FOLDER,pairs=pairs.txt`. */
   readonly validateOn?: readonly string[];
   /** The number of worker processes. The default is one for each GPU, or 2 on a CPU. */
   readonly workers?: number;

@@ -12,6 +12,8 @@ export interface Flag {
   readonly section?: string;
   /** The value of an absent flag. A default that depends on other things is described in `help` instead. */
   readonly default?: string;
+  /** A program's `false` is passed on, to turn off a setting that is inherited. Otherwise it counts as absent. */
+  readonly keepsFalse?: true;
   readonly isRepeatable?: true;
   readonly isRequired?: true;
   /** Checks a value from the command line or from a program, and returns it in its type. Without it, the value is text. */
@@ -38,13 +40,16 @@ export function typedOptions<Options>(flags: readonly Flag[], values: Readonly<R
   const entries = flags.flatMap((flag) => {
     const value = values[optionKey(flag)] ?? flag.default;
     if (value === undefined) return [];
-    const text = (one: unknown): string => expandArgument(String(one));
-    const typed =
-      flag.parse?.(`--${flag.name}`, value) ??
-      (value === true ? value : flag.isRepeatable === true ? [value].flat().map(text) : text(value));
-    return [[optionKey(flag), typed] as const];
+    return [[optionKey(flag), flag.parse?.(`--${flag.name}`, value) ?? plainValue(flag, value)] as const];
   });
   return Object.fromEntries(entries) as Options;
+}
+
+/** Returns the value of a flag that has no `parse`: a boolean, a text, or a list of texts. */
+function plainValue({ isRepeatable }: Flag, value: unknown): boolean | string | string[] {
+  if (typeof value === 'boolean') return value;
+  const text = (one: unknown): string => expandArgument(String(one));
+  return isRepeatable === true ? [value].flat().map(text) : text(value);
 }
 
 /** Returns a check that accepts an integer in a range, as a number or as text, and otherwise throws the given kind of error. */

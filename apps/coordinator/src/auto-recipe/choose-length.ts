@@ -116,8 +116,13 @@ function divideTime(
   const train = limitOf(isProbe && isSampled ? shares.train / 2 : shares.train, numImages);
   const validation = limitOf(shares.validation, numSpared);
   const test = limitOf(shares.test, split.numHeldOut, cost.heldOut);
-  const numValidations = (steps: number): number =>
+  const usualValidations = (steps: number): number =>
     mode === 'quick' && steps < MIN_STEPS_TO_VALIDATE_OFTEN ? 2 : NUM_VALIDATIONS[mode];
+  const { validateEvery } = fixed;
+  const numValidations = (steps: number): number => {
+    if (validateEvery === undefined) return usualValidations(steps);
+    return validateEvery > 0 ? Math.ceil(steps / validateEvery) : 1;
+  };
   const secondsFor = (steps: number): number => {
     const embedded = { train, validation, test };
     const run = { ...workload, isProbe, lower, embedded, steps, numValidations: numValidations(steps) };
@@ -128,7 +133,7 @@ function divideTime(
   let affordable = fullSteps;
   while (affordable > 0 && secondsFor(affordable) > available) affordable--;
   // The last validation then falls on the last step, whose evaluation it shares.
-  const count = numValidations(affordable);
+  const count = usualValidations(affordable);
   const rounded = Math.max(1, affordable - (affordable < count ? 0 : affordable % count));
   const steps =
     fixed.epochs === undefined
@@ -152,11 +157,11 @@ function divideTime(
     freezes: !isProbe && lower !== 'trained',
     caches: !isProbe && lower === 'cached',
     validation: {
-      everySteps: Math.max(1, Math.round(steps / numValidations(steps))),
+      everySteps: Math.max(1, Math.round(steps / usualValidations(steps))),
       // So few epochs do not overfit, and a small validation split would only pick an earlier step by chance.
       bestCheckpoint: mode !== 'quick' || steps >= MIN_AUGMENTED_EPOCHS * stepsPerEpoch,
       // A length that the user has set is kept.
-      earlyStop: isLengthFixed ? null : { patience: numValidations(steps) / 2 },
+      earlyStop: isLengthFixed || validateEvery === 0 ? null : { patience: Math.ceil(numValidations(steps) / 2) },
       ...(maxImages.length > 0 && { maxImages: Object.fromEntries(maxImages) }),
     },
     seconds: overhead + secondsFor(stepsRun),

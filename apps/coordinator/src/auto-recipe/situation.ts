@@ -37,6 +37,8 @@ export interface Situation {
     readonly epochs?: number | undefined;
     /** The step at which the run stops. A shorter schedule is lengthened to reach it. */
     readonly steps?: number | undefined;
+    /** The number of steps between validations. With 0, the run validates only at the end. */
+    readonly validateEvery?: number | undefined;
     readonly inputShape?: ModelRecipe['inputShape'] | undefined;
     readonly framing?: Partial<Pick<DataRecipe['resize'], 'fit' | 'cropFraction'>> | undefined;
     /** Whether the images are aligned faces, which are neither framed nor cropped. */

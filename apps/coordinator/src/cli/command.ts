@@ -60,15 +60,16 @@ export function parseOptions<Options>(
 ): Options {
   const names = flags.map((flag) => flag.name);
   for (const [key, value] of Object.entries(given) as [string, unknown][]) {
-    if (value === undefined || value === false) continue;
     const flag = flags.find(({ name }) => name === flagName(key, names));
+    if (value === undefined || (value === false && flag?.keepsFalse !== true)) continue;
     if (flag === undefined) {
       const meant = flags.find((candidate) => optionKey(candidate) === nearest(key, flags.map(optionKey)));
       const hint = meant === undefined ? '' : ` Did you mean '${optionKey(meant)}' (--${meant.name})?`;
       throw new UsageError(`${parser.name()}: unknown option '${key}'.${hint}`);
     }
     const isSwitch = flag.value === undefined;
-    if (isSwitch !== (value === true) && flag.isValueOptional !== true) {
+    const isBoolean = typeof value === 'boolean';
+    if (isSwitch !== isBoolean && flag.isValueOptional !== true) {
       const expected = isSwitch ? 'true or false' : `a value (${flag.value})`;
       throw new UsageError(`${parser.name()}: option '${key}' expects ${expected}, got ${JSON.stringify(value)}`);
     }

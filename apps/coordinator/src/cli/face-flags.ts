@@ -2,7 +2,11 @@ import type { Flag } from '@circlet/common';
 import { YUNET } from '../settings/pinned-files.ts';
 
 export const FACE_FLAGS: readonly Flag[] = [
-  { name: 'faces', help: 'Find and align the main face of each photo; a model remembers it (docs/faces.md)' },
+  {
+    name: 'faces',
+    help: 'Find and align the main face of each photo; a model remembers it (docs/faces.md)',
+    keepsFalse: true,
+  },
   {
     name: 'detector',
     value: 'FILE',

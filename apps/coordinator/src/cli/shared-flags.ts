@@ -32,7 +32,7 @@ export const PRETRAINED_FLAGS: readonly Flag[] = [
     parse: perChannel,
   },
   { name: 'std', value: 'R,G,B', help: 'Standard deviation that goes with --mean', parse: perChannel },
-  { name: 'bgr', help: 'Give the network BGR images, as AdaFace and models from Caffe expect' },
+  { name: 'bgr', help: 'Give the network BGR images, as AdaFace and models from Caffe expect', keepsFalse: true },
 ];
 
 function perChannel(flag: string, value: unknown): number[] {

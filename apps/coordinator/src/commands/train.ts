@@ -16,7 +16,7 @@ import { command as launch } from './launch.ts';
 
 const FLAGS_OF_LAUNCH: readonly string[] = [
   ...['lr', 'weight-decay', 'image-size', 'precision', 'epochs', 'steps', 'seed', 'set', 'plugin'],
-  ...['teacher', 'unlabeled'],
+  ...['teacher', 'unlabeled', 'validate-every', 'validate-on'],
   ...['threads', 'device', 'decoders', 'resume', 'runs', 'run-dir'],
   ...['hosts', 'standalone', 'nodes', 'node-rank', 'rendezvous', 'rendezvous-timeout'],
   ...[...PRETRAINED_FLAGS, ...FACE_FLAGS, ...LABEL_FLAGS, ...TIMEOUT_FLAGS, ...OUTPUT_FLAGS].map(({ name }) => name),
@@ -34,7 +34,7 @@ Afterwards runs/latest holds the model, its report and recipe.yaml, which you ca
     {
       name: 'pretrained',
       value: 'NAME|PATH',
-      help: `Model to start from: hf://OWNER/NAME, a folder with such a model’s files, any network as an ONNX file, or a run; default: ${DEFAULT_MODEL}`,
+      help: `Model to start from: hf://OWNER/NAME, a folder with such a model’s files, any network as an ONNX file, or a run; default: ${DEFAULT_MODEL}, or SFace with --faces`,
     },
     {
       name: 'mode',
@@ -44,7 +44,7 @@ Afterwards runs/latest holds the model, its report and recipe.yaml, which you ca
     {
       name: 'minutes',
       value: 'N',
-      help: `Time for the whole command, at the speed measured on this machine; default: ${DEFAULT_MINUTES}, or no limit with fine-tune or with both --epochs and --image-size`,
+      help: `Time for the whole command, at the speed measured on this machine, without the time of --validate-on; default: ${DEFAULT_MINUTES}, but no limit with --mode=fine-tune, on a GPU unless --mode=quick, or with both --epochs and --image-size`,
       parse(flag, value) {
         const minutes = Number(value);
         if (minutes > 0 && minutes < Infinity) return minutes;

@@ -2,18 +2,12 @@
 import { existsSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { commandLine, expandHome, messageOf, UsageError } from '@circlet/common';
-import {
-  classSizes,
-  type ImageDataset,
-  labelOptionsOf,
-  openDataset,
-  sampleValueRange,
-  typicalImageSize,
-} from '@circlet/data';
+import { classSizes, type ImageDataset, openDataset, sampleValueRange, typicalImageSize } from '@circlet/data';
 import { findOverlap } from '@circlet/data/record';
 import { usePlugins } from '@circlet/plugins';
+import type { DataRecipe } from '@circlet/recipe';
 import { chooseGpus } from '@circlet/tensorflow/hardware';
-import { rememberedLabels, suggestUnlabeled } from '@circlet/training/loader';
+import { datasetOptionsOf, rememberedLabels, suggestUnlabeled } from '@circlet/training/loader';
 import { ancestorsRecord } from '@circlet/training/record';
 import { chooseRecipe, type RecipeChoice } from '../auto-recipe/choose-recipe.ts';
 import {
@@ -33,7 +27,7 @@ import { findFacesInWorker } from './find-faces.ts';
 import { findTeacher } from './teacher.ts';
 import { ensureTensorflow } from '../processes/ensure-tensorflow.ts';
 import { autoPrecision, threadsOf } from '../settings/defaults.ts';
-import { imageSizeOf, overridesOf, writtenRecipe } from '../settings/effective-recipe.ts';
+import { flagValues, imageSizeOf, overridesOf, writtenRecipe } from '../settings/effective-recipe.ts';
 import { chooseDetector } from '../settings/face-detector.ts';
 import { deviceChoice, wholeNumber } from '../settings/parse-values.ts';
 import { fetchSface, SFACE } from '../settings/pinned-files.ts';
@@ -63,33 +57,25 @@ export async function chooseTraining(
 ): Promise<RecipeChoice & { readonly isByFolders: boolean }> {
   const begun = performance.now();
   // An invalid override counts as absent here, and the recipe's schema reports it afterwards.
-  const overrides = overridesOf(flags);
+  const overrides = flagValues(flags);
   const mode = modeOf(flags.mode, overrides);
   const batchSize = flags.batchSize === undefined ? undefined : wholeNumber('--batch-size', flags.batchSize, 4);
   const [epochs, steps] = [overrides['epochs'], overrides['maxSteps']].map(positive);
-  const { workers, plugin = [], set = [], unlabeled = false } = flags;
+  const { workers, unlabeled = false } = flags;
   const size = flags.imageSize === undefined ? undefined : imageSizeOf(flags.imageSize);
   const group = scheduled?.group;
   // A recipe for the GPUs of other machines needs none here, unless they are to be timed.
   const isForOthers = flags.check === true && flags.device === 'gpu' && flags.minutes === undefined;
   const { gpus } = await chooseGpus(isForOthers ? 'auto' : deviceChoice(flags.device), process.env);
   const numGpus = group?.numGpus ?? (isForOthers ? (workers ?? Math.max(1, gpus.length)) : gpus.length);
-  const outsideLinks = flags.outsideLinks === true || overrides['data.outsideLinks'] === 'true';
   await usePlugins(namedPlugins(flags));
-  // The data is read before a recipe exists, so the overrides that choose a plugin's data set are resolved against a preset.
-  const { data } = writtenRecipe(DEFAULT_RECIPE, {
-    plugin,
-    set: set.filter((setting) => /^data\.(kind|options|classLevel|unknownLabels|faces|detector)\b/.test(setting)),
-  });
-  await using dataset = await openDataset(source, {
-    ...labelOptionsOf(flags),
-    ...rememberedLabels(data),
-    outsideLinks,
-    kind: data.kind,
-    pluginOptions: data.options,
-    ...(unlabeled && { allowLooseImages: true, allowEmptyClasses: true }),
-  }).catch((error: unknown) => suggestUnlabeled(error, flags.teacher !== undefined && !unlabeled));
-  const teacher = flags.teacher === undefined ? undefined : (await findTeacher(flags.teacher, log)).file;
+  const data = dataKeysOf(flags);
+  const { 'teacher.model': teacherName, 'validation.everySteps': validateEvery } = overrides;
+  const hasTeacher = typeof teacherName === 'string';
+  await using dataset = await openDataset(source, datasetOptionsOf(data)).catch((error: unknown) =>
+    suggestUnlabeled(error, hasTeacher && !unlabeled),
+  );
+  const teacher = hasTeacher ? (await findTeacher(teacherName, log)).file : undefined;
   const sidesOf = async (...models: (string | undefined)[]): Promise<InheritedSides> => {
     const record = await ancestorsRecord(models, source);
     return record === null ? NO_ANCESTORS : await findOverlap(record, dataset);
@@ -111,7 +97,7 @@ export async function chooseTraining(
   }
   const start = flags.pretrained ?? (detector === null ? DEFAULT_MODEL : await defaultFaceModel(log));
   const run = isRun(expandHome(start)) ? sectionsOfRun(expandHome(start)) : null;
-  const described = run ?? (await pretrainedSections(start, { log, withWeights: false }, overrides));
+  const described = run ?? (await pretrainedSections(start, { log, withWeights: false }, overridesOf(flags)));
   const graph = await graphTraits(described.model);
   const hasRange = 'data.resize.valueRange' in overrides || (described.data.resize.valueRange ?? 'auto') !== 'auto';
   const range = hasRange ? null : await sampleValueRange(dataset);
@@ -129,18 +115,19 @@ export async function chooseTraining(
     batchSize,
     epochs,
     steps,
+    validateEvery: typeof validateEvery === 'number' ? validateEvery : undefined,
     inputShape: size
       ? [...size, pretrained.model.inputShape[2]]
       : (run ?? (graph?.takesAnySize === false ? described : null))?.model.inputShape,
     framing: detector !== null ? { fit: 'fill' } : framing,
     faces: detector !== null,
     unlabeled,
-    whitening: overrides['model.whitening'] === 'false' ? false : undefined,
+    whitening: overrides['model.whitening'] === false ? false : undefined,
     pooling: run !== null || isSet(/^model\.(vit|embeddingDimension)\b/),
     uncached:
       isSet(/^(data\.(augmentation|transforms)|model\.batchNorm|optimizer\.rateFactors)\b/) ||
-      overrides['deterministic'] === 'true' ||
-      overrides['data.cacheFeatures'] === 'false',
+      overrides['deterministic'] === true ||
+      overrides['data.cacheFeatures'] === false,
   };
   const budgetSeconds = 60 * (flags.minutes ?? defaultMinutes(fixed, numGpus));
   const situation = {
@@ -203,6 +190,19 @@ export async function chooseTraining(
     ...choice.reasons,
   ] as const;
   return { ...choice, reasons, isByFolders: dataset.isByFolders === true };
+}
+
+/** These keys of a recipe decide which images and labels are read. */
+const READER_KEYS =
+  /^data\.(kind|options|readerVersion|layout|classLevel|unknownLabels|namePattern|cameraPattern|columns|imageRoot|outsideLinks|faces|detector)\b/;
+
+/** The data is read before a recipe exists, so the flags that say how to read it are applied to a preset. */
+function dataKeysOf(flags: TrainOptions): DataRecipe {
+  const { layout, classLevel, unknownLabels, namePattern, cameraPattern, columns, imageRoot } = flags;
+  const labelFlags = { layout, classLevel, unknownLabels, namePattern, cameraPattern, columns, imageRoot };
+  const { plugin = [], outsideLinks = false, unlabeled = false } = flags;
+  const set = (flags.set ?? []).filter((setting) => READER_KEYS.test(setting));
+  return writtenRecipe(DEFAULT_RECIPE, { ...labelFlags, plugin, outsideLinks, unlabeled, set }).data;
 }
 
 /** Returns SFace, or the model for photographs if SFace cannot be downloaded. */

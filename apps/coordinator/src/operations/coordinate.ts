@@ -3,13 +3,13 @@ import { dirname, resolve } from 'node:path';
 import { CIRCLET_VERSION, UsageError } from '@circlet/common';
 import { tcpAddress } from '@circlet/protocol';
 import {
-  ignoredKeys,
   isHeadLayoutOpen,
   memoryPlans,
   missingWeights,
   parseWrittenRecipe,
   type Recipe,
   teacherLoss,
+  withBf16Buckets,
   withoutGraph,
 } from '@circlet/recipe';
 import { pageAccess, pageWarning } from '@circlet/security';
@@ -24,7 +24,7 @@ import {
   changesOfOrder,
   effectiveRecipe,
   assertHasInitialWeights,
-  overridesOf,
+  flagValues,
   readStoredRecipe,
   type RecipeFlags,
   microBatchesFor,
@@ -32,6 +32,7 @@ import {
 } from '../settings/effective-recipe.ts';
 import { ensureTensorflow } from '../processes/ensure-tensorflow.ts';
 import { type FaceFlags, withDetector } from '../settings/face-detector.ts';
+import { conflictWarnings, emaWarnings, ignoredKeyWarnings, userValuesOf } from '../settings/ignored-settings.ts';
 import { deviceChoice, listenAddress, wholeNumber } from '../settings/parse-values.ts';
 import { withPlugins } from '../settings/recipe-plugins.ts';
 import { withTeacher } from './teacher.ts';
@@ -137,10 +138,11 @@ export async function coordinate(
   }
   const earlier = continuesInPlace ? await earlierAttempt(local.runDir) : null;
   const plan = await planner?.(earlier);
-  const flags = { ...local, ...plan?.flags };
   const group = plan?.group ?? scheduled?.group ?? null;
   const resumeFlag = originalResume(earlier, given);
-  const resume = earlier?.resume ?? (flags.resume === undefined ? null : resumePoint(flags.resume, flags.runs));
+  const resume = earlier?.resume ?? (local.resume === undefined ? null : resumePoint(local.resume, local.runs));
+  const resumedRecipe = resume?.recipe ?? (earlier?.finished == null ? undefined : earlier.recipe);
+  const flags = { ...local, ...plan?.flags, ...inputSwitches(local, resumedRecipe) };
   const device = deviceChoice(flags.device);
   // With `serve`, this host's GPUs do not matter: each worker brings its own.
   // A login node, which has no GPU, may check a command for the nodes that do.
@@ -161,12 +163,12 @@ export async function coordinate(
   const log = (level: 'note' | 'warn', line: string): void =>
     flags.check === true ? void process.stderr.write(`${line}\n`) : reporter[level](line);
   const unresolved = await recipeWithPretrained(text, flags, {
-    resumed: resume?.recipe ?? (earlier?.finished == null ? undefined : earlier.recipe),
+    resumed: resumedRecipe,
     // Rank 0 loads the weights, and downloads them itself if it runs on another host.
     withWeights: command === 'launch' && flags.check !== true,
     log,
   });
-  const taught = await withTeacher(unresolved, 'teacher.model' in overridesOf(flags), log);
+  const taught = await withTeacher(unresolved, 'teacher.model' in flagValues(flags), log);
   const { model, teacher, data } = taught;
   const origins = [resume?.run, earlier?.folder, flags.recipe, model.initialWeights, teacher?.model, data.source];
   const { recipe: written, detector } = await withDetector(await withPlugins(taught, flags), flags, origins, log);
@@ -190,17 +192,20 @@ export async function coordinate(
   const numMicroBatches = microBatchesFor(recipe, numWorkers, resume?.shards);
   const bind = listenAddress('--bind', flags.bind ?? tcpAddress(group?.address ?? LOOPBACK, '*'));
   const isOneHost = command === 'launch' && (group?.address ?? LOOPBACK) === LOOPBACK;
+  const isOwnRecipe = given.recipeText !== undefined || (flags.recipe !== undefined && existsSync(flags.recipe));
+  const userValues = userValuesOf(flags, isOwnRecipe ? text : null);
+  const bf16BucketMegabytes = autoBf16BucketMegabytes(resume, gpus.length > 0 || device === 'gpu', userValues);
   const options: JobOptions = {
     recipe,
     detector: detector?.bytes,
     plugins: recipe.plugins,
     isPrecisionOpen,
-    bf16BucketMegabytes: autoBf16BucketMegabytes(resume, gpus.length > 0 || device === 'gpu'),
+    bf16BucketMegabytes,
     isHeadOpen: isHeadLayoutOpen(written) && suitsShardedHead(recipe, flags, numWorkers, numMicroBatches),
     device,
     numWorkers,
     numShards: numMicroBatches,
-    memoryPlans: memoryPlans(recipe, numMicroBatches, 'model.recompute' in overridesOf(flags)),
+    memoryPlans: memoryPlans(recipe, numMicroBatches, 'model.recompute' in flagValues(flags)),
     membership: membershipOptions(recipe, flags, numWorkers, numMicroBatches),
     timeouts: parseTimeouts(flags, process.env),
     runs: { root: resolve(flags.runs), path: flags.runDir === undefined ? undefined : resolve(flags.runDir) },
@@ -222,12 +227,14 @@ export async function coordinate(
   };
   const original = flags.batchSize === undefined ? written : parseWrittenRecipe(text, flags.plugin);
   const rateAdvice = flags.batchSize === undefined ? null : unscaledRateAdvice(original, recipe);
-  // The user answers for the keys of their flags and their own file, and not for those that Circlet wrote.
-  const ownFile = flags.recipe !== undefined && existsSync(flags.recipe);
-  for (const { key, needs } of ignoredKeys(recipe)) {
-    if (!ownFile && !Object.keys(overridesOf(flags)).some((set) => `${set}.`.startsWith(`${key}.`))) continue;
-    log('warn', `${flags.check === true ? 'warning: ' : ''}${key} has no effect, because it needs ${needs}.`);
-  }
+  const withBuckets = bf16BucketMegabytes === undefined ? recipe : withBf16Buckets(recipe, bf16BucketMegabytes);
+  const settingWarnings = [
+    ...ignoredKeyWarnings(userValues, withBuckets),
+    ...ignoredFlagWarnings(flags, command),
+    ...conflictWarnings(given, recipe),
+    ...(resume === null ? emaWarnings(recipe) : []),
+  ];
+  for (const warning of settingWarnings) log('warn', check ? `warning: ${warning}` : warning);
   if (flags.check === true) {
     const usesGpus = device === 'gpu' || gpus.length > 0 || (device === 'auto' && numWorkers >= MIN_GPU_JOB_WORKERS);
     const idleGpus = usesGpus ? idleGpusWarning(original, recipe, numWorkers) : null;
@@ -269,6 +276,30 @@ export async function coordinate(
   if (options.local !== null && recipe.precision === 'bf16' && !hasNativeBf16(gpus.slice(0, numWorkers)))
     reporter.warn(EMULATED);
   return await runJob(options, reporter, null, caller);
+}
+
+/** Returns `faces` and `bgr`. A resumed run keeps its input, so `false` counts there only if the run began with it. */
+function inputSwitches(
+  { faces, bgr }: LaunchFlags,
+  resumedRecipe: string | undefined,
+): Pick<LaunchFlags, 'faces' | 'bgr'> {
+  if (resumedRecipe === undefined) return { faces, bgr };
+  const { data } = readStoredRecipe(resumedRecipe);
+  return {
+    faces: faces === false ? data.faces : faces,
+    bgr: bgr === false ? data.normalization.bgr : bgr,
+  };
+}
+
+function ignoredFlagWarnings({ trace, traceSteps, tensorflowLog }: LaunchFlags, command: 'launch' | 'serve'): string[] {
+  const warnings: string[] = [];
+  if (trace === undefined && traceSteps !== LAUNCH_DEFAULTS.traceSteps) {
+    warnings.push('--trace-steps has no effect, because it needs --trace.');
+  }
+  if (command === 'serve' && tensorflowLog === true) {
+    warnings.push('--tensorflow-log has no effect, because serve starts no workers.');
+  }
+  return warnings;
 }
 
 function localWorkers(

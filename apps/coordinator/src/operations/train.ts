@@ -3,6 +3,7 @@ import { chooseGpus } from '@circlet/tensorflow/hardware';
 import type { Caller } from '../caller.ts';
 import { chooseTraining, type TrainOptions, withRememberedLabels } from './choose-training.ts';
 import { coordinate, LAUNCH_DEFAULTS, type LaunchFlags, type Planner } from './coordinate.ts';
+import { verificationSettings } from '../settings/data-flags.ts';
 import { readStoredRecipe, recipeText } from '../settings/effective-recipe.ts';
 import { deviceChoice } from '../settings/parse-values.ts';
 import type { ScheduledJob, TaskGroup } from '../job/job-options.ts';
@@ -26,6 +27,7 @@ export async function train(given: TrainOptions, caller?: Caller): Promise<numbe
     ...LAUNCH_DEFAULTS,
     ...rest,
     data: expandHome(data),
+    set: [...verificationSettings(given), ...(given.set ?? [])],
   };
   const run = (scheduled?: ScheduledJob): Promise<number> =>
     coordinate(

@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isRecord } from '@circlet/common';
 import { formatRecipe, overrideWritten, pretrainedTrunk, type WrittenRecipe } from '@circlet/recipe';
-import { overridesOf, type RecipeFlags, writtenRecipeOf } from '../settings/effective-recipe.ts';
+import { flagValues, type RecipeFlags, writtenRecipeOf } from '../settings/effective-recipe.ts';
 import { cropNote, keepsWholePicture } from '../settings/framing.ts';
 import type { Preprocessing } from './preprocessing.ts';
 import type { PretrainedModel, PretrainedOptions } from './pretrained-model.ts';
@@ -20,7 +20,7 @@ export function filledRecipe(
   resumed: string | undefined,
 ): WrittenRecipe {
   const [model, data] = [mappingOf(document['model']), mappingOf(document['data'])];
-  const overrides = overridesOf(flags);
+  const overrides = flagValues(flags);
   const { architecture, preprocessing } = pretrained;
   // If the recipe names a backbone, only a ViT takes options from the weights. A ResNet's stride is a free choice.
   const backbone = overrides['model.backbone'] ?? model['backbone'];

@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs';
 import { basename, dirname, join, sep } from 'node:path';
 import { expandHome, UsageError } from '@circlet/common';
-import { isBuiltIn, overrideWritten, readYaml, type Recipe, resolveAliases, type WrittenRecipe } from '@circlet/recipe';
+import { isBuiltIn, readYaml, type Recipe, resolveAliases, type WrittenRecipe } from '@circlet/recipe';
 import { hubUrlOf, isHubUrl, parseHubUrl } from '@circlet/storage';
 import {
   isOnnxFile,
-  overridesOf,
+  flagValues,
   readStoredRecipe,
   realWeightsPath,
   type RecipeFlags,
@@ -15,7 +15,7 @@ import {
 import { needsExport } from './export-lines.ts';
 import { keptModelKeys, withGraph, withOnnxFile } from './fill-graph.ts';
 import { filledRecipe, mappingOf, reportDifferences } from './fill-keys.ts';
-import { fitsNetwork } from './onnx-backbone.ts';
+import { fitsNetwork, preprocessingOfWeights } from './onnx-backbone.ts';
 import { isDescribed, openPretrained, type PretrainedModel, type PretrainedOptions } from './pretrained-model.ts';
 
 interface FillOptions extends PretrainedOptions {
@@ -39,8 +39,8 @@ export async function recipeWithPretrained(
   const { resumed, log } = options;
   const document = mappingOf(resolveAliases(readYaml(text)));
   const model = mappingOf(document['model']);
-  const overrides = overridesOf(flags);
-  const source = overrides['model.initialWeights'] ?? model['initialWeights'];
+  const overrides = flagValues(flags);
+  const source = 'model.initialWeights' in overrides ? overrides['model.initialWeights'] : model['initialWeights'];
   const asWritten = (): WrittenRecipe => writtenRecipeOf(text, flags, resumed);
   if (typeof source !== 'string') return asWritten();
   const backbone = (overrides['model.backbone'] ?? model['backbone']) as string | undefined;
@@ -63,11 +63,12 @@ export async function recipeWithPretrained(
   if (backbone === undefined && isOnnxFile(source) && !isDescribed(source)) {
     throw new UsageError(`model.initialWeights: expected an ONNX file, found none at ${source}. Check the path.`);
   }
-  // A resumed run with a built-in backbone has taken nothing from its ONNX file but the weights.
-  if (!isDescribed(source) || (stored !== null && isOnnxFile(source) && !isHubUrl(source))) return asWritten();
+  if (!isDescribed(source) && !isOnnxFile(source)) return asWritten();
   if (stored?.model.initialWeights != null && isSameSource(source, stored.model.initialWeights)) {
     return filledRecipe(document, flags, asStored(stored.model.initialWeights, stored), resumed);
   }
+  // A resumed run has its weights and its preprocessing, so it does not read another local ONNX file.
+  if (!isDescribed(source) || (stored !== null && isOnnxFile(source) && !isHubUrl(source))) return asWritten();
 
   const withWeights = resumed === undefined && options.withWeights !== false;
   const pretrained = (await openPretrained(source, { ...options, withWeights })) as PretrainedModel;
@@ -75,7 +76,11 @@ export async function recipeWithPretrained(
   if (isOnnxFile(pretrained.source)) {
     const wantsGraph = !isOther || output !== undefined;
     if (isChosen || (!wantsGraph && (await fitsNetwork(pretrained.source, asWritten().model, options)))) {
-      return overrideWritten(asWritten(), { 'model.initialWeights': pretrained.source });
+      const { source: file, preprocessing: configured } = pretrained;
+      const preprocessing = await preprocessingOfWeights(file, configured, asWritten().model, options);
+      const filled = filledRecipe(document, flags, { ...pretrained, preprocessing }, resumed);
+      if (preprocessing !== null) reportDifferences({ ...pretrained, preprocessing }, filled, log);
+      return filled;
     }
     if (isOther) log('note', `${source} is not the recipe's ${backbone}, so its own network is used.`);
     return await withOnnxFile(pretrained, graphFill, options);

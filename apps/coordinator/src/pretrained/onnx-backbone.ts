@@ -195,6 +195,23 @@ function preprocessingInMetadata(
     : transformersPreprocessing(config, undefined, onProblem);
 }
 
+/**
+ * Returns the preprocessing that an ONNX file states, for a recipe that takes only its weights, or null if it has none.
+ * @param configured - As for {@link describeOnnx}.
+ */
+export async function preprocessingOfWeights(
+  source: string,
+  configured: Preprocessing | null,
+  { inputShape }: ModelRecipe,
+  options: HubOptions,
+): Promise<Preprocessing | null> {
+  const { readWeights } = await import('@circlet/weights');
+  const { metadata } = await readWeights(isHubUrl(source) ? new HubModel(source, options) : source);
+  const stated = preprocessingInMetadata(metadata, inputShape, options.log) ?? configured;
+  const [, , channels] = inputShape;
+  return stated !== null && channels === 1 ? inGrey(stated) : stated;
+}
+
 /** Tells whether a file holds the weights of this built-in network. */
 export async function fitsNetwork(source: string, model: ModelRecipe, options: HubOptions): Promise<boolean> {
   const { matchWeights, readWeights, WeightsError } = await import('@circlet/weights');

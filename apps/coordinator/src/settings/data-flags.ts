@@ -15,13 +15,17 @@ export function withDataSets<Flags extends DataFlags>(flags: Flags): Flags {
   const more = (flags.moreData ?? [])
     .map(weightedSource)
     .map((set) => ({ ...set, source: absoluteSource(set.source) }));
-  const verification = (flags.validateOn ?? []).map(verificationSet);
   const settings = [
-    ...(verification.length === 0 ? [] : [`validation.verification=${JSON.stringify(verification)}`]),
+    ...verificationSettings(flags),
     ...(first?.weight === undefined ? [] : [`data.weight=${first.weight}`]),
     ...(more.length === 0 ? [] : [`data.more=${JSON.stringify(more)}`]),
   ];
   return settings.length === 0 ? flags : { ...flags, data: first?.source, set: [...settings, ...(flags.set ?? [])] };
+}
+
+/** Returns `--validate-on` in the form of `--set`. */
+export function verificationSettings({ validateOn = [] }: DataFlags): string[] {
+  return validateOn.length === 0 ? [] : [`validation.verification=${JSON.stringify(validateOn.map(verificationSet))}`];
 }
 
 /** Resolves the path of a data set, because workers may start in another folder. */

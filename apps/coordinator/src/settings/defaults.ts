@@ -1,7 +1,7 @@
 import { BF16_BUCKET_MEGABYTES, type Recipe } from '@circlet/recipe';
 import { type CgroupLimits, cgroupLimits, type Gpu, hasNativeBf16, usableCores } from '@circlet/tensorflow/hardware';
 import type { ResumePoint } from './resume-point.ts';
-import { readRecipe } from './effective-recipe.ts';
+import { type KeyValues, readRecipe } from './effective-recipe.ts';
 
 /** A default of the command `circlet launch`, which starts a training run, with the reason that is shown for it. */
 export interface Reasoned<T> {
@@ -69,8 +69,16 @@ export function autoPrecision(resume: ResumePoint | null, gpus: readonly Gpu[]):
 /**
  * Returns the default size of the gradient buckets that a bf16 run all-reduces in bfloat16, like PyTorch's
  * `bf16_compress_hook`, or undefined for no compression. A resumed run keeps its own.
+ *
+ * @param userValues - The recipe keys that the user has set.
  */
-export function autoBf16BucketMegabytes(resume: ResumePoint | null, usesGpus: boolean): number | undefined {
+export function autoBf16BucketMegabytes(
+  resume: ResumePoint | null,
+  usesGpus: boolean,
+  userValues: KeyValues,
+): number | undefined {
   if (resume !== null) return readRecipe(resume.recipe).collective.bf16Buckets?.megabytes;
-  return usesGpus ? BF16_BUCKET_MEGABYTES : undefined;
+  if (!usesGpus || userValues['collective.wire'] === 'fp32') return undefined;
+  const megabytes = userValues['collective.bucketMegabytes'];
+  return typeof megabytes === 'number' ? megabytes : BF16_BUCKET_MEGABYTES;
 }

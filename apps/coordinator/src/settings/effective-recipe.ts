@@ -15,6 +15,7 @@ import {
   presetText,
   type Recipe,
   microBatchCount,
+  valuesByKey,
   type WrittenRecipe,
 } from '@circlet/recipe';
 import { recipeDifference } from '@circlet/report';
@@ -32,7 +33,7 @@ export interface RecipeFlags extends LabelFlags {
   /** The normalization of pixels from 0 to 1, as in torchvision. */
   readonly mean?: readonly number[];
   readonly std?: readonly number[];
-  readonly bgr?: boolean;
+  readonly bgr?: boolean | undefined;
   /** Whether symbolic links may point outside the data's folder. */
   readonly outsideLinks?: boolean;
   readonly lr?: number | string;
@@ -207,7 +208,15 @@ const WITHOUT_LABELS = {
   head: {},
 } as const;
 
-/** Returns the recipe keys that the flags set. @throws UsageError */
+/** Parsed but unvalidated values of a recipe, by dotted key. */
+export type KeyValues = Readonly<Record<string, unknown>>;
+
+/** Returns the values that the flags set, for code that decides by them. @throws UsageError */
+export function flagValues(flags: RecipeFlags): KeyValues {
+  return valuesByKey(overridesOf(flags));
+}
+
+/** Returns the overrides that the flags stand for. Those of `--set` are still unparsed YAML. @throws UsageError */
 export function overridesOf(flags: RecipeFlags): Record<string, OverrideValue> {
   const { data, precision, epochs, steps, seed, validateEvery, threads, decoders } = flags;
   const { pretrained, onnxOutput, mean, std, optimizer, lr, weightDecay, imageSize, embeddingDim } = flags;

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { DETECTOR_FILE } from '@circlet/checkpoint';
-import { expandHome, isFile, messageOf, UsageError } from '@circlet/common';
+import { expandHome, isFile, messageOf } from '@circlet/common';
 import type { DetectorFile } from '@circlet/data/faces';
 import type { DataRecipe, WrittenRecipe } from '@circlet/recipe';
 import { HubModel, type HubOptions, isHubUrl } from '@circlet/storage';
@@ -26,10 +26,9 @@ interface ChosenDetector extends DetectorFile {
 type Origins = readonly (string | null | undefined)[];
 type FaceKeys = Pick<DataRecipe, 'faces' | 'detector' | 'detectorSha256'>;
 
-/** Returns the recipe keys that the flags set. @throws UsageError */
+/** Returns the recipe keys that the flags set. A named detector wins over `faces: false`. */
 function faceKeysOf({ faces, detector }: FaceFlags): FaceKeys {
   if (detector === undefined) return faces === undefined ? {} : { faces };
-  if (faces === false) throw new UsageError('A detector is only used with faces. Omit one of the two options.');
   return { faces: true, detector: isHubUrl(detector) ? detector : resolve(expandHome(detector)), detectorSha256: null };
 }
 

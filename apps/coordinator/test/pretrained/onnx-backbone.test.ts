@@ -65,7 +65,7 @@ describe('an ONNX file as pretrained weights', () => {
     expect(warnings).toEqual([]);
   });
 
-  it('keeps a built-in backbone that the file matches', async () => {
+  it('keeps a built-in backbone that the file matches, and takes the preprocessing that it states', async () => {
     const text = `${TRAINING}model: { backbone: resnet18, width: 0.0625, inputShape: [16, 16, 3] }`;
     const { buildNetwork } = await import('@circlet/training/network');
     const { exportNetwork } = await import('@circlet/weights');
@@ -75,6 +75,28 @@ describe('an ONNX file as pretrained weights', () => {
     const options = { format: 'onnx', fold: false, version: '1', metadata: {} } as const;
     await exportNetwork(pretrained, network, plausibleTensors(network), options);
     expect(await fill(text, { pretrained })).toEqual(applyOverrides(written, { 'model.initialWeights': pretrained }));
+
+    const metadata = { 'circlet.mean': '1,2,3', 'circlet.deviation': '4', 'circlet.bgr': 'true' };
+    await exportNetwork(pretrained, network, plausibleTensors(network), { ...options, metadata });
+    const first = await fill(text, { pretrained });
+    expect(first.data.normalization).toEqual({ mean: [1, 2, 3], deviation: [4], bgr: true });
+    expect(warnings).toEqual([]);
+    await fill(text, { pretrained, mean: [0.5] });
+    expect(warnings).toEqual([naming('data.normalization.mean')]);
+
+    // A restarted run keeps whichever preprocessing it began with.
+    const stored = join(home, 'resnet.yaml');
+    rmSync(pretrained);
+    for (const began of [first, applyOverrides(written, { 'model.initialWeights': pretrained })]) {
+      writeFileSync(stored, formatRecipe(began));
+      expect(await fill(text, { pretrained }, stored)).toEqual(began);
+    }
+  });
+
+  it('may be named by quoted overrides, as the library writes them', async () => {
+    const pretrained = onnxFile({ 'config.json': TIMM });
+    const set = [`model.initialWeights=${JSON.stringify(pretrained)}`, 'model.backbone="onnx"'];
+    expect(await fill(TRAINING, { set })).toEqual(await fill(TRAINING, { pretrained }));
   });
 
   it('lists the choices for an output that it lacks', async () => {
