@@ -55,7 +55,7 @@ export function memoryPlans(recipe: Recipe, numMicroBatches: number, isRecompute
   if (model.linearProbe === true) return plans;
   const checkpointing = !isRecomputeSet && model.recompute.length === 0 && !needsPlugin('backbone', model.backbone);
   if (checkpointing) plans.push({ numShards: numMicroBatches, checkpointing });
-  if (batch.shardSize !== null || joinedBy(recipe) !== null) return plans;
+  if (batch.shardSize !== null || allAtOnceSetting(recipe) !== null) return plans;
   const minSize = model.batchNorm === 'frozen' || model.backbone === 'vit' ? 1 : MIN_BATCH_NORM_IMAGES;
   for (let count = 2 * numMicroBatches; count * minSize <= batch.global; count += 1) {
     if (batch.global % count !== 0) continue;
@@ -83,7 +83,7 @@ export function gpuMemoryAdvice(recipe: Recipe, plan: MemoryPlan): string {
   const canCheckpoint =
     !plan.checkpointing && model.recompute.length < stages.length && !needsPlugin('backbone', model.backbone);
   const size = batch.global / plan.numShards;
-  const setting = joinedBy(recipe);
+  const setting = allAtOnceSetting(recipe);
   return [
     setting !== null && `turn off ${setting}, which runs all micro-batches at once`,
     setting === null && size > 1 && `set batch.shardSize below the present micro-batch size of ${size}`,
@@ -95,7 +95,7 @@ export function gpuMemoryAdvice(recipe: Recipe, plan: MemoryPlan): string {
 }
 
 /** Returns the setting that makes a worker run all its micro-batches at once, so that smaller ones save nothing. */
-function joinedBy({ model, batch, deterministic }: Recipe): string | null {
+function allAtOnceSetting({ model, batch, deterministic }: Recipe): string | null {
   if (model.batchNorm === 'synchronised') return 'model.batchNorm: synchronised';
   return batch.keepActivations && !deterministic ? 'batch.keepActivations' : null;
 }

@@ -9,8 +9,7 @@ export const BF16_BUCKET_MEGABYTES = 25;
  */
 export function withBf16Buckets(recipe: Recipe, megabytes: number = BF16_BUCKET_MEGABYTES): Recipe {
   const { precision, deterministic, collective } = recipe;
-  // This is true if the recipe leaves the compression of gradients undecided.
-  const isOpen = collective.bf16Buckets === undefined && (collective.powerSGD ?? null) === null;
-  if (!isOpen || precision !== 'bf16' || deterministic) return recipe;
+  const isCompressionUnset = collective.bf16Buckets === undefined && (collective.powerSGD ?? null) === null;
+  if (!isCompressionUnset || precision !== 'bf16' || deterministic) return recipe;
   return { ...recipe, collective: { ...collective, bf16Buckets: { megabytes } } };
 }

@@ -203,6 +203,7 @@ function unsupportedKeyProblems(model: ModelRecipe): string[] {
     dropout: `${backbone} has no dropout layer to apply ${model.dropout} to; set it to 0`,
   };
   const declared = BUILT_IN_BACKBONES.find(({ name }) => name === backbone)?.options ?? {};
+  // A key counts as set if it differs from its default. A `depth` that repeats a ResNet's name is harmless.
   return (Object.keys({ ...messages, ...backboneKeys }) as (keyof typeof backboneKeys)[])
     .filter((key) => !(key in declared) && model[key] !== backboneKeys[key].parse(undefined))
     .filter((key) => key !== 'depth' || backbone !== `resnet${depth}`)

@@ -60,6 +60,7 @@ export function isTextAt(path: readonly PropertyKey[]): boolean {
 /** Returns every dotted key of a recipe, those nearest the top first. A list's keys are given for its entry 0. */
 export function allKeys(): string[] {
   const paths: PropertyKey[][] = [[]];
+  // This is a breadth-first search: the loop also visits the paths that it appends.
   for (const path of paths) {
     paths.push(...[...keysAt(path).keys()].map((key) => [...path, key]));
     if (keysAt([...path, 0]).size > 0) paths.push([...path, 0]);
@@ -67,6 +68,7 @@ export function allKeys(): string[] {
   return paths.slice(1).map((path) => path.join('.'));
 }
 
+/** Returns the schemas that a value at this path may have, one for each branch of the unions on the way. */
 function branchesAt(path: readonly PropertyKey[]): Schema[] {
   rootSchema ??= schemaWithoutAliases();
   let branches = flatten([rootSchema]);

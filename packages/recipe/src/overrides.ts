@@ -55,6 +55,7 @@ export function overrideWritten(
       continue;
     }
     container[last] = typeof value === 'string' ? valueOf(value, path) : value;
+    // A key and its alias may both be set only to the same value.
     const earlier = applied.get(path.join('.'));
     if (earlier !== undefined && earlier[0] !== spelling) assertSameValue(earlier, [spelling, container[last]]);
     applied.set(path.join('.'), [spelling, container[last]]);
@@ -111,6 +112,7 @@ function containerAt(document: Record<string, unknown>, path: Path): Record<stri
   return container;
 }
 
+/** Suggests a key for an unknown path. If no part of it is misspelled, a list index must be too large. */
 function hintFor(path: Path): string {
   const corrected: (string | number)[] = [];
   for (const part of path) {

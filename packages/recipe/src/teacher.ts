@@ -25,7 +25,8 @@ export function teacherLoss({ teacher, model }: Pick<Recipe, 'teacher' | 'model'
 /** Returns a message for each key that conflicts with the teacher, or with its absence. */
 export function teacherProblems(recipe: Recipe): string[] {
   const { teacher, losses, data, model, batch } = recipe;
-  const [loss, { dimension = model.embeddingDimension }] = [teacherLoss(recipe), teacher ?? {}];
+  const loss = teacherLoss(recipe);
+  const dimension = teacher?.dimension ?? model.embeddingDimension;
   return [
     losses.length === 0 && loss === null && 'losses: expected at least one loss; add one, or pass --teacher=MODEL',
     data.unlabeled === true &&

@@ -13,8 +13,8 @@ export const nPair: BuiltInLoss<'n-pair', { normWeight: number }> = registerLoss
       .describe('Weight of the penalty on the squared L2 norm of the embeddings.'),
   },
   check(_options, { sampler }) {
+    if (typeof sampler === 'object' && sampler.K === 2) return [];
     const given = typeof sampler === 'object' ? `K ${sampler.K}` : sampler;
-    if (given === 'K 2') return [];
     return [
       `data.sampler: n-pair takes one anchor and one positive of each class, so use a P×K sampler with K 2 instead of ${given}`,
     ];

@@ -42,8 +42,8 @@ const MAX_FLOAT32_VALUES = 4096;
 export function gradientBuckets(parameters: readonly Sized[], collective: Recipe['collective']): Bucket[] {
   const { firstBucketMegabytes, bucketMegabytes, bf16Buckets = null } = collective;
   const bucketsOf = (some: readonly Sized[], megabytes: number, bf16: boolean): Bucket[] => {
-    // `planBuckets` counts four bytes for each value.
-    const unit = bf16 ? 2 ** 21 : 2 ** 20;
+    // `planBuckets` counts four bytes for each value, so a MiB of bfloat16 values counts as two.
+    const unit = (bf16 ? 2 : 1) * 2 ** 20;
     return planBuckets(some, firstBucketMegabytes * unit, megabytes * unit).map((indices) => ({
       names: indices.map((index) => (some[index] as Sized).name),
       bf16,
