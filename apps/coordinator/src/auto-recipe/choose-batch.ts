@@ -19,6 +19,7 @@ export function chooseBatch(
 ): {
   readonly P: number;
   readonly K: number;
+  /** The batch size without --batch-size, for which the learning rates were tuned. */
   readonly usualSize: number;
   readonly numWorkers: number;
   readonly reason: string;
@@ -27,12 +28,13 @@ export function chooseBatch(
   // A quick run has few steps, so each should compare many classes.
   const minK = mode === 'quick' ? 2 : 4;
   const sizes = trainSizes.filter((size) => size >= 2).sort();
-  const median = sizes[sizes.length >> 1] as number;
+  const median = sizes[Math.floor(sizes.length / 2)] as number;
   // A linear probe gets one worker, because each worker would run the frozen backbone over all images for itself.
   const maxWorkers = fixed.unlabeled === true ? countImages(trainSizes) : sizes.length;
   const numWorkers = fixed.workers ?? (isProbe ? 1 : Math.max(1, Math.min(numDevices, maxWorkers)));
   // On a CPU, the activations of 32 images take about 3 GB.
-  const targetSize = isProbe ? PROBE_BATCH : numGpus === 0 ? 32 : 64 * numWorkers;
+  const fineTuningSize = numGpus === 0 ? 32 : 64 * numWorkers;
+  const targetSize = isProbe ? PROBE_BATCH : fineTuningSize;
   if (fixed.unlabeled === true) {
     const size = Math.min(targetSize, maxWorkers);
     const usualSize = size < numWorkers ? size : size - (size % numWorkers);

@@ -63,6 +63,7 @@ export function chooseLength(situation: Situation, workload: Workload): Length {
   return plans.find(({ fits }) => fits) ?? (plans.at(-1) as Length);
 }
 
+/** `fits` tells whether the budget allows enough steps at this input size. */
 type Plan = Length & { readonly fits: boolean; readonly affordableEpochs: number };
 
 /** A quick run trains all layers only if the time is ample, and gives up augmentation if it is short. */
@@ -76,7 +77,7 @@ function planAt(situation: Situation, workload: Workload, inputShape: ModelRecip
   return canCache(situation) && epochs < MIN_AUGMENTED_EPOCHS ? planWith('cached') : frozen;
 }
 
-/** An assumed speed is a ViT's, so it does not tell whether this backbone can be cut after its frozen layers. */
+/** Tells whether the output of the frozen layers (the stem) can be cached. That needs a ViT or an ONNX graph. */
 function canCache({ pretrained, graph, speed, fixed }: Situation): boolean {
   const canCut = pretrained.model.backbone === 'vit' || graph !== undefined;
   return canCut && speed.stem !== null && fixed.uncached !== true;
@@ -108,9 +109,11 @@ function divideTime(
   const overhead = STARTS_PER_RUN * speed.startSeconds + WHITENING_SECONDS * dimension ** 3;
   const available = budgetSeconds - overhead;
 
+  // This returns how many of a split's `size` images can be embedded in a share of the time.
   const limitOf = (share: number, size: number, seconds = cost.once + cost.pass): number =>
     Math.min(size, Math.max(MIN_IMAGES, Math.floor((share * available) / seconds)));
-  const shares = SHARES[isProbe ? 'probe' : lower === 'cached' ? 'cached' : 'trained'];
+  const fineTuningShares = lower === 'cached' ? SHARES.cached : SHARES.trained;
+  const shares = isProbe ? SHARES.probe : fineTuningShares;
   // The probe's batches come from all training images, so they need passes of their own if the whitening takes a sample.
   const isSampled = limitOf(shares.train, numImages) < numImages;
   const train = limitOf(isProbe && isSampled ? shares.train / 2 : shares.train, numImages);
@@ -132,7 +135,7 @@ function divideTime(
   const [stepsPerEpoch, fullSteps] = [stepsPerEpochOf(workload), fullStepsOf(workload)];
   let affordable = fullSteps;
   while (affordable > 0 && secondsFor(affordable) > available) affordable--;
-  // The last validation then falls on the last step, whose evaluation it shares.
+  // The steps are rounded down to a multiple of the validations, so that the last validation is also the final one.
   const count = usualValidations(affordable);
   const rounded = Math.max(1, affordable - (affordable < count ? 0 : affordable % count));
   const steps =
@@ -142,14 +145,11 @@ function divideTime(
   const stepsRun = Math.min(steps, fixed.steps ?? Infinity);
   const isLengthFixed = fixed.epochs !== undefined || fixed.steps !== undefined;
   const wantedSteps = isProbe ? 1 : Math.min(fullSteps, isLengthFixed ? stepsRun : WANTED_IMAGES / batchSize);
-  const limits = {
-    train: [train, numImages],
-    validation: [validation, numSpared],
-    test: [test, split.numHeldOut],
-  } as const;
-  const maxImages = Object.entries(limits).flatMap(([name, [limit, size]]) =>
-    limit < size ? [[name, limit] as const] : [],
-  );
+  const maxImages = {
+    ...(train < numImages && { train }),
+    ...(validation < numSpared && { validation }),
+    ...(test < split.numHeldOut && { test }),
+  };
   return {
     inputShape,
     steps,
@@ -157,12 +157,13 @@ function divideTime(
     freezes: !isProbe && lower !== 'trained',
     caches: !isProbe && lower === 'cached',
     validation: {
+      // This also spaces the checkpoints. The flags are applied later, so --validate-every replaces it for validation.
       everySteps: Math.max(1, Math.round(steps / usualValidations(steps))),
       // So few epochs do not overfit, and a small validation split would only pick an earlier step by chance.
       bestCheckpoint: mode !== 'quick' || steps >= MIN_AUGMENTED_EPOCHS * stepsPerEpoch,
       // A length that the user has set is kept.
       earlyStop: isLengthFixed || validateEvery === 0 ? null : { patience: Math.ceil(numValidations(steps) / 2) },
-      ...(maxImages.length > 0 && { maxImages: Object.fromEntries(maxImages) }),
+      ...(Object.keys(maxImages).length > 0 && { maxImages }),
     },
     seconds: overhead + secondsFor(stepsRun),
     fits: affordable >= wantedSteps,

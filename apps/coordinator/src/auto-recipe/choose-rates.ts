@@ -27,7 +27,8 @@ export function chooseRates(
   if (graph !== undefined) {
     // A graph with attention is treated like a ViT, and any other like a ResNet.
     const frozen = freezes ? lowerLayers(graph, graph.hasAttention ? FROZEN_BLOCKS : 1 / 2) : [];
-    const learningRate = !graph.hasAttention ? 1e-4 : freezes ? 5e-5 : 1e-5;
+    const attentionRate = freezes ? 5e-5 : 1e-5;
+    const learningRate = graph.hasAttention ? attentionRate : 1e-4;
     return { learningRate, rateFactors: frozen.map((layer) => ({ layer, factor: 0 })) };
   }
   if (backbone !== 'vit') {
@@ -36,18 +37,21 @@ export function chooseRates(
   }
   if (mode === 'fine-tune') return { learningRate: 1e-5, rateFactors: [] };
   const depth = vit?.size === 'large' ? 24 : 12;
-  const factorOf = (block: number): number =>
-    freezes
-      ? Number(block >= FROZEN_BLOCKS * depth)
-      : Number((LAYER_DECAY ** ((12 * (depth - 1 - block)) / depth)).toFixed(2));
+  const factorOf = (block: number): number => {
+    if (freezes) return block >= FROZEN_BLOCKS * depth ? 1 : 0;
+    const numBlocksAbove = depth - 1 - block;
+    return Number((LAYER_DECAY ** ((12 * numBlocksAbove) / depth)).toFixed(2));
+  };
+  const shortRunBoost = Math.max(1, 2 * Math.sqrt(FEW_IMAGES / Math.max(FEW_IMAGES, numTrained)));
   const registers = (vit?.registers ?? 0) > 0 ? ['register_tokens'] : [];
   const embeddings = ['patch_embed', 'cls_token', 'pos_embed', ...registers];
   return {
-    learningRate: 5e-5 * (freezes ? Math.max(1, 2 * Math.sqrt(FEW_IMAGES / Math.max(FEW_IMAGES, numTrained))) : 1),
+    learningRate: 5e-5 * (freezes ? shortRunBoost : 1),
     rateFactors: [
+      // The input embeddings count as a block below the first one.
       ...embeddings.map((layer) => ({ layer, factor: factorOf(-1) })),
       ...Array.from({ length: depth }, (_, block) => ({ layer: `blocks.${block}`, factor: factorOf(block) })),
-      // The last LayerNorm is applied to the frozen middle block too, whose output can be cached only if it stays.
+      // The last LayerNorm also normalizes the middle block's output, so caching that output needs it frozen.
       ...(freezes ? [{ layer: 'norm', factor: 0 }] : []),
     ],
   };

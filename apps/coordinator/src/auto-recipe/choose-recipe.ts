@@ -30,8 +30,9 @@ export function chooseRecipe(situation: Situation): RecipeChoice {
   const chosen = chooseMode(situation);
   const plan = planRun(situation, chosen.mode);
   const { fixed } = situation;
-  const isOpen = (fixed.mode ?? fixed.epochs ?? fixed.steps) === undefined && chosen.mode !== 'probe';
-  return isOpen && plan.length.steps * plan.batch.P * plan.batch.K < MIN_TRAINED_IMAGES
+  const mayChangeMode = fixed.mode === undefined && fixed.epochs === undefined && fixed.steps === undefined;
+  const numTrainedImages = plan.length.steps * plan.batch.P * plan.batch.K;
+  return mayChangeMode && chosen.mode !== 'probe' && numTrainedImages < MIN_TRAINED_IMAGES
     ? describeRun(situation, planRun(situation, 'probe'), ', because the time is too short to fine-tune.')
     : describeRun(situation, plan, chosen.why);
 }
@@ -79,7 +80,10 @@ function planRun(situation: Situation, mode: Mode): RunPlan {
   return { mode, model: { ...model, inputShape: length.inputShape }, validation, batch, length };
 }
 
-/** Whitening can weigh a ViT's class token against its middle block's texture, so a new ViT gets both. */
+/**
+ * Adds a layer that whitens the embeddings. Unless its pooling is fixed, a ViT then outputs its middle block's features
+ * (texture) beside its class token, because whitening learns how to weigh the two.
+ */
 function withWhitening({ pretrained: { model }, fixed }: Situation): RunPlan['model'] {
   if (fixed.whitening === false) return model;
   if (model.vit === undefined || fixed.pooling === true) return { ...model, whitening: true };

@@ -16,7 +16,9 @@ const MAX_ASPECT = 4;
 export function inputShapes(model: Model, { height, width }: ImageSize): Shape[] {
   const isElongated = Math.max(height / width, width / height) >= ELONGATED_ASPECT;
   const aspect = isElongated ? Math.min(MAX_ASPECT, Math.max(1 / MAX_ASPECT, height / width)) : 1;
-  const unit = model.backbone === 'vit' ? (model.vit?.patchSize ?? 14) : model.backbone === 'onnx' ? 32 : 16;
+  // Each side is a multiple of a ViT's patch size, or of another network's assumed stride.
+  const stride = model.backbone === 'onnx' ? 32 : 16;
+  const unit = model.backbone === 'vit' ? (model.vit?.patchSize ?? 14) : stride;
   const snapped = (length: number): number => unit * Math.round(length / unit);
   // Pretrained features gain from enlarging small images, up to about twice their size.
   const maxSide = Math.min(MAX_SIDE, Math.max(MIN_SIDE, 2 * Math.sqrt(height * width)));

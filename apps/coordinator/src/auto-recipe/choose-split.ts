@@ -14,7 +14,8 @@ import {
 } from '@circlet/data';
 import { NothingToLearnError } from '../errors.ts';
 
-// A class is "paired" if it has at least two images, and so a positive pair.
+// A class is "paired" if it has at least two images, and so a positive pair. Its "side" is the split that it is in:
+// train, validation or test. It "inherits" the side that it had when the starting model was trained.
 
 /** With fewer classes, a model needs all of them, and a metric on two or three held-out ones would say little. */
 const MIN_CLASSES_TO_HOLD_OUT = 12;
@@ -83,13 +84,14 @@ export function chooseSplit(
   };
   const own = splitByParts(dataset);
   if (own !== null) return choice({}, own, `The data has its own split, with ${describe(own.unseen)} for evaluation.`);
-  if ((fixed.unseenEvery ?? fixed.unseenBy) === undefined && isMostlyGroups(dataset)) {
+  const isSetByUser = fixed.unseenEvery !== undefined || fixed.unseenBy !== undefined;
+  if (!isSetByUser && isMostlyGroups(dataset)) {
     const rule = { unseenEvery: 0, unseenBy: 'name' } as const;
     const reason =
       'Most images are in unnamed groups, on which the model that made them would look unbeatable. So all are trained, and the trained model is kept. Score it on labeled images with evaluate, or hold groups out with --set=data.unseenEvery=4.';
     return choice(rule, holdOut(dataset, rule, 'test'), reason);
   }
-  if (fixed.unseenEvery !== undefined || fixed.unseenBy !== undefined) {
+  if (isSetByUser) {
     const { unseenEvery = SIDES.test.every, unseenBy = 'name' } = fixed;
     const isByName = unseenBy === 'name' && unseenEvery > 0;
     const rule = isByName ? ruleByName(dataset, 'test', inherited, unseenEvery) : { unseenEvery, unseenBy };
@@ -167,8 +169,9 @@ export function chooseValidation({ rule, train, trainSizes, inherited }: SplitCh
 }
 
 /**
- * Returns a rule that holds out classes by name. Its `classSides` lists the exceptions: classes that inherit the other
- * side, and those that keep the side between its minimum and half of the classes that inherit none.
+ * Returns a rule that holds out the classes whose name hashes to a `rank` below 1 / `every`. Its `classSides` lists the
+ * exceptions: classes that inherit the other side, classes that are added to reach `minClasses`, and classes that are
+ * trained so that at most half of the free paired classes (those that inherit no side) are held out.
  */
 function ruleByName(
   dataset: ImageDataset,
@@ -186,18 +189,19 @@ function ruleByName(
   const classes = dataset.classes
     .map((name, index) => ({ name, rank: nameRank(name, side), isPaired: (sizes[index] as number) >= 2 }))
     .sort((a, b) => a.rank - b.rank);
+  const isHeldOutByHash = (rank: number): boolean => rank < 1 / every;
   const free = classes.filter(({ name }) => !trained.has(name) && !heldOut.has(name));
   const chosen = new Set(heldOut);
   let numChosen = classes.filter(({ name, isPaired }) => isPaired && heldOut.has(name)).length;
   const maxChosen = numChosen + Math.floor(free.filter(({ isPaired }) => isPaired).length / 2);
   for (const { name, rank, isPaired } of free) {
-    const isWanted = rank < 1 / every || (isPaired && numChosen < minClasses);
+    const isWanted = isHeldOutByHash(rank) || (isPaired && numChosen < minClasses);
     if (!isWanted || (isPaired && numChosen >= maxChosen)) continue;
     chosen.add(name);
     numChosen += Number(isPaired);
   }
   const exceptions = classes
-    .filter(({ name, rank }) => chosen.has(name) !== rank < 1 / every)
+    .filter(({ name, rank }) => chosen.has(name) !== isHeldOutByHash(rank))
     .map(({ name }) => name)
     .sort();
   const classSides = {

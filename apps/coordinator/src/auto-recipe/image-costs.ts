@@ -25,9 +25,12 @@ export interface ImageCosts {
   readonly teacher: number;
 }
 
-/** Scales the trial's times to an input size and to the run's devices. */
+/**
+ * Scales the times of the trial, a short benchmark on this machine, to an input size and to the run's devices. The
+ * `stem` is the frozen lower layers.
+ */
 export function imageCosts(
-  { pretrained: { model }, speed, teacher: taught, numGpus, numDevices = Math.max(1, numGpus) }: Situation,
+  { pretrained: { model }, speed, teacher: teacherTiming, numGpus, numDevices = Math.max(1, numGpus) }: Situation,
   { mode, numWorkers }: { readonly mode: Mode; readonly numWorkers: number },
   inputShape: ModelRecipe['inputShape'],
   lower: LowerLayers,
@@ -36,17 +39,24 @@ export function imageCosts(
   const scaled = (seconds: number, shape = inputShape): number =>
     (seconds * relativeCost(model, shape, speed.inputShape)) / devices;
   const decode = speed.decodeSeconds / devices;
-  const whole = decode + scaled(speed.embedSeconds);
+  const fullPass = decode + scaled(speed.embedSeconds);
   const ownInput = decode + scaled(speed.embedSeconds, model.inputShape);
-  const teacher = (taught?.seconds ?? 0) / devices;
-  if (mode === 'probe') return { once: whole, pass: 0, training: 0, heldOut: whole, ownInput, teacher };
+  const teacher = (teacherTiming?.seconds ?? 0) / devices;
+  if (mode === 'probe') return { once: fullPass, pass: 0, training: 0, heldOut: fullPass, ownInput, teacher };
   const [stem, gradient] = [scaled(speed.stem?.seconds ?? 0), scaled(speed.gradientSeconds)];
   if (lower === 'cached') {
     const pass = Math.max(scaled(UPPER_FRACTION * speed.embedSeconds), gradient / 3);
-    const heldOut = whole + (speed.stem?.isExact === true ? pass : whole);
+    const heldOut = fullPass + (speed.stem?.isExact === true ? pass : fullPass);
     return { once: decode + stem, pass, training: gradient, heldOut, ownInput, teacher };
   }
   // The trial of a quick run has frozen the lower layers.
   const factor = mode === 'quick' && lower === 'trained' ? UNFROZEN_COST : 1;
-  return { once: 0, pass: whole, training: decode + factor * (stem + gradient), heldOut: 2 * whole, ownInput, teacher };
+  return {
+    once: 0,
+    pass: fullPass,
+    training: decode + factor * (stem + gradient),
+    heldOut: 2 * fullPass,
+    ownInput,
+    teacher,
+  };
 }

@@ -26,7 +26,7 @@ export function phaseSeconds(run: RunShape, cost: ImageCosts, speed: Situation['
   const { isProbe, lower, numWorkers, batchSize, steps, numValidations, numImages } = run;
   const { train, validation, test } = run.embedded;
   const numDrawn = steps * batchSize;
-  // Each worker has its own cache. A single one whitens with the images that it will draw.
+  // Each worker has its own cache. A single worker computes the whitening from the images that it will train on.
   const isCacheShared = !isProbe && numWorkers === 1;
   const numCached = Math.min(numWorkers * numImages, isCacheShared ? Math.max(train, numDrawn) : train + numDrawn);
   const numWhitenings = !isProbe && whitensAgain(numDrawn, train, lower === 'cached') ? 2 : 1;

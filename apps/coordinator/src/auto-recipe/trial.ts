@@ -1,3 +1,5 @@
+// The trial is a short benchmark of the pretrained model, from which `circlet train` sizes its run. It also compares
+// two framings of the images: the whole image, and the model's own centre crop.
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -60,6 +62,7 @@ export async function runTrial(
 ): Promise<Pick<Situation, 'speed' | 'framings'>> {
   const { split, pretrained, imageSize, budgetSeconds, fixed } = situation;
   const { model, data } = pretrained;
+  // The third-smallest candidate size is timed, and the times of the others are scaled from it.
   const inputShape = fixed.inputShape ?? inputShapes(model, imageSize).slice(-3)[0] ?? model.inputShape;
   const classOf = (item: number): number => (split.train.items.at(item) as Item).classIndex;
   const items = sampleClasses(split.train, MAX_IMAGES, 1).sort((a, b) => classOf(a) - classOf(b));
