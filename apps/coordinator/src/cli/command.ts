@@ -78,9 +78,10 @@ export function parseOptions<Options>(
       const remedy = flag.value === 'PATH' ? ' Name a folder of the images, or a table that lists them.' : '';
       throw new UsageError(`${parser.name()}: option '${key}' expects one path as a string, got ${got}.${remedy}`);
     }
-    // A null must not pass for an absent option.
+    // A null becomes text, so that it is validated instead of replaced by the default.
     parser.setOptionValue(optionKey(flag), flag.isRepeatable === true ? [value].flat() : (value ?? 'null'));
   }
+  // Commander keeps only the last --data, so all are collected here. Those after the first become --more-data.
   const dataSets = new Set<string>();
   parser.on('option:data', (value: string) => dataSets.add(value));
   try {

@@ -89,17 +89,17 @@ const PROGRESS_MS = 10_000;
 
 /** Trains under injected faults. Returns 1 if a fault-tolerance guarantee (promise) is broken. @throws UsageError */
 export async function chaos(flags: ChaosFlags): Promise<number> {
-  const asked = parseSettings(flags);
+  const settings = parseSettings(flags);
   // To simulate a full disk, the command starts itself again with a private tmpfs, which this variable then names.
   const ownDisk = process.env[OWN_DISK] ?? null;
-  if (ownDisk !== null) return await tryOut(flags, asked, dirname(ownDisk), ownDisk);
+  if (ownDisk !== null) return await runTrial(flags, settings, dirname(ownDisk), ownDisk);
   const folder = newFolder(flags.keep);
   let code: number = EXIT.FAILURE;
   try {
-    const needsOwnDisk = asked.plan.some(({ fault }) => fault.kind === 'fill') && canMount();
+    const needsOwnDisk = settings.plan.some(({ fault }) => fault.kind === 'fill') && canMount();
     code = needsOwnDisk
       ? await againWithOwnDisk(folder, process.argv.slice(1))
-      : await tryOut(flags, asked, folder, null);
+      : await runTrial(flags, settings, folder, null);
     return code;
   } finally {
     if (flags.keep === undefined && code !== EXIT.FAILURE) rmSync(folder, { recursive: true, force: true });
@@ -125,8 +125,13 @@ function parseSettings(flags: ChaosFlags): Settings {
 }
 
 /** Runs the trial and prints its result. `ownDisk` is the private tmpfs that a `fill` fault fills, or null. */
-async function tryOut(flags: ChaosFlags, asked: Settings, folder: string, ownDisk: string | null): Promise<number> {
-  const { workers, steps, seed, plan } = asked;
+async function runTrial(
+  flags: ChaosFlags,
+  settings: Settings,
+  folder: string,
+  ownDisk: string | null,
+): Promise<number> {
+  const { workers, steps, seed, plan } = settings;
   const progress = progressOf(flags, folder, steps);
   const recipe = flags.recipe ?? writeTinyRecipe(folder, workers, steps);
   const hasSameBits = keepsBits(recipe, flags.set);
@@ -141,13 +146,13 @@ async function tryOut(flags: ChaosFlags, asked: Settings, folder: string, ownDis
   const result = await holdTrial({
     folder,
     ownDisk,
-    args: launchArguments(flags, asked, recipe),
+    args: launchArguments(flags, settings, recipe),
     workers,
     plan,
     compares: hasSameBits && flags.skipComparison !== true,
     // The built-in recipe's tensors are so small that oneDNN's overhead for each call would be most of a step.
     environment: flags.recipe === undefined ? { TF_ENABLE_ONEDNN_OPTS: '0' } : {},
-    patienceMs: silenceTimeouts(asked.timeouts).silenceMs + REPLACEMENT_MS,
+    patienceMs: silenceTimeouts(settings.timeouts).silenceMs + REPLACEMENT_MS,
     progress,
     stop: stop.signal,
   });

@@ -99,10 +99,11 @@ function rows(derivations: readonly Derivation[]): string[] {
 
 function hintLines({ launcher, variables, rank, worldSize, localRank, meetingPoint }: LauncherHint): string[] {
   const of = worldSize === null ? '' : ` of ${worldSize}`;
-  const says = [
-    ...(rank === null ? (worldSize === null ? [] : [`${worldSize} processes`]) : [`rank ${rank}${of}`]),
+  const facts = [
+    ...(rank === null && worldSize !== null ? [`${worldSize} processes`] : []),
+    ...(rank === null ? [] : [`rank ${rank}${of}`]),
     ...(localRank === null ? [] : [`local rank ${localRank}`]),
     ...(meetingPoint === null ? [] : [`rendezvous at ${meetingPoint}`]),
   ];
-  return [`  ${launcher}: ${says.length === 0 ? 'no rank' : says.join(', ')}`, `    from ${variables.join(', ')}`];
+  return [`  ${launcher}: ${facts.length === 0 ? 'no rank' : facts.join(', ')}`, `    from ${variables.join(', ')}`];
 }

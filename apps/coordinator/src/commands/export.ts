@@ -68,13 +68,9 @@ export async function exportModel({ model, format, out, fold, page, names, plugi
   const { exportNetwork, matchWeights, readWeights, usualNames, WEIGHT_NAMES, writeWeights } = weights;
   const { buildNetwork } = await import('@circlet/training/network');
   const network = buildNetwork(recipe.model);
-  const original = weights.isOnnxBackbone(network) && names === undefined ? network : null;
-  const chosen =
-    names === undefined
-      ? isBuiltIn('backbone', recipe.model.backbone)
-        ? usualNames(network.name)
-        : 'circlet'
-      : oneOf('--names', names, WEIGHT_NAMES);
+  const onnxNetwork = weights.isOnnxBackbone(network) && names === undefined ? network : null;
+  const defaultScheme = () => (isBuiltIn('backbone', recipe.model.backbone) ? usualNames(network.name) : 'circlet');
+  const scheme = names === undefined ? defaultScheme() : oneOf('--names', names, WEIGHT_NAMES);
   const { tensors } = await matchWeights(await readWeights(file), network, 'circlet');
   const threshold = readModelThreshold(file);
   const path = resolve(out);
@@ -91,18 +87,18 @@ export async function exportModel({ model, format, out, fold, page, names, plugi
       await writePage(join(path, 'index.html'), { folder: path, name: recipe.name, colours });
     }
   } else {
-    // An export is shared, so it only says that it was trained on something, and a later score is marked as unchecked.
+    // An export may be published, so it does not list its training classes. `evaluate` then cannot rule out an overlap.
     const { recordMetadata } = await import('@circlet/training/record');
     const { UNKNOWN_TRAINING } = await import('@circlet/data/record');
     const metadata = { ...usage, ...recordMetadata(UNKNOWN_TRAINING) };
-    if (original === null) await writeWeights(path, network, tensors, chosen, metadata);
-    else process.stdout.write(await weights.writeStateDict(path, original, tensors, metadata));
+    if (onnxNetwork === null) await writeWeights(path, network, tensors, scheme, metadata);
+    else process.stdout.write(await weights.writeStateDict(path, onnxNetwork, tensors, metadata));
   }
   const [height, width, channels] = network.inputShape;
   const named =
     format !== 'safetensors'
       ? ''
-      : `, with the tensor names and layouts of ${original === null ? chosen : 'the original model'}`;
+      : `, with the tensor names and layouts of ${onnxNetwork === null ? scheme : 'the original model'}`;
   process.stdout.write(
     threshold === null
       ? `${missingThresholdHint(model)}\n`
@@ -110,7 +106,7 @@ export async function exportModel({ model, format, out, fold, page, names, plugi
   );
   const unfit = threshold === null ? null : unfitWarning(threshold);
   if (unfit !== null) process.stdout.write(`${unfit}\n`);
-  if (format === 'safetensors' && (chosen !== 'circlet' || original !== null) && network.projection !== undefined) {
+  if (format === 'safetensors' && (scheme !== 'circlet' || onnxNetwork !== null) && network.projection !== undefined) {
     process.stdout.write(
       'The last layer is in probe.weight and probe.bias, which other libraries do not load with the backbone. ' +
         'With x = F.normalize(backbone(images)), the embedding is x + F.linear(x, weight, bias).\n',

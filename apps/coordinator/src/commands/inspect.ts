@@ -109,7 +109,7 @@ async function inspect(flags: InspectFlags, [source = flags.data]: readonly stri
   const { jpeg, ...sheet } = await contactSheet(faces?.dataset ?? dataset, splitOf);
   const sheetPath = resolve(flags.sheet ?? join(defaultCacheDir(), 'contact-sheets', `${dataset.fingerprint}.jpg`));
   writeSheet(sheetPath, jpeg);
-  const groups = (flags.skipCopies ?? flags.skipDuplicates) === true ? null : await findGroups(dataset);
+  const groups = (flags.skipCopies ?? flags.skipDuplicates) === true ? null : await findCopyGroups(dataset);
   const copies = groups?.map((group) =>
     group.map((index) => {
       const item = dataset.items.at(index) as Item;
@@ -139,6 +139,7 @@ async function inspect(flags: InspectFlags, [source = flags.data]: readonly stri
     let wrongLabels = null;
     if (model !== undefined) {
       const classOf = (index = -1): number | undefined => dataset.items.at(index)?.classIndex;
+      // Copies within one class are checked only once.
       const skipped = (groups ?? []).flatMap(([first, ...rest]) =>
         rest.filter((copy) => classOf(copy) === classOf(first)),
       );
@@ -151,7 +152,7 @@ async function inspect(flags: InspectFlags, [source = flags.data]: readonly stri
   });
 }
 
-async function findGroups(dataset: ImageDataset): Promise<number[][]> {
+async function findCopyGroups(dataset: ImageDataset): Promise<number[][]> {
   using progress = phaseProgress(process.stderr, 'Looking for copies');
   return await copyGroups(dataset, progress);
 }

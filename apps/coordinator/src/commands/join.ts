@@ -38,7 +38,9 @@ async function join({ workers, ...flags }: JoinOptions): Promise<number> {
   const sharedThreads = gpus.length === 0 && count > 1 ? threadsOf(null, undefined, count).value : undefined;
   await ensureTensorflow(flags.device);
   const children = Array.from({ length: count }, (_, index) => {
-    const own = { threads: flags.threads ?? sharedThreads, metricsPort: firstPort && firstPort + index };
+    // With port 0, each worker picks a free one.
+    const metricsPort = firstPort === 0 ? 0 : firstPort + index;
+    const own = { threads: flags.threads ?? sharedThreads, metricsPort };
     // In a process group of its own, a worker gets the terminal's Ctrl-C only once. The IPC channel ends it when this process is killed.
     return startWorker('join', { ...flags, ...own }, { stdio: ['ignore', 'inherit', 'inherit', 'ipc'], ...OWN_GROUP });
   });

@@ -75,7 +75,7 @@ Afterwards runs/latest holds the model, its report and recipe.yaml, which you ca
     'train photos --check --device=gpu --workers=16 > recipe.yaml',
   ],
   run(options, [data = options.data], caller) {
-    if (data !== (options.data ?? data)) {
+    if (options.data !== undefined && data !== options.data) {
       throw new UsageError(
         `Both ${data} and --data=${options.data} name the photos to train on. Pass only one of them.`,
       );

@@ -47,7 +47,13 @@ export interface TrainOptions extends Omit<LaunchFlags, keyof typeof LAUNCH_DEFA
 export const DEFAULT_MODEL = 'hf://facebook/dinov2-small';
 export const DEFAULT_MINUTES = 12;
 
-/** Reads the data before the model, so that a fault of the data costs no download. */
+/**
+ * Chooses the recipe (training config) of `circlet train`, in this order:
+ * 1. It opens and splits the data. That comes first, so that faulty data costs no download.
+ * 2. It reads the pretrained model's configuration, and collects the values that the user's flags fix.
+ * 3. It times the model on a few images (the trial).
+ * 4. It passes all this to `chooseRecipe`, with what is left of the time budget.
+ */
 export async function chooseTraining(
   source: string,
   flags: TrainOptions,
@@ -65,9 +71,9 @@ export async function chooseTraining(
   const size = flags.imageSize === undefined ? undefined : imageSizeOf(flags.imageSize);
   const group = scheduled?.group;
   // A recipe for the GPUs of other machines needs none here, unless they are to be timed.
-  const isForOthers = flags.check === true && flags.device === 'gpu' && flags.minutes === undefined;
-  const { gpus } = await chooseGpus(isForOthers ? 'auto' : deviceChoice(flags.device), process.env);
-  const numGpus = group?.numGpus ?? (isForOthers ? (workers ?? Math.max(1, gpus.length)) : gpus.length);
+  const isForOtherHost = flags.check === true && flags.device === 'gpu' && flags.minutes === undefined;
+  const { gpus } = await chooseGpus(isForOtherHost ? 'auto' : deviceChoice(flags.device), process.env);
+  const numGpus = group?.numGpus ?? (isForOtherHost ? (workers ?? Math.max(1, gpus.length)) : gpus.length);
   await usePlugins(namedPlugins(flags));
   const data = dataKeysOf(flags);
   const { 'teacher.model': teacherName, 'validation.everySteps': validateEvery } = overrides;
@@ -76,13 +82,15 @@ export async function chooseTraining(
     suggestUnlabeled(error, hasTeacher && !unlabeled),
   );
   const teacher = hasTeacher ? (await findTeacher(teacherName, log)).file : undefined;
+  // This finds the classes of the data that these models, or those they started from, trained on or held out.
   const sidesOf = async (...models: (string | undefined)[]): Promise<InheritedSides> => {
     const record = await ancestorsRecord(models, source);
     return record === null ? NO_ANCESTORS : await findOverlap(record, dataset);
   };
   const weights = expandHome(flags.pretrained ?? DEFAULT_MODEL);
   const inherited = await sidesOf(weights);
-  // No class of the teacher is reported. They may still pick the best model, because the teacher is no candidate.
+  // Classes that the teacher trained on are kept out of the test split. They may be used for validation, because the
+  // teacher is not among the models that validation compares.
   const withTeacher = teacher === undefined ? inherited : await sidesOf(weights, teacher);
   const splitOf = (images: ImageDataset): SplitChoice =>
     unlabeled ? unlabeledSplit(images) : { ...chooseSplit(images, holdOutRuleOf(overrides), withTeacher), inherited };
@@ -109,6 +117,9 @@ export async function chooseTraining(
   const pretrained = { ...described, data: { ...described.data, resize } };
   const isSet = (pattern: RegExp): boolean => Object.keys(overrides).some((key) => pattern.test(key));
   const framing = isSet(/^data\.resize\.(fit|cropFraction)$/) ? framingOf(overrides) : undefined;
+  // An earlier run and an ONNX graph of a fixed size keep their input size.
+  const keepsInputShape = run !== null || graph?.takesAnySize === false;
+  const keptShape = keepsInputShape ? described.model.inputShape : undefined;
   const fixed: Situation['fixed'] = {
     mode,
     workers,
@@ -116,9 +127,7 @@ export async function chooseTraining(
     epochs,
     steps,
     validateEvery: typeof validateEvery === 'number' ? validateEvery : undefined,
-    inputShape: size
-      ? [...size, pretrained.model.inputShape[2]]
-      : (run ?? (graph?.takesAnySize === false ? described : null))?.model.inputShape,
+    inputShape: size ? [...size, pretrained.model.inputShape[2]] : keptShape,
     framing: detector !== null ? { fit: 'fill' } : framing,
     faces: detector !== null,
     unlabeled,
@@ -238,7 +247,7 @@ export function withRememberedLabels(flags: TrainOptions): TrainOptions {
 function sectionsOfRun(path: string): PretrainedSections {
   const { model, data } = storedModel(path, '--pretrained').recipe;
   return {
-    // A probe's layer has the place of the whitening, so the backbone beneath it can be fine-tuned.
+    // A linear probe and whitening use the same final layer. Loading it as whitening leaves the backbone trainable.
     model: {
       ...model,
       ...(model.linearProbe === true && { linearProbe: false, whitening: true }),

@@ -87,6 +87,7 @@ export type Planner = (earlier: EarlierAttempt | null) => Promise<{
   readonly flags: Partial<LaunchFlags>;
   /** The tasks of the job, with only the workers that the recipe uses. */
   readonly group: TaskGroup | null;
+  /** The flags from which the recipe was chosen, which a restart must repeat. */
   readonly chosenWith: string;
 }>;
 
@@ -112,26 +113,29 @@ const EMULATED =
  * Turns the flags of `launch` (which starts workers) or `serve` (which waits for them) into a job, and runs its
  * coordinator in this process. `caller` is the program that uses the library, if any. `scheduled` is set under a
  * launcher such as Slurm, whose processes (tasks) form its `group` and may restart an `earlier` attempt.
+ *
+ * It locks the run's folder, finds the checkpoint to resume and the hardware, and resolves the recipe. It returns early
+ * if the run is finished, or after --check has printed the recipe. Otherwise it prints its warnings and trains.
  */
 export async function coordinate(
-  given: LaunchFlags,
+  userFlags: LaunchFlags,
   command: 'launch' | 'serve',
   reporter: Reporter,
   caller: Caller | undefined,
   scheduled: ScheduledJob | undefined,
   planner?: Planner,
 ): Promise<number> {
-  const { runDir = '', check = false } = given;
-  // A launcher repeats its command to resume, and a user names the run in both flags.
+  const { runDir = '', check = false } = userFlags;
+  // A run continues in its own folder when a launcher repeats the command, or when --resume equals --run-dir.
   const continuesInPlace =
     scheduled !== undefined ||
-    (runDir !== '' && given.resume !== undefined && resolve(given.resume) === resolve(runDir));
-  using _lock = continuesInPlace && !check ? await lockRun(given) : null;
+    (runDir !== '' && userFlags.resume !== undefined && resolve(userFlags.resume) === resolve(runDir));
+  using _lock = continuesInPlace && !check ? await lockRun(userFlags) : null;
   await using prefixLock = isS3Url(runDir) && !check ? lockPrefix(runDir, (line) => reporter.note(line)) : undefined;
   await prefixLock?.confirm();
-  const local = await withLocalRuns(given, (line) => reporter.warn(line));
+  const local = await withLocalRuns(userFlags, (line) => reporter.warn(line));
   // Everything that can be wrong is found out before anything is started or written.
-  if (given.resume !== undefined && given.pretrained !== undefined) {
+  if (userFlags.resume !== undefined && userFlags.pretrained !== undefined) {
     throw new UsageError(
       '--resume continues with the run’s own weights, so it cannot take --pretrained; pass one of the two',
     );
@@ -139,7 +143,7 @@ export async function coordinate(
   const earlier = continuesInPlace ? await earlierAttempt(local.runDir) : null;
   const plan = await planner?.(earlier);
   const group = plan?.group ?? scheduled?.group ?? null;
-  const resumeFlag = originalResume(earlier, given);
+  const resumeFlag = originalResume(earlier, userFlags);
   const resume = earlier?.resume ?? (local.resume === undefined ? null : resumePoint(local.resume, local.runs));
   const resumedRecipe = resume?.recipe ?? (earlier?.finished == null ? undefined : earlier.recipe);
   const flags = { ...local, ...plan?.flags, ...inputSwitches(local, resumedRecipe) };
@@ -147,14 +151,11 @@ export async function coordinate(
   // With `serve`, this host's GPUs do not matter: each worker brings its own.
   // A login node, which has no GPU, may check a command for the nodes that do.
   const isForOtherHost = flags.check === true && device === 'gpu';
-  const { gpus, problem } = await chooseGpus(
-    command === 'serve' ? 'cpu' : isForOtherHost ? 'auto' : device,
-    process.env,
-  );
+  const localDevice = isForOtherHost ? 'auto' : device;
+  const { gpus, problem } = await chooseGpus(command === 'serve' ? 'cpu' : localDevice, process.env);
   // A restarted job may have other nodes than its earlier attempt.
-  const usualWorkers =
-    group?.numWorkers ??
-    numWorkersOf(flags.workers, earlier === null || scheduled === undefined ? resume : null, gpus).value;
+  const isRestartedJob = earlier !== null && scheduled !== undefined;
+  const usualWorkers = group?.numWorkers ?? numWorkersOf(flags.workers, isRestartedJob ? null : resume, gpus).value;
   const { value: auto } = autoPrecision(resume, gpus.slice(0, usualWorkers));
   const text =
     flags.recipeText ??
@@ -168,12 +169,18 @@ export async function coordinate(
     withWeights: command === 'launch' && flags.check !== true,
     log,
   });
-  const taught = await withTeacher(unresolved, 'teacher.model' in flagValues(flags), log);
-  const { model, teacher, data } = taught;
+  const withPinnedTeacher = await withTeacher(unresolved, 'teacher.model' in flagValues(flags), log);
+  const { model, teacher, data } = withPinnedTeacher;
   const origins = [resume?.run, earlier?.folder, flags.recipe, model.initialWeights, teacher?.model, data.source];
-  const { recipe: written, detector } = await withDetector(await withPlugins(taught, flags), flags, origins, log);
-  // Every worker of a linear probe would compute all features for itself.
-  const isLoneProbe = written.model.linearProbe === true && flags.workers === undefined && (group ?? resume) === null;
+  const { recipe: written, detector } = await withDetector(
+    await withPlugins(withPinnedTeacher, flags),
+    flags,
+    origins,
+    log,
+  );
+  // A linear probe gets one worker by default, because every worker would compute all features for itself.
+  const isLoneProbe =
+    written.model.linearProbe === true && flags.workers === undefined && group === null && resume === null;
   const numWorkers = isLoneProbe ? 1 : usualWorkers;
   // "Open" means undecided: still `auto`. A new run on several hosts decides it by the hardware of the joining workers.
   const isHardwareOpen =
@@ -192,7 +199,8 @@ export async function coordinate(
   const numMicroBatches = microBatchesFor(recipe, numWorkers, resume?.shards);
   const bind = listenAddress('--bind', flags.bind ?? tcpAddress(group?.address ?? LOOPBACK, '*'));
   const isOneHost = command === 'launch' && (group?.address ?? LOOPBACK) === LOOPBACK;
-  const isOwnRecipe = given.recipeText !== undefined || (flags.recipe !== undefined && existsSync(flags.recipe));
+  const earlierChoice = earlier?.resume == null ? null : earlier.chosenWith;
+  const isOwnRecipe = userFlags.recipeText !== undefined || (flags.recipe !== undefined && existsSync(flags.recipe));
   const userValues = userValuesOf(flags, isOwnRecipe ? text : null);
   const bf16BucketMegabytes = autoBf16BucketMegabytes(resume, gpus.length > 0 || device === 'gpu', userValues);
   const options: JobOptions = {
@@ -214,7 +222,7 @@ export async function coordinate(
     resumePath: resume?.checkpoint ?? '',
     resumedRun: resume?.run ?? null,
     resumeFlag,
-    chosenWith: plan?.chosenWith ?? (earlier?.resume && earlier.chosenWith) ?? undefined,
+    chosenWith: plan?.chosenWith ?? earlierChoice ?? undefined,
     bind,
     scheduled: scheduled && { ...scheduled, group },
     resumesInPlace: earlier !== null,
@@ -231,7 +239,7 @@ export async function coordinate(
   const settingWarnings = [
     ...ignoredKeyWarnings(userValues, withBuckets),
     ...ignoredFlagWarnings(flags, command),
-    ...conflictWarnings(given, recipe),
+    ...conflictWarnings(userFlags, recipe),
     ...(resume === null ? emaWarnings(recipe) : []),
   ];
   for (const warning of settingWarnings) log('warn', check ? `warning: ${warning}` : warning);
@@ -264,10 +272,10 @@ export async function coordinate(
   if (resume !== null && readStoredRecipe(resume.recipe).pluginsHash !== recipe.pluginsHash) {
     reporter.warn('The plugins differ from those of the resumed run. Training continues with the new ones.');
   }
-  const ofWeights = resume === null ? missingWeights(recipe) : null;
+  const weightsWarning = resume === null ? missingWeights(recipe) : null;
   for (const warning of [
     problem,
-    ofWeights,
+    weightsWarning,
     accessWarning(options.access, options.bind),
     pageWarning(options.metrics),
   ]) {

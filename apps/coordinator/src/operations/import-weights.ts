@@ -39,7 +39,7 @@ export interface ImportFlags
   readonly names: string;
 }
 
-/** A converted model in the cache keeps the warning of its trial in this file, so that every use repeats it. */
+/** A converted model in the cache keeps the warning of `tryModel` in this file, so that every use repeats it. */
 const WARNING_FILE = 'warning.txt';
 
 /**
@@ -82,7 +82,7 @@ export async function convertWeights(
   await writeFile(join(out, 'recipe.yaml'), formatRecipe(recipe));
   const choices = flags.recipe === undefined ? '' : describeChoices(recipe.model);
   const warning = warnOfNewLayer(recipe.model, matched.initial);
-  // A run's own weights were tried by its validation.
+  // Weights that Circlet has trained need no test, because their run has validated them.
   const doubt = file.metadata['format'] === 'circlet' ? null : await tryModel(out, flags, log);
   if (doubt !== null) log('warn', doubt);
   return { model, description: `${describeMatch(file, matched)}\n${choices}${warning}${note}`, doubt };
@@ -129,7 +129,7 @@ export async function importedModel(source: string, log: HubOptions['log']): Pro
     warned.push(text);
     log(level, text);
   };
-  // The recipe names the hub's commit. A local folder is known by its contents.
+  // The cache key covers the recipe, which has the Hub's commit, and the contents of local weights.
   const recipe = await recipeOfWeights(flags, warn);
   const key = createHash('sha256').update(CIRCLET_VERSION + formatRecipe(recipe));
   for (const path of hub === null ? await filesOfWeights(recipe.model.initialWeights ?? source) : []) {
@@ -138,7 +138,10 @@ export async function importedModel(source: string, log: HubOptions['log']): Pro
   return convertOnce(flags.weights, key, log, warned);
 }
 
-/** @param warned - The warnings that have been logged already. */
+/**
+ * Converts weights into the cache folder that `key` names, unless it exists, and returns that folder.
+ * @param warned - The warnings that have been logged already.
+ */
 async function convertOnce(
   weights: string,
   key: Hash,
@@ -154,7 +157,7 @@ async function convertOnce(
     const out = `${folder}.${randomUUID()}`;
     try {
       const { doubt } = await convertWeights({ weights, names: 'auto', out }, (level, text) => {
-        // A program sees only warnings.
+        // The licence notice is logged as a warning, because the library shows no notes.
         if (!warned.includes(text)) log(text === SFACE_NOTICE ? 'warn' : level, text);
       });
       if (doubt !== null) await writeFile(join(out, WARNING_FILE), doubt);

@@ -46,23 +46,31 @@ export async function loadModel(
   let restarting: Promise<ModelProcess> | undefined;
   async function restart(): Promise<ModelProcess> {
     const started = await startModelProcess('model', options);
-    if (started.info.sha256 === info.sha256) return (worker = started);
+    if (started.info.sha256 === info.sha256) {
+      worker = started;
+      return started;
+    }
     await started.close();
     throw new ModelChangedError(info.source);
   }
-  /** Only a call starts a process, and it is repeated once, so a model that always crashes cannot cause a loop. */
+  /** Restarts a dead worker, and retries a call only once, so that a model that always crashes cannot cause a loop. */
   async function callWorker(call: ModelCall, mayRepeat = true): Promise<unknown> {
     try {
-      if (worker.hasEnded) await (restarting ??= restart().finally(() => (restarting = undefined)));
+      if (worker.hasEnded) {
+        // Concurrent calls share one restart.
+        restarting ??= restart().finally(() => (restarting = undefined));
+        await restarting;
+      }
       return await worker.call(call);
     } catch (error) {
       if (mayRepeat && error instanceof ModelCrashedError) return callWorker(call, false);
       throw error;
     }
   }
-  const inTurn = limiter(MAX_IMAGES_IN_FLIGHT);
+  const withinLimit = limiter(MAX_IMAGES_IN_FLIGHT);
 
-  const { run: accept, close } = pendingCalls(
+  // `close` waits for the tracked calls, and later calls are refused.
+  const { run: trackCall, close } = pendingCalls(
     () => worker.close(),
     () => new ModelClosedError(),
   );
@@ -72,7 +80,7 @@ export async function loadModel(
     const embeddings: Float32Array[] = [];
     for (let begin = 0; begin < all.length; begin += IMAGES_PER_MESSAGE) {
       const part = all.slice(begin, begin + IMAGES_PER_MESSAGE);
-      const rows = await inTurn(part.length, async () => {
+      const rows = await withinLimit(part.length, async () => {
         stop?.throwIfAborted();
         return callWorker({ method: 'embed', images: await readBlobs(part), firstNumber: begin + 1 });
       });
@@ -82,25 +90,25 @@ export async function loadModel(
     return embeddings;
   }
   const embed = (images: unknown, { signal: stop }: { readonly signal?: AbortSignal } = {}) =>
-    accept(async () => (Array.isArray(images) ? embedAll(images, stop) : (await embedAll([images], stop))[0]));
+    trackCall(async () => (Array.isArray(images) ? embedAll(images, stop) : (await embedAll([images], stop))[0]));
 
   return {
     ...info,
     embed: embed as LoadedModel['embed'],
     embedFaces: (image, { signal: stop, scope = 'all', face: given } = {}) =>
-      accept(async () => {
+      trackCall(async () => {
         const images = [checkedImage(image, 0)];
-        const [faces = []] = (await inTurn(1, async () => {
+        const [faces = []] = (await withinLimit(1, async () => {
           stop?.throwIfAborted();
           return callWorker({ method: 'embedFaces', images: await readBlobs(images), scope, face: given });
         })) as EmbeddedFace[][];
         return faces.map((face) => ({ ...face, embedding: markEmbedding(face.embedding.slice(), info.sha256) }));
       }),
     compare: (first, second, { threshold, far } = {}) =>
-      accept(async () => {
+      trackCall(async () => {
         const pair = [first, second].map(checkedImage);
         const call = { method: 'compare', calibration: info.threshold, choice: { threshold, far } } as const;
-        const result = await inTurn(2, async () => callWorker({ ...call, images: await readBlobs(pair) }));
+        const result = await withinLimit(2, async () => callWorker({ ...call, images: await readBlobs(pair) }));
         return result as TaskResult<'compare'>;
       }),
     trainedLabels: async (items) => (await import('@circlet/training/record')).trainedLabels(options.model, items),

@@ -17,17 +17,17 @@ export { DEFAULT_MINUTES, DEFAULT_MODEL, type TrainOptions } from './choose-trai
 export { launch };
 
 /** Implements `circlet train`: chooses a training config (recipe), trains with it, and returns the exit code. */
-export async function train(given: TrainOptions, caller?: Caller): Promise<number> {
-  if (given.resume !== undefined) return await resumeTraining(given, caller);
-  const { data } = given;
+export async function train(options: TrainOptions, caller?: Caller): Promise<number> {
+  if (options.resume !== undefined) return await resumeTraining(options, caller);
+  const { data } = options;
   if (data === undefined) throw new UsageError(`Name the photos to train on, as in: ${commandLine('train')} photos`);
-  using reporter = reporterOf(given, caller);
-  const { pretrained: _inRecipe, ...rest } = given;
+  using reporter = reporterOf(options, caller);
+  const { pretrained: _inRecipe, ...rest } = options;
   const flags: LaunchFlags = {
     ...LAUNCH_DEFAULTS,
     ...rest,
     data: expandHome(data),
-    set: [...verificationSettings(given), ...(given.set ?? [])],
+    set: [...verificationSettings(options), ...(options.set ?? [])],
   };
   const run = (scheduled?: ScheduledJob): Promise<number> =>
     coordinate(
@@ -36,49 +36,49 @@ export async function train(given: TrainOptions, caller?: Caller): Promise<numbe
       reporter,
       caller,
       scheduled,
-      planner(expandHome(data), given, reporter, caller, scheduled),
+      planner(expandHome(data), options, reporter, caller, scheduled),
     );
-  if (given.check === true) return await run();
-  return await runOnNodes('train', { rendezvousTimeout: flags.rendezvousTimeout, ...given }, reporter, run, caller);
+  if (options.check === true) return await run();
+  return await runOnNodes('train', { rendezvousTimeout: flags.rendezvousTimeout, ...options }, reporter, run, caller);
 }
 
 /** A resumed run keeps the recipe that was chosen for it. */
-function resumeTraining(given: TrainOptions, caller: Caller | undefined): Promise<number> {
-  const choice = (['mode', 'minutes'] as const).find((flag) => given[flag] !== undefined);
+function resumeTraining(options: TrainOptions, caller: Caller | undefined): Promise<number> {
+  const choice = (['mode', 'minutes'] as const).find((flag) => options[flag] !== undefined);
   if (choice !== undefined) {
     throw new UsageError(`--resume continues with the run’s own recipe, so it cannot take --${choice}. Leave one out.`);
   }
-  return launch({ ...LAUNCH_DEFAULTS, ...given }, 'launch', caller);
+  return launch({ ...LAUNCH_DEFAULTS, ...options }, 'launch', caller);
 }
 
 /** Under a launcher, only the coordinating task chooses a recipe, and only at the run's first attempt. */
 function planner(
   source: string,
-  given: TrainOptions,
+  options: TrainOptions,
   reporter: Reporter,
   caller: Caller | undefined,
   scheduled: ScheduledJob | undefined,
 ): Planner {
   // With --check, the standard output holds nothing but the recipe.
   const log: PretrainedOptions['log'] = (level, text) =>
-    given.check === true ? void process.stderr.write(`${text}\n`) : reporter[level](text);
+    options.check === true ? void process.stderr.write(`${text}\n`) : reporter[level](text);
   const chosenWith = (['pretrained', 'mode', 'minutes'] as const)
-    .flatMap((flag) => (given[flag] === undefined ? [] : `--${flag}=${given[flag]}`))
+    .flatMap((flag) => (options[flag] === undefined ? [] : `--${flag}=${options[flag]}`))
     .join(' ');
   const chooseAnew = async (): Promise<PlannedFlags> => {
-    const flags = withRememberedLabels(given);
+    const flags = withRememberedLabels(options);
     const { recipe, numWorkers, reasons, isByFolders } = await chooseTraining(source, flags, log, caller, scheduled);
     for (const [topic, text] of reasons) log('note', `${topic.padEnd(12)}${text}`);
     const overridden = (['lr', 'steps', 'set'] as const).some((flag) => flags[flag] !== undefined);
     if (overridden) log('note', 'Your flags override these choices; recipe.yaml holds the result.');
-    // A level that is only remembered is dropped where it cannot apply, so that the run does not warn of it.
-    const classLevel = isByFolders ? flags.classLevel : given.classLevel;
+    // A class level inherited from the pretrained run is dropped unless folders give the labels, to avoid a warning.
+    const classLevel = isByFolders ? flags.classLevel : options.classLevel;
     return { recipeText: JSON.stringify(recipe), workers: numWorkers, classLevel, unknownLabels: flags.unknownLabels };
   };
   return async (earlier) => {
     const group = scheduled?.group ?? null;
-    const hasBegun = earlier !== null && (earlier.resume ?? earlier.finished) !== null;
-    const flags = hasBegun ? await keepChoice(earlier, chosenWith, given, group) : await chooseAnew();
+    const hasBegun = earlier !== null && (earlier.resume !== null || earlier.finished !== null);
+    const flags = hasBegun ? await keepChoice(earlier, chosenWith, options, group) : await chooseAnew();
     if (group !== null && flags.workers < group.numWorkers) {
       log(
         'warn',
@@ -91,7 +91,7 @@ function planner(
 
 type PlannedFlags = Partial<LaunchFlags> & { readonly workers: number };
 
-/** Returns the recipe of an earlier attempt, because another trial or other nodes would choose another. @throws UsageError */
+/** Returns the recipe of an earlier attempt, because choosing again could give a different one. @throws UsageError */
 async function keepChoice(
   earlier: EarlierAttempt,
   chosenWith: string,

@@ -91,11 +91,11 @@ export async function withDownloads<Options extends { readonly model?: string; r
     if (sharesStderr === true) process.stderr.write(`${text}\n`);
     else if (level === 'warn') process.emitWarning(text, 'CircletWarning');
   };
-  const { model: given } = options;
-  const model = given === undefined ? given : await importedModel(await localModel(given), log);
+  const { model: named } = options;
+  const model = named === undefined ? named : await importedModel(await localModel(named), log);
   await installForDevice(options.device ?? 'auto', signal);
-  if (given === undefined || model === given) return options;
-  return { ...options, model, source: isS3Url(given) || isHubUrl(given) ? given : resolve(given) };
+  if (named === undefined || model === named) return options;
+  return { ...options, model, source: isS3Url(named) || isHubUrl(named) ? named : resolve(named) };
 }
 
 function assertSplittable({ protocol, part, counts, merge, curve }: TaskOptions<'evaluate'>): void {
@@ -133,7 +133,9 @@ async function countDistractors(
   const sum = (key: keyof TaskProgress): number => [...parts.values()].reduce((total, part) => total + part[key], 0);
   const countPart = async (counts: string, index: number): Promise<void> => {
     const onProgress = (progress: TaskProgress): void => {
-      if (parts.set(index, progress).size < files.length) return;
+      parts.set(index, progress);
+      // The total is known only when every part has reported.
+      if (parts.size < files.length) return;
       const [numDone, numItems] = [sum('numDone'), sum('numImages')];
       display?.update({ numDone, numItems, numBroken: 0, numDuplicates: 0, numBefore: 0 });
     };

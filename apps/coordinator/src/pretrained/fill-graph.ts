@@ -7,8 +7,10 @@ import { describeOnnx } from './onnx-backbone.ts';
 import type { PretrainedModel, PretrainedOptions } from './pretrained-model.ts';
 
 interface GraphFill {
+  /** The recipe's parsed YAML, before validation. */
   readonly document: Mapping;
   readonly flags: RecipeFlags;
+  /** The recipe file of the run that is resumed. */
   readonly resumed: string | undefined;
   /** Whether the recipe's network, input and preprocessing were written for other weights. */
   readonly isReplaced: boolean;
@@ -17,6 +19,7 @@ interface GraphFill {
 /** These keys of `model` say how to train, so they hold for any network. */
 const TRAINING_KEYS = ['batchNorm', 'linearProbe', 'whitening', 'recompute', 'initialWeights'];
 
+/** Returns the keys of the recipe's `model` that still apply when the backbone is an ONNX graph. */
 export function keptModelKeys(document: Mapping, isReplaced: boolean): Mapping {
   const model = mappingOf(document['model']);
   // Beside a built-in backbone, `onnx` can only be meant for the graph that replaces it.
@@ -47,21 +50,29 @@ export async function withOnnxFile(
   return recipe;
 }
 
-/** @param isStated - Whether the preprocessing is the model's own, and not ImageNet's for want of another. */
+/**
+ * Returns the recipe with the pretrained graph as its backbone.
+ * @param isStated - Whether the model states its preprocessing. Otherwise `pretrained` has ImageNet's as a default.
+ */
 export function withGraph(pretrained: PretrainedModel, isStated: boolean, fill: GraphFill): WrittenRecipe {
   const { document, flags, resumed, isReplaced } = fill;
   const { inputShape, embeddingDimension, whitening, linearProbe, onnx } = pretrained.architecture as Architecture;
-  // A probe's layer has the place of the whitening, so the backbone beneath it can be fine-tuned.
+  // A linear probe and whitening use the same final layer. Loading it as whitening leaves the backbone trainable.
   const hasProjection = whitening === true || (linearProbe === true && resumed === undefined);
   const kept = keptModelKeys(document, isReplaced);
-  const own = {
+  const graphKeys = {
     backbone: 'onnx',
     inputShape,
     embeddingDimension,
     ...(hasProjection && kept['linearProbe'] !== true && { whitening: true }),
   };
-  const { normalization: _normalization, resize: _resize, ...rest } = mappingOf(document['data']);
-  const data = isReplaced && isStated ? rest : document['data'];
-  const recipe = filledRecipe({ ...document, model: { ...own, ...kept, onnx }, data }, flags, pretrained, resumed);
+  const { normalization: _normalization, resize: _resize, ...withoutPreprocessing } = mappingOf(document['data']);
+  const data = isReplaced && isStated ? withoutPreprocessing : document['data'];
+  const recipe = filledRecipe(
+    { ...document, model: { ...graphKeys, ...kept, onnx }, data },
+    flags,
+    pretrained,
+    resumed,
+  );
   return { ...recipe, model: { ...recipe.model, onnx } };
 }

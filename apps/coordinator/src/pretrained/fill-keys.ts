@@ -36,12 +36,13 @@ export function filledRecipe(
     return overrideWritten(written, { 'model.initialWeights': pretrained.source });
   };
 
-  const sets = (key: string): boolean => key in mappingOf(data['resize']) || `data.resize.${key}` in overrides;
-  // Whoever names a kernel gets exactly that kernel.
-  const shrinkOnLoad = sets('kernel') ? undefined : preprocessing?.resize.shrinkOnLoad;
+  const userSetsResize = (key: string): boolean =>
+    key in mappingOf(data['resize']) || `data.resize.${key}` in overrides;
+  // Decoding at a reduced scale changes the pixels slightly, so it is not added if the user has chosen a kernel.
+  const shrinkOnLoad = userSetsResize('kernel') ? undefined : preprocessing?.resize.shrinkOnLoad;
   const recipe = withDefaults({ kernel: preprocessing?.resize.kernel, shrinkOnLoad });
   // The weights' cropping applies only to their aspect ratio: a 256×128 person is not cropped like a 224×224 photo.
-  const setsCrop = sets('fit') || sets('cropFraction');
+  const setsCrop = userSetsResize('fit') || userSetsResize('cropFraction');
   if (preprocessing === null || setsCrop || !hasAspectRatioOf(preprocessing, recipe)) return recipe;
   return withDefaults({ ...preprocessing.resize, shrinkOnLoad });
 }

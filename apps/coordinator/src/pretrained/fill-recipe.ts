@@ -28,6 +28,13 @@ interface FillOptions extends PretrainedOptions {
  * neither sets: the preprocessing, and the whole network if the recipe names no backbone. The name of a model on the
  * Hugging Face hub is pinned to its commit. The graph of an ONNX file replaces a built-in backbone that it does not match.
  *
+ * The first of these cases that applies decides:
+ * 1. The resumed run, or the run that has the weights, has an ONNX backbone. Its graph and preprocessing are used.
+ * 2. The weights have no config, as with a plain PyTorch file. The recipe stays as written.
+ * 3. The resumed run began with these weights. Its stored recipe fills the keys, without a download.
+ * 4. The weights are an ONNX file. It gives its preprocessing, and its graph unless the recipe's backbone is kept.
+ * 5. The weights have a config of timm or transformers, which fills the keys.
+ *
  * @param text The recipe's YAML.
  * @throws HubError, UsageError, RecipeInvalidError
  */
@@ -44,21 +51,26 @@ export async function recipeWithPretrained(
   const asWritten = (): WrittenRecipe => writtenRecipeOf(text, flags, resumed);
   if (typeof source !== 'string') return asWritten();
   const backbone = (overrides['model.backbone'] ?? model['backbone']) as string | undefined;
-  const isOther = backbone !== undefined && backbone !== 'onnx';
+  const hasNonOnnxBackbone = backbone !== undefined && backbone !== 'onnx';
   // A flag or a plugin is a deliberate choice, and no graph replaces it.
-  const isChosen = isOther && ('model.backbone' in overrides || !isBuiltIn('backbone', backbone));
-  const isReplaced =
-    (model['backbone'] ?? 'onnx') !== 'onnx' ||
-    (model['onnx'] !== undefined && !isSameSource(source, model['initialWeights'] ?? source));
+  const isBackboneFixed = hasNonOnnxBackbone && ('model.backbone' in overrides || !isBuiltIn('backbone', backbone));
+  const hasGraphOfOtherWeights = (): boolean =>
+    model['onnx'] !== undefined && !isSameSource(source, model['initialWeights'] ?? source);
+  // If an ONNX graph is used, it replaces the network for which the recipe was written.
+  const isReplaced = (model['backbone'] ?? 'onnx') !== 'onnx' || hasGraphOfOtherWeights();
   const output = overrides['model.onnx.output'] ?? mappingOf(keptModelKeys(document, isReplaced)['onnx'])['output'];
   const graphFill = { document, flags, resumed, isReplaced };
 
   const stored = resumed === undefined ? null : readStoredRecipe(resumed);
-  const origin = stored ?? recipeOfOnnxRun(expandHome(source));
-  if (origin?.model.onnx !== undefined && !isChosen) {
-    assertSameOutput(output, origin);
-    const isKept = stored !== null && isSameSource(source, origin.model.initialWeights);
-    return withGraph(asStored(isKept ? (origin.model.initialWeights ?? source) : source, origin), true, graphFill);
+  const earlierRun = stored ?? recipeOfOnnxRun(expandHome(source));
+  if (earlierRun?.model.onnx !== undefined && !isBackboneFixed) {
+    assertSameOutput(output, earlierRun);
+    const resumesSameWeights = stored !== null && isSameSource(source, earlierRun.model.initialWeights);
+    return withGraph(
+      asStored(resumesSameWeights ? (earlierRun.model.initialWeights ?? source) : source, earlierRun),
+      true,
+      graphFill,
+    );
   }
   if (backbone === undefined && isOnnxFile(source) && !isDescribed(source)) {
     throw new UsageError(`model.initialWeights: expected an ONNX file, found none at ${source}. Check the path.`);
@@ -74,22 +86,22 @@ export async function recipeWithPretrained(
   const pretrained = (await openPretrained(source, { ...options, withWeights })) as PretrainedModel;
   const { architecture, library } = pretrained;
   if (isOnnxFile(pretrained.source)) {
-    const wantsGraph = !isOther || output !== undefined;
-    if (isChosen || (!wantsGraph && (await fitsNetwork(pretrained.source, asWritten().model, options)))) {
+    const wantsGraph = !hasNonOnnxBackbone || output !== undefined;
+    if (isBackboneFixed || (!wantsGraph && (await fitsNetwork(pretrained.source, asWritten().model, options)))) {
       const { source: file, preprocessing: configured } = pretrained;
       const preprocessing = await preprocessingOfWeights(file, configured, asWritten().model, options);
       const filled = filledRecipe(document, flags, { ...pretrained, preprocessing }, resumed);
       if (preprocessing !== null) reportDifferences({ ...pretrained, preprocessing }, filled, log);
       return filled;
     }
-    if (isOther) log('note', `${source} is not the recipe's ${backbone}, so its own network is used.`);
+    if (hasNonOnnxBackbone) log('note', `${source} is not the recipe's ${backbone}, so its own network is used.`);
     return await withOnnxFile(pretrained, graphFill, options);
   }
-  const isUnknown = architecture === null && library != null;
-  if (isUnknown && backbone === undefined) throw needsExport(library, pretrained.source);
+  const isUnknownNetwork = architecture === null && library != null;
+  if (isUnknownNetwork && backbone === undefined) throw needsExport(library, pretrained.source);
   const recipe = filledRecipe(document, flags, pretrained, resumed);
-  const isChecked = isUnknown && flags.check !== true && isBuiltIn('backbone', recipe.model.backbone);
-  if (isChecked && !(await fitsNetwork(pretrained.source, recipe.model, options)))
+  const mustCheckFit = isUnknownNetwork && flags.check !== true && isBuiltIn('backbone', recipe.model.backbone);
+  if (mustCheckFit && !(await fitsNetwork(pretrained.source, recipe.model, options)))
     throw needsExport(library, pretrained.source);
   reportDifferences(pretrained, recipe, log);
   return recipe;
@@ -117,12 +129,16 @@ function recipeOfOnnxRun(path: string): Recipe | null {
 function isSameSource(source: string, stored: unknown): boolean {
   if (typeof stored !== 'string') return false;
   const url = hubUrlOf(source);
+  // A local source is the stored path itself, or a folder that contains it.
   if (url === null)
     return `${realWeightsPath(expandHome(stored))}${sep}`.startsWith(`${realWeightsPath(expandHome(source))}${sep}`);
   if (!isHubUrl(stored)) return false;
   const [given, pinned] = [parseHubUrl(url), parseHubUrl(stored)];
-  const isSameRevision = given.revision === pinned.revision || !/^[0-9a-f]{40}$/.test(given.revision);
-  return given.repo === pinned.repo && isSameRevision && (given.file ?? pinned.file) === pinned.file;
+  // A branch or a tag matches any pinned commit.
+  const namesCommit = /^[0-9a-f]{40}$/.test(given.revision);
+  const isSameRevision = !namesCommit || given.revision === pinned.revision;
+  const isSameFile = given.file === undefined || given.file === pinned.file;
+  return given.repo === pinned.repo && isSameRevision && isSameFile;
 }
 
 /** Returns the model as a run has stored it. */

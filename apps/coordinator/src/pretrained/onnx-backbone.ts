@@ -43,7 +43,9 @@ interface DescribedOnnx {
 }
 
 /**
- * Reads an ONNX file, checks that its graph can be trained, and returns the keys that describe it.
+ * Reads an ONNX file, checks that its graph can be trained, and returns the keys that describe it. The preprocessing
+ * comes from the file's metadata, else from `configured`, else from ImageNet. The input size comes from the flags and
+ * the recipe, else from the graph, else from that preprocessing.
  *
  * @param configured - The preprocessing of a config.json or preprocessor_config.json that goes with the file.
  * @throws UsageError, WeightsError, BackboneError, HubError, RecipeInvalidError
@@ -59,17 +61,18 @@ export async function describeOnnx(
   const [height, width, channels] = declaredShape(file);
   const inMetadata = preprocessingInMetadata(file.metadata, [height ?? 224, width ?? 224, channels], options.log);
   const found = inMetadata ?? configured;
-  const inFiles = found !== null && channels === 1 ? inGrey(found) : found;
-  // A graph that scales its own input has its configuration's normalization built in. Circlet's metadata is exact.
+  const declared = found !== null && channels === 1 ? inGrey(found) : found;
+  // A graph that scales its own input gets unnormalized pixels from 0 to `range.white`, whatever its config says.
+  // Circlet's own metadata already accounts for that.
   const range = statedPreprocessing(file.metadata) === null ? file.images.range : null;
-  const stated = range === null ? inFiles : unnormalized(inFiles ?? imageNetPreprocessing(channels), range.white);
-  const ownScaling =
+  const stated = range === null ? declared : unnormalized(declared ?? imageNetPreprocessing(channels), range.white);
+  const scalingNote =
     range && `${source} scales its own input and takes pixels from 0 to ${range.white}: ${range.reason}.`;
-  if (stated !== null && ownScaling !== null) assertNotNormalizedTwice(ownScaling, stated, choices.overrides);
+  if (stated !== null && scalingNote !== null) assertNotNormalizedTwice(scalingNote, stated, choices.overrides);
   const usual = Array.isArray(choices.usualShape) ? (choices.usualShape as number[]) : (stated?.inputShape ?? []);
   const ownShape = [height ?? usual[0] ?? 224, width ?? usual[1] ?? 224, channels] as const;
 
-  // A preset carries the choices through the recipe's schema.
+  // The schema validates only whole recipes, so the `model` section is validated inside an arbitrary preset.
   const overrides = Object.entries(choices.overrides).filter(([key]) => key.startsWith('model.'));
   const written = { backbone: 'onnx', inputShape: ownShape, ...choices.model } as unknown as ModelRecipe;
   const { model } = overrideWritten({ ...readRecipe('retrieval'), model: written }, Object.fromEntries(overrides));
@@ -116,9 +119,9 @@ export async function describeOnnx(
     const [mean, std] = [preprocessing.normalization.mean, preprocessing.normalization.deviation].map((values) =>
       values.map((value) => Number((value / 255).toPrecision(4))).join(','),
     );
-    if (ownScaling !== null) {
-      log('note', ownScaling);
-      if (range?.isCentred === false && !hasNormalization && inFiles?.normalization.mean.some((each) => each !== 0)) {
+    if (scalingNote !== null) {
+      log('note', scalingNote);
+      if (range?.isCentred === false && !hasNormalization && declared?.normalization.mean.some((each) => each !== 0)) {
         log(
           'warn',
           "The model's configuration subtracts a mean, but its graph does not, and Circlet follows the graph. If the model needs that mean, set data.normalization with --set.",
@@ -150,25 +153,26 @@ export async function describeOnnx(
   return { architecture, preprocessing, isStated: stated !== null, report };
 }
 
-/** Refuses --mean and --std that a graph's own scaling rules out. `--set` gives text, and may still insist. @throws UsageError */
+/** Refuses --mean and --std that a graph's own scaling rules out. Values of `--set` are text, and pass. @throws UsageError */
 function assertNotNormalizedTwice(
-  ownScaling: string,
+  scalingNote: string,
   { normalization }: Preprocessing,
   overrides: OnnxChoices['overrides'],
 ): void {
-  const isOff = (key: 'mean' | 'deviation'): boolean => {
+  const contradictsGraph = (key: 'mean' | 'deviation'): boolean => {
     const given = overrides[`data.normalization.${key}`];
     return Array.isArray(given) && given.some((value) => Math.abs(Number(value) - (normalization[key][0] ?? 0)) > 1);
   };
-  if (!isOff('mean') && !isOff('deviation')) return;
+  if (!contradictsGraph('mean') && !contradictsGraph('deviation')) return;
   throw new UsageError(
-    `${ownScaling} With --mean and --std its images would be normalized twice, so omit both. To normalize them anyway, use --set=data.normalization.mean=[…] and --set=data.normalization.deviation=[…].`,
+    `${scalingNote} With --mean and --std its images would be normalized twice, so omit both. To normalize them anyway, use --set=data.normalization.mean=[…] and --set=data.normalization.deviation=[…].`,
   );
 }
 
 /** Returns the input's height, width and channels. A side that the file leaves free is null. */
 function declaredShape({ images }: OnnxModel): [number | null, number | null, 1 | 3] {
   const [, first = null, second = null, last = null] = images.shape;
+  // The layout is NHWC if only the last axis can be the channels, and otherwise NCHW.
   if (first !== 1 && first !== 3 && (last === 1 || last === 3)) return [first, second, last];
   return [second, last, first === 1 ? 1 : 3];
 }

@@ -8,7 +8,7 @@ export interface Preprocessing extends Pick<DataRecipe, 'resize' | 'normalizatio
   readonly inputShape: ModelRecipe['inputShape'];
 }
 
-/** Is told each setting that a recipe cannot express, such as `resample is 0`. */
+/** This callback receives each setting that a recipe cannot express, such as `resample is 0`. */
 export type OnProblem = (problem: string) => void;
 
 const side = z.int().positive();
@@ -64,8 +64,10 @@ const HARMLESS_STEPS = ['do_convert_rgb', 'do_reduce_labels', 'do_convert_annota
 /** These processors take a single `size` for the shorter side. The others take it for a square. */
 const KEEPS_ASPECT = /^(bit|(chinese_?)?clip|convnext|dinov2|levit|mobile|poolformer|resnet|vit_?hybrid)/i;
 
-/** PIL's numbers for its filters. */
+/** These are PIL's numbers for its filters. */
 const PIL_KERNELS = { 1: 'pil-lanczos', 2: 'pil-bilinear', 3: 'pil-bicubic' } as const;
+const PIL_BILINEAR = 2;
+const PIL_BICUBIC = 3;
 /** From this size on, transformers' ConvNext processor stretches an image instead of cropping it. */
 const CONVNEXT_STRETCH_SIZE = 384;
 
@@ -180,19 +182,20 @@ export function transformersPreprocessing(
     onProblem(`${mean == null ? 'image_mean' : 'image_std'} is missing`);
     return null;
   }
-  // EfficientNet's subtracts 1 after rescaling, and for `include_top` divides by the std once more.
+  // EfficientNet's processor subtracts 1 after rescaling, and for `include_top` divides by the std once more.
   const offset = config.do_rescale && config.rescale_offset ? 1 : 0;
-  const again = (config.include_top ?? /^efficientnet/i.test(processor)) ? config.image_std : null;
+  const secondStd = (config.include_top ?? /^efficientnet/i.test(processor)) ? config.image_std : null;
   const normalization = inPixels(
     mean.map((value) => value + offset),
-    again?.map((value, channel) => value * (std[channel] ?? 1)) ?? std,
+    secondStd?.map((value, channel) => value * (std[channel] ?? 1)) ?? std,
     config.do_rescale ? 1 / config.rescale_factor : 1,
   );
+  const defaultResample = isVit || /^mobile/i.test(processor) ? PIL_BILINEAR : PIL_BICUBIC;
   const isBgr = config.do_flip_channel_order ?? config.do_flip_channels ?? isMobileVit;
   return {
     inputShape: [height, width, 3],
     resize: {
-      kernel: PIL_KERNELS[config.resample ?? (isVit || /^mobile/i.test(processor) ? 2 : 3)],
+      kernel: PIL_KERNELS[config.resample ?? defaultResample],
       fit: isStretched ? 'fill' : 'cover',
       cropFraction,
       shrinkOnLoad: true,

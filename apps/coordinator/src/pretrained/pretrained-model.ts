@@ -96,12 +96,15 @@ export async function pretrainedSections(
 export function isDescribed(source: string): boolean {
   const path = expandHome(source);
   if (hubUrlOf(source) !== null || existsSync(join(path, 'config.json'))) return true;
-  return isOnnxFile(path)
-    ? existsSync(path)
-    : isOnnxFile(firstIn(path, [...WEIGHTS_FILES, 'recipe.yaml', ...ONNX_FILES]) ?? '');
+  if (isOnnxFile(path)) return existsSync(path);
+  // A folder counts as an ONNX model only if it has neither PyTorch weights nor a run's recipe.
+  return isOnnxFile(firstIn(path, [...WEIGHTS_FILES, 'recipe.yaml', ...ONNX_FILES]) ?? '');
 }
 
-/** Reads a model's configuration. Returns null for a plain file of weights or a run's folder. @throws HubError, UsageError */
+/**
+ * Reads the architecture and the preprocessing from a model's JSON files, on the Hub or on disk, and chooses between its
+ * PyTorch and ONNX weights. Returns null for a plain file of weights or a run's folder. @throws HubError, UsageError
+ */
 export async function openPretrained(source: string, options: PretrainedOptions): Promise<PretrainedModel | null> {
   if (!isDescribed(source)) return null;
   const url = hubUrlOf(source);
@@ -124,11 +127,10 @@ export async function openPretrained(source: string, options: PretrainedOptions)
   };
 
   const config = await read('config.json');
-  const library =
-    config?.['architecture'] !== undefined ? 'timm' : config?.['model_type'] !== undefined ? 'transformers' : null;
+  const library = libraryOf(config);
   const architecture = config === null ? null : architectureOf(config);
-  // An offline cache may know nothing of the rarer files.
-  const readRare = (file: string) => read(file, () => hub?.fetchBeside(file).catch(() => null));
+  // A failure to fetch an uncommon file is ignored, because an offline cache may not record that it is absent.
+  const readOptional = (file: string) => read(file, () => hub?.fetchBeside(file).catch(() => null));
   const readPreprocessing = async (): Promise<Preprocessing | null> => {
     // Early versions of timm wrote the keys of pretrained_cfg at the top level, and so do users who save it themselves.
     const timm = config?.['pretrained_cfg'] ?? config;
@@ -136,7 +138,7 @@ export async function openPretrained(source: string, options: PretrainedOptions)
       return timmPreprocessing(timm, onProblem('config.json'));
     }
     const own = await read(PROCESSOR_FILE);
-    const keys = own ?? (await readRare(JOINT_PROCESSOR_FILE))?.['image_processor'];
+    const keys = own ?? (await readOptional(JOINT_PROCESSOR_FILE))?.['image_processor'];
     return transformersPreprocessing(
       keys,
       config?.['model_type'],
@@ -146,7 +148,7 @@ export async function openPretrained(source: string, options: PretrainedOptions)
   const asOnnx = async (file: string): Promise<PretrainedModel> => {
     let preprocessing = await readPreprocessing();
     for (const name of OPEN_CLIP_FILES) {
-      const keys = preprocessing === null ? await readRare(name) : null;
+      const keys = preprocessing === null ? await readOptional(name) : null;
       if (keys !== null) preprocessing = openClipPreprocessing(keys, onProblem(name));
     }
     return { source: hub === null ? realWeightsPath(file) : file, architecture: null, preprocessing };
@@ -167,6 +169,11 @@ export async function openPretrained(source: string, options: PretrainedOptions)
   return { source: hub?.url ?? path, architecture, preprocessing, library };
 }
 
+function libraryOf(config: Record<string, unknown> | null): Library | null {
+  if (config?.['architecture'] !== undefined) return 'timm';
+  return config?.['model_type'] !== undefined ? 'transformers' : null;
+}
+
 /** An ONNX file's configuration lies beside it, or as on the hub beside the folder `onnx`. */
 function configFolder(folder: string): string {
   return basename(folder) === 'onnx' &&
@@ -179,7 +186,7 @@ function firstIn(folder: string, files: readonly string[]): string | undefined {
   return files.find((file) => existsSync(join(folder, file)));
 }
 
-/** @param onProblem - It is given for a file that only lies beside the model, whose faults do not stop the import. */
+/** Reads a JSON object. An invalid file is reported to `onProblem`, or throws a UsageError if that is null. */
 function readConfig(path: string, onProblem: OnProblem | null): Record<string, unknown> | null {
   const text = readTextFile("a model's configuration", path, MAX_CONFIG_BYTES);
   let problem = 'it holds no JSON object';

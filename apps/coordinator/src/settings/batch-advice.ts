@@ -19,7 +19,9 @@ export function unscaledRateAdvice(written: WrittenRecipe, recipe: Recipe): stri
 export function idleGpusWarning(written: WrittenRecipe, recipe: Recipe, numGpus: number): string | null {
   const { batch, model, optimizer } = recipe;
   const [height, width] = model.inputShape;
-  const enough = Math.min(ENOUGH_IMAGES, 2 ** Math.max(1, Math.ceil(Math.log2(ENOUGH_PIXELS / (height * width)))));
+  const imagesForEnoughPixels = ENOUGH_PIXELS / (height * width);
+  const nextPowerOfTwo = 2 ** Math.max(1, Math.ceil(Math.log2(imagesForEnoughPixels)));
+  const enough = Math.min(ENOUGH_IMAGES, nextPowerOfTwo);
   if (numGpus === 1 || batch.global >= enough * numGpus) return null;
   // A rate that no flag has changed belongs to the batch that the recipe was written for.
   const tunedFor = optimizer.learningRate === written.optimizer.learningRate ? written.batch.global : batch.global;

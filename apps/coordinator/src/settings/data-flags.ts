@@ -33,7 +33,7 @@ export function absoluteSource(source: string): string {
   return source === 'emoji' || isS3Url(source) ? source : resolve(source);
 }
 
-/** The recipe's schema judges the names of the options. */
+/** Parses `PATH,pairs=FILE,kind=KIND`. The recipe's schema reports an unknown option later. */
 function verificationSet(text: string): Record<string, string> {
   const [source = '', ...options] = text.split(/,(?=\w+=)/);
   const entries = options.map((option) => {

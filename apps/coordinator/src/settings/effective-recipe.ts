@@ -87,7 +87,7 @@ export function writtenRecipeOf(text: string, flags: RecipeFlags, resumed?: stri
   const kept = { 'data.readerVersion': readerVersion, ...(valueRange && { 'data.resize.valueRange': valueRange }) };
   const flagged = withFlags(overrideWritten(written, kept), flags);
   if (written.movingAverage !== null || flagged.movingAverage === null) return flagged;
-  // An EMA that a flag adds warms up and averages the buffers, unless the resumed run's did not.
+  // An EMA that a flag adds gets a warm-up and averaged buffers by default, or the resumed run's settings.
   const defaults = stored?.movingAverage ?? { warmup: true, buffers: true };
   return overrideWritten(flagged, { movingAverage: { ...defaults, ...flagged.movingAverage } as OverrideValue });
 }
@@ -118,6 +118,7 @@ export function overriddenRecipe(recipe: WrittenRecipe, flags: RecipeFlags, auto
   return applyOverrides(withFlags(recipe, flags), {}, auto);
 }
 
+/** Applies the flags and expands `~` in paths. --batch-size comes last, because it depends on the final sampler. */
 function withFlags(recipe: WrittenRecipe, flags: RecipeFlags): WrittenRecipe {
   const overridden = overrideWritten(recipe, overridesOf(flags));
   const { data, model, validation } = overridden;
@@ -281,7 +282,7 @@ function withAbsoluteWeights(recipe: Recipe): Recipe {
   return { ...recipe, model: { ...recipe.model, initialWeights: realWeightsPath(initialWeights) } };
 }
 
-/** Follows links, but not that of an ONNX file. In the Hub's cache, its name and its external data belong to the link. */
+/** Resolves symbolic links. A link to an ONNX file stays, because the Hub's cache has the external data beside it. */
 export function realWeightsPath(weights: string): string {
   const path = followLatest(resolve(weights));
   if (!existsSync(path)) return path;

@@ -33,10 +33,12 @@ function faceKeysOf({ faces, detector }: FaceFlags): FaceKeys {
 }
 
 /**
- * Returns the detector that the flags or else the recipe's keys ask for, or null if faces are not aligned.
+ * Returns the face detector, or null if faces are not aligned. It is the first detector stored with one of the
+ * `origins` that has the recipe's hash (if any), or else the named file, or else YuNet from the Hub.
  *
- * @param origins - The models, recipes and data sets that the work starts from. The first that has a detector passes it
- * on, and with it `faces`, unless the keys say otherwise.
+ * @param origins - The paths of the models, recipes and data sets that the command starts from. A detector in one of
+ * them turns alignment on, unless `faces` is false.
+ * @param keys - The recipe's keys, which the flags override.
  * @throws DetectorError
  */
 export async function chooseDetector(
@@ -58,12 +60,13 @@ export async function chooseDetector(
   const { detectorNetwork } = await import('@circlet/weights');
   const read = (path: string, source: string, sha256?: string | null): ChosenDetector => {
     const file = readDetector(path, sha256, 'Name a YuNet file with --detector=FILE.');
+    // Building the network throws if the file is not a usable detector.
     detectorNetwork(file.bytes);
     return { ...file, source };
   };
   for (const path of stored) {
     const file = read(path, detector ?? resolve(path));
-    if (file.sha256 !== (detectorSha256 ?? file.sha256)) continue;
+    if (detectorSha256 != null && file.sha256 !== detectorSha256) continue;
     if (faces === undefined) log('note', `Faces are found and aligned, as for ${dirname(path)}.`);
     return file;
   }
@@ -74,19 +77,19 @@ export async function chooseDetector(
 }
 
 /** Chooses a recipe's detector, and returns it beside the recipe with its source and hash. @throws as `chooseDetector` */
-export async function withDetector<Any extends WrittenRecipe>(
-  recipe: Any,
+export async function withDetector<R extends WrittenRecipe>(
+  recipe: R,
   flags: FaceFlags,
   origins: Origins,
   log: HubOptions['log'],
-): Promise<{ recipe: Any; detector: DetectorFile | null }> {
+): Promise<{ recipe: R; detector: DetectorFile | null }> {
   const detector = await chooseDetector(flags, origins, log, recipe.data);
   const keys =
     detector === null ? faceKeysOf(flags) : { faces: true, detector: detector.source, detectorSha256: detector.sha256 };
   return { recipe: { ...recipe, data: { ...recipe.data, ...keys } }, detector };
 }
 
-/** A model's detector lies beside it, or two folders above that of a checkpoint. */
+/** Returns the detector file of the run or prepared set that a path belongs to, or null. */
 async function storedDetector(origin: Origins[number], log: HubOptions['log']): Promise<string | null> {
   if (origin == null) return null;
   // The workers may have access to a bucket that the coordinator lacks.
@@ -100,9 +103,8 @@ async function storedDetector(origin: Origins[number], log: HubOptions['log']): 
   if (local === null) return null;
   const folder = isFile(local) ? dirname(local) : local;
   const root = basename(dirname(folder)) === 'checkpoints' ? join(folder, '../..') : folder;
-  // A file of that name in any other folder is none of Circlet's.
-  const isOwn = MARKER_FILES.some((name) => existsSync(join(root, name)));
-  return isOwn && isFile(join(root, DETECTOR_FILE)) ? join(root, DETECTOR_FILE) : null;
+  const isCircletFolder = MARKER_FILES.some((name) => existsSync(join(root, name)));
+  return isCircletFolder && isFile(join(root, DETECTOR_FILE)) ? join(root, DETECTOR_FILE) : null;
 }
 
 async function download(hub: HubModel, sha256: string | null): Promise<string> {

@@ -89,12 +89,11 @@ export function importedThreshold(
   }
   if (threshold === null) return { threshold, note: '' };
   if (hasNewTensors) return dropped('the network has new layers');
-  const [own, stated] = [essentialsOf(preprocessingMetadata(data)), essentialsOf(metadata)];
+  const [inRecipe, inFile] = [essentialsOf(preprocessingMetadata(data)), essentialsOf(metadata)];
   // An export states its preprocessing, and a run's own model does not.
-  if (
-    'circlet.mean' in metadata &&
-    [...Object.keys(own), BGR, CROP_FRACTION, VALUE_RANGE, FACES].some((key) => stated[key] !== own[key])
-  ) {
+  const statesPreprocessing = 'circlet.mean' in metadata;
+  const comparedKeys = [...Object.keys(inRecipe), BGR, CROP_FRACTION, VALUE_RANGE, FACES];
+  if (statesPreprocessing && comparedKeys.some((key) => inFile[key] !== inRecipe[key])) {
     return dropped('the recipe prepares images differently');
   }
   return {
