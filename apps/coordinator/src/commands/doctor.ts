@@ -74,6 +74,9 @@ export const command: Command<DoctorFlags> = {
 /** Checks whether this machine, or several, can train. Returns the exit code, which is 1 if something must be fixed. */
 export async function doctor(flags: DoctorFlags): Promise<number> {
   const network = networkOf(flags);
+  if (flags.bind === undefined && (flags.nodes ?? flags.hosts) !== undefined) {
+    process.stderr.write('--nodes has no effect without --bind, which leads a check of several hosts.\n');
+  }
   const print = (text: string): void => {
     if (flags.json !== true) process.stdout.write(`${text}\n`);
   };

@@ -166,7 +166,7 @@ function optionsOf(flags: PrepareFlags, { definitions }: Plugins) {
 function printOnce(): (note: string) => void {
   const printed = new Set<string>();
   return (note) => {
-    if (!printed.has(note)) process.stdout.write(`${note.replace('data.resize.valueRange', '--value-range')}\n`);
+    if (!printed.has(note)) process.stdout.write(`${note}\n`);
     printed.add(note);
   };
 }

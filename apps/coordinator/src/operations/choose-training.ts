@@ -65,6 +65,12 @@ export async function chooseTraining(
   // An invalid override counts as absent here, and the recipe's schema reports it afterwards.
   const overrides = flagValues(flags);
   const mode = modeOf(flags.mode, overrides);
+  if (flags.mode !== undefined && flags.mode !== mode) {
+    log(
+      'warn',
+      `--mode=${flags.mode} has no effect, because model.linearProbe chooses ${mode}. Leave one of them out.`,
+    );
+  }
   const batchSize = flags.batchSize === undefined ? undefined : wholeNumber('--batch-size', flags.batchSize, 4);
   const [epochs, steps] = [overrides['epochs'], overrides['maxSteps']].map(positive);
   const { workers, unlabeled = false } = flags;

@@ -79,7 +79,8 @@ export function rangeFor(image: DeepImage, options: RangeOptions): Range | null 
   const { type, isFloat, nominalRange, values } = image;
   const extent = extentOf(image);
   const suits = (range: Range): boolean => holds(range, extent, isFloat) && hasContrast(range, extent);
-  const note = (text: string): void => onRangeNote?.(`${text} data.resize.valueRange sets the range (docs/data.md).`);
+  const note = (text: string): void =>
+    onRangeNote?.(`${text} data.resize.valueRange sets the range, or --value-range in prepare (docs/data.md).`);
   const isNominal =
     valueRange === undefined && nominalRange !== null && (values instanceof Uint16Array || suits(nominalRange));
   const explicitRange = typeof valueRange === 'object' ? valueRange : null;
