@@ -41,6 +41,8 @@ export interface IndexModel {
   embed(images: readonly (Uint8Array | string)[]): Promise<Float32Array[]>;
   /** Whether it is a face model, whose `embedFaces` lets `identify` answer for each face. */
   readonly faces?: boolean;
+  /** `embedFaces` ignores the faces that are smaller than this many pixels. */
+  readonly minFaceSize?: number | undefined;
   embedFaces?(image: Uint8Array | string, options?: FaceSearch): Promise<EmbeddedFace[]>;
   /** Returns those labels of enrolled items that the model was trained on. Error rates on them are optimistic. */
   trainedLabels?(
@@ -97,16 +99,22 @@ export interface EnrolledItem {
   readonly id: number;
   /** It is false if the index had the item already. */
   readonly isNew: boolean;
+  /** It is true if the item was in an unnamed group, and has taken the label. */
+  readonly isRelabelled?: boolean;
   /** The face or box that was enrolled, unless it was the whole image. */
   readonly box?: readonly number[] | undefined;
   readonly warnings: readonly EnrolmentWarning[];
 }
 
-/** The new path or label of an item whose file has been moved. */
+/** The fields of an item that change, as when its file has been moved. */
 export interface ItemChange {
   readonly id: number;
   readonly label?: string | undefined;
   readonly path?: string | undefined;
+  /** The new label of the file of a moved item, which keeps its own label. It replaces the former labels. */
+  readonly movedFrom?: string | undefined;
+  /** Whether the index copies the item's file, or its face or box, unless it has a copy. */
+  readonly keepImage?: boolean | undefined;
 }
 
 /** A label with its number of items. */
@@ -133,6 +141,8 @@ export interface IndexItem {
   readonly isChosen?: boolean;
   /** The labels that it had before `rename`, `merge`, `move` or `split` gave it another, the oldest first. */
   readonly formerLabels?: readonly string[];
+  /** The first label that `move` or `split` took it out of. `rename` and `merge` do not set it. */
+  readonly movedFrom?: string;
 }
 
 /** An item that a search found. */
@@ -275,7 +285,10 @@ export interface ImageIndex extends Index {
   add(item: Query, options: AddOptions): Promise<number>;
   /** Enrols all of the items or none, and returns their ids. */
   addAll(items: readonly NewItem[]): Promise<number[]>;
-  /** Works as `addAll`, but returns each item's warnings, and does not store again what the index has already. */
+  /**
+   * Works as `addAll`, but returns each item's warnings, and does not store again what the index has already. A label
+   * that was corrected stays, and an item of an unnamed group takes the given one.
+   */
   enrol(items: readonly NewItem[]): Promise<EnrolledItem[]>;
   /**
    * Enrols unlabelled image files, or every face in them. Known labels take their photos, and the rest form the labels

@@ -1,4 +1,6 @@
 // Reads the files that are to be grouped, and embeds those that an index does not remember.
+// A photo's parts are its faces, or else the whole image. Its record lists those that have been `enrolled` as items,
+// and those that are still `alone`, without a label.
 import { messageOf } from '@circlet/common';
 import { imageDigest } from '@circlet/data';
 import { fingerprintOfFile } from '@circlet/data/copies';
@@ -13,7 +15,7 @@ export interface PhotoFile {
   readonly digest: string;
 }
 
-interface Memory {
+interface IndexContents {
   readonly records: ReadonlyMap<string, PhotoRecord>;
   /** The items of each digest. */
   readonly items: ReadonlyMap<string | number, readonly Pick<Part, 'box'>[]>;
@@ -27,7 +29,7 @@ const IMAGES_PER_BATCH = 64;
 export async function embedPhotos(
   paths: readonly string[],
   model: IndexModel,
-  { records, items, save }: Memory,
+  { records, items, save }: IndexContents,
   { signal, onProgress }: GroupPhotosOptions,
 ): Promise<{ files: PhotoFile[]; skipped: { path: string; reason: string }[]; numEmbedded: number }> {
   const files: PhotoFile[] = [];
@@ -35,13 +37,15 @@ export async function embedPhotos(
   let numEmbedded = 0;
 
   async function newRecord({ path, digest }: PhotoFile, bytes: Uint8Array): Promise<PhotoRecord> {
-    const known = [...(records.get(digest)?.enrolled ?? []), ...(items.get(digest) ?? [])];
-    const record = { model: model.sha256, path, isNew: true };
-    if (!isFaceModel(model) && known.length > 0) return { ...record, alone: [], enrolled: [{}], fingerprint: null };
+    const enrolledBefore = [...(records.get(digest)?.enrolled ?? []), ...(items.get(digest) ?? [])];
+    const record = { model: model.sha256, minFaceSize: model.minFaceSize, path, isNew: true };
+    // The whole image, which is a part without a box, is enrolled and needs no embedding.
+    if (!isFaceModel(model) && enrolledBefore.length > 0)
+      return { ...record, alone: [], enrolled: [{}], fingerprint: null };
     const parts = await partsOf(bytes, model);
     numEmbedded++;
     // A face model's item without a box is the photo's main face.
-    const enrolled = known.map(({ box = parts[0]?.box }) => ({ ...(box && { box }) }));
+    const enrolled = enrolledBefore.map(({ box = parts[0]?.box }) => ({ ...(box && { box }) }));
     const alone = parts.filter((part) => !enrolled.some((other) => isSamePart(part, other)));
     return { ...record, alone, enrolled, fingerprint: await fingerprintOfFile(bytes) };
   }
@@ -53,7 +57,8 @@ export async function embedPhotos(
       try {
         const bytes = await imageBytes(path);
         const file = { path, digest: imageDigest(bytes) };
-        if (records.get(file.digest)?.model === model.sha256) return [file];
+        if (isUpToDate(records.get(file.digest), model)) return [file];
+        // Identical files of one batch are embedded once.
         const record = started.get(file.digest) ?? newRecord(file, bytes);
         started.set(file.digest, record);
         finished.set(file.digest, await record);
@@ -69,6 +74,11 @@ export async function embedPhotos(
     onProgress?.(files.length + skipped.length, skipped.length);
   }
   return { files, skipped, numEmbedded };
+}
+
+/** Tells whether a record has all that the model would find in its photo. */
+function isUpToDate(record: PhotoRecord | undefined, { sha256, minFaceSize = 0 }: IndexModel): boolean {
+  return record?.model === sha256 && (record.minFaceSize ?? 0) <= minFaceSize;
 }
 
 async function partsOf(bytes: Uint8Array, model: IndexModel): Promise<Part[]> {

@@ -1,10 +1,12 @@
 // Adds items to a store, and says which of them disagree with what it holds.
 import { isDeepStrictEqual } from 'node:util';
+import { groupNumber } from '@circlet/common/group-label';
 import type { EnrolledItem, EnrolmentWarning, Identification, IndexModel, Match, NewItem } from './contract.ts';
+import { isSamePart } from './embed-photos.ts';
 import { IndexError, IndexInputError } from './errors.ts';
 import { type CheckedRow, newRow } from './new-row.ts';
 import { runProbes } from './probes.ts';
-import type { Store } from './store.ts';
+import type { RowChange, Store } from './store.ts';
 
 export type Enrol = (items: readonly NewItem[], options: { readonly skipsKnown: boolean }) => Promise<EnrolledItem[]>;
 
@@ -16,16 +18,16 @@ const NEIGHBOURS = 8;
 /** Two embeddings of one image are this similar, whatever the batch and the hardware. */
 const SAME_IMAGE = 0.999;
 
-/** These answer as the index does. */
-interface Judge {
+/** The index's `identify` and its calibrated threshold, which tell whether an item matches another label. */
+interface Identifier {
   identify(vector: Float32Array): Promise<Identification>;
   threshold(): Promise<number>;
 }
 
-export function enroller(store: Store, model: IndexModel, judge: Judge): Enrol {
+export function enroller(store: Store, model: IndexModel, identifier: Identifier): Enrol {
   async function otherLabelWarning(row: CheckedRow, [nearest]: readonly Match[]): Promise<EnrolmentWarning[]> {
     if (nearest === undefined || nearest.label === row.label) return [];
-    const { label, similarity } = await judge.identify(row.vector);
+    const { label, similarity } = await identifier.identify(row.vector);
     return label === null || label === row.label ? [] : [otherLabel(row.label, label, similarity as number)];
   }
 
@@ -41,15 +43,17 @@ export function enroller(store: Store, model: IndexModel, judge: Judge): Enrol {
     const probes = await runProbes(store, model, items, (await store.state()).count);
     let threshold: number | undefined;
     for (const { item, own, rivals, conflict } of probes) {
+      // A copy under another label always counts. Another label must outscore the item's own and reach the threshold.
       const other = conflict ?? rivals.find(({ similarity }) => similarity > (own ?? -1));
       if (other === undefined || !labels.has(other.label)) continue;
-      if (other === conflict || other.similarity >= (threshold ??= await judge.threshold())) {
+      if (other === conflict || other.similarity >= (threshold ??= await identifier.threshold())) {
         warnings.set(item.id, otherLabel(item.label, other.label, other.similarity));
       }
     }
     return warnings;
   }
 
+  /** Stores the rows and returns their warnings. With `skipsKnown`, a row that is an item already gets that item's id. */
   async function checkAndAdd(rows: readonly CheckedRow[], skipsKnown: boolean): Promise<EnrolledItem[]> {
     const neighbours: Match[][] = [];
     // A search blocks the event loop, so other work gets a turn after each.
@@ -60,20 +64,41 @@ export function enroller(store: Store, model: IndexModel, judge: Judge): Enrol {
     const spellings = otherSpellings(unseen, known);
 
     const added: CheckedRow[] = [];
+    const relabelled = new Map<number, RowChange>();
     const positions = new Map<string, number>();
+    // A row that is yet to be stored has its position in `added` in place of an id.
     const results: (Omit<EnrolledItem, 'id'> & ({ id: number } | { position: number }))[] = [];
     for (const [at, row] of rows.entries()) {
-      const { label, box, digest, metadata, vector } = row;
+      const { label, box, digest, metadata, vector, image } = row;
       const matches = neighbours[at] as Match[];
-      const same = skipsKnown ? matches.find((match) => isSameItem(match, row)) : undefined;
+      const warnings = [...row.warnings];
+      const sameImages = skipsKnown ? matches.filter((match) => isSameImage(match, row)) : [];
+      const existing = sameImages.find((item) => makesRedundant(item, row));
+      if (existing !== undefined) {
+        if (existing.label !== label) warnings.push(keptLabel(existing.label));
+        results.push({ id: existing.id, isNew: false, box, warnings });
+        continue;
+      }
+      const grouped = sameImages.find((item) => groupNumber(item.label) !== null);
+      if (grouped !== undefined) {
+        const { id } = grouped;
+        relabelled.set(id, { id, label, metadata: { ...grouped.metadata, ...metadata }, image });
+        warnings.push(...(spellings.get(label) ?? []));
+        results.push({ id, isNew: false, isRelabelled: true, box, warnings });
+        continue;
+      }
+      // Equal rows of one call share a key, and only the first of them is stored.
       const key = skipsKnown ? JSON.stringify([label, digest ?? vector.join(), box, metadata]) : String(at);
-      const isNew = same === undefined && !positions.has(key);
-      if (isNew) positions.set(key, added.push(row) - 1);
-      const warnings = isNew ? [...(spellings.get(label) ?? []), ...(await otherLabelWarning(row, matches))] : [];
-      const place = same === undefined ? { position: positions.get(key) as number } : { id: same.id };
-      results.push({ ...place, isNew, box, warnings: [...row.warnings, ...warnings] });
+      const isNew = !positions.has(key);
+      if (isNew) {
+        positions.set(key, added.length);
+        added.push(row);
+        warnings.push(...(spellings.get(label) ?? []), ...(await otherLabelWarning(row, matches)));
+      }
+      results.push({ position: positions.get(key) as number, isNew, box, warnings });
     }
     const ids = await store.add(model, added);
+    if (relabelled.size > 0) await store.update([...relabelled.values()]);
     const conflicts = await conflictsAmong(added, ids).catch((error: unknown) => {
       if (!(error instanceof IndexError)) throw error;
       // The items are stored, so the call must not fail.
@@ -83,10 +108,16 @@ export function enroller(store: Store, model: IndexModel, judge: Judge): Enrol {
       );
       return undefined;
     });
-    return results.map(({ isNew, box, warnings, ...place }) => {
+    return results.map(({ isNew, isRelabelled, box, warnings, ...place }) => {
       const id = 'id' in place ? place.id : (ids[place.position] as number);
       const conflict = isNew && !warnings.some(({ kind }) => kind === 'other-label') ? conflicts?.get(id) : undefined;
-      return { id, isNew, box, warnings: conflict === undefined ? warnings : [...warnings, conflict] };
+      return {
+        id,
+        isNew,
+        ...(isRelabelled && { isRelabelled }),
+        box,
+        warnings: conflict === undefined ? warnings : [...warnings, conflict],
+      };
     });
   }
 
@@ -117,9 +148,23 @@ function otherLabel(own: string, label: string, similarity: number): EnrolmentWa
   return { kind: 'other-label', message, label };
 }
 
-function isSameItem(item: Match, row: CheckedRow): boolean {
-  const isSame = item.digest === row.digest && item.similarity >= (row.digest === null ? 1 - 1e-6 : SAME_IMAGE);
-  return isSame && item.label === row.label && isDeepStrictEqual(item.metadata, row.metadata);
+function keptLabel(label: string): EnrolmentWarning {
+  const message = `It is enrolled already, and keeps its corrected label '${label}'. To change that, move the item.`;
+  return { kind: 'other-label', message, label };
+}
+
+/** Tells whether an item and a row are the same image, face, box or bare vector. */
+function isSameImage(item: Match, row: CheckedRow): boolean {
+  if (item.digest !== row.digest) return false;
+  if (item.landmarks !== undefined && row.landmarks !== undefined) return isSamePart(item, row);
+  return item.similarity >= (row.digest === null ? 1 - 1e-6 : SAME_IMAGE);
+}
+
+/** Tells whether a row adds nothing to the item of the same image, or would undo a correction of its label. */
+function makesRedundant(item: Match, row: CheckedRow): boolean {
+  if (item.label === row.label) return isDeepStrictEqual(item.metadata, row.metadata);
+  const wouldLoseName = groupNumber(row.label) !== null && groupNumber(item.label) === null;
+  return wouldLoseName || item.formerLabels?.includes(row.label) === true;
 }
 
 /** Returns a warning for each new label that is spelt like a known one, or like an earlier new one. */

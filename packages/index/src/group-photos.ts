@@ -1,13 +1,18 @@
 // Groups the images or faces of some files. With a store, the groups become labels, and no item changes its label.
+//
+// A photo's parts are its faces, or else the whole image. Each photo has a record, under the digest of its file, of the
+// parts that have been `enrolled` as items and of those that are still `alone`. A run embeds the photos that lack a
+// record, follows moved files, chooses labels for the parts that are alone, and enrols those that got one.
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { imageDigest } from '@circlet/data';
 import { fingerprintOfFile } from '@circlet/data/copies';
 import type { GroupedPhotos, GroupPhotosOptions, IndexItem, IndexModel } from './contract.ts';
-import { embedPhotos, isSamePart } from './embed-photos.ts';
+import { embedPhotos, isSamePart, type PhotoFile } from './embed-photos.ts';
 import { IndexImagesError, IndexInputError } from './errors.ts';
 import { checkedKeys, imageBytes } from './inputs.ts';
-import { labelParts, type Member, type Photo } from './label-parts.ts';
+import { labelParts, type Photo } from './label-parts.ts';
+import { type LiveLabels, liveLabels } from './live-labels.ts';
 import { type Part, type PhotoRecord, readRecords, writeRecords } from './photo-records.ts';
 import { cropsOf } from './regions.ts';
 import type { NewRow, Store } from './store.ts';
@@ -40,46 +45,66 @@ export async function groupPhotos(
     for (const [digest, record] of changed) records.set(digest, record);
     if (store) await writeRecords(store, changed);
   }
-  const changesBefore = (await store?.state())?.changes;
+  const countChanges = async (): Promise<number> => (await store?.state())?.changes ?? 0;
+  const changesAtStart = await countChanges();
   let items = await itemsByPhoto(store, model);
   const absolute = paths.map((path) => resolve(path));
   const { files, skipped, numEmbedded } = await embedPhotos(absolute, model, { records, items, save }, options);
   // Embedding may take hours, in which someone corrects labels.
-  if ((await store?.state())?.changes !== changesBefore) items = await itemsByPhoto(store, model);
+  const changesAtRead = await countChanges();
+  if (changesAtRead !== changesAtStart) items = await itemsByPhoto(store, model);
+  // Of identical files, the first gives the path.
   const pathOf = new Map(files.toReversed().map(({ digest, path }) => [digest, path]));
   await save(outdatedRecords(records, items, pathOf));
-  const moved = [...pathOf].flatMap(([digest, path]) =>
-    (items.get(digest) ?? []).flatMap(({ id, path: old }) => (old === null || existsSync(old) ? [] : { id, path })),
-  );
-  if (moved.length > 0) await store?.update(moved);
+  if (store) await followMovedFiles(store, items, files, pathOf);
 
   // Items come first, so that they are the originals of their copies.
   const photos = new Map<string | number, Photo>();
-  for (const [key, members] of items) {
-    photos.set(key, { members, fingerprint: members.find(({ box }) => !box)?.fingerprint ?? null, isNew: false });
+  for (const [key, parts] of items) {
+    photos.set(key, { parts, fingerprint: parts.find(({ box }) => !box)?.fingerprint ?? null, isNew: false });
   }
   const entries = [...pathOf.keys()].reverse().map((digest): Entry => [digest, records.get(digest) as PhotoRecord]);
   const waiting = entries.filter(([, { alone }]) => alone.length > 0);
   for (const [digest, { alone, fingerprint, isNew }] of waiting) {
-    photos.set(digest, { members: [...(items.get(digest) ?? []), ...alone], fingerprint, isNew });
+    photos.set(digest, { parts: [...(items.get(digest) ?? []), ...alone], fingerprint, isNew });
   }
-  const labels = waiting.some(([, { isNew }]) => isNew)
+  const chosen = waiting.some(([, { isNew }]) => isNew)
     ? await labelParts([...photos.values()], { identify: items.size > 0 ? target?.identify : undefined, signal })
-    : new Map<Member, string>();
-  if (store) await enrol(store, model, waiting, labels, signal);
+    : new Map<Part, string>();
+  const live = store && liveLabels(store, [...items.values()].flat(), changesAtRead, chosen);
+  const added = store && live ? await enrol(store, model, waiting, live, signal) : 0;
+  const labels = live ?? chosen;
 
   const images = files.flatMap(({ path, digest }) =>
-    (photos.get(digest)?.members ?? []).map((member) => {
-      const { box, landmarks, label = labels.get(member) ?? null } = member;
-      return { path, label, ...(box && { box }), ...(landmarks && { landmarks }) };
+    (photos.get(digest)?.parts ?? []).map((part) => {
+      const { box, landmarks } = part;
+      return { path, label: labels.get(part) ?? null, ...(box && { box }), ...(landmarks && { landmarks }) };
     }),
   );
-  const absent = (wasEnrolled: boolean): string[] =>
-    files
-      .filter(({ digest }) => !photos.has(digest) && wasEnrolled === (records.get(digest)?.enrolled.length !== 0))
-      .map(({ path }) => path);
-  const added = store ? labels.size : 0;
-  return { images, withoutFace: absent(false), removed: absent(true), skipped, embedded: numEmbedded, added };
+  const withoutParts = files.filter(({ digest }) => !photos.has(digest));
+  const wasEnrolled = ({ digest }: PhotoFile): boolean => records.get(digest)?.enrolled.length !== 0;
+  const removed = withoutParts.filter(wasEnrolled).map(({ path }) => path);
+  const withoutFace = withoutParts.filter((file) => !wasEnrolled(file)).map(({ path }) => path);
+  return { images, withoutFace, removed, skipped, embedded: numEmbedded, added };
+}
+
+/** Gives an item the path at which its photo was found, unless its old path still holds that photo. */
+async function followMovedFiles(
+  store: Store,
+  items: ReadonlyMap<string | number, readonly Item[]>,
+  files: readonly PhotoFile[],
+  pathOf: ReadonlyMap<string, string>,
+): Promise<void> {
+  const digestAt = new Map(files.map(({ path, digest }) => [path, digest]));
+  const moved: { id: number; path: string }[] = [];
+  for (const [digest, path] of pathOf) {
+    for (const { id, path: oldPath } of items.get(digest) ?? []) {
+      if (oldPath === null) continue;
+      const digestThere = digestAt.get(oldPath) ?? (await imageBytes(oldPath).then(imageDigest, () => null));
+      if (digestThere !== digest) moved.push({ id, path });
+    }
+  }
+  if (moved.length > 0) await store.update(moved);
 }
 
 /** Returns the items by their digests. One without an image is under its id. */
@@ -127,31 +152,45 @@ function withEnrolled(record: PhotoRecord, parts: readonly Part[]): PhotoRecord 
   return { ...record, enrolled, alone: record.alone.filter((part) => !parts.includes(part)) };
 }
 
-/** Stores the parts that have been given a label. A face keeps its crop, so that showing it needs no decoding of its photo. */
+/** Stores the parts that have been given a label, and returns their number. */
 async function enrol(
   store: Store,
   model: IndexModel,
   waiting: readonly Entry[],
-  labels: ReadonlyMap<Member, string>,
+  labels: LiveLabels,
   signal: AbortSignal | undefined,
-): Promise<void> {
+): Promise<number> {
+  const labelledParts = ({ alone }: PhotoRecord): Part[] => alone.filter((part) => labels.get(part) !== undefined);
+  let numAdded = 0;
   for (let first = 0; first < waiting.length; first += PHOTOS_PER_WRITE) {
-    const [rows, changed]: [NewRow[], Entry[]] = [[], []];
-    for (const [digest, record] of waiting.slice(first, first + PHOTOS_PER_WRITE)) {
+    const batch = waiting.slice(first, first + PHOTOS_PER_WRITE);
+    const rowOf = new Map<Part, Omit<NewRow, 'label'>>();
+    for (const [digest, record] of batch) {
       signal?.throwIfAborted();
-      const [path, parts] = [record.path as string, record.alone.filter((part) => labels.has(part))];
+      const [path, parts] = [record.path as string, labelledParts(record)];
+      // A face keeps its crop, so that showing it needs no decoding of its photo.
       const crops = parts[0]?.box === undefined ? [] : await cropsOf(await sameBytes(path, digest), parts, model);
+      // One of several faces counts as chosen, so that it does not take the label of a folder that its photo moves to.
+      const isChosen = record.alone.length + record.enrolled.length > 1;
       for (const [at, part] of parts.entries()) {
-        const [label, image] = [labels.get(part) as string, crops[at] ?? null];
+        const image = crops[at] ?? null;
         const fingerprint = image === null ? record.fingerprint : await fingerprintOfFile(image);
-        rows.push({ ...part, label, metadata: {}, path, digest, image, fingerprint, ...(image && { isChosen: true }) });
+        rowOf.set(part, { ...part, metadata: {}, path, digest, image, fingerprint, ...(isChosen && { isChosen }) });
       }
-      if (parts.length > 0 || record.isNew) changed.push([digest, { ...withEnrolled(record, parts), isNew: false }]);
     }
-    // After a crash between these two, `outdatedRecords` finds the items.
-    if (rows.length > 0) await store.add(model, rows);
+    // Cropping is slow, so the user's corrections are read after it.
+    await labels.refresh();
+    const parts = batch.flatMap(([, record]) => labelledParts(record));
+    const rows = parts.map((part) => ({ ...rowOf.get(part), label: labels.get(part) }) as NewRow);
+    const changed = batch
+      .filter(([, record]) => record.isNew || labelledParts(record).length > 0)
+      .map(([digest, record]): Entry => [digest, { ...withEnrolled(record, labelledParts(record)), isNew: false }]);
+    // After a crash between these two writes, `outdatedRecords` finds the items.
+    if (rows.length > 0) labels.markStored(parts, await store.add(model, rows));
     await writeRecords(store, changed);
+    numAdded += rows.length;
   }
+  return numAdded;
 }
 
 async function sameBytes(path: string, digest: string): Promise<Uint8Array> {

@@ -117,12 +117,21 @@ export function checkedIds(ids: number | readonly number[]): number[] {
 
 /** @throws IndexError */
 export function checkedChange(change: ItemChange): ItemChange {
-  const { id, label, path } = checkedKeys(change, 'id', 'label', 'path');
+  const { id, label, path, movedFrom, keepImage } = checkedKeys(
+    change,
+    'id',
+    'label',
+    'path',
+    'movedFrom',
+    'keepImage',
+  );
   if (path !== undefined && typeof path !== 'string') throw invalid('a path', path);
   return {
     id: checkedInteger('an id', id, 1),
     label: label === undefined ? label : checkedLabel(label),
     path: path === undefined ? path : resolve(path),
+    movedFrom: movedFrom === undefined ? movedFrom : checkedLabel(movedFrom),
+    keepImage,
   };
 }
 
@@ -147,11 +156,8 @@ export function checkedRate(value: unknown): number {
 }
 
 function invalid(expected: string, value: unknown): IndexError {
-  const text =
-    typeof value === 'string'
-      ? `'${value}'`
-      : typeof value === 'object' && value !== null
-        ? Object.prototype.toString.call(value)
-        : String(value);
+  const isObject = typeof value === 'object' && value !== null;
+  const plain = isObject ? Object.prototype.toString.call(value) : String(value);
+  const text = typeof value === 'string' ? `'${plain}'` : plain;
   return new IndexInputError(`Expected ${expected}, got ${readable(text, 60)}.`);
 }

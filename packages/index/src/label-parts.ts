@@ -1,5 +1,9 @@
-// Chooses labels for the images and faces that have none. They are clustered together with an index's items, which keep
-// their labels. So a merged label takes the new photos of both of its clusters, and the halves of a split one share theirs.
+// Chooses labels for the unlabelled parts of photos. A part is a face, or else the whole image.
+//
+// 1. A part and its copies in other files become one point.
+// 2. All points are clustered, including those that have a label in the index. No such label changes.
+// 3. In a cluster with labelled points, each other point takes the nearest of their labels.
+// 4. Any other cluster takes the label that the index identifies it as, or else becomes a new group.
 import { groupLabel, nextGroupNumber } from '@circlet/common/group-label';
 import { FINGERPRINT_BYTES, matchFingerprints } from '@circlet/data/copies';
 import type { IndexItem } from './contract.ts';
@@ -8,86 +12,98 @@ import type { Part } from './photo-records.ts';
 import { isTinyFace } from './regions.ts';
 import { dot, similarityTo } from './score-labels.ts';
 
-/** A part of a photo, which has a label if it is an item. */
-export type Member = Part & Partial<Pick<IndexItem, 'label' | 'formerLabels'>>;
+/** A part has a label if it is enrolled in the index. */
+type PhotoPart = Part & Partial<Pick<IndexItem, 'label' | 'formerLabels'>>;
 
 export interface Photo {
-  readonly members: readonly Member[];
+  readonly parts: readonly PhotoPart[];
   readonly fingerprint: Uint8Array | null;
+  /** Whether the photo is being grouped for the first time. */
   readonly isNew: boolean;
 }
 
 interface LabelOptions {
-  /** Answers as the index does. It is asked about what shares no cluster with an item. */
+  /** Returns the label that the index gives to an embedding, or null if it is unknown. */
   readonly identify?: ((vector: Float32Array) => Promise<string | null>) | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
-/** An image or face with its copies. All copies of a photo have one number. */
-interface Distinct extends Member {
-  readonly members: Member[];
-  readonly photo: number;
+/** A point of the clustering. It has the embedding and the label of the first of its copies. */
+interface Point extends PhotoPart {
+  readonly copies: PhotoPart[];
+  /** Identifies the photo. Copies of a photo have the same id. */
+  readonly photoId: number;
   readonly isNew: boolean;
 }
 
 /** In two photos that look alike, a face or image is a copy of one that it is this similar to. */
 const SAME_PICTURE = 0.9;
-/** A cluster takes the label that `identify` gives to most of this many of its members. */
-const NUM_ASKED = 5;
-/** Where a cluster has several labels, each is represented by this many of its nearest items. */
+/** A cluster takes the label that `identify` gives to most of this many of its points. */
+const MAX_VOTERS = 5;
+/** Where a cluster has several labels, each is represented by this many of its nearest points. */
 const MAX_COMPARED = 8;
 
-/** Returns a known label, or that of a new group, for each member that has none and does not stay alone. */
+/** Returns a known label, or that of a new group, for each part that has none and does not stay alone. */
 export async function labelParts(
   photos: readonly Photo[],
   { identify, signal }: LabelOptions,
-): Promise<Map<Member, string>> {
-  const rows = (await withoutCopies(photos)).filter((row) => !isTinyFace(row));
-  const found = await groupVectors(
-    rows.map(({ vector }) => vector),
-    { photos: rows.map(({ photo }) => photo), signal },
+): Promise<Map<PhotoPart, string>> {
+  const points = (await mergeCopies(photos)).filter((point) => !isTinyFace(point));
+  const clusterIndices = await groupVectors(
+    points.map(({ vector }) => vector),
+    { photos: points.map(({ photoId }) => photoId), signal },
   );
-  const clusters = found.map((cluster) => cluster.map((row) => rows[row] as Distinct));
+  const clusters = clusterIndices.map((indices) => indices.map((at) => points[at] as Point));
   const clustered = new Set(clusters.flat());
-  const singles = rows.filter((row) => row.isNew && !clustered.has(row)).map((row) => [row]);
+  const newSingletons = points.filter((point) => point.isNew && !clustered.has(point)).map((point) => [point]);
 
-  const labels = new Map<Member, string>();
-  const taken = new Set<string>();
-  function give({ members, photo, label: own }: Distinct, label: string): void {
-    // A label may span several clusters, and still names only one face of a photo.
-    if (own === undefined && taken.has(`${photo} ${label}`)) return;
-    taken.add(`${photo} ${label}`);
-    for (const member of members) if (member.label === undefined) labels.set(member, label);
+  const labels = new Map<PhotoPart, string>();
+  const photoLabelPairs = new Set<string>();
+  function labelCopies({ copies, photoId }: Point, label: string): void {
+    photoLabelPairs.add(`${photoId} ${label}`);
+    for (const copy of copies) if (copy.label === undefined) labels.set(copy, label);
   }
-  for (const row of rows) if (row.label !== undefined) give(row, row.label);
-  const groups: Distinct[][] = [];
-  for (const cluster of [...clusters, ...singles]) {
+  /** Two faces of one photo are never the same person, so the second stays alone. */
+  function labelOncePerPhoto(point: Point, label: string): void {
+    if (!photoLabelPairs.has(`${point.photoId} ${label}`)) labelCopies(point, label);
+  }
+  // A new copy of an enrolled part takes that part's label.
+  for (const point of points) if (point.label !== undefined) labelCopies(point, point.label);
+
+  const newGroups: Point[][] = [];
+  for (const cluster of [...clusters, ...newSingletons]) {
     signal?.throwIfAborted();
-    const items = cluster.filter(({ label }) => label !== undefined);
-    const known = items.length === 0 && identify !== undefined ? await labelOfMost(cluster, identify) : undefined;
-    if (items.length > 0 || known !== undefined) {
-      for (const row of cluster) if (row.label === undefined) give(row, known ?? nearestLabel(row.vector, items));
-    } else if (cluster.length > 1) groups.push(cluster);
+    const labelled = cluster.filter(({ label }) => label !== undefined);
+    if (labelled.length > 0) {
+      const unlabelled = cluster.filter(({ label }) => label === undefined);
+      for (const point of unlabelled) labelOncePerPhoto(point, nearestLabel(point.vector, labelled));
+      continue;
+    }
+    const identified = identify && (await majorityLabel(cluster, identify));
+    if (identified !== undefined) for (const point of cluster) labelOncePerPhoto(point, identified);
+    else if (cluster.length > 1) newGroups.push(cluster);
   }
-  const used = photos
-    .flatMap(({ members }) => members)
+
+  const usedLabels = photos
+    .flatMap(({ parts }) => parts)
     .flatMap(({ label = '', formerLabels = [] }) => [label, ...formerLabels]);
-  const firstNumber = nextGroupNumber(used);
-  const sizeOf = (group: Distinct[]): number => group.reduce((sum, { members }) => sum + members.length, 0);
-  for (const [at, group] of groups.sort((a, b) => sizeOf(b) - sizeOf(a)).entries()) {
-    for (const row of group) give(row, groupLabel(firstNumber + at));
+  const firstNumber = nextGroupNumber([...usedLabels, ...labels.values()]);
+  const sizeOf = (group: Point[]): number => group.reduce((sum, { copies }) => sum + copies.length, 0);
+  for (const [at, group] of newGroups.sort((a, b) => sizeOf(b) - sizeOf(a)).entries()) {
+    for (const point of group) labelOncePerPhoto(point, groupLabel(firstNumber + at));
   }
   return labels;
 }
 
-function nearestLabel(query: Float32Array, items: readonly Distinct[]): string {
-  const labels = [...new Set(items.map(({ label }) => label as string))];
+/** Returns the label whose parts together fit the query best. */
+export function nearestLabel(query: Float32Array, labelled: readonly PhotoPart[]): string {
+  const labels = [...new Set(labelled.map(({ label }) => label as string))];
   if (labels.length === 1) return labels[0] as string;
-  const nearest = items
+  const nearest = labelled
     .map(({ label, vector }) => ({ label, vector, similarity: dot(vector, query) }))
     .sort((a, b) => b.similarity - a.similarity);
   const scores = labels.map((label) => {
-    const own = nearest.filter((item) => item.label === label).slice(0, MAX_COMPARED);
+    const own = nearest.filter((part) => part.label === label).slice(0, MAX_COMPARED);
     return similarityTo(
       own.map(({ vector }) => vector),
       query,
@@ -96,36 +112,38 @@ function nearestLabel(query: Float32Array, items: readonly Distinct[]): string {
   return labels[scores.indexOf(Math.max(...scores))] as string;
 }
 
-async function labelOfMost(
-  cluster: readonly Distinct[],
+async function majorityLabel(
+  cluster: readonly Point[],
   identify: NonNullable<LabelOptions['identify']>,
 ): Promise<string | undefined> {
-  const asked = cluster.filter((_, at) => at % Math.ceil(cluster.length / NUM_ASKED) === 0);
-  const answers = await Promise.all(asked.map(({ vector }) => identify(vector)));
-  return answers.find((label) => 2 * answers.filter((other) => other === label).length > asked.length) ?? undefined;
+  const voters = cluster.filter((_, at) => at % Math.ceil(cluster.length / MAX_VOTERS) === 0);
+  const answers = await Promise.all(voters.map(({ vector }) => identify(vector)));
+  return answers.find((label) => 2 * answers.filter((other) => other === label).length > voters.length) ?? undefined;
 }
 
-async function withoutCopies(photos: readonly Photo[]): Promise<Distinct[]> {
-  const none = new Uint8Array(FINGERPRINT_BYTES);
-  const firsts = await matchFingerprints(Buffer.concat(photos.map(({ fingerprint }) => fingerprint ?? none)));
-  const distinctOf = new Map<number, Distinct[]>();
-  for (const [at, { members, isNew }] of photos.entries()) {
-    const photo = firsts[at] as number;
-    const distinct = distinctOf.get(photo) ?? [];
-    distinctOf.set(photo, distinct);
-    // Each earlier face stands for at most one face of this photo.
-    const free = new Set(distinct);
-    for (const member of members) {
-      const similarity = ({ vector }: Distinct): number => dot(vector, member.vector);
-      const [original] = [...free]
-        .filter((other) => similarity(other) >= SAME_PICTURE && (member.label ?? other.label) === other.label)
+async function mergeCopies(photos: readonly Photo[]): Promise<Point[]> {
+  const blank = new Uint8Array(FINGERPRINT_BYTES);
+  // A photo's id is the position of the first photo with a matching fingerprint.
+  const photoIds = await matchFingerprints(Buffer.concat(photos.map(({ fingerprint }) => fingerprint ?? blank)));
+  const pointsByPhoto = new Map<number, Point[]>();
+  for (const [at, { parts, isNew }] of photos.entries()) {
+    const photoId = photoIds[at] as number;
+    const points = pointsByPhoto.get(photoId) ?? [];
+    pointsByPhoto.set(photoId, points);
+    // Each point from an earlier copy of the photo takes at most one part of this copy.
+    const unmatched = new Set(points);
+    for (const part of parts) {
+      const similarity = ({ vector }: Point): number => dot(vector, part.vector);
+      const labelAgrees = ({ label }: Point): boolean => part.label === undefined || part.label === label;
+      const [original] = [...unmatched]
+        .filter((point) => similarity(point) >= SAME_PICTURE && labelAgrees(point))
         .sort((a, b) => similarity(b) - similarity(a));
-      if (original === undefined) distinct.push({ ...member, members: [member], photo, isNew });
+      if (original === undefined) points.push({ ...part, copies: [part], photoId, isNew });
       else {
-        free.delete(original);
-        original.members.push(member);
+        unmatched.delete(original);
+        original.copies.push(part);
       }
     }
   }
-  return [...distinctOf.values()].flat();
+  return [...pointsByPhoto.values()].flat();
 }

@@ -13,6 +13,7 @@ import type {
   IdentifyOptions,
   ImageIndex,
   IndexModel,
+  ItemChange,
   Match,
   NewItem,
   Query,
@@ -40,7 +41,7 @@ import { reembed } from './reembed.ts';
 import { boxText, cropsOf, embed, faceFault, imageOf, isFaceModel, seekFacesIn } from './regions.ts';
 import { MIN_DISTANCE, NEIGHBOURS, scoreLabels } from './score-labels.ts';
 import { SQLITE_FILE } from './sqlite-folder.ts';
-import { assertSameModel, type Store } from './store.ts';
+import { assertSameModel, type RowChange, type Store } from './store.ts';
 
 /** The options of {@link openIndex}. */
 export interface OpenIndexOptions {
@@ -60,7 +61,7 @@ type Answer = Pick<Identification, 'label' | 'similarity' | 'neighbours'>;
 
 const DEFAULT_NEIGHBOURS = 10;
 /** Each item that `suspects` checks costs a search of the whole index. */
-const MAX_CHECKED_ITEMS = 20_000;
+export const MAX_CHECKED_ITEMS = 20_000;
 
 /** Tells an index from an embeddings file or a folder of images, without opening it. */
 export function isIndex(location: string): boolean {
@@ -132,6 +133,18 @@ function indexOn(store: Store, model: IndexModel, onWarning: NonNullable<OpenInd
     const count = await store.relabel({ label }, next, mustBeNew && label !== next);
     if (count > 0) return count;
     throw new IndexInputError(`The index has no label '${label}'. List its labels to see how they are spelt.`);
+  }
+  async function imageById(id: number): Promise<Buffer | null> {
+    const [item] = await store.list({ after: checkedInteger('an id', id, 1) - 1, limit: 1 });
+    return item?.id === id ? await imageOf(store, item, model) : null;
+  }
+  async function update(changes: readonly ItemChange[]): Promise<void> {
+    const rows: RowChange[] = [];
+    for (const { keepImage, ...row } of changes.map(checkedChange)) {
+      const needsCopy = keepImage === true && (await store.image(row.id)) === null;
+      rows.push({ ...row, image: needsCopy ? await imageById(row.id) : null });
+    }
+    await store.update(rows);
   }
   async function vectorOf(query: Query): Promise<Float32Array> {
     return isVector(query) ? unitVector(query, model) : await embed(model, pathOf(query) ?? (await imageBytes(query)));
@@ -258,7 +271,7 @@ function indexOn(store: Store, model: IndexModel, onWarning: NonNullable<OpenInd
       if ((await store.relabel(checkedIds(ids), label, true)) > 0) return label;
       throw new IndexInputError('The index has none of these items. List its items to see their ids.');
     }),
-    update: tracked((changes) => store.update(changes.map(checkedChange))),
+    update: tracked(update),
     labels: tracked(async () => (await store.labels()).sort((a, b) => (a.label < b.label ? -1 : 1))),
     backup: tracked((folder) => {
       if (typeof folder === 'string' && folder !== '' && !folder.includes('://')) return store.backup(folder);
@@ -280,10 +293,7 @@ function indexOn(store: Store, model: IndexModel, onWarning: NonNullable<OpenInd
       });
     }),
     count: tracked(async () => (await store.state()).count),
-    image: tracked(async (id) => {
-      const [item] = await store.list({ after: checkedInteger('an id', id, 1) - 1, limit: 1 });
-      return item?.id === id ? await imageOf(store, item, model) : null;
-    }),
+    image: tracked(imageById),
     search: tracked(async (query, options = {}) => {
       const { k, threshold = -1 } = checkedKeys(options, 'k', 'threshold');
       checkedThreshold(threshold);

@@ -10,6 +10,8 @@ export interface Part extends Pick<IndexItem, 'box' | 'landmarks'> {
 export interface PhotoRecord {
   /** The hash of the model that embedded the photo. It is null if the embeddings have been erased. */
   readonly model: string | null;
+  /** Faces of fewer pixels than this were not sought. */
+  readonly minFaceSize?: number | undefined;
   /** The parts that have no label. */
   readonly alone: readonly Part[];
   /** The parts that have become items. They stay listed when their items are removed, and so never return. */

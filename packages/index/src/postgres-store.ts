@@ -11,6 +11,8 @@ import {
   hasTable,
   MAX_FLOAT16_DIMENSION,
   modelJson,
+  originalSql,
+  PREFER_INDEXES_SQL,
   prepareTables,
   readState,
   REBUILD_TIMEOUT_MS,
@@ -21,6 +23,7 @@ import {
   groupLabelsSql,
   labelInUseError,
   labelsOf,
+  MOVE_MARK,
   parseItem,
   parseLabelledVector,
   type PhotoRow,
@@ -37,9 +40,6 @@ const EF_SEARCH = 200;
 /** An index of at most this many items is searched exactly. */
 const MAX_SCANNED_ITEMS = 2000;
 const ROWS_PER_UPDATE = 500;
-/** A new item is a near-copy if it is this similar to a recent item of its label, or the second to one of any label. */
-const [NEAR_COPY, NEAR_COPY_OF_OTHER] = [0.9, 0.97];
-const [RECENT_OF_LABEL, RECENT_OF_ALL] = [200, 50];
 /** A search compares the near-copies of at least this many of the graph's items. */
 const MIN_ORIGINALS = 40;
 const DEFAULT_TIMEOUT_SECONDS = 30;
@@ -91,12 +91,8 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
       transaction(async (sql) => {
         await lockModel(sql, model);
         await lockItems(sql, '_shared');
-        const recent = (condition: string, limit: number, similarity: number): string =>
-          `SELECT id FROM (SELECT id, vector FROM ${items} WHERE original IS NULL AND ${condition} ORDER BY id DESC LIMIT ${limit})
-            AS recent WHERE (vector <#> $5::vector) <= ${-similarity}`;
-        const original = `${recent('label = $1', RECENT_OF_LABEL, NEAR_COPY)} UNION ALL ${recent('true', RECENT_OF_ALL, NEAR_COPY_OF_OTHER)} LIMIT 1`;
-        // Without statistics, as in a table that this transaction fills, the planner would sort the table for each row.
-        await sql('SET LOCAL enable_sort = off; SET LOCAL jit = off');
+        const original = originalSql(items, '$1', '$5::vector');
+        await sql(PREFER_INDEXES_SQL);
         const ids: number[] = [];
         for (const added of rows) {
           const { label, metadata, path, digest, vector, fingerprint, image } = added;
@@ -139,7 +135,7 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
         await lockItems(sql, '');
         const isInUse = mustBeNew && (await sql(`SELECT 1 FROM ${items} WHERE label = $1 LIMIT 1`, label)).length > 0;
         const { length } = await sql(
-          `UPDATE ${items} SET former_label = ${formerLabelsSql('$2')}, label = $2 WHERE ${condition} RETURNING id`,
+          `UPDATE ${items} SET former_label = ${formerLabelsSql('$2', which)}, label = $2 WHERE ${condition} RETURNING id`,
           ...[value, label],
         );
         if (isInUse && length > 0) throw labelInUseError(label);
@@ -149,11 +145,13 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
     update: (changes) =>
       transaction(async (sql) => {
         await lockItems(sql, '');
-        for (const { id, label = null, path = null } of changes) {
+        for (const { id, label = null, path = null, movedFrom, metadata, image } of changes) {
+          const formerLabel = movedFrom === undefined ? null : movedFrom + MOVE_MARK;
           await sql(
             `UPDATE ${items} SET label = coalesce($2, label), path = coalesce($3, path),
-              former_label = CASE WHEN $2 IS NULL THEN former_label END WHERE id = $1`,
-            ...[id, label, path],
+              former_label = coalesce($4, CASE WHEN $2 IS NULL THEN former_label END),
+              metadata = coalesce($5, metadata), image = coalesce($6, image) WHERE id = $1`,
+            ...[id, label, path, formerLabel, metadata && JSON.stringify(metadata), image],
           );
         }
         const numRelabelled = changes.filter(({ label }) => label !== undefined).length;

@@ -14,6 +14,10 @@ const MAX_FLOAT32_DIMENSION = 2000;
 export const MAX_FLOAT16_DIMENSION = 4000;
 /** A migration or a change of model builds the graph, so each of its statements may take up to a day. */
 export const REBUILD_TIMEOUT_MS: number = 24 * 3600 * 1000;
+/** An item is a near-copy if it is this similar to one of the latest originals of its label, or of all labels. */
+const NEAR_COPY = { ofLabel: { similarity: 0.9, numLatest: 200 }, ofAll: { similarity: 0.97, numLatest: 50 } };
+/** Without statistics, as in a table that is being filled, the planner would sort the table for each `originalSql`. */
+export const PREFER_INDEXES_SQL = 'SET LOCAL enable_sort = off; SET LOCAL jit = off';
 
 /** Makes missing tables for the model `createFor`, migrates old ones, and returns what pgvector can do. @throws IndexError */
 export async function prepareTables(
@@ -66,7 +70,34 @@ async function migrate(sql: Sql, tables: Tables): Promise<void> {
   await sql(`CREATE INDEX ON ${items} (original) WHERE original IS NOT NULL`);
   await sql(`CREATE INDEX ON ${items} (label, id) WHERE original IS NULL`);
   await sql(`DROP INDEX IF EXISTS ${items}_graph`);
+  await markNearCopies(sql, items);
   await createGraph(sql, tables, (await readState(sql, tables)).model);
+}
+
+/** Fills the column `original` as if the items were added in the order of their ids. */
+async function markNearCopies(sql: Sql, items: string): Promise<void> {
+  await sql(PREFER_INDEXES_SQL);
+  await sql(`DO $$ DECLARE item record; original_id bigint; BEGIN
+    FOR item IN SELECT id, label, vector FROM ${items} ORDER BY id LOOP
+      original_id := (${originalSql(items, 'item.label', 'item.vector', 'id < item.id')});
+      IF original_id IS NOT NULL THEN UPDATE ${items} SET original = original_id WHERE id = item.id; END IF;
+    END LOOP; END $$`);
+  // A graph that this transaction builds would include the old versions of the updated rows. A rewrite drops them.
+  await sql(`ALTER TABLE ${items} ALTER original TYPE bigint USING original + 0`);
+}
+
+/**
+ * Returns a query for the id of the item of which a vector is a near-copy. Only items without such an original join the
+ * graph. The arguments are SQL expressions.
+ */
+export function originalSql(items: string, label: string, vector: string, isEarlier: string = 'true'): string {
+  // pgvector's operator <#> is the negative dot product.
+  const among = (condition: string, { similarity, numLatest }: typeof NEAR_COPY.ofAll): string =>
+    `SELECT id FROM (
+      SELECT id, vector FROM ${items} WHERE original IS NULL AND ${condition} ORDER BY id DESC LIMIT ${numLatest}
+    ) AS latest WHERE (vector <#> ${vector}) <= ${-similarity}`;
+  const ofLabel = among(`label = ${label} AND ${isEarlier}`, NEAR_COPY.ofLabel);
+  return `${ofLabel} UNION ALL ${among(isEarlier, NEAR_COPY.ofAll)} LIMIT 1`;
 }
 
 export async function readState(sql: Sql, { location, stateTable }: Tables): Promise<StoreState> {

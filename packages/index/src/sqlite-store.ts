@@ -3,7 +3,7 @@
 // A removed item must leave no trace. `secure_delete` zeroes a row where it lies, but not the stale copies that remain
 // when a B-tree moves rows between pages. So no row ever moves: rows are appended in the order of their ids, a removal
 // shrinks them to NULLs in place, and no column has an SQL index. VACUUM reclaims the space from time to time.
-// A change of a label, a path or the table `photos` may move rows, so the next removal runs VACUUM.
+// A change of an item or of the table `photos` may move rows, so the next removal runs VACUUM.
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -19,6 +19,7 @@ import {
   groupLabelsSql,
   labelInUseError,
   labelsOf,
+  MOVE_MARK,
   noIndexError,
   parseLabelledVector,
   type PhotoRow,
@@ -92,6 +93,7 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
   /** Brings the vectors in memory a step closer to the file, and returns them once they are up to date. */
   function catchUp({ sha256, dimension }: StoredModel): FlatSearch | null {
     const revision = revisionAt() as Revision;
+    // Another model or a restored backup makes the vectors in memory useless.
     if (resident?.sha256 !== sha256 || revisionAt(resident.revision.sequence)?.token !== resident.revision.token) {
       resident = { sha256, search: flatSearch(dimension), lastId: 0, lastRemoval: numRemovals(), revision };
     }
@@ -141,7 +143,7 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
 
   /** No process can change the file while it is compacted, so this answers at once, as a health check needs. */
   let stateWhileCompacting: Promise<StoreState> | null = null;
-  /** A failure, as for lack of space or another process's lock, loses nothing, and the next removal tries again. */
+  /** Runs VACUUM. It does not throw, because a full disk or a lock loses nothing, and the next removal tries again. */
   async function compact(mustErase = false): Promise<void> {
     const before = file.read(() => ({ ...state(), edits: number('SELECT edits FROM state') }));
     stateWhileCompacting = before;
@@ -208,7 +210,7 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
         const ids = idsOf(which);
         if (mustBeNew && ids.length > 0 && idsOf({ label }).length > 0) throw labelInUseError(label);
         query(
-          `UPDATE items SET former_label = ${formerLabelsSql('?')}, label = ? WHERE ${HAS_ID}`,
+          `UPDATE items SET former_label = ${formerLabelsSql('?', which)}, label = ? WHERE ${HAS_ID}`,
           ...[label, label, JSON.stringify(ids)],
         );
         query('UPDATE state SET changes = changes + ?1, edits = edits + ?1', ids.length);
@@ -217,10 +219,21 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
     update: (changes) =>
       change(() => {
         const isItem = 'id = ? AND label IS NOT NULL';
-        for (const { id, label, path } of changes) {
+        for (const { id, label, path, movedFrom, metadata, image } of changes) {
           if (label !== undefined) query(`UPDATE items SET label = ?, former_label = NULL WHERE ${isItem}`, label, id);
           if (path !== undefined)
             query(`UPDATE items SET path = ?, relative_path = ? WHERE ${isItem}`, path, relativeOf(path), id);
+          if (movedFrom !== undefined)
+            query(`UPDATE items SET former_label = ? WHERE ${isItem}`, movedFrom + MOVE_MARK, id);
+          if (metadata) query(`UPDATE items SET metadata = ? WHERE ${isItem}`, JSON.stringify(metadata), id);
+          if (image) {
+            query(
+              `INSERT INTO images SELECT id, NULL, ? FROM items WHERE ${isItem}
+                ON CONFLICT (id) DO UPDATE SET image = excluded.image`,
+              image,
+              id,
+            );
+          }
         }
         const numRelabelled = changes.filter(({ label }) => label !== undefined).length;
         query('UPDATE state SET changes = changes + ?, edits = edits + ?', numRelabelled, changes.length);

@@ -28,13 +28,19 @@ export interface LabelledVector extends Pick<IndexItem, 'id' | 'label' | 'box' |
   readonly vector: Float32Array;
 }
 
-export interface NewRow extends Omit<IndexItem, 'id' | 'formerLabels'> {
+export interface NewRow extends Omit<IndexItem, 'id' | 'formerLabels' | 'movedFrom'> {
   /** Its length is 1, as is that of every vector that a store sees. */
   readonly vector: Float32Array;
   /** The file to keep. For an item with a box it is the crop. */
   readonly image: Uint8Array | null;
   /** The thumbnail by which copies of the image are recognised. */
   readonly fingerprint: Uint8Array | null;
+}
+
+export interface RowChange extends Omit<ItemChange, 'keepImage'> {
+  readonly metadata?: IndexItem['metadata'] | undefined;
+  /** The file to keep. Null leaves the kept one as it is. */
+  readonly image?: Uint8Array | null;
 }
 
 export interface StoreQuery {
@@ -63,7 +69,7 @@ export interface Store {
   /** Gives items a label, adds the one that they had to their former ones, and returns their number. With `mustBeNew`, a label in use is refused. */
   relabel(which: Selection, label: string, mustBeNew: boolean): Promise<number>;
   /** Follows changes of the items' files. A new label clears the former ones. */
-  update(changes: readonly ItemChange[]): Promise<void>;
+  update(changes: readonly RowChange[]): Promise<void>;
   list(options: ListOptions): Promise<IndexItem[]>;
   /** Returns all labels, in any order. */
   labels(): Promise<LabelCount[]>;
@@ -111,9 +117,17 @@ export function sampleSql(table: string, size: number): string {
     ) AS ranked ORDER BY turn, ${shuffled('first_id')} LIMIT ${size}`;
 }
 
-/** Returns the column `former_label` of an item that gets the label in a parameter. It has a line for each former label. */
-export function formerLabelsSql(parameter: string): string {
-  return `CASE WHEN label = ${parameter} THEN former_label ELSE coalesce(former_label || '\n', '') || label END`;
+/** The column `former_label` has a line for each former label. This ends the line if the item was moved by its id. */
+export const MOVE_MARK = '\t';
+
+/** Returns the column `former_label` of the selected items when they get the label in an SQL parameter. */
+export function formerLabelsSql(parameter: string, which: Selection): string {
+  const line = 'label' in which ? 'label' : `label || '${MOVE_MARK}'`;
+  return `CASE WHEN label = ${parameter} THEN former_label ELSE coalesce(former_label || '\n', '') || ${line} END`;
+}
+
+function formerLines({ former_label: former }: Readonly<Record<string, unknown>>): string[] {
+  return typeof former === 'string' ? former.split('\n') : [];
 }
 
 /** Returns a query for the rows that may name an unnamed group, which {@link labelsOf} parses. */
@@ -122,8 +136,8 @@ export function groupLabelsSql(table: string): string {
 }
 
 /** Returns a row's label, and then its former ones. */
-export function labelsOf({ label, former_label: former }: Readonly<Record<string, unknown>>): string[] {
-  return [...new Set([label as string, ...(typeof former === 'string' ? former.split('\n') : [])])];
+export function labelsOf(row: Readonly<Record<string, unknown>>): string[] {
+  return [...new Set([row['label'] as string, ...formerLines(row).map((line) => line.replace(MOVE_MARK, ''))])];
 }
 
 /** Parses the single row of a store's `state` table. @throws IndexError if a newer release wrote it */
@@ -151,6 +165,9 @@ export function regionJson({ box, landmarks, isChosen }: NewRow): string | null 
 export function parseItem(row: Readonly<Record<string, unknown>>): IndexItem {
   const { id, label, metadata, path, digest } = row;
   const formerLabels = labelsOf(row).slice(1);
+  const movedFrom = formerLines(row)
+    .find((line) => line.endsWith(MOVE_MARK))
+    ?.replace(MOVE_MARK, '');
   return {
     id: Number(id),
     label: label as string,
@@ -159,6 +176,7 @@ export function parseItem(row: Readonly<Record<string, unknown>>): IndexItem {
     digest: digest as string | null,
     ...parseRegion(row),
     ...(formerLabels.length > 0 && { formerLabels }),
+    ...(movedFrom !== undefined && movedFrom !== label && { movedFrom }),
   };
 }
 

@@ -111,6 +111,19 @@ describe.skipIf(programs === '')('an index in PostgreSQL', () => {
     expect(await sql('SELECT version, target FROM circlet_old_state')).toEqual([{ version: 2, target: 0.05 }]);
   });
 
+  it('takes the bursts of a migrated index out of its graph', async () => {
+    const location = `${url()}&index=video`;
+    const burst = range(0, 400).map((shot) => ({ vector: view(32, 99, shot, 0.05), label: 'video' }));
+    await using before = await openIndex(location, options);
+    await before.addAll([...views(32, range(0, 5), 2), ...burst]);
+    const graph = `SELECT id, original, pg_relation_size('circlet_video_items_graph') FROM circlet_video_items ORDER BY id`;
+    const expected = await sql(graph);
+    await sql(`ALTER TABLE circlet_video_items DROP region, DROP former_label, DROP original;
+      UPDATE circlet_video_state SET version = 1`);
+    await (await openIndex(location)).close();
+    expect(await sql(graph)).toEqual(expected);
+  });
+
   it('gives up on connections that have gone silent, and answers on new ones', async () => {
     const sockets: Socket[] = [];
     const proxy = createServer((client) => {

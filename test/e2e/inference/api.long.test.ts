@@ -270,8 +270,11 @@ describe.skipIf(chromium === null)('in a browser', () => {
       call('POST', `/items?label=${label}`, readFileSync(at(`images/class-${name}.pgm`)));
     for (const name of ['01/0', '01/1', '02/0']) await enrol('group-1', name);
     await enrol('group-2', '01/2');
-    await enrol('twin', '01/0');
     await using index = await openIndex(at('open'));
+    // POST /items would name the grouped picture instead of storing it again.
+    const image = readFileSync(at('images/class-01/0.pgm'));
+    const [embedding] = (await call('POST', '/embed', image))['embeddings'] as number[][];
+    await index.addAll([{ image, vector: embedding, label: 'twin' }]);
     const counts = async (): Promise<string[]> =>
       (await index.labels()).map(({ label, count }) => `${label}: ${count}`);
     const page = await visit(`${open}/#groups`);

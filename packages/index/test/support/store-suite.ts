@@ -165,6 +165,27 @@ export function storeSuite(newLocation: () => string): void {
     ]);
   });
 
+  it('names a grouped image that is enrolled again, keeps corrections, and copies a file later', async () => {
+    await using folder = await temporaryFolder();
+    await using index = await openIndex(newLocation(), { model });
+    const image = join(folder.path, 'a.png');
+    writeFileSync(image, await photo(1));
+    const id = await index.add(image, { label: 'group-1' });
+    expect(await index.enrol([{ image, label: 'anne', metadata: { age: 4 } }])).toMatchObject([
+      { id, isRelabelled: true },
+    ]);
+    await index.merge('anne', 'Ann');
+    await index.move(id, 'bob');
+    for (const label of ['anne', 'group-2']) {
+      expect(await index.enrol([{ image, label }])).toMatchObject([{ id, warnings: [{ label: 'bob' }] }]);
+    }
+    expect(await index.list()).toMatchObject([{ label: 'bob', movedFrom: 'Ann', metadata: { age: 4 } }]);
+    await index.update([{ id, movedFrom: 'anna', keepImage: true }]);
+    rmSync(image);
+    expect(await index.list()).toMatchObject([{ label: 'bob', movedFrom: 'anna', formerLabels: ['anna'] }]);
+    expect(await index.image(id)).toEqual(await photo(1));
+  });
+
   it('splits items off into a group whose number no group has had', async () => {
     await using index = await openIndex(newLocation(), { model: vectorModel(64) });
     const ids = await index.addAll(views(64, [1], 4));

@@ -1,4 +1,4 @@
-import type { ImageIndex } from '@circlet/index';
+import { type ImageIndex, MAX_CHECKED_ITEMS, type NewItem } from '@circlet/index';
 import * as z from 'zod';
 import type { ResidentModel } from '../resident-model.ts';
 import { ROUNDING } from '../search/search.ts';
@@ -32,6 +32,7 @@ const FileMatch = z
 const Removed = z.object({ removed: z.int().describe('The number of items that were erased.') });
 const Moved = z.object({ moved: z.int().describe('The number of items that were given the label.') });
 const Suspects = z.object({
+  unchecked: z.int().optional().describe('The number of items that were not checked, if the index is too large.'),
   suspects: z.array(
     z.object({
       kind: z.enum(['misfiled', 'same-thing', 'copy']),
@@ -96,6 +97,7 @@ export function indexEndpoints(
   metrics: ApiMetrics,
 ): Endpoint[] {
   const { dimension, faces } = model.info;
+  // Only an embeddings file or a folder has `like`, which says how to prepare queries as its own images were.
   const like = isEditable(served) ? undefined : served?.like;
   let suspects: Promise<unknown> | undefined;
   const vectorsOf = async ({ images, vectors }: ApiRequest<unknown>, signal: AbortSignal): Promise<Float32Array[]> =>
@@ -161,12 +163,14 @@ export function indexEndpoints(
           images,
           options: { boxes, ...options },
         } = request;
-        const found =
-          boxes !== undefined
-            ? [index.identify(await imageToCrop(request, signal), { ...options, boxes })]
-            : faces && images.length > 0
-              ? (await model.embedFaces(images, 'all', { signal })).map((all) => index.identifyFaces(all, options))
-              : (await vectorsOf(request, signal)).map((vector) => index.identify(vector, options));
+        let found: ReturnType<ImageIndex['identify']>[];
+        if (boxes !== undefined) {
+          found = [index.identify(await imageToCrop(request, signal), { ...options, boxes })];
+        } else if (faces && images.length > 0) {
+          found = (await model.embedFaces(images, 'all', { signal })).map((all) => index.identifyFaces(all, options));
+        } else {
+          found = (await vectorsOf(request, signal)).map((vector) => index.identify(vector, options));
+        }
         const results = (await Promise.all(found)).map((answer) => FaceIdentification.parse(answer));
         for (const answer of results) {
           const parts = answer.boxes ?? answer.faces ?? [answer];
@@ -203,15 +207,15 @@ export function indexEndpoints(
       async answer(request, signal) {
         const index = editable();
         const { images, options } = request;
-        const inputs =
-          options.box !== undefined
-            ? [{ image: await imageToCrop(request, signal) }]
-            : faces && images.length > 0
-              ? (await model.embedFaces(images, 'main', { signal })).map((all, at) => ({
-                  faces: all,
-                  image: images[at],
-                }))
-              : (await vectorsOf(request, signal)).map((vector, at) => ({ vector, image: images[at] }));
+        let inputs: Pick<NewItem, 'image' | 'faces' | 'vector'>[];
+        if (options.box !== undefined) {
+          inputs = [{ image: await imageToCrop(request, signal) }];
+        } else if (faces && images.length > 0) {
+          const facesByImage = await model.embedFaces(images, 'main', { signal });
+          inputs = facesByImage.map((all, at) => ({ faces: all, image: images[at] }));
+        } else {
+          inputs = (await vectorsOf(request, signal)).map((vector, at) => ({ vector, image: images[at] }));
+        }
         const enrolled = await index.enrol(inputs.map((input) => ({ ...options, ...input })));
         for (const { kind } of enrolled.flatMap(({ warnings }) => warnings)) metrics.enrolmentWarnings.inc({ kind });
         return {
@@ -329,7 +333,9 @@ export function indexEndpoints(
         suspects ??= editable()
           .suspects()
           .finally(() => (suspects = undefined));
-        return Suspects.parse({ suspects: await suspects });
+        const found = await suspects;
+        const unchecked = (await editable().count()) - MAX_CHECKED_ITEMS;
+        return Suspects.parse({ suspects: found, ...(unchecked > 0 && { unchecked }) });
       },
     }),
     ...(['rename', 'merge'] as const).map((action) =>

@@ -25,7 +25,7 @@ const [TILES_PER_PAGE, ROWS_PER_PAGE, PICTURES_PER_GROUP, ITEMS_PER_REQUEST] = [
 
 export const note = (...text: Child[]): HTMLElement => tag('p', { class: 'about' }, ...text);
 
-/** It keeps its text while the user looks at a label. */
+/** The search field outlives its view, so that it keeps its text while the user looks at a label. */
 const search = tag('input', { type: 'search', placeholder: 'Find a label', 'aria-label': 'Find a label' });
 
 export function labelsView(): Child[] {
@@ -65,16 +65,19 @@ export function groupsView(): Child[] {
 }
 
 export async function suspectsView(): Promise<Child[]> {
-  const { suspects } = await call<{ suspects: Suspect[] }>('GET', 'suspects');
-  if (suspects.length === 0) return [note('No likely mistake was found.')];
+  const { suspects, unchecked } = await call<{ suspects: Suspect[]; unchecked?: number }>('GET', 'suspects');
+  const limits = unchecked ? [note(`The index is large, so the check left out ${counted(unchecked, 'picture')}.`)] : [];
+  if (suspects.length === 0) return [note('No likely mistake was found.'), ...limits];
   function rowOf({ kind, item, other }: Suspect): HTMLLIElement {
     const action = (text: string, change: () => Promise<boolean>): HTMLElement =>
       button(text, async () => {
         // Moving or merging into a label that has just been merged away would bring it back.
         const gone = [item, other].find(({ label }) => countOf(label) === 0);
-        if (gone !== undefined || (await change())) dismiss(row, 'button');
-        if (gone !== undefined)
+        if (gone !== undefined) {
+          dismiss(row, 'button');
           throw new Error(`Nothing was changed, because “${gone.label}” is gone. Reload the page to check again.`);
+        }
+        if (await change()) dismiss(row, 'button');
       });
     const remove = ({ id, label }: Item): HTMLElement =>
       action(`Remove from “${label}”`, () => removeItems(label, [id]));
@@ -94,7 +97,7 @@ export async function suspectsView(): Promise<Child[]> {
     const row = tag('li', {}, pair, tag('div', {}, tag('p', {}, text), tag('div', { class: 'sources' }, ...actions)));
     return row;
   }
-  return [pagedList('rows suspects', suspects, ROWS_PER_PAGE, rowOf)];
+  return [...limits, pagedList('rows suspects', suspects, ROWS_PER_PAGE, rowOf)];
 }
 
 /** Takes away a row that is done, and passes the focus to the next one's control. */

@@ -3,7 +3,7 @@ import { element } from '../element.ts';
 import { announce, button, byId, counted, fill, show, tag } from './dom.ts';
 import { isGroup, refreshLabels, removeItems, suggest } from './labels.ts';
 import { itemTile, picturesOf, setSource, tile, tileById } from './pictures.ts';
-import { call, type Item } from './server.ts';
+import { call, type Item, listItems } from './server.ts';
 
 interface Answer {
   readonly label: string | null;
@@ -84,9 +84,15 @@ export async function refreshAnswer(): Promise<void> {
 
 export async function enrol(): Promise<void> {
   const [label, box] = [labelInput.value.trim(), faces[chosen]?.box.join()];
-  const { doubts } = await call<{ doubts: Doubt[] }>('POST', 'items', { label, ...(box && { box }) }, photo);
+  const options = { label, ...(box && { box }) };
+  const {
+    ids: [id],
+    doubts,
+  } = await call<{ ids: [number]; doubts: Doubt[] }>('POST', 'items', options, photo);
+  // A picture that was enrolled before keeps a corrected label.
+  const [item] = (await listItems({ after: id - 1, limit: 1 })).items;
   labelInput.value = '';
-  announce(`Enrolled as “${label}”.`);
+  announce(`Enrolled as “${item?.label ?? label}”.`);
   await Promise.all([refreshLabels(), identify(doubts.filter((doubt) => doubt.label !== undefined))]);
 }
 
@@ -111,7 +117,7 @@ async function search(): Promise<void> {
   show('nearest', true);
 }
 
-async function identify(ofEnrolment: readonly Doubt[] = []): Promise<void> {
+async function identify(enrolmentDoubts: readonly Doubt[] = []): Promise<void> {
   const result = await ask<Identification>('identify');
   if (result === undefined) return;
   faces = result.faces ?? [];
@@ -135,12 +141,13 @@ async function identify(ofEnrolment: readonly Doubt[] = []): Promise<void> {
     byId('faces')
       .querySelectorAll('input')
       .forEach((radio, other) => (radio.checked = other === at));
-    showAnswer(faces[at] ?? result, result, ofEnrolment);
+    showAnswer(faces[at] ?? result, result, enrolmentDoubts);
   };
   fill('photo-faces', ...faces.map((face, at) => boxOf(face, () => choose(at))));
   fill('faces', ...(faces.length > 1 ? faces.map((face, at) => choiceOf(face, () => choose(at))) : []));
   choose(chosen);
-  fill('enrol-title', `Enrol ${['this photo', 'this face'][faces.length] ?? 'the chosen face'} as`);
+  const faceName = faces.length === 1 ? 'this face' : 'the chosen face';
+  fill('enrol-title', `Enrol ${faces.length === 0 ? 'this photo' : faceName} as`);
   show('enrol', true);
 
   const { falseIdentificationRate, missRate, warnings, doubts } = result;
@@ -158,14 +165,15 @@ async function identify(ofEnrolment: readonly Doubt[] = []): Promise<void> {
 function showAnswer(
   answer: Answer & Partial<Face>,
   { threshold, doubts }: Identification,
-  ofEnrolment: readonly Doubt[],
+  enrolmentDoubts: readonly Doubt[],
 ): void {
   fill('reason', reasonFor(answer, threshold));
+  // A warning about a face shows only for that face, and one about items only if enrolment has not given it already.
   const applies = ({ box, items }: Doubt): boolean =>
     box === undefined
-      ? !ofEnrolment.some((told) => told.items.some((id) => items.includes(id)))
+      ? !enrolmentDoubts.some((told) => told.items.some((id) => items.includes(id)))
       : box.join() === answer.box?.join();
-  fill('warnings', ...[...ofEnrolment, ...doubts.filter(applies)].map(warningOf));
+  fill('warnings', ...[...enrolmentDoubts, ...doubts.filter(applies)].map(warningOf));
   suggest(answer.neighbours);
   const tiles = answer.neighbours.map((item) => {
     const remove = button('Remove', async () => {
