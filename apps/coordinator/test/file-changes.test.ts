@@ -13,7 +13,7 @@ function changes(enrolled: (string | [string, Partial<IndexItem>])[], files: str
     const [text, more] = typeof entry === 'string' ? [entry] : entry;
     return { id: at + 1, metadata: {}, ...file(text), ...more };
   });
-  const images = files.map(file);
+  const images = files.map((text) => ({ ...file(text), isByFolder: true }));
   const exists = (path: string): boolean => images.some((image) => image.path === path);
   const found = fileChanges(items, images, { sources: [source], isLabelGiven: source !== '/p', exists });
   return { ...found, replaced: found.replaced.map(({ id }) => id), gone: found.gone.map(({ id }) => id) };

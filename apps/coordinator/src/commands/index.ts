@@ -1,5 +1,5 @@
 import { commandLine, formatCount, isRecord, messageOf, readable, UsageError } from '@circlet/common';
-import { type IndexItem, openIndex, type Suspect } from '@circlet/index';
+import { type IndexItem, MAX_CHECKED_ITEMS, openIndex, type Suspect } from '@circlet/index';
 import type { Command } from '../cli/command.ts';
 import {
   BOX,
@@ -12,7 +12,8 @@ import {
   parseBox,
 } from '../cli/index-command.ts';
 import { KIND, LABEL_FLAGS, OUTSIDE_LINKS } from '../cli/shared-flags.ts';
-import { allItems, enrol, type EnrolFlags, openWithModel } from '../operations/use-index.ts';
+import { enrol, type EnrolFlags } from '../operations/enrol.ts';
+import { allItems, openWithModel } from '../operations/use-index.ts';
 import { wholeNumber } from '../settings/parse-values.ts';
 
 type Flags = EnrolFlags & { readonly falseIdentificationRate?: number; readonly json?: boolean };
@@ -90,9 +91,9 @@ export const command: Command<Flags> = {
       );
     }
     const keys = Object.keys(OWN_FLAGS) as (keyof typeof OWN_FLAGS)[];
-    const stray = keys.find((key) => flags[key] !== undefined && !action.takes.includes(key));
-    const unexpected =
-      stray === undefined ? (action.takes.includes('arguments') ? undefined : args[0]) : OWN_FLAGS[stray];
+    const strayFlag = keys.find((key) => flags[key] !== undefined && !action.takes.includes(key));
+    const strayArgument = action.takes.includes('arguments') ? undefined : args[0];
+    const unexpected = strayFlag === undefined ? strayArgument : OWN_FLAGS[strayFlag];
     if (unexpected !== undefined) throw new UsageError(`index ${name} does not take ${unexpected}. Omit it.`);
     return indexCommand((context) => action.run(flags, args, context), flags.json, caller);
   },
@@ -115,7 +116,7 @@ async function add(flags: Flags, sources: readonly string[], context: IndexConte
   for (const { id, path } of replaced)
     context.onLine(`Item ${id} is erased, because another picture has replaced ${readable(path ?? '', 500)}`);
   if (gone.length > 0) {
-    context.onLine('These items stay enrolled, although their files are gone or have changed:');
+    context.onLine('These items stay enrolled, although their files are gone, have changed or are labelled unknown:');
     gone.forEach((item) => context.onLine(itemLine(item)));
     context.onLine(`To erase them, pass their ids to: ${commandLine('index')} remove`);
   }
@@ -141,6 +142,7 @@ async function remove(
   await using index = await openIndex(location);
   const removed = await index.remove(label === undefined ? ids : { label });
   onLine(`Removed ${counted(removed, 'item')}`);
+  if (removed > 0) onLine('index add enrols a removed image again, so also take it out of its folder or table.');
   // A typing error must not pass for an erasure.
   if (removed < Math.max(1, ids.length)) {
     const missing = label === undefined ? `${ids.length - removed} of the ids` : `the label '${label}'`;
@@ -178,7 +180,10 @@ async function suspects({ index: location }: Flags, _args: unknown, { onLine }: 
   found.forEach((suspect) => onLine(suspectLine(suspect)));
   const remedy = found.length === 0 ? '' : `. Correct them with: ${commandLine('index')} move, merge or remove`;
   onLine(`${index.location} has ${counted(found.length, 'likely mistake')}${remedy}`);
-  return { index: index.location, suspects: found };
+  const unchecked = Math.max(0, (await index.count()) - MAX_CHECKED_ITEMS);
+  if (unchecked > 0)
+    onLine(`Only ${formatCount(MAX_CHECKED_ITEMS)} items were checked, spread evenly over the labels.`);
+  return { index: index.location, suspects: found, ...(unchecked > 0 && { unchecked }) };
 }
 
 function suspectLine({ kind, item, other }: Suspect): string {

@@ -36,10 +36,12 @@ export async function group(source: string, flags: GroupFlags, context: TaskCont
     throw new UsageError(`The output ${dirname(table)} lies among the images. Name another with --output=FOLDER.`);
   }
   const assertReplaceable = (): void => {
-    const [taken, other] = [table, page].filter((path) => existsSync(path));
-    // An index has the corrections, so a table that is still as it was written holds nothing of its own.
+    const taken = [table, page].find((path) => existsSync(path));
+    // The page ends with the hash of the table as it was written. With an index, an unedited table can be made again.
     const isUnedited =
-      other !== undefined && readFileSync(page, 'utf8').includes(tableMark(readFileSync(table, 'utf8')));
+      existsSync(table) &&
+      existsSync(page) &&
+      readFileSync(page, 'utf8').includes(tableMark(readFileSync(table, 'utf8')));
     if (taken === undefined || (flags.index !== undefined && isUnedited)) return;
     throw new UsageError(`${taken} exists, and may hold your corrections. Name a new folder with --output=FOLDER.`);
   };
@@ -95,7 +97,7 @@ async function groupFolder(source: string, flags: GroupFlags, context: TaskConte
       `--faces: ${readable(name, 500)} does not look for faces. Import it with --faces, or ${location === undefined ? 'omit' : 'start a new index without'} --model.`,
     );
   }
-  await using index = location === undefined ? null : await openIndex(location, { model });
+  await using index = location === undefined ? null : await openIndex(location, { model: { ...model, minFaceSize } });
   const options: GroupPhotosOptions = {
     signal: context.signal,
     onProgress: (numDone, numBroken) =>

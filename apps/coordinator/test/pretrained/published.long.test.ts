@@ -14,7 +14,7 @@ import { exportModel } from '../../src/commands/export.ts';
 import { chooseTraining, type TrainOptions } from '../../src/operations/choose-training.ts';
 import { convertWeights, importedModel } from '../../src/operations/import-weights.ts';
 import { loadModel } from '../../src/operations/load-model.ts';
-import { enrol } from '../../src/operations/use-index.ts';
+import { enrol } from '../../src/operations/enrol.ts';
 import { readStoredRecipe } from '../../src/settings/effective-recipe.ts';
 import { SFACE, YUNET } from '../../src/settings/pinned-files.ts';
 

@@ -6,16 +6,20 @@ import { imageReader } from './read-image.ts';
 import { loadSharp } from './sharp.ts';
 import type { RangeOptions } from './value-range.ts';
 
+interface ImageFile {
+  readonly bytes: Uint8Array;
+  readonly path: string | null;
+  /** The file that a crop was cut from, with the crop's place in it. */
+  readonly photo?: Region & { readonly bytes: Uint8Array; readonly path: string };
+}
+
 /**
  * Returns an image of a data set as a file of its own, and its path if it is one. A crop or raw pixels become a PNG of 8 bits.
  *
  * @param range The model's range, in which a crop of more than 8 bits is read.
  * @throws Error if it cannot be read
  */
-export async function imageFile(
-  location: ImageLocation,
-  range: RangeOptions,
-): Promise<{ bytes: Uint8Array; path: string | null }> {
+export async function imageFile(location: ImageLocation, range: RangeOptions): Promise<ImageFile> {
   using reader = imageReader({});
   const image = await reader.stored(location);
   const file = location.kind === 'file' ? location : null;
@@ -24,7 +28,8 @@ export async function imageFile(
   }
   const whole = image.kind === 'pixels' ? image.pixels : await decodePixels(image.bytes, location.decoding, range);
   const { values, ...raw } = cropRegion(whole, file ?? {});
-  return { bytes: await loadSharp()(values, { raw }).png().toBuffer(), path: null };
+  const crop = { bytes: await loadSharp()(values, { raw }).png().toBuffer(), path: null };
+  return file !== null && image.kind === 'encoded' ? { ...crop, photo: { ...file, bytes: image.bytes } } : crop;
 }
 
 /** A face's file follows InsightFace's template for 128 pixels at twice the size, which holds what any face model sees. */
