@@ -45,7 +45,11 @@ async function readArtifacts(path: string): Promise<io.ModelArtifacts> {
   if (new Set(names).size < names.length) throw new Error('a file of weights that is named twice');
   const parts = await Promise.all(names.map((name) => readFile(join(path, name))));
   const weights = new Uint8Array(parts.reduce((total, { length }) => total + length, 0));
-  parts.reduce((at, part) => (weights.set(part, at), at + part.length), 0);
+  let offset = 0;
+  for (const part of parts) {
+    weights.set(part, offset);
+    offset += part.length;
+  }
   const { modelTopology, signature, userDefinedMetadata } = model;
   return {
     ...(modelTopology === undefined ? {} : { modelTopology }),

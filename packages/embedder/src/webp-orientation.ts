@@ -16,6 +16,7 @@ export async function takeWebpOrientation(file: Blob): Promise<{ readonly file: 
   // A RIFF chunk is a name, a size, and a payload that is padded to an even size.
   for (let at = 12; at + 8 <= bytes.byteLength; at += 8 + 2 * Math.ceil(view.getUint32(at + 4, true) / 2)) {
     if (textOf(bytes.slice(at, at + 4)) !== 'EXIF') continue;
+    // Some writers put JPEG's six-byte prefix 'Exif\0\0' before the TIFF data.
     const start = at + (textOf(bytes.slice(at + 8, at + 12)) === 'Exif' ? 14 : 8);
     try {
       const orientation = resetOrientation(new DataView(bytes, start));

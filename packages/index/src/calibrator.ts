@@ -35,7 +35,8 @@ export function calibrator(store: Store, model: IndexModel): Calibrator {
     const wanted = Math.ceil(20 / (newTarget ?? target ?? DEFAULT_TARGET));
     const numProbes = Math.min(MAX_PROBES, Math.max(MIN_PROBES, wanted));
     const { probed, ...found } = await runJob('scores', store, model, numProbes, stopping.signal);
-    const measured = (scores = { ...found, numTrained: (await model.trainedLabels?.(probed))?.length ?? 0 });
+    const measured = { ...found, numTrained: (await model.trainedLabels?.(probed))?.length ?? 0 };
+    scores = measured;
     await store.writeScores(model, JSON.stringify(measured), newTarget).catch((error: unknown) => {
       // The stored scores only save other processes the work, so an index on a full or read-only disk still answers.
       if (newTarget !== null || !(error instanceof IndexError)) throw error;
@@ -44,7 +45,7 @@ export function calibrator(store: Store, model: IndexModel): Calibrator {
   }
 
   async function usableScores(state: StoreState): Promise<Scores> {
-    const drift = (): number => {
+    const changedFraction = (): number => {
       if (scores === null) return Infinity;
       return (state.changes - scores.changes) / (scores.count < SMALL_INDEX ? 1 : scores.count);
     };
@@ -57,10 +58,10 @@ export function calibrator(store: Store, model: IndexModel): Calibrator {
       else if (state.calibrations < calibrationsSeen) scores = null;
       calibrationsSeen = state.calibrations;
     }
-    while (drift() > STALE) {
+    while (changedFraction() > STALE) {
       refreshing ??= measure(state, null).finally(() => (refreshing = null));
-      if (drift() < USELESS && state.count > LARGE_INDEX) {
-        // A failure shows in the searches too, and the next call tries again.
+      if (changedFraction() < USELESS && state.count > LARGE_INDEX) {
+        // An error is ignored here, because searches report a broken store, and the next call measures again.
         refreshing.catch(() => undefined);
         break;
       }

@@ -1,5 +1,6 @@
 // Chooses the threshold of open-set identification from the scores of an index's own items.
 //
+// A probe is an item that is used as a query, and a stranger is a query whose label is not enrolled.
 // A stranger is one more label, so its score is distributed like the probes' impostor scores. Photos of one label are
 // alike, so labels count as the independent samples, and each weighs 1 (Lee, Barber and Willett, "Distribution-free
 // inference with hierarchical data", 2023).
@@ -58,7 +59,12 @@ export interface ThresholdGoal {
   readonly pairs: Threshold | null;
 }
 
-/** Returns the lowest threshold at which the expected rate of false identifications is at most the target. */
+/**
+ * Returns the lowest threshold at which the expected rate of false identifications is at most the target.
+ *
+ * Very few labels get a fallback. If many impostor scores may pass, the threshold is their empirical quantile. Otherwise
+ * it comes from the fitted tail, raised above any look-alikes and capped where the fit has few scores.
+ */
 export function chooseThreshold(scores: Scores, { count, target, pairs }: ThresholdGoal): Calibration {
   const { values, numLabels, rateWith } = impostorsOf(scores, scores.labelProbes, count);
   if (numLabels < MIN_LABELS) {
@@ -67,30 +73,34 @@ export function chooseThreshold(scores: Scores, { count, target, pairs }: Thresh
       `The threshold is ${origin}, because an index of fewer than ${MIN_LABELS} labels cannot be calibrated. Enrol more labels, or give a threshold.`,
     ]);
   }
+  // Rejecting every score gives the lowest rate that this many labels can show.
   const isMeasurable = rateWith(0) <= target;
-  const counted = (): number => {
+  const empiricalQuantile = (): number => {
     let accepted = 0;
-    // Accepting all scores gives a rate above 1, so one of them is rejected.
-    return (values.find(({ weight }) => rateWith((accepted += weight)) > target) as Weighted).score;
+    for (const { score, weight } of values) {
+      accepted += weight;
+      if (rateWith(accepted) > target) return score;
+    }
+    throw new Error('Accepting all scores must give a rate above 1.');
   };
   if (isMeasurable && (target > MAX_FITTED_RATE || target * numLabels >= MIN_COUNTED)) {
-    return calibrationAt(scores, count, Math.min(1, counted() + MARGIN), 'index');
+    return calibrationAt(scores, count, Math.min(1, empiricalQuantile() + MARGIN), 'index');
   }
   const { wide } = scores.tails;
   const highest = values[0]?.score as number;
-  let wanted = scoreAt(scores.tails, target / growthOf(scores, count));
-  if (hasLookAlikes(values, wide, numLabels, wanted)) {
+  let fitted = scoreAt(scores.tails, target / growthOf(scores, count));
+  if (hasLookAlikes(values, wide, numLabels, fitted)) {
     const beyondHighest = 1 - distanceOf(highest) * (target / rateWith(0)) ** wide.exponent;
-    wanted = Math.max(wanted, isMeasurable ? counted() : beyondHighest);
+    fitted = Math.max(fitted, isMeasurable ? empiricalQuantile() : beyondHighest);
   }
   // A fit to a handful of scores may demand a similarity that only a copy has.
-  const capped = values.length < MIN_TAIL_SCORES ? Math.min(wanted, (1 + highest) / 2) : wanted;
+  const capped = values.length < MIN_TAIL_SCORES ? Math.min(fitted, (1 + highest) / 2) : fitted;
   const threshold = Math.min(1, capped + MARGIN);
-  const rateOfCap = target * (distanceOf(capped) / distanceOf(wanted)) ** (1 / wide.exponent);
+  const rateOfCap = target * (distanceOf(capped) / distanceOf(fitted)) ** (1 / wide.exponent);
   const falseIdentificationRate = Math.max(target, Math.min(rateWith(0), rateOfCap));
   if (isMeasurable) return report(scores, { threshold, basis: 'index', falseIdentificationRate }, []);
   return report(scores, { threshold, basis: 'extrapolated', falseIdentificationRate }, [
-    `The threshold is extrapolated${capped === wanted ? '' : ' and may miss the target'}, because ${formatCount(numLabels)} labels can only show false identification rates down to ${formatRate(rateWith(0))}.`,
+    `The threshold is extrapolated${capped === fitted ? '' : ' and may miss the target'}, because ${formatCount(numLabels)} labels can only show false identification rates down to ${formatRate(rateWith(0))}.`,
   ]);
 }
 

@@ -26,7 +26,7 @@ interface Cluster {
 }
 
 const NEIGHBOURS = 16;
-const NUM_VOTES = 2;
+const VOTING_ROUNDS = 2;
 /** A vote weighs its similarity above the threshold to this power, so that a few near neighbours outweigh many far ones. */
 const VOTE_POWER = 3;
 
@@ -45,7 +45,7 @@ export async function clusterRows(graph: Graph, { merge, vote }: Thresholds, pau
   for (const cluster of await averageLinkage(graph, merge, pause))
     for (const row of cluster.rows) clusterOf[row] = cluster;
   // Average linkage leaves fragments at the edge of a large class, and lets strangers into small ones.
-  for (let round = 0; round < NUM_VOTES; round++) {
+  for (let round = 0; round < VOTING_ROUNDS; round++) {
     for (const [row, photo] of photos.entries()) {
       if (row % 1024 === 0) await pause();
       clusterOf[row]?.photos.delete(photo);
@@ -60,24 +60,33 @@ export async function clusterRows(graph: Graph, { merge, vote }: Thresholds, pau
     }
   }
   const rowsOf = new Map<Cluster | number, number[]>();
-  for (const [row, key = row] of clusterOf.entries()) if (!rowsOf.get(key)?.push(row)) rowsOf.set(key, [row]);
+  for (const [row, cluster] of clusterOf.entries()) {
+    // A row without a cluster forms its own.
+    const rows = rowsOf.get(cluster ?? row);
+    if (rows === undefined) rowsOf.set(cluster ?? row, [row]);
+    else rows.push(row);
+  }
   return [...rowsOf.values()];
 }
 
-/** It follows chains of nearest neighbours, as SciPy's `linkage` does. */
+/**
+ * Runs the nearest-neighbour chain algorithm, as SciPy's `linkage` does, but compares only clusters that the graph links.
+ * It follows nearest neighbours until the chain returns to one of its clusters, and merges the last step's two.
+ */
 async function averageLinkage(graph: Graph, threshold: number, pause: Pause): Promise<Cluster[]> {
   const all = graph.vectors.map((vector, row): Cluster => {
     return { sum: vector.slice(), rows: [row], photos: new Set([graph.photos[row] as number]), links: new Set() };
   });
+  // If even a row's last neighbour exceeds the threshold, the graph may lack some of its links.
   const isCrowded = (row: number): boolean => (graph.similarities[row]?.[NEIGHBOURS - 1] ?? -1) > threshold;
-  let [open, { neighbours, similarities }] = [all, graph];
-  while (open.length > 1) {
-    for (const [at, cluster] of open.entries()) {
+  let [active, { neighbours, similarities }] = [all, graph];
+  while (active.length > 1) {
+    for (const [at, cluster] of active.entries()) {
       for (const [rank, other] of (neighbours[at] as number[]).entries()) {
-        if ((similarities[at]?.[rank] as number) > threshold) link(cluster, open[other] as Cluster);
+        if ((similarities[at]?.[rank] as number) > threshold) link(cluster, active[other] as Cluster);
       }
     }
-    for (const start of open) {
+    for (const start of active) {
       const chain: Cluster[] = [];
       while (start.links.size > 0 || chain.length > 0) {
         if (chain.length === 0) chain.push(start);
@@ -92,10 +101,11 @@ async function averageLinkage(graph: Graph, threshold: number, pause: Pause): Pr
         }
       }
     }
-    if (open.every(({ rows }) => rows.length > 0)) break;
+    const hasMerged = active.some(({ rows }) => rows.length === 0);
+    if (!hasMerged) break;
     // A long burst of photos has no neighbour outside itself. The means of such clusters give them new links.
-    open = open.filter(({ rows }) => rows.some(isCrowded));
-    const means = open.map(({ sum, rows }) => sum.map((value) => value / rows.length));
+    active = active.filter(({ rows }) => rows.some(isCrowded));
+    const means = active.map(({ sum, rows }) => sum.map((value) => value / rows.length));
     ({ neighbours, similarities } = await neighbourGraph(means, NEIGHBOURS, pause));
   }
   return all.filter(({ rows }) => rows.length > 0);

@@ -17,6 +17,7 @@ type Pair = readonly [number, number];
 const [SAMPLE_ROWS, SAMPLE_PAIRS] = [5000, 50_000];
 /** The rough thresholds lie this far along the way from the least similar pairs to typical matches. */
 const [ROUGH_MERGE, ROUGH_VOTE] = [0.8, 0.65];
+/** A cluster with more than this share of the sample dominates it. */
 const HUGE_SHARE = 0.4;
 /** Where few things occur twice, nearest neighbours are no matches. A match lies at least this far along the way to 1. */
 const MIN_MATCH = 0.7;
@@ -62,17 +63,21 @@ export async function groupVectors(
   );
   const graph = await graphOf(await whitened(vectors, centres, pause), photos, pause);
 
+  // Pairs from two rough clusters stand for different things (strangers). The threshold must exceed their scores.
   const clusterOf = new Map(rough.flatMap((rows, at) => rows.map((row) => [row, at])));
-  const strangers = pairs.filter(([a, b]) => clusterOf.get(a) !== clusterOf.get(b));
-  const [before, after] = [similaritiesOf(strangers, sample), similaritiesOf(strangers, sampleOf(graph.vectors))];
+  const negativePairs = pairs.filter(([a, b]) => clusterOf.get(a) !== clusterOf.get(b));
+  const [rawScores, whitenedScores] = [
+    similaritiesOf(negativePairs, sample),
+    similaritiesOf(negativePairs, sampleOf(graph.vectors)),
+  ];
   // The rows outside the sample show a new thing as often as those in it are alone (Good and Turing).
   const numUnseen = rough.filter(({ length }) => length === 1).length * (vectors.length / sample.length - 1);
   // The largest of n normal values lies about √(2 ln n) deviations above their median.
   const numDeviations = Math.sqrt(2 * Math.log(Math.max(MIN_THINGS, rough.length + numUnseen)));
-  const median = quantile(after, 0.5);
-  const byChance = median + numDeviations * Math.max(deviation(after), (1 - median) / Math.sqrt(dimension));
+  const median = quantile(whitenedScores, 0.5);
+  const byChance = median + numDeviations * Math.max(deviation(whitenedScores), (1 - median) / Math.sqrt(dimension));
   // Things that come in families, such as one brand's cartons, spread widely before whitening and keep a long tail after it.
-  const byKinship = Math.min(median + numDeviations * deviation(before), between(median, typicalMatch(graph), 0.5));
+  const byKinship = Math.min(median + numDeviations * deviation(rawScores), between(median, typicalMatch(graph), 0.5));
   const merge = Math.min(between(median, 1, MAX_THRESHOLD), Math.max(byChance, byKinship));
 
   const clusters = await clusterRows(graph, { merge, vote: between(merge, 1, VOTE_MARGIN) }, pause);

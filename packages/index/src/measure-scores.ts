@@ -21,6 +21,7 @@ export async function measureScores(
   const { probes, misfiled, doubles } = screen(all);
 
   const groups = new Map([...new Set(sample.map(({ label }) => label))].map((label, group) => [label, group]));
+  // A probe is an item used as a query. Its genuine score is -1, a miss at any threshold, if another label wins.
   const byLabels = ({ item, own, rivals: [rival] }: ProbeResult): Probe => ({
     group: groups.get(item.label) as number,
     impostor: rival?.similarity ?? null,

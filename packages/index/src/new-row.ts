@@ -29,15 +29,17 @@ export async function newRow(item: NewItem, position: number, model: IndexModel)
     return { ...fields, vector, path: null, digest: null, image: null, fingerprint: null, warnings: [] };
   }
   const [path, bytes] = [pathOf(image), await imageBytes(image)];
-  const given = item.vector === undefined ? undefined : unitVector(item.vector, model);
+  const givenVector = item.vector === undefined ? undefined : unitVector(item.vector, model);
 
+  // A box or a vector chooses among a photo's faces. Otherwise the main face is taken.
+  const isChosen = box !== undefined || givenVector !== undefined;
   let faces: readonly EmbeddedFace[] = [];
   if (isFaceModel(model)) {
-    const scope = (box ?? given) === undefined ? 'main' : 'all';
+    const scope = isChosen ? 'all' : 'main';
     faces = item.faces ?? (await model.embedFaces(path ?? bytes, { scope }));
     if (box !== undefined) faces = await seekFacesIn(model, bytes, faces, box);
-    else if (given !== undefined) faces = facesLike(faces, given);
-    if (faces.length === 0 && given === undefined) {
+    else if (givenVector !== undefined) faces = facesLike(faces, givenVector);
+    if (faces.length === 0 && givenVector === undefined) {
       const name = path === null ? `Image ${position + 1}` : readable(path, 500);
       throw new NoFaceError(box === undefined ? name : `${name}, in the box ${boxText(box)}`);
     }
@@ -49,8 +51,8 @@ export async function newRow(item: NewItem, position: number, model: IndexModel)
   return {
     ...fields,
     ...region,
-    ...(region !== undefined && (box ?? given) !== undefined && { isChosen: true }),
-    vector: given ?? (face ? unitVector(face.embedding, model) : await embed(model, crop ?? path ?? bytes)),
+    ...(region !== undefined && isChosen && { isChosen }),
+    vector: givenVector ?? (face ? unitVector(face.embedding, model) : await embed(model, crop ?? path ?? bytes)),
     path: path && resolve(path),
     digest: imageDigest(bytes),
     image: (keepImage ?? path === null) ? (crop ?? bytes) : null,

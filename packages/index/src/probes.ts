@@ -35,9 +35,10 @@ export async function runProbes(
   for (let first = 0; first < sample.length; first += batchSize) {
     const batch = sample.slice(first, first + batchSize);
     const found = await neighboursOf(store, model, batch, false);
-    // Where a probe's own label takes most places, a second search finds what a stranger would.
+    // If most of a probe's neighbours have its own label, a second search leaves that label out to find its rivals.
     const crowded = batch.filter(
-      ({ label }, at) => (found[at] as Neighbours).others.filter((match) => match.label !== label).length < 8,
+      ({ label }, at) =>
+        (found[at] as Neighbours).others.filter((match) => match.label !== label).length < NEIGHBOURS / 2,
     );
     const beyond = await neighboursOf(store, model, crowded, true);
     const queries = batch.map((probe, at) => {
@@ -83,6 +84,7 @@ async function neighboursOf(
   const originals = await matchFingerprints(Buffer.concat([...fingerprints.values()]));
   const originalOf = new Map([...fingerprints.keys()].map((id, at) => [id, originals[at]]));
   return probes.map((probe, at) => {
+    // A probe without a fingerprint gets -1, which matches no other item.
     const original = originalOf.get(probe.id) ?? -1;
     const matches = (found[at] as Match[]).filter((match) => match.id !== probe.id && !isTinyFace(match));
     const isCopy = ({ id, similarity }: Match): boolean =>

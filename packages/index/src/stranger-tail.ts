@@ -1,5 +1,6 @@
 // Models how often a stranger reaches a high score: that chance falls as a power of the cosine distance.
 //
+// A stranger's label is not enrolled. Items that query the other labels (probes) stand in for strangers.
 // A count of the scores above a threshold rests on the closest pair or two, which may be a mistake. A fit rests on many
 // pairs, so no single one can move it far.
 import type { ProbeResult } from './probes.ts';
@@ -54,9 +55,12 @@ function fitTail(probes: readonly ProbeResult[], numRivals: number, scoresPerLab
     .sort((a, b) => b.similarity - a.similarity);
   const wanted = Math.min(MAX_SCORES, scoresPerLabel * sizes.size);
   let [size, total, sumOfLogs] = [0, 0, 0];
+  // The score after the tail is its edge, so the lowest score is never part of it.
   for (const { similarity, weight } of scores.slice(0, -1)) {
     if (total >= wanted) break;
-    [size, total, sumOfLogs] = [size + 1, total + weight, sumOfLogs + weight * Math.log(distanceOf(similarity))];
+    size++;
+    total += weight;
+    sumOfLogs += weight * Math.log(distanceOf(similarity));
   }
   const edge = distanceOf(scores[size]?.similarity);
   if (size === 0) return { edge, numWithin: 1, exponent: MARGIN, numSamples: 1 };

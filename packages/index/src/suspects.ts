@@ -1,5 +1,8 @@
 // Tells the mistakes in an index from its real look-alikes. One misfiled photo, or one thing under two labels, looks like a
 // stranger with a very high score, and would raise the threshold for everyone. Real look-alikes must raise it.
+//
+// A probe is an item that is used as a query. It has a score for its `own` label, and for other labels, its `rivals`.
+// Its best rival's score is what a stranger, whose label is not enrolled, would get. A distance is 1 minus a score.
 import { median } from '@circlet/common';
 import { MIN_LABELS } from './choose-threshold.ts';
 import type { Suspect } from './contract.ts';
@@ -9,7 +12,7 @@ import { distanceOf, fitWideTail, pairsByChance } from './stranger-tail.ts';
 
 /** A photo is misfiled if its distance to another label is less than this fraction of that to its own. */
 const MISFILED_RATIO = 0.6;
-/** Below this fraction, it may even fit its own label as well as the luckiest fifth of the strangers do. */
+/** Below this fraction, it may even fit its own label as well as the 80th percentile of strangers does. */
 const CLEAR_RATIO = 0.5;
 /** The model tells two labels apart if their photos are typically this many times as far from the other as from their own. */
 const DISTINCT_RATIO = 1.5;
@@ -44,12 +47,12 @@ export interface Screening {
 export function screen(all: readonly ProbeResult[]): Screening {
   const findings = closestFirst(all);
   const typicalStranger = findings[Math.floor(findings.length / 2)]?.rival.similarity ?? -1;
-  const luckyStranger = findings[Math.floor(findings.length / 5)]?.rival.similarity ?? -1;
+  const highStranger = findings[Math.floor(findings.length / 5)]?.rival.similarity ?? -1;
   // A look-alike's photo may be nearer to the other label too, but it still fits its own better than a stranger would.
   const misfiled = findings.filter(({ probe: { own }, rival }) => {
     if (own === null) return false;
     const ratio = distanceOf(rival.similarity) / distanceOf(own);
-    return (own < typicalStranger && ratio < MISFILED_RATIO) || (own < luckyStranger && ratio < CLEAR_RATIO);
+    return (own < typicalStranger && ratio < MISFILED_RATIO) || (own < highStranger && ratio < CLEAR_RATIO);
   });
   const wrong = new Set(misfiled.map(({ probe }) => probe));
   let probes = withoutPairs(
@@ -57,22 +60,25 @@ export function screen(all: readonly ProbeResult[]): Screening {
     misfiled,
   );
 
-  // A second mistake would hide the first, so the closest pairs are taken out in turn, and an unlikely one sets aside all above it.
+  // One outlier can mask another, so the closest pairs of labels are removed one by one, as in a generalised ESD test.
+  // If a pair is too close for the tail that is fitted to the rest, it and all closer pairs are doubles.
   const numLabels = new Set(all.map(({ item }) => item.label)).size;
   const candidates: Screening['doubles'][number][] = [];
   let [rest, numDoubles] = [probes, 0];
   while (numLabels > MIN_LABELS && candidates.length < Math.max(2, Math.floor(MAX_PAIRS * numLabels))) {
     const [closest] = closestFirst(rest);
-    const ratio = closest === undefined ? Infinity : pairRatio(rest, closest, typicalStranger);
-    if (closest === undefined || (ratio ?? 1) > DISTINCT_RATIO) break;
+    if (closest === undefined) break;
+    const ratio = pairRatio(rest, closest, typicalStranger);
+    if (ratio !== null && ratio > DISTINCT_RATIO) break;
     candidates.push({ ...closest, isVerified: ratio !== null });
     rest = withoutPairs(rest, [closest]);
     const tail = fitWideTail(rest);
-    const own = pairsByChance(tail, numLabels, closest.rival.similarity);
-    const next = pairsByChance(tail, numLabels, closestFirst(rest)[0]?.rival.similarity);
+    const chance = pairsByChance(tail, numLabels, closest.rival.similarity);
+    const nextChance = pairsByChance(tail, numLabels, closestFirst(rest)[0]?.rival.similarity);
     const limit = ratio === null ? MAX_UNVERIFIED_CHANCE : MAX_CHANCE;
     // Where the next pair is unlikely too, both may be look-alikes, so this one must also stand out from that.
-    if (own < limit * (next < MAX_UNVERIFIED_CHANCE ? next : 1)) [probes, numDoubles] = [rest, candidates.length];
+    const maxChance = nextChance < MAX_UNVERIFIED_CHANCE ? limit * nextChance : limit;
+    if (chance < maxChance) [probes, numDoubles] = [rest, candidates.length];
   }
   return { probes, misfiled, typicalStranger, doubles: candidates.slice(0, numDoubles) };
 }
@@ -92,7 +98,9 @@ export async function findSuspects(
   const seen = new Set<string>();
   const alike = closestFirst(probes).filter((finding) => {
     const labels = [finding.probe.item.label, finding.rival.label];
-    if (seen.size === seen.add(pairKey(finding.probe, finding.rival)).size) return false;
+    const pair = pairKey(finding.probe, finding.rival);
+    if (seen.has(pair)) return false;
+    seen.add(pair);
     const ofPair = labels.flatMap((label) => byLabel.get(label) ?? []);
     return (pairRatio(ofPair, finding, typicalStranger) ?? Infinity) < ALIKE_RATIO;
   });

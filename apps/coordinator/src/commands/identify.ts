@@ -52,11 +52,10 @@ export const command: Command<
           context,
           async (index, { name, bytes, vector, faces }) => {
             const options = { k, threshold, falseIdentificationRate };
-            const answer = await (boxes.length > 0
-              ? index.identify(bytes, { ...options, boxes })
-              : faces === undefined
-                ? index.identify(vector, options)
-                : index.identifyFaces(faces, options));
+            let answer: Identification;
+            if (boxes.length > 0) answer = await index.identify(bytes, { ...options, boxes });
+            else if (faces === undefined) answer = await index.identify(vector, options);
+            else answer = await index.identifyFaces(faces, options);
             for (const text of answerTexts(answer)) context.onLine(`${readable(name, 200)}: ${text}`);
             return { image: name, ...answer };
           },
@@ -73,21 +72,14 @@ export const command: Command<
 };
 
 function answerTexts(answer: Identification): string[] {
-  const textOf = ({
-    label,
-    similarity,
-    neighbours: [nearest],
-  }: Pick<Identification, 'label' | 'similarity' | 'neighbours'>): string => {
-    const reason =
-      nearest === undefined
-        ? answer.boxes && answer.faces
-          ? 'no face, or an empty index'
-          : 'the index is empty'
-        : similarity === null
-          ? 'only faces that are too small are near it'
-          : `similarity ${similarity.toFixed(4)}, nearest to item ${nearest.id}`;
-    return `${label ?? 'unknown'} (${reason})`;
-  };
+  type Part = Pick<Identification, 'label' | 'similarity' | 'neighbours'>;
+  function reasonFor({ similarity, neighbours: [nearest] }: Part): string {
+    if (nearest === undefined)
+      return answer.boxes && answer.faces ? 'no face, or an empty index' : 'the index is empty';
+    if (similarity === null) return 'only faces that are too small are near it';
+    return `similarity ${similarity.toFixed(4)}, nearest to item ${nearest.id}`;
+  }
+  const textOf = (part: Part): string => `${part.label ?? 'unknown'} (${reasonFor(part)})`;
   const parts = answer.boxes ?? answer.faces;
   if (parts === undefined) return [textOf(answer)];
   if (parts.length === 0) return ['no face'];

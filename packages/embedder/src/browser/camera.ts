@@ -13,7 +13,7 @@ export function camera(side: string, { facingMode = 'user', taken, failed }: Cam
   const open = element(`${side}-camera`, HTMLButtonElement);
   const live = element(`${side}-live`, HTMLDivElement);
   const video = element(`${side}-video`, HTMLVideoElement);
-  const other = document.getElementById(`${side}-switch`);
+  const switchButton = document.getElementById(`${side}-switch`);
   let wanted: MediaTrackConstraints = { facingMode };
   let cameras: MediaDeviceInfo[] = [];
   let stream: MediaStream | null = null;
@@ -39,7 +39,7 @@ export function camera(side: string, { facingMode = 'user', taken, failed }: Cam
       video.dataset['facing'] = settings().facingMode ?? '';
       await video.play();
       cameras = (await navigator.mediaDevices.enumerateDevices()).filter(({ kind }) => kind === 'videoinput');
-      if (other !== null) other.hidden = cameras.length < 2;
+      if (switchButton !== null) switchButton.hidden = cameras.length < 2;
       live.hidden = false;
       open.hidden = true;
       element(`${side}-take`, HTMLButtonElement).focus();
@@ -55,7 +55,7 @@ export function camera(side: string, { facingMode = 'user', taken, failed }: Cam
   // Browsers offer the camera only on localhost and over HTTPS.
   open.hidden = !('mediaDevices' in navigator);
   open.addEventListener('click', () => void start());
-  other?.addEventListener('click', () => {
+  switchButton?.addEventListener('click', () => {
     // A phone lists each of its lenses, so it switches by side. A computer's cameras have none.
     const { facingMode: facing, deviceId } = settings();
     const next = cameras[(cameras.findIndex((device) => device.deviceId === deviceId) + 1) % cameras.length];

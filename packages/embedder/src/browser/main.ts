@@ -83,7 +83,11 @@ function embeddedModel(): io.IOHandler {
         return bytes;
       });
       const weights = new Uint8Array(parts.reduce((total, { length }) => total + length, 0));
-      parts.reduce((at, part) => (weights.set(part, at), at + part.length), 0);
+      let offset = 0;
+      for (const part of parts) {
+        weights.set(part, offset);
+        offset += part.length;
+      }
       return Promise.resolve({ ...model, weightData: weights.buffer });
     },
   };

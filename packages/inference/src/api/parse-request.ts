@@ -145,10 +145,10 @@ function parseJson(body: Buffer, rules: Rules): Content {
   // JSON of millions of tiny values takes many times its size to parse, so brackets and commas are counted first. An
   // image may need two commas, because a data URL contains one.
   const { maxImages, dimension, options } = rules;
-  let numLeft =
-    (2 + (dimension ?? 0)) * maxImages +
-    16 +
-    (['metadata', 'boxes', 'ids'].some((name) => name in options.shape) ? MAX_METADATA_VALUES : 0);
+  const hasNestedOptions = ['metadata', 'boxes', 'ids'].some((name) => name in options.shape);
+  const forInputs = (2 + (dimension ?? 0)) * maxImages;
+  const forOptions = 16 + (hasNestedOptions ? MAX_METADATA_VALUES : 0);
+  let numLeft = forInputs + forOptions;
   for (const character of '[{,') {
     for (let at = body.indexOf(character); at >= 0; at = body.indexOf(character, at + 1)) {
       if (--numLeft < 0) throw tooManyImages(rules);
@@ -179,6 +179,7 @@ function parseMultipart(contentType: string, body: Buffer, rules: Rules): Conten
   const content: Content = { images: [], fields: [] };
   const first = body.indexOf(`--${boundary}`);
   if (first < 0) throw malformed();
+  // `at` lies just after a boundary. Two more hyphens there end the body.
   for (let at = first + boundary.length + 2; body.toString('latin1', at, at + 2) !== '--';) {
     if (content.images.length + content.fields.length > rules.maxImages + Object.keys(rules.options.shape).length) {
       throw tooManyImages(rules);

@@ -133,15 +133,15 @@ export async function startApiServer(endpoints: readonly Endpoint[], options: Ap
     (request, response) => {
       const route = endpoint.path;
       const stopTimer = metrics.requestSeconds.startTimer({ route });
-      const left = new AbortController();
-      const closed = new Promise((resolve) => response.once('close', resolve)).then(() => left.abort());
-      const answered = compute(endpoint, request, response, left.signal)
+      const clientLeft = new AbortController();
+      const closed = new Promise((resolve) => response.once('close', resolve)).then(() => clientLeft.abort());
+      const answered = compute(endpoint, request, response, clientLeft.signal)
         .then((result) => {
           sendAnswer(response, 200, result);
           stopTimer();
         })
         .catch((error: unknown) => {
-          if (!left.signal.aborted) sendError(response, describeError(error));
+          if (!clientLeft.signal.aborted) sendError(response, describeError(error));
         })
         .then(() => metrics.requests.inc({ route, status: response.headersSent ? response.statusCode : CLIENT_LEFT }));
       const done = Promise.all([answered, closed]).finally(() => inFlight.delete(done));
@@ -151,8 +151,10 @@ export async function startApiServer(endpoints: readonly Endpoint[], options: Ap
 
   const limits = { maxBodyBytes, maxImages, maxQueue, bodyTimeoutSeconds: bodyTimeoutMs / 1000 };
   const isIndexUp = indexHealth(options.pingIndex, options.onFailure);
-  const healthStatus = async (): Promise<string> =>
-    isStopping ? 'stopping' : (await isIndexUp()) ? 'ok' : 'index-unavailable';
+  async function healthStatus(): Promise<string> {
+    if (isStopping) return 'stopping';
+    return (await isIndexUp()) ? 'ok' : 'index-unavailable';
+  }
   const health: PageHandler = (_request, response) =>
     void healthStatus().then((status) => sendAnswer(response, status === 'ok' ? 200 : 503, { status }));
   const about: PageHandler = (_request, response) =>

@@ -76,7 +76,8 @@ export function pagedList<Entry>(
   const more = button('', () => addPage()?.querySelector<HTMLElement>('a, input')?.focus(), 'more');
   let numShown = 0;
   function addPage(): HTMLElement | undefined {
-    const rows = entries.slice(numShown, (numShown += pageSize)).map(rowOf);
+    const rows = entries.slice(numShown, numShown + pageSize).map(rowOf);
+    numShown += pageSize;
     list.append(...rows);
     more.hidden = numShown >= entries.length;
     more.textContent = `Show more (${(entries.length - numShown).toLocaleString('en')} left)`;
