@@ -97,7 +97,7 @@ async function groupFolder(source: string, flags: GroupFlags, context: TaskConte
       `--faces: ${readable(name, 500)} does not look for faces. Import it with --faces, or ${location === undefined ? 'omit' : 'start a new index without'} --model.`,
     );
   }
-  await using index = location === undefined ? null : await openIndex(location, { model: { ...model, minFaceSize } });
+  await using index = location === undefined ? null : await openIndex(location, { model });
   const options: GroupPhotosOptions = {
     signal: context.signal,
     onProgress: (numDone, numBroken) =>

@@ -15,6 +15,8 @@ export type ImageInput = Uint8Array | ArrayBuffer | Blob | string | URL;
 
 /** A model that stays loaded in a worker process. The package `circlet` documents its methods. */
 export interface LoadedModel extends ModelInfo, AsyncDisposable {
+  /** An index records this option, so that it can search a photo again for smaller faces. */
+  readonly minFaceSize?: number | undefined;
   embed(image: ImageInput, options?: { readonly signal?: AbortSignal }): Promise<Float32Array>;
   embed(images: readonly ImageInput[], options?: { readonly signal?: AbortSignal }): Promise<Float32Array[]>;
   embedFaces(image: ImageInput, options?: FaceSearch & { readonly signal?: AbortSignal }): Promise<EmbeddedFace[]>;
@@ -94,6 +96,7 @@ export async function loadModel(
 
   return {
     ...info,
+    minFaceSize: given.minFaceSize,
     embed: embed as LoadedModel['embed'],
     embedFaces: (image, { signal: stop, scope = 'all', face: given } = {}) =>
       trackCall(async () => {
