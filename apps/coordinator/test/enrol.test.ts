@@ -45,6 +45,7 @@ const labels = async (): Promise<string[]> => (await index.list()).map(({ label 
 beforeEach(async () => {
   [root, lines, standIn.faces] = [mkdtempSync(join(tmpdir(), 'circlet-test-')), [], false];
   index = await openIndex(at('index'), { model });
+  writeFileSync(at('groups.html'), '');
 });
 afterEach(async () => {
   await index.close();
@@ -94,6 +95,36 @@ it('follows the splits, merges and names of a table, and reports a row that has 
   await addTable([1, 1, 1, 2, 3, 3]);
   expect(await addTable([1, 1, 9, 1, 'ann', 'unknown'])).toMatchObject({ added: [], gone: [{ id: 6 }] });
   expect(await labels()).toEqual(['group-1', 'group-1', 'group-9', 'group-1', 'ann', 'group-3']);
+});
+
+it("takes the labels of the user's own table as they are", async () => {
+  rmSync(at('groups.html'));
+  await addTable([1, 2]);
+  await addTable([1, 2], 10);
+  expect(await labels()).toEqual(['group-1', 'group-2', 'group-1', 'group-2']);
+});
+
+it('does not report a lone photo that was named by hand', async () => {
+  await index.add(await put('ann/2.png', 2), { label: 'dan' });
+  expect(await addTable([1, 1, 'unknown'])).toMatchObject({ gone: [] });
+});
+
+it('erases nothing when --label gives a former name to new photos at the same paths', async () => {
+  await put('inbox/1.png', 1);
+  await add('inbox', { label: 'bob' });
+  await index.rename('bob', 'ann');
+  await put('inbox/1.png', 2);
+  await add('inbox', { label: 'bob' });
+  expect(await labels()).toEqual(['ann', 'bob']);
+});
+
+it('names a grouped item once, and remembers the folder that it left', async () => {
+  const image = await put('people/ann/1.png', 1);
+  await add('people');
+  await index.move(1, 'group-1');
+  await index.enrol(['bob', 'carl'].map((label) => ({ image, label })));
+  await add('people');
+  expect(await labels()).toEqual(['bob', 'carl']);
 });
 
 it('passes a rename on to the picture that replaces a file, but no move', async () => {

@@ -64,7 +64,7 @@ export function enroller(store: Store, model: IndexModel, identifier: Identifier
     const spellings = otherSpellings(unseen, known);
 
     const added: CheckedRow[] = [];
-    const relabelled = new Map<number, RowChange>();
+    const relabelled = new Map<number, RowChange & { readonly label: string }>();
     const positions = new Map<string, number>();
     // A row that is yet to be stored has its position in `added` in place of an id.
     const results: (Omit<EnrolledItem, 'id'> & ({ id: number } | { position: number }))[] = [];
@@ -79,7 +79,9 @@ export function enroller(store: Store, model: IndexModel, identifier: Identifier
         results.push({ id: existing.id, isNew: false, box, warnings });
         continue;
       }
-      const grouped = sameImages.find((item) => groupNumber(item.label) !== null);
+      // An item of an unnamed group takes the row's label, unless an earlier row of this call gave it another.
+      const isTaken = (id: number): boolean => relabelled.has(id) && relabelled.get(id)?.label !== label;
+      const grouped = sameImages.find((item) => groupNumber(item.label) !== null && !isTaken(item.id));
       if (grouped !== undefined) {
         const { id } = grouped;
         relabelled.set(id, { id, label, metadata: { ...grouped.metadata, ...metadata }, image });
@@ -98,7 +100,11 @@ export function enroller(store: Store, model: IndexModel, identifier: Identifier
       results.push({ position: positions.get(key) as number, isNew, box, warnings });
     }
     const ids = await store.add(model, added);
-    if (relabelled.size > 0) await store.update([...relabelled.values()]);
+    for (const { label, ...change } of relabelled.values()) {
+      await store.update([change]);
+      // Unlike `update`, this keeps the item's former labels.
+      await store.relabel([change.id], label, false);
+    }
     const conflicts = await conflictsAmong(added, ids).catch((error: unknown) => {
       if (!(error instanceof IndexError)) throw error;
       // The items are stored, so the call must not fail.

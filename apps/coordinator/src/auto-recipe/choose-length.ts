@@ -135,7 +135,7 @@ function divideTime(
   const [stepsPerEpoch, fullSteps] = [stepsPerEpochOf(workload), fullStepsOf(workload)];
   let affordable = fullSteps;
   while (affordable > 0 && secondsFor(affordable) > available) affordable--;
-  // The steps are rounded down to a multiple of the validations, so that the last validation is also the final one.
+  // The steps are rounded down so that the last validation falls on the last step, and shares its evaluation.
   const count = usualValidations(affordable);
   const rounded = Math.max(1, affordable - (affordable < count ? 0 : affordable % count));
   const steps =

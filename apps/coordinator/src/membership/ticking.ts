@@ -43,7 +43,7 @@ function lossOf(state: MembershipState, member: MemberState, nowMs: number): Los
   if (finished !== null) return null;
   if (isDisconnected) return lossOfDisconnected(state, member, nowMs);
   const code = 'CIRCLET_COORDINATOR_WORKER_SILENT';
-  // A worker cannot send heartbeats while it starts (rank −1), compiles or evaluates, so it gets the longer timeout.
+  // Starting (rank −1), compiling and evaluating can block a worker's event loop, so they get the longer timeout.
   const isBusy = rank < 0 || phase === 'preparing' || isEvaluating(activity) || activity === 'compiling';
   const silentMs = nowMs - lastHeartbeatMs;
   if (silentMs > (isBusy ? settings.buildingSilenceMs : settings.silenceMs)) {

@@ -15,9 +15,17 @@ import {
 } from '@circlet/index';
 import type { TaskContext } from '../processes/worker-program.ts';
 import { storedModel } from '../settings/stored-model.ts';
-import { type FileChanges, fileChanges, inheritedLabel, itemFinder, type SourceImage } from './file-changes.ts';
+import {
+  type FileChanges,
+  fileChanges,
+  hasOrHad,
+  inheritedLabel,
+  isUncorrectedGroup,
+  itemFinder,
+  type SourceImage,
+} from './file-changes.ts';
 import type { LoadedModel } from './load-model.ts';
-import { matchGroups } from './table-groups.ts';
+import { isGroupsTable, matchGroups } from './table-groups.ts';
 import {
   allItems,
   embedBatches,
@@ -126,7 +134,9 @@ export async function enrolImages(job: Job): Promise<Enrolment> {
     const newItems = batch.map(({ position, path, bytes, className, faces, vector }): NewItem => {
       const face = found[position]?.face;
       const fileLabel = found[position]?.label ?? label ?? className;
-      const predecessor = predecessors.get(path && resolve(path));
+      const atPath = predecessors.get(path && resolve(path));
+      // A table may list several faces of the new photo, of which only the one with the item's label succeeds it.
+      const predecessor = atPath !== undefined && hasOrHad(atPath, fileLabel) ? atPath : undefined;
       return {
         image: path ?? bytes,
         label: predecessor === undefined ? fileLabel : inheritedLabel(predecessor, fileLabel),
@@ -154,7 +164,12 @@ export async function enrolImages(job: Job): Promise<Enrolment> {
   );
 
   const unknown = items.length === 0 ? [] : (await unknownImages(job)).flatMap(itemsOf);
-  const gone = [...new Set([...changes.gone, ...unknown.filter(({ id }) => !presentIds.has(id))])];
+  // `group` writes `unknown` for every lone photo, which says nothing against a name that was given by hand.
+  const sourceLabels = new Set(found.map((image) => image?.label));
+  const withdrawn = unknown.filter(
+    (item) => !presentIds.has(item.id) && (isUncorrectedGroup(item) || sourceLabels.has(item.label)),
+  );
+  const gone = [...new Set([...changes.gone, ...withdrawn])];
   const replaced: IndexItem[] = [];
   for (const item of changes.replaced) {
     // An unreadable file replaces nothing, and a picture that the index keeps may be its last copy.
@@ -175,7 +190,12 @@ async function sourceImages(job: Job, items: readonly IndexItem[]): Promise<(Sou
   const bySource: (SourceImage | null)[][] = [];
   for (const dataset of job.images.datasets) bySource.push(await describeImages(job, dataset, dataset.items.keys()));
   if (job.flags.label !== undefined) return bySource.flat();
-  const tables = bySource.map((images) => images.flatMap((image) => (image?.isByFolder === false ? image : [])));
+  // In any other table, a label such as `group-1` is the user's own name for a class.
+  const tables = bySource.map((images, at) =>
+    isGroupsTable(job.sources[at] as string)
+      ? images.flatMap((image) => (image?.isByFolder === false ? image : []))
+      : [],
+  );
   const matches = matchGroups(items, tables);
   const renamed = matches.flatMap((labelOf) => [...labelOf]).filter(([group, label]) => group !== label);
   if (renamed[0] !== undefined) {

@@ -118,8 +118,11 @@ export function fileChanges(
     const copy = copiesOf.get(item.digest)?.find((image) => item.isChosen === true || agreesWith(item, image));
     // A file that is named by itself may be a camera's snapshot, which each new photo overwrites.
     const mayBeReplaced = !named.has(path) && !hasBox && item.isChosen !== true;
+    // A folder keeps its name after a rename in the index, whereas `--label` may give a former name to another thing.
+    const fileLabel = imageAt.get(path)?.label;
+    const hasSameLabel = isLabelGiven ? item.label === fileLabel : hasOrHad(item, fileLabel);
     if (copy?.path) moved.set(id, { id, path: copy.path });
-    else if (mayBeReplaced && hasOrHad(item, imageAt.get(path)?.label)) replaced.push(item);
+    else if (mayBeReplaced && hasSameLabel) replaced.push(item);
     else if (imageAt.has(path) || sources.some((source) => path.startsWith(source + sep))) gone.push(item);
   }
   return { present, moved: [...moved.values()], replaced, gone };
@@ -153,7 +156,7 @@ function agreesWith(item: IndexItem, { label, isUnnamed }: SourceImage): boolean
   return hasOrHad(item, label) || (isGroup && !isUncorrectedGroup(item));
 }
 
-function hasOrHad({ label, formerLabels = [] }: IndexItem, sought: string | undefined): boolean {
+export function hasOrHad({ label, formerLabels = [] }: IndexItem, sought: string | undefined): boolean {
   return sought !== undefined && [label, ...formerLabels].includes(sought);
 }
 

@@ -9,6 +9,7 @@ import { faceFault, type GroupedPhotos, groupPhotos, type GroupPhotosOptions, op
 import type { TaskContext } from '../processes/worker-program.ts';
 import { type Group, type GroupedImage, groupsPage, groupsTable, tableMark } from '../report/groups.ts';
 import { loadModel } from './load-model.ts';
+import { GROUPS_PAGE } from './table-groups.ts';
 import { type ImageFlags, type IndexFlags, modelSource, openImages } from './use-index.ts';
 
 export interface GroupFlags extends Partial<IndexFlags>, Pick<ImageFlags, 'outsideLinks'> {
@@ -30,7 +31,7 @@ export async function group(source: string, flags: GroupFlags, context: TaskCont
   if (statSync(imageRoot, { throwIfNoEntry: false })?.isDirectory() !== true) {
     throw new UsageError(`${readable(source, 500)} is not a folder. Name the folder that holds the images.`);
   }
-  const [table, page] = [resolve(flags.output, 'groups.csv'), resolve(flags.output, 'groups.html')];
+  const [table, page] = [resolve(flags.output, 'groups.csv'), resolve(flags.output, GROUPS_PAGE)];
   // A table among the images would become their labels for every other command.
   if (table.startsWith(join(imageRoot, sep))) {
     throw new UsageError(`The output ${dirname(table)} lies among the images. Name another with --output=FOLDER.`);

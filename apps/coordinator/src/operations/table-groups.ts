@@ -1,8 +1,17 @@
 // Each run of `circlet group` numbers its groups from 1, so a table's `group-1` need not be the index's. This file
 // matches the groups of a table with an index's labels by the images that they share.
+import { existsSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { groupLabel, groupNumber, nextGroupNumber } from '@circlet/common/group-label';
 import type { IndexItem } from '@circlet/index';
 import { groupBy, isUncorrectedGroup, itemFinder, type SourceImage } from './file-changes.ts';
+
+export const GROUPS_PAGE = 'groups.html';
+
+/** Tells whether a table comes from `circlet group`, which writes its page into the same folder. */
+export function isGroupsTable(source: string): boolean {
+  return [source, dirname(source)].some((folder) => existsSync(join(folder, GROUPS_PAGE)));
+}
 
 /** Returns the label in the index for each unnamed group of each table. */
 export function matchGroups(

@@ -33,8 +33,8 @@ function faceKeysOf({ faces, detector }: FaceFlags): FaceKeys {
 }
 
 /**
- * Returns the face detector, or null if faces are not aligned. It is the first detector stored with one of the
- * `origins` that has the recipe's hash (if any), or else the named file, or else YuNet from the Hub.
+ * Returns the face detector, or null if faces are not aligned. A file that is named without a hash wins. Next comes
+ * the first detector of the `origins` that has the recipe's hash (if any), then the named file, then YuNet from the Hub.
  *
  * @param origins - The paths of the models, recipes and data sets that the command starts from. A detector in one of
  * them turns alignment on, unless `faces` is false.

@@ -47,9 +47,12 @@ export function assertSameArithmetic(
   if (!Array.isArray(arithmetic)) return;
   const written = local.map((localLine, index) => {
     const line: unknown = arithmetic[index];
-    // Not every checkpoint names its cuDNN, and how bf16 is computed changes no bit of a run in another precision.
+    // Not every checkpoint names its cuDNN or its CPU's instructions.
+    // How bf16 is computed changes no bit of a run in another precision.
     const isIgnored =
-      (localLine.startsWith('cuDNN:') && line === undefined) || (localLine.startsWith('bf16:') && !usesBf16);
+      line === 'instructions: not known' ||
+      (localLine.startsWith('cuDNN:') && line === undefined) ||
+      (localLine.startsWith('bf16:') && !usesBf16);
     if (isIgnored) return localLine;
     return typeof line === 'string' ? line : 'not known';
   });
