@@ -28,7 +28,7 @@ export interface VerificationRow {
   readonly accuracies: readonly { readonly name: string; readonly value: number }[];
 }
 
-/** A curve keeps about as many rows as it has pixels on the page. Thinning halves that number. */
+/** A curve keeps about as many rows as it has pixels on the page. Beyond that, its rows are merged in pairs. */
 export const MAX_STEP_ROWS = 256;
 export const MAX_SCORE_ROWS = 512;
 
@@ -87,6 +87,7 @@ export interface WorkerFacts {
   readonly pid: number;
   readonly state: WorkerState;
   readonly step: number;
+  /** The name of what the worker is doing. */
   readonly phase: string;
   /** The completed fraction of the phase, or 0 if it is unknown. */
   readonly shareDone: number;

@@ -40,57 +40,59 @@ export function thinnedSeries<C extends Columns>(
 ): ThinnedSeries<C> {
   type Name = keyof C & string;
   const names = Object.keys(columns) as Name[];
-  const [key] = names as [Name];
+  const [keyColumn] = names as [Name];
   const entries = names.map((name) => [name, [...(from?.columns[name] ?? [])]]);
   const values = Object.fromEntries(entries) as Record<Name, number[]>;
   let stride = from?.stride ?? 1;
   let lastCount = from?.lastCount ?? stride;
   const valuesOf = (name: Name): number[] => values[name];
+  /** Merges two values of a column, which cover `numA` and `numB` original rows. */
   const merged = (name: Name, a: number, numA: number, b: number, numB: number): number => {
     // A missing value (NaN) is ignored.
     if (Number.isNaN(a) || Number.isNaN(b)) return Number.isNaN(b) ? a : b;
-    const rule = name === key ? 'last' : columns[name];
+    const rule = name === keyColumn ? 'last' : columns[name];
     if (rule === 'least') return Math.min(a, b);
     if (rule === 'most') return Math.max(a, b);
     return rule === 'last' ? b : (a * numA + b * numB) / (numA + numB);
   };
   const halve = (): void => {
-    const length = valuesOf(key).length;
+    const length = valuesOf(keyColumn).length;
     for (const name of names) {
       const column = valuesOf(name);
       for (let index = 0; index < length; index += 2) {
         const isUnpaired = index + 1 >= length;
-        const countB = index + 1 === length - 1 ? lastCount : stride;
+        const numB = index + 1 === length - 1 ? lastCount : stride;
         column[index / 2] = isUnpaired
           ? (column[index] as number)
-          : merged(name, column[index] as number, stride, column[index + 1] as number, countB);
+          : merged(name, column[index] as number, stride, column[index + 1] as number, numB);
       }
       column.length = Math.ceil(length / 2);
     }
-    lastCount = length % 2 === 0 ? stride + lastCount : lastCount;
+    // With an even length, the last row was merged with the full row before it.
+    if (length % 2 === 0) lastCount += stride;
     stride *= 2;
   };
-  const cutFrom = (first: number): void => {
-    const keys = valuesOf(key);
+  const cutFrom = (firstKey: number): void => {
+    const keys = valuesOf(keyColumn);
     let { length } = keys;
-    while (length > 0 && (keys[length - 1] as number) >= first) length--;
+    while (length > 0 && (keys[length - 1] as number) >= firstKey) length--;
     if (length === keys.length) return;
     for (const name of names) valuesOf(name).length = length;
     lastCount = stride;
   };
   // A series that was stored for the report has more rows than the dashboard keeps.
-  while (valuesOf(key).length > maxRows) halve();
+  while (valuesOf(keyColumn).length > maxRows) halve();
   return {
     get length() {
-      return valuesOf(key).length;
+      return valuesOf(keyColumn).length;
     },
     get stride() {
       return stride;
     },
     backTo: (last) => cutFrom(last + 1),
     push(row) {
-      cutFrom(row[key]);
-      const { length } = valuesOf(key);
+      cutFrom(row[keyColumn]);
+      const { length } = valuesOf(keyColumn);
       if (length > 0 && lastCount < stride) {
         for (const name of names) {
           const column = valuesOf(name);

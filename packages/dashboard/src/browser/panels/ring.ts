@@ -3,6 +3,7 @@ import { byId, element, setAttribute, setText, shape } from '../element.ts';
 import type { PageState } from '../page-state.ts';
 import { bytes, percent, plural } from '../format.ts';
 
+/** The drawing's width in pixels. */
 const SIZE = 320;
 /** The drawing's height divided by its width. */
 const ASPECT = 0.94;
@@ -24,34 +25,34 @@ export function ring(): (page: PageState) => void {
   const lines = Array.from({ length: NUM_LISTED_LINKS }, () => element('li'));
   const slow = element('div', { class: 'aside' }, 'Slowest links:', element('ul', { class: 'edges' }, ...lines));
   byId('ring').append(caption, root, slow);
-  let drawn = '';
+  let drawnKey = '';
   return ({ live }) => {
     if (live === null) return;
     const ranks = live.workers.filter(({ rank, state }) => rank >= 0 && state !== 'lost' && state !== 'waiting');
     const lost = live.workers.filter(({ state }) => state === 'lost');
     const slowest = live.edges.find(({ isSlow }) => isSlow) ?? null;
-    const summary = textOf(ranks.length, lost, live.edges, slowest);
+    const summary = captionOf(ranks.length, lost, live.edges, slowest);
     setText(caption, summary);
     setAttribute(root, 'aria-label', `The all-reduce ring of the workers. ${summary}`);
     slow.hidden =
       ranks.length <= MAX_LABELLED_RANKS || live.edges.every(({ bytesPerSecond }) => bytesPerSecond === null);
     if (!slow.hidden)
       slowestFirst(live.edges).forEach((edge, index) => setText(lines[index] as Element, edgeText(edge)));
-    const showsRanks = ranks.length <= MAX_NUMBERED_RANKS;
+    const isNumbered = ranks.length <= MAX_NUMBERED_RANKS;
     // The title is both the tooltip and the description for screen readers.
-    setAttribute(root, 'title', showsRanks ? live.edges.map(edgeText).join('\n') : '');
+    setAttribute(root, 'title', isNumbered ? live.edges.map(edgeText).join('\n') : '');
     // The ring is redrawn only if something visible has changed. A large ring shows no throughputs.
     const key = JSON.stringify([
       ranks.map(({ rank, state }) => [rank, state]),
-      showsRanks ? live.edges : slowest?.from,
+      isNumbered ? live.edges : slowest?.from,
     ]);
-    if (key === drawn) return;
-    drawn = key;
+    if (key === drawnKey) return;
+    drawnKey = key;
     root.replaceChildren(drawRing(ranks, live.edges, slowest));
   };
 }
 
-function textOf(
+function captionOf(
   numRanks: number,
   lost: readonly WorkerFacts[],
   edges: readonly EdgeFacts[],
@@ -100,28 +101,30 @@ function drawRing(
   slowest: EdgeFacts | null,
 ): SVGSVGElement {
   const svg = shape('svg', { viewBox: `0 0 ${SIZE} ${SIZE * ASPECT}`, 'aria-hidden': 'true' });
-  const showsRanks = ranks.length <= MAX_NUMBERED_RANKS;
-  const radius = showsRanks ? 112 : 128;
-  const nodeRadius = showsRanks
+  const isNumbered = ranks.length <= MAX_NUMBERED_RANKS;
+  const radius = isNumbered ? 112 : 128;
+  // Neighbouring nodes would touch at a radius of about π · radius / ranks, so they stay smaller than that.
+  const nodeRadius = isNumbered
     ? Math.min(19, (radius * Math.PI) / ranks.length / 1.35)
     : Math.max(1.5, (radius * 2) / ranks.length);
   const angle = (rank: number): number => (2 * Math.PI * rank) / Math.max(1, ranks.length) - Math.PI / 2;
   /** Converts polar coordinates around the ring's centre to x and y. */
-  const at = (a: number, r: number): readonly [number, number] => [
+  const pointAt = (a: number, r: number): readonly [number, number] => [
     MIDDLE + r * Math.cos(a),
     MIDDLE * ASPECT + r * Math.sin(a),
   ];
   const maxRate = edges.reduce((largest, { bytesPerSecond }) => Math.max(largest, bytesPerSecond ?? 0), 0);
+  // A length along the ring divided by `radius` is an angle. Arcs leave 5 pixels to a node, and 7 for an arrowhead.
   const gapAngle = (nodeRadius + 5) / radius;
   for (const edge of edges) {
     const { from, bytesPerSecond } = edge;
     const begin = angle(from) + gapAngle;
-    const end = angle(from + 1) - gapAngle - (showsRanks ? 7 / radius : 0);
+    const end = angle(from + 1) - gapAngle - (isNumbered ? 7 / radius : 0);
     if (end <= begin) continue;
-    const [x1, y1] = at(begin, radius);
-    const [x2, y2] = at(end, radius);
+    const [x1, y1] = pointAt(begin, radius);
+    const [x2, y2] = pointAt(end, radius);
     const isSlowest = edge === slowest;
-    const width = showsRanks ? 1.5 + 3 * (maxRate === 0 ? 0 : (bytesPerSecond ?? 0) / maxRate) : 1.5;
+    const width = isNumbered ? 1.5 + 3 * (maxRate === 0 ? 0 : (bytesPerSecond ?? 0) / maxRate) : 1.5;
     const largeArc = end - begin > Math.PI ? 1 : 0;
     svg.append(
       shape('path', {
@@ -130,16 +133,16 @@ function drawRing(
         'stroke-width': (isSlowest ? width + 1.5 : width).toFixed(1),
       }),
     );
-    if (!showsRanks) continue;
-    // A triangle at the end of the arc is its arrowhead. A length in pixels divided by `radius` is an angle.
+    if (!isNumbered) continue;
+    // A triangle at the end of the arc is its arrowhead.
     const size = 5 + width * 0.6;
-    const [tipX, tipY] = at(end + (size * 1.3) / radius, radius);
-    const [leftX, leftY] = at(end - 1 / radius, radius - size);
-    const [rightX, rightY] = at(end - 1 / radius, radius + size);
+    const [tipX, tipY] = pointAt(end + (size * 1.3) / radius, radius);
+    const [leftX, leftY] = pointAt(end - 1 / radius, radius - size);
+    const [rightX, rightY] = pointAt(end - 1 / radius, radius + size);
     const d = `M${tipX} ${tipY}L${leftX} ${leftY}L${rightX} ${rightY}Z`;
     svg.append(shape('path', { class: isSlowest ? 'head slowest' : 'head', d }));
     if (isSlowest || ranks.length <= MAX_LABELLED_RANKS) {
-      const [x, y] = at((begin + end) / 2, radius - 34);
+      const [x, y] = pointAt((begin + end) / 2, radius - 34);
       const lines = edgeLabels(edge);
       const spans = lines.map((line, index) =>
         shape('tspan', { x, y: y + 13 * (index - (lines.length - 1) / 2) }, line),
@@ -150,9 +153,9 @@ function drawRing(
   /** In a large ring, ranks with the same state share one path, because every element adds to the layout's cost. */
   const dots = new Map<WorkerState, string>();
   for (const { rank, state } of ranks) {
-    const [x, y] = at(angle(rank), radius).map((coordinate) => coordinate.toFixed(1)) as [string, string];
+    const [x, y] = pointAt(angle(rank), radius).map((coordinate) => coordinate.toFixed(1)) as [string, string];
     const r = nodeRadius.toFixed(1);
-    if (!showsRanks) {
+    if (!isNumbered) {
       const halfCircle = `a${r} ${r} 0 1 1`;
       const dot = `M${x} ${y}m${r} 0${halfCircle} ${-2 * Number(r)} 0${halfCircle} ${2 * Number(r)} 0`;
       dots.set(state, `${dots.get(state) ?? ''}${dot}`);
@@ -165,14 +168,14 @@ function drawRing(
     );
   }
   dots.forEach((d, state) => svg.append(shape('path', { class: 'node', 'data-state': state, d })));
-  if (showsRanks) return svg;
+  if (isNumbered) return svg;
   svg.append(shape('text', { x: MIDDLE, y: MIDDLE * ASPECT, 'text-anchor': 'middle' }, plural(ranks.length, 'worker')));
   if (slowest !== null) {
     // The dots touch each other, so the slowest link gets a mark outside the ring and a label inside.
     const middle = angle(slowest.from + 0.5);
-    const [x1, y1] = at(middle - MARK_ANGLE / 2, radius + 9);
-    const [x2, y2] = at(middle + MARK_ANGLE / 2, radius + 9);
-    const [x, y] = at(middle, radius - 30);
+    const [x1, y1] = pointAt(middle - MARK_ANGLE / 2, radius + 9);
+    const [x2, y2] = pointAt(middle + MARK_ANGLE / 2, radius + 9);
+    const [x, y] = pointAt(middle, radius - 30);
     const d = `M${x1.toFixed(1)} ${y1.toFixed(1)}A${radius + 9} ${radius + 9} 0 0 1 ${x2.toFixed(1)} ${y2.toFixed(1)}`;
     svg.append(
       shape('path', { class: 'edge slowest', d, 'stroke-width': 6 }),

@@ -20,7 +20,7 @@ const KINDS: readonly (readonly [kind: TimelineSpan['kind'], name: string])[] = 
 /** Above this many ranks, each row shrinks to a thin line. */
 const MAX_TALL_ROWS = 16;
 /** A tall row shows the phases above this y offset, and the collective ops (gradient buckets and others) below it. */
-const BUCKETS_TOP = 22;
+const COLLECTIVES_TOP = 22;
 /** The margins around the bars, in pixels. */
 const LEFT = 52;
 const RIGHT = 10;
@@ -57,18 +57,18 @@ export function timeline(colours: Colours): { show(page: PageState): void; repai
     const rowPx = rowHeight();
     const isTall = rows.length <= MAX_TALL_ROWS;
     const bottom = rows.length * rowPx;
-    const x = (ms: number): number => LEFT + ((width - LEFT - RIGHT) * ms) / lengthMs;
+    const xOfTime = (ms: number): number => LEFT + ((width - LEFT - RIGHT) * ms) / lengthMs;
     context.font = '11px Inter, system-ui, sans-serif';
     context.textBaseline = 'middle';
     for (const tick of ticks(lengthMs, width)) {
       context.strokeStyle = colours.of('hairline');
       context.beginPath();
-      context.moveTo(Math.round(x(tick)) + 0.5, 0);
-      context.lineTo(Math.round(x(tick)) + 0.5, bottom);
+      context.moveTo(Math.round(xOfTime(tick)) + 0.5, 0);
+      context.lineTo(Math.round(xOfTime(tick)) + 0.5, bottom);
       context.stroke();
       context.fillStyle = colours.of('muted');
       context.textAlign = tick === 0 ? 'left' : 'center';
-      context.fillText(tickText(tick, lengthMs), x(tick), bottom + 15);
+      context.fillText(tickText(tick, lengthMs), xOfTime(tick), bottom + 15);
     }
     rows.forEach(({ rank, spans }, index) => {
       const top = index * rowPx;
@@ -80,17 +80,17 @@ export function timeline(colours: Colours): { show(page: PageState): void; repai
         context.fillText(isTall ? `rank ${rank}` : String(rank), LEFT - 8, Math.max(6, top + rowPx / 2));
       }
       for (const { kind, beginMs, endMs } of spans) {
-        const isBucket = kind === 'bucket' || kind === 'other';
-        if (isBucket && !isTall) continue;
-        context.fillStyle = colours.of(isBucket ? 'span-bucket' : `span-${kind}`);
-        const [begin, end] = [x(beginMs), x(endMs)];
+        const isCollective = kind === 'bucket' || kind === 'other';
+        if (isCollective && !isTall) continue;
+        context.fillStyle = colours.of(isCollective ? 'span-bucket' : `span-${kind}`);
+        const [begin, end] = [xOfTime(beginMs), xOfTime(endMs)];
         const gapPx = end - begin > 3 ? 1 : 0;
         const barPx = Math.max(1, end - begin - gapPx);
         context.beginPath();
-        if (isBucket) context.roundRect(begin, top + BUCKETS_TOP + 2, barPx, 5, 2);
+        if (isCollective) context.roundRect(begin, top + COLLECTIVES_TOP + 2, barPx, 5, 2);
         else if (isTall) context.roundRect(begin, top + 5, barPx, 16, 4);
         else context.roundRect(begin, top + 0.5, barPx, rowPx - 1, 0);
-        context.globalAlpha = isBucket ? 0.75 : 1;
+        context.globalAlpha = isCollective ? 0.75 : 1;
         context.fill();
         context.globalAlpha = 1;
       }
@@ -102,10 +102,10 @@ export function timeline(colours: Colours): { show(page: PageState): void; repai
     const rowPx = rowHeight();
     const row = shownStep.rows[Math.floor(y / rowPx)];
     const ms = ((x - LEFT) / (picture.clientWidth - LEFT - RIGHT)) * shownStep.lengthMs;
-    const isOnBuckets = shownStep.rows.length <= MAX_TALL_ROWS && y % rowPx > BUCKETS_TOP;
+    const isOnCollectives = shownStep.rows.length <= MAX_TALL_ROWS && y % rowPx > COLLECTIVES_TOP;
     const span = row?.spans.find(
       ({ kind, beginMs, endMs }) =>
-        (kind === 'bucket' || kind === 'other') === isOnBuckets && beginMs <= ms && ms <= endMs,
+        (kind === 'bucket' || kind === 'other') === isOnCollectives && beginMs <= ms && ms <= endMs,
     );
     return row === undefined || span === undefined
       ? ''
@@ -113,10 +113,10 @@ export function timeline(colours: Colours): { show(page: PageState): void; repai
   };
   const updateCaption = (): void => {
     if (shownStep === null) return;
-    const worst = shownStep.rows.reduce((largest, { uncertaintyMs }) => Math.max(largest, uncertaintyMs), 0);
+    const maxUncertaintyMs = shownStep.rows.reduce((largest, { uncertaintyMs }) => Math.max(largest, uncertaintyMs), 0);
     setText(
       caption,
-      `Step ${integer(shownStep.step)}, ${milliseconds(shownStep.lengthMs)}, all workers on one clock (± ${milliseconds(worst)})${hoverText()}`,
+      `Step ${integer(shownStep.step)}, ${milliseconds(shownStep.lengthMs)}, all workers on one clock (± ${milliseconds(maxUncertaintyMs)})${hoverText()}`,
     );
   };
   picture.addEventListener('pointermove', ({ offsetX: x, offsetY: y }) => {
@@ -149,7 +149,7 @@ export function timeline(colours: Colours): { show(page: PageState): void; repai
         `The timeline of each worker in step ${shownStep.step}. The list after it gives the same in words.`,
       );
       descriptions.replaceChildren(
-        ...shownStep.rows.slice(0, MAX_DESCRIBED_RANKS).map((row) => element('li', {}, sentence(row))),
+        ...shownStep.rows.slice(0, MAX_DESCRIBED_RANKS).map((row) => element('li', {}, describeRank(row))),
       );
       updateCaption();
       redraw();
@@ -158,7 +158,7 @@ export function timeline(colours: Colours): { show(page: PageState): void; repai
   };
 }
 
-function sentence({ rank, spans }: StepTimelineFacts['rows'][number]): string {
+function describeRank({ rank, spans }: StepTimelineFacts['rows'][number]): string {
   const sums = KINDS.flatMap(([kind, name]) => {
     const ms = spans.reduce((sum, span) => sum + (span.kind === kind ? span.endMs - span.beginMs : 0), 0);
     return ms === 0 ? [] : [`${name} ${milliseconds(ms)}`];

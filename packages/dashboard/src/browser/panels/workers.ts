@@ -4,7 +4,8 @@ import { byId, element, setAttribute, setText } from '../element.ts';
 import type { PageState } from '../page-state.ts';
 import { bytes, integer } from '../format.ts';
 
-const HEADS = ['Rank', 'State', 'Step', 'Activity', 'Memory', 'Device', 'Process', ''];
+/** The column headings. The last column holds the Drain button and has none. */
+const HEADINGS = ['Rank', 'State', 'Step', 'Activity', 'Memory', 'Device', 'Process', ''];
 
 /** Rows are grouped by this many, because an IntersectionObserver on hundreds of single rows is slow. */
 const ROWS_PER_GROUP = 8;
@@ -26,7 +27,7 @@ interface WorkerRow {
 export function workers(onDrain: (worker: WorkerFacts) => void): (page: PageState) => void {
   // The ARIA roles are explicit, because some browsers stop treating a table as one when its rows are CSS grids.
   const count = element('p', { class: 'aside' });
-  const heads = HEADS.map((head) =>
+  const heads = HEADINGS.map((head) =>
     head === '' ? element('td', { role: 'cell' }) : element('th', { scope: 'col', role: 'columnheader' }, head),
   );
   const header = element('thead', { role: 'rowgroup' }, element('tr', { role: 'row' }, ...heads));
@@ -49,7 +50,7 @@ export function workers(onDrain: (worker: WorkerFacts) => void): (page: PageStat
     const drain = element('button', { type: 'button', class: 'quiet' }, 'Drain');
     drain.addEventListener('click', () => onDrain(row.worker));
     const rank = element('th', { scope: 'row', role: 'rowheader', 'data-head': 'Rank' });
-    const others = HEADS.slice(1, -1).map((head) => element('td', { role: 'cell', 'data-head': head }));
+    const others = HEADINGS.slice(1, -1).map((head) => element('td', { role: 'cell', 'data-head': head }));
     const root = element('tr', { role: 'row' }, rank, ...others, element('td', { role: 'cell', class: 'act' }, drain));
     const row: WorkerRow = { worker, shown: null, root, cells: [rank, ...others], drain };
     return row;
@@ -82,6 +83,7 @@ export function workers(onDrain: (worker: WorkerFacts) => void): (page: PageStat
       const row = rows.get(worker.id) ?? newRow(worker);
       rows.set(worker.id, row);
       row.worker = worker;
+      // A new row or a changed state is shown at once, even off screen. Other changes can wait.
       if (row.shown?.state !== worker.state) update(row);
       else if (row.shown !== worker) outdatedRows.add(row);
       const groupIndex = Math.floor(index / ROWS_PER_GROUP);
