@@ -45,7 +45,7 @@ export async function distinctImages(dataset: ImageDataset, options: DistinctOpt
   const items = options.items ?? Int32Array.from(dataset.items.keys());
   const isWholeDataset = items.length === dataset.items.length && items.every((item, at) => item === at);
   const images = isWholeDataset ? dataset : gatherImages(items.length, (at) => [dataset, items[at] as number]);
-  // Each image gets the index of its group's first image. Training images come before index 0, so theirs are negative.
+  // An image's original is the index of its group's first image, which is negative if that is a training image.
   const originals = await findCopies(images, { ...options, earlier: options.trained });
   const itemAt = (at: number): Item => images.items.at(at) as Item;
   const isTrainingImage = (original: number): boolean => original < 0;

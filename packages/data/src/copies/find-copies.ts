@@ -18,7 +18,7 @@ export interface CopyOptions extends DecodingOptions {
 
 /** Fingerprinting takes about this fraction of the time, and matching and verifying take the rest. */
 const DECODING_SHARE = 0.95;
-/** The `limit` of {@link hasSpot} is twice the image's contrast, but at most this many grey levels. */
+/** In any spot of 2×2 pixels, copies differ by at most twice the image's contrast, and at most this many levels. */
 const MAX_SPOT_DIFFERENCE = 32;
 
 /**
@@ -38,14 +38,14 @@ export async function findCopies(images: Images, options: CopyOptions = {}): Pro
   }
   const numEarlier = starts[sources.length - 1] as number;
   const numAll = starts[sources.length] as number;
-  const progress = (begin: number, end: number): DecodingOptions => ({
+  const withProgressRange = (begin: number, end: number): DecodingOptions => ({
     ...options,
     onShare: (share) => options.onShare?.(begin + share * (end - begin)),
   });
   const parts: Uint8Array[] = [];
   for (const [at, source] of sources.entries()) {
     const [begin = 0, end = 0] = starts.slice(at, at + 2).map((start) => (DECODING_SHARE * start) / numAll);
-    parts.push(source instanceof Uint8Array ? source : await imageFingerprints(source, progress(begin, end)));
+    parts.push(source instanceof Uint8Array ? source : await imageFingerprints(source, withProgressRange(begin, end)));
   }
   const fingerprints_NF = parts.length === 1 ? (parts[0] as Uint8Array) : Buffer.concat(parts);
   // This holds the index of each image's closest match among the images before it, or −1 if there is none.
@@ -63,12 +63,17 @@ export async function findCopies(images: Images, options: CopyOptions = {}): Pro
   });
   const pairs = gatherImages(toVerify.length, (at) => imageAt(toVerify[at] as number) as readonly [Images, number]);
   let previous: Uint8Array | null = null;
-  await forEachSquare(pairs, progress(DECODING_SHARE, 1), (at, square) => {
+  await forEachSquare(pairs, withProgressRange(DECODING_SHARE, 1), (at, square) => {
     const isSecondOfPair = at % 2 === 1;
     if (isSecondOfPair) {
       const index = toVerify[at] as number;
       const limit = Math.min(MAX_SPOT_DIFFERENCE, 2 * contrastOf(fingerprints_NF, index));
-      if (!previous || !square || hasSpot(previous, square, limit) || hasSpot(square, previous, limit)) {
+      if (
+        !previous ||
+        !square ||
+        hasDifferingSpot(previous, square, limit) ||
+        hasDifferingSpot(square, previous, limit)
+      ) {
         nearest_N[index] = -1;
       }
     }
@@ -94,7 +99,8 @@ export async function copyGroups(images: Images, options?: DecodingOptions): Pro
  * Returns whether some 2×2 pixels of `square` lie outside the range of the nearby pixels of `other` by more than `limit`
  * on average. Blurring and small shifts stay inside that range, but another letter or other eyes do not.
  */
-function hasSpot(square: Uint8Array, other: Uint8Array, limit: number): boolean {
+function hasDifferingSpot(square: Uint8Array, other: Uint8Array, limit: number): boolean {
+  // The squares are [SIDE, SIDE, 3]. This is [SIDE / 2, SIDE / 2, 3], and sums the excess of each spot's 4 pixels.
   const spots = new Uint16Array(square.length / 4);
   for (let at = 0; at < square.length; at++) {
     const value = square[at] as number;

@@ -15,6 +15,7 @@ const RESIZE = { averagesAreas: true, isPreview: true };
 export const GREY_BYTES = 256;
 export const CHECKSUM_OFFSET = 304;
 export const FINGERPRINT_BYTES = 308;
+/** A grey value weights red, green and blue by these factors. */
 const LUMA = [0.299, 0.587, 0.114];
 
 /** This many images are decoded at a time. */
@@ -28,6 +29,7 @@ export interface DecodingOptions {
   readonly onShare?: ((share: number) => void) | undefined;
 }
 
+/** This is one black pixel, as a PGM file. */
 const BLANK: Images = {
   items: [{ id: 'blank', classIndex: 0 }],
   locate: () => ({ kind: 'memory', path: 'blank', contents: Buffer.from('P5 1 1 255\n\0') }),
@@ -101,7 +103,7 @@ export async function forEachSquare(
   }
 }
 
-/** Average-pools the square: by 4 × 4 pixels for the grey cells, and by 16 × 16 for the coarse RGB cells. */
+/** Average-pools [64, 64, 3] to grey [16, 16] (16 pixels per cell) and to coarse RGB [4, 4, 3] (256 per cell). */
 function fingerprintOf(square: Uint8Array): Uint8Array {
   const means = new Float32Array(CHECKSUM_OFFSET);
   for (let cell = 0; cell < GREY_BYTES; cell++) {

@@ -13,8 +13,8 @@ const WINDOW = 6;
 const IMAGES_PER_TURN = 2 ** 14;
 
 /**
- * The grey values of copies differ by at most this fraction of their standard deviation. The limit is relative, so that
- * faint pictures, such as signatures on white paper, are told apart as well as any others.
+ * The grey values of copies differ by at most this fraction of their contrast (standard deviation). The limit is
+ * relative, so that faint pictures, such as signatures on white paper, are told apart as well as any others.
  */
 const MAX_DISTANCE = 0.16;
 /** Re-encoding shifts a whole colour channel by up to this many levels. */
@@ -45,8 +45,9 @@ export async function nearestEarlier(fingerprints_NF: Uint8Array): Promise<Int32
     const distance = distanceOf(fingerprints_NF, earlier, later, contrast) - Number(isExact);
     if (distance < (distances_N[later] as number)) [nearest_N[later], distances_N[later]] = [earlier, distance];
   };
+  // An unreadable image has the checksum 0.
   const readable = Int32Array.from(nearest_N.keys()).filter((index) => checksumOf(fingerprints_NF, index) !== 0);
-  // Each sort key has a hash in its high word and an image's index in its low word.
+  // Each pair of words, [image index, hash], is one little-endian 64-bit key, so the keys sort by hash.
   const words = new Uint32Array(2 * readable.length);
   for (let hash = 0; hash < NUM_HASHES; hash++) {
     readable.forEach((index, at) => {
@@ -102,7 +103,7 @@ export function contrastOf(fingerprints_NF: Uint8Array, index: number): number {
 
 /** Returns the standard deviation of the grey values' differences, or Infinity if the images are too far apart for copies. */
 function distanceOf(fingerprints_NF: Uint8Array, first: number, second: number, contrast: number, slack = 1): number {
-  const spread = (begin: number, end: number, stride: number): { mean: number; variance: number } => {
+  const differenceStats = (begin: number, end: number, stride: number): { mean: number; variance: number } => {
     let sum = 0;
     let squares = 0;
     for (let at = begin; at < end; at += stride) {
@@ -115,13 +116,13 @@ function distanceOf(fingerprints_NF: Uint8Array, first: number, second: number, 
     const count = Math.ceil((end - begin) / stride);
     return { mean: sum / count, variance: squares / count - (sum / count) ** 2 };
   };
-  const distance = Math.sqrt(spread(0, GREY_BYTES, 1).variance);
+  const distance = Math.sqrt(differenceStats(0, GREY_BYTES, 1).variance);
   if (distance > slack * MAX_DISTANCE * contrast) return Infinity;
-  const channels = [0, 1, 2].map((channel) => spread(GREY_BYTES + channel, CHECKSUM_OFFSET, 3));
+  const channels = [0, 1, 2].map((channel) => differenceStats(GREY_BYTES + channel, CHECKSUM_OFFSET, 3));
   if (channels.some(({ mean }) => Math.abs(mean) > slack * Math.min(MAX_COLOUR_SHIFT, contrast / 2))) return Infinity;
   // The errors of resizing and compression average out over large cells, and the differences between two shots do not.
-  const coarse = Math.sqrt(channels.reduce((total, { variance }) => total + variance / 3, 0));
-  return coarse > slack * (1.2 + distance / 4) ? Infinity : distance;
+  const coarseDistance = Math.sqrt(channels.reduce((total, { variance }) => total + variance / 3, 0));
+  return coarseDistance > slack * (1.2 + distance / 4) ? Infinity : distance;
 }
 
 const PROJECTION_SEED = 0;
@@ -135,6 +136,7 @@ function hashInto(hashes_NH: Uint32Array, fingerprints_NF: Uint8Array, index: nu
   let sum = 0;
   for (let at = 0; at < GREY_BYTES; at++) sum += fingerprints_NF[offset + at] as number;
   for (let at = 0; at < GREY_BYTES; at++) {
+    // GREY_BYTES · value − sum = GREY_BYTES · (value − mean), which centres the values in integers.
     projections[at] = (GREY_BYTES * (fingerprints_NF[offset + at] as number) - sum) * (SIGNS[at] as number);
   }
   for (let half = 1; half < GREY_BYTES; half *= 2) {
@@ -161,6 +163,7 @@ function areHashesFar(hashes_NH: Uint32Array, first: number, second: number): bo
   let numBits = 0;
   for (let hash = 0; hash < NUM_HASHES - 1 && numBits <= MAX_DIFFERENT_BITS; hash++) {
     let bits = (hashes_NH[first * NUM_HASHES + hash] as number) ^ (hashes_NH[second * NUM_HASHES + hash] as number);
+    // Each round clears the lowest set bit.
     for (; bits !== 0; bits &= bits - 1) numBits++;
   }
   return numBits > MAX_DIFFERENT_BITS;

@@ -79,6 +79,7 @@ export function buildIndex<File extends FoundFile>(listing: Listing<File>, optio
   const { readerVersion = READER_VERSION, sourcePattern } = options;
   const images = selectImages(listing, readerVersion);
   const { labels, layout, isByFolders, notes, caveats } = labelImages(root, images, options, skipLog);
+  // A pattern reader returns the pattern's group as `identity`, which here is the camera.
   const readCamera = sourcePattern === undefined ? null : patternReader('--camera-pattern', sourcePattern);
   const byClass = new Map<string, { readonly file: File; readonly label: ImageLabel }[]>();
   const cameras = new Set<string | undefined>();
@@ -162,14 +163,14 @@ interface LabeledImages extends Pick<ImageDataset, 'notes' | 'caveats'> {
   readonly isByFolders: boolean;
 }
 
-/** Gives each image its label, and logs those that have none or that are not identified. */
+/** Gives each image its label, and logs those that have none or one such as `unknown`. */
 function labelImages(
   root: string,
   images: readonly FoundFile[],
   options: IndexOptions,
   skipLog: SkipLog,
 ): LabeledImages {
-  const labeling = labelingOf(root, images, options);
+  const labeling = chooseLabeling(root, images, options);
   const pathLabels = images.map(({ path }) => {
     const labelOrSkipReason = labeling.labelOf(path);
     if (typeof labelOrSkipReason !== 'string') return labelOrSkipReason;
@@ -219,7 +220,7 @@ function withRemainingSplits(labels: LabeledImages['labels']): LabeledImages['la
   return labels.map((label) => label && { ...label, part: label.part && resolveSplit(label.part) });
 }
 
-function labelingOf(root: string, images: readonly FoundFile[], options: IndexOptions): Labeling {
+function chooseLabeling(root: string, images: readonly FoundFile[], options: IndexOptions): Labeling {
   const { allowLooseImages = false, readerVersion, layout = 'auto', namePattern } = options;
   const isExplicit = namePattern !== undefined || layout === 'splits' || layout === 'names';
   if (readerVersion === 1) {
@@ -246,7 +247,7 @@ function checkEmptyFolders(
   { root, folders, systemFolders = [], files, skipLog }: Listing<FoundFile>,
   images: readonly FoundFile[],
   version: ReaderVersion,
-  isAllowed: boolean,
+  allowsEmptyClasses: boolean,
 ): void {
   const withImages = foldersAbove(images);
   const empty = [...folders]
@@ -256,7 +257,7 @@ function checkEmptyFolders(
   const withFiles = foldersAbove(files);
   for (const path of systemFolders) addFolder(withFiles, path);
   const isMissingClass = (path: string): boolean => !withFiles.has(path) && !UNNAMED_FOLDER.test(fileNameOf(path));
-  if (!isAllowed && empty.some(isMissingClass)) throw new EmptyClassError(root, empty);
+  if (!allowsEmptyClasses && empty.some(isMissingClass)) throw new EmptyClassError(root, empty);
   for (const path of empty) skipLog.add('emptyFolder', path);
 }
 

@@ -6,7 +6,7 @@ import type { ImageDataset } from './image-dataset.ts';
 /**
  * Which of several levels of folders is the class. Levels count from 1, below split folders and folders that wrap
  * everything. A number makes one class of each folder at that level, with all its subfolders. `last` makes one of each
- * folder that holds images, and `name` joins those of the same name, as in VISIT/PERSON. `auto` goes by the names.
+ * folder that holds images, and `name` joins those of the same name, as in VISIT/PERSON. `auto` guesses by the names.
  */
 export type ClassLevel = 'auto' | 'last' | 'name' | number;
 
@@ -26,7 +26,7 @@ const VIEW =
   /^(?:front(?:al)?|profile|left|right|back|rear|side|top|bottom|view|pose|angle|scan|indoors?|outdoors?|before|after|day|night|images?|imgs?|photos?|pictures?|crops?)(?:[\s_-]*(?:\d+|view|side|flank))?$/i;
 
 /** Subfolders of these names recur in every parent, but are separate classes, such as forgeries or relatives. */
-const DISTINCT = /forg|fake|spoof|father|mother|parent|child|^son|daughter|husband|wife|brother|sister/i;
+const SEPARATE_CLASS = /forg|fake|spoof|father|mother|parent|child|^son|daughter|husband|wife|brother|sister/i;
 
 /** A rule decides if more than this fraction of the folders follow it. */
 const MOST = 2 / 3;
@@ -98,19 +98,23 @@ export function readFolders(folders: readonly string[], requested: ClassLevel): 
 }
 
 /** Tells whether folders of one level divide the images of their parents, as PERSON/VISIT does and FAMILY/MEMBER does not. */
-function subdividesParents(folders: readonly string[], withImages: ReadonlySet<string>): boolean {
+function subdividesParents(folders: readonly string[], foldersWithImages: ReadonlySet<string>): boolean {
   const numParents = new Set(folders.map(parentOf)).size;
-  const counts = new Map<string, number>();
-  for (const name of folders.map(fileNameOf)) counts.set(name, (counts.get(name) ?? 0) + 1);
-  // A few words that nearly every parent has, such as `glasses` and `mask`, are conditions of one thing.
+  const numParentsByName = new Map<string, number>();
+  for (const name of folders.map(fileNameOf)) numParentsByName.set(name, (numParentsByName.get(name) ?? 0) + 1);
+  // A few words that nearly every parent has, such as `glasses` and `mask`, are capture conditions and not classes.
   const isCondition = (name: string): boolean =>
-    numParents >= 3 * counts.size && (counts.get(name) ?? 0) > MOST * numParents && !/\d/.test(name);
-  const hasDistinct = [...counts].some(([name, count]) => count > numParents / 3 && DISTINCT.test(name));
+    numParents >= 3 * numParentsByName.size &&
+    (numParentsByName.get(name) ?? 0) > MOST * numParents &&
+    !/\d/.test(name);
+  const hasSeparateClasses = [...numParentsByName].some(
+    ([name, count]) => count > numParents / 3 && SEPARATE_CLASS.test(name),
+  );
   return (
-    !hasDistinct &&
+    !hasSeparateClasses &&
     isTrueOfMost(folders, (folder) => {
       const name = fileNameOf(folder);
-      return OCCASION.test(name) || VIEW.test(name) || isCondition(name) || withImages.has(parentOf(folder));
+      return OCCASION.test(name) || VIEW.test(name) || isCondition(name) || foldersWithImages.has(parentOf(folder));
     })
   );
 }

@@ -57,6 +57,7 @@ export function fileNameOf(path: string): string {
 }
 
 const NOT_ASCII = /[\x80-\xff]/g;
+/** This matches the stand-in for a byte that is not UTF-8, which {@link nameOfBytes} makes. */
 const ESCAPED_BYTE = /[\udc80-\udcff]/u;
 
 /**

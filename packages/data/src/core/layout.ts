@@ -89,14 +89,15 @@ export function chooseLayout(root: string, paths: readonly string[], options: La
   const placements = splits ?? new Map([...folders].map((below) => [below, { part: undefined, below }]));
   if (namePattern !== undefined) return byNames(placements, patternReader('--name-pattern', namePattern));
 
-  const placed = splits === null ? paths : paths.filter((path) => splits.has(parentOf(path)));
-  const readName = recognizeNames(placed);
+  const placedPaths = splits === null ? paths : paths.filter((path) => splits.has(parentOf(path)));
+  const readName = recognizeNames(placedPaths);
   if (readName === null && layout === 'names') {
-    throw new DataLayoutError(root, `has file names of no known scheme, such as ${placed[0]}`, [BY_PATTERN]);
+    throw new DataLayoutError(root, `has file names of no known scheme, such as ${placedPaths[0]}`, [BY_PATTERN]);
   }
-  const labeled = splits === null ? placements : new Map([...splits].filter(([, { below }]) => below !== ''));
-  const hasClassFolders = splits === null ? folders.size > 1 : labeled.size > 0;
-  const isAnySplitFlat = partsOf(labeled).size < partsOf(placements).size;
+  const classPlacements = splits === null ? placements : new Map([...splits].filter(([, { below }]) => below !== ''));
+  const hasClassFolders = splits === null ? folders.size > 1 : classPlacements.size > 0;
+  // A flat split holds its images directly, without class folders.
+  const isAnySplitFlat = partsOf(classPlacements).size < partsOf(placements).size;
   if (readName !== null && (layout === 'names' || !hasClassFolders || isAnySplitFlat))
     return byNames(placements, readName);
   if (splits !== null && !hasClassFolders) {
@@ -107,9 +108,10 @@ export function chooseLayout(root: string, paths: readonly string[], options: La
     ]);
   }
   if (readName !== null && layout === 'auto') {
-    assertNamesMatchFolders(root, placed, readName, splits === null ? 'classes' : 'splits');
+    assertNamesMatchFolders(root, placedPaths, readName, splits === null ? 'classes' : 'splits');
   }
-  return byFolders(placements, labeled, readName !== null && hasSeveralCameras(placed, readName) ? readName : null);
+  const readCamera = readName !== null && hasSeveralCameras(placedPaths, readName) ? readName : null;
+  return byFolders(placements, classPlacements, readCamera);
 }
 
 function byNames(placements: Placements, readName: NameReader): Labeling {
@@ -129,16 +131,17 @@ function byNames(placements: Placements, readName: NameReader): Labeling {
   };
 }
 
-/** Labels images by their folders. `labeled` holds those of the `placements` that are class folders. */
-function byFolders(placements: Placements, labeled: Placements, readName: NameReader | null): Labeling {
-  const resolveSplit = splitResolver(labeled);
+/** Labels images by their folders. `classPlacements` holds those of the `placements` that are class folders. */
+function byFolders(placements: Placements, classPlacements: Placements, readName: NameReader | null): Labeling {
+  const cameraNote = readName === null ? '' : ', cameras in file names';
+  const resolveSplit = splitResolver(classPlacements);
   return {
-    description: `one folder per class${describeSplits(labeled)}${readName === null ? '' : ', cameras in file names'}`,
+    description: `one folder per class${describeSplits(classPlacements)}${cameraNote}`,
     isByFolders: true,
     labelOf(path) {
       const folder = parentOf(path);
       if (!placements.has(folder)) return 'outsideSplits';
-      const { below = '', part } = labeled.get(folder) ?? {};
+      const { below = '', part } = classPlacements.get(folder) ?? {};
       if (below === '') return 'outsideClasses';
       if (below === '-1' && part === 'gallery') return 'junk';
       return { className: below, part: resolveSplit(part), camera: readName?.(path)?.camera };
@@ -149,10 +152,10 @@ function byFolders(placements: Placements, labeled: Placements, readName: NameRe
 /**
  * Finds splits as `SPLIT/CLASS` or `CLASS/SPLIT`, below any folders that wrap the whole data set.
  *
- * @param isForced - Whether folders beside the splits are skipped. Otherwise they are an error.
+ * @param isUserChoice - Whether the user gave a layout or a pattern. Other folders are then skipped, not refused.
  * @returns null if the folders are not splits
  */
-function findSplits(root: string, folders: readonly string[], isForced: boolean): Placements | null {
+function findSplits(root: string, folders: readonly string[], isUserChoice: boolean): Placements | null {
   const depth = wrapperDepth(folders);
   // This maps each top-level folder to the image folders in it, and each of those to its path segments below the top.
   const trees = new Map<string, Map<string, string[]>>();
@@ -161,7 +164,7 @@ function findSplits(root: string, folders: readonly string[], isForced: boolean)
     if (top !== '') trees.set(top, (trees.get(top) ?? new Map<string, string[]>()).set(folder, below));
   }
   const splits = splitsAmong([...trees.keys()]);
-  if (splits.size === 0) return splitsWithinClasses(root, folders, depth, isForced);
+  if (splits.size === 0) return splitsWithinClasses(root, folders, depth, isUserChoice);
   const names = [...splits.keys()];
   // Beside a test folder, `eval` is the validation split.
   const evalFolder = names.find((name) => /eval/i.test(name));
@@ -171,12 +174,12 @@ function findSplits(root: string, folders: readonly string[], isForced: boolean)
   // A single split counts as no split, so training would divide its classes and train on evaluation images.
   const wouldTrainOnEvaluation = new Set(splits.values()).size === 1 && ![...splits.values()].includes('train');
   const isTrainingLeftOut = wouldTrainOnEvaluation && others.some((name) => /train/i.test(name));
-  if (others.length > 0 && (!isForced || isTrainingLeftOut)) {
+  if (others.length > 0 && (!isUserChoice || isTrainingLeftOut)) {
     const isFlat = (name: string): boolean =>
       [...(trees.get(name)?.values() ?? [])].every(({ length }) => length === 0);
-    // A class may be called "train" or "gallery".
+    // A few such names without subfolders are classes that happen to be called "train" or "gallery".
     const areFewSplitNames = splits.size === 1 || others.length > splits.size;
-    if (!isForced && names.every(isFlat) && areFewSplitNames) return null;
+    if (!isUserChoice && names.every(isFlat) && areFewSplitNames) return null;
     throw new DataLayoutError(root, `has split folders (${listOf(names)}) beside other folders (${listOf(others)})`, [
       wouldTrainOnEvaluation
         ? `Rename the folder of training images to train, or give the folder ${names[0]} as the data to use it alone`
@@ -187,7 +190,7 @@ function findSplits(root: string, folders: readonly string[], isForced: boolean)
   const sameSplitFolders = names.filter((name) =>
     names.some((other) => other !== name && splits.get(other) === splits.get(name)),
   );
-  if (sameSplitFolders.some((name) => splits.get(name) !== 'train') && !isForced) {
+  if (sameSplitFolders.some((name) => splits.get(name) !== 'train') && !isUserChoice) {
     throw new DataLayoutError(root, `has several folders for one split (${listOf(sameSplitFolders)})`, [
       '--layout=splits merges them',
       AS_CLASSES,
@@ -236,7 +239,7 @@ function splitsWithinClasses(
   root: string,
   folders: readonly string[],
   depth: number,
-  isForced: boolean,
+  isUserChoice: boolean,
 ): Placements | null {
   const nested = folders.filter((folder) => folder.split('/').length >= depth + 2);
   const names = [...new Set(nested.map(fileNameOf))];
@@ -250,7 +253,7 @@ function splitsWithinClasses(
   const others = nested.filter((folder) => !placements.has(folder) && !isExtra(fileNameOf(folder), splits));
   const numOutsideSplits = others.length + folders.length - nested.length;
   if (placements.size <= numOutsideSplits) return null;
-  if (others.length === 0 || isForced) return placements;
+  if (others.length === 0 || isUserChoice) return placements;
   const found = `has split folders (${listOf(splits.keys())}) in its classes, beside other folders (${listOf(others)})`;
   throw new DataLayoutError(root, found, [SKIPPING_OTHERS, AS_CLASSES]);
 }

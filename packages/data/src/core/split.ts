@@ -12,7 +12,8 @@ import { subset } from './subset.ts';
  *
  * - `every-nth` holds out every n-th of the sorted classes. With `by: 'folder'` it holds out every n-th parent folder,
  * such as an alphabet of Omniglot, with all its classes.
- * - `by-name` holds out about one class in n for the given `side`. Only a class's own name decides, or else `sides`.
+ * - `by-name` holds out about one class in n for `side`, which is validation or test. A hash of the class's name
+ * decides, unless `sides` records where the class belongs.
  * - `unseen-folders` holds out the classes at or below the given folders, such as `['test']`.
  * - `none` trains on everything.
  */
@@ -126,10 +127,10 @@ export function sharedClasses(train: ImageDataset, unseen: ImageDataset): string
   const trained = new Set(train.classes.map(keyOf));
   if (!hasPredefinedSplits) return unseen.classes.filter((name) => trained.has(keyOf(name)));
   // One split may divide a class into subfolders: `cat/day1` in train and `cat` in val.
-  const withParents = (key: string): string[] => key.split('/').map((_, at, all) => all.slice(0, at + 1).join('/'));
-  const trainedParents = new Set([...trained].flatMap(withParents));
+  const pathPrefixes = (key: string): string[] => key.split('/').map((_, at, all) => all.slice(0, at + 1).join('/'));
+  const trainedParents = new Set([...trained].flatMap(pathPrefixes));
   return unseen.classes.filter(
-    (name) => trainedParents.has(keyOf(name)) || withParents(keyOf(name)).some((parent) => trained.has(parent)),
+    (name) => trainedParents.has(keyOf(name)) || pathPrefixes(keyOf(name)).some((parent) => trained.has(parent)),
   );
 }
 
@@ -149,11 +150,11 @@ function imagesWhere(
   return subset(dataset, classIndices, `${dataset.name} (${name})`, noteFor(classIndices.length), isKept);
 }
 
-type HoldOutSplitRule = Exclude<SplitRule, { kind: 'none' }>;
+type RuleOtherThanNone = Exclude<SplitRule, { kind: 'none' }>;
 
 function heldOutPredicate(
   classes: readonly string[],
-  rule: HoldOutSplitRule,
+  rule: RuleOtherThanNone,
 ): (name: string, index: number) => boolean {
   if (rule.kind === 'unseen-folders') return (name) => isBelowAny(name, rule.folders);
   if (rule.kind === 'by-name') return isHeldOutByName(rule.side, rule.every, rule.sides);
@@ -168,7 +169,7 @@ function isBelowAny(path: string, folders: readonly string[]): boolean {
   return folders.some((folder) => path === folder || path.startsWith(`${folder.replace(/\/+$/, '')}/`));
 }
 
-function describe(rule: HoldOutSplitRule): string {
+function describe(rule: RuleOtherThanNone): string {
   if (rule.kind === 'unseen-folders') return `classes below ${rule.folders.join(', ')} are held out`;
   if (rule.kind === 'by-name') return `about one class in ${rule.every} is held out, by its name`;
   return `one ${rule.by === 'class' ? 'class' : 'folder of classes'} in ${rule.every} of the sorted names is held out`;
@@ -207,7 +208,11 @@ export function holdOut(dataset: ImageDataset, rule: HoldOutRule, side: HeldOutS
 function splitImages(dataset: ImageDataset, every: number): DatasetSplit {
   const sizes = new Int32Array(dataset.classes.length);
   // One pass counts the classes' sizes, and numbers each image within its class from 1.
-  const positions = dataset.items.map(({ classIndex }) => (sizes[classIndex] = (sizes[classIndex] as number) + 1));
+  const positions = dataset.items.map(({ classIndex }) => {
+    const position = (sizes[classIndex] as number) + 1;
+    sizes[classIndex] = position;
+    return position;
+  });
   const isHeldOut = ({ classIndex }: Item, index: number): boolean => {
     const size = sizes[classIndex] as number;
     return (positions[index] as number) > size - Math.floor(size / every);

@@ -22,7 +22,7 @@ const BROKEN_LINK_CODES: readonly string[] = ['ENOENT', 'ELOOP', 'ENOTDIR'];
 
 interface FolderFile extends FoundFile {
   /** The path on disk, if it is not UTF-8 and therefore differs from the printable one. */
-  readonly stored?: string;
+  readonly pathOnDisk?: string;
 }
 
 /**
@@ -41,16 +41,17 @@ export async function walkFolder(path: string, options: LinkOptions & ReaderOpti
   const systemFolders: string[] = [];
   const visitCounts = new Map<string, number>();
 
-  const enter = async (below: string, ancestors: readonly string[]): Promise<void> => {
-    const names = (await readdir(systemPath(join(root, below)), 'latin1')).map(nameOfBytes);
+  /** Adds the contents of a folder to the lists above. `ancestors` has the inode keys from the root down to it. */
+  const enter = async (subfolder: string, ancestors: readonly string[]): Promise<void> => {
+    const names = (await readdir(systemPath(join(root, subfolder)), 'latin1')).map(nameOfBytes);
     // These two files mark a training run's output folder. Version 2 of the file-reading rules skips such folders.
-    const isRunFolder = below !== '' && names.includes('run.json') && names.includes('recipe.yaml');
-    if (isRunFolder && readerVersion > 1) return void systemFolders.push(printablePath(below));
-    if (below !== '') folders.push(printablePath(below));
+    const isRunFolder = subfolder !== '' && names.includes('run.json') && names.includes('recipe.yaml');
+    if (isRunFolder && readerVersion > 1) return void systemFolders.push(printablePath(subfolder));
+    if (subfolder !== '') folders.push(printablePath(subfolder));
     for (let start = 0; start < names.length; start += MAX_CONCURRENT_STATS) {
       const children = names
         .slice(start, start + MAX_CONCURRENT_STATS)
-        .map((name) => (below === '' ? name : `${below}/${name}`));
+        .map((name) => (subfolder === '' ? name : `${subfolder}/${name}`));
       const entries = await Promise.all(children.map((child) => entryAt(root, child)));
       for (const { child, isLink, stats } of entries) {
         const shown = printablePath(child);
@@ -66,7 +67,7 @@ export async function walkFolder(path: string, options: LinkOptions & ReaderOpti
         if (stats === null) {
           skipLog.add('brokenLink', shown);
         } else if (stats.isFile()) {
-          files.push({ path: shown, bytes: stats.size, ...(shown !== child && { stored: child }) });
+          files.push({ path: shown, bytes: stats.size, ...(shown !== child && { pathOnDisk: child }) });
         } else if (!stats.isDirectory()) {
           skipLog.add('specialFile', shown);
         } else if (isSystemFile(child, readerVersion)) {
@@ -85,7 +86,7 @@ export async function walkFolder(path: string, options: LinkOptions & ReaderOpti
   await enter('', [await inodeKey(root, await statOf(root))]);
   // The log of skipped entries calls hidden, system and run folders `litter`. `caveats` are warnings for the user.
   for (const systemFolder of systemFolders) skipLog.add('litterFolder', systemFolder);
-  const recoded = files.filter(({ stored }) => stored !== undefined);
+  const recoded = files.filter(({ pathOnDisk }) => pathOnDisk !== undefined);
   const example = readable(recoded[0]?.path ?? '', 100);
   return {
     root: path,
@@ -96,15 +97,15 @@ export async function walkFolder(path: string, options: LinkOptions & ReaderOpti
     skipLog,
     caveats:
       recoded.length === 0 ? [] : [`${recoded.length} paths are not UTF-8 and are shown as Windows-1252: ${example}`],
-    locate: (file) => ({ kind: 'file', path: join(root, file.stored ?? file.path) }),
+    locate: (file) => ({ kind: 'file', path: join(root, file.pathOnDisk ?? file.path) }),
   };
 }
 
-/** Two files can have one printable name, in UTF-8 and in Windows-1252. Both are kept. */
+/** Two files can have one printable name, in UTF-8 and in Windows-1252. The latter gets a `~` before its extension. */
 function withUniquePaths(files: readonly FolderFile[]): FolderFile[] {
-  const taken = new Set(files.filter(({ stored }) => stored === undefined).map(({ path }) => path));
+  const taken = new Set(files.filter(({ pathOnDisk }) => pathOnDisk === undefined).map(({ path }) => path));
   return files.map((file) => {
-    if (file.stored === undefined) return file;
+    if (file.pathOnDisk === undefined) return file;
     let { path } = file;
     while (taken.has(path)) path = path.replace(/(\.[^./]*)?$/, '~$1');
     taken.add(path);
@@ -135,7 +136,7 @@ function assertWalkIsBounded(root: string, child: string, depth: number, numVisi
   }
 }
 
-/** NTFS numbers its files with 64 bits. As doubles, the numbers of a folder and its parent could be equal. */
+/** Identifies a folder by device and inode. NTFS has 64-bit inodes, of which two could be equal as doubles. */
 async function inodeKey(path: string, stats: Stats): Promise<string> {
   const { ino } = Number.isSafeInteger(stats.ino) ? stats : await statOf(systemPath(path), { bigint: true });
   return `${stats.dev}:${ino}`;

@@ -70,8 +70,10 @@ function nameOf(entry: Entry, version: ReaderVersion): { readonly name: string; 
       ? printablePath(nameOfBytes(bytes.toString('latin1')))
       : getFileNameLowLevel(flags, bytes, extraFields, true);
   // Some Windows tools separate with backslashes. In Shift JIS and GBK, that byte can be the second half of a character.
-  const isInCharacter = !isUtf8(bytes) && decoded.includes('/');
-  const name = isInCharacter ? decoded.replaceAll('\\', '＼') : decoded.replaceAll('\\', '/');
+  // That is assumed if a non-UTF-8 name has slashes too. A full-width backslash then keeps it from splitting the name.
+  const isBackslashInCharacter = !isUtf8(bytes) && decoded.includes('/');
+  const name = isBackslashInCharacter ? decoded.replaceAll('\\', '＼') : decoded.replaceAll('\\', '/');
+  // A leading slash is kept, so that the validation rejects an absolute path.
   return { name: (name.startsWith('/') ? '/' : '') + cleanArchivePath(name), isFolder: name.endsWith('/') };
 }
 
@@ -102,14 +104,14 @@ function assertValidEntryName(path: string, fileName: string, { fileNameLength }
   throw new ArchiveCorruptError(path, `expected names of at most ${limits}, got one ${found}`);
 }
 
-function foundFile(path: string, fileName: string, entry: Entry, fileBytes: number): ZipEntry {
+function foundFile(path: string, fileName: string, entry: Entry, archiveBytes: number): ZipEntry {
   const { compressionMethod, relativeOffsetOfLocalHeader: headerOffset, compressedSize } = entry;
   if (entry.isEncrypted()) throw new ArchiveUnsupportedError(path, fileName, 'encrypted');
   if (compressionMethod !== STORED && compressionMethod !== DEFLATED) {
     throw new ArchiveUnsupportedError(path, fileName, `compressed with method ${compressionMethod}`);
   }
   // The 30-byte local header and the name precede the data.
-  if (headerOffset + 30 + entry.fileNameLength + compressedSize > fileBytes) {
+  if (headerOffset + 30 + entry.fileNameLength + compressedSize > archiveBytes) {
     throw new ArchiveCorruptError(path, `entry "${fileName}" lies beyond the end of the file`);
   }
   const location = {

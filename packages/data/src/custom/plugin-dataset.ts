@@ -28,7 +28,8 @@ export async function openPluginDataset(
   const { name } = definition;
   const options = optionsFor(definition, recipeOptions);
   const listed = await listItems(definition, source, options);
-  const folder = fileSize(source) === null ? source : dirname(source);
+  const isSourceFile = fileSize(source) !== null;
+  const folder = isSourceFile ? dirname(source) : source;
   const classes = indexNames(listed.map(({ label }) => label));
   const cameras = indexNames(listed.flatMap(({ camera }) => camera ?? []));
   const items = listed.map(({ path, id = path, label, split, camera }): Item => ({
@@ -117,7 +118,8 @@ function validateItem(item: DatasetItem, first: DatasetItem, canRead: boolean, i
   const { label, path, id = path, split, camera } = item;
   const isName = (value: unknown): boolean => (typeof value === 'string' && value !== '') || Number.isFinite(value);
   if (!isName(label)) return `expected a string or a number as label, got ${describeValue(label)}`;
-  if (path === undefined ? !canRead : typeof path !== 'string') {
+  const isReadable = path === undefined ? canRead : typeof path === 'string';
+  if (!isReadable) {
     return `expected a path, or an id and a read function in the definition, got ${describeValue(path)} as path`;
   }
   if (!isName(id)) return `expected a string or a number as id, got ${describeValue(id)}`;
@@ -126,10 +128,10 @@ function validateItem(item: DatasetItem, first: DatasetItem, canRead: boolean, i
     return `expected ${SPLITS.join(', ')} as split, got ${describeValue(split)}`;
   if (camera !== undefined && !isName(camera))
     return `expected a string or a number as camera, got ${describeValue(camera)}`;
-  const partial = (['split', 'camera'] as const).find(
+  const inconsistentKey = (['split', 'camera'] as const).find(
     (key) => (item[key] === undefined) !== (first[key] === undefined),
   );
-  return partial === undefined ? null : `either all items have a ${partial}, or none`;
+  return inconsistentKey === undefined ? null : `either all items have a ${inconsistentKey}, or none`;
 }
 
 /** Numbers the distinct names in sorted order. Numbers sort by value, before all strings. */

@@ -61,6 +61,7 @@ export function startDecoder(
     if (message.kind === 'progress') return events.progress();
     if (message.kind === 'note') return printOnce(message.text);
     const { task, pixels, broken } = message;
+    // The message holds either the pixels, or their position in the shared memory.
     events.decoded(task, pixels instanceof Uint8Array ? pixels : (memory as SharedMemory).read(pixels), broken);
   });
   const exited = waitForExit(child).then((exitReason) => {

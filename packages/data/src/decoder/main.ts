@@ -37,20 +37,21 @@ function main(): void {
 
   let settings: DecoderSettings | null = null;
   let reader: ImageReader | null = null;
-  let sendPixels = pixelSender(0, null);
+  // This puts pixels into shared memory if it can, and returns what the reply carries. `configure` replaces it.
+  let packPixels = pixelSender(0, null);
   let previousTask: Promise<void> = Promise.resolve();
   process.on('message', (message: ToDecoder) => {
     if (message.kind === 'configure') {
       settings = message.settings;
       reader = imageReader({ ...settings.resize, onRangeNote }, settings.cachesImages ? imageCache() : undefined);
-      sendPixels = pixelSender(imageBytesOf(settings), message.hasMemory ? CHILD_DESCRIPTOR : null);
+      packPixels = pixelSender(imageBytesOf(settings), message.hasMemory ? CHILD_DESCRIPTOR : null);
       return;
     }
     const { task, jobs } = message;
     previousTask = previousTask.then(async () => {
       if (settings === null || reader === null) throw new Error('decode before configure');
       const { pixels, broken } = await decodeAll(jobs, settings, reader);
-      reply({ kind: 'decoded', task, pixels: sendPixels(pixels), broken });
+      reply({ kind: 'decoded', task, pixels: packPixels(pixels), broken });
     });
   });
   reply({ kind: 'ready' });
@@ -58,6 +59,7 @@ function main(): void {
 
 const sentNotes = new Set<string>();
 
+/** Tells the parent, once for each text, how images of more than 8 bits were mapped to 8. */
 function onRangeNote(text: string): void {
   if (!sentNotes.has(text)) reply({ kind: 'note', text });
   sentNotes.add(text);

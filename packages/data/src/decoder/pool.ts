@@ -57,7 +57,7 @@ interface Decoder {
   process: DecoderProcess;
   isReady: boolean;
   readonly inFlight: Map<number, Task>;
-  timer: NodeJS.Timeout | undefined;
+  watchdog: NodeJS.Timeout | undefined;
   timedOut: boolean;
 }
 
@@ -92,7 +92,7 @@ class Pool implements DecoderPool {
     return new Promise((resolve, reject) => {
       const batch: Batch = { pixels, broken: [], numLeft: jobs.length, resolve, reject };
       for (let from = 0; from < jobs.length; from += IMAGES_PER_TASK) {
-        this.#queue.push(this.#task(batch, jobs.slice(from, from + IMAGES_PER_TASK), false));
+        this.#queue.push(this.#newTask(batch, jobs.slice(from, from + IMAGES_PER_TASK), { isRetry: false }));
       }
       this.#dispatch();
     });
@@ -104,7 +104,7 @@ class Pool implements DecoderPool {
     await Promise.all(this.#decoders.map((decoder) => decoder.process.exited));
   }
 
-  #task(batch: Batch, jobs: readonly PoolJob[], isRetry: boolean): Task {
+  #newTask(batch: Batch, jobs: readonly PoolJob[], { isRetry }: Pick<Task, 'isRetry'>): Task {
     return { id: this.#nextTaskId++, batch, jobs, isRetry };
   }
 
@@ -116,7 +116,7 @@ class Pool implements DecoderPool {
       exit: (exitReason) => this.#onExit(decoder, exitReason),
     };
     const process = startDecoder(this.#options, events, this.#options.entry);
-    const decoder: Decoder = { process, isReady: false, inFlight: new Map(), timer: undefined, timedOut: false };
+    const decoder: Decoder = { process, isReady: false, inFlight: new Map(), watchdog: undefined, timedOut: false };
     return decoder;
   }
 
@@ -167,7 +167,7 @@ class Pool implements DecoderPool {
   }
 
   #onExit(decoder: Decoder, exitReason: string): void {
-    clearTimeout(decoder.timer);
+    clearTimeout(decoder.watchdog);
     if (this.#failure !== null) return;
     if (!decoder.isReady && ++this.#failedStarts >= MAX_FAILED_STARTS) {
       return this.#fail(new DecoderStartError(`it ${exitReason}`));
@@ -177,9 +177,9 @@ class Pool implements DecoderPool {
     for (const task of decoder.inFlight.values()) {
       if (task.isRetry) {
         task.batch.reject(new DecoderCrashedError((task.jobs[0] as PoolJob).item.id, reason));
-        this.#drop(task.batch);
+        this.#dropQueuedTasks(task.batch);
       } else {
-        retries.push(...task.jobs.map((job) => this.#task(task.batch, [job], true)));
+        retries.push(...task.jobs.map((job) => this.#newTask(task.batch, [job], { isRetry: true })));
       }
     }
     this.#queue.unshift(...retries);
@@ -193,15 +193,15 @@ class Pool implements DecoderPool {
 
   /** Restarts the watchdog. While tasks are in flight, each answer is due within `decodeTimeoutMs` of the previous one. */
   #resetWatchdog(decoder: Decoder): void {
-    clearTimeout(decoder.timer);
+    clearTimeout(decoder.watchdog);
     if (decoder.inFlight.size === 0) return;
-    decoder.timer = setTimeout(() => {
+    decoder.watchdog = setTimeout(() => {
       decoder.timedOut = true;
       decoder.process.kill(); // The exit handler retries its tasks.
     }, this.#options.decodeTimeoutMs);
   }
 
-  #drop(batch: Batch): void {
+  #dropQueuedTasks(batch: Batch): void {
     const kept = this.#queue.filter((task) => task.batch !== batch);
     this.#queue.splice(0, this.#queue.length, ...kept);
   }
@@ -212,7 +212,7 @@ class Pool implements DecoderPool {
     const waiting = [...this.#queue.splice(0), ...this.#decoders.flatMap((decoder) => [...decoder.inFlight.values()])];
     for (const { batch } of waiting) batch.reject(error);
     for (const decoder of this.#decoders) {
-      clearTimeout(decoder.timer);
+      clearTimeout(decoder.watchdog);
       decoder.process.kill();
     }
   }

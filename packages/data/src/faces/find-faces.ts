@@ -54,7 +54,7 @@ const JITTERS = [
 const [MAX_SEARCHED_PIXELS, MAX_SEARCHED_SIDE] = [2560 * 1920, 7680];
 /** The tiles need only be so large that the smallest face that matters has this height in them. */
 const SMALL_FACE_HEIGHT = 30;
-/** A candidate with less than this fraction of a face's prominence cannot turn out to be the main face. */
+/** A candidate with less than this fraction of a face's prominence (size × centrality) cannot be the main face. */
 const BYSTANDER_SHARE = 0.6;
 /** The candidates of one pass beyond this number get no closer look, which bounds the time for a photo. */
 const MAX_CLOSE_UPS = 64;
@@ -90,7 +90,8 @@ export async function findFaces(
 ): Promise<Face[]> {
   const { height, width } = photo;
   const longSide = Math.max(height, width);
-  const minSide = minFaceSize * (photo.scale ?? 1);
+  // A huge file is decoded at a reduced size, and `photo.scale` converts the file's pixels to the photo's.
+  const minFaceSide = minFaceSize * (photo.scale ?? 1);
   const detectIn: DetectInView = async (view) => {
     const pixels = smoothWarp(photo, view.transform, view);
     const faces = await detector.detect({ ...pixels, channels: 3, values: toChannels(pixels, 3) }, CANDIDATE_SCORE);
@@ -99,6 +100,7 @@ export async function findFaces(
   // One thread stays free for other photos.
   const numViewsAtOnce = Math.min(MAX_VIEWS_AT_ONCE, Math.max(1, (detector.concurrency ?? 1) - 1));
   const found: Face[] = [];
+  /** Appends the new faces in these views to `found`, the most prominent first. */
   const search = async (views: readonly View[]): Promise<void> => {
     const faces: Face[] = [];
     const isNew = (face: Face): boolean =>
@@ -116,13 +118,13 @@ export async function findFaces(
     let numCloseUps = 0;
     for (const candidate of candidates.sort((a, b) => b.view.width - a.view.width || b.score - a.score)) {
       // A close-up may correct the size a little.
-      if (!isNew(candidate) || squareOf(candidate).side < 0.7 * minSide) continue;
-      const needsCloseUp = !isSure(candidate) && !isBystander(candidate);
+      if (!isNew(candidate) || squareOf(candidate).side < 0.7 * minFaceSide) continue;
+      const needsCloseUp = !isClearlySeen(candidate) && !isBystander(candidate);
       if (needsCloseUp) numCloseUps++;
       const isFinal = !needsCloseUp || numCloseUps > MAX_CLOSE_UPS;
-      if (isFinal && !isFace(candidate)) continue;
+      if (isFinal && !hasFaceScore(candidate)) continue;
       const face = isFinal ? candidate : await refineInCloseUps(candidate, detectIn, longSide <= MAX_SIDE);
-      if (face !== undefined && isNew(face) && squareOf(face).side >= minSide) faces.push(face);
+      if (face !== undefined && isNew(face) && squareOf(face).side >= minFaceSide) faces.push(face);
     }
     found.push(...faces.sort((a, b) => prominenceOf(b, photo) - prominenceOf(a, photo)));
   };
@@ -142,7 +144,7 @@ export async function findFaces(
     1,
     Math.sqrt(MAX_SEARCHED_PIXELS / (height * width)),
     MAX_SEARCHED_SIDE / longSide,
-    SMALL_FACE_HEIGHT / minSide,
+    SMALL_FACE_HEIGHT / minFaceSide,
   );
   while (1.25 * scale < maxScale && (scope === 'all' || found.length === 0)) {
     scale = Math.min(maxScale, 4 * scale);
@@ -185,7 +187,7 @@ async function refineInCloseUps(
     const turned = await closeUp(candidate, angleOf(candidate.view) + turn, MIN_SIDE);
     if (penalizedScore(turned) > penalizedScore(best)) best = turned;
   }
-  if (best === undefined || !isFace(best)) return undefined;
+  if (best === undefined || !hasFaceScore(best)) return undefined;
 
   // Large views are turned until the landmarks are level in them.
   const { score } = best;
@@ -199,9 +201,10 @@ async function refineInCloseUps(
   }
   // An upright face keeps the result for the unscaled photo, which is OpenCV's.
   const isUnscaled = fitsOneView && candidate.view.transform.a === 1 && squareOf(candidate).side <= MAX_HEIGHT;
-  const isUpright = Math.cos(rollOf(best) - rollOf(candidate)) > Math.cos(MAX_ROLL);
+  // Comparing cosines compares the sizes of angles, whatever their sign and number of full turns.
+  const isRollConfirmed = Math.cos(rollOf(best) - rollOf(candidate)) > Math.cos(MAX_ROLL);
   const isTilted = Math.cos(rollOf(best)) < Math.cos(TILTED);
-  if (isUnscaled && isUpright && candidate.score >= MIN_SCORE && !isTilted) return candidate;
+  if (isUnscaled && isRollConfirmed && candidate.score >= MIN_SCORE && !isTilted) return candidate;
 
   const detections = [best];
   for (const [share, degrees] of isTilted ? JITTERS : []) {
@@ -217,7 +220,7 @@ function isTurned(view: View): boolean {
   return view.transform.b !== 0;
 }
 
-function isFace({ score, view }: Detection): boolean {
+function hasFaceScore({ score, view }: Detection): boolean {
   return score >= (isTurned(view) ? MIN_TURNED_SCORE : MIN_SCORE);
 }
 
@@ -226,7 +229,7 @@ function penalizedScore(face: Detection | undefined): number {
 }
 
 /** Tells whether a face had such a good score, size and angle in its view that it needs no close-up. */
-function isSure(face: Detection): boolean {
+function isClearlySeen(face: Detection): boolean {
   const height = Math.hypot(face.view.transform.a, face.view.transform.b) * squareOf(face).side;
   return (
     face.score >= SURE_SCORE && height >= MIN_HEIGHT && height <= MAX_HEIGHT && Math.abs(rollInView(face)) < MAX_ROLL
@@ -235,9 +238,11 @@ function isSure(face: Detection): boolean {
 
 /** Returns the clockwise angle of a face, from its lines across the eyes and the mouth, and down from the one to the other. */
 function rollOf({ landmarks }: Face): number {
+  // The eyes start at 0 and 2, and the mouth's corners at 6 and 8. Axis 0 is x, and axis 1 is y.
   const at = (index: number): number => landmarks[index] as number;
   const across = (axis: number): number => at(2 + axis) - at(axis) + at(8 + axis) - at(6 + axis);
   const down = (axis: number): number => at(6 + axis) - at(axis) + at(8 + axis) - at(2 + axis);
+  // A quarter turn makes `down` (x, y) into (y, −x), which is parallel to `across`, so the two are added.
   return Math.atan2(across(1) - down(0), across(0) + down(1));
 }
 
@@ -298,6 +303,7 @@ function centredView(x: number, y: number, scale: number, angle: number, side: n
 /** Maps a face from a view back to the photo. Its box bounds the ellipse inside the view's box, so it does not grow when turned. */
 function inPhoto(face: Face, view: View): Detection {
   const { a, b, tx, ty } = view.transform;
+  // These are the cosine and sine divided by the view's scale, as a² + b² = scale².
   const [cos, sin] = [a / (a * a + b * b), b / (a * a + b * b)];
   const back = (x: number, y: number): [number, number] => [
     cos * (x - tx) + sin * (y - ty),

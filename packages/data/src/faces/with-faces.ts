@@ -38,7 +38,7 @@ export interface FaceDataset {
 }
 
 /** A process locks a block of this many images in the shared cache, and decodes a quarter of them at once. */
-const BLOCK = 16;
+const IMAGES_PER_BLOCK = 16;
 const POLL_MS = 200;
 /** These stand in for the number of faces. */
 const [NOT_SEARCHED, UNREADABLE] = [-1, -2];
@@ -58,11 +58,12 @@ export async function withFaces(dataset: ImageDataset, options: FaceOptions): Pr
   }
   const { items: wanted = Int32Array.from(dataset.items.keys()) } = options;
   const items = wanted.filter((item) => annotatedFace(dataset.locate(item)) === undefined);
+  // N counts all images of the data set, and each has x and y of five landmarks.
   const numFaces_N = new Int32Array(dataset.items.length).fill(NOT_SEARCHED);
   const landmarks_N10 = new Float64Array(items.length === 0 ? 0 : 10 * dataset.items.length);
   const cache = faceCache(cacheDir, detector.sha256);
-  let pending: Int32Array[] = Array.from({ length: Math.ceil(items.length / BLOCK) }, (_, at) =>
-    items.subarray(at * BLOCK, (at + 1) * BLOCK),
+  let pending: Int32Array[] = Array.from({ length: Math.ceil(items.length / IMAGES_PER_BLOCK) }, (_, at) =>
+    items.subarray(at * IMAGES_PER_BLOCK, (at + 1) * IMAGES_PER_BLOCK),
   );
   let numDone = 0;
   // A block that another process has locked is tried again, until its results are in the cache.
@@ -97,14 +98,14 @@ export async function withFaces(dataset: ImageDataset, options: FaceOptions): Pr
   const locate = (item: number): ImageLocation => {
     const [location, faces] = [dataset.locate(item), numFaces_N[item]];
     if (faces === NOT_SEARCHED) return { ...location, face: annotatedFace(location) };
-    // An unreadable image gets no landmarks, so that the loader fails on it too, and reports the reason.
+    // Null means no face. An unreadable image gets [] instead, so that the loader tries it and reports the reason.
     const landmarks = faces === UNREADABLE ? [] : [...landmarks_N10.subarray(10 * item, 10 * item + 10)];
     return { ...location, face: faces === 0 ? null : landmarks };
   };
-  const warningFor = (what: string, images: readonly string[]): string[] =>
+  const warningFor = (finding: string, images: readonly string[]): string[] =>
     images.length === 0
       ? []
-      : [`${formatCount(images.length)} of ${formatCount(wanted.length)} photos ${what}: ${listSome(images, 5)}`];
+      : [`${formatCount(images.length)} of ${formatCount(wanted.length)} photos ${finding}: ${listSome(images, 5)}`];
   const crowded = doubtful.filter(({ faces }) => faces > 1).map(({ image }) => image);
   const warnings = [
     ...warningFor('show no face, and are left out', faceless),
@@ -160,7 +161,8 @@ async function detectBlock(
     }
   };
   const keys = images.map((image) => image?.key ?? '');
-  const work = async (): Promise<void> => void (await Promise.all(Array.from({ length: BLOCK / 4 }, detectMissing)));
+  const work = async (): Promise<void> =>
+    void (await Promise.all(Array.from({ length: IMAGES_PER_BLOCK / 4 }, detectMissing)));
   if (missing.length === 0) return detections;
   const gotLock = await cache.claim(keys, work);
   return gotLock ? detections : null;

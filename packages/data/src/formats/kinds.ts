@@ -99,7 +99,8 @@ export function kindOfFolder(path: string, version: ReaderVersion = READER_VERSI
   if (markedKind !== null) return markedKind;
   for (const [kind, names] of MARKER_FILES) {
     const present = names.filter((name) => existsSync(join(path, name)));
-    if (present.length < 2 && present.every((name) => AMBIGUOUS_MARKERS.includes(name))) continue;
+    const looksLikeKind = present.length >= 2 || present.some((name) => !AMBIGUOUS_MARKERS.includes(name));
+    if (!looksLikeKind) continue;
     const missing = names.filter((name) => !present.includes(name)).join(' and ');
     // Queries and a gallery can be evaluated without training images. Version 1 of the reading rules rejects that.
     if (version > 1 && missing === 'bounding_box_train') continue;

@@ -91,6 +91,7 @@ export function listedDataset(listed: ListedImages): ImageDataset {
     notes: [`${name}: ${classes.length} classes, ${items.length} images${describeParts(items)}`],
     caveats: [...caveats, ...lines],
     fingerprint: fingerprintOf(classes, items, (index) => sizes[index] as number),
+    // The summary counts hidden files, and the images that the caller left out, as `notAnImage`.
     ignored: { ...ignored, hidden: 0, notAnImage: ignored.hidden + ignored.notAnImage + numIgnored },
     skipped,
     lists,

@@ -49,17 +49,18 @@ function openOrThrow(path: string): number {
 }
 
 /** Extracts the images and the same-person flags. @throws Error if the pickle has another structure */
-function pairsOf({ value, bytesOf }: ReadPickle, byte: (offset: number) => number): [PickleBytes[], Uint8Array] {
+function pairsOf({ value, bytesOf }: ReadPickle, readByte: (offset: number) => number): [PickleBytes[], Uint8Array] {
   const [images, same] = isArray(value) && value.length === 2 ? value : [];
   if (!isArray(images)) throw new Error('expected a list of images and a list of pairs, got something else');
   const found = images.map((image, index) => imageOf(image, index, bytesOf));
-  const flags = flagsOf(same, byte);
+  const flags = flagsOf(same, readByte);
   if (found.length !== 2 * flags.length || flags.length === 0) {
     throw new Error(`expected two images for each pair, got ${found.length} for ${flags.length}`);
   }
   return [found, flags];
 }
 
+/** Locates an image that is pickled as bytes, or as a numpy array of uint8 (`u1`). */
 function imageOf(value: PickleValue, index: number, bytesOf: BytesOf): PickleBytes {
   const data = value instanceof PickledArray ? value.data : bytesOf(value);
   const isBytes = !(value instanceof PickledArray) || (value.type?.code === 'u1' && hasAllBytes(value));
@@ -72,22 +73,23 @@ function hasAllBytes({ size, data }: PickledArray): boolean {
   return data !== null && (data.isLatin1Text ? size <= data.length : size === data.length);
 }
 
-function flagsOf(value: PickleValue | undefined, byte: (offset: number) => number): Uint8Array {
+/** Reads the flags from a numpy array of booleans (`b1`), or from a list of numpy or Python scalars. */
+function flagsOf(value: PickleValue | undefined, readByte: (offset: number) => number): Uint8Array {
   if (value instanceof PickledArray && value.type?.code === 'b1' && value.data !== null && hasAllBytes(value)) {
     const { offset } = value.data;
     // The bytes 0 and 1 are the same in UTF-8 text, so both storage forms are read alike.
-    return Uint8Array.from({ length: value.size }, (_, i) => flag(byte(offset + i), i));
+    return Uint8Array.from({ length: value.size }, (_, i) => checkedFlag(readByte(offset + i), i));
   }
   if (!isArray(value)) throw new Error('expected a list that says which pairs are the same, got something else');
   return Uint8Array.from(value, (entry, index) => {
     if (entry instanceof PickledArray && entry.type?.code === 'b1' && entry.size === 1 && entry.data?.length === 1) {
-      return flag(byte(entry.data.offset), index);
+      return checkedFlag(readByte(entry.data.offset), index);
     }
-    return flag(Number(typeof entry === 'boolean' || typeof entry === 'number' ? entry : Number.NaN), index);
+    return checkedFlag(Number(typeof entry === 'boolean' || typeof entry === 'number' ? entry : Number.NaN), index);
   });
 }
 
-function flag(value: number, index: number): number {
+function checkedFlag(value: number, index: number): number {
   if (value === 0 || value === 1) return value;
   throw new Error(`pair ${index} is neither the same nor different`);
 }

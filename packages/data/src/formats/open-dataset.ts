@@ -57,7 +57,7 @@ const READERS: Readonly<Record<DatasetKind, Open>> = {
   table: async (source, options) =>
     isFile(source)
       ? openTables(source, [source], options)
-      : openFolderOrTables(await listFolder(source, options), options, true),
+      : openFolderOrTables(await listFolder(source, options), options, /* isTableRequired */ true),
   prepared: openPrepared,
   recordio: openRecordIO,
   lst: openLst,
@@ -136,19 +136,19 @@ async function openByKind(source: string, options: OpenDatasetOptions): Promise<
   if (allowLooseImages && kind === 'auto' && isImageName(source, readerVersion) && isFile(source)) {
     return withDecoding(await openImageFile(source, options), decodingOf('folder', readerVersion));
   }
-  const found = kind === 'auto' ? await detectKind(source, options) : kind;
-  const definition = findDefinition('dataset', found, BUILT_IN);
+  const resolvedKind = kind === 'auto' ? await detectKind(source, options) : kind;
+  const definition = findDefinition('dataset', resolvedKind, BUILT_IN);
   // Only a definition from a user's plugin has a `file`.
   if (definition.file !== undefined) {
     return withoutUnknownClasses(await openPluginDataset(definition, source, options.pluginOptions), options);
   }
   const dataset = (await definition.open({ source, options })) as ImageDataset;
   // A prepared set (the shard files that `circlet prepare` writes) records how its images are decoded.
-  if (found === 'prepared') return withoutUnknownClasses(dataset, preparedOptions);
-  const isBenchmark = BENCHMARK_KINDS.includes(found as DatasetKind);
+  if (resolvedKind === 'prepared') return withoutUnknownClasses(dataset, preparedOptions);
+  const isBenchmark = BENCHMARK_KINDS.includes(resolvedKind as DatasetKind);
   return withDecoding(
     isBenchmark ? { ...dataset, isBenchmark } : dataset,
-    decodingOf(found as DatasetKind, readerVersion),
+    decodingOf(resolvedKind as DatasetKind, readerVersion),
   );
 }
 
@@ -187,10 +187,9 @@ async function openAnyFolder(source: string, options: OpenDatasetOptions): Promi
   if (readerVersion === 1 || hasExplicitLayout(options)) return buildIndex(listing, options);
   if (kind !== 'auto') return buildIndex(listing, { ...options, layout: 'classes' });
   const withLayout = { ...options, layout: 'auto' } as const;
-  if (hasColumnNames(options) || imageRoot !== undefined) return await openFolderOrTables(listing, withLayout, true);
-  return await (allowLooseImages
-    ? openLooseImages(listing, withLayout)
-    : openFolderOrTables(listing, withLayout, false));
+  const isTableRequired = hasColumnNames(options) || imageRoot !== undefined;
+  if (allowLooseImages && !isTableRequired) return await openLooseImages(listing, withLayout);
+  return await openFolderOrTables(listing, withLayout, isTableRequired);
 }
 
 function hasColumnNames({ columns = {} }: OpenDatasetOptions): boolean {

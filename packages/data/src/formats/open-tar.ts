@@ -36,7 +36,7 @@ const FORMAT = 'a tar archive';
  * @throws FormatError, FormatUnsupportedError, DataCacheError, NoImagesError, EmptyClassError, DataLayoutError
  */
 export async function openTar(path: string, options: TarOptions): Promise<ImageDataset> {
-  const tar = await uncompressed(path, options);
+  const tar = await uncompressedPathOf(path, options);
   const dataset = (await isWebDatasetShard(tar))
     ? await openWebDataset(tar, options)
     : await openPackedFolder(path, tar, options).catch((error: unknown) => {
@@ -71,7 +71,7 @@ async function openPackedFolder(path: string, tar: string, options: TarOptions):
       if (files.has(name)) skipLog.add('duplicate', name);
       if (contents === undefined) skipLog.add(link === null ? 'specialFile' : 'brokenLink', name);
       else files.set(name, { path: name, bytes: contents.bytes, offset: contents.offset });
-      reportProgress(0, member.offset + member.bytes);
+      reportProgress(/* file index */ 0, member.offset + member.bytes);
     }
   } catch (cause) {
     throw cause instanceof DataError ? cause : new FormatError(path, FORMAT, (cause as Error).message, { cause });
@@ -85,7 +85,10 @@ async function openPackedFolder(path: string, tar: string, options: TarOptions):
 }
 
 /** Training reads images in random order, which gzip does not allow. A compressed archive is therefore expanded once into the cache. */
-async function uncompressed(path: string, { cacheDir = defaultCacheDir(), onProgress }: TarOptions): Promise<string> {
+async function uncompressedPathOf(
+  path: string,
+  { cacheDir = defaultCacheDir(), onProgress }: TarOptions,
+): Promise<string> {
   await using window = await openWindow(path);
   const magic = (await window.read(0, 6)).toString('hex');
   if (/^(?:425a683[1-9]3141|fd377a585a00|28b52ffd)/.test(magic)) {

@@ -86,7 +86,7 @@ export async function decodeImage(
   if (special !== null) return fitPixels(special, shape, options);
   if (isPilKernel(options.kernel) || (options.averagesAreas === true && bytes.length <= MAX_AVERAGED_FILE_BYTES))
     return fitPixels(await decodeUsualFormat(bytes, decoding), shape, options);
-  return await withShortErrors(bytes, () => resizeWithSharp(openFlattened(bytes, decoding), shape, options));
+  return await withShortErrors(bytes, () => resizeWithSharp(openOnWhite(bytes, decoding), shape, options));
 }
 
 /** Half the size is libjpeg's first reduced scale. Smaller images keep PIL's exact pixels. */
@@ -104,13 +104,13 @@ async function maybeShrinkOnLoad(bytes: Uint8Array, shape: ImageShape, options: 
   const target = sizeBeforeCrop(shape, cropFraction);
   if (!isPilKernel(kernel) || !shrinksOnLoad(bytes, target, options)) return null;
   return await withShortErrors(bytes, async () => {
-    const image = openFlattened(bytes, decoding);
+    const image = openOnWhite(bytes, decoding);
     const { height, width } = pilResizedSize(await sizeOf(image, decoding), target, fit);
     return await toPixels(image.resize(width, height, { fit: 'fill', kernel: vipsKernelOf(kernel) }));
   });
 }
 
-/** Larger files and images are left to libvips, which is faster and does not enlarge them. */
+/** Despite `averagesAreas`, larger files and images are left to libvips, which is faster and does not enlarge them. */
 const MAX_AVERAGED_FILE_BYTES = 2 ** 15;
 const MAX_AVERAGED_PIXELS = 2 ** 18;
 
@@ -135,7 +135,7 @@ export async function decodeCrop(
     return resizeCrop(await decodePixels(bytes, decoding, options), shape, { kernel }, chooseCrop);
   }
   return await withShortErrors(bytes, async () => {
-    const image = openFlattened(bytes, decoding);
+    const image = openOnWhite(bytes, decoding);
     const size = await sizeOf(image, decoding);
     const [left, top, right, bottom] = chooseCrop(size);
     const [scaleX, scaleY] = [shape.width / (right - left), shape.height / (bottom - top)];
@@ -179,7 +179,7 @@ export async function decodePixels(
 async function decodeUsualFormat(bytes: Uint8Array, decoding: Decoding): Promise<Reduced<Pixels>> {
   return (
     (await maybeDecodeUprightJpeg(bytes, decoding)) ??
-    (await withShortErrors(bytes, () => toWholePixels(openFlattened(bytes, decoding), decoding)))
+    (await withShortErrors(bytes, () => toPixelsHalvedIfHuge(openOnWhite(bytes, decoding), decoding)))
   );
 }
 
@@ -217,22 +217,23 @@ async function maybeDecodeCmyk(bytes: Uint8Array, decoding: Decoding): Promise<R
   if (maybeJpegTraits(bytes)?.isCmyk !== true && !TIFF.test(headOf(bytes))) return null;
   const { space, channels, depth, hasProfile } = await openWithSharp(bytes, decoding).metadata();
   if (space !== 'cmyk' || channels !== 4 || depth !== 'uchar') return null;
-  if (hasProfile && decoding === 'viewer') return await toWholePixels(openWithSharp(bytes, decoding, false), decoding);
+  if (hasProfile && decoding === 'viewer')
+    return await toPixelsHalvedIfHuge(openWithSharp(bytes, decoding, /* ignoreIcc */ false), decoding);
   const inks = openWithSharp(bytes, decoding).pipelineColourspace('cmyk').toColourspace('cmyk');
-  const scale = await halveIfHuge(inks, decoding);
+  const reduction = await halveIfHuge(inks, decoding);
   const { data, info } = await inks.raw().toBuffer({ resolveWithObject: true });
-  // The RGB values overwrite inks that have been read already.
+  // RGB [pixels, 3] overwrites CMYK [pixels, 4] in place. R = (255 − C) · (255 − K) / 255, and likewise G and B.
   const values = data.subarray(0, info.height * info.width * 3);
   for (let index = 0; index < values.length; index++) {
-    const pixel = 4 * Math.floor(index / 3);
+    const cmykOffset = 4 * Math.floor(index / 3);
     values[index] = Math.round(
-      ((255 - (data[pixel + (index % 3)] as number)) * (255 - (data[pixel + 3] as number))) / 255,
+      ((255 - (data[cmykOffset + (index % 3)] as number)) * (255 - (data[cmykOffset + 3] as number))) / 255,
     );
   }
-  return { height: info.height, width: info.width, channels: 3, values, ...scale };
+  return { height: info.height, width: info.width, channels: 3, values, ...reduction };
 }
 
-function openFlattened(bytes: Uint8Array, decoding: Decoding): Sharp {
+function openOnWhite(bytes: Uint8Array, decoding: Decoding): Sharp {
   return openWithSharp(bytes, decoding).flatten({ background: '#ffffff' });
 }
 
@@ -248,9 +249,9 @@ export async function fitPixels(pixels: Pixels, shape: ImageShape, options: Resi
   if (options.averagesAreas === true && height * width <= MAX_AVERAGED_PIXELS) return averageAreas(pixels, shape);
   const { kernel = 'linear', fit = 'fill', cropFraction } = options;
   const size = sizeBeforeCrop(shape, cropFraction);
-  const isResized = height === size.height && width === size.width;
+  const hasTargetSize = height === size.height && width === size.width;
   const isSmall = values.length + size.height * size.width * channels <= MAX_JS_RESIZE_VALUES;
-  if (isResized || isSmall || isPilKernel(kernel))
+  if (hasTargetSize || isSmall || isPilKernel(kernel))
     return fitPixelsInJs(pixels, shape, { kernel, fit, cropFraction }).values;
   return await resizeWithSharp(loadSharp()(values, { raw: { height, width, channels } }), shape, options);
 }
@@ -275,9 +276,9 @@ async function resizeWithSharp(image: Sharp, shape: ImageShape, options: ResizeO
   return toChannels(centerCrop(pixels, shape), shape.channels);
 }
 
-async function toWholePixels(image: Sharp, decoding: Decoding): Promise<Reduced<Pixels>> {
-  const scale = await halveIfHuge(image, decoding);
-  return { ...(await toPixels(image)), ...scale };
+async function toPixelsHalvedIfHuge(image: Sharp, decoding: Decoding): Promise<Reduced<Pixels>> {
+  const reduction = await halveIfHuge(image, decoding);
+  return { ...(await toPixels(image)), ...reduction };
 }
 
 async function toPixels(image: Sharp): Promise<Pixels> {
@@ -293,6 +294,7 @@ async function toPixels(image: Sharp): Promise<Pixels> {
 /** Stretches an image to `shape` by averaging the area under each new pixel, like OpenCV's `INTER_AREA`. It blurs nothing. */
 function averageAreas(pixels: Pixels, shape: ImageShape): Uint8Array {
   const { height, width, channels, values } = pixels;
+  // The height is resized as [1, H, W · C], and then the width as [new H, W, C].
   const rows = averageAxis(values, 1, height, shape.height, width * channels);
   const averaged = new Uint8ClampedArray(averageAxis(rows, shape.height, width, shape.width, channels));
   return toChannels({ ...shape, channels, values: new Uint8Array(averaged.buffer) }, shape.channels);

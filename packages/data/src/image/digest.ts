@@ -56,7 +56,8 @@ export function combineDigests(digests: readonly (string | null)[]): string {
 }
 
 /**
- * Hashes the {@link imageDigests} in their order, in constant memory. Names and labels are in a data set's `fingerprint`.
+ * Returns one hash for a whole data set: that of its {@link imageDigests} in order, computed in constant memory. Names
+ * and labels are not included, since they are in the data set's `fingerprint`.
  *
  * @param onDigest Receives each image's digest, in order.
  * @throws DataStorageError

@@ -43,7 +43,8 @@ let loaded: Libheif | undefined;
  * @throws Error if the file is corrupt or too large; HeicDecoderMissingError
  */
 export function decodeHeic(bytes: Uint8Array): Pixels {
-  const heif = (loaded ??= loadLibheif());
+  loaded ??= loadLibheif();
+  const heif = loaded;
   const context = heif.heif_context_alloc();
   let handle: Handle | undefined;
   let decoded: Decoded | undefined;
@@ -63,7 +64,7 @@ export function decodeHeic(bytes: Uint8Array): Pixels {
       values.set(data.subarray(row * stride, row * stride + rowBytes), row * rowBytes);
     return hasAlpha ? flatten(height, width, values) : { height, width, channels: 3, values };
   } catch (error) {
-    // A trap leaves the module's memory in an unknown state, so the next image gets a new module.
+    // A WebAssembly trap leaves the module's memory in an unknown state, so the next image gets a new module.
     if ((error as Error).name === 'RuntimeError') loaded = undefined;
     throw error;
   } finally {

@@ -3,6 +3,8 @@ import { MAX_IMAGE_PIXELS } from '../limits.ts';
 import { assertPixelCount } from './read-file.ts';
 import type { DeepImage } from './value-range.ts';
 
+const [LINE_FEED, SPACE, HASH, DIGIT_0, DIGIT_9] = [0x0a, 0x20, 0x23, 0x30, 0x39];
+
 /**
  * Decodes PGM (P2, P5) and PPM (P3, P6) files, and scales values of up to 16 bits to 8. sharp's prebuilt libvips cannot
  * read them. The format is at https://netpbm.sourceforge.net/doc/pgm.html.
@@ -55,6 +57,7 @@ function readValues<Values extends Uint8Array | Uint16Array>(
 ): Values {
   const numValues = width * height * channels;
   // The length is checked before allocating, because a tiny header may claim gigabytes.
+  // A binary value takes one or two bytes. As text, it takes at least a digit, with a space between values.
   const minBytes = isBinary ? numValues * (maxValue > 255 ? 2 : 1) : 2 * numValues - 1;
   if (reader.bytes.length - reader.at < minBytes) throw new Error('PGM or PPM data ends early');
   const values = new ArrayType(numValues);
@@ -80,17 +83,17 @@ function nextBinary(reader: Reader, maxValue: number): number {
 function nextNumber(reader: Reader): number {
   const { bytes } = reader;
   for (; reader.at < bytes.length && !isDigit(bytes[reader.at] as number); reader.at++) {
-    if (bytes[reader.at] === 0x23 /* # */) while (reader.at < bytes.length && bytes[reader.at] !== 0x0a) reader.at++;
-    else if ((bytes[reader.at] as number) > 0x20) throw new Error('PGM or PPM number expected');
+    if (bytes[reader.at] === HASH) while (reader.at < bytes.length && bytes[reader.at] !== LINE_FEED) reader.at++;
+    else if ((bytes[reader.at] as number) > SPACE) throw new Error('PGM or PPM number expected');
   }
   if (reader.at >= bytes.length) throw new Error('PGM or PPM data ends early');
   let value = 0;
   while (reader.at < bytes.length && isDigit(bytes[reader.at] as number)) {
-    value = value * 10 + (bytes[reader.at++] as number) - 0x30;
+    value = value * 10 + (bytes[reader.at++] as number) - DIGIT_0;
   }
   return value;
 }
 
 function isDigit(byte: number): boolean {
-  return byte >= 0x30 && byte <= 0x39;
+  return byte >= DIGIT_0 && byte <= DIGIT_9;
 }

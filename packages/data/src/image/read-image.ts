@@ -18,7 +18,7 @@ import { assertImageSize, imageFileReader, readExactly } from './read-file.ts';
 import type { Reduced } from './sharp-input.ts';
 import type { RangeOptions } from './value-range.ts';
 
-const localHeaderBytes = 30;
+const ZIP_HEADER_BYTES = 30;
 const inflate = promisify(inflateRaw);
 
 /** Only this many recently used container files stay open, because a data set may have thousands of shards. */
@@ -44,7 +44,7 @@ export interface ImageReader extends Disposable {
 export function imageReader(options: ResizeOptions, cache?: ImageCache): ImageReader {
   // This maps paths to file descriptors, in LRU order.
   const containers = new Map<string, number>();
-  const container = (path: string): number => {
+  const descriptorOf = (path: string): number => {
     const descriptor = containers.get(path) ?? openSync(path, 'r');
     containers.delete(path);
     containers.set(path, descriptor);
@@ -61,18 +61,18 @@ export function imageReader(options: ResizeOptions, cache?: ImageCache): ImageRe
       case 'file':
         return { kind: 'encoded', bytes: await readImageFile(location.path) };
       case 'zip':
-        return { kind: 'encoded', bytes: await readEntry(container(location.path), location) };
+        return { kind: 'encoded', bytes: await readZipEntry(descriptorOf(location.path), location) };
       case 'bytes':
-        return { kind: 'encoded', bytes: readBytes(container(location.path), location) };
+        return { kind: 'encoded', bytes: readBytes(descriptorOf(location.path), location) };
       case 'recordio': {
-        const read = (offset: number, bytes: number): Buffer => readExactly(container(location.path), offset, bytes);
+        const read = (offset: number, bytes: number): Buffer => readExactly(descriptorOf(location.path), offset, bytes);
         return { kind: 'encoded', bytes: imageOf(readRecord(read, location.offset)) };
       }
       case 'prepared':
         return preparedImage(
           location.record ??
             (await location.fetch?.()) ??
-            readExactly(container(location.path), location.offset, location.bytes),
+            readExactly(descriptorOf(location.path), location.offset, location.bytes),
         );
       case 'memory':
         return { kind: 'encoded', bytes: location.contents };
@@ -80,7 +80,7 @@ export function imageReader(options: ResizeOptions, cache?: ImageCache): ImageRe
         return await readPluginImage(location);
       case 'pixels': {
         const { height, width, channels, offset, path } = location;
-        const values = readExactly(container(path), offset, height * width * channels);
+        const values = readExactly(descriptorOf(path), offset, height * width * channels);
         return { kind: 'pixels', pixels: { height, width, channels, values } };
       }
     }
@@ -108,7 +108,7 @@ export function imageReader(options: ResizeOptions, cache?: ImageCache): ImageRe
       : decodeCrop(image.bytes, shape, { ...options, decoding }, crop);
   };
   const readFace = async (location: ImageLocation, shape: ImageShape, crop?: ChooseCrop): Promise<Uint8Array> => {
-    // `face` holds the landmarks to align by, or null if the detector found no face.
+    // `face` holds the landmarks to align by, or `aligned`, or null if the detector found no face.
     if (location.face == null) throw new Error(NO_FACE);
     let values = cache?.get(location);
     if (values == null) {
@@ -121,6 +121,7 @@ export function imageReader(options: ResizeOptions, cache?: ImageCache): ImageRe
     stored,
     async read(location, shape, crop) {
       let values: Uint8Array;
+      // `face` is undefined unless the image is read for a face model.
       if (location.face !== undefined) values = await readFace(location, shape, crop);
       else values = await (crop === undefined ? readResized(location, shape) : readCropped(location, shape, crop));
       return location.quarterTurns === undefined ? values : rotateQuarterTurns(values, shape, location.quarterTurns);
@@ -158,11 +159,13 @@ async function inflateEntry(stored: Buffer, bytes: number): Promise<Buffer> {
 }
 
 /** Reads a zip entry. Its data follows a local header, whose length varies (zip specification, APPNOTE 4.3.7). */
-async function readEntry(archive: number, entry: Extract<ImageLocation, { readonly kind: 'zip' }>): Promise<Buffer> {
+async function readZipEntry(archive: number, entry: Extract<ImageLocation, { readonly kind: 'zip' }>): Promise<Buffer> {
   assertImageSize(Math.max(entry.bytes, entry.compressedBytes));
-  const header = readExactly(archive, entry.headerOffset, localHeaderBytes);
+  const header = readExactly(archive, entry.headerOffset, ZIP_HEADER_BYTES);
   if (header.readUInt32LE(0) !== 0x04034b50) throw new Error('no zip entry at its offset');
-  const dataOffset = entry.headerOffset + localHeaderBytes + header.readUInt16LE(26) + header.readUInt16LE(28);
+  const nameBytes = header.readUInt16LE(26);
+  const extraFieldBytes = header.readUInt16LE(28);
+  const dataOffset = entry.headerOffset + ZIP_HEADER_BYTES + nameBytes + extraFieldBytes;
   const stored = readExactly(archive, dataOffset, entry.compressedBytes);
   const bytes = entry.deflated ? await inflateEntry(stored, entry.bytes) : stored;
   if (bytes.length !== entry.bytes || crc32(bytes) !== entry.crc32)

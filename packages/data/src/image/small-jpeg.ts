@@ -27,6 +27,7 @@ interface JpegModule {
 }
 
 type Size = Pick<Pixels, 'height' | 'width'>;
+/** This is what a JPEG's frame header states. A baseline JPEG is the usual kind, which is not progressive. */
 type Frame = Size & Pick<Pixels, 'channels'>;
 
 interface Decoder {
@@ -36,7 +37,7 @@ interface Decoder {
 
 /** The module is loaded once, for the first JPEG. */
 let decoder: Promise<Decoder> | null = null;
-/** The system's library is sought once, and is null if it is missing. */
+/** The system's libturbojpeg is undefined until it has been sought, and null if it is missing. */
 let native: NativeJpegDecoder | null | undefined;
 
 /**

@@ -81,17 +81,18 @@ export function rangeFor(image: DeepImage, options: RangeOptions): Range | null 
   const suits = (range: Range): boolean => holds(range, extent, isFloat) && hasContrast(range, extent);
   const note = (text: string): void =>
     onRangeNote?.(`${text} data.resize.valueRange sets the range, or --value-range in prepare (docs/data.md).`);
-  const isNominal =
+  // Without the option, unsigned 16-bit images always use the nominal range, and other types only if it suits them.
+  const usesNominalRange =
     valueRange === undefined && nominalRange !== null && (values instanceof Uint16Array || suits(nominalRange));
   const explicitRange = typeof valueRange === 'object' ? valueRange : null;
-  const fixed = isNominal ? nominalRange : explicitRange;
+  const fixed = usesNominalRange ? nominalRange : explicitRange;
   if (fixed !== null) {
     if (!suits(fixed)) {
       note(
         `Some images of ${type} exceed the model's range, ${fixed.join(' to ')}, or use little of it, and lose detail.`,
       );
     }
-    return isNominal ? null : fixed;
+    return usesNominalRange ? null : fixed;
   }
   // A PGM or PPM file with a maximum such as 4,095 states its own range.
   const isDeclared = values instanceof Uint16Array && nominalRange !== null && nominalRange[1] < 65_535;
@@ -119,6 +120,7 @@ export function toEightBits(image: DeepImage, [black, white]: Range): Pixels {
     for (let index = 0; index < values.length; index++) levels[index] = ((values[index] as number) - black) * scale;
     return { height, width, channels: channels as 1 | 3, values: new Uint8Array(levels.buffer) };
   }
+  // `levels` is RGBA, [pixels, 4], in which a grey value is repeated. `flatten` blends it onto white.
   const opaque = opaqueAlphaOf(image);
   for (let pixel = 0; pixel < numPixels; pixel++) {
     for (let colour = 0; colour < 3; colour++) {

@@ -60,13 +60,13 @@ export async function readIjbImages(root: string): Promise<IjbImages> {
   const names: string[] = [];
   const landmarks = column(Float64Array);
   const scores = column(Float64Array);
-  const points = join(root, 'meta', `${prefix}_name_5pts_score.txt`);
-  for await (const { text, number } of textLines(points, 'a list of landmarks')) {
+  const landmarksPath = join(root, 'meta', `${prefix}_name_5pts_score.txt`);
+  for await (const { text, number } of textLines(landmarksPath, 'a list of landmarks')) {
     const [name = '', ...fields] = text.trim().split(/\s+/);
     const numbers = fields.map(Number);
     if (numbers.length !== 11 || !numbers.every(Number.isFinite)) {
       const found = `line ${number}: expected a name and 11 numbers, got '${text}'`;
-      throw new FormatError(points, 'a list of landmarks', found);
+      throw new FormatError(landmarksPath, 'a list of landmarks', found);
     }
     names.push(name);
     numbers.slice(0, 10).forEach((value) => landmarks.push(value));
@@ -74,15 +74,15 @@ export async function readIjbImages(root: string): Promise<IjbImages> {
   }
   const templates = column(Int32Array);
   const media = column(Int32Array);
-  const ids = join(root, 'meta', `${prefix}_face_tid_mid.txt`);
-  for await (const [template, medium] of integerRows(ids, 1)) {
+  const idsPath = join(root, 'meta', `${prefix}_face_tid_mid.txt`);
+  for await (const [template, medium] of integerRows(idsPath, { firstColumn: 1 })) {
     templates.push(template as number);
     media.push(medium as number);
   }
   const { length } = templates.values();
   if (length !== names.length) {
     const found = `it has ${length} lines, the list of landmarks ${names.length}`;
-    throw new FormatError(ids, 'a list of templates and media', found);
+    throw new FormatError(idsPath, 'a list of templates and media', found);
   }
   return {
     names,
@@ -99,7 +99,7 @@ export async function readTemplatePairs(root: string): Promise<TemplatePairs> {
   const first = column(Int32Array);
   const second = column(Int32Array);
   const same = column(Uint8Array);
-  for await (const [a, b, label] of integerRows(path, 0)) {
+  for await (const [a, b, label] of integerRows(path, { firstColumn: 0 })) {
     if (label !== 0 && label !== 1)
       throw new FormatError(path, 'a list of pairs of templates', `a label is ${label}, expected 0 or 1`);
     first.push(a as number);
@@ -112,7 +112,7 @@ export async function readTemplatePairs(root: string): Promise<TemplatePairs> {
 
 /**
  * Reads the lists for 1:N identification: both halves of the gallery, which has one template for each subject, and the
- * mixed probes.
+ * probes (queries), which mix photos and video frames.
  * @throws FormatError, DataMissingError
  */
 export async function readIdentification(
@@ -136,7 +136,7 @@ export async function readIdentification(
 async function readTemplateSubjects(path: string): Promise<TemplateSubjects> {
   const subjectOf = new Map<number, number>();
   for await (const { text, number } of textLines(path, 'a list of templates')) {
-    if (number === 1) continue;
+    if (number === 1) continue; // The first line is the header.
     const [template = null, subject = null] = text.split(',').map((field) => integer(field.trim()));
     if (template === null || subject === null) {
       const found = `line ${number}: expected template and subject, got '${text}'`;
@@ -148,7 +148,7 @@ async function readTemplateSubjects(path: string): Promise<TemplateSubjects> {
 }
 
 /** Reads rows of three whitespace-separated fields, and parses those from `firstColumn` on as integers. */
-async function* integerRows(path: string, firstColumn: number): AsyncGenerator<(number | null)[]> {
+async function* integerRows(path: string, { firstColumn }: { firstColumn: number }): AsyncGenerator<(number | null)[]> {
   for await (const { text, number } of textLines(path, 'a list of numbers')) {
     const fields = text.trim().split(/\s+/);
     const row = fields.slice(firstColumn).map(integer);

@@ -56,6 +56,7 @@ function parseMatrix(element: Element, depth: number): { readonly name: string; 
     if (part.done === true) throw new Error('an array ends before its last part');
     return part.value;
   };
+  // An array's parts are its flags (with the class in the low byte), its shape, its name, and then its contents.
   const arrayClass = (numbersOf(next())[0] ?? 0) & 0xff;
   const size = numbersOf(next()).reduce((product, side) => product * side, 1);
   const name = textOf(next());
@@ -64,16 +65,17 @@ function parseMatrix(element: Element, depth: number): { readonly name: string; 
     if (!(elements <= element.data.length / 8))
       throw new Error(`an array of ${elements} arrays in ${element.data.length} bytes`);
   };
-  const arrays = (count: number): MatValue[] => {
+  const readArrays = (count: number): MatValue[] => {
     assertFits(count);
     return Array.from({ length: count }, () => parseMatrix(next(), depth + 1).value);
   };
-  if (arrayClass === CELL) return { name, value: { kind: 'cells', values: arrays(size) } };
+  if (arrayClass === CELL) return { name, value: { kind: 'cells', values: readArrays(size) } };
   if (arrayClass === STRUCT) {
-    const fields = fieldNames(numbersOf(next())[0] ?? 0, next().data);
+    const bytesPerName = numbersOf(next())[0] ?? 0;
+    const fields = fieldNames(bytesPerName, next().data);
     assertFits(size * fields.length);
     const values = Array.from({ length: fields.length === 0 ? 0 : size }, () => {
-      const fieldValues = arrays(fields.length);
+      const fieldValues = readArrays(fields.length);
       return new Map(fields.map((field, index) => [field, fieldValues[index] as MatValue]));
     });
     return { name, value: { kind: 'structs', values } };

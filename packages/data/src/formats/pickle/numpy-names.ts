@@ -18,6 +18,7 @@ export class PickledArray implements PickleObject {
 
   build(state: PickleValue, bytesOf: BytesOf): void {
     if (!isArray(state)) throw new Error('an array has no state');
+    // numpy's state is (version, shape, dtype, is Fortran order, data).
     const [, shape, type, , data] = state;
     this.set(shape, type, bytesOf(data));
   }

@@ -106,16 +106,16 @@ const OPCODES: Readonly<Record<number, Handler>> = {
   0x4b: (m) => push(m, u8(m)),
   0x4d: (m) => push(m, take(m, 2).readUInt16LE()),
   0x8a: (m) => push(m, littleEndian(take(m, u8(m)))),
-  0x8b: (m) => push(m, bytes(m, signed32(m))), // LONG4: an integer of more than 255 bytes stays undecoded
+  0x8b: (m) => push(m, locateBytes(m, signedLength(m))), // LONG4: an integer of more than 255 bytes stays undecoded
   0x47: (m) => push(m, take(m, 8).readDoubleBE()),
 
   // These push Python 2 strings, bytes and Unicode text.
-  0x55: (m) => push(m, shortStr(m, u8(m))),
-  0x54: (m) => push(m, bytes(m, signed32(m))),
-  0x43: (m) => push(m, bytes(m, u8(m))),
-  0x42: (m) => push(m, bytes(m, u32(m))),
-  0x8e: (m) => push(m, bytes(m, u64(m))),
-  0x96: (m) => push(m, bytes(m, u64(m))),
+  0x55: (m) => push(m, python2String(m, u8(m))),
+  0x54: (m) => push(m, locateBytes(m, signedLength(m))),
+  0x43: (m) => push(m, locateBytes(m, u8(m))),
+  0x42: (m) => push(m, locateBytes(m, u32(m))),
+  0x8e: (m) => push(m, locateBytes(m, u64(m))),
+  0x96: (m) => push(m, locateBytes(m, u64(m))),
   0x8c: (m) => push(m, text(m, u8(m))),
   0x58: (m) => push(m, text(m, u32(m))),
   0x8d: (m) => push(m, text(m, u64(m))),
@@ -134,6 +134,7 @@ const OPCODES: Readonly<Record<number, Handler>> = {
   0x8f: (m) => push(m, []),
   0x90: (m) => append(m, popMark(m)),
   0x91: (m) => push(m, popMark(m)),
+  // SETITEM and SETITEMS fill a dictionary.
   0x73: (m) => {
     const [key, value] = popMany(m, 2);
     mapOnTop(m).set(key as PickleValue, value as PickleValue);
@@ -153,7 +154,7 @@ const OPCODES: Readonly<Record<number, Handler>> = {
   0x6a: (m) => push(m, memoGet(m, u32(m))),
 
   // These are GLOBAL, STACK_GLOBAL, REDUCE, NEWOBJ, NEWOBJ_EX, OBJ, BUILD and BINPERSID.
-  0x63: (m) => push(m, findGlobal(m, line(m), line(m))),
+  0x63: (m) => push(m, findGlobal(m, /* module */ line(m), /* name */ line(m))),
   0x93: (m) => {
     const [module, name] = popMany(m, 2);
     push(m, findGlobal(m, module as PickleValue, name as PickleValue));
@@ -211,7 +212,7 @@ function u32(m: Machine): number {
   return take(m, 4).readUInt32LE();
 }
 
-function signed32(m: Machine): number {
+function signedLength(m: Machine): number {
   const length = take(m, 4).readInt32LE();
   if (length < 0) throw new Error(`a length of ${length}`);
   return length;
@@ -230,12 +231,12 @@ function skip(m: Machine, length: number): number {
   return offset;
 }
 
-function bytes(m: Machine, length: number): PickleBytes {
+function locateBytes(m: Machine, length: number): PickleBytes {
   return new PickleBytes(skip(m, length), length);
 }
 
 function text(m: Machine, length: number): PickleValue {
-  const location = new PickleBytes(m.at, length, true);
+  const location = new PickleBytes(m.at, length, /* isLatin1Text */ true);
   // Such a long string can only be bytes that were written as text, so it stays in the file.
   if (length > MAX_PICKLE_TEXT_BYTES) {
     skip(m, length);
@@ -247,7 +248,7 @@ function text(m: Machine, length: number): PickleValue {
 }
 
 /** Python 2 writes text and bytes alike. Decoding as Latin-1 maps each byte to one character, which loses nothing in either case. */
-function shortStr(m: Machine, length: number): string {
+function python2String(m: Machine, length: number): string {
   const location = new PickleBytes(m.at, length);
   const found = take(m, length).toString('latin1');
   m.texts.set(found, location);

@@ -94,7 +94,7 @@ function validateManifest(parsed: unknown): string | null {
   const { sources, shards, sha256, from, lists = [], ignored = {} } = parsed;
   if (!isListOf(sources, (source) => typeof source === 'string')) return 'sources: expected a list of strings';
   if (!isListOf(shards, isShard)) return 'shards: expected a list of file, bytes and images';
-  if (!isListOf(lists, isList)) return 'lists: expected a list of file and sha256';
+  if (!isListOf(lists, isPreparedList)) return 'lists: expected a list of file and sha256';
   if (!isRecord(ignored) || !Object.values(ignored).every(isCount)) return 'ignored: expected non-negative integers';
   if (!isRecord(from) || typeof from['fingerprint'] !== 'string' || typeof from['stored'] !== 'string') {
     return 'from: expected fingerprint and stored';
@@ -115,7 +115,7 @@ function isShard(value: unknown): boolean {
   return /^[\w-]+\.crec$/.test(value['file']) && isCount(value['bytes']) && isCount(value['images']);
 }
 
-function isList(value: unknown): boolean {
+function isPreparedList(value: unknown): boolean {
   if (!isRecord(value) || typeof value['file'] !== 'string') return false;
   return IJB_LIST.test(value['file']) && typeof value['sha256'] === 'string';
 }

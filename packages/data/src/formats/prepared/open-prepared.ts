@@ -12,6 +12,8 @@ import { ENTRY_BYTES, type EntryTable, entryTable } from './index-entry.ts';
 import { CLASSES, INDEX, MANIFEST, type Manifest, PAIRS, readManifest } from './manifest.ts';
 import { maybeRecordHeader, RECORD_HEADER_BYTES } from './record.ts';
 
+const UINT32_BYTES = 4;
+const PAIR_BYTES = 3 * UINT32_BYTES;
 const FORMAT = 'a prepared set';
 
 /** This reads the shard files of a prepared set, from a local folder or from S3. */
@@ -59,7 +61,7 @@ export function openPrepared(path: string, options: LinkOptions, remote?: ShardA
   const pairs = manifest.pairs === 0 ? null : pairsOf(root, manifest);
   const lists = (manifest.lists ?? []).map(({ file, sha256 }) => {
     const list = { name: file, path: folder.pathOf(file) };
-    readVerified(root, file, sha256);
+    readVerified(root, file, sha256); // This throws if the file has changed.
     return list;
   });
   return imageDataset({
@@ -161,16 +163,20 @@ function validateIndex(
 /** Reads the verification pairs. Each is three uint32 values: two image indices, and 1 for the same identity or 0. */
 function pairsOf(root: string, { pairs, images, sha256 }: Manifest): DatasetPairs {
   const bytes = readVerified(root, PAIRS, sha256.pairs);
-  const isInRange = (index: number): boolean => bytes.readUInt32LE(4 * index) < (index % 3 === 2 ? 2 : images);
-  if (bytes.length !== 12 * pairs || !Array.from({ length: 3 * pairs }, (_, i) => i).every(isInRange)) {
+  const isInRange = (index: number): boolean => {
+    const value = bytes.readUInt32LE(UINT32_BYTES * index);
+    const isFlag = index % 3 === 2;
+    return isFlag ? value <= 1 : value < images;
+  };
+  if (bytes.length !== PAIR_BYTES * pairs || !Array.from({ length: 3 * pairs }, (_, i) => i).every(isInRange)) {
     throw new FormatError(join(root, PAIRS), FORMAT, `expected ${pairs} pairs of images`);
   }
   const items = new Int32Array(2 * pairs);
   const same = new Uint8Array(pairs);
   for (let pair = 0; pair < pairs; pair++) {
-    items[2 * pair] = bytes.readUInt32LE(12 * pair);
-    items[2 * pair + 1] = bytes.readUInt32LE(12 * pair + 4);
-    same[pair] = bytes.readUInt32LE(12 * pair + 8);
+    items[2 * pair] = bytes.readUInt32LE(PAIR_BYTES * pair);
+    items[2 * pair + 1] = bytes.readUInt32LE(PAIR_BYTES * pair + UINT32_BYTES);
+    same[pair] = bytes.readUInt32LE(PAIR_BYTES * pair + 2 * UINT32_BYTES);
   }
   return { items, same };
 }

@@ -66,7 +66,7 @@ export async function openPreparation(
     if (!existsSync(join(folder, MANIFEST))) opened.push(await acquireLock(join(folder, LOCK_FILE), options));
     const settings = { ...settingsOf(dataset, options), content };
     const complete = existsSync(join(folder, MANIFEST)) ? await finishedPreparation(folder, dataset, settings) : null;
-    const storedContent = complete ? complete.finished?.from.content : await contentToResume(folder, settings);
+    const storedContent = complete ? complete.finished?.from.content : await resumedContentDigest(folder, settings);
     if (storedContent === undefined) await assertSameRecords();
     else if (storedContent !== content) throw changedSincePrepared(folder, 'an image or a crop');
     if (complete !== null) {
@@ -155,7 +155,7 @@ export function changedSincePrepared(folder: string, what: string): PrepareError
  * Returns the `contentDigest` that an interrupted preparation was begun with, if it stores one.
  * @throws PrepareError unless the folder is empty, or holds such a preparation with the same options
  */
-async function contentToResume(folder: string, settings: Settings): Promise<string | undefined> {
+async function resumedContentDigest(folder: string, settings: Settings): Promise<string | undefined> {
   const names = (await readdir(folder)).filter((name) => name !== LOCK_FILE);
   if (names.length === 0) return undefined;
   if (!names.includes(IN_PROGRESS_FILE)) throw new PrepareError(folder, `it has files already, ${names[0]} among them`);
@@ -200,23 +200,24 @@ async function unfinishedPreparation(
   const duplicatesFile = await open(join(folder, DUPLICATES_LOG), 'w');
   opened.push(duplicatesFile);
   const duplicates = findDuplicates();
+  // This growable array holds each stored image's index in the original data set.
   const itemIndices = column(Uint32Array);
-  let [numImages, numBroken, numDuplicates, numAcross] = [0, 0, 0, 0];
+  let [numImages, numBroken, numDuplicates, numAcrossClasses] = [0, 0, 0, 0];
   const itemAt = (itemIndex: number): Item => dataset.items.at(itemIndex) as Item;
 
   // This adds a written record to the index, and logs it if its image is a duplicate.
-  const register = async (header: RecordHeader, bytes: number, shard: number, offset: number): Promise<void> => {
+  const indexRecord = async (header: RecordHeader, bytes: number, shard: number, offset: number): Promise<void> => {
     if (shard >= MAX_PREPARED_SHARDS)
       throw new PrepareError(folder, `it takes more than ${MAX_PREPARED_SHARDS} shards; make them larger`);
     await index.writeFile(encodeEntry({ ...header, bytes, shard, offset }));
-    const first = duplicates.add(header.contentHash, numImages);
+    const firstCopyIndex = duplicates.add(header.contentHash, numImages);
     itemIndices.push(header.place);
     numImages++;
-    if (first === null) return;
+    if (firstCopyIndex === null) return;
     numDuplicates++;
-    const [image, same] = [itemAt(header.place), itemAt(itemIndices.values()[first] as number)];
+    const [image, same] = [itemAt(header.place), itemAt(itemIndices.values()[firstCopyIndex] as number)];
     const isAcross = image.classIndex !== same.classIndex;
-    if (isAcross) numAcross++;
+    if (isAcross) numAcrossClasses++;
     await duplicatesFile.writeFile(`${JSON.stringify({ image: image.id, sameAs: same.id, isOtherClass: isAcross })}\n`);
   };
 
@@ -227,16 +228,16 @@ async function unfinishedPreparation(
       throw new PrepareError(folder, `record ${numImages + 1} there is not of the next image of this source`);
     }
     lastItemIndex = itemIndex;
-    await register(record, bytes, shard, offset);
+    await indexRecord(record, bytes, shard, offset);
   });
   const brokenLines = await recoverCorruptLog(join(folder, CORRUPT_LOG), recovered.nextItemIndex);
   numBroken = brokenLines.length;
   await writeFile(join(folder, CORRUPT_LOG), brokenLines.map((line) => `${line}\n`).join(''));
-  const broken = await open(join(folder, CORRUPT_LOG), 'a');
-  opened.push(broken);
+  const corruptLog = await open(join(folder, CORRUPT_LOG), 'a');
+  opened.push(corruptLog);
   const writer = await shardWriter(folder, shardBytes, recovered.shards);
   opened.push(writer);
-  const guarded = async <T>(work: () => Promise<T>): Promise<T> => {
+  const withWriteErrors = async <T>(work: () => Promise<T>): Promise<T> => {
     try {
       return await work();
     } catch (error) {
@@ -253,23 +254,23 @@ async function unfinishedPreparation(
       return numDuplicates;
     },
     addCorrupt: (itemIndex, id, reason) =>
-      guarded(async () => {
+      withWriteErrors(async () => {
         numBroken++;
-        await broken.writeFile(`${JSON.stringify({ place: itemIndex, image: id, reason })}\n`);
+        await corruptLog.writeFile(`${JSON.stringify({ place: itemIndex, image: id, reason })}\n`);
       }),
     addRecord: (record) =>
-      guarded(async () => {
+      withWriteErrors(async () => {
         const { shard, offset } = await writer.append(record);
-        await register(maybeRecordHeader(record) as RecordHeader, record.length, shard, offset);
+        await indexRecord(maybeRecordHeader(record) as RecordHeader, record.length, shard, offset);
       }),
     finish: () =>
-      guarded(async () => {
+      withWriteErrors(async () => {
         if (numImages === 0) throw new PrepareError(folder, `all ${numBroken} images of the source are unreadable`);
         const shards = await writer.finish();
         await index.sync();
         const classLines = dataset.classes.map((name) => `${JSON.stringify(name)}\n`);
         await writeFile(join(folder, CLASSES), classLines.join(''), { flush: true });
-        const pairs = pairsOf(dataset, itemIndices.values());
+        const pairs = encodePairs(dataset, itemIndices.values());
         if (pairs !== null) await writeFile(join(folder, PAIRS), pairs, { flush: true });
         const manifest: Manifest = {
           version: PREPARED_VERSION,
@@ -284,7 +285,7 @@ async function unfinishedPreparation(
           pairs: (pairs?.length ?? 0) / 12,
           broken: numBroken,
           duplicates: numDuplicates,
-          duplicatesAcrossClasses: numAcross,
+          duplicatesAcrossClasses: numAcrossClasses,
           ignored: dataset.ignored,
           lists: await copyLists(dataset, folder),
           shards,
@@ -318,7 +319,7 @@ async function copyLists({ lists }: ImageDataset, folder: string): Promise<Prepa
  * Encodes the verification pairs whose images were both stored, with their indices in the prepared set.
  * @param itemIndices The original index of each stored image, in ascending order.
  */
-function pairsOf({ pairs, items }: ImageDataset, itemIndices: Uint32Array): Buffer | null {
+function encodePairs({ pairs, items }: ImageDataset, itemIndices: Uint32Array): Buffer | null {
   if (pairs === undefined) return null;
   const preparedIndexOf = new Int32Array(items.length).fill(-1);
   itemIndices.forEach((itemIndex, preparedIndex) => (preparedIndexOf[itemIndex] = preparedIndex));
@@ -328,8 +329,8 @@ function pairsOf({ pairs, items }: ImageDataset, itemIndices: Uint32Array): Buff
     const b = preparedIndexOf[pairs.items[2 * pair + 1] as number] as number;
     if (a >= 0 && b >= 0) kept.push(a, b, same);
   });
-  const bytes = Buffer.alloc(4 * kept.length);
-  kept.forEach((value, position) => bytes.writeUInt32LE(value, 4 * position));
+  const bytes = Buffer.alloc(Uint32Array.BYTES_PER_ELEMENT * kept.length);
+  kept.forEach((value, position) => bytes.writeUInt32LE(value, Uint32Array.BYTES_PER_ELEMENT * position));
   return bytes;
 }
 

@@ -64,15 +64,15 @@ export async function prepareDataset(dataset: ImageDataset, options: PrepareOpti
 async function assertSameRecords(dataset: ImageDataset, reader: ImageReader, options: PrepareOptions): Promise<void> {
   const pathOf = (shard: number): string => join(options.folder, shardFile(shard));
   for (let shard = 0; existsSync(pathOf(shard)); shard++) {
-    for await (const { place, isPixels, contentHash } of walkShard(pathOf(shard))) {
+    for await (const { place: itemIndex, isPixels, contentHash } of walkShard(pathOf(shard))) {
       options.signal?.throwIfAborted();
-      const location = dataset.locate(place);
+      const location = dataset.locate(itemIndex);
       const image = await (isPixels ? imageToStore(reader, location, options) : reader.stored(location)).catch(
         () => null,
       );
       const payload = image?.kind === 'pixels' ? image.pixels.values : image?.bytes;
       if (payload !== undefined && imageDigest(payload).startsWith(contentHash.toString('hex'))) continue;
-      throw changedSincePrepared(options.folder, (dataset.items.at(place) as Item).id);
+      throw changedSincePrepared(options.folder, (dataset.items.at(itemIndex) as Item).id);
     }
   }
 }
@@ -105,6 +105,7 @@ async function imageToStore(
   options: PrepareOptions,
 ): Promise<StoredImage> {
   const { pixels: shape = null, resize = {} } = options;
+  // With a face detector, the aligned face is stored as pixels, unless the image is one already and keeps its size.
   if (options.detectorSha256 !== undefined && (location.face !== 'aligned' || shape !== null)) {
     const face = shape ?? { height: 112, width: 112, channels: 3 };
     return { kind: 'pixels', pixels: { ...face, values: await reader.read(location, face) } };
@@ -119,7 +120,7 @@ async function imageToStore(
       pixels: { ...shape, values: await decodeImage(stored.bytes, shape, { ...resize, decoding }) },
     };
   }
-  // A file that is stored as it is gets decoded only as a check, and the model that reads it chooses its range.
+  // A file that is stored as it is gets decoded only as a check, and the model that reads it chooses `valueRange`.
   let pixels =
     stored.kind === 'pixels' ? stored.pixels : await decodePixels(stored.bytes, decoding, hasRegion ? resize : {});
   if (hasRegion) pixels = cropRegion(pixels, location);

@@ -43,17 +43,18 @@ export interface RecordToWrite extends Pick<RecordHeader, 'place' | 'classIndex'
   readonly image: StoredImage;
 }
 
+/** Returns a record's size, rounded up to a multiple of 8. */
 export function recordBytes({ imageBytes, nameBytes }: Pick<RecordHeader, 'imageBytes' | 'nameBytes'>): number {
   return (RECORD_HEADER_BYTES + nameBytes + imageBytes + 7) & ~7;
 }
 
 export function encodeRecord({ name, image, place, classIndex, sourceIndex, part }: RecordToWrite): Buffer {
-  const nameBytes = Buffer.from(name).subarray(0, MAX_PREPARED_NAME_BYTES);
+  const encodedName = Buffer.from(name).subarray(0, MAX_PREPARED_NAME_BYTES);
   const payload = image.kind === 'encoded' ? image.bytes : image.pixels.values;
-  const record = Buffer.alloc(recordBytes({ imageBytes: payload.length, nameBytes: nameBytes.length }));
+  const record = Buffer.alloc(recordBytes({ imageBytes: payload.length, nameBytes: encodedName.length }));
   record.writeUInt32LE(MAGIC, 0);
   record.writeUInt32LE(payload.length, 8);
-  record.writeUInt16LE(nameBytes.length, 12);
+  record.writeUInt16LE(encodedName.length, 12);
   record[14] = image.kind === 'pixels' ? 1 : 0;
   record[15] = PARTS.indexOf(part);
   record.writeUInt32LE(place, 16);
@@ -64,8 +65,8 @@ export function encodeRecord({ name, image, place, classIndex, sourceIndex, part
   record.writeUInt16LE(width, 28);
   record.writeUInt16LE(channels, 30);
   createHash('sha256').update(payload).digest().copy(record, 32, 0, 8);
-  nameBytes.copy(record, RECORD_HEADER_BYTES);
-  record.set(payload, RECORD_HEADER_BYTES + nameBytes.length);
+  encodedName.copy(record, RECORD_HEADER_BYTES);
+  record.set(payload, RECORD_HEADER_BYTES + encodedName.length);
   record.writeUInt32LE(crc32(record.subarray(8)), 4);
   return record;
 }

@@ -29,10 +29,10 @@ export async function openRecordIO(
   options: LinkOptions & ProgressOptions & ReaderOptions = {},
 ): Promise<ImageDataset> {
   const { readerVersion = READER_VERSION } = options;
-  const found = await recordFiles(path, options);
+  const allFiles = await recordFiles(path, options);
   // Like arcface_torch, this reads train.rec alone. Files beside it, such as val.rec, number their classes from 0 too.
-  const training = found.filter((file) => basename(file).toLowerCase() === 'train.rec');
-  const files = readerVersion >= 4 && training.length > 0 ? training : found;
+  const training = allFiles.filter((file) => basename(file).toLowerCase() === 'train.rec');
+  const files = readerVersion >= 4 && training.length > 0 ? training : allFiles;
   const offsets = column(Float64Array);
   const sizes = column(Uint32Array);
   const labels = column(Int32Array);
@@ -43,11 +43,11 @@ export async function openRecordIO(
   const reportProgress = walkProgress(files, options);
   let numWithoutImage = 0;
   let numUnindexed = 0;
-  for (const [file, rec] of files.entries()) {
+  for (const [fileIndex, rec] of files.entries()) {
     const idx = idxPathOf(rec);
-    const keyAt = existsSync(idx) ? await keysInFileOrder(idx) : null;
+    const idxKeys = existsSync(idx) ? await keysInFileOrder(idx) : null;
     const addRecord = (record: WalkedRecord): void => {
-      const key = keyAt === null ? record.offset : keyAt.keyOf(record.offset);
+      const key = idxKeys === null ? record.offset : idxKeys.keyOf(record.offset);
       if (key === null) {
         numUnindexed++;
         return;
@@ -67,15 +67,15 @@ export async function openRecordIO(
       offsets.push(record.offset);
       sizes.push(record.imageBytes);
       labels.push(label);
-      fileOf.push(file);
+      fileOf.push(fileIndex);
       keys.push(key);
     };
     for await (const records of walkRecords(rec)) {
       records.forEach(addRecord);
       const last = records.at(-1);
-      if (last !== undefined) reportProgress(file, last.offset + last.imageBytes);
+      if (last !== undefined) reportProgress(fileIndex, last.offset + last.imageBytes);
     }
-    keyAt?.assertExhausted();
+    idxKeys?.assertExhausted();
   }
   const name = basename(path);
   if (offsets.values().length === 0) throw new NoImagesError(path, `${numWithoutImage} records without an image`);
@@ -89,7 +89,7 @@ export async function openRecordIO(
       `${basename(files[file] as string)}${hasKeys[file] === true ? '#' : '@'}${table.keys[index]}`;
     return lazyItem(idOf, { classIndex: classIndex[index] as number });
   });
-  const unread = found.filter((file) => !files.includes(file)).map((file) => basename(file));
+  const unread = allFiles.filter((file) => !files.includes(file)).map((file) => basename(file));
   if (unread.length > 0) {
     caveats.push(
       `${name}: only train.rec is read, and not ${unread.join(', ')}. To use such a file, pass it as --data`,
@@ -106,7 +106,7 @@ export async function openRecordIO(
   const numWrong = countWrongRanges(ranges, table.keys, labels.values());
   if (numWrong > 0)
     caveats.push(`${name}: ${numWrong} class ranges do not agree with the images' labels, so the labels are used`);
-  caveats.push(...(await readProperty(path, classes.length)));
+  caveats.push(...(await propertyWarnings(path, classes.length)));
   return imageDataset({
     name,
     classes,
@@ -171,8 +171,8 @@ function countWrongRanges(ranges: readonly ClassRange[], keys: Float64Array, lab
   return ranges.filter(({ first, end }) => {
     if (!(end <= MAX_EXACT_FLOAT32)) return false;
     const [from, to] = [lowerBound(keys, first), lowerBound(keys, end)];
-    const isComplete = to - from === end - first;
-    if (!isComplete) return true;
+    const hasEveryKey = to - from === end - first;
+    if (!hasEveryKey) return true;
     const hasOtherClass = labels.subarray(from, to).some((label) => label !== labels[from]);
     const continuesOutside = labels[from - 1] === labels[from] || labels[to] === labels[from];
     return hasOtherClass || continuesOutside;
@@ -191,7 +191,7 @@ function lowerBound(keys: Float64Array, key: number): number {
 }
 
 /** Warns if InsightFace's `property` file, which starts with `classes,height,width`, has another number of classes. */
-async function readProperty(path: string, numClasses: number): Promise<string[]> {
+async function propertyWarnings(path: string, numClasses: number): Promise<string[]> {
   const property = join(extname(path) === '.rec' ? dirname(path) : path, 'property');
   if (!existsSync(property)) return [];
   for await (const { text } of textLines(property, 'a property file')) {

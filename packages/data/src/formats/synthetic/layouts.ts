@@ -22,7 +22,10 @@ type Files = Readonly<Record<string, string | Uint8Array>>;
 type Draw = (image: SyntheticImage) => Promise<Uint8Array>;
 type Layout = (size: SyntheticSize, draw: Draw) => Promise<Files>;
 
-/** Each layout makes the files of a fake data set that imitates a published one's names, lists and image size. */
+/**
+ * Each layout makes the files of a fake data set that imitates a published one's names, lists and image size.
+ * `drawImages` takes [height, width] and a callback that names image `i` of class `c`, and may add it to a list too.
+ */
 export const LAYOUTS: Readonly<Record<SyntheticKind, Layout>> = {
   /** This is InsightFace's RecordIO with class records. It has no held-out classes. */
   async recordio({ train, imagesPerClass }, draw) {
@@ -124,7 +127,7 @@ function padded(value: number, digits: number): string {
 // These are the MAT-file format's codes for element types, and then for array classes.
 const [INT8, INT32, UINT32, DOUBLE, MATRIX, UTF8] = [1, 5, 6, 9, 14, 16];
 const [STRUCT, CHAR, NUMBERS] = [2, 4, 6];
-const FIELD_BYTES = 32;
+const FIELD_NAME_BYTES = 32;
 
 /** Encodes a MATLAB 5 file with one variable: a row of structs whose fields are strings or numbers. */
 function structsMat(variable: string, rows: readonly Readonly<Record<string, string | number>>[]): Buffer {
@@ -133,9 +136,9 @@ function structsMat(variable: string, rows: readonly Readonly<Record<string, str
   header.writeUInt16LE(0x0100, 124);
   header.write('IM', 126);
   const fields = Object.keys(rows[0] ?? {});
-  const names = Buffer.concat(fields.map((field) => Buffer.concat([Buffer.from(field)], FIELD_BYTES)));
+  const names = Buffer.concat(fields.map((field) => Buffer.concat([Buffer.from(field)], FIELD_NAME_BYTES)));
   const values = rows.flatMap((row) => fields.map((field) => valueOf(row[field] ?? 0)));
-  const parts = [element(INT32, int32(FIELD_BYTES)), element(INT8, names), ...values];
+  const parts = [element(INT32, int32(FIELD_NAME_BYTES)), element(INT8, names), ...values];
   return Buffer.concat([header, matrix(variable, STRUCT, rows.length, parts)]);
 }
 
@@ -146,11 +149,13 @@ function valueOf(value: string | number): Buffer {
   return matrix('', NUMBERS, 1, [element(DOUBLE, double)]);
 }
 
+/** Encodes a MATLAB array: its class, its shape [1, columns], its name and its contents. */
 function matrix(name: string, kind: number, columns: number, parts: readonly Buffer[]): Buffer {
   const head = [element(UINT32, int32(kind, 0)), element(INT32, int32(1, columns)), element(INT8, Buffer.from(name))];
   return element(MATRIX, Buffer.concat([...head, ...parts]));
 }
 
+/** Encodes an 8-byte tag of type and length, and then the data, padded to a multiple of 8 bytes. */
 function element(type: number, data: Buffer): Buffer {
   return Buffer.concat([int32(type, data.length), data], 8 + 8 * Math.ceil(data.length / 8));
 }

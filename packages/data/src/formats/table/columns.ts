@@ -5,6 +5,7 @@ import { DataOptionsError, DataTableError } from '../../errors.ts';
 /** Maps a role (a column's meaning, such as `label`) to a column's name or number from 1. '' switches the role off. */
 export type ColumnNames = Readonly<Record<string, string | number>>;
 
+/** Each facial landmark has two usual spellings, of which the first names its roles. */
 const LANDMARKS = [
   ['lefteye', 'eyeleft'],
   ['righteye', 'eyeright'],
@@ -144,6 +145,7 @@ function matchColumns(header: readonly string[], names: ColumnNames): Columns {
   const explicit = new Map(Object.entries(names).map(([role, name]) => [roleOf(role), String(name)]));
   for (const [role, name] of explicit) {
     if (name === '') continue;
+    // The user may give a column's exact name, its name without case and punctuation, or its number from 1.
     const candidates = [header.indexOf(name), keys.indexOf(keyOf(name)), Number(name) - 1];
     const column = candidates.find((index) => header[index] !== undefined);
     if (column !== undefined) byRole.set(role, column);
@@ -158,7 +160,7 @@ function matchColumns(header: readonly string[], names: ColumnNames): Columns {
     if (column !== undefined) byRole.set(role, column);
     return others;
   };
-  // With a fifth point, x1 and y1 begin the landmarks and not a box.
+  // With a fifth point, the columns x1, y1, …, x5, y5 are the landmarks, and not a box.
   if (keys.includes('x5') && keys.includes('y5')) {
     LANDMARK_ROLES.forEach((role, index) => assign(role, [`${role.slice(-1)}${Math.floor(index / 2) + 1}`]));
   }

@@ -15,10 +15,11 @@ interface Encoding {
   readonly costs: readonly (readonly [sequence: RegExp, bits: number])[];
 }
 
+/** A byte that is in none of an encoding's usual sequences has one of these two costs. */
 const ASCII_BITS = 5;
 const UNUSUAL_BYTE_BITS = 14;
 const COMMONEST_LETTER_BITS = 3.3;
-const BITS_PER_RANK = 0.15;
+const BITS_PER_FREQUENCY_RANK = 0.15;
 const CAPITAL_BITS = 1.6;
 /** An East Asian character seldom follows a small Latin letter. */
 const SCRIPT_CHANGE_BITS = 4;
@@ -125,6 +126,7 @@ export function decodeTable(
     throw new DataTableError(path, 'It is encoded as UTF-32. Save it as UTF-8.');
   if (utf16ByteOrder(bytes) !== null || isUtf8(bytes)) return { text: decodeText(bytes) };
 
+  // Latin-1 gives one character for each byte, so that regular expressions can match bytes.
   const lines = bytes.toString('latin1').split(/\r\n?|\n/);
   const words = new Set<string>();
   for (const line of lines) {
@@ -174,12 +176,12 @@ function alphabet(name: string, letters: string): Encoding {
     isLatin
       ? `${byte}(?:(?=[\\x80-\\xff]{0,2}[A-Za-z])|(?<=[A-Za-z][\\x80-\\xff]{1,3}))`
       : `(?<![A-Za-z])${byte}(?![A-Za-z])`;
-  const notAfterSmall = `(?<![a-z${bytesOf(letters)}])`;
+  const notAfterLowerCase = `(?<![a-z${bytesOf(letters)}])`;
   const costs = Array.from(letters).flatMap((letter, rank): Encoding['costs'] => {
-    const bits = COMMONEST_LETTER_BITS + rank * BITS_PER_RANK;
+    const bits = COMMONEST_LETTER_BITS + rank * BITS_PER_FREQUENCY_RANK;
     return [
       [new RegExp(inContext(`[${bytesOf(letter)}]`)), bits],
-      [new RegExp(notAfterSmall + inContext(`[${bytesOf(letter.toUpperCase())}]`)), bits + CAPITAL_BITS],
+      [new RegExp(notAfterLowerCase + inContext(`[${bytesOf(letter.toUpperCase())}]`)), bits + CAPITAL_BITS],
     ];
   });
   return { name, costs: [...costs, PUNCTUATION] };
@@ -198,6 +200,7 @@ function bitsOf(sample: string, { name, costs }: Encoding): number {
   }
   if (name !== 'EUC-KR') return bits;
   const letters = (maybeDecode(Buffer.from(sample, 'latin1'), name) ?? '').normalize('NFD');
+  // NFD splits syllables into letters. Without the common syllables, each initial consonant marks a rare one.
   return bits + RARE_SYLLABLE_BITS * (letters.replace(COMMON_SYLLABLE, '').match(/[ᄀ-ᄒ]/gu)?.length ?? 0);
 }
 

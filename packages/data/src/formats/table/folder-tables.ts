@@ -43,11 +43,11 @@ export async function openFolderOrTables<File extends FoundFile>(
   const { root } = listing;
   const { labeled, unlabeled, certain } = await findTables(listing, options);
   // Reading by folders adds to the log of skipped files. Those entries do not apply to tables, which get a copy.
-  const untouched = { ...listing, skipLog: listing.skipLog.copy() };
+  const listingForTables = { ...listing, skipLog: listing.skipLog.copy() };
   const readTables = (names: readonly string[]): Promise<ImageDataset> => {
     assertSingleDataset(root, names);
     const paths = names.map((name) => join(root, name));
-    return openTables(root, paths, options, untouched);
+    return openTables(root, paths, options, listingForTables);
   };
   const metadata = labeled.filter((name) => METADATA.test(fileNameOf(name)));
   if (metadata.length > 0 && metadata.every((name) => certain.has(name))) return await readTables(metadata);
@@ -64,7 +64,9 @@ export async function openFolderOrTables<File extends FoundFile>(
     byFolders instanceof DataError ? byFolders instanceof EmptyClassError : byFolders.classes.length > 1;
   // Without other labels, the error of a table that lacks a label column is the helpful one.
   if (!hasClasses) return await readTables(likeliest);
+  // This is null if no table has labels.
   const byTables = labeled.length === 0 ? null : await datasetOrError(() => readTables(labeled));
+  // The last error below is reached only if the folders are readable, and the tables fail or disagree with them.
   if (byTables === null || byTables instanceof DataError) {
     if (byFolders instanceof DataError) throw byFolders;
     if (byTables === null) return byFolders;
@@ -101,9 +103,9 @@ async function findTables(
 ): Promise<{ readonly labeled: string[]; readonly unlabeled: string[]; readonly certain: ReadonlySet<string> }> {
   const columns = columnNamesOf(options.columns);
   // `circlet embed` may have written its lists of images into this folder. `FILE.json` beside them marks them.
-  const described = new Set(files.filter(({ path }) => path.endsWith('.json')).map(({ path }) => path));
+  const jsonFiles = new Set(files.filter(({ path }) => path.endsWith('.json')).map(({ path }) => path));
   const isEmbedOutput = (path: string): boolean =>
-    described.has(`${path.replace(/\.(?:items|broken)\.jsonl$/, '')}.json`);
+    jsonFiles.has(`${path.replace(/\.(?:items|broken)\.jsonl$/, '')}.json`);
   const candidates = files
     .map(({ path }) => path)
     .filter((path) => isTableName(path) && path.split('/').length <= MAX_TABLE_DEPTH + 1)
@@ -149,15 +151,16 @@ function assertSingleDataset(root: string, names: readonly string[]): void {
 function haveSameClasses(first: ImageDataset, second: ImageDataset): boolean {
   const classOfFile = new Map(first.items.map(({ classIndex }, index) => [first.locate(index).path, classIndex]));
   const files = new Set<string>();
-  const matches = new Set<string>();
+  const classPairs = new Set<string>();
   second.items.forEach(({ classIndex }, index) => {
     const { path } = second.locate(index);
     files.add(path);
-    matches.add(`${classIndex} ${classOfFile.get(path)}`);
+    classPairs.add(`${classIndex} ${classOfFile.get(path)}`);
   });
   const { length } = first.classes;
   const isCovered = [...classOfFile.keys()].every((path) => files.has(path));
-  return isCovered && matches.size === length && second.classes.length === length;
+  // The classes map one to one if there are as many distinct pairs as classes on each side.
+  return isCovered && classPairs.size === length && second.classes.length === length;
 }
 
 async function datasetOrError(open: () => ImageDataset | Promise<ImageDataset>): Promise<ImageDataset | DataError> {

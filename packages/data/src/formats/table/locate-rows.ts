@@ -47,8 +47,8 @@ export function locateRows(rows: readonly TableRow[], search: ImageSearch): stri
   const missing: TableRow[] = [];
   const rowsOf = (part: Part | undefined): TableRow[] => rows.filter((row) => row.part === part);
   const files = rows.map((row) => {
-    const outside = outsidePath(row, search);
-    if (outside !== null) return outside;
+    const direct = resolveDirectly(row, search);
+    if (direct !== null) return direct;
     const rule = rules.get(row.part) ?? chooseRule(rowsOf(row.part), search);
     rules.set(row.part, rule);
     const file = applyRule(rule, row, root, finder);
@@ -72,8 +72,8 @@ function cleanPath(written: string, root: string): string {
   return path.startsWith(`${withSlashes(root)}/`) ? path.slice(root.length + 1) : path;
 }
 
-/** Resolves an absolute or `../` path. As for symbolic links, leaving the root needs `outsideLinks`. */
-function outsidePath(row: TableRow, { table, root, tableFolder, outsideLinks }: ImageSearch): string | null {
+/** Resolves an existing absolute or `../` path, and returns null for others. Leaving the root needs `outsideLinks`. */
+function resolveDirectly(row: TableRow, { table, root, tableFolder, outsideLinks }: ImageSearch): string | null {
   const path = cleanPath(row.path, root);
   if (!isAbsolute(path) && !path.startsWith('../')) return null;
   const target = isAbsolute(path) ? path : join(root, tableFolder, path);
@@ -106,17 +106,18 @@ function chooseRule(rows: readonly TableRow[], { table, root, tableFolder, finde
       const file = applyRule(rule, row, root, finder);
       return file !== null && !isFolder(root, file);
     }).length;
+  // This holds all rules that tie for the most files.
   let best: PathRule[] = [{ numDropped: 0, base: tableFolder, isInClassFolder: false }];
   let maxFound = countFound(best[0] as PathRule);
   if (maxFound > sample.length / 2) return best[0] as PathRule;
 
   const children = subfolders(root, tableFolder, finder);
   const grandchildren = children.flatMap((child) => subfolders(root, child, finder));
-  const levels = [[tableFolder], [''], children, grandchildren];
+  const basesByPreference = [[tableFolder], [''], children, grandchildren];
   const depth = Math.max(...sample.map((row) => cleanPath(row.path, root).split('/').length));
   for (let numDropped = 0; numDropped < depth && maxFound < sample.length; numDropped++) {
     for (const isInClassFolder of [false, true]) {
-      for (const bases of levels) {
+      for (const bases of basesByPreference) {
         const rules = bases.map((base) => ({ numDropped, base, isInClassFolder }));
         const counts = rules.map(countFound);
         const levelMax = Math.max(0, ...counts);

@@ -82,13 +82,13 @@ export async function openTables(
     for (const row of rows) row.part ??= tablePart;
     const belowRoot = relativePath(root, dirname(resolve(table)));
     const tableFolder = leadsOutside(belowRoot) ? '' : belowRoot;
-    const listed = rows.filter(({ row }) => opened.embeddedFile?.(row) === undefined);
-    const files = locateRows(listed, { table, root, tableFolder, finder, outsideLinks }).values();
+    const rowsWithFiles = rows.filter(({ row }) => opened.embeddedFile?.(row) === undefined);
+    const fileIterator = locateRows(rowsWithFiles, { table, root, tableFolder, finder, outsideLinks }).values();
     const tableName = relativePath(sourceFolder, resolve(table));
     located = located.concat(
       rows.map((row) => {
         const copy = opened.embeddedFile?.(row.row);
-        const file = copy === undefined ? (files.next().value as string) : `${tableName}#${row.row}/${row.path}`;
+        const file = copy === undefined ? (fileIterator.next().value as string) : `${tableName}#${row.row}/${row.path}`;
         return { table, row, file, copy };
       }),
     );
@@ -102,6 +102,7 @@ export async function openTables(
   if (!isSplitDisabled && !hasSplitColumn && partsOf(located).size < 2) caveats.push(...takePartsFromFolders(located));
   caveats.push(...mergeFloatLabels(located));
   const resolveSplit = resolveSplitRoles(partsOf(located));
+  // A pattern reader returns the pattern's group as `identity`, which here is the camera.
   const readCamera = sourcePattern === undefined ? null : patternReader('--camera-pattern', sourcePattern);
   const images = withoutRepeats(located, skipLog, readerVersion).map(({ row, file: name, copy, id }): ListedImage => {
     const file = copy === undefined ? name : relativePath(root, copy);
@@ -111,6 +112,7 @@ export async function openTables(
   });
   const tablesRelativeTo = (base: string): string[] => tables.map((table) => relativePath(base, resolve(table)));
   const used = tablesRelativeTo(root).concat(listedFiles);
+  // Files that no row names are logged. Unless the listing is that of the images' root, that folder is searched too.
   if (listing !== undefined && root === sourceFolder) {
     logUnusedFiles(listing.files, used, skipLog);
   } else {
@@ -169,12 +171,12 @@ function mergeFloatLabels(located: readonly LocatedRow[]): string[] {
   const keyOf = ({ table, row }: LocatedRow, label: string): string => `${row.part ?? table} ${label}`;
   const labels = new Set(located.map(({ row }) => row.label));
   const labelsInSplits = new Set(located.map((entry) => keyOf(entry, entry.row.label)));
-  const distinct = new Set(
+  const keptApart = new Set(
     floats
       .filter((entry) => labelsInSplits.has(keyOf(entry, withoutZeroFraction(entry.row.label))))
       .map(({ row }) => row.label),
   );
-  const merged = floats.filter(({ row }) => labels.has(withoutZeroFraction(row.label)) && !distinct.has(row.label));
+  const merged = floats.filter(({ row }) => labels.has(withoutZeroFraction(row.label)) && !keptApart.has(row.label));
   const example = merged[0]?.row.label;
   if (example === undefined) return [];
   for (const { row } of merged) row.label = withoutZeroFraction(row.label);
@@ -206,13 +208,13 @@ function withoutRepeats(
       return [];
     }
     const earlier = rowsOfFile.get(path) ?? [];
-    const same = earlier.filter((other) => regionOf(other) === regionOf(row));
-    const conflict = same.find(({ label }) => label !== row.label);
+    const sameRegion = earlier.filter((other) => regionOf(other) === regionOf(row));
+    const conflict = sameRegion.find(({ label }) => label !== row.label);
     if (conflict !== undefined) {
       const labels = `"${conflict.label}" in row ${conflict.row} and "${row.label}" in row ${row.row}`;
       throw new DataTableError(table, `${path} has the label ${labels}. An image has one label, so remove one row.`);
     }
-    if (same.some(({ part }) => part === row.part)) {
+    if (sameRegion.some(({ part }) => part === row.part)) {
       skipLog.add('duplicate', path);
       return [];
     }

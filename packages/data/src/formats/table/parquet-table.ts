@@ -29,7 +29,7 @@ const CONCURRENT_WRITES = 16;
 export async function parquetTable(path: string, options: ReadOptions): Promise<Table> {
   const { readerVersion = READER_VERSION, cacheDir = defaultCacheDir() } = options;
   const [parquet, { compressors }] = await Promise.all([import('hyparquet'), import('hyparquet-compressors')]);
-  const guarded = async <T>(read: () => T | Promise<T>): Promise<T> => {
+  const withTableErrors = async <T>(read: () => T | Promise<T>): Promise<T> => {
     try {
       return await read();
     } catch (cause) {
@@ -40,43 +40,48 @@ export async function parquetTable(path: string, options: ReadOptions): Promise<
       throw new DataTableError(path, isPointer ? 'It is a Git LFS pointer. Run git lfs pull.' : problem, { cause });
     }
   };
-  const file = await guarded(() => parquet.asyncBufferFromFile(path));
-  const metadata = await guarded(() => parquet.parquetMetadataAsync(file));
-  const { children } = await guarded(() => parquet.parquetSchema(metadata));
+  const file = await withTableErrors(() => parquet.asyncBufferFromFile(path));
+  const metadata = await withTableErrors(() => parquet.parquetMetadataAsync(file));
+  const { children } = await withTableErrors(() => parquet.parquetSchema(metadata));
   const header = children.map(({ element }) => element.name);
-  async function* rowGroups(columns: string[], utf8: boolean): AsyncGenerator<Row[]> {
+  async function* rowGroups(columns: string[], { utf8 }: { utf8: boolean }): AsyncGenerator<Row[]> {
     let rowStart = 0;
     for (const group of metadata.row_groups) {
       const rows = { rowStart, rowEnd: rowStart + Number(group.num_rows) };
       rowStart = rows.rowEnd;
-      yield await guarded(() => parquet.parquetReadObjects({ file, metadata, compressors, columns, utf8, ...rows }));
+      yield await withTableErrors(() =>
+        parquet.parquetReadObjects({ file, metadata, compressors, columns, utf8, ...rows }),
+      );
     }
   }
-  const classNames = readerVersion >= 3 ? await guarded(() => classNamesOf(metadata)) : new Map<string, string[]>();
+  const classNames =
+    readerVersion >= 3 ? await withTableErrors(() => classNamesOf(metadata)) : new Map<string, string[]>();
   const structs = children.filter(isImageStruct).map(({ element }) => element.name);
   const imageColumn = structs.length === 1 ? structs[0] : structs.find((name) => /^(?:image|img)$/i.test(name));
+  // `read` sets this if the path column holds embedded images, which it copies to the cache. Rows count from 1.
   let images: { readonly folder: string; readonly rows: Extracted } | undefined;
   return {
     path,
     header,
     ...(readerVersion >= 3 && { imageColumn }),
     read: (columns, visit, pathColumn) =>
-      guarded(async () => {
+      withTableErrors(async () => {
         const [column, name] = [children[pathColumn] as SchemaTree, header[pathColumn] as string];
         if (isImageStruct(column) || isBinary(column))
-          images = await extractImages(cacheFolderOf(path, name, cacheDir), name, rowGroups([name], false));
+          images = await extractImages(cacheFolderOf(path, name, cacheDir), name, rowGroups([name], { utf8: false }));
         const others = columns.filter((other) => images === undefined || other !== pathColumn);
         const names = others.map((other) => header[other] as string);
         let row = 0;
         const visitRecord = (record: Row): void => {
           for (const [key, classes] of classNames) record[key] = classNameOf(record[key], classes);
-          const cells = cellsOf(path, header, others, record, ++row);
+          row++;
+          const cells = cellsOf(path, header, others, record, row);
           if (images !== undefined) cells[pathColumn] = images.rows[row - 1]?.[0] ?? '';
           visit(cells, row);
         };
         // If only the image column is wanted, the file need not be read again.
         if (names.length === 0) images?.rows.forEach(() => visitRecord({}));
-        else for await (const records of rowGroups(names, true)) records.forEach(visitRecord);
+        else for await (const records of rowGroups(names, { utf8: true })) records.forEach(visitRecord);
       }),
     embeddedFile(row) {
       if (images === undefined) return undefined;

@@ -32,7 +32,8 @@ export function parsePathPairs(path: string, text: string): PathPair[] | null {
   const lines = text.replace(/\r+\n?/g, '\n');
   // Editors mix tabs and spaces, so the last attempt takes both for separators.
   const sourceFor = (delimiter: string): string => (delimiter === ' ' ? lines.replace(/[\t\xa0]/g, ' ') : lines);
-  let failure: DataTableError | null = null;
+  // The first delimiter that parses every line wins. The casts below stop TypeScript from narrowing the variables.
+  let firstProblem: DataTableError | null = null;
   for (const delimiter of DELIMITERS) {
     const cellsOf = (cells: readonly string[]): readonly string[] =>
       delimiter === ' ' ? joinSpacedPaths(cells) : cells.filter((cell) => cell !== '');
@@ -53,9 +54,9 @@ export function parsePathPairs(path: string, text: string): PathPair[] | null {
       }
     });
     if (problem === null) return pairs;
-    failure ??= problem;
+    firstProblem ??= problem;
   }
-  if (failure !== null) throw failure;
+  if (firstProblem !== null) throw firstProblem;
   return null;
 }
 
@@ -117,12 +118,14 @@ export function locatePathPairs(path: string, pairs: readonly PathPair[], datase
   const find = (written: string, line: number): number => {
     const wanted = clean(written);
     const [fullPath = '', ...shorter] = tailsOf(wanted);
-    const withTail = (tail: string): number[] => byTail.get(tail) ?? [];
-    const equalTo = (tail: string): number[] => withTail(tail).filter((index) => ids[index]?.toLowerCase() === tail);
+    const idsEndingWith = (tail: string): number[] => byTail.get(tail) ?? [];
+    const idsEqualTo = (tail: string): number[] =>
+      idsEndingWith(tail).filter((index) => ids[index]?.toLowerCase() === tail);
     const index = exact.get(wanted);
     if (index !== undefined) return index;
     // Images whose path ends with the written one come first, and then those whose whole path is a suffix of it.
-    const [found, another] = [withTail(fullPath), ...shorter.map(equalTo)].find(({ length }) => length > 0) ?? [];
+    const [found, another] =
+      [idsEndingWith(fullPath), ...shorter.map(idsEqualTo)].find(({ length }) => length > 0) ?? [];
     if (found !== undefined && another === undefined) return found;
     const problem = found === undefined ? `is not in ${dataset.name}` : `fits several images of ${dataset.name}`;
     throw new DataTableError(path, `Line ${line} names ${written}, which ${problem}. Give its path below that folder.`);

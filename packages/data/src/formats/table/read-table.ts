@@ -13,19 +13,19 @@ export type HeaderScore = (cells: readonly string[]) => number;
 
 /** The header may follow this many title or comment rows. */
 const MAX_TITLE_ROWS = 50;
-/** This is twice the highest `HeaderScore`. */
+/** A candidate header scores twice its `HeaderScore`, plus 0 or 1. From this score on, it has every needed column. */
 const COMPLETE_HEADER_SCORE = 4;
 
 /**
  * Opens a CSV, TSV, JSON Lines or Parquet file. For CSV and TSV, it picks the best-scoring delimiter and header row.
  *
- * @param defaultHeader - Makes up column names for a file without a header, from a row of data. Else it returns null.
+ * @param makeUpHeader - Makes up column names for a file without a header, from a row of data. Else it returns null.
  * @throws DataTableError, DataMissingError, DataUnreadableError, FormatError
  */
 export async function openTableFile(
   path: string,
   scoreHeader: HeaderScore,
-  defaultHeader: (cells: readonly string[]) => readonly string[] | null,
+  makeUpHeader: (cells: readonly string[]) => readonly string[] | null,
   options: ReadOptions,
 ): Promise<Table> {
   if (isParquetName(path)) return await parquetTable(path, options);
@@ -40,10 +40,10 @@ export async function openTableFile(
 
   let best = { score: -1, delimiter: ',', header: [] as readonly string[], lastHeaderRow: 0 };
   for (const delimiter of DELIMITERS) {
-    let hasData = false;
+    let isPastHeader = false;
     forEachRow(text, { delimiter, maxRows: MAX_TITLE_ROWS }, (cells, row) => {
-      if (hasData) return;
-      const madeUpHeader = defaultHeader(cells);
+      if (isPastHeader) return;
+      const madeUpHeader = makeUpHeader(cells);
       const isDataRow = madeUpHeader !== null;
       const header = madeUpHeader ?? cells;
       // The extra point breaks ties in favour of a real header of several cells.
@@ -52,7 +52,7 @@ export async function openTableFile(
       const isBestWeak = best.score < 1 || (best.lastHeaderRow >= row && best.score < COMPLETE_HEADER_SCORE);
       if (score > best.score && (!isDataRow || isBestWeak))
         best = { score, delimiter, header, lastHeaderRow: isDataRow ? row - 1 : row };
-      hasData = isDataRow;
+      isPastHeader = isDataRow;
     });
   }
   const { delimiter, header, lastHeaderRow } = best;

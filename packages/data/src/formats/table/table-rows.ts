@@ -87,7 +87,7 @@ export async function readRows(
   const flags = SPLIT_FLAGS.filter(([role]) => byRole.has(role));
   const nameOf = (role: string): string => header[byRole.get(role) as number] as string;
   let isSplitByFlags = false;
-  let unknownSplit: string | undefined;
+  let splitProblem: string | undefined;
   const readRow = (cells: readonly string[], row: number): void => {
     const cell = (role: string): string => {
       const text = cells[byRole.get(role) ?? -1] ?? '';
@@ -111,14 +111,18 @@ export async function readRows(
 
     // The split comes from the split column, or else from boolean columns. `is_query` or `is_gallery` overrides both.
     let part = partOfName(cell('split'));
-    if (byRole.has('split') && part === undefined) unknownSplit ??= `Row ${row} has the split "${cell('split')}".`;
+    if (byRole.has('split') && part === undefined) splitProblem ??= `Row ${row} has the split "${cell('split')}".`;
     if (part === undefined && flags.length > 0) {
-      const [unclear] = flags.find(([role]) => !TRUE.test(cell(role)) && !FALSE.test(cell(role))) ?? [];
-      if (unclear !== undefined) {
-        const remedy = `Use true or false, or ignore the column with --columns=${unclear}=`;
-        throw new DataTableError(path, `Row ${row} has "${cell(unclear)}" in ${nameOf(unclear)}. ${remedy}`);
+      const [nonBooleanRole] = flags.find(([role]) => !TRUE.test(cell(role)) && !FALSE.test(cell(role))) ?? [];
+      if (nonBooleanRole !== undefined) {
+        const remedy = `Use true or false, or ignore the column with --columns=${nonBooleanRole}=`;
+        throw new DataTableError(
+          path,
+          `Row ${row} has "${cell(nonBooleanRole)}" in ${nameOf(nonBooleanRole)}. ${remedy}`,
+        );
       }
       const [, flaggedPart] = flags.find(([role]) => TRUE.test(cell(role))) ?? [];
+      // A row without a true flag is a test row if `is_train` says false, and otherwise a training row.
       part = flaggedPart ?? (byRole.has('istrain') ? 'test' : 'train');
       isSplitByFlags = true;
     }
@@ -149,8 +153,8 @@ export async function readRows(
         'it was saved, so that different classes may share a label. Export it again as UTF-8.',
     );
   }
-  if (unknownSplit !== undefined) {
-    const problem = `${unknownSplit} Use train, val, test, query or gallery, or ignore the column with --columns=split=`;
+  if (splitProblem !== undefined) {
+    const problem = `${splitProblem} Use train, val, test, query or gallery, or ignore the column with --columns=split=`;
     // A column is only tentatively the split if its name, such as `set`, could mean something else.
     if (hasSplits || !columns.isSplitTentative) throw new DataTableError(path, problem);
     warnings.push(`the column ${nameOf('split')} of ${basename(path)} is not used as the split. ${problem}`);
@@ -173,7 +177,7 @@ export async function readRows(
   return { rows, description: description.join(', '), warnings };
 }
 
-/** Returns a check that two columns, seen row by row, map one to one. */
+/** Returns a check that two columns map one to one. It is called for each row, and remembers the earlier rows. */
 function sameGrouping(): (first: string, second: string) => boolean {
   const [forward, backward] = [new Map<string, string>(), new Map<string, string>()];
   return (first, second) => {
@@ -201,6 +205,7 @@ function assertConsistentQueryRoles(path: string, rows: readonly TableRow[]): vo
   );
 }
 
+/** Returns the roles of the columns that give a crop box, or none. A plain `box` column is ambiguous, and throws. */
 function boxRolesOf(path: string, { byRole }: Columns): readonly string[] {
   const forms = [['xyxy'], ['xywh'], ['x1', 'y1', 'x2', 'y2'], ['x1', 'y1', 'width', 'height']];
   const roles = forms.find((form) => form.every((role) => byRole.has(role)));
@@ -216,6 +221,7 @@ function landmarkRolesOf(path: string, { byRole }: Columns): readonly string[] {
   if (byRole.has('landmarks')) return ['landmarks'];
   const missing = LANDMARK_ROLES.filter((role) => !byRole.has(role));
   if (missing.length === 0) return LANDMARK_ROLES;
+  // A few columns may have the names of landmarks by accident.
   if (missing.length >= LANDMARK_ROLES.length / 2) return [];
   const flag = `--columns=${missing.map((role) => `${role}=NAME`).join(',')}`;
   throw new DataTableError(path, `Face alignment needs five landmarks, and some are missing. Name them with ${flag}.`);

@@ -21,6 +21,7 @@ const LABEL_NAMES = ['image/class/label', 'label', 'image/label', 'class', 'iden
 
 /** A record starts with its u64 length and that length's checksum. The data and its checksum follow. */
 const HEADER_BYTES = 12;
+const CHECKSUM_BYTES = 4;
 
 /**
  * Opens a TFRecord file or a folder of them, in which each record is a tf.train.Example with an encoded image and a
@@ -32,29 +33,30 @@ const HEADER_BYTES = 12;
  */
 export async function openTfRecord(path: string, options: LinkOptions & ProgressOptions): Promise<ImageDataset> {
   const files = recordFiles(path, options);
-  const offsets = column(Float64Array);
+  // Each column is a growable typed array with one entry for each image.
+  const imageOffsets = column(Float64Array);
   const sizes = column(Uint32Array);
   const fileOf = column(Uint16Array);
-  const recordOf = column(Float64Array);
+  const recordOffsets = column(Float64Array);
   const labels = labelledClasses();
   const reportProgress = walkProgress(files, options);
   for (const [file, filePath] of files.entries()) {
     for await (const { offset, image, label } of examplesOf(filePath)) {
-      offsets.push(image.offset);
+      imageOffsets.push(image.offset);
       sizes.push(image.bytes);
       fileOf.push(file);
-      recordOf.push(offset);
+      recordOffsets.push(offset);
       labels.push(label);
       reportProgress(file, image.offset + image.bytes);
     }
   }
-  const numItems = offsets.values().length;
+  const numItems = imageOffsets.values().length;
   if (numItems === 0) throw new NoImagesError(path, 'no record');
   const { classes, classIndex } = labels.finish();
   const name = basename(path);
   const fileAt = (index: number): string => files[fileOf.values()[index] as number] as string;
   const items = itemTable(numItems, (index) =>
-    lazyItem(() => `${basename(fileAt(index))}@${recordOf.values()[index]}`, {
+    lazyItem(() => `${basename(fileAt(index))}@${recordOffsets.values()[index]}`, {
       classIndex: classIndex[index] as number,
     }),
   );
@@ -67,7 +69,7 @@ export async function openTfRecord(path: string, options: LinkOptions & Progress
     locate: (index) => ({
       kind: 'bytes',
       path: fileAt(index),
-      offset: offsets.values()[index] as number,
+      offset: imageOffsets.values()[index] as number,
       bytes: sizes.values()[index] as number,
     }),
   });
@@ -110,17 +112,17 @@ async function* examplesOf(path: string): AsyncGenerator<FoundImage> {
       throw formatError(offset, 'a record length has a wrong checksum', 'length-checksum');
     }
     const length = Number(header.readBigUInt64LE());
-    if (length > MAX_IMAGE_BYTES || offset + HEADER_BYTES + length + 4 > file.bytes) {
+    if (length > MAX_IMAGE_BYTES || offset + HEADER_BYTES + length + CHECKSUM_BYTES > file.bytes) {
       const found = `a record of ${length} bytes where ${file.bytes - offset - HEADER_BYTES} are left`;
       throw formatError(offset, found, 'truncated');
     }
-    const record = await file.read(offset + HEADER_BYTES, length + 4);
+    const record = await file.read(offset + HEADER_BYTES, length + CHECKSUM_BYTES);
     const data = record.subarray(0, length);
     if (record.readUInt32LE(length) !== maskedCrc32c(data))
       throw formatError(offset, 'a record has a wrong checksum', 'data-checksum');
     const { image, label } = parseExample(data, (reason) => formatError(offset, reason));
     yield { offset, image: { offset: offset + HEADER_BYTES + image.offset, bytes: image.bytes }, label };
-    offset += HEADER_BYTES + length + 4;
+    offset += HEADER_BYTES + length + CHECKSUM_BYTES;
   }
 }
 

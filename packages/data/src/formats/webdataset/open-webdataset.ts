@@ -30,6 +30,7 @@ const LABEL_KEYS = ['label', 'class', 'cls', 'identity'];
  */
 export async function openWebDataset(path: string, options: LinkOptions & ProgressOptions): Promise<ImageDataset> {
   const shards = shardsOf(path, options);
+  // Each column is a growable array with one entry for each image. An image whose size exceeds 32 bits is skipped.
   const offsets = column(Float64Array);
   const sizes = column(Uint32Array);
   const shardOf = column(Uint16Array);
@@ -135,6 +136,7 @@ async function* samplesOf(path: string): AsyncGenerator<Sample> {
 function splitMemberName(name: string): { readonly key: string; readonly field: string } | null {
   const slash = name.lastIndexOf('/');
   const dot = name.indexOf('.', slash + 1);
+  // Hidden files, names without an extension and WebDataset's `__metadata__` files are not data.
   const isData = dot > slash + 1 && !/^__.*__/.test(name.slice(slash + 1));
   return isData ? { key: name.slice(0, dot), field: name.slice(dot + 1).toLowerCase() } : null;
 }

@@ -2,8 +2,10 @@ import type { FileWindow } from '../../core/window.ts';
 import { MAX_MEMBER_BYTES } from '../../limits.ts';
 
 // This reads ustar, GNU and pax archives (POSIX.1-2017 pax, "ustar Interchange Format"; GNU tar, "Basic Tar Format").
+// A header has the name at byte 0, the size at 124, the checksum at 148, the type at 156, a link's target at 157, the
+// format's signature at 257, and the name's prefix at 345.
 
-const BLOCK = 512;
+const BLOCK_BYTES = 512;
 
 type NameDecoder = (bytes: Buffer) => string;
 
@@ -29,15 +31,15 @@ export async function* tarMembers(
   let longLink: string | null = null;
   let pax = new Map<string, string>();
   for (let headerOffset = 0; headerOffset < file.bytes;) {
-    const header = Buffer.from(await file.read(headerOffset, BLOCK));
-    if (header.length < BLOCK) throw new Error(`at byte ${headerOffset}: it ends within a header`);
+    const header = Buffer.from(await file.read(headerOffset, BLOCK_BYTES));
+    if (header.length < BLOCK_BYTES) throw new Error(`at byte ${headerOffset}: it ends within a header`);
     if (header.every((byte) => byte === 0)) return;
     assertChecksum(header, headerOffset);
     // Types 0, NUL and 7 are files, 1 and 2 are hard and symbolic links, and 5 is a folder. The extended headers are L
     // and K (GNU's long name and link target), and x and g (pax, for one member and for all).
     const type = String.fromCharCode(header[156] as number);
     const bytes = Number(pax.get('size') ?? sizeOf(header, headerOffset));
-    const offset = headerOffset + BLOCK;
+    const offset = headerOffset + BLOCK_BYTES;
     if (!Number.isSafeInteger(bytes) || bytes < 0 || offset + bytes > file.bytes) {
       throw new Error(`at byte ${headerOffset}: a member of ${bytes} bytes lies beyond the end of the file`);
     }
@@ -57,7 +59,7 @@ export async function* tarMembers(
       longLink = null;
       pax = new Map();
     }
-    headerOffset = offset + Math.ceil(bytes / BLOCK) * BLOCK;
+    headerOffset = offset + Math.ceil(bytes / BLOCK_BYTES) * BLOCK_BYTES;
   }
   throw new Error(`at byte ${file.bytes}: it ends without the empty blocks that mark the end`);
 }
@@ -66,8 +68,8 @@ export async function* tarMembers(
 function assertChecksum(header: Buffer, headerOffset: number): void {
   if (headerOffset === 0 && header.readUInt16BE(0) === 0x1f8b) throw new Error('it is compressed; unpack it first');
   const stored = octal(header.subarray(148, 156));
-  let sum = 8 * 32;
-  for (let i = 0; i < BLOCK; i++) if (i < 148 || i >= 156) sum += header[i] as number;
+  let sum = 8 * 0x20; // These are the field's eight spaces.
+  for (let i = 0; i < BLOCK_BYTES; i++) if (i < 148 || i >= 156) sum += header[i] as number;
   if (stored === sum) return;
   const found = `its checksum is ${stored ?? 'no number'}, expected ${sum}`;
   throw new Error(`at byte ${headerOffset}: no header of a tar archive (${found})`);
