@@ -1,7 +1,8 @@
 import type { Pixels } from './pixels.ts';
 import { nearestSubpixel, SUBPIXELS, SHIFT, type VipsKernel } from './vips-weights.ts';
 
-const SCALE = 2 ** SHIFT;
+/** This is 1 in fixed point. Adding half of it before `>> SHIFT` rounds to the nearest integer. */
+const FIXED_ONE = 2 ** SHIFT;
 
 /** libvips up to 8.18 shifts every source coordinate by this many pixels, at any scale (resize.c). */
 const DISPLACEMENT = 0.5;
@@ -23,6 +24,7 @@ export function enlarge(image: Pixels, hscale: number, vscale: number, kernel: V
   const { channels, values } = image;
   const interpolate = kernel === 'linear' ? bilinear : bicubic;
   // To round as libvips does, this inverts the full matrix and accumulates the column coordinate step by step.
+  // So `inverse * vscale` is 1 / hscale, and `inverse * hscale` is 1 / vscale.
   const inverse = 1 / (hscale * vscale);
   const columns = tapsAlongAxis(image.width, hscale, kernel, (outIndex, border) => {
     let exact = left * (inverse * vscale) - DISPLACEMENT + border;
@@ -63,29 +65,29 @@ function tapsAlongAxis(
     const pixel = floor - border;
     return {
       from: [clamp(pixel - 1), clamp(pixel), clamp(pixel + 1), clamp(pixel + 2)],
-      weights: kernel === 'linear' ? Int32Array.of(Math.trunc((exact - floor) * SCALE)) : catmullRom(exact),
+      weights: kernel === 'linear' ? Int32Array.of(Math.trunc((exact - floor) * FIXED_ONE)) : catmullRom(exact),
     };
   });
 }
 
 type PixelAt = (row: number, column: number) => number;
 
-function bilinear(pixelAt: PixelAt, columns: Int32Array, rows: Int32Array): number {
-  const [fractionX, fractionY] = [columns[0] as number, rows[0] as number];
+function bilinear(pixelAt: PixelAt, weightsX: Int32Array, weightsY: Int32Array): number {
+  const [fractionX, fractionY] = [weightsX[0] as number, weightsY[0] as number];
   const lowerRight = (fractionY * fractionX) >> SHIFT;
-  const upperRight = ((SCALE - fractionY) * fractionX) >> SHIFT;
-  const [upperLeft, lowerLeft] = [SCALE - fractionY - upperRight, fractionY - lowerRight];
+  const upperRight = ((FIXED_ONE - fractionY) * fractionX) >> SHIFT;
+  const [upperLeft, lowerLeft] = [FIXED_ONE - fractionY - upperRight, fractionY - lowerRight];
   const upper = upperLeft * pixelAt(1, 1) + upperRight * pixelAt(1, 2);
   const lower = lowerLeft * pixelAt(2, 1) + lowerRight * pixelAt(2, 2);
-  return (upper + lower + SCALE / 2) >> SHIFT;
+  return (upper + lower + FIXED_ONE / 2) >> SHIFT;
 }
 
-function bicubic(pixelAt: PixelAt, columns: Int32Array, rows: Int32Array): number {
-  let sum = SCALE / 2;
+function bicubic(pixelAt: PixelAt, weightsX: Int32Array, weightsY: Int32Array): number {
+  let sum = FIXED_ONE / 2;
   for (let y = 0; y < 4; y++) {
-    let across = SCALE / 2;
-    for (let x = 0; x < 4; x++) across += (columns[x] as number) * pixelAt(y, x);
-    sum += (rows[y] as number) * (across >> SHIFT);
+    let across = FIXED_ONE / 2;
+    for (let x = 0; x < 4; x++) across += (weightsX[x] as number) * pixelAt(y, x);
+    sum += (weightsY[y] as number) * (across >> SHIFT);
   }
   return sum >> SHIFT;
 }
@@ -93,9 +95,12 @@ function bicubic(pixelAt: PixelAt, columns: Int32Array, rows: Int32Array): numbe
 /** Returns the four Catmull-Rom weights for a coordinate, which is rounded to 1/64 pixel. */
 function catmullRom(exact: number): Int32Array {
   const x = nearestSubpixel(exact) / SUBPIXELS;
-  const left = 1 - x;
-  const product = left * (-0.5 * x);
-  const [w0, w3] = [left * product, x * product];
+  // The outer weights are w0 = −x(1 − x)²/2 and w3 = −x²(1 − x)/2. With the inner two, a linear ramp stays exact.
+  const oneMinusX = 1 - x;
+  const product = oneMinusX * (-0.5 * x);
+  const [w0, w3] = [oneMinusX * product, x * product];
   const difference = w3 - w0;
-  return Int32Array.from([w0, left - w0 + difference, x - w3 - difference, w3], (weight) => Math.trunc(weight * SCALE));
+  return Int32Array.from([w0, oneMinusX - w0 + difference, x - w3 - difference, w3], (weight) =>
+    Math.trunc(weight * FIXED_ONE),
+  );
 }
