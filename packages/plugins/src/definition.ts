@@ -53,6 +53,7 @@ export function define<Spec extends { readonly name: string }>(type: DefinitionT
   if (typeof options !== 'object' || options === null || Array.isArray(options) || '~standard' in options) {
     reject('expected options with a default or a schema for each key, such as { margin: 0.2, k: z.int().default(4) }');
   }
+  // A loss's level says whether it compares samples with each other or with class weights.
   if (level !== 'pair' && level !== 'class') reject(`expected "pair" or "class" as level, got ${describeValue(level)}`);
   return { ...spec, defines: type };
 }

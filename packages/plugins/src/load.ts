@@ -30,9 +30,9 @@ let lastImport: Promise<unknown> = Promise.resolve();
  *
  * @throws PluginError (`CIRCLET_PLUGIN_LOAD`, `CIRCLET_PLUGIN_DEFINITION`)
  */
-export async function loadPlugins(named: readonly string[]): Promise<Plugins> {
-  if (named.length === 0) return NO_PLUGINS;
-  const files = [...new Set(named.map(pluginFile))];
+export async function loadPlugins(userPaths: readonly string[]): Promise<Plugins> {
+  if (userPaths.length === 0) return NO_PLUGINS;
+  const files = [...new Set(userPaths.map(resolvePluginFile))];
   const hashes: string[] = [];
   const definitions: Definition[] = [];
   for (const file of files) {
@@ -48,14 +48,15 @@ export async function loadPlugins(named: readonly string[]): Promise<Plugins> {
           `the ${defines} ${name} is defined twice, in ${other.file ?? ''} and in ${file}. Rename one, or pass only one of them.`,
         );
       }
+      // Unlike `hash`, which stored runs hold, the full hash also follows absolute, `#` and extensionless imports.
       definitions.push({ ...definition, file, sourceHash: fullSourceHash(file) });
     }
   }
   return { files, hash: hashOf(hashes.sort()), definitions };
 }
 
-function pluginFile(named: string): string {
-  const path = resolve(named);
+function resolvePluginFile(userPath: string): string {
+  const path = resolve(userPath);
   if (!isFile(path)) {
     throw new PluginLoadError(
       `there is no plugin file at ${path}. --plugin is relative to the working directory, and a recipe's plugins to the recipe file.`,
@@ -84,6 +85,7 @@ async function importPlugin(file: string): Promise<{ readonly hash: string; read
   } catch (cause) {
     const location =
       locationInPlugin(cause) ?? (cause instanceof SyntaxError ? locateSyntaxError(file) : undefined) ?? file;
+    // A PluginError comes from a `define…` call that the file made while it was imported.
     const ErrorClass = isPluginError(cause) ? PluginDefinitionError : PluginLoadError;
     throw new ErrorClass(`the plugin ${location} cannot be loaded: ${reasonOf(cause)}`, { cause });
   }
