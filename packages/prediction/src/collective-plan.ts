@@ -42,13 +42,14 @@ export function allReduceMoves(bytes: number, cluster: Cluster, algorithm: Strat
 }
 
 /**
- * Returns the steps of an all-gather to which each rank contributes `bytes`. The ranks of one local rank gather between
+ * Returns the steps of an all-gather to which each rank contributes `bytes`. Ranks with equal local rank gather between
  * the hosts at doubling distances (Bruck et al., 1997), and then each host's ranks exchange what they have.
  */
 export function allGatherMoves(bytes: number, cluster: Cluster): readonly Move[] {
   const { numHosts, perHost } = hostsOf(cluster);
   const betweenHosts = Array.from({ length: Math.ceil(Math.log2(numHosts)) }, (_, round): Move => ({
     to: (rank) => (rank + 2 ** round * perHost) % cluster.workers,
+    // A rank has the data of 2^round hosts by this round, and sends no more than its peer still lacks.
     bytes: bytes * Math.min(2 ** round, numHosts - 2 ** round),
     adds: false,
     isPipelined: false,
@@ -59,12 +60,14 @@ export function allGatherMoves(bytes: number, cluster: Cluster): readonly Move[]
 /** Returns the steps of a reduce-scatter of `bytes`, which are those of the all-gather in reverse. */
 export function reduceScatterMoves(bytes: number, cluster: Cluster): readonly Move[] {
   const moves = allGatherMoves(bytes / cluster.workers, cluster);
-  const numWithin = hostsOf(cluster).perHost - 1;
-  const betweenHosts = moves.slice(0, moves.length - numWithin);
-  return [...moves.slice(betweenHosts.length), ...betweenHosts.reverse()].map((move) => ({ ...move, adds: true }));
+  const numMovesWithinHost = hostsOf(cluster).perHost - 1;
+  const betweenHosts = moves.slice(0, moves.length - numMovesWithinHost);
+  const withinHost = moves.slice(betweenHosts.length);
+  return [...withinHost, ...betweenHosts.reverse()].map((move) => ({ ...move, adds: true }));
 }
 
 function nextWithinHost(perHost: number): Move['to'] {
+  // This is the host's first rank plus the next local rank.
   return (rank) => rank - (rank % perHost) + ((rank + 1) % perHost);
 }
 

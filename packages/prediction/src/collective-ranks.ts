@@ -33,9 +33,9 @@ interface LaneState {
   move: number;
   chunk: number;
   /** The number of chunks of the current op that have been received and added. */
-  numDone: number;
+  numChunksDone: number;
   /** These messages arrived before their turn. */
-  early: Message[];
+  buffered: Message[];
 }
 
 /**
@@ -46,18 +46,20 @@ interface LaneState {
 export function collectiveRanks(options: CollectiveRanksOptions): CollectiveRanks {
   const { collectives, cluster, numRanks, perHost, numLanes, events, onBegin, onEnd } = options;
   const opsByLane = Array.from({ length: numLanes }, (_, lane) => collectives.filter((each) => each.lane === lane));
+  // `lanes` is a flattened [rank, lane] table, and `isReady` a flattened [rank, op] table.
   const lanes = Array.from({ length: numRanks * numLanes }, (_, index): LaneState => ({
     ops: opsByLane[index % numLanes] as Collective[],
     position: 0,
     isRunning: false,
     move: 0,
     chunk: 0,
-    numDone: 0,
-    early: [],
+    numChunksDone: 0,
+    buffered: [],
   }));
   const isReady = new Uint8Array(numRanks * collectives.length);
   // A rank adds one chunk at a time. This holds the simulated time at which each rank can add the next.
   const adderFreeAt = new Float64Array(numRanks);
+  // An op's `chunks` holds the number of chunks in each of its moves.
   const numChunksByOp = collectives.map(({ chunks }) => chunks.reduce((sum, count) => sum + count, 0));
   const { send } = network({ cluster, numRanks, numLanes, perHost, events, onArrival });
 
@@ -66,7 +68,7 @@ export function collectiveRanks(options: CollectiveRanksOptions): CollectiveRank
     const collective = state.ops[state.position];
     if (collective === undefined || state.isRunning) return;
     if (isReady[rank * collectives.length + collective.index] === 0) return;
-    Object.assign(state, { isRunning: true, move: 0, chunk: 0, numDone: 0 });
+    Object.assign(state, { isRunning: true, move: 0, chunk: 0, numChunksDone: 0 });
     onBegin(rank, collective);
     if (collective.moves.length === 0) finish(rank, state, collective);
     else {
@@ -92,7 +94,7 @@ export function collectiveRanks(options: CollectiveRanksOptions): CollectiveRank
   function onArrival(message: Message): void {
     const state = lanes[message.to * numLanes + message.lane] as LaneState;
     if (!isExpected(state, message)) {
-      state.early.push(message);
+      state.buffered.push(message);
       return;
     }
     receive(message.to, state, message);
@@ -105,9 +107,9 @@ export function collectiveRanks(options: CollectiveRanksOptions): CollectiveRank
 
   function receiveBuffered(rank: number, state: LaneState): void {
     for (;;) {
-      const index = state.early.findIndex((message) => isExpected(state, message));
+      const index = state.buffered.findIndex((message) => isExpected(state, message));
       if (index < 0) return;
-      const [message] = state.early.splice(index, 1);
+      const [message] = state.buffered.splice(index, 1);
       receive(rank, state, message as Message);
     }
   }
@@ -128,14 +130,14 @@ export function collectiveRanks(options: CollectiveRanksOptions): CollectiveRank
   }
 
   function onChunkDone(rank: number, state: LaneState, collective: Collective, move: number, chunk: number): void {
-    state.numDone++;
+    state.numChunksDone++;
     const next = collective.moves[move + 1];
     if (next?.isPipelined === true) sendChunk(rank, collective, move + 1, chunk);
     // Additions end in order, so a step is complete with its last chunk.
     else if (next !== undefined && chunk === (collective.chunks[move] as number) - 1) {
       sendMove(rank, collective, move + 1);
     }
-    if (state.numDone === numChunksByOp[collective.index]) finish(rank, state, collective);
+    if (state.numChunksDone === numChunksByOp[collective.index]) finish(rank, state, collective);
   }
 
   function finish(rank: number, state: LaneState, collective: Collective): void {

@@ -33,8 +33,9 @@ interface Stream {
 export interface NetworkOptions {
   readonly cluster: Cluster;
   readonly numRanks: number;
+  /** The number of streams (lanes) of each rank. */
   readonly numLanes: number;
-  /** The number of ranks on each host. `numLanes` is the number of streams of each rank. */
+  /** The number of ranks on each host. */
   readonly perHost: number;
   readonly events: EventQueue;
   readonly onArrival: (message: Message) => void;
@@ -54,39 +55,40 @@ export function network({ cluster, numRanks, numLanes, perHost, events, onArriva
     willWake: false,
   }));
   const numHosts = numRanks / perHost;
-  const outFreeAt = new Float64Array(numHosts);
-  const inFreeAt = new Float64Array(numHosts);
-  const localFreeAt = new Float64Array(numRanks);
+  // These hold the times at which each host's uplink and downlink, and each rank's shared memory, become free.
+  const uplinkFreeAt = new Float64Array(numHosts);
+  const downlinkFreeAt = new Float64Array(numHosts);
+  const memoryFreeAt = new Float64Array(numRanks);
 
   /** Reserves both hosts' links for a message, and returns when its last byte has passed them, without the latency. */
-  const throughLink = ({ from, to, bytes, isUrgent }: Message): number => {
+  const reserveLinks = ({ from, to, bytes, isUrgent }: Message): number => {
     const seconds = bytes / link.bytesPerSecond;
     const fromHost = Math.floor(from / perHost);
     const toHost = Math.floor(to / perHost);
     const now = events.nowSeconds;
     if (isUrgent) {
-      outFreeAt[fromHost] = Math.max(now, outFreeAt[fromHost] as number) + seconds;
-      inFreeAt[toHost] = Math.max(now, inFreeAt[toHost] as number) + seconds;
+      uplinkFreeAt[fromHost] = Math.max(now, uplinkFreeAt[fromHost] as number) + seconds;
+      downlinkFreeAt[toHost] = Math.max(now, downlinkFreeAt[toHost] as number) + seconds;
       return now + seconds;
     }
-    const begin = Math.max(now, outFreeAt[fromHost] as number);
-    outFreeAt[fromHost] = begin + seconds;
-    const end = Math.max(begin, inFreeAt[toHost] as number) + seconds;
-    inFreeAt[toHost] = end;
+    const begin = Math.max(now, uplinkFreeAt[fromHost] as number);
+    uplinkFreeAt[fromHost] = begin + seconds;
+    const end = Math.max(begin, downlinkFreeAt[toHost] as number) + seconds;
+    downlinkFreeAt[toHost] = end;
     return end;
   };
 
-  const throughMemory = ({ from, bytes }: Message): number => {
-    const end = Math.max(events.nowSeconds, localFreeAt[from] as number) + bytes / localLink.bytesPerSecond;
-    localFreeAt[from] = end;
+  const reserveMemory = ({ from, bytes }: Message): number => {
+    const end = Math.max(events.nowSeconds, memoryFreeAt[from] as number) + bytes / localLink.bytesPerSecond;
+    memoryFreeAt[from] = end;
     return end;
   };
 
   const transmit = (stream: Stream, message: Message): void => {
     const { isLocal, bytes } = message;
     const end = isLocal
-      ? throughMemory(message)
-      : Math.max(throughLink(message), events.nowSeconds + bytes / laneBytesPerSecond);
+      ? reserveMemory(message)
+      : Math.max(reserveLinks(message), events.nowSeconds + bytes / laneBytesPerSecond);
     stream.freeAt = end;
     const { latencySeconds } = isLocal ? localLink : link;
     events.at(end + latencySeconds, () => onArrival(message));

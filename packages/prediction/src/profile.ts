@@ -62,6 +62,8 @@ export interface Exchange {
   readonly readySeconds: number;
 }
 
+const FLOAT32_BYTES = 4;
+
 const seconds = z.number().nonnegative();
 const schema: z.ZodType<StepProfile> = z.strictObject({
   version: z.literal(1),
@@ -98,7 +100,7 @@ const schema: z.ZodType<StepProfile> = z.strictObject({
     .optional(),
 });
 
-/** Parses and validates profile.json, which errors call `source`. @throws ProfileInvalidError with all problems */
+/** Parses and validates profile.json, named `source` in errors. @throws ProfileInvalidError with all problems */
 export function parseProfile(text: string, source: string): StepProfile {
   const invalid = (problem: string, options?: ErrorOptions) => new ProfileInvalidError(source, [problem], options);
   const bytes = Buffer.byteLength(text);
@@ -119,7 +121,10 @@ export function parseProfile(text: string, source: string): StepProfile {
   const exchanged = data.exchanges.reduce((sum, exchange) => sum + exchange.bytes, 0);
   if (exchanged > MAX_EXCHANGED_BYTES)
     throw invalid(`exchanges of ${exchanged} bytes, more than ${MAX_EXCHANGED_BYTES}`);
-  const matrixBytes = (data.matrices ?? []).reduce((sum, each) => sum + 4 * each.count * each.rows * each.columns, 0);
+  const matrixBytes = (data.matrices ?? []).reduce(
+    (sum, each) => sum + FLOAT32_BYTES * each.count * each.rows * each.columns,
+    0,
+  );
   if (matrixBytes > MAX_EXCHANGED_BYTES)
     throw invalid(`matrices of ${matrixBytes} bytes, more than ${MAX_EXCHANGED_BYTES}`);
   const late = data.exchanges.find(({ readySeconds }) => readySeconds > data.computeSeconds);

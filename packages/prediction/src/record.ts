@@ -4,10 +4,11 @@ import type { Exchange, StepProfile } from './profile.ts';
 
 /** The measured times of one step on one rank. */
 export interface MeasuredStep {
+  /** The wait for the batch. */
   readonly dataSeconds: number;
   /** The duration of the forward and backward pass, including the all-reduce. */
   readonly gradientSeconds: number;
-  /** The duration of the optimizer's update. `dataSeconds` is the wait for the batch. */
+  /** The duration of the optimizer's update. */
   readonly applySeconds: number;
   /** The collective ops in the order in which they started. Their times count from the start of the forward pass. */
   readonly exchanges: readonly MeasuredExchange[];
@@ -25,7 +26,7 @@ const WARM_UP_STEPS = 3;
 const MAX_STEPS = 200;
 
 /** This factor turns the median absolute deviation into a standard deviation that outliers do not affect. */
-const DEVIATIONS_PER_MEDIAN_DISTANCE = 1.4826;
+const MAD_TO_STD = 1.4826;
 
 /** Collects the steps of one rank for a profile, the typical step's timing from which larger runs are predicted. */
 export interface StepRecorder {
@@ -44,7 +45,7 @@ export interface ProfileFacts extends Pick<StepProfile, 'name' | 'images' | 'wir
  * workers.
  */
 export function stepRecorder(): StepRecorder {
-  const steps: ComputedStep[] = [];
+  const steps: StepWithoutWaits[] = [];
   let numSeen = 0;
   let isCompressed = false;
   return {
@@ -64,9 +65,9 @@ export function stepRecorder(): StepRecorder {
     profile({ measured, ...info }) {
       const [first] = steps;
       if (first === undefined || first.exchanges.length === 0) return null;
-      const medianOf = (value: (step: ComputedStep) => number): number => rounded(median(steps.map(value)));
+      const medianOf = (value: (step: StepWithoutWaits) => number): number => rounded(median(steps.map(value)));
       const computeSeconds = medianOf((step) => step.computeSeconds);
-      const distance = median(steps.map((step) => Math.abs(step.computeSeconds - computeSeconds)));
+      const medianDeviation = median(steps.map((step) => Math.abs(step.computeSeconds - computeSeconds)));
       return {
         version: 1,
         ...info,
@@ -75,7 +76,7 @@ export function stepRecorder(): StepRecorder {
         computeSeconds,
         settleSeconds: medianOf((step) => step.settleSeconds),
         applySeconds: medianOf((step) => step.applySeconds),
-        computeSpread: rounded((DEVIATIONS_PER_MEDIAN_DISTANCE * distance) / computeSeconds),
+        computeSpread: rounded((MAD_TO_STD * medianDeviation) / computeSeconds),
         exchanges: first.exchanges.map(({ name, kind, lane, bytes }, index) => {
           const ready = medianOf((step) => step.exchanges[index]?.readySeconds ?? computeSeconds);
           // The median of an op's ready time can exceed the median of the whole pass.
@@ -86,7 +87,7 @@ export function stepRecorder(): StepRecorder {
   };
 }
 
-interface ComputedStep {
+interface StepWithoutWaits {
   readonly dataSeconds: number;
   readonly computeSeconds: number;
   /** The time from the end of the last collective op until the gradients are ready for the optimizer. */
@@ -113,16 +114,20 @@ export function secondsWaited(exchanges: readonly MeasuredExchange[], until: num
   return waited;
 }
 
-function withoutWaiting({ dataSeconds, gradientSeconds, applySeconds, exchanges }: MeasuredStep): ComputedStep {
-  const computedUntil = (at: number): number => at - secondsWaited(exchanges, at);
+function withoutWaiting({ dataSeconds, gradientSeconds, applySeconds, exchanges }: MeasuredStep): StepWithoutWaits {
+  const computeSecondsUntil = (at: number): number => at - secondsWaited(exchanges, at);
+  // The backward pass ends when it has produced the input of the last collective op.
   const backwardEnd = Math.max(0, ...exchanges.map(({ readySeconds }) => readySeconds));
   const lastEnd = Math.max(backwardEnd, ...exchanges.map(({ endSeconds }) => endSeconds));
   return {
     dataSeconds,
-    computeSeconds: computedUntil(backwardEnd),
+    computeSeconds: computeSecondsUntil(backwardEnd),
     settleSeconds: Math.max(0, gradientSeconds - lastEnd),
     applySeconds,
-    exchanges: exchanges.map(({ endSeconds: _, ...op }) => ({ ...op, readySeconds: computedUntil(op.readySeconds) })),
+    exchanges: exchanges.map(({ endSeconds: _, ...op }) => ({
+      ...op,
+      readySeconds: computeSecondsUntil(op.readySeconds),
+    })),
   };
 }
 

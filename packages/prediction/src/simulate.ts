@@ -58,7 +58,7 @@ export function simulate(
   const applyUpdate = (): void => {
     stepSeconds = Math.max(stepSeconds, events.nowSeconds + profile.applySeconds);
   };
-  const onGradientPart = (rank: number): void => {
+  const onBucketOrBackwardEnd = (rank: number): void => {
     const left = (numAwaited[rank] ?? 0) - 1;
     numAwaited[rank] = left;
     // After its last bucket, a rank hashes its weights and takes the gradient norm, which lasts `settleSeconds`.
@@ -70,6 +70,7 @@ export function simulate(
     cluster,
     numRanks,
     perHost,
+    // Urgent ops have one stream of their own.
     numLanes: strategy.lanes + 1,
     events,
     onBegin(rank, { isUrgent }) {
@@ -79,10 +80,11 @@ export function simulate(
       if (isUrgent) computing.resume(rank);
       else {
         if (rank === 0) timer.ends(events.nowSeconds);
-        onGradientPart(rank);
+        onBucketOrBackwardEnd(rank);
       }
     },
   });
+  // This simulates the passes. At each mark an op's input is ready, and a blocking op pauses the rank until `resume`.
   const computing: Computation = computation({
     numRanks,
     marks: collectives
@@ -96,7 +98,7 @@ export function simulate(
     onEnd(rank) {
       backwardEndSeconds = Math.max(backwardEndSeconds, events.nowSeconds);
       if (rank === 0) timer.backwardEnds(events.nowSeconds);
-      onGradientPart(rank);
+      onBucketOrBackwardEnd(rank);
     },
   });
 
@@ -116,19 +118,19 @@ interface AllReduceTimer {
 
 function allReduceTimer(): AllReduceTimer {
   let numInFlight = 0;
-  let since = 0;
+  let lastChangeSeconds = 0;
   let reduceSeconds = 0;
   let hiddenSeconds: number | undefined;
-  const busySecondsAt = (nowSeconds: number) => reduceSeconds + (numInFlight > 0 ? nowSeconds - since : 0);
+  const busySecondsAt = (nowSeconds: number) => reduceSeconds + (numInFlight > 0 ? nowSeconds - lastChangeSeconds : 0);
   return {
     begins(nowSeconds) {
       reduceSeconds = busySecondsAt(nowSeconds);
-      since = nowSeconds;
+      lastChangeSeconds = nowSeconds;
       numInFlight++;
     },
     ends(nowSeconds) {
       reduceSeconds = busySecondsAt(nowSeconds);
-      since = nowSeconds;
+      lastChangeSeconds = nowSeconds;
       numInFlight--;
     },
     backwardEnds: (nowSeconds) => void (hiddenSeconds = busySecondsAt(nowSeconds)),
