@@ -121,7 +121,7 @@ export function encodeControl<K extends ControlKind>(
 
 /** Every rank's `prepare` lists all members. That list is encoded once for all of them. */
 const encodedMembers = new WeakMap<object, Uint8Array>();
-/** This is the tag of the envelope's field 21, `prepare`, which is length-delimited. */
+/** A protobuf tag is `(field number << 3) | wire type`. `prepare` is field 21, and type 2 is length-delimited. */
 const PREPARE_TAG = (21 << 3) | 2;
 
 /** Protobuf allows fields in any order, so a message can be put together from parts that were encoded separately. */
@@ -132,17 +132,17 @@ function encodePrepare({ members, ...rest }: ControlBodies['prepare'], head: Par
     if (problem !== null) throw new ProtocolBodyError('prepare', problem);
     return Prepare.encode(part).finish();
   };
-  const list = encodedMembers.get(members) ?? encodePart({ members });
-  encodedMembers.set(members, list);
-  const own = encodePart(rest);
+  const memberBytes = encodedMembers.get(members) ?? encodePart({ members });
+  encodedMembers.set(members, memberBytes);
+  const restBytes = encodePart(rest);
   const writer = Envelope.encode({ version: PROTOCOL_VERSION, ...head });
   return Buffer.concat([
     writer
       .uint32(PREPARE_TAG)
-      .uint32(own.length + list.length)
+      .uint32(restBytes.length + memberBytes.length)
       .finish(),
-    own,
-    list,
+    restBytes,
+    memberBytes,
   ]);
 }
 
@@ -164,14 +164,14 @@ export function decodeEnvelope(bytes: Uint8Array): { readonly message: ControlMe
     );
   }
   const { Envelope, Version } = circlet.control;
-  const { version } = decoded(bytes, () => Version.decode(bytes));
+  const { version } = decodeOrThrow(bytes, () => Version.decode(bytes));
   if (version !== PROTOCOL_VERSION) throw new ProtocolVersionError(version, PROTOCOL_VERSION);
   const fields = numFields(bytes);
   if (fields === null) throw malformedError(bytes);
   if (fields > MAX_CONTROL_FIELDS) {
     throw new ProtocolMessageError(`expected a control message of at most ${MAX_CONTROL_FIELDS} fields, got ${fields}`);
   }
-  const envelope = decoded(bytes, () => Envelope.decode(bytes));
+  const envelope = decodeOrThrow(bytes, () => Envelope.decode(bytes));
   const options = { defaults: true, arrays: true, longs: Number, oneofs: true };
   const plain = Envelope.toObject(envelope, options) as Record<string, unknown> & ControlHead & { body?: ControlKind };
   // `body` is a protobuf oneof, so `plain.body` holds the name of the field that is set.
@@ -184,7 +184,7 @@ export function decodeEnvelope(bytes: Uint8Array): { readonly message: ControlMe
   return { message, head: { incarnation: plain.incarnation, sequence: plain.sequence } };
 }
 
-function decoded<T>(bytes: Uint8Array, decode: () => T): T {
+function decodeOrThrow<T>(bytes: Uint8Array, decode: () => T): T {
   try {
     return decode();
   } catch (cause) {
