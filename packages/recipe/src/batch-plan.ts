@@ -55,13 +55,15 @@ export function memoryPlans(recipe: Recipe, numMicroBatches: number, isRecompute
   if (model.linearProbe === true) return plans;
   const checkpointing = !isRecomputeSet && model.recompute.length === 0 && !needsPlugin('backbone', model.backbone);
   if (checkpointing) plans.push({ numShards: numMicroBatches, checkpointing });
+  // Micro-batches keep their size if the user has chosen it (`shardSize`), or if smaller ones would save nothing.
   if (batch.shardSize !== null || allAtOnceSetting(recipe) !== null) return plans;
   const minSize = model.batchNorm === 'frozen' || model.backbone === 'vit' ? 1 : MIN_BATCH_NORM_IMAGES;
+  let previousCount = numMicroBatches;
   for (let count = 2 * numMicroBatches; count * minSize <= batch.global; count += 1) {
-    if (batch.global % count !== 0) continue;
-    plans.push({ numShards: count, checkpointing });
     // Each plan has at least twice as many micro-batches as the one before.
-    count = 2 * count - 1;
+    if (count < 2 * previousCount || batch.global % count !== 0) continue;
+    plans.push({ numShards: count, checkpointing });
+    previousCount = count;
   }
   return plans;
 }

@@ -73,6 +73,7 @@ export function crossProblems(recipe: Recipe): string[] {
   );
   for (const [index, { parts }] of losses.entries()) {
     if (parts === null) continue;
+    // The loss cuts the embedding into `of` equal parts, and may use only the `first` few of them.
     const { of, first } = parts;
     reportIf(
       model.embeddingDimension % of !== 0,
@@ -203,7 +204,8 @@ function unsupportedKeyProblems(model: ModelRecipe): string[] {
     dropout: `${backbone} has no dropout layer to apply ${model.dropout} to; set it to 0`,
   };
   const declared = BUILT_IN_BACKBONES.find(({ name }) => name === backbone)?.options ?? {};
-  // A key counts as set if it differs from its default. A `depth` that repeats a ResNet's name is harmless.
+  // A key counts as set if it differs from its default, which its schema gives for undefined. A `depth` that repeats a
+  // ResNet's name is harmless. `messages` is spread first only to set the order of the keys.
   return (Object.keys({ ...messages, ...backboneKeys }) as (keyof typeof backboneKeys)[])
     .filter((key) => !(key in declared) && model[key] !== backboneKeys[key].parse(undefined))
     .filter((key) => key !== 'depth' || backbone !== `resnet${depth}`)

@@ -43,27 +43,28 @@ export function overrideWritten(
 ): WrittenRecipe {
   const document = structuredClone(recipe) as unknown as Record<string, unknown>;
   const problems: string[] = [];
-  const written = new Set(Object.keys(overrides).map((key) => pathOf(key).join('.')));
+  const overriddenKeys = new Set(Object.keys(overrides).map((key) => pathOf(key).join('.')));
+  // This maps each key, with its alias resolved, to the spelling and the value of its latest override.
   const applied = new Map<string, readonly [spelling: string, value: unknown]>();
   for (const [key, value] of Object.entries(overrides)) {
     const spelling = pathOf(key).join('.');
     const path = pathOf(resolveAliasInKey(spelling));
-    const [parent, last = ''] = [path.slice(0, -1), path.at(-1)];
+    const [parent, leafKey = ''] = [path.slice(0, -1), path.at(-1)];
     const container = containerAt(document, parent);
-    if (container === undefined || !isSettable(container, String(last))) {
+    if (container === undefined || !isSettable(container, String(leafKey))) {
       problems.push(`${key}: the recipe has no such key${hintFor(path)}`);
       continue;
     }
-    container[last] = typeof value === 'string' ? valueOf(value, path) : value;
+    container[leafKey] = typeof value === 'string' ? parseValue(value, path) : value;
     // A key and its alias may both be set only to the same value.
     const earlier = applied.get(path.join('.'));
-    if (earlier !== undefined && earlier[0] !== spelling) assertSameValue(earlier, [spelling, container[last]]);
-    applied.set(path.join('.'), [spelling, container[last]]);
+    if (earlier !== undefined && earlier[0] !== spelling) assertSameValue(earlier, [spelling, container[leafKey]]);
+    applied.set(path.join('.'), [spelling, container[leafKey]]);
     // A new `kind`, as from sgd to adam, drops the keys that only other kinds have, unless an override sets them.
-    if (last !== 'kind' || typeof container[last] !== 'string') continue;
-    const [keysOfAnyKind, keysOfNewKind] = [keysAt(parent), keysAt(parent, container[last])];
+    if (leafKey !== 'kind' || typeof container[leafKey] !== 'string') continue;
+    const [keysOfAnyKind, keysOfNewKind] = [keysAt(parent), keysAt(parent, container[leafKey])];
     for (const name of keysOfAnyKind.keys()) {
-      if (!keysOfNewKind.has(name) && !written.has([...parent, name].join('.')))
+      if (!keysOfNewKind.has(name) && !overriddenKeys.has([...parent, name].join('.')))
         Reflect.deleteProperty(container, name);
     }
   }
@@ -84,7 +85,7 @@ export function valuesByKey(overrides: Readonly<Record<string, unknown>>): Recor
   };
   for (const [key, value] of Object.entries(overrides)) {
     const path = pathOf(key);
-    add(path.join('.'), typeof value === 'string' ? valueOf(value, path) : value);
+    add(path.join('.'), typeof value === 'string' ? parseValue(value, path) : value);
   }
   return Object.fromEntries(values);
 }
@@ -97,7 +98,7 @@ function pathOf(key: string): Path {
   return parts.map((part) => (/^\d{1,9}$/.test(part) ? Number(part) : part));
 }
 
-/** Returns the mapping or list at a path, and creates missing mappings that the schema allows. It skips `__proto__`. */
+/** Returns the mapping or list at a path, and creates missing mappings that the schema allows. Only own keys count. */
 function containerAt(document: Record<string, unknown>, path: Path): Record<string, unknown> | undefined {
   let container = document;
   for (const [depth, part] of path.entries()) {
@@ -128,12 +129,12 @@ function hintFor(path: Path): string {
 }
 
 /** An override cannot lengthen a list. A mapping takes any key here, and the schema checks it later. */
-function isSettable(container: Record<string, unknown>, last: string): boolean {
-  if (Array.isArray(container)) return /^\d+$/.test(last) && Object.hasOwn(container, last);
-  return last !== '__proto__';
+function isSettable(container: Record<string, unknown>, leafKey: string): boolean {
+  if (Array.isArray(container)) return /^\d+$/.test(leafKey) && Object.hasOwn(container, leafKey);
+  return leafKey !== '__proto__';
 }
 
-function valueOf(text: string, path: Path): unknown {
+function parseValue(text: string, path: Path): unknown {
   if (isTextAt(path) && !/^(|null|".*"|'.*')$/s.test(text)) return text;
   try {
     return readYaml(text);

@@ -60,14 +60,15 @@ export function checkSchema(document: unknown): WrittenRecipe {
   const result = schema.safeParse(value, { reportInput: true });
   if (!result.success) throw new RecipeInvalidError(problemsOf(result.error.issues));
   const { model } = result.data;
+  // A ViT's embedding dimension defaults to its number of features, not to the schema's default.
   const hasDimension = (value as { model: { embeddingDimension?: number } }).model.embeddingDimension !== undefined;
   if (model.backbone !== 'vit' || hasDimension) return result.data;
   return { ...result.data, model: { ...model, embeddingDimension: vitFeatures(model) } };
 }
 
 /**
- * Resolves every `auto`, then checks that the keys fit each other. Class weights that could be either sharded or
- * replicated come out replicated, because the number of classes is not known here; see `shardedIfLarge`.
+ * Resolves every `auto`, then checks that the keys fit each other. `head.sharded: auto` shards the class weights
+ * only if another key requires it, because the number of classes is not known here; see `shardedIfLarge`.
  */
 export function settleRecipe(written: WrittenRecipe, auto: Recipe['precision']): Recipe {
   const { precision, head } = written;

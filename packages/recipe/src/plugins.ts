@@ -44,39 +44,46 @@ export function resolvePlugins<R extends WrittenRecipe>(recipe: R, plugins: Plug
   for (const [type, names] of Object.entries(BUILT_IN)) mustNotShadow(plugins, type as DefinitionType, names);
   const problems: string[] = [];
   const find = (type: DefinitionType, name: string): Definition => definitionFor(recipe, plugins, type, name);
-  const optionsOf = (definition: Definition, path: string, given: OptionValues | undefined): OptionValues => {
+  const checkAndCollectProblems = (
+    definition: Definition,
+    path: string,
+    given: OptionValues | undefined,
+  ): OptionValues => {
     const checked = checkOptions(definition, given);
     problems.push(...checked.problems.map((problem) => `${path}.${problem}`));
     return checked.values;
   };
-  const section = <S extends { readonly options?: OptionValues | undefined }>(
+  const withCheckedOptions = <S extends { readonly options?: OptionValues | undefined }>(
     type: DefinitionType,
     name: string,
     path: string,
     written: S,
   ): S =>
-    needsPlugin(type, name) ? { ...written, options: optionsOf(find(type, name), path, written.options) } : written;
+    needsPlugin(type, name)
+      ? { ...written, options: checkAndCollectProblems(find(type, name), path, written.options) }
+      : written;
   const resolveLoss = (loss: LossRecipe, index: number): LossRecipe => {
     if (!isPluginLoss(loss)) return loss;
     const definition: Definition & Pick<PluginLossRecipe, 'level'> = find('loss', loss.kind);
     return {
       ...loss,
       level: definition.level ?? 'pair',
-      options: optionsOf(definition, `losses[${index}]`, loss.options),
+      options: checkAndCollectProblems(definition, `losses[${index}]`, loss.options),
     };
   };
   const { name, description, plugins: _files, pluginsHash: _hash, model, losses, data, ...rest } = recipe;
   const transforms = data.transforms?.map((entry, index) =>
-    section('transform', entry.kind, `data.transforms[${index}]`, entry),
+    withCheckedOptions('transform', entry.kind, `data.transforms[${index}]`, entry),
   );
+  // The keys are listed in the order in which the recipe is printed.
   const resolved = {
     name,
     description,
     ...(plugins.files.length === 0 ? {} : { plugins: plugins.files, pluginsHash: plugins.hash }),
-    model: section('backbone', model.backbone, 'model.options', model),
+    model: withCheckedOptions('backbone', model.backbone, 'model.options', model),
     losses: losses.map(resolveLoss),
     data: {
-      ...section('dataset', data.kind, 'data.options', data),
+      ...withCheckedOptions('dataset', data.kind, 'data.options', data),
       ...(transforms === undefined ? {} : { transforms }),
     },
     ...rest,

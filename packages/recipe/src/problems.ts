@@ -8,7 +8,7 @@ type Issue = z.core.$ZodIssue;
 
 /** Turns zod's issues into messages of the form `path: expected …, got …`, with a suggestion for an unknown key. */
 export function problemsOf(issues: readonly Issue[]): string[] {
-  return issues.flatMap((issue) => lines(issue, [])).map(withPluginHint);
+  return issues.flatMap((issue) => issueLines(issue, [])).map(withPluginHint);
 }
 
 /** A name that resembles no built-in one may be that of a plugin which was not passed. */
@@ -18,7 +18,7 @@ function withPluginHint(problem: string): string {
 }
 
 /** Turns one of zod's validation issues into lines that name the key, the expected value and the given one. */
-function lines(issue: Issue, parentPath: readonly PropertyKey[]): string[] {
+function issueLines(issue: Issue, parentPath: readonly PropertyKey[]): string[] {
   const path = [...parentPath, ...issue.path];
   const at = printPath(path);
   const got = `got ${printValue(issue.input)}`;
@@ -35,11 +35,11 @@ function lines(issue: Issue, parentPath: readonly PropertyKey[]): string[] {
     }
     case 'too_small': {
       const relation = issue.inclusive === false ? 'more than' : 'at least';
-      return [`${at}: expected ${bound(issue.origin, relation, issue.minimum)}, ${got}`];
+      return [`${at}: expected ${printBound(issue.origin, relation, issue.minimum)}, ${got}`];
     }
     case 'too_big': {
       const relation = issue.inclusive === false ? 'less than' : 'at most';
-      return [`${at}: expected ${bound(issue.origin, relation, issue.maximum)}, ${got}`];
+      return [`${at}: expected ${printBound(issue.origin, relation, issue.maximum)}, ${got}`];
     }
     case 'invalid_union':
       return unionLines(issue, path);
@@ -52,18 +52,23 @@ function lines(issue: Issue, parentPath: readonly PropertyKey[]): string[] {
 
 /** Reports a discriminated union's allowed values, or the problems of the plain union's branch that fits best. */
 function unionLines(issue: Extract<Issue, { code: 'invalid_union' }>, path: readonly PropertyKey[]): string[] {
+  // `errors` holds the issues of each branch. It is empty if the discriminator selects no branch.
   if (issue.errors.length === 0) {
     const key = issue.discriminator ?? 'kind';
     // The path already ends with the discriminator.
     const values = keysAt(path.slice(0, -1)).get(key) ?? [];
     const input = (issue.input as Record<string, unknown> | undefined)?.[key];
-    const missing = input === undefined ? 'but it is missing' : `got ${printValue(input)}`;
-    return [`${printPath(path)}: expected ${alternatives(values)}, ${missing}${suggestion(input, values.map(String))}`];
+    const gotOrMissing = input === undefined ? 'but it is missing' : `got ${printValue(input)}`;
+    return [
+      `${printPath(path)}: expected ${alternatives(values)}, ${gotOrMissing}${suggestion(input, values.map(String))}`,
+    ];
   }
-  const deepest = issue.errors.find((branch) =>
+  // A branch with an issue inside the value has accepted the value's type, so the user probably meant it.
+  const matchingBranch = issue.errors.find((branch) =>
     branch.some((inner) => inner.path.length > 0 || inner.code === 'unrecognized_keys'),
   );
-  if (deepest !== undefined) return deepest.flatMap((inner) => lines({ ...inner, path: [...path, ...inner.path] }, []));
+  if (matchingBranch !== undefined)
+    return matchingBranch.flatMap((inner) => issueLines({ ...inner, path: [...path, ...inner.path] }, []));
   const expected = issue.errors.flatMap((branch) =>
     branch.flatMap((inner) =>
       inner.code === 'invalid_value' ? inner.values.map(String) : inner.code === 'invalid_type' ? [inner.expected] : [],
@@ -86,7 +91,7 @@ function suggestion(written: unknown, known: readonly string[]): string {
   return meant === undefined ? '' : `; did you mean ${meant}?`;
 }
 
-function bound(origin: string, relation: string, limit: number | bigint): string {
+function printBound(origin: string, relation: string, limit: number | bigint): string {
   if (origin === 'array') return `${relation} ${limit} entries`;
   if (origin === 'string') return `${relation} ${limit} characters`;
   return `${relation} ${limit}`;

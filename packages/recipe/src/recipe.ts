@@ -25,8 +25,9 @@ export interface Recipe {
   readonly data: DataRecipe;
   readonly batch: {
     readonly global: number;
-    /** The micro-batch size. `keepActivations` runs all of a worker's micro-batches at once. */
+    /** The micro-batch size. */
     readonly shardSize: number | null;
+    /** Whether a worker runs all its micro-batches at once. */
     readonly keepActivations: boolean;
     /** Whether each worker computes a loss on pairs only for its own samples as anchors. */
     readonly shardAnchors: boolean | null;
@@ -37,7 +38,7 @@ export interface Recipe {
   readonly maxSteps: number | null;
   readonly precision: 'fp32' | 'bf16' | 'fp16';
   readonly tf32: boolean;
-  /** If this is absent, a GPU fuses PReLU and the optimiser's update, unless the run is deterministic. */
+  /** Whether XLA compiles the step. If absent, a non-deterministic GPU run fuses only some layers and the update. */
   readonly xla?: boolean | undefined;
   readonly seed: number;
   readonly movingAverage: {
@@ -100,7 +101,7 @@ export interface ModelRecipe {
   readonly initialWeights: string | null;
   /** The dataset that `initialWeights` should be pretrained on. A run without them then prints a warning. */
   readonly pretrainedOn: string | null;
-  /** The backbone `onnx` has the tensor that is its embedding, and its graph without weights. */
+  /** For the backbone `onnx`, `output` names the embedding tensor, and `graph` is the network without its weights. */
   readonly onnx?: { readonly output?: string | undefined; readonly graph?: string | undefined } | undefined;
 }
 
@@ -137,7 +138,10 @@ export const RESIZE_KERNELS = ['linear', 'cubic', 'lanczos3', 'pil-bilinear', 'p
 
 export type ResizeKernel = (typeof RESIZE_KERNELS)[number];
 
-/** In P × K batches, `cameras` mixes a class's cameras, and `everyImage` visits each image once an epoch. */
+/**
+ * A P × K batch has K images of each of P classes. `cameras` mixes the cameras of a class, and `everyImage` visits each
+ * image once an epoch.
+ */
 export type SamplerRecipe =
   | 'shuffled'
   | 'class-balanced'
@@ -178,7 +182,7 @@ export interface DataRecipe {
   /** Every n-th class, folder or image (see `unseenBy`) is held out for validation. 0 holds out none. */
   readonly unseenEvery: number;
   readonly unseenBy: 'class' | 'name' | 'folder' | 'image';
-  /** These classes are on the given side of a split by name, whatever the hash of their name. */
+  /** These classes are pinned to a split. In a split by name, a hash of the name assigns all others. */
   readonly classSides?: Readonly<Record<'train' | 'validation' | 'test', readonly string[]>> | undefined;
   /** Whether each class's rotations by 90°, 180° and 270° become new classes. */
   readonly quarterTurns: boolean;
@@ -272,7 +276,7 @@ export interface ValidationRecipe {
   readonly by?: 'class' | 'name' | 'image' | undefined;
   /** Whether the pretrained weights are evaluated too, and kept if they beat the trained ones. */
   readonly keepPretrained?: boolean | undefined;
-  /** The pretrained model's own input, with which it is one more candidate for the final model. */
+  /** The pretrained model is also evaluated at this, its native input size, and may then become the final model. */
   readonly pretrainedInput?:
     (Pick<ModelRecipe, 'inputShape'> & Pick<DataRecipe['resize'], 'fit' | 'cropFraction'>) | undefined;
   /** Whether the mean of the trained and the pretrained weights is a candidate too. */
