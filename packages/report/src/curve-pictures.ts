@@ -17,7 +17,7 @@ export function curvePictures(runs: readonly RunFacts[]): readonly Picture[] {
       colour: 'loss',
       band: ['lossLeast', 'lossMost'],
     }),
-    ...recall(runs),
+    ...recallCurve(runs),
     ...stepCurve(runs, { name: 'speed', title: 'Images per second', column: 'imagesPerSecond', colour: 'speed' }),
     ...stepCurve(runs, { name: 'learning-rate', title: 'Learning rate', column: 'learningRate', colour: 'rate' }),
     ...stepCurve(runs, {
@@ -35,7 +35,7 @@ interface StepCurve {
   readonly name: string;
   readonly title: string;
   readonly column: StepColumn;
-  /** The line's color if only one run is shown. */
+  /** The line's color if only one run is shown. Palette colors are named after their main use, such as `loss`. */
   readonly colour: Colour;
   readonly scale?: 'log';
   /** The columns that bound the shaded band. */
@@ -52,17 +52,23 @@ function stepCurve(runs: readonly RunFacts[], { name, title, column, colour, sca
   return pictureOf(name, title, { x: stepAxis(runs), y, lines, markers: markersOf(runs) }, figure);
 }
 
-function recall(runs: readonly RunFacts[]): Picture[] {
+function recallCurve(runs: readonly RunFacts[]): Picture[] {
   const lines = runs.map((run, index) => {
     const { step, recallAt1 } = run.curves.validations;
     return { ...styleOf(run, index, runs, 'recall'), x: step, y: recallAt1 };
   });
+  // Horizontal lines show the baseline that uses raw pixels as embeddings.
   const baselines = runs.map(({ name, rawPixels }) => ({ name, rawPixels: rawPixels?.['recallAt1'] ?? null }));
-  const levels = rawPixelsOf(baselines).map(({ name, scores: y }) => {
+  const baselineLines = rawPixelsOf(baselines).map(({ name, scores: y }) => {
     return { y, text: `${name} ${score(y)}`, colour: 'muted' as const };
   });
   const y = { label: 'Validation Recall@1', domain: [0, 1] as const };
-  return pictureOf('recall', y.label, { x: stepAxis(runs), y, lines, levels, markers: markersOf(runs) }, score);
+  return pictureOf(
+    'recall',
+    y.label,
+    { x: stepAxis(runs), y, lines, levels: baselineLines, markers: markersOf(runs) },
+    score,
+  );
 }
 
 /** Returns the step axis that all curves share, from just before the earliest step of any run to the latest. */
@@ -70,6 +76,7 @@ function stepAxis(runs: readonly RunFacts[]): AxisOptions {
   const steps = runs.flatMap(({ curves }) => [...curves.steps.step, ...curves.validations.step]);
   const minStep = steps.reduce((a, b) => Math.min(a, b), Infinity);
   const maxStep = steps.reduce((a, b) => Math.max(a, b), 1);
+  // Each point of a curve covers `stride` steps.
   const stride = Math.max(1, ...runs.map(({ curves }) => curves.stride));
   return { label: 'step', domain: [Math.max(0, Math.min(minStep, maxStep) - stride), maxStep] };
 }

@@ -18,6 +18,8 @@ const MAP_PADDING = 16;
 
 const MAP_HEIGHT = 560;
 
+const AXIS_LABEL_SIZE = 14;
+
 const THUMBNAIL_SIZE = 20;
 
 /** Plots held-out results: the ROC and CMC curves of all runs, then each run's distributions, maps and retrievals. */
@@ -45,15 +47,15 @@ export function embeddingPictures(runs: readonly RunFacts[]): readonly Picture[]
 function picturesOf({ scores, untrained, map, gallery }: ModelSummary, suffix: string): Picture[] {
   // Figures of equal height share a row, so the histograms, which have no partner, come last.
   return [
-    ...maps(map, `map-sheet${suffix}`),
-    ...(gallery === null ? [] : galleries(gallery, `gallery-sheet${suffix}`)),
+    ...projectionPictures(map, `map-sheet${suffix}`),
+    ...(gallery === null ? [] : retrievalPictures(gallery, `gallery-sheet${suffix}`)),
     distributions(scores, untrained),
   ];
 }
 
 function roc(runs: readonly Summarised[]): Picture {
   const lines = linesOf(runs, ({ roc: { falseAccept, trueAccept } }) => ({ x: falseAccept, y: trueAccept }));
-  const x = { label: 'false accept rate', scale: 'log', format: exponent } as const;
+  const x = { label: 'false accept rate', scale: 'log', format: formatPowerOfTen } as const;
   return {
     name: 'roc',
     title: 'ROC curve',
@@ -79,7 +81,7 @@ function linesOf(runs: readonly Summarised[], select: (scores: PairScores) => Pi
     const style = runs.length === 1 ? { name: 'this model' } : SERIES_STYLES[index % SERIES_STYLES.length];
     return { name, colour: 'recall', dash: '', ...style, ...select(summary.scores) };
   });
-  const rawPixels = pixelScores(runs).map(({ name, scores }, index): Line => {
+  const rawPixels = rawPixelBaselines(runs).map(({ name, scores }, index): Line => {
     return { name, colour: 'muted', dash: index === 0 ? '4 3' : `${4 * index} 3 1 3`, ...select(scores) };
   });
   return [...models, ...rawPixels];
@@ -87,10 +89,10 @@ function linesOf(runs: readonly Summarised[], select: (scores: PairScores) => Pi
 
 function caption(runs: readonly Summarised[], what: string, select: (scores: PairScores) => number): string {
   const models = runs.map(({ name, summary }) => ({ ...summary, name: runs.length === 1 ? 'this model' : name }));
-  return `${what}: ${[...models, ...pixelScores(runs)].map(({ name, scores }) => `${name} ${score(select(scores))}`).join(', ')}.`;
+  return `${what}: ${[...models, ...rawPixelBaselines(runs)].map(({ name, scores }) => `${name} ${score(select(scores))}`).join(', ')}.`;
 }
 
-const pixelScores = (runs: readonly Summarised[]): readonly RawPixels<PairScores>[] =>
+const rawPixelBaselines = (runs: readonly Summarised[]): readonly RawPixels<PairScores>[] =>
   rawPixelsOf(runs.map(({ name, summary: { rawPixels } }) => ({ name, rawPixels })));
 
 /** Plots histograms of the cosines of same-class (s_p) and different-class (s_n) pairs, before and after training. */
@@ -112,7 +114,10 @@ function distributions(scores: PairScores, untrained: PairScores | null): Pictur
       `Means after training: ${means(scores)}${untrained === null ? '' : `; before: ${means(untrained)}`}. ` +
       `The plot covers ${counted(scores.numPositive, 'pair')} of the same class and ${counted(scores.numNegative, 'pair')} of different classes.`,
     draw: (palette) =>
-      lineChart({ x: { label: 'cosine' }, y: { label: 'fraction of pairs', format: percentOf }, lines: all }, palette),
+      lineChart(
+        { x: { label: 'cosine' }, y: { label: 'fraction of pairs', format: formatPercentTick }, lines: all },
+        palette,
+      ),
   };
 }
 
@@ -128,7 +133,7 @@ function meanOf(fractions: readonly number[]): number {
 }
 
 /** Returns the PCA and UMAP plots of the held-out embeddings. */
-function maps(map: ImageMap, sheetId: string): Picture[] {
+function projectionPictures(map: ImageMap, sheetId: string): Picture[] {
   const numImages = map.classes.length;
   if (numImages === 0) return [];
   const sheet = sheetDefinition(sheetId, map.sheet, numImages);
@@ -156,7 +161,8 @@ function maps(map: ImageMap, sheetId: string): Picture[] {
   ];
 }
 
-function galleries({ sheet, best, worst }: Gallery, sheetId: string): Picture[] {
+/** `sheet` is a sprite sheet with one tile for each query and neighbor: those of `best`, then those of `worst`. */
+function retrievalPictures({ sheet, best, worst }: Gallery, sheetId: string): Picture[] {
   const numTiles = (rows: readonly GalleryRow[]): number =>
     rows.reduce((sum, { neighbours }) => sum + 1 + neighbours.length, 0);
   const definition = sheetDefinition(sheetId, sheet, numTiles(best) + numTiles(worst));
@@ -174,12 +180,12 @@ function galleries({ sheet, best, worst }: Gallery, sheetId: string): Picture[] 
   ];
 }
 
-function exponent(value: number): string {
+function formatPowerOfTen(value: number): string {
   const power = Math.log10(value);
   return value < 1 && Number.isInteger(power) ? `1e${power}` : figure(value);
 }
 
-function percentOf(fraction: number): string {
+function formatPercentTick(fraction: number): string {
   return `${Number((100 * fraction).toPrecision(2))} %`;
 }
 
@@ -191,9 +197,9 @@ function mapChart(
   id: string,
   palette: Palette,
 ): Drawing {
-  const x = scaled(points.x, MAP_PADDING + 14, CHART_WIDTH - MAP_PADDING - THUMBNAIL_SIZE);
+  const x = minMaxScaled(points.x, MAP_PADDING + AXIS_LABEL_SIZE, CHART_WIDTH - MAP_PADDING - THUMBNAIL_SIZE);
   // The y axis points upward.
-  const y = scaled(points.y, MAP_HEIGHT - MAP_PADDING - THUMBNAIL_SIZE - 14, MAP_PADDING);
+  const y = minMaxScaled(points.y, MAP_HEIGHT - MAP_PADDING - THUMBNAIL_SIZE - AXIS_LABEL_SIZE, MAP_PADDING);
   const tiles = classes.map((name, index) =>
     tileOf(id, sheet, index, { x: x[index] ?? 0, y: y[index] ?? 0, side: THUMBNAIL_SIZE, name }),
   );
@@ -201,7 +207,7 @@ function mapChart(
   return { width: CHART_WIDTH, height: MAP_HEIGHT, content };
 }
 
-function scaled(values: readonly number[], from: number, to: number): readonly number[] {
+function minMaxScaled(values: readonly number[], from: number, to: number): readonly number[] {
   const min = values.reduce((a, b) => Math.min(a, b), Infinity);
   const max = values.reduce((a, b) => Math.max(a, b), -Infinity);
   const span = max - min;

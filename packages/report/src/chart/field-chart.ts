@@ -23,36 +23,37 @@ export interface FieldChart {
   readonly marks: readonly { readonly name: string; readonly x: number; readonly y: number }[];
 }
 
-const LEFT = 46;
-const TOP = 42;
+const MARGIN_LEFT = 46;
+const MARGIN_TOP = 42;
 const GAP = 12;
-const BELOW = 24;
+const MARGIN_BOTTOM = 24;
 /** A heat map has this many shades, and each shade is one SVG path. */
 const NUM_LEVELS = 12;
 
 /** Draws a grid of heat maps as SVG, with one column for each loss. `at` formats coordinates, and `figure` values. */
 export function fieldChart({ columns, rowTitles, axes, marks }: FieldChart, palette: Palette): Drawing {
-  const side = (CHART_WIDTH - LEFT - GAP * columns.length) / columns.length;
+  const side = (CHART_WIDTH - MARGIN_LEFT - GAP * columns.length) / columns.length;
   const numRows = Math.max(...columns.map(({ fields }) => fields.length));
-  const height = TOP + numRows * (side + GAP) - GAP + BELOW;
+  const height = MARGIN_TOP + numRows * (side + GAP) - GAP + MARGIN_BOTTOM;
   const drawn = columns.map(({ title, fields }, index): Markup => {
-    const x = LEFT + index * (side + GAP);
+    const x = MARGIN_LEFT + index * (side + GAP);
     const [loss = '', ...parameters] = title.split(', ');
     const maxValue = fields.flatMap(({ values }) => values).reduce((a, b) => Math.max(a, b), 0);
     const head = markup`<text x="${at(x)}" y="14" font-size="12" font-weight="600" fill="${palette('ink')}">${loss}</text><text x="${at(x)}" y="30">${parameters.join(', ')}; 0 to ${figure(maxValue)}</text>`;
-    return markup`${head}${fields.map((field, row) => drawHeatMap(field, maxValue, { x, y: TOP + row * (side + GAP), side }, marks, palette))}`;
+    return markup`${head}${fields.map((field, row) => drawHeatMap(field, maxValue, { x, y: MARGIN_TOP + row * (side + GAP), side }, marks, palette))}`;
   });
   const labels = rowTitles.map((title, row) => {
-    const y = TOP + row * (side + GAP) + side / 2;
+    const y = MARGIN_TOP + row * (side + GAP) + side / 2;
+    // The label 0 stands on the bottom edge, and the label 1 hangs 9 pixels below the top edge.
     const ticks = [0, 1].map(
       (value) =>
-        markup`<text x="${LEFT - 6}" y="${at(y + side / 2 - value * side + (value === 0 ? 0 : 9))}" text-anchor="end">${value}</text>`,
+        markup`<text x="${MARGIN_LEFT - 6}" y="${at(y + side / 2 - value * side + (value === 0 ? 0 : 9))}" text-anchor="end">${value}</text>`,
     );
-    return markup`<text transform="translate(13 ${at(y)}) rotate(-90)" text-anchor="middle" fill="${palette('ink')}">${title}</text>${ticks}<text transform="translate(${LEFT - 8} ${at(y)}) rotate(-90)" text-anchor="middle">${axes[1]}</text>`;
+    return markup`<text transform="translate(13 ${at(y)}) rotate(-90)" text-anchor="middle" fill="${palette('ink')}">${title}</text>${ticks}<text transform="translate(${MARGIN_LEFT - 8} ${at(y)}) rotate(-90)" text-anchor="middle">${axes[1]}</text>`;
   });
   const xLabels = columns.map((_, index) => {
-    const x = LEFT + index * (side + GAP);
-    const y = height - BELOW + 15;
+    const x = MARGIN_LEFT + index * (side + GAP);
+    const y = height - MARGIN_BOTTOM + 15;
     return markup`<text x="${at(x)}" y="${at(y)}">0</text><text x="${at(x + side / 2)}" y="${at(y)}" text-anchor="middle">${axes[0]}</text><text x="${at(x + side)}" y="${at(y)}" text-anchor="end">1</text>`;
   });
   return {
@@ -99,6 +100,7 @@ function shadePaths(values: readonly number[], maxValue: number): string[] {
       const level = levelAt(row, column);
       let end = column + 1;
       while (end < gridSize && levelAt(row, end) === level) end++;
+      // This is a rectangle of height 1 from `column` to `end`. The row is flipped, because SVG's y axis points down.
       if (level > 0) paths[level - 1] += `M${column} ${gridSize - 1 - row}h${end - column}v1h${column - end}z`;
       column = end;
     }

@@ -30,6 +30,7 @@ export function reportPage(runs: readonly RunFacts[], options: PageOptions): str
   const [first] = runs;
   const title =
     runs.length === 1 ? `${first?.recipe.name ?? ''} · ${first?.name ?? ''}` : `${runs.length} runs side by side`;
+  // `sheetsOf` embeds the thumbnails' sprite sheets, and `figures` shows a run's key numbers.
   const content = markup`${sheetsOf(embeddings)}
 ${headline(runs)}
 <main>
@@ -37,8 +38,8 @@ ${first !== undefined && runs.length === 1 ? figures(first) : null}
 ${scoresSection(runs)}
 ${thresholdSection(runs)}
 ${curveSection(curves)}
-${embeddingSection(runs)}
-${figuresOf('Embeddings', embeddings)}
+${verificationSection(runs)}
+${pictureSection('Embeddings', embeddings)}
 ${setupSection(runs)}
 ${effortSection(runs, hourlyPrice)}
 ${historySection(runs)}
@@ -51,10 +52,10 @@ function curveSection(pictures: readonly Picture[]): Markup | null {
   if (pictures.length === 0) {
     return markup`<section class="card"><h2>Curves</h2><p class="aside">There are no curves, because the run was made by a release that kept no history.json.</p></section>`;
   }
-  return figuresOf('Curves', pictures);
+  return pictureSection('Curves', pictures);
 }
 
-function figuresOf(label: string, pictures: readonly Picture[]): Markup | null {
+function pictureSection(label: string, pictures: readonly Picture[]): Markup | null {
   if (pictures.length === 0) return null;
   return markup`<section aria-label="${label}" class="pair">${pictures.map(figureOf)}</section>`;
 }
@@ -82,12 +83,14 @@ function historySection(runs: readonly RunFacts[]): Markup {
     cells: runs.map(({ history }) => history.counts.find((fact) => fact.name === name)?.value ?? '0'),
   }));
   const lists = runs.map((run) =>
-    runs.length === 1 ? events(run) : markup`<details><summary>Events of ${run.name}</summary>${events(run)}</details>`,
+    runs.length === 1
+      ? eventList(run)
+      : markup`<details><summary>Events of ${run.name}</summary>${eventList(run)}</details>`,
   );
   return markup`<section class="card"><h2>Cluster history</h2>${runTable('Cluster history', runs, counts)}${lists}</section>`;
 }
 
-function events({ history }: RunFacts): Markup {
+function eventList({ history }: RunFacts): Markup {
   const { numLeftOut } = history;
   return markup`${numLeftOut === 0 ? null : markup`<p class="aside">This list omits ${counted(numLeftOut, 'earlier event')}. events.jsonl in the run’s folder has them all.</p>`}<ol class="events">${history.events.map(
     ({ seconds, kind, text, reason }) =>
@@ -97,13 +100,13 @@ function events({ history }: RunFacts): Markup {
 
 /** Shows each run's effective recipe, and the keys in which several differ. */
 function recipeSection(runs: readonly RunFacts[]): Markup {
-  return markup`<section class="card"><h2>${runs.length === 1 ? 'Effective recipe' : 'Effective recipes'}</h2>${runs.length === 1 ? null : difference(runs)}${runs.map(
+  return markup`<section class="card"><h2>${runs.length === 1 ? 'Effective recipe' : 'Effective recipes'}</h2>${runs.length === 1 ? null : recipeDifferenceTable(runs)}${runs.map(
     ({ name, recipe }) =>
       markup`<details><summary>${runs.length === 1 ? 'recipe.yaml' : `recipe.yaml of ${name}`}, with every default written out</summary><pre>${recipe.text}</pre></details>`,
   )}</section>`;
 }
 
-function difference(runs: readonly RunFacts[]): Markup {
+function recipeDifferenceTable(runs: readonly RunFacts[]): Markup {
   const differences = recipeDifference(runs.map(({ recipe }) => recipe.values));
   if (differences.length === 0) return markup`<p class="aside">All runs used the same recipe.</p>`;
   const rows = differences.map(({ key, values }) => ({
@@ -115,7 +118,7 @@ function difference(runs: readonly RunFacts[]): Markup {
 }
 
 /** Shows the verification metrics over all pairs of held-out images, and how they are computed. */
-function embeddingSection(runs: readonly RunFacts[]): Markup {
+function verificationSection(runs: readonly RunFacts[]): Markup {
   const summarised = runs.flatMap(({ name, summary }) => (summary === null ? [] : [{ name, summary }]));
   const [first] = summarised;
   if (first === undefined) {
