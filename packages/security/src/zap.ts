@@ -16,7 +16,7 @@ export interface ZapDomain extends Disposable {
 const ZAP_ADDRESS = 'inproc://zeromq.zap.01';
 /** Each pending request holds a connection, so unauthorized peers must not be able to pile them up. */
 const MAX_PENDING = 1_024;
-const REAPER_MS = 5_000;
+const BIND_TIMEOUT_MS = 5_000;
 
 /** libzmq has one ZAP handler for all sockets of a process. It runs here while at least one domain exists. */
 const domains = new Map<string, { readonly mechanism: Mechanism; readonly decide: Decide }>();
@@ -62,7 +62,7 @@ async function startHandler(): Promise<Router> {
 
 /** A closed socket keeps its address until libzmq's reaper thread has released it. */
 async function bindWithRetry(socket: Router): Promise<void> {
-  const endMs = performance.now() + REAPER_MS;
+  const endMs = performance.now() + BIND_TIMEOUT_MS;
   for (;;) {
     try {
       socket.bindSync(ZAP_ADDRESS);
@@ -79,12 +79,14 @@ async function answerAll(socket: Router): Promise<void> {
   let lastSend: Promise<void> = Promise.resolve();
   for await (const parts of socket) {
     // RFC 27 defines the parts of a request and its reply. The two skipped here are the client's address and identity.
-    const [client = '', empty = '', version = '', request = '', name = '', , , mechanismName, ...credentials] = parts;
+    const [client = '', delimiter = '', version = '', requestId = '', name = '', , , mechanismName, ...credentials] =
+      parts;
     const answer = (isAdmitted: boolean): void => {
+      // The reply ends with the status, and with an empty user id and empty metadata.
       const status = isAdmitted ? ['200', 'OK'] : ['400', 'no member'];
       // A socket allows one send at a time. A send fails if the client has left, which then needs no answer.
       lastSend = lastSend
-        .then(() => socket.send([client, empty, version, request, ...status, '', '']))
+        .then(() => socket.send([client, delimiter, version, requestId, ...status, '', '']))
         .catch(() => undefined);
     };
     const domain = domains.get(String(name));

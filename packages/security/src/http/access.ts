@@ -15,7 +15,7 @@ export interface PageAccess {
   readonly tls: { readonly cert: string; readonly key: string } | null;
 }
 
-/** The values of --metrics-host and its related flags. */
+/** The values of --metrics-host and its related flags. Other servers pass their own flags under these names. */
 export interface PageFlags {
   readonly metricsHost: string;
   readonly metricsTokenFile?: string | undefined;
@@ -61,7 +61,7 @@ export function pageWarning({ host, tls }: PageAccess): string | null {
   return `/metrics on ${host} without TLS: its token travels in the clear; give --metrics-cert and --metrics-key`;
 }
 
-/** Reads `--read-token-file`, which needs a different token for changes beside it. @throws PageOptionsError */
+/** Reads `--read-token-file`. The server must also have a different token for writes. @throws PageOptionsError */
 export function readOnlyToken(path: string, { token }: PageAccess): string {
   const readToken = bearerToken('--read-token-file', path);
   if (token !== null && token !== readToken) return readToken;

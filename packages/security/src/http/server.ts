@@ -8,7 +8,7 @@ import { bearerCheck } from './bearer-token.ts';
 import { actionBody, actionRefusal, type PageAction, type Refusal } from './actions.ts';
 import { type AllowedOrigins, answerPreflight, originRefusal, shareResponse } from './origins.ts';
 
-/** The resource limits of an HTTP server. */
+/** The resource limits of an HTTP server, which the names in this file call a "page". */
 export interface PageLimits {
   /** The maximum size of a request's headers. */
   readonly headerBytes: number;
@@ -72,7 +72,7 @@ export interface PageOptions extends PageAccess {
   readonly sendRefusal?: (response: ServerResponse, refusal: Refusal, headers: Record<string, string>) => void;
 }
 
-/** A running HTTP server. The names in this file call such a server a "page". */
+/** A running HTTP server. */
 export interface Page extends AsyncDisposable {
   /** The server's URL without a path, such as `http://127.0.0.1:9464`. */
   readonly origin: string;
@@ -125,6 +125,7 @@ export async function servePage(routes: PageRoutes, options: PageOptions): Promi
    */
   const handleRequest = (request: IncomingMessage, response: ServerResponse): void => {
     const { method = '', url = '', headers } = request;
+    // This sets the CORS headers if the origin is allowed.
     shareResponse(origins, request, response);
     if (!passesRateLimit()) return refuse(response, 429, 'too many requests', { 'retry-after': '1' });
     if (hasToken === null && !isLoopback(hostOf(headers.host))) {
@@ -136,7 +137,7 @@ export async function servePage(routes: PageRoutes, options: PageOptions): Promi
     if (typeof route === 'object' && 'act' in route) return handleAction(route, request, response);
     if (method === 'OPTIONS' && headers.origin !== undefined && options.origins !== undefined) {
       // A preflight carries no token. The request that follows is checked again, with its method.
-      const refusal = originRefusal(origins, request, false);
+      const refusal = originRefusal(origins, request, /* isWrite */ false);
       return refusal === null ? answerPreflight(response) : refuse(response, refusal.status, refusal.text);
     }
     // Some HTTP libraries accept text/html too, but only browsers ask for XHTML.
@@ -214,10 +215,10 @@ export async function servePage(routes: PageRoutes, options: PageOptions): Promi
     server.once('error', reject);
     server.listen(port, host, resolve);
   });
-  const { address, port: actual, family } = server.address() as AddressInfo;
+  const { address, port: boundPort, family } = server.address() as AddressInfo;
   const name = family === 'IPv6' ? `[${address}]` : address;
   return {
-    origin: `http${tls === null ? '' : 's'}://${name}:${actual}`,
+    origin: `http${tls === null ? '' : 's'}://${name}:${boundPort}`,
     async [Symbol.asyncDispose]() {
       const closed = new Promise<void>((resolve) => server.close(() => resolve()));
       server.closeAllConnections();
@@ -284,11 +285,11 @@ function hostOf(header = ''): string {
 /** Returns a token bucket of size `burst` that refills at `requestsPerSecond`. A call says if a request may pass. */
 function rateLimiter({ requestsPerSecond, burst }: PageLimits): () => boolean {
   let tokens = burst;
-  let atMs = performance.now();
+  let refilledAtMs = performance.now();
   return () => {
     const now = performance.now();
-    tokens = Math.min(burst, tokens + ((now - atMs) / 1000) * requestsPerSecond);
-    atMs = now;
+    tokens = Math.min(burst, tokens + ((now - refilledAtMs) / 1000) * requestsPerSecond);
+    refilledAtMs = now;
     if (tokens < 1) return false;
     tokens--;
     return true;
