@@ -48,6 +48,7 @@ export async function openCachedFolder(url: string, options: CachedFolderOptions
   const all = await folder.list();
   const copied = all.filter(({ name }) => options.isCopied(name));
   const objects = all.filter(({ name }) => options.isRanged(name));
+  // The copied objects count first, and ranges are cached in what remains of the limit.
   const cachedBytes = Math.min(totalBytes(objects), Math.max(0, limitBytes - totalBytes(copied)));
   const contents = JSON.stringify([folder.url, copied, objects]);
   const key = createHash('sha256').update(contents).digest('hex').slice(0, 32);
@@ -64,14 +65,14 @@ export async function openCachedFolder(url: string, options: CachedFolderOptions
     if (!existsSync(join(path, object.name))) await folder.download(object.name, join(path, object.name));
   }
   const plan: RangePlan = { url: folder.url, objects, blockFolder: join(path, 'blocks'), cachedBytes };
-  let blocking: CachedFolder['readSync'] | undefined;
+  let readBlocking: CachedFolder['readSync'] | undefined;
   return {
     path,
     objects,
     read: rangeReader(plan, folder),
     readSync(...range) {
-      blocking ??= blockingReader(plan);
-      return blocking(...range);
+      readBlocking ??= blockingReader(plan);
+      return readBlocking(...range);
     },
   };
 }
@@ -91,6 +92,7 @@ async function evictOldest(root: string, currentName: string, limitBytes: number
     if (name !== currentName && stats !== null && reservedBy(name) >= 0) others.push({ name, openedMs: stats.mtimeMs });
   }
   let reserved = reservedBy(currentName);
+  // Folders are kept, newest first, if they still fit.
   for (const { name } of others.sort((a, b) => b.openedMs - a.openedMs)) {
     if (reserved + reservedBy(name) <= limitBytes) reserved += reservedBy(name);
     // Another host may be reading or removing the folder. What is left of it is removed next time.
@@ -104,7 +106,7 @@ function blockingReader(plan: RangePlan): CachedFolder['readSync'] {
   const isSource = import.meta.url.endsWith('.ts');
   const entry = new URL(isSource ? '../dist/range-thread.js' : './range-thread.js', import.meta.url);
   const { port1, port2 } = new MessageChannel();
-  const done = new Int32Array(new SharedArrayBuffer(4));
+  const done = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
   new Worker(entry, { workerData: { plan, port: port2, done }, transferList: [port2], execArgv: [] }).unref();
   return (name, offset, bytes) => {
     Atomics.store(done, 0, 0);

@@ -1,4 +1,4 @@
-// The lock of a prefix is a lease: an object that its holder keeps rewriting. Others watch it for a change, so the hosts'
+// An S3 prefix is locked by a lease: an object that its holder keeps rewriting. Others watch it for a change, so hosts'
 // clocks need not agree. It uses no conditional writes, which several stores refuse or silently ignore. Instead a new
 // holder reads its object back, and a holder that finds another's name there stops writing.
 import { hostname } from 'node:os';
@@ -46,10 +46,11 @@ export function lockPrefix(prefix: string, note: (text: string) => void, beatMs:
   let numWrites = 0;
   /** The time at which the last successful write began, or null before the lock is taken. */
   let renewedAtMs: number | null = null;
-  let refreshing: Promise<void> | null = null;
-  let lost: StorageLockedError | null = null;
+  let pendingAttempt: Promise<void> | null = null;
+  let lostError: StorageLockedError | null = null;
   let onLost: (error: Error) => void = () => undefined;
   const whenLost = new Promise<never>((_resolve, reject) => (onLost = reject));
+  // The rejection must not count as unhandled if nobody awaits it.
   whenLost.catch(() => undefined);
 
   const read = (): Promise<string | null> => request(`lock ${url}`, (sdk) => readText(sdk, lockObject, signal), signal);
@@ -65,6 +66,7 @@ export function lockPrefix(prefix: string, note: (text: string) => void, beatMs:
         const found = await readText(sdk, lockObject, signal);
         if (!isFree(found)) return { found, atMs: null };
         const atMs = Date.now();
+        // The counter makes every heartbeat change the text.
         const put = new sdk.commands.PutObjectCommand({ ...lockObject, Body: `${owner}${numWrites++}\n` });
         await sdk.client.send(put, { abortSignal: AbortSignal.any([signal, AbortSignal.timeout(staleMs / 2)]) });
         return { found, atMs };
@@ -95,9 +97,11 @@ export function lockPrefix(prefix: string, note: (text: string) => void, beatMs:
     renewedAtMs = atMs;
   }
 
-  async function renew(sinceMs: number): Promise<void> {
+  async function renew(lastRenewedAtMs: number): Promise<void> {
     // After a long silence, a missing lock may mean that another job has come and gone.
-    const { found, atMs } = await writeIf((text) => isOwn(text) || (text === null && Date.now() - sinceMs < staleMs));
+    const { found, atMs } = await writeIf(
+      (text) => isOwn(text) || (text === null && Date.now() - lastRenewedAtMs < staleMs),
+    );
     if (atMs === null) {
       throw new StorageLockedError(
         `This job stops, because it lost the lock of ${url} to ${holderOf(found)}. Give each job its own --run-dir.`,
@@ -107,38 +111,39 @@ export function lockPrefix(prefix: string, note: (text: string) => void, beatMs:
   }
 
   /** Takes or renews the lock, or joins the attempt that is under way. */
-  function refresh(): Promise<void> {
-    if (lost !== null) return Promise.reject(lost);
-    if (refreshing !== null) return refreshing;
+  function acquireOrRenew(): Promise<void> {
+    if (lostError !== null) return Promise.reject(lostError);
+    if (pendingAttempt !== null) return pendingAttempt;
     const attempt = renewedAtMs === null ? acquire() : renew(renewedAtMs);
-    refreshing = attempt
+    pendingAttempt = attempt
       .catch((error: unknown) => {
         if (error instanceof StorageLockedError) {
-          lost = error;
+          lostError = error;
           onLost(error);
         }
         throw error;
       })
-      .finally(() => (refreshing = null));
-    return refreshing;
+      .finally(() => (pendingAttempt = null));
+    return pendingAttempt;
   }
 
-  const beat = (): void => void refresh().catch(() => undefined);
+  const beat = (): void => void acquireOrRenew().catch(() => undefined);
   const heartbeat = setInterval(beat, beatMs).unref();
   beat();
   return {
     whenLost,
     async confirm() {
-      const isFresh = (): boolean => lost === null && renewedAtMs !== null && Date.now() - renewedAtMs <= staleMs / 2;
-      // A heartbeat may be near the end of its retries, and a checkpoint must not fail with it.
-      if (renewedAtMs !== null && !isFresh()) await refreshing?.catch(() => undefined);
-      if (!isFresh()) await refresh();
+      const isFresh = (): boolean =>
+        lostError === null && renewedAtMs !== null && Date.now() - renewedAtMs <= staleMs / 2;
+      // A pending heartbeat may have few retries left, so its failure is ignored, and a new attempt follows.
+      if (renewedAtMs !== null && !isFresh()) await pendingAttempt?.catch(() => undefined);
+      if (!isFresh()) await acquireOrRenew();
     },
     async [Symbol.asyncDispose]() {
       clearInterval(heartbeat);
       // An outage must not delay the exit. The next job then waits until the lock is stale.
       const timer = setTimeout(() => released.abort(), beatMs);
-      await refreshing?.catch(() => undefined);
+      await pendingAttempt?.catch(() => undefined);
       const remove = async (sdk: Sdk): Promise<void> => {
         if (!isOwn(await readText(sdk, lockObject, signal))) return;
         await sdk.client.send(new sdk.commands.DeleteObjectCommand(lockObject), { abortSignal: signal });

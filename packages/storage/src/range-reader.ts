@@ -52,17 +52,18 @@ export function rangeReader({ objects, blockFolder, cachedBytes }: RangePlan, fo
     return block;
   }
 
-  /** Reads a range within the block that begins at byte `base` of an object. Concurrent misses share one download. */
+  /** Reads the bytes [from, to) of a block, counted from `blockStart`. Concurrent misses share one download. */
   async function readFromBlock(
     object: S3Object,
-    base: number,
+    blockStart: number,
     path: string,
     from: number,
     to: number,
   ): Promise<Buffer> {
     const cached = downloads.has(path) ? null : await readPart(path, from, to - from).catch(() => null);
     if (cached?.length === to - from) return cached;
-    const download = downloads.get(path) ?? downloadBlock(object, base, path).finally(() => downloads.delete(path));
+    const download =
+      downloads.get(path) ?? downloadBlock(object, blockStart, path).finally(() => downloads.delete(path));
     downloads.set(path, download);
     return (await download).subarray(from, to);
   }
@@ -73,14 +74,20 @@ export function rangeReader({ objects, blockFolder, cachedBytes }: RangePlan, fo
     const end = Math.min(offset + length, object.bytes);
     if (end <= offset) return Buffer.alloc(0);
     const fromServer = (): Promise<Buffer> => folder.read(name, { offset, bytes: end - offset, etag: object.etag });
-    const [first, last] = [Math.floor(offset / BLOCK_BYTES), Math.floor((end - 1) / BLOCK_BYTES)];
-    const lastBlockEnd = Math.min((last + 1) * BLOCK_BYTES, object.bytes);
+    const [firstBlock, lastBlock] = [Math.floor(offset / BLOCK_BYTES), Math.floor((end - 1) / BLOCK_BYTES)];
+    const lastBlockEnd = Math.min((lastBlock + 1) * BLOCK_BYTES, object.bytes);
     if (object.start + lastBlockEnd > cachedBytes) return await fromServer();
-    const blocks = Array.from({ length: last - first + 1 }, (_, index) => first + index);
+    const blocks = Array.from({ length: lastBlock - firstBlock + 1 }, (_, index) => firstBlock + index);
     const pathOf = (block: number): string => join(blockFolder, `${object.index}-${block}`);
     const parts = blocks.map((block) => {
-      const base = block * BLOCK_BYTES;
-      return readFromBlock(object, base, pathOf(block), Math.max(0, offset - base), Math.min(BLOCK_BYTES, end - base));
+      const blockStart = block * BLOCK_BYTES;
+      return readFromBlock(
+        object,
+        blockStart,
+        pathOf(block),
+        Math.max(0, offset - blockStart),
+        Math.min(BLOCK_BYTES, end - blockStart),
+      );
     });
     const bytes = Buffer.concat(await Promise.all(parts));
     if (isIntact(bytes)) return bytes;

@@ -48,7 +48,7 @@ export function s3Client(): S3Request {
   let numRunning = 0;
   const waiting: (() => void)[] = [];
 
-  const retried: S3Request = async (action, operation, signal) => {
+  const runWithRetries: S3Request = async (action, operation, signal) => {
     let deadlineMs: number | undefined;
     for (let delayMs = FIRST_RETRY_MS; ; delayMs = Math.min(MAX_RETRY_MS, 2 * delayMs)) {
       sdk ??= loadSdk();
@@ -62,7 +62,7 @@ export function s3Client(): S3Request {
           sdk = Promise.resolve(loaded.virtualHosted);
           continue;
         }
-        const error = explain(action, cause);
+        const error = toStorageError(action, cause);
         deadlineMs ??= performance.now() + retryTimeoutMs;
         const isOver = performance.now() >= deadlineMs || signal?.aborted === true;
         if (!(error instanceof StorageUnavailableError) || !hasAnswered || isOver) throw error;
@@ -75,7 +75,7 @@ export function s3Client(): S3Request {
     if (numRunning < MAX_CONCURRENT) numRunning++;
     else await new Promise<void>((resolve) => waiting.push(resolve));
     try {
-      return await retried(action, operation, signal);
+      return await runWithRetries(action, operation, signal);
     } finally {
       const next = waiting.shift();
       if (next === undefined) numRunning--;
@@ -94,7 +94,7 @@ export function numberFromEnvironment(name: string, fallback: number): number {
 
 /** Loads the AWS SDK, which may not be installed, and configures it from the user's AWS settings. */
 async function loadSdk(): Promise<Sdk> {
-  // Bundlers do not follow this function, so the SDK stays out of the programs.
+  // Bundlers do not follow `createRequire`, so the SDK stays out of the bundles.
   const load = createRequire(import.meta.url);
   let commands: typeof ClientS3;
   let Upload: typeof LibStorage.Upload;
@@ -108,7 +108,7 @@ async function loadSdk(): Promise<Sdk> {
     throw new StorageClientMissingError({ cause });
   }
   const { env } = process;
-  // That warning is about future versions of the SDK, and this one is pinned.
+  // The warning about the Node version concerns future versions of the SDK, and this one is pinned.
   env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] ??= 'true';
   const { endpoint, addressingStyle, ca, profile, credentials, ...settings } = awsSettings(
     env,
@@ -130,7 +130,7 @@ async function loadSdk(): Promise<Sdk> {
   return { ...sdkWith(true), virtualHosted: sdkWith(false) };
 }
 
-function explain(action: string, cause: unknown): Error {
+function toStorageError(action: string, cause: unknown): Error {
   const { name, message, code = '', $metadata } = cause as NodeJS.ErrnoException & Partial<ClientS3.S3ServiceException>;
   const status = $metadata?.httpStatusCode ?? 0;
   const text = (message === '' ? code : message).replace(/\.$/, '');

@@ -92,6 +92,7 @@ export class ModelCache {
 
 /** Downloads into a private file, which continues a download that has failed or whose process was killed. */
 async function downloadBlob(blob: string, download: (partial: string) => Promise<void>): Promise<void> {
+  // A failed download leaves `unowned` for any process to resume. A killed one leaves its own file, an abandoned draft.
   const [partial, unowned] = [`${blob}.${ownerTag()}.incomplete`, `${blob}.incomplete`];
   for (const leftover of [unowned, ...(await abandonedDrafts(dirname(blob), basename(blob)))]) {
     // Of several processes that rename a file, only one succeeds.
@@ -103,6 +104,7 @@ async function downloadBlob(blob: string, download: (partial: string) => Promise
     // On NFS, replacing a finished blob would fail the reads of other hosts.
     if (!existsSync(blob)) await rename(partial, blob);
   } catch (error) {
+    // The failure does not matter if another process has finished the blob.
     if (existsSync(blob)) return;
     await rename(partial, unowned).catch(() => undefined);
     throw error;

@@ -65,6 +65,7 @@ export async function downloadRest(
   if (isComplete) return;
   const headers = offset === 0 ? {} : { range: `bytes=${offset}-` };
   await send(settings, url, { method: 'GET', timeoutMs: settings.downloadTimeoutMs, headers }, async (response) => {
+    // 416 is Range Not Satisfiable, and 206 is Partial Content.
     if (response.statusCode === 416) {
       await rm(path, { force: true });
       throw new RequestFailure('the server cannot resume the download');
@@ -80,6 +81,7 @@ export async function downloadRest(
         for await (const chunk of response.body as AsyncIterable<Buffer>) {
           yield chunk;
           numBytes += chunk.length;
+          // An oversized file is cut off here, and then fails the caller's checksum.
           if (numBytes > (size ?? Infinity)) return;
           onProgress(numBytes);
         }
@@ -117,9 +119,10 @@ export async function withRetries<T>(
       }
       if (error.status === 429 || error.retryAfterSeconds !== null) {
         const defaultSeconds = RATE_LIMIT_DELAYS_SECONDS[numRateLimits++];
-        // The server rounds its seconds down.
-        const seconds = error.retryAfterSeconds === null ? (defaultSeconds ?? 0) : error.retryAfterSeconds + 1;
-        if (defaultSeconds === undefined || seconds > MAX_WAIT_SECONDS) throw error;
+        if (defaultSeconds === undefined) throw error;
+        // One second is added, because the server rounds down.
+        const seconds = error.retryAfterSeconds === null ? defaultSeconds : error.retryAfterSeconds + 1;
+        if (seconds > MAX_WAIT_SECONDS) throw error;
         onRateLimit(seconds);
         await sleep(1000 * seconds);
       } else {

@@ -43,8 +43,10 @@ const MIN_ANNOUNCED_BYTES = 1_000_000;
 export class HubModel {
   readonly #name: HubName;
   readonly #settings: HubSettings;
+  /** Its `find` returns a path, null for a file that is known to be missing, or undefined if only the Hub can tell. */
   readonly #cache: ModelCache;
   readonly #log: HubOptions['log'];
+  /** The commit that the revision is pinned to, or null while it is unknown. */
   #commit: string | null;
 
   /** @throws UsageError for a malformed name or environment variable */
@@ -103,16 +105,16 @@ export class HubModel {
         () => requestMetadata(this.#settings, this.#urlOf(file)),
         this.#onRateLimit,
       ).catch((error: unknown) => {
-        throw this.#explain(error, file);
+        throw this.#toHubError(error, file);
       });
-      if (etag !== null) return file;
+      const existsOnHub = etag !== null;
+      if (existsOnHub) return file;
     }
     return undefined;
   }
 
   /** Returns the local path of one of the model's files, or null when the model has no such file. @throws HubError */
   async fetchFile(file: string): Promise<string | null> {
-    // The cache returns a path, null for a file that is known to be missing, or undefined if only the Hub can tell.
     const cached = this.#cache.find(this.#commit, file);
     if (cached !== undefined) return cached;
     if (this.#settings.isOffline) {
@@ -133,6 +135,7 @@ export class HubModel {
       this.#commit ??= metadata.commit;
       let path: string | null = null;
       if (metadata.etag === null) {
+        // The commit exists, but has no such file.
         await this.#cache.markMissing(this.#commit, file);
       } else {
         const commit = this.#commit;
@@ -141,7 +144,7 @@ export class HubModel {
       if (revision !== this.#commit) await this.#cache.writeRef(revision, this.#commit);
       return path;
     } catch (error) {
-      if (!(error instanceof RequestFailure) || fallback === undefined) throw this.#explain(error, file);
+      if (!(error instanceof RequestFailure) || fallback === undefined) throw this.#toHubError(error, file);
       this.#commit = lastCommit;
       const { endpoint } = this.#settings;
       this.#log('warn', `The request to ${endpoint} failed (${error.message}), so the cached ${this.url} is used.`);
@@ -195,7 +198,7 @@ export class HubModel {
     return `${this.#settings.endpoint}/${this.#name.repo}/resolve/${revision}/${file}`;
   }
 
-  #explain(cause: unknown, file: string): unknown {
+  #toHubError(cause: unknown, file: string): unknown {
     const { endpoint, cache, token } = this.#settings;
     if (cause instanceof RequestFailure && cause.isTransient) {
       const remedy =
