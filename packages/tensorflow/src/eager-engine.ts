@@ -188,7 +188,7 @@ function scopeOf(
   variables: Readonly<Record<string, tf.Tensor>>,
   updates: Map<string, tf.Tensor>,
 ): ProgramScope {
-  const value = (name: string): tf.Tensor => {
+  const variableOrThrow = (name: string): tf.Tensor => {
     const tensor = variables[name];
     if (tensor === undefined) {
       throw new ProgramDefinitionError(definition.name, `updates '${name}', which is not among its variables`);
@@ -202,36 +202,35 @@ function scopeOf(
         `variable '${name}' is updated twice; combine the updates into one`,
       );
     }
-    // This throws if the variable does not exist.
-    value(name);
+    variableOrThrow(name);
     updates.set(name, tf.clone(tensor));
   };
   return {
     inputs,
     variables,
     assign,
-    rowsOf: (name, rows_K) => tf.gather(value(name), rows_K),
+    rowsOf: (name, rows_K) => tf.gather(variableOrThrow(name), rows_K),
     assignRows: (name, rows_K, rows) =>
       // Adding 0 makes a copy, because tfjs's cpu backend scatters into the tensor that it is given.
-      assign(name, tf.tensorScatterUpdate(tf.add(value(name), 0), tf.expandDims(rows_K, 1), rows)),
+      assign(name, tf.tensorScatterUpdate(tf.add(variableOrThrow(name), 0), tf.expandDims(rows_K, 1), rows)),
     applyMomentum({ variable, accumulator, gradient, learningRate, momentum, nesterov }) {
-      const sum = tf.add(tf.mul(value(accumulator), momentum), gradient);
-      const direction = nesterov ? tf.add(gradient, tf.mul(momentum, sum)) : sum;
-      assign(accumulator, sum);
-      assign(variable, tf.sub(value(variable), tf.mul(learningRate, direction)));
+      const velocity = tf.add(tf.mul(variableOrThrow(accumulator), momentum), gradient);
+      const direction = nesterov ? tf.add(gradient, tf.mul(momentum, velocity)) : velocity;
+      assign(accumulator, velocity);
+      assign(variable, tf.sub(variableOrThrow(variable), tf.mul(learningRate, direction)));
     },
     applyAdam(update) {
       const { variable, firstMoment, secondMoment, gradient, learningRate, step } = update;
       const { beta1, beta2, epsilon, weightDecay = 0 } = update;
-      const first = tf.add(tf.mul(value(firstMoment), beta1), tf.mul(gradient, 1 - beta1));
-      const second = tf.add(tf.mul(value(secondMoment), beta2), tf.mul(tf.square(gradient), 1 - beta2));
+      const first = tf.add(tf.mul(variableOrThrow(firstMoment), beta1), tf.mul(gradient, 1 - beta1));
+      const second = tf.add(tf.mul(variableOrThrow(secondMoment), beta2), tf.mul(tf.square(gradient), 1 - beta2));
       // This computes 1 − βᵗ without cancellation in float32.
       const correction = (beta: number): tf.Tensor => tf.neg(tf.expm1(tf.mul(step, Math.log(beta))));
       const denominator = tf.add(tf.sqrt(tf.div(second, correction(beta2))), epsilon);
-      const shrunk = tf.mul(value(variable), tf.sub(1, tf.mul(learningRate, weightDecay)));
+      const decayed = tf.mul(variableOrThrow(variable), tf.sub(1, tf.mul(learningRate, weightDecay)));
       assign(firstMoment, first);
       assign(secondMoment, second);
-      assign(variable, tf.sub(shrunk, tf.mul(learningRate, tf.div(tf.div(first, correction(beta1)), denominator))));
+      assign(variable, tf.sub(decayed, tf.mul(learningRate, tf.div(tf.div(first, correction(beta1)), denominator))));
     },
   };
 }

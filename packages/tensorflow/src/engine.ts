@@ -3,7 +3,7 @@ import type { Tensor, Tensor1D } from '@tensorflow/tfjs-core';
 /**
  * An engine holds variables on a device, and turns tfjs functions into compiled graphs, which are called programs here.
  * tensorflow-engine.ts compiles them with TensorFlow. eager-engine.ts runs them op by op on any tfjs backend, as the
- * reference in tests.
+ * reference in tests. A run is one call of a program, not a training run.
  */
 
 export type ElementType = 'float32' | 'int32' | 'uint8' | 'bool';
@@ -94,7 +94,7 @@ export interface ProgramDefinition {
    */
   readonly cancellable?: boolean;
   /**
-   * Whether a CPU runs the ops one after the other on one thread, which each op's own threads still help. That saves the
+   * Whether a CPU runs the ops one after the other, with intra-op but no inter-op parallelism. That saves the
    * scheduler's time in a graph of many small ops. It needs `ports` and `cancellable` to be false. Default: false.
    */
   readonly sequential?: boolean;
@@ -179,7 +179,7 @@ export interface RunOptions {
   readonly signal?: AbortSignal;
 }
 
-/** A compiled graph. A call of `run` must end before the next one starts. */
+/** A compiled graph. A call of `run` must end before the next one starts, except as `frozenInputs` allows. */
 export interface Program extends Disposable {
   readonly name: string;
   /** The collective ops, in the order in which they start. */

@@ -25,8 +25,8 @@ export function registerTfjsBackend(runtime: Runtime): TfjsBackend {
   const eager = createEagerBinding(runtime);
   const savedModels = createSavedModels(runtime, eager);
   // While a function is traced, as by `torch.fx`, this holds the graph that records its ops. Otherwise ops run eagerly.
-  let active: ActiveProgram | undefined;
-  const bindingOf = (id: number) => (active !== undefined && isTracedId(id) ? active.trace : eager);
+  let activeProgram: ActiveProgram | undefined;
+  const bindingOf = (id: number) => (activeProgram !== undefined && isTracedId(id) ? activeProgram.trace : eager);
   const binding = {
     ...BINDING_CONSTANTS,
     TF_Version: runtime.version,
@@ -34,14 +34,14 @@ export function registerTfjsBackend(runtime: Runtime): TfjsBackend {
     // from before the trace must stay usable after it. The trace captures eager tensors as constants.
     createTensor: (shape: number[], dtype: number, values: TensorValues) => eager.createTensor(shape, dtype, values),
     deleteTensor(id: number) {
-      active?.trace.deleteTensor(id);
+      activeProgram?.trace.deleteTensor(id);
       if (!isTracedId(id)) {
         eager.deleteTensor(id);
       }
     },
     tensorDataSync: (id: number) => bindingOf(id).tensorDataSync(id),
     executeOp: (name: string, attributes: OpAttribute[], inputIds: number[], numOutputs: number) =>
-      (active?.trace ?? eager).executeOp(name, attributes, inputIds, numOutputs),
+      (activeProgram?.trace ?? eager).executeOp(name, attributes, inputIds, numOutputs),
     isUsingGpuDevice: () => gpusOf(runtime).length > 0,
     getNumOfTensors: () => eager.numTensors,
     loadSavedModel: savedModels.load,
@@ -71,23 +71,24 @@ export function registerTfjsBackend(runtime: Runtime): TfjsBackend {
 
     /** `fp32()` of @circlet/ops calls this. Eager ops always compute in float32. */
     fp32Scope<T>(body: () => T): T {
-      return active === undefined ? body() : active.trace.fp32Scope(body);
+      return activeProgram === undefined ? body() : activeProgram.trace.fp32Scope(body);
     }
 
     /** `fusible()` of @circlet/ops calls this. Eager ops are never fused. */
     fusibleScope<T>(body: () => T): T {
-      return active === undefined ? body() : active.trace.xla.scope(body);
+      return activeProgram === undefined ? body() : activeProgram.trace.xla.scope(body);
     }
 
-    /** `fusedLayer()` of @circlet/ops calls this. */
+    /** `fusedLayer()` of @circlet/ops calls this to make a layer one fused op. Null leaves it to ordinary ops. */
     compileLayer(layer: FusedLayer): tf.Tensor[] | null {
       return addFusedLayer(runtime, backend, functions, layer);
     }
 
-    /** `recomputed()` of @circlet/ops calls this. Eager ops always keep their activations. */
+    /** `recomputed()` of @circlet/ops checkpoints activations with this, and calls `begin` in the backward pass. */
     recomputedScope<X extends tf.Tensor>(body: () => X): { result: X; begin(gradient: tf.Tensor): void } {
-      if (active === undefined) return { result: body(), begin: () => undefined };
-      const { trace } = active;
+      // Eager ops always keep their activations.
+      if (activeProgram === undefined) return { result: body(), begin: () => undefined };
+      const { trace } = activeProgram;
       const nodeOf = (tensor: tf.Tensor) => trace.node(backend.backend.getInputTensorIds([tensor])[0] as number);
       const { value, section } = trace.recomputation.scope(body, nodeOf);
       return { result: value, begin: (gradient) => section.begin(nodeOf(gradient)) };
@@ -102,15 +103,15 @@ export function registerTfjsBackend(runtime: Runtime): TfjsBackend {
     backend: tf.findBackend(BACKEND_NAME) as KernelBackend,
     eager,
     tracing(program, body) {
-      const previous = active;
-      active = program;
+      const previous = activeProgram;
+      activeProgram = program;
       try {
         return body();
       } finally {
-        active = previous;
+        activeProgram = previous;
       }
     },
-    activeProgram: () => active,
+    activeProgram: () => activeProgram,
   };
   const functions = new FusedFunctions(runtime, backend);
   registerKernels(runtime, backend, functions);

@@ -24,7 +24,7 @@ export interface LoadedLibrary {
 }
 
 /**
- * Opens TensorFlow's C API. The libraries are pinned before koffi sees them, because unloading
+ * Opens TensorFlow's C API. The libraries are pinned before koffi (the C FFI) loads them, because unloading
  * TensorFlow at exit, while its threads still run, crashes the process.
  *
  * @param directory - The folder with `libtensorflow_cc` and `libtensorflow_framework`.
@@ -48,10 +48,10 @@ function openSharedLibraries(directory: string, logLevel: LogLevel): LibraryHand
   const framework = findLibrary(directory, 'libtensorflow_framework');
   const main = findLibrary(directory, 'libtensorflow_cc');
   preloadCusolver(directory);
-  withFilteredStderr(logLevel, () => keepLoaded(framework));
+  withFilteredStderr(logLevel, () => loadAndPin(framework));
   const frameworkLib = koffi.load(framework, { global: true, lazy: true });
   limitLog(frameworkLib, framework, logLevel);
-  keepLoaded(main);
+  loadAndPin(main);
   return [koffi.load(main, { global: true, lazy: true }), frameworkLib];
 }
 
@@ -59,11 +59,11 @@ function openDll(directory: string, logLevel: LogLevel): LibraryHandle[] {
   const path = resolve(directory, WINDOWS_LIBRARY);
   // A TensorFlow that pip has installed lacks the copy of Python's DLL.
   const hasPython = readdirSync(dirname(path)).some((name) => /^python3\d+\.dll$/.test(name));
-  if (!hasPython) findWindowsPython().libraries.forEach(keepLoaded);
+  if (!hasPython) findWindowsPython().libraries.forEach(loadAndPin);
   // The DLL does not export Abseil's log level, so its log is discarded at level 3 (fatal only), and otherwise shown.
   if (logLevel === 3) discardNativeStderr();
   try {
-    keepLoaded(path);
+    loadAndPin(path);
   } catch (cause) {
     const python = hasPython ? '' : 'its own Python in the variable PYTHON, ';
     throw new Error(
@@ -94,7 +94,7 @@ export function setTf32Switch(libraries: readonly LibraryHandle[], isAllowed: bo
 function preloadCusolver(directory: string): void {
   const path = join(directory, '../nvidia/cusolver/lib/libcusolver.so.11');
   try {
-    if (existsSync(path)) keepLoaded(path);
+    if (existsSync(path)) loadAndPin(path);
   } catch {
     // TensorFlow searches the system's libraries next, and logs the reason if it finds none that loads.
   }
@@ -112,8 +112,8 @@ function findLibrary(directory: string, stem: string): string {
   return join(directory, name);
 }
 
-function keepLoaded(path: string): void {
-  // A library's constructors run now, and crash with SIGILL on a CPU that lacks their instructions.
+function loadAndPin(path: string): void {
+  // The call is recorded for the crash report, because a library's constructors may die of SIGILL on an older CPU.
   const end = recordCall(`dlopen(${basename(path)})`);
   try {
     pinLibrary(path);

@@ -32,6 +32,7 @@ export async function callAsync(
     // koffi (the C FFI) writes the results into these arrays, and needs one slot even if there is no result.
     const results: (Pointer | null)[] = new Array<Pointer | null>(Math.max(numOutputs, 1)).fill(null);
     const count: [number] = [numOutputs];
+    // This names the op in the report of a native crash.
     nameOperation(name);
     await new Promise<void>((resolve, reject) => {
       api.TFE_Execute.async(op, results, count, status, (error) => (error === null ? resolve() : reject(error)));

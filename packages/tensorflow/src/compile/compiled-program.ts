@@ -48,6 +48,7 @@ export function compileProgram(
   // optimizer cannot look into a function, and would transpose all its inputs and outputs.
   const add = definition.xla === true && !traced.channelsFirst ? addFunctionSharingClusters : addFunction;
   const body = { ...traced, outputs: traced.outputs.map(({ node }) => node) };
+  // Each input has its tensor here if that is folded into the graph, and undefined if every run passes it.
   const frozenHandles = Object.keys(definition.inputs).map((name) =>
     traced.isFrozen ? (definition.frozenInputs?.[name] as NativeTensor | undefined)?.handle : undefined,
   );
@@ -56,19 +57,19 @@ export function compileProgram(
   add(runtime, functionName, frozen ?? body);
   traced.graph.delete();
   frozen?.graph.delete();
-  const isOptimized = frozen !== null && usesOneDnn(runtime);
-  const configProto = encodeConfigProto(runtime.options, traced.channelsFirst, isOptimized);
+  const skipsGraphOptimizer = frozen !== null && usesOneDnn(runtime);
+  const configProto = encodeConfigProto(runtime.options, traced.channelsFirst, skipsGraphOptimizer);
   const isSequential = definition.sequential === true && gpusOf(runtime).length === 0;
   const attributes = isSequential ? [stringAttribute('executor_type', 'SINGLE_THREADED_EXECUTOR')] : [];
-  const call = { configProto, attributes };
+  const callOptions = { configProto, attributes };
   const server = createPortServer(runtime, functionName, traced.ports);
   // Wherever a run may be stopped, the graph passes a dummy token through this queue, which fails once cancelled.
-  const tokens = traced.hasCancellationPoints
+  const cancellationQueue = traced.hasCancellationPoints
     ? hostQueue(runtime, `${functionName}/cancellation`, [DT.INT32], UNLIMITED_CAPACITY)
     : null;
-  const queues = [...server.queues, ...(tokens === null ? [] : [tokens.resource])];
+  const queues = [...server.queues, ...(cancellationQueue === null ? [] : [cancellationQueue.resource])];
   // A run blocks one pool thread for the graph, and one for each stream (lane) of collective ops.
-  const threads = 1 + new Set(server.ports.map(({ lane }) => lane)).size;
+  const numPoolThreads = 1 + new Set(server.ports.map(({ lane }) => lane)).size;
   const variables =
     frozen?.weights ?? Object.values(definition.variables).map((variable) => (variable as NativeVariable).resource);
   let rejectsNewRuns = false;
@@ -124,7 +125,7 @@ export function compileProgram(
     [Symbol.dispose]() {
       const remove = (): void => {
         server[Symbol.dispose]();
-        tokens?.[Symbol.dispose]();
+        cancellationQueue?.[Symbol.dispose]();
         frozen?.[Symbol.dispose]();
         checked(api, definition.name, (status) => api.TFE_ContextRemoveFunction(context, functionName, status));
       };
@@ -144,7 +145,7 @@ export function compileProgram(
     api.TFE_CancellationManagerStartCancel(cancellation);
     try {
       const inputs = [...dummyInputs.map(({ handle }) => handle), ...variables, ...queues];
-      await callAsync(runtime, functionName, inputs, traced.outputs.length, { ...call, cancellation });
+      await callAsync(runtime, functionName, inputs, traced.outputs.length, { ...callOptions, cancellation });
     } finally {
       dummyInputs.forEach((tensor) => tensor[Symbol.dispose]());
       api.TFE_DeleteCancellationManager(cancellation);
@@ -175,7 +176,7 @@ export function compileProgram(
       let release = (): void => undefined;
       try {
         if (frozen === null) await previous;
-        release = await runtime.threadBudget.take(threads, stop.signal);
+        release = await runtime.threadBudget.take(numPoolThreads, stop.signal);
         return await execute(inputs, options, { stop: stop.signal, cancellation, fail });
       } finally {
         release();
@@ -204,23 +205,23 @@ export function compileProgram(
     { collectives = SINGLE_RANK, onPort }: RunOptions,
     { stop, cancellation, fail }: RunControls,
   ): Promise<Pointer[]> {
-    const body = callAsync(runtime, functionName, inputs, traced.outputs.length, { ...call, cancellation });
+    const graphCall = callAsync(runtime, functionName, inputs, traced.outputs.length, { ...callOptions, cancellation });
     const lanes = server.serve(collectives, stop, cancellation, onPort);
-    void body.catch(fail);
+    void graphCall.catch(fail);
     for (const lane of lanes) {
       void lane.catch(async (error: unknown) => {
         // An op that fails, for example for lack of memory, cancels the queues. Its error is the cause, so it goes first.
-        if ((error as { readonly status?: number }).status === TF_CANCELLED) await body.catch(fail);
+        if ((error as { readonly status?: number }).status === TF_CANCELLED) await graphCall.catch(fail);
         fail(error);
       });
     }
-    const [results] = await Promise.allSettled([body, ...lanes]);
+    const [results] = await Promise.allSettled([graphCall, ...lanes]);
     if (stop.aborted) {
       if (results.status === 'fulfilled') {
         results.value.forEach((handle) => api.TFE_DeleteTensorHandle(handle));
       }
       server.drain();
-      tokens?.drain();
+      cancellationQueue?.drain();
       throw stop.reason;
     }
     return (results as PromiseFulfilledResult<Pointer[]>).value;

@@ -52,9 +52,10 @@ export function placeTensor(runtime: Runtime, spec: TensorSpec, value: HostArray
   const [gpu] = gpusOf(runtime);
   const host = uploadTensor(runtime, spec, value);
   if (gpu === undefined || spec.dtype === 'int32' || spec.dtype === 'bool') return host;
-  using copied = host;
+  // The host tensor is freed once the GPU has its copy.
+  using source = host;
   const handle = checked(api, 'upload', (status) =>
-    api.TFE_TensorHandleCopyToDevice(copied.handle, context, gpu.name, status),
+    api.TFE_TensorHandleCopyToDevice(source.handle, context, gpu.name, status),
   );
   return new NativeTensor(runtime, spec, handle);
 }

@@ -40,7 +40,7 @@ export interface RecordedOp {
   readonly inputs: readonly InputGroup[];
   readonly attributes: readonly OpAttribute[];
   readonly predecessors: readonly Pointer[];
-  /** Adds a constant or a placeholder, which have attributes of their own kinds. */
+  /** Only a constant or a placeholder has this. It adds a copy of the op to another graph. */
   readonly addSource?: (graph: Graph) => GraphNode;
   /** The type, shape and values of a small constant. */
   readonly constantKey?: string | undefined;
@@ -59,7 +59,7 @@ export class Graph {
   /** The ops in the order of their addition, if the graph keeps them. */
   readonly recorded: RecordedOp[] = [];
   readonly #isRecorded: boolean;
-  #names = 0;
+  #nextNameSuffix = 0;
 
   constructor(api: CApi, isRecorded: boolean = false) {
     this.api = api;
@@ -80,7 +80,7 @@ export class Graph {
     const depth = 1 + Math.max(0, ...[...operands, ...predecessors].map((predecessor) => predecessor.depth));
     const isConstant = operands.every((input) => input.isConstant);
     const outputs = Array.from({ length: numOutputs }, (_, index) =>
-      this.#node({ oper: operation, index }, depth, isConstant),
+      this.#describeOutput({ oper: operation, index }, depth, isConstant),
     );
     this.peakMemory.record(type, operands, outputs);
     return outputs;
@@ -99,7 +99,7 @@ export class Graph {
     predecessors: readonly Predecessor[] = [],
   ): Pointer {
     const { api } = this;
-    const description = api.TF_NewOperation(this.pointer, type, `${type}_${this.#names++}`);
+    const description = api.TF_NewOperation(this.pointer, type, `${type}_${this.#nextNameSuffix++}`);
     for (const input of inputs) {
       if (Array.isArray(input)) {
         const outputs = (input as readonly GraphNode[]).map((node) => node.output);
@@ -147,7 +147,7 @@ export class Graph {
     const { api } = this;
     const tensor = newHostTensor(api, shape, dtype, values);
     try {
-      const description = api.TF_NewOperation(this.pointer, 'Const', `Const_${this.#names++}`);
+      const description = api.TF_NewOperation(this.pointer, 'Const', `Const_${this.#nextNameSuffix++}`);
       checked(api, 'Const', (status) => api.TF_SetAttrTensor(description, 'value', tensor, status));
       api.TF_SetAttrType(description, 'dtype', dtype);
       this.opTypes.push('Const');
@@ -158,7 +158,7 @@ export class Graph {
         const addSource = (graph: Graph): GraphNode => graph.constant(shape, dtype, copy);
         this.recorded.push({ operation, type: 'Const', ...NO_INPUTS, addSource, constantKey, values: copy });
       }
-      return this.#node({ oper: operation, index: 0 }, 0, true);
+      return this.#describeOutput({ oper: operation, index: 0 }, /* depth */ 0, /* isConstant */ true);
     } finally {
       api.TF_DeleteTensor(tensor);
     }
@@ -167,13 +167,13 @@ export class Graph {
   placeholder(name: string, shape: readonly number[], dtype: number): GraphNode {
     const { api } = this;
     const validName = name.replaceAll(/[^A-Za-z0-9_]/g, '_');
-    const description = api.TF_NewOperation(this.pointer, 'Placeholder', `${validName}_${this.#names++}`);
+    const description = api.TF_NewOperation(this.pointer, 'Placeholder', `${validName}_${this.#nextNameSuffix++}`);
     api.TF_SetAttrType(description, 'dtype', dtype);
     api.TF_SetAttrShape(description, 'shape', toDims(shape), shape.length);
     const operation = checked(api, 'Placeholder', (status) => api.TF_FinishOperation(description, status));
     const addSource = (graph: Graph): GraphNode => graph.placeholder(name, shape, dtype);
     if (this.#isRecorded) this.recorded.push({ operation, type: 'Placeholder', ...NO_INPUTS, addSource });
-    return this.#node({ oper: operation, index: 0 }, 0, false);
+    return this.#describeOutput({ oper: operation, index: 0 }, /* depth */ 0, /* isConstant */ false);
   }
 
   cast(node: GraphNode, dtype: number): GraphNode {
@@ -205,7 +205,7 @@ export class Graph {
     return this.add('SplitV', [vector, sizes, axis], [intAttribute('num_split', count), ...types], count);
   }
 
-  /** Returns the same bytes as another type. The last axis holds the values that share one element of the wider type. */
+  /** Reinterprets the bytes as another type. For example, bfloat16 [N, 2] becomes float32 [N], and the reverse. */
   bitcast(node: GraphNode, dtype: number): GraphNode {
     return this.add1('Bitcast', [node], [typeAttribute('T', node.dtype), typeAttribute('type', dtype)]);
   }
@@ -215,7 +215,7 @@ export class Graph {
     this.api.TF_DeleteGraph(this.pointer);
   }
 
-  #node(output: GraphOutput, depth: number, isConstant: boolean): GraphNode {
+  #describeOutput(output: GraphOutput, depth: number, isConstant: boolean): GraphNode {
     const shape = this.#shape(output);
     return {
       output,

@@ -26,10 +26,10 @@ export function tracePosition(): TracePosition & { readonly kernels: string[] } 
   const kernels: string[] = [];
   return {
     kernels,
-    where(next) {
+    where(fallbackOp) {
       const stack = currentStack();
       const optimizer = /\b(\w+Optimizer)\./.exec(stack)?.[1];
-      const op = optimizer === undefined ? (kernels.at(-1) ?? tfjsOp(stack) ?? next) : `tf.train's ${optimizer}`;
+      const op = optimizer === undefined ? (kernels.at(-1) ?? tfjsOp(stack) ?? fallbackOp) : `tf.train's ${optimizer}`;
       const location = userLocation(stack);
       return `in ${op ?? 'the body itself'}${location === undefined ? '' : `, at ${location}`}`;
     },
@@ -77,7 +77,8 @@ function guardEngine(position: TracePosition & { kernels: string[] }, names: Ten
   };
   engine.gradients = (f, xs, dy, allowNoGradients = false) => {
     const where = position.where();
-    const result = differentiate(where, () => gradients(f, xs, dy, true));
+    // tfjs is told to allow missing gradients, so that the error below can name the unused tensors.
+    const result = explainMissingGradient(where, () => gradients(f, xs, dy, true));
     const unused = xs.flatMap((x, index) =>
       result.grads[index] == null ? [names.get(x.id) ?? `argument ${index}`] : [],
     );
@@ -93,7 +94,7 @@ function guardEngine(position: TracePosition & { kernels: string[] }, names: Ten
   };
 }
 
-function differentiate(where: string, compute: () => GradientResult): GradientResult {
+function explainMissingGradient(where: string, compute: () => GradientResult): GradientResult {
   try {
     return compute();
   } catch (error) {
@@ -109,7 +110,7 @@ function forbidRandomness(position: TracePosition): () => void {
   };
   const { random } = Math;
   Math.random = () => refuse('Math.random');
-  // With a seed, tfjs never calls Math.random. But each op opens a scope with its name before it catches errors.
+  // With a seed, tfjs never calls Math.random. So random ops are also recognized by the scope that each opens.
   const engine = tf.engine() as unknown as GuardedEngine;
   const startScope = engine.startScope.bind(engine);
   engine.startScope = (name) => {

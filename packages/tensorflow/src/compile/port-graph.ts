@@ -52,7 +52,7 @@ export class PortGraph {
     const small = values.filter((value) => !isSentUncopied(value));
     const sent = values.filter(isSentUncopied).map((value, index) => this.#unshared(value, `${name}/${index}`));
     if (small.length > 0) sent.push(this.#concatenated(small, name));
-    const sums = this.#add({ ...request, name, kind: 'allReduce' }, sent, sent.map(lengthOf));
+    const sums = this.#addPort({ ...request, name, kind: 'allReduce' }, sent, sent.map(lengthOf));
     // The last sum holds all small tensors. Each value then takes the next result of its kind, large or small.
     const parts = small.length > 0 ? this.#graph.split(sums.pop() as GraphNode, small.map(lengthOf)) : [];
     return values.map((value) => (isSentUncopied(value) ? sums : parts).shift() as GraphNode);
@@ -65,6 +65,7 @@ export class PortGraph {
   allReduceInBf16(request: Omit<PortRequest, 'kind'>, values: readonly GraphNode[]): GraphNode[] {
     const graph = this.#graph;
     const parts = values.map((value) => (value.dtype === DT.BFLOAT16 ? value : graph.cast(value, DT.BFLOAT16)));
+    // A zero pads the length to an even 2N. The buffer then goes from bfloat16 [N, 2] to float32 [N] and back.
     if (parts.reduce((sum, part) => sum + lengthOf(part), 0) % 2 === 1) {
       parts.push(graph.cast(graph.constant([1], DT.FLOAT, Float32Array.of(0)), DT.BFLOAT16));
     }
@@ -79,7 +80,7 @@ export class PortGraph {
   exchange(request: PortRequest, value: GraphNode, resultLength: number): GraphNode {
     const name = this.#numbered(request.name);
     const sent = isSentUncopied(value) ? this.#unshared(value, name) : this.#concatenated([value], name);
-    return this.#add({ ...request, name }, [sent], [resultLength])[0] as GraphNode;
+    return this.#addPort({ ...request, name }, [sent], [resultLength])[0] as GraphNode;
   }
 
   /** Appends a number, so that ports with the same name can be told apart. */
@@ -87,7 +88,7 @@ export class PortGraph {
     return `${name}#${this.ports.length}`;
   }
 
-  #add(request: PortRequest, sent: readonly GraphNode[], resultLengths: readonly number[]): GraphNode[] {
+  #addPort(request: PortRequest, sent: readonly GraphNode[], resultLengths: readonly number[]): GraphNode[] {
     const graph = this.#graph;
     const index = this.ports.length;
     const outbound = graph.placeholder(`outbound_${index}`, [], DT.RESOURCE);

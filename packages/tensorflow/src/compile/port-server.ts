@@ -33,6 +33,8 @@ export interface PortServer extends Disposable {
 /** One bucket can cross the network while the next is summed within its host and the one before is gathered there. */
 const MAX_IN_FLIGHT = { bulk: 3, urgent: 1 };
 
+const QUEUE_CAPACITY = 1;
+
 interface ServedPort extends Port {
   readonly node: PortNode;
   readonly outbound: HostQueue;
@@ -51,8 +53,8 @@ export function createPortServer(runtime: Runtime, program: string, nodes: reado
     ...(node.counts === undefined ? {} : { counts: node.counts }),
     ...(node.operation === undefined ? {} : { operation: node.operation }),
     node,
-    outbound: hostQueue(runtime, `${program}/port${index}/out`, floats(node.lengths), 1),
-    inbound: hostQueue(runtime, `${program}/port${index}/in`, floats(node.resultLengths), 1),
+    outbound: hostQueue(runtime, `${program}/port${index}/out`, floats(node.lengths), QUEUE_CAPACITY),
+    inbound: hostQueue(runtime, `${program}/port${index}/in`, floats(node.resultLengths), QUEUE_CAPACITY),
   }));
   const queues = ports.flatMap((port) => [port.outbound, port.inbound]);
 
@@ -88,6 +90,7 @@ export function createPortServer(runtime: Runtime, program: string, nodes: reado
       lastDequeue = outbound;
       lastReady = ready.then(noop);
     }
+    // The two chains are returned too, so that the caller waits for a pending dequeue and handles their rejections.
     return [lastDequeue.then(noop), lastReady, ...exchanges];
   };
 

@@ -43,7 +43,7 @@ type AddCopy = (op: AddedOp, predecessors: readonly Predecessor[], original: Poi
 export class Recomputation {
   readonly #addCopy: AddCopy;
   readonly #ops = new Map<Pointer, RecordedOp>();
-  #open: SectionState | null = null;
+  #openSection: SectionState | null = null;
 
   constructor(addCopy: AddCopy) {
     this.#addCopy = addCopy;
@@ -51,9 +51,9 @@ export class Recomputation {
 
   /** Makes the ops that `body` adds one section, whose output `resultOf` returns. Nested sections count as one. */
   scope<T>(body: () => T, resultOf: (value: T) => GraphNode): { readonly value: T; readonly section: Section } {
-    const outer = this.#open;
+    const outer = this.#openSection;
     const state: SectionState = outer ?? { result: null, trigger: null };
-    this.#open = state;
+    this.#openSection = state;
     try {
       const value = body();
       if (outer === null) state.result = resultOf(value);
@@ -62,14 +62,14 @@ export class Recomputation {
       };
       return { value, section: { begin } };
     } finally {
-      this.#open = outer;
+      this.#openSection = outer;
     }
   }
 
   /** Records an op of the forward pass, if it lies in a section. */
-  record(op: AddedOp, [first]: readonly GraphNode[]): void {
-    if (this.#open !== null && first !== undefined) {
-      this.#ops.set(first.output.oper, { ...op, state: this.#open });
+  record(op: AddedOp, [firstOutput]: readonly GraphNode[]): void {
+    if (this.#openSection !== null && firstOutput !== undefined) {
+      this.#ops.set(firstOutput.output.oper, { ...op, state: this.#openSection });
     }
   }
 
@@ -86,6 +86,7 @@ export class Recomputation {
     const inputs = op.inputs.map((input) =>
       isNode(input) ? this.insteadOf(input) : input.map((node) => this.insteadOf(node)),
     );
+    // An op with a recomputed input already waits for the trigger through that input.
     const hasRecomputedInput = inputs.flat().some((input, index) => input !== op.inputs.flat()[index]);
     return this.#addCopy({ ...op, inputs }, hasRecomputedInput ? [] : [trigger], original);
   }

@@ -5,7 +5,7 @@ import type { Runtime } from '../runtime.ts';
 import { addFunction, type FunctionBody } from './add-function.ts';
 import { Graph, type GraphNode, type RecordedOp, xlaCallAttributes } from './graph.ts';
 
-/** A function must be compiled whole, so it may hold only ops that XLA is known to compile. Others stay clusters. */
+/** XLA is known to compile these ops. Only they may go into a shared function, which must be compiled whole. */
 const COMPILABLE_OPS: ReadonlySet<string> = new Set(
   `Abs Add AddN AddV2 Cast Div Erf Exp Greater GreaterEqual Identity Less LessEqual LogicalAnd Max Maximum Mean Minimum
    Mul Neg RealDiv Relu Relu6 Reshape Rsqrt Select SelectV2 Sigmoid Softmax Sqrt Square Sub Sum Tanh`.split(/\s+/),
@@ -25,7 +25,7 @@ interface Cluster {
 /** Maps the values of a recorded graph to those of its copy, by {@link keyOf}. */
 type Copies = Map<string, GraphNode>;
 
-const functionsOf = new WeakMap<Runtime, Set<string>>();
+const registeredNames = new WeakMap<Runtime, Set<string>>();
 
 /**
  * Registers a graph like {@link addFunction}, after it has replaced equal XLA clusters with calls of one function.
@@ -40,33 +40,38 @@ export function addFunctionSharingClusters(runtime: Runtime, name: string, body:
   try {
     // A TensorFlow graph cannot be edited, so it is copied unit by unit. A unit is a single op or a whole cluster.
     const values: Copies = new Map();
-    const operations = new Map<Pointer, Pointer>();
-    const waitFor = (members: readonly RecordedOp[]) =>
+    const copiedOps = new Map<Pointer, Pointer>();
+    const controlInputsOf = (members: readonly RecordedOp[]) =>
       // An op of the same cluster has no copy yet, and needs no waiting for.
-      [...new Set(members.flatMap(({ predecessors }) => predecessors.flatMap((op) => operations.get(op) ?? [])))].map(
+      [...new Set(members.flatMap(({ predecessors }) => predecessors.flatMap((op) => copiedOps.get(op) ?? [])))].map(
         (operation) => ({ operation, depth: 0 }),
       );
-    const valueOf = (node: GraphNode): GraphNode =>
-      values.get(keyOf(node)) ?? withOperation(node, operations.get(node.output.oper) as Pointer);
+    const copyOf = (node: GraphNode): GraphNode =>
+      values.get(keyOf(node)) ?? withOperation(node, copiedOps.get(node.output.oper) as Pointer);
     for (const unit of order) {
       if (!('ops' in unit)) {
-        operations.set(unit.operation, copyOp(graph, unit, valueOf, unit.attributes, waitFor([unit])));
+        copiedOps.set(unit.operation, copyOp(graph, unit, copyOf, unit.attributes, controlInputsOf([unit])));
         continue;
       }
       registerCluster(runtime, unit, ops);
       const attributes = xlaCallAttributes(unit.name, unit.inputs, unit.outputs);
-      const call = graph.addOperation('PartitionedCall', [unit.inputs.map(valueOf)], attributes, waitFor(unit.ops));
-      for (const { operation } of unit.ops) operations.set(operation, call);
+      const call = graph.addOperation(
+        'PartitionedCall',
+        [unit.inputs.map(copyOf)],
+        attributes,
+        controlInputsOf(unit.ops),
+      );
+      for (const { operation } of unit.ops) copiedOps.set(operation, call);
       // TensorFlow does not infer the shapes of a call's results, and a Reshape copies nothing.
       for (const { node, index } of unit.results) {
         values.set(keyOf(node), graph.reshape({ ...node, output: { oper: call, index } }, node.shape));
       }
     }
-    const effects = body.effects.map((effect) => operations.get(effect) as Pointer);
+    const effects = body.effects.map((effect) => copiedOps.get(effect) as Pointer);
     addFunction(runtime, name, {
       graph,
-      inputs: body.inputs.map(valueOf),
-      outputs: body.outputs.map(valueOf),
+      inputs: body.inputs.map(copyOf),
+      outputs: body.outputs.map(copyOf),
       effects,
     });
   } finally {
@@ -116,19 +121,20 @@ function maybeCluster(
   const positions = new Map(members.map(({ operation }, position) => [operation, position]));
   const inputs: GraphNode[] = [];
   /** Names a value independently of its graph. A value from outside is added to `inputs` when it is first seen. */
-  const describe = (node: GraphNode): string => {
+  const describeAndCollectInput = (node: GraphNode): string => {
     const { oper, index } = node.output;
     if (positions.has(oper)) return `op ${positions.get(oper)}:${index}`;
     const constantKey = ops.get(oper)?.constantKey;
     if (constantKey !== undefined) return `constant ${constantKey}`;
     return `input ${findOrAppend(inputs, node, keyOf)} ${node.dtype} ${node.shape.join()}`;
   };
-  const lines = members.map((op) => [op.type, nonXlaAttributes(op), op.inputs.flat().map(describe)]);
-  readOutside.sort((a, b) => describe(a).localeCompare(describe(b), 'en'));
-  const { outputs, results } = withoutCopies(members, readOutside);
+  const lines = members.map((op) => [op.type, nonXlaAttributes(op), op.inputs.flat().map(describeAndCollectInput)]);
+  // Sorting gives equal clusters the same order of outputs.
+  readOutside.sort((a, b) => describeAndCollectInput(a).localeCompare(describeAndCollectInput(b), 'en'));
+  const { outputs, results } = deduplicateOutputs(members, readOutside);
   // TensorFlow keeps int32 tensors on the host, and XLA compiles again whenever one that is a shape changes.
   if ([...inputs, ...outputs].some(({ dtype, isStatic }) => dtype === DT.INT32 || !isStatic)) return null;
-  const hash = createHash('sha256').update(JSON.stringify([lines, outputs.map(describe)]));
+  const hash = createHash('sha256').update(JSON.stringify([lines, outputs.map(describeAndCollectInput)]));
   return { name: `circlet_cluster_${hash.digest('hex').slice(0, 32)}`, ops: members, inputs, outputs, results };
 }
 
@@ -136,21 +142,28 @@ function maybeCluster(
  * Chooses one output for all values that hold the same numbers, since XLA would write each. They are common, because
  * tfjs saves a clone of a tensor for the backward pass, which is then cast again.
  */
-function withoutCopies(
+function deduplicateOutputs(
   members: readonly RecordedOp[],
   readOutside: readonly GraphNode[],
 ): Pick<Cluster, 'outputs' | 'results'> {
   // This is common subexpression elimination: a value's content is the key of the first value that equals it.
   const contents = new Map<Pointer, string>();
-  const firstWith = new Map<string, string>();
+  const firstKeyBySignature = new Map<string, string>();
   // Every compilable op has one output.
   const contentOf = (node: GraphNode): string => contents.get(node.output.oper) ?? keyOf(node);
   for (const op of members) {
     const operands = op.inputs.flat();
-    const text = JSON.stringify([op.type, nonXlaAttributes(op), operands.map((node) => [contentOf(node), node.shape])]);
-    if (!firstWith.has(text)) firstWith.set(text, `${op.operation}:0`);
+    const signature = JSON.stringify([
+      op.type,
+      nonXlaAttributes(op),
+      operands.map((node) => [contentOf(node), node.shape]),
+    ]);
+    if (!firstKeyBySignature.has(signature)) firstKeyBySignature.set(signature, `${op.operation}:0`);
     const isView = op.type === 'Identity' || op.type === 'Reshape';
-    contents.set(op.operation, isView ? contentOf(operands[0] as GraphNode) : (firstWith.get(text) as string));
+    contents.set(
+      op.operation,
+      isView ? contentOf(operands[0] as GraphNode) : (firstKeyBySignature.get(signature) as string),
+    );
   }
   const outputs: GraphNode[] = [];
   const results = readOutside.map((node) => ({ node, index: findOrAppend(outputs, node, contentOf) }));
@@ -197,23 +210,23 @@ function topologicalOrder(
 
 /** Adds a cluster's function to the runtime, unless an equal cluster of any graph has added it. */
 function registerCluster(runtime: Runtime, cluster: Cluster, ops: ReadonlyMap<Pointer, RecordedOp>): void {
-  const registered = functionsOf.get(runtime) ?? new Set();
-  functionsOf.set(runtime, registered);
+  const registered = registeredNames.get(runtime) ?? new Set();
+  registeredNames.set(runtime, registered);
   if (registered.has(cluster.name)) return;
   const graph = new Graph(runtime.api);
   try {
     const values: Copies = new Map(
       cluster.inputs.map((node) => [keyOf(node), graph.placeholder('x', node.shape, node.dtype)]),
     );
-    const operations = new Map<Pointer, Pointer>();
-    const valueOf = (node: GraphNode): GraphNode => {
+    const copiedOps = new Map<Pointer, Pointer>();
+    const copyOf = (node: GraphNode): GraphNode => {
       const { oper } = node.output;
       const input = values.get(keyOf(node));
       // A value that is neither an input nor computed here is a constant.
-      return input ?? withOperation(node, operations.get(oper) ?? copyOp(graph, ops.get(oper) as RecordedOp, valueOf));
+      return input ?? withOperation(node, copiedOps.get(oper) ?? copyOp(graph, ops.get(oper) as RecordedOp, copyOf));
     };
-    for (const op of cluster.ops) operations.set(op.operation, copyOp(graph, op, valueOf, nonXlaAttributes(op)));
-    const [inputs, outputs] = [cluster.inputs.map(valueOf), cluster.outputs.map(valueOf)];
+    for (const op of cluster.ops) copiedOps.set(op.operation, copyOp(graph, op, copyOf, nonXlaAttributes(op)));
+    const [inputs, outputs] = [cluster.inputs.map(copyOf), cluster.outputs.map(copyOf)];
     addFunction(runtime, cluster.name, { graph, inputs, outputs, effects: [] });
     registered.add(cluster.name);
   } finally {
@@ -224,12 +237,12 @@ function registerCluster(runtime: Runtime, cluster: Cluster, ops: ReadonlyMap<Po
 function copyOp(
   graph: Graph,
   { type, inputs, addSource }: RecordedOp,
-  valueOf: (node: GraphNode) => GraphNode,
+  copyOf: (node: GraphNode) => GraphNode,
   attributes: RecordedOp['attributes'] = [],
   predecessors: Parameters<Graph['addOperation']>[3] = [],
 ): Pointer {
   if (addSource !== undefined) return addSource(graph).output.oper;
-  const copies = inputs.map((input) => ('output' in input ? valueOf(input) : input.map(valueOf)));
+  const copies = inputs.map((input) => ('output' in input ? copyOf(input) : input.map(copyOf)));
   return graph.addOperation(type, copies, attributes, predecessors);
 }
 

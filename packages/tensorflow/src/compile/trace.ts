@@ -91,7 +91,7 @@ export class Trace implements TensorBinding {
   /** The element types in which the convolutions so far compute. */
   readonly convolutionTypes: Set<number | undefined> = new Set();
   /** The 16-bit type of mixed precision, or null in fp32. */
-  readonly #lowType: number | null;
+  readonly #halfType: number | null;
   readonly #emulatesBf16: boolean;
   readonly #callbacks: TraceCallbacks;
   /** These cache the graph's nodes: those of symbolic tensors, casts, captured eager tensors and XLA calls. */
@@ -99,7 +99,7 @@ export class Trace implements TensorBinding {
   readonly #casts = new Map<string, GraphNode>();
   readonly #captured = new Map<number, GraphNode>();
   readonly #calls = new Map<string, GraphNode[]>();
-  #fp32Scopes = 0;
+  #fp32ScopeDepth = 0;
   #flops = 0;
   #refusedRead: TraceValueError | undefined;
 
@@ -115,24 +115,24 @@ export class Trace implements TensorBinding {
     }: TraceOptions,
     callbacks: TraceCallbacks,
   ) {
-    this.graph = new Graph(api, xla || isFrozen);
+    this.graph = new Graph(api, /* isRecorded */ xla || isFrozen);
     this.isFrozen = isFrozen;
     this.cancellation = new CancellationPoints(this.graph, cancellable);
     this.recomputation = new Recomputation((op, predecessors, original) => this.#addOp(op, predecessors, original));
     this.xla = new XlaClusters(xla);
     this.directConvolutions = directConvolutions;
-    this.#lowType = LOW_TYPE[precision];
+    this.#halfType = LOW_TYPE[precision];
     this.#emulatesBf16 = emulatesBf16;
     this.#callbacks = callbacks;
   }
 
   /** Keeps every op that `body` adds in fp32. */
   fp32Scope<T>(body: () => T): T {
-    this.#fp32Scopes++;
+    this.#fp32ScopeDepth++;
     try {
       return body();
     } finally {
-      this.#fp32Scopes--;
+      this.#fp32ScopeDepth--;
     }
   }
 
@@ -141,7 +141,7 @@ export class Trace implements TensorBinding {
     const id = nextTracedId++;
     this.#nodes.set(id, node);
     // tfjs has no 16-bit types, so it sees float32. `operands` casts the value wherever an op needs another type.
-    return { id, shape: [...node.shape], dtype: node.dtype === this.#lowType ? DT.FLOAT : node.dtype };
+    return { id, shape: [...node.shape], dtype: node.dtype === this.#halfType ? DT.FLOAT : node.dtype };
   }
 
   /** Returns the node of a tensor id. An eager tensor is captured, which means that it becomes a constant. */
@@ -175,21 +175,21 @@ export class Trace implements TensorBinding {
   /** Returns a tensor as float32, which outputs, variables and collective ops need. */
   float32(id: number): GraphNode {
     const node = this.node(id);
-    return node.dtype === this.#lowType ? this.#cast(node, DT.FLOAT) : node;
+    return node.dtype === this.#halfType ? this.#cast(node, DT.FLOAT) : node;
   }
 
   /** Casts float32 tensors to 16 bits in one op, as one concatenated vector. Later ops read their slice of it. */
   castTogether(nodes: readonly GraphNode[], concatenated?: GraphNode): void {
     const { graph } = this;
-    const lowType = this.#lowType;
-    if (lowType === null || nodes.length < 2) return;
+    const halfType = this.#halfType;
+    if (halfType === null || nodes.length < 2) return;
     const lengths = nodes.map(({ shape }) => numElements(shape));
-    const parts = graph.split(graph.cast(concatenated ?? graph.concat(nodes), lowType), lengths);
+    const parts = graph.split(graph.cast(concatenated ?? graph.concat(nodes), halfType), lengths);
     nodes.forEach((node, index) => {
       // Collective ops start in the order of their depth in the graph. The slice gets the depth that a separate cast
       // would have, so that this order does not change.
       const cast = { ...graph.reshape(parts[index] as GraphNode, node.shape), depth: node.depth + 1 };
-      this.#casts.set(castKey(node, lowType), cast);
+      this.#casts.set(castKey(node, halfType), cast);
     });
   }
 
@@ -229,6 +229,7 @@ export class Trace implements TensorBinding {
       throw new TraceRandomError(this.#callbacks.where());
     }
     const inputs = inputIds.map((id) => this.node(id));
+    // A broadcast comparison of int32 tensors is done in int64, because TensorFlow runs int32 ops only on the host.
     const widen = (node: GraphNode) => this.#cast(node, DT.INT64);
     const outputs = needsInt64(name, inputs)
       ? this.run(name, [typeAttribute('T', DT.INT64)], inputs.map(widen), numOutputs)
@@ -272,13 +273,13 @@ export class Trace implements TensorBinding {
 
   /** The type in which a matrix product that is added now would read its operands. */
   get productType(): number {
-    return this.#fp32Scopes > 0 ? DT.FLOAT : (this.#lowType ?? DT.FLOAT);
+    return this.#fp32ScopeDepth > 0 ? DT.FLOAT : (this.#halfType ?? DT.FLOAT);
   }
 
   /** Casts an op's operands as the rules of mixed precision demand. */
   operands(op: string, nodes: readonly GraphNode[]): readonly GraphNode[] {
-    if (this.#lowType === null) return nodes;
-    const types = inputTypes(op, nodes, this.#lowType, this.#fp32Scopes > 0);
+    if (this.#halfType === null) return nodes;
+    const types = inputTypes(op, nodes, this.#halfType, this.#fp32ScopeDepth > 0);
     return nodes.map((node, index) => {
       const type = types[index] ?? node.dtype;
       // Emulation rounds to bf16 and widens again at once, so the elementwise ops that follow stay in fp32.
@@ -288,7 +289,7 @@ export class Trace implements TensorBinding {
     });
   }
 
-  /** Adds an op with the precision rules applied. */
+  /** Adds an op to the graph, with its operands cast as under `torch.autocast`. Nothing is computed yet. */
   run(
     name: string,
     attributes: readonly OpAttribute[],
@@ -298,13 +299,14 @@ export class Trace implements TensorBinding {
     const inputs = originalInputs.map((node) => this.recomputation.insteadOf(node));
     const operands = this.operands(name, inputs);
     const [first] = operands;
-    const lowType = this.#lowType;
-    const isLow = (node: GraphNode | undefined) => node?.dtype === lowType;
+    const halfType = this.#halfType;
+    const isHalf = (node: GraphNode | undefined) => node?.dtype === halfType;
     // tfjs sets the op's type `T` to float32, so it must follow the cast. The first operand decides, unless it is a
     // shape or a condition.
-    const computesIn16Bits = lowType !== null && (isLow(first) || (first?.dtype !== DT.FLOAT && operands.some(isLow)));
+    const computesIn16Bits =
+      halfType !== null && (isHalf(first) || (first?.dtype !== DT.FLOAT && operands.some(isHalf)));
     const adapted = computesIn16Bits
-      ? attributes.map((a) => (a.name === 'T' && a.value === DT.FLOAT ? typeAttribute('T', lowType) : a))
+      ? attributes.map((a) => (a.name === 'T' && a.value === DT.FLOAT ? typeAttribute('T', halfType) : a))
       : attributes;
     const outputs = this.runUncast(name, adapted, operands, numOutputs);
     const inputShapes = inputs.map(({ shape }) => shape);
@@ -321,6 +323,7 @@ export class Trace implements TensorBinding {
     predecessors: readonly Predecessor[] = [],
   ): GraphNode[] {
     const operands = originalInputs.map((node) => this.recomputation.insteadOf(node));
+    // An op such as Concat takes its first `numListed` operands as one list. Null means that it takes no list.
     const numListed = listLength(type, operands.length);
     const inputs = numListed === null ? operands : [operands.slice(0, numListed), ...operands.slice(numListed)];
     const op = { type, inputs, attributes, numOutputs };
@@ -329,6 +332,7 @@ export class Trace implements TensorBinding {
     return outputs;
   }
 
+  /** `original` is the forward op that this one repeats for activation checkpointing. */
   #addOp(op: AddedOp, predecessors: readonly Predecessor[], original?: Pointer): GraphNode[] {
     const { type, inputs, numOutputs } = op;
     const before = [...predecessors, ...this.cancellation.before(type)];

@@ -64,7 +64,7 @@ export function traceProgram(
   definition: ProgramDefinition,
   { directConvolutions, first }: Retrace = { directConvolutions: new Set() },
 ): TracedProgram {
-  // A plugin's own copy of tfjs-layers registers tfjs's gradients again when it is imported.
+  // This repeats for each trace, because importing a plugin's own copy of tfjs-layers restores tfjs's gradients.
   registerMissingGradients();
   const position = tracePosition();
   const trace = new Trace(
@@ -82,7 +82,7 @@ export function traceProgram(
     { where: () => position.where(), readEager: (id) => readEager(runtime, tfjs, id) },
   );
   const { graph } = trace;
-  const ports = new PortGraph(graph);
+  const portGraph = new PortGraph(graph);
   // This is undefined until a backend has been used.
   const previousBackend = tf.getBackend() as string | undefined;
   // tfjs tracks symbolic tensors too. This scope disposes them, even if the body throws.
@@ -90,7 +90,7 @@ export function traceProgram(
   try {
     // This is synchronous, because the backend is already initialized.
     void tf.setBackend('tensorflow');
-    return tfjs.tracing({ trace, ...(definition.ports ? { ports } : {}) }, () => {
+    return tfjs.tracing({ trace, ...(definition.ports ? { ports: portGraph } : {}) }, () => {
       const symbolic = (node: GraphNode) => tfjs.backend.createOutputTensor(trace.register(node));
       const placeholders: GraphNode[] = [];
       const inputs: Record<string, tf.Tensor> = {};
@@ -125,14 +125,15 @@ export function traceProgram(
         const node = trace.float32(id as number);
         return { name, node, spec: { shape: tensor.shape, dtype: tensor.dtype as ElementType } };
       });
-      const effects = access.finish();
+      const updates = access.finish();
       // Collective ops normally start in the order of their depth in the graph. XLA's fusion adds dependencies that
       // depths miss, but only on ops that were added earlier, so the order of creation is safe then.
-      const defaultOrder = trace.xla.reachesPorts ? ports.ports : startOrder(ports.ports);
-      const portOrder = first?.portOrder ?? defaultOrder.map((port) => ports.ports.indexOf(port));
-      const ordered = portOrder.map((index) => ports.ports[index] as PortNode);
+      // `reachesPorts` says that a collective op lies among the ops that XLA fuses.
+      const defaultOrder = trace.xla.reachesPorts ? portGraph.ports : startOrder(portGraph.ports);
+      const portOrder = first?.portOrder ?? defaultOrder.map((port) => portGraph.ports.indexOf(port));
+      const ordered = portOrder.map((index) => portGraph.ports[index] as PortNode);
       const hash = first?.hash ?? trace.hash();
-      const { queue, last } = trace.cancellation;
+      const { queue, last: lastCancellationOps } = trace.cancellation;
       return {
         graph,
         inputs: [
@@ -143,11 +144,11 @@ export function traceProgram(
         ports: ordered,
         hasCancellationPoints: queue !== null,
         isFrozen: trace.isFrozen,
-        updatesVariables: effects.length > 0,
+        updatesVariables: updates.length > 0,
         channelsFirst: gpusOf(runtime).length > 0 && prefersChannelsFirst(trace),
         outputs,
         flops: trace.flops,
-        effects: [...effects, ...ordered.map((port) => port.enqueue), ...last],
+        effects: [...updates, ...ordered.map((port) => port.enqueue), ...lastCancellationOps],
         hash,
         tileableConvolutions: trace.tileableConvolutions,
         portOrder,

@@ -67,6 +67,7 @@ export class VariableAccess {
         }
         return part;
       });
+      // If all parts are to be cast, the flat variable is cast as it is, which saves a concatenation.
       if (parts.every(({ name }) => name !== null && toCast.has(name))) {
         trace.castTogether(partValues, value);
         for (const { name } of parts) toCast.delete(name as string);
@@ -83,7 +84,7 @@ export class VariableAccess {
     const tracked = {};
     for (const [name, tensor] of Object.entries(tensors)) {
       const get = (): tf.Tensor => {
-        this.#useRead(name);
+        this.#readAndRecord(name);
         return tensor;
       };
       Object.defineProperty(tracked, name, { enumerable: true, get });
@@ -105,25 +106,30 @@ export class VariableAccess {
   }
 
   assignRows(variable: string, rows: tf.Tensor1D, value: tf.Tensor): void {
-    this.#add(
+    this.#queueUpdate(
       'ResourceScatterUpdate',
       [variable],
-      [this.#resource(variable), this.#indices(rows), this.#node(value)],
+      [this.#resource(variable), this.#indices(rows), this.#float32Node(value)],
       [typeAttribute('dtype', this.#dtype(variable)), typeAttribute('Tindices', DT.INT32)],
     );
   }
 
   assign(variable: string, value: tf.Tensor): void {
-    const inputs = [this.#resource(variable), this.#node(value)];
-    this.#add('AssignVariableOp', [variable], inputs, [typeAttribute('dtype', this.#dtype(variable))]);
+    const inputs = [this.#resource(variable), this.#float32Node(value)];
+    this.#queueUpdate('AssignVariableOp', [variable], inputs, [typeAttribute('dtype', this.#dtype(variable))]);
   }
 
   applyMomentum(update: MomentumUpdate): void {
     const resources = [update.variable, update.accumulator].map((name) => this.#resource(name));
-    const operands = [update.learningRate, update.gradient, update.momentum].map((tensor) => this.#node(tensor));
+    const operands = [update.learningRate, update.gradient, update.momentum].map((tensor) => this.#float32Node(tensor));
     const attributes = [typeAttribute('T', DT.FLOAT), boolAttribute('use_nesterov', update.nesterov)];
     // This op matches PyTorch's SGD. ResourceApplyKerasMomentum would differ once the learning rate changes.
-    this.#add('ResourceApplyMomentum', [update.variable, update.accumulator], [...resources, ...operands], attributes);
+    this.#queueUpdate(
+      'ResourceApplyMomentum',
+      [update.variable, update.accumulator],
+      [...resources, ...operands],
+      attributes,
+    );
   }
 
   applyAdam(update: AdamUpdate): void {
@@ -135,24 +141,29 @@ export class VariableAccess {
     // The op computes lr · √(1−β2ᵗ)/(1−β1ᵗ) · m / (√v + ε) from the powers βᵗ, but PyTorch adds ε to √(v/(1−β2ᵗ)). So
     // the op gets powers of 0, and both corrections are folded into its lr and ε.
     const learningRate = tf.div(tf.mul(update.learningRate, sqrtSecondCorrection), correction(beta1));
-    const zero = this.#node(tf.scalar(0));
-    const decay = weightDecay === 0 ? undefined : this.#scaled(variable, tf.mul(update.learningRate, weightDecay));
+    const betaPower = this.#float32Node(tf.scalar(0));
+    const decay =
+      weightDecay === 0 ? undefined : this.#scaledVariable(variable, tf.mul(update.learningRate, weightDecay));
     const changes = [variable, update.firstMoment, update.secondMoment];
     const inputs = [
       ...changes.map((name) => this.#resource(name)),
-      zero,
-      zero,
-      this.#node(learningRate),
-      this.#node(tf.scalar(beta1)),
-      this.#node(tf.scalar(beta2)),
-      this.#node(tf.mul(sqrtSecondCorrection, epsilon)),
-      this.#node(update.gradient),
+      betaPower,
+      betaPower,
+      this.#float32Node(learningRate),
+      this.#float32Node(tf.scalar(beta1)),
+      this.#float32Node(tf.scalar(beta2)),
+      this.#float32Node(tf.mul(sqrtSecondCorrection, epsilon)),
+      this.#float32Node(update.gradient),
     ];
-    this.#add('ResourceApplyAdam', changes, inputs, [typeAttribute('T', DT.FLOAT)], decay);
+    this.#queueUpdate('ResourceApplyAdam', changes, inputs, [typeAttribute('T', DT.FLOAT)], decay);
   }
 
-  #scaled(variable: string, factor: tf.Tensor): GraphNode {
-    return this.#trace.graph.add1('Mul', [this.#useRead(variable), this.#node(factor)], [typeAttribute('T', DT.FLOAT)]);
+  #scaledVariable(variable: string, factor: tf.Tensor): GraphNode {
+    return this.#trace.graph.add1(
+      'Mul',
+      [this.#readAndRecord(variable), this.#float32Node(factor)],
+      [typeAttribute('T', DT.FLOAT)],
+    );
   }
 
   /** Adds the updates to the graph, and returns their ops. */
@@ -167,7 +178,7 @@ export class VariableAccess {
     });
   }
 
-  #useRead(name: string): GraphNode {
+  #readAndRecord(name: string): GraphNode {
     const { variable, node } = this.#reads.get(name) as { variable: string; node: GraphNode };
     this.#recordRead(variable, node);
     return node;
@@ -186,7 +197,7 @@ export class VariableAccess {
     return this.#trace.node(id as number);
   }
 
-  #add(
+  #queueUpdate(
     type: string,
     changes: readonly string[],
     inputs: readonly GraphNode[],
@@ -213,7 +224,7 @@ export class VariableAccess {
     return resource;
   }
 
-  #node(value: tf.Tensor): GraphNode {
+  #float32Node(value: tf.Tensor): GraphNode {
     const [id] = this.#backend.getInputTensorIds([value]);
     return this.#trace.float32(id as number);
   }

@@ -34,7 +34,7 @@ const EPILOGUES: ReadonlySet<string> = new Set(['Cast', 'Sum', 'Identity']);
 export class XlaClusters {
   readonly isEnabled: boolean;
   readonly #clusterOfOp = new Map<Pointer, string>();
-  #depth = 0;
+  #scopeDepth = 0;
   #reachesPorts = false;
   #compilesProducts = false;
   #numScopes = 0;
@@ -46,12 +46,12 @@ export class XlaClusters {
 
   /** Marks the ops that `body` adds. A scope inside another one is part of it. */
   scope<T>(body: () => T): T {
-    if (this.#depth === 0) this.#cut();
-    this.#depth++;
+    if (this.#scopeDepth === 0) this.#startNewCluster();
+    this.#scopeDepth++;
     try {
       return body();
     } finally {
-      this.#depth--;
+      this.#scopeDepth--;
     }
   }
 
@@ -60,7 +60,7 @@ export class XlaClusters {
     return this.#reachesPorts;
   }
 
-  /** Whether XLA compiles a convolution or a matrix product, and not only the layers between them. */
+  /** Whether XLA compiles a convolution or a matrix product, which means that scopes cover whole passes, not layers. */
   get compilesProducts(): boolean {
     return this.#compilesProducts;
   }
@@ -71,16 +71,16 @@ export class XlaClusters {
   }
 
   get #openCluster(): string | undefined {
-    return this.isEnabled && this.#depth > 0 ? `scope${this.#numScopes}` : undefined;
+    return this.isEnabled && this.#scopeDepth > 0 ? `scope${this.#numScopes}` : undefined;
   }
 
   /** Ends the current cluster before a collective op. */
   cutAtPort(): void {
     this.#reachesPorts ||= this.#openCluster !== undefined;
-    this.#cut();
+    this.#startNewCluster();
   }
 
-  #cut(): void {
+  #startNewCluster(): void {
     this.#numScopes++;
     this.#numFilterGradients = 0;
   }
@@ -99,7 +99,7 @@ export class XlaClusters {
     this.#compilesProducts ||= PRODUCT_OPS.has(op.type);
     if (op.type === 'Conv2DBackpropFilter') {
       this.#numFilterGradients++;
-      if (this.#numFilterGradients === FILTER_GRADIENTS_PER_CLUSTER) this.#cut();
+      if (this.#numFilterGradients === FILTER_GRADIENTS_PER_CLUSTER) this.#startNewCluster();
     }
     return outputs;
   }
@@ -110,6 +110,7 @@ export class XlaClusters {
     return cluster === undefined ? undefined : `${cluster}_recomputed`;
   }
 
+  /** Outside a scope, only an epilogue joins a cluster. Inside, an op joins the open one if it is worth compiling. */
   #clusterFor({ type, inputs, numOutputs }: AddedOp): string | undefined {
     const operands = inputs.flat();
     const open = this.#openCluster;

@@ -55,7 +55,7 @@ export function createEagerBinding(runtime: Runtime): EagerBinding {
       const op = checked(api, name, (status) => api.TFE_NewOp(context, name, status));
       try {
         return checked(api, name, (status) => {
-          // Inputs come first, so they decide the type attributes. tfjs-node's Mean passes the type before its cast.
+          // Inputs are added first, so that their types override the attributes, which tfjs-node gets wrong for Mean.
           const inputs = inputIds.map((id) => handles.get(id));
           addInputs(runtime, op, name, inputs, status);
           for (const attribute of attributes) setEagerAttribute(api, op, attribute);
@@ -134,6 +134,7 @@ function handleShape({ api }: Runtime, handle: Pointer): number[] {
 }
 
 function addInputs({ api }: Runtime, op: Pointer, name: string, inputs: readonly Pointer[], status: Pointer): void {
+  // An op such as Concat takes its first `numListed` inputs as one list. Null means that it takes no list.
   const numListed = listLength(name, inputs.length);
   if (numListed !== null) {
     // TFE_OpAddInput can fill a list only if the count attribute N is set, whereas TFE_OpAddInputList infers it.

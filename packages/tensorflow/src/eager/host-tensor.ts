@@ -6,7 +6,7 @@ import type { TensorValues } from '../native-binding.ts';
 /** sizeof(TF_TString), tensorflow/c/tf_tstring.h. */
 const STRING_BYTES = 24;
 
-/** Smaller views add too little to V8's count of external memory to be worth detaching. */
+/** V8 counts a view of native memory toward garbage collection until it is detached. Smaller views do not matter. */
 const MIN_DETACHED_VIEW_BYTES = 65_536;
 
 /** Calls `use` with a view of a TF_Tensor's memory, which is valid only during that call. */
@@ -35,6 +35,7 @@ export function newHostTensor(api: CApi, shape: readonly number[], dtype: number
     const source = toElementArray(dtype, values, count);
     withTensorBytes(api, tensor, (bytes) => {
       bytes.set(new Uint8Array(source.buffer, source.byteOffset, length));
+      // In a runtime whose views are copies, this writes the bytes back.
       flushView(api, tensor, bytes);
     });
   }
@@ -70,10 +71,10 @@ function newStringTensor(api: CApi, shape: readonly number[], values: readonly U
   const tensor = api.TF_AllocateTensor(DT.STRING, toDims(shape), shape.length, count * STRING_BYTES);
   const base = api.TF_TensorData(tensor);
   for (let index = 0; index < count && base !== null; index++) {
-    const at = base + BigInt(index * STRING_BYTES);
+    const address = base + BigInt(index * STRING_BYTES);
     const value = values[index] ?? new Uint8Array(0);
-    api.TF_StringInit(at);
-    api.TF_StringCopy(at, value, value.length);
+    api.TF_StringInit(address);
+    api.TF_StringCopy(address, value, value.length);
   }
   return tensor;
 }
@@ -105,9 +106,9 @@ function readStrings(api: CApi, tensor: Pointer): Uint8Array[] {
   const base = api.TF_TensorData(tensor);
   const count = numElements(tensorShape(api, tensor));
   return Array.from({ length: base === null ? 0 : count }, (_, index) => {
-    const at = (base ?? 0n) + BigInt(index * STRING_BYTES);
-    const length = Number(api.TF_StringGetSize(at));
-    const data = api.TF_StringGetDataPointer(at);
+    const address = (base ?? 0n) + BigInt(index * STRING_BYTES);
+    const length = Number(api.TF_StringGetSize(address));
+    const data = api.TF_StringGetDataPointer(address);
     return new Uint8Array(viewMemory(data, length)).slice();
   });
 }

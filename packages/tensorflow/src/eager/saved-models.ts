@@ -22,6 +22,7 @@ interface LoadedModel {
 
 export function createSavedModels(runtime: Runtime, eager: EagerBinding): SavedModels {
   const { api } = runtime;
+  // This table only allocates the ids, and `take` releases one.
   const sessions = new HandleTable();
   const models = new Map<number, LoadedModel>();
 
@@ -107,16 +108,16 @@ function runSession(
   checked(api, 'run SavedModel', (status) =>
     api.TF_SessionRun(
       session,
-      null,
+      /* runOptions */ null,
       inputs,
       values,
       values.length,
       outputs,
       results,
       outputs.length,
-      null,
-      0,
-      null,
+      /* targets */ null,
+      /* numTargets */ 0,
+      /* metadata */ null,
       status,
     ),
   );

@@ -70,7 +70,7 @@ export function expressionsOf(graph: Graph, frozen: ReadonlyMap<Pointer, Pointer
   for (const { operation, type, inputs: groups, attributes, values } of graph.recorded) {
     const inputs = groups.flat().map(expressionOf);
     const handle = frozen.get(operation);
-    // XLA's functions stay in the graph. They transform Winograd's filters, which would take four times the memory.
+    // Calls of XLA functions are not folded: the filters that they make for Winograd convolutions are 4 times as large.
     const isFoldable = inputs.length > 0 && type !== 'PartitionedCall' && inputs.every(({ op }) => op.isConstant);
     const isConstant = isFoldable || values !== undefined || handle !== undefined;
     const numOutputs = graph.api.TF_OperationNumOutputs(operation);
@@ -80,7 +80,7 @@ export function expressionsOf(graph: Graph, frozen: ReadonlyMap<Pointer, Pointer
   return expressionOf;
 }
 
-/** Returns one result of each op that the outputs need, with every op after its inputs. */
+/** Returns one result of each op that the outputs need, in topological order. The search stops at unwanted ops. */
 export function inOrder(outputs: readonly Expression[], isWanted: (op: Op) => boolean): Expression[] {
   const ordered = new Map<Op, Expression>();
   // This depth-first search has its own stack, because recursion would overflow on a deep network.
@@ -102,14 +102,11 @@ export type Rule = (y: Expression, isShared: (x: Expression) => boolean) => Expr
 /** Applies the rules, one after the other, to each op that is not constant, from the inputs to the outputs. */
 export function rewrite(outputs: readonly Expression[], rules: readonly Rule[]): Expression[] {
   const order = inOrder(outputs, ({ isConstant }) => !isConstant);
-  const numReaders = new Map<Op, number>();
-  for (const { op } of [...outputs, ...order.flatMap((y) => y.op.inputs)]) {
-    numReaders.set(op, (numReaders.get(op) ?? 0) + 1);
-  }
-  const results = new Map<Op, Expression>();
+  const numReaders = countReaders(outputs, order);
+  const replacements = new Map<Op, Expression>();
   // Rules apply only to ops with one output. An output of any other op keeps its index and shape.
   const rewritten = (x: Expression): Expression => {
-    const result = results.get(x.op) ?? x;
+    const result = replacements.get(x.op) ?? x;
     return x.index === 0 && x.op.numOutputs === 1 ? result : { ...x, op: result.op };
   };
   const shared = new Set<Op>();
@@ -117,11 +114,20 @@ export function rewrite(outputs: readonly Expression[], rules: readonly Rule[]):
   for (const y of order.filter(({ op }) => op.inputs.length > 0)) {
     let result: Expression = { ...y, op: { ...y.op, inputs: y.op.inputs.map(rewritten) } };
     for (const rule of y.op.numOutputs === 1 ? rules : []) result = rule(result, isShared) ?? result;
-    results.set(y.op, result);
+    replacements.set(y.op, result);
     if (numReaders.get(y.op) === 1) continue;
     // Rules look through a Reshape, so the input of a shared Reshape is shared too.
     shared.add(result.op);
     if (result.op.type === 'Reshape') shared.add(inputOf(result).op);
   }
   return outputs.map(rewritten);
+}
+
+/** Counts how often each op's results are read, as an output of the graph or as an input of `readers`. */
+function countReaders(outputs: readonly Expression[], readers: readonly Expression[]): Map<Op, number> {
+  const numReaders = new Map<Op, number>();
+  for (const { op } of [...outputs, ...readers.flatMap((y) => y.op.inputs)]) {
+    numReaders.set(op, (numReaders.get(op) ?? 0) + 1);
+  }
+  return numReaders;
 }

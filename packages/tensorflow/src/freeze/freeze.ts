@@ -40,6 +40,7 @@ export function freeze(runtime: Runtime, body: FunctionBody, frozen: readonly (P
     inputs.push(graph.placeholder('input', shape, dtype));
     return inputs.at(-1) as GraphNode;
   };
+  /** Embeds a small constant in the graph. Any other becomes a new input, and its value is appended to `weights`. */
   const addConstant = (x: Expression): GraphNode => {
     if (numElements(x.shape) <= MAX_CONST_VALUES && x.dtype !== DT.DOUBLE) {
       return graph.constant(x.shape, x.dtype, x.op.values ?? readHandleSync(runtime, constants.evaluate(x)));
@@ -47,7 +48,7 @@ export function freeze(runtime: Runtime, body: FunctionBody, frozen: readonly (P
     weights.push(constants.evaluate(x));
     return addInput(x);
   };
-  const nodeOf = (x: Expression): GraphNode => {
+  const nodeOrNewConstant = (x: Expression): GraphNode => {
     const results = nodes.get(x.op) ?? [];
     nodes.set(x.op, results);
     // All other ops are added before their readers, so a missing node is a constant.
@@ -58,18 +59,25 @@ export function freeze(runtime: Runtime, body: FunctionBody, frozen: readonly (P
   try {
     for (const x of body.inputs.map(expressionOf)) if (!x.op.isConstant) nodes.set(x.op, [addInput(x)]);
     for (const { op } of inOrder(outputs, ({ isConstant, type }) => !isConstant && type !== 'Placeholder')) {
-      const operands = op.inputs.map(nodeOf);
+      const operands = op.inputs.map(nodeOrNewConstant);
       // The flat operands are regrouped into arguments: one tensor for a length of null, and otherwise a list.
       const groups = op.listLengths?.map((length) =>
         length === null ? (operands.shift() as GraphNode) : operands.splice(0, length),
       );
       nodes.set(op, graph.add(op.type, groups ?? operands, op.attributes, op.numOutputs));
     }
-    const results = outputs.map(nodeOf);
-    constants.keepOnly(weights);
-    return { graph, inputs, outputs: results, effects: [], weights, [Symbol.dispose]: () => constants.keepOnly([]) };
+    const results = outputs.map(nodeOrNewConstant);
+    constants.freeAllExcept(weights);
+    return {
+      graph,
+      inputs,
+      outputs: results,
+      effects: [],
+      weights,
+      [Symbol.dispose]: () => constants.freeAllExcept([]),
+    };
   } catch (error) {
-    constants.keepOnly([]);
+    constants.freeAllExcept([]);
     graph.delete();
     throw error;
   }
@@ -78,7 +86,7 @@ export function freeze(runtime: Runtime, body: FunctionBody, frozen: readonly (P
 /** Computes constant expressions op by op, and owns the results. */
 function constantEvaluator(runtime: Runtime): {
   evaluate(x: Expression): Pointer;
-  keepOnly(handles: readonly Pointer[]): void;
+  freeAllExcept(handles: readonly Pointer[]): void;
 } {
   const results = new Map<Op, Pointer[]>();
   const handleOf = ({ op, index }: Expression): Pointer => op.handle ?? (results.get(op)?.[index] as Pointer);
@@ -91,7 +99,7 @@ function constantEvaluator(runtime: Runtime): {
       for (const y of inOrder([x], (op) => op.handle === undefined && !results.has(op))) results.set(y.op, compute(y));
       return handleOf(x);
     },
-    keepOnly(kept) {
+    freeAllExcept(kept) {
       for (const [op, handles] of results) {
         if (handles.some((handle) => kept.includes(handle))) continue;
         handles.forEach((handle) => runtime.api.TFE_DeleteTensorHandle(handle));

@@ -19,7 +19,7 @@ export const FUSED_ACTIVATIONS: ReadonlyMap<string, string> = new Map([
   ['clamp0to6', 'Relu6'],
 ]);
 
-/** A product with fewer rows only waits for memory, so a packed copy of its weights gains nothing. */
+/** A matrix product with fewer rows is memory-bound, so packing its weights into oneDNN's layout gains nothing. */
 const MIN_PACKED_ROWS = 16;
 /** Eigen broadcasts a shorter vector one value at a time. */
 const MIN_BROADCAST_LENGTH = 8;
@@ -54,6 +54,7 @@ const packFilter: Rule = (y) => {
   if (!(isDepthwise || y.op.type === 'Conv2D') || !hasConstantWeights(y)) return undefined;
   if (attributeOf(y, 'data_format') !== 'NHWC' || attributeOf(y, 'padding') === 'EXPLICIT') return undefined;
   // A depthwise convolution becomes a grouped one, which has the same kernel, and can also pad and add.
+  // Its filter goes from [H, W, channels, multiplier] to [H, W, 1, output channels].
   const originalFilter = inputOf(y, 1);
   const filter = isDepthwise
     ? reshaped(originalFilter, [...originalFilter.shape.slice(0, 2), 1, y.shape[3] as number])
@@ -67,6 +68,7 @@ const packMatrix: Rule = (y) => {
   const [rows = 0, columns = 0] = y.shape;
   if (y.op.type !== 'MatMul' || !hasConstantWeights(y) || rows < MIN_PACKED_ROWS) return undefined;
   if (attributeOf(y, 'transpose_a') === true || attributeOf(y, 'transpose_b') === true) return undefined;
+  // [rows, K] × [K, columns] becomes an NHWC image [1, 1, rows, K] with an HWIO filter [1, 1, K, columns].
   const [x, weights] = y.op.inputs.map((matrix) => reshaped(matrix, [1, 1, ...matrix.shape])) as [
     Expression,
     Expression,
@@ -134,7 +136,7 @@ function withFusedOp(conv: Expression, name: string, operands: readonly Expressi
   const inputs = [...conv.op.inputs, ...operands];
   const numArgs = inputs.length - 2;
   const { op } = withInputs(conv, inputs, [stringAttribute('fused_ops', names), intAttribute('num_args', numArgs)]);
-  // The op has a second list, of arguments in host memory.
+  // The images and the filter are single tensors (null). The fused operands and an empty list of host arguments follow.
   return { ...conv, op: { ...op, listLengths: [null, null, numArgs, 0] } };
 }
 
@@ -157,6 +159,7 @@ function isPerChannel({ op, shape }: Expression, y: Expression): boolean {
 function spatialPaddingOf({ op }: Expression): number[] | undefined {
   const [, margins, fill] = op.inputs.map((input) => input.op.values as ArrayLike<number> | undefined);
   if (op.type !== 'PadV2' || margins === undefined || fill?.[0] !== 0) return undefined;
+  // The margins are a flattened [4, 2] table: before and after each of N, H, W and C.
   const batchAndChannelMargins = [margins[0], margins[1], margins[6], margins[7]];
   return batchAndChannelMargins.every((margin) => margin === 0) ? Array.from(margins) : undefined;
 }

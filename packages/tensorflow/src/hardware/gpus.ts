@@ -64,9 +64,10 @@ export async function listGpus(environment: NodeJS.ProcessEnv, options?: QueryOp
 /** Finds the GPU that one entry of CUDA_VISIBLE_DEVICES names, by its index, the start of its UUID or a MIG slice's name. */
 function findGpu(entry: string, installed: readonly Gpu[], environment: NodeJS.ProcessEnv): Gpu | undefined {
   // The older form of a MIG slice's name, MIG-<GPU's UUID>/<GPU instance>/<compute instance>, is not in nvidia-smi's listing.
-  const [, parent] = /^MIG-(GPU-[^/]+)\/\d+\/\d+$/.exec(entry) ?? [];
-  if (parent !== undefined) {
-    const slice = installed.find(({ board, uuid }) => board.uuid === parent && uuid !== parent);
+  const [, boardUuid] = /^MIG-(GPU-[^/]+)\/\d+\/\d+$/.exec(entry) ?? [];
+  if (boardUuid !== undefined) {
+    const slice = installed.find(({ board, uuid }) => board.uuid === boardUuid && uuid !== boardUuid);
+    // Any slice of that GPU stands in. Its profile, such as 3g.20gb, may be another, so it is cut from the name.
     return slice && { ...slice, id: entry, uuid: entry, name: slice.name.replace(/ \S+$/, '') };
   }
   if (/^(GPU|MIG)-/.test(entry)) {
@@ -104,6 +105,7 @@ export async function chooseGpus(
 ): Promise<GpuSelection> {
   if (device === 'cpu') return NO_GPUS;
   if (isWindows && device === 'gpu') throw new DeviceError(USE_WSL);
+  // On Windows, `problem` only recommends WSL, so it must not become the error below.
   if (isWindows) return listGpus(environment);
   const selection = await listGpus(environment, options);
   if (selection.gpus.length > 0) return selection;

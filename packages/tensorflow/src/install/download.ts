@@ -50,13 +50,14 @@ export async function downloadPinnedWheel(
       // A body that nobody reads ends with an error when the connection is closed.
       response.body.on('error', () => undefined);
       if (response.statusCode === 200) return response;
+      // `explainFailure` writes the message from the status code.
       throw Object.assign(new Error(), { statusCode: response.statusCode });
     };
     const pageUrl = new URL(`${wheel.project}/`, index.url);
     const link = await findLink(await get(pageUrl), pageUrl, wheel.file);
     if (link === null) throw Object.assign(new Error(), { statusCode: 404 });
     const path = join(directory, wheel.file);
-    const sha256 = await save(await get(link), path, onBytes);
+    const sha256 = await saveAndHash(await get(link), path, onBytes);
     if (sha256 === wheel.sha256) return path;
     throw new InstallError(
       `${wheel.file} from ${index.url.href} has the SHA-256 ${sha256}, expected ${wheel.sha256}`,
@@ -72,15 +73,15 @@ export async function downloadPinnedWheel(
 
 /** Returns the index's URL without its credentials, which go into a header. */
 export function packageIndex(setting: PipSettings): { readonly url: URL; readonly headers: Record<string, string> } {
-  const named = setting('index-url') ?? DEFAULT_INDEX;
-  const isForbidden = /^(?:1|y|yes|t|true|on)$/i.test(setting('no-index') ?? '');
-  if (isForbidden || !/^https?:\/\//i.test(named) || !URL.canParse(named)) {
+  const indexUrl = setting('index-url') ?? DEFAULT_INDEX;
+  const isNoIndex = /^(?:1|y|yes|t|true|on)$/i.test(setting('no-index') ?? '');
+  if (isNoIndex || !/^https?:\/\//i.test(indexUrl) || !URL.canParse(indexUrl)) {
     throw new InstallError(
-      `there is no pip, and ${isForbidden ? "PIP_NO_INDEX or pip.conf's no-index forbids a download" : "PIP_INDEX_URL or pip.conf's index-url is no http:// or https:// URL"}`,
+      `there is no pip, and ${isNoIndex ? "PIP_NO_INDEX or pip.conf's no-index forbids a download" : "PIP_INDEX_URL or pip.conf's index-url is no http:// or https:// URL"}`,
       'remove that setting, or install Python 3 with pip, which also reads folders of wheels',
     );
   }
-  const url = new URL(named.replace(/\/*$/, '/'));
+  const url = new URL(indexUrl.replace(/\/*$/, '/'));
   const credentials = unescape(`${url.username}:${url.password}`);
   url.username = '';
   url.password = '';
@@ -107,7 +108,7 @@ async function findLink({ body, context }: Dispatcher.ResponseData, pageUrl: URL
 }
 
 /** Writes a response to a file, and returns its SHA-256. */
-async function save(
+async function saveAndHash(
   { body, headers }: Dispatcher.ResponseData,
   path: string,
   onBytes: PipRequest['onBytes'],

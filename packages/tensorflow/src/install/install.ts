@@ -59,7 +59,7 @@ export async function installTensorflow(options: InstallOptions): Promise<string
   // On Windows, TensorFlow links to a Python's DLL. `python` runs pip, and is null if Circlet must download by itself.
   const windowsPython = machine.platform === 'win32' ? findWindowsPython() : null;
   const python = windowsPython === null ? await findPython() : windowsPython.withPip;
-  // Settings that forbid a download are refused before anything is created.
+  // `packageIndex` throws if pip's settings forbid a download. It is called here to fail before anything is created.
   if (python === null) packageIndex(pipSettings(process.env));
   const parent = dirname(installation);
   makeWritable(parent);
@@ -80,6 +80,7 @@ export async function installTensorflow(options: InstallOptions): Promise<string
       `installing TensorFlow ${TENSORFLOW_VERSION} (${choice.flavour}) into ${parent}; this is needed only once`,
     );
     await downloadAndUnpack(workFolder, choice, python, windowsPython, options);
+    // A damaged installation moves into the work folder, and is deleted with it.
     if (existsSync(installation) && !isInstalled(installation)) renameSync(installation, join(workFolder, 'damaged'));
     renameSync(join(workFolder, 'files'), installation);
     // The work folder of a dead installer on another host may have been too recent to count as abandoned at first.
@@ -105,7 +106,7 @@ async function downloadAndUnpack(
 ): Promise<void> {
   const { report, wheels = PINNED_WHEELS } = options;
   const { platforms } = choice;
-  const signal = options.signal === undefined ? {} : { signal: options.signal };
+  const signalOption = options.signal === undefined ? {} : { signal: options.signal };
   const files = join(workFolder, 'files');
   const installWheel = async (requested: string, wanted: (path: string) => boolean): Promise<void> => {
     const directory = mkdtempSync(join(workFolder, 'wheel-'));
@@ -113,7 +114,14 @@ async function downloadAndUnpack(
     const requirement = pinned === null ? requested : `${pinned.project}==${pinned.version}`;
     const onBytes = (bytes: number, total: number | null): void =>
       report.progress(`downloading ${requirement}`, bytes, total);
-    const request = { requirement, platforms, pythonVersion: windowsPython?.version, directory, onBytes, ...signal };
+    const request = {
+      requirement,
+      platforms,
+      pythonVersion: windowsPython?.version,
+      directory,
+      onBytes,
+      ...signalOption,
+    };
     let wheel: string;
     if (python !== null) wheel = await downloadWheel({ python, ...request });
     else if (pinned !== null) wheel = await downloadPinnedWheel(pinned, request);
@@ -123,7 +131,7 @@ async function downloadAndUnpack(
       directory: files,
       wanted,
       onBytes: (bytes, total) => report.progress(`unpacking ${requirement}`, bytes, total),
-      ...signal,
+      ...signalOption,
     });
     // Each wheel is removed before the next download, to save disk space.
     rmSync(directory, { recursive: true });

@@ -113,9 +113,9 @@ function choiceFile(cache: string): string {
   return join(cache, 'tensorflow', `selected-${process.platform}-${process.arch}`);
 }
 
-function assertHasLibraries(directory: string, named: string, remedy: string): string {
+function assertHasLibraries(directory: string, namedBy: string, remedy: string): string {
   if (!hasLibraries(directory)) {
-    throw new RuntimeMissingError(`${named} names ${directory}, where there is no libtensorflow_cc`, remedy);
+    throw new RuntimeMissingError(`${namedBy} names ${directory}, where there is no libtensorflow_cc`, remedy);
   }
   return directory;
 }

@@ -20,7 +20,7 @@ export interface PipRequest {
   readonly signal?: AbortSignal;
 }
 
-const WATCH_MS = 250;
+const PROGRESS_INTERVAL_MS = 250;
 
 /** Older versions use only the last --platform flag, and the wheels need several. Ubuntu 20.04 still ships pip 20.0. */
 const MIN_PIP = '20.3';
@@ -70,7 +70,10 @@ export async function downloadWheel(request: PipRequest): Promise<string> {
     ...platforms.flatMap((platform) => ['--platform', platform]), '--dest', directory, requirement,
   ]; // prettier-ignore
   let total: number | null = null;
-  const progressTimer = setInterval(() => onBytes?.(Math.min(bytesIn(directory), total ?? Infinity), total), WATCH_MS);
+  const progressTimer = setInterval(
+    () => onBytes?.(Math.min(bytesIn(directory), total ?? Infinity), total),
+    PROGRESS_INTERVAL_MS,
+  );
   const outcome = await maybeRun(python, args, {
     env: { ...process.env, TMPDIR: directory, PYTHONUNBUFFERED: '1' },
     onOutput: (output) => (total = announcedBytes(output)),
@@ -159,7 +162,9 @@ function maybeRun(
     child.stdout.on('data', collect);
     child.stderr.on('data', collect);
     // An abort also emits 'error', but then the child is still running, and 'close' follows.
-    child.on('error', () => child.pid === undefined && resolve(null));
+    child.on('error', () => {
+      if (child.pid === undefined) resolve(null);
+    });
     child.on('close', (code) => resolve({ code: code ?? 1, output }));
   });
 }
