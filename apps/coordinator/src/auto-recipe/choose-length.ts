@@ -4,7 +4,10 @@ import { imageCosts, type LowerLayers } from './image-costs.ts';
 import { phaseSeconds } from './run-phases.ts';
 import type { Mode, Situation } from './situation.ts';
 
-/** A run validates this often, and stops when half as many validations in a row bring no improvement. */
+// The modes are `probe` (a linear probe), `fine-tune`, and `quick` (fine-tuning in few steps). The trial is a short
+// benchmark on this machine. Whitening decorrelates the embeddings, and is fitted on training images.
+
+/** A run validates this many times, and stops when half as many validations in a row bring no improvement. */
 const NUM_VALIDATIONS = { probe: 10, quick: 4, 'fine-tune': 10 };
 /** A shorter quick run validates only twice. */
 const MIN_STEPS_TO_VALIDATE_OFTEN = 40;
@@ -17,7 +20,7 @@ const WANTED_IMAGES = 640;
 /** In fewer epochs, the further steps that a cache of the frozen layers allows gain more than augmentation does. */
 const MIN_AUGMENTED_EPOCHS = 4;
 /** One pass over a split gets at most this fraction of the time. A linear probe needs fewer passes. */
-const SHARES = {
+const TIME_FRACTIONS = {
   probe: { train: 0.5, validation: 0.08, test: 0.2 },
   cached: { train: 0.25, validation: 0.05, test: 0.1 },
   trained: { train: 0.15, validation: 0.025, test: 0.16 },
@@ -60,6 +63,7 @@ export function chooseLength(situation: Situation, workload: Workload): Length {
   const { pretrained, imageSize, fixed } = situation;
   const shapes = fixed.inputShape === undefined ? inputShapes(pretrained.model, imageSize) : [fixed.inputShape];
   const plans = shapes.map((inputShape) => planAt(situation, workload, inputShape));
+  // The sizes go from the largest to the smallest, which is the fallback.
   return plans.find(({ fits }) => fits) ?? (plans.at(-1) as Length);
 }
 
@@ -70,8 +74,8 @@ type Plan = Length & { readonly fits: boolean; readonly affordableEpochs: number
 function planAt(situation: Situation, workload: Workload, inputShape: ModelRecipe['inputShape']): Plan {
   const planWith = (lower: LowerLayers): Plan => divideTime(situation, workload, inputShape, lower);
   if (workload.mode !== 'quick') return planWith(workload.mode === 'probe' ? 'cached' : 'trained');
-  const whole = planWith('trained');
-  if (whole.affordableEpochs >= fullStepsOf(workload) / stepsPerEpochOf(workload)) return whole;
+  const unfrozen = planWith('trained');
+  if (unfrozen.affordableEpochs >= stepsWithAmpleTime(workload) / stepsPerEpochOf(workload)) return unfrozen;
   const frozen = planWith('frozen');
   const epochs = situation.fixed.epochs ?? frozen.affordableEpochs;
   return canCache(situation) && epochs < MIN_AUGMENTED_EPOCHS ? planWith('cached') : frozen;
@@ -87,7 +91,7 @@ function stepsPerEpochOf({ numImages, batchSize }: Workload): number {
   return Math.max(1, Math.floor(numImages / batchSize));
 }
 
-function fullStepsOf(workload: Workload): number {
+function stepsWithAmpleTime(workload: Workload): number {
   if (workload.mode === 'probe') return PROBE_STEPS;
   return Math.max(MIN_FINE_TUNING_STEPS, FINE_TUNING_EPOCHS * stepsPerEpochOf(workload));
 }
@@ -109,16 +113,17 @@ function divideTime(
   const overhead = STARTS_PER_RUN * speed.startSeconds + WHITENING_SECONDS * dimension ** 3;
   const available = budgetSeconds - overhead;
 
-  // This returns how many of a split's `size` images can be embedded in a share of the time.
-  const limitOf = (share: number, size: number, seconds = cost.once + cost.pass): number =>
+  // This counts how many of a split's `size` images can be embedded in a share of the time. An image takes `cost.once`
+  // seconds in the cached layers, and `cost.pass` in the others.
+  const numImagesWithin = (share: number, size: number, seconds = cost.once + cost.pass): number =>
     Math.min(size, Math.max(MIN_IMAGES, Math.floor((share * available) / seconds)));
-  const fineTuningShares = lower === 'cached' ? SHARES.cached : SHARES.trained;
-  const shares = isProbe ? SHARES.probe : fineTuningShares;
+  const fineTuningShares = lower === 'cached' ? TIME_FRACTIONS.cached : TIME_FRACTIONS.trained;
+  const shares = isProbe ? TIME_FRACTIONS.probe : fineTuningShares;
   // The probe's batches come from all training images, so they need passes of their own if the whitening takes a sample.
-  const isSampled = limitOf(shares.train, numImages) < numImages;
-  const train = limitOf(isProbe && isSampled ? shares.train / 2 : shares.train, numImages);
-  const validation = limitOf(shares.validation, numSpared);
-  const test = limitOf(shares.test, split.numHeldOut, cost.heldOut);
+  const isSampled = numImagesWithin(shares.train, numImages) < numImages;
+  const train = numImagesWithin(isProbe && isSampled ? shares.train / 2 : shares.train, numImages);
+  const validation = numImagesWithin(shares.validation, numSpared);
+  const test = numImagesWithin(shares.test, split.numHeldOut, cost.heldOut);
   const usualValidations = (steps: number): number =>
     mode === 'quick' && steps < MIN_STEPS_TO_VALIDATE_OFTEN ? 2 : NUM_VALIDATIONS[mode];
   const { validateEvery } = fixed;
@@ -132,12 +137,13 @@ function divideTime(
     return Object.values(phaseSeconds(run, cost, speed)).reduce((sum, seconds) => sum + seconds);
   };
 
-  const [stepsPerEpoch, fullSteps] = [stepsPerEpochOf(workload), fullStepsOf(workload)];
-  let affordable = fullSteps;
-  while (affordable > 0 && secondsFor(affordable) > available) affordable--;
+  const [stepsPerEpoch, fullSteps] = [stepsPerEpochOf(workload), stepsWithAmpleTime(workload)];
+  let affordableSteps = fullSteps;
+  while (affordableSteps > 0 && secondsFor(affordableSteps) > available) affordableSteps--;
   // The steps are rounded down so that the last validation falls on the last step, and shares its evaluation.
-  const count = usualValidations(affordable);
-  const rounded = Math.max(1, affordable - (affordable < count ? 0 : affordable % count));
+  const numIntervals = usualValidations(affordableSteps);
+  const rounded = Math.max(1, affordableSteps - (affordableSteps < numIntervals ? 0 : affordableSteps % numIntervals));
+  // `steps` is the schedule's length. --steps lengthens it unless --epochs is set, and stops the run at `stepsRun`.
   const steps =
     fixed.epochs === undefined
       ? Math.max(rounded, fixed.steps ?? 0)
@@ -166,7 +172,7 @@ function divideTime(
       ...(Object.keys(maxImages).length > 0 && { maxImages }),
     },
     seconds: overhead + secondsFor(stepsRun),
-    fits: affordable >= wantedSteps,
-    affordableEpochs: affordable / stepsPerEpoch,
+    fits: affordableSteps >= wantedSteps,
+    affordableEpochs: affordableSteps / stepsPerEpoch,
   };
 }

@@ -11,7 +11,7 @@ import type { Mode, Situation } from './situation.ts';
 
 /** With fewer training images, fine-tuning mostly memorises them. */
 const MIN_IMAGES_TO_FINE_TUNE = 500;
-/** If the time does not suffice to train this many images, a larger input for the frozen backbone gains more. */
+/** If the time does not suffice to train this many images, a linear probe with a larger input gains more. */
 const MIN_TRAINED_IMAGES = 380;
 
 export interface RecipeChoice {
@@ -25,6 +25,7 @@ export interface RecipeChoice {
 /**
  * Chooses a recipe (training config) for fine-tuning a pretrained model on this data and hardware. The function is
  * pure. Its mode is `probe` (a linear probe), `fine-tune`, or `quick` (fine-tuning tuned for few steps).
+ * `situation.fixed` holds the values that the user set with flags.
  */
 export function chooseRecipe(situation: Situation): RecipeChoice {
   const chosen = chooseMode(situation);
@@ -33,8 +34,8 @@ export function chooseRecipe(situation: Situation): RecipeChoice {
   const mayChangeMode = fixed.mode === undefined && fixed.epochs === undefined && fixed.steps === undefined;
   const numTrainedImages = plan.length.steps * plan.batch.P * plan.batch.K;
   return mayChangeMode && chosen.mode !== 'probe' && numTrainedImages < MIN_TRAINED_IMAGES
-    ? describeRun(situation, planRun(situation, 'probe'), ', because the time is too short to fine-tune.')
-    : describeRun(situation, plan, chosen.why);
+    ? recipeWithReasons(situation, planRun(situation, 'probe'), ', because the time is too short to fine-tune.')
+    : recipeWithReasons(situation, plan, chosen.why);
 }
 
 /** Chooses what is trained, before the speed is known. `why` ends the sentence that describes the mode. */
@@ -59,6 +60,7 @@ interface RunPlan {
   readonly mode: Mode;
   readonly model: Situation['pretrained']['model'];
   readonly validation: ReturnType<typeof chooseValidation> | null;
+  /** A batch has `P` classes with `K` images each. */
   readonly batch: ReturnType<typeof chooseBatch>;
   readonly length: Length;
 }
@@ -91,21 +93,26 @@ function withWhitening({ pretrained: { model }, fixed }: Situation): RunPlan['mo
   return { ...model, whitening: true, vit, embeddingDimension: vitFeatures({ vit, width: model.width ?? 1 }) };
 }
 
-/** The settings that both the recipe and its explanation need. */
+/** The settings that both the recipe and its explanation need. A framing is the whole image or a centre crop. */
 interface DerivedSettings extends ReturnType<typeof chooseRates> {
   readonly framing: ReturnType<typeof chooseFraming>;
-  readonly pretrainedInput: ReturnType<typeof ownInput>;
+  readonly pretrainedInput: ReturnType<typeof pretrainedInputIfDifferent>;
 }
 
 /** Turns a plan into a recipe, with a sentence for each choice. */
-function describeRun(situation: Situation, plan: RunPlan, whyMode: string): RecipeChoice {
+function recipeWithReasons(situation: Situation, plan: RunPlan, whyMode: string): RecipeChoice {
   const { mode, model, batch, length } = plan;
   const batchSize = batch.P * batch.K;
   const rates = chooseRates(mode, model, length.freezes, length.steps * batchSize, situation.graph);
   // Adam's best rate grows with the square root of the batch size.
   const learningRate = Number((rates.learningRate * Math.sqrt(batchSize / batch.usualSize)).toPrecision(2));
   const framing = chooseFraming(situation, length);
-  const settings = { ...rates, learningRate, framing, pretrainedInput: ownInput(situation, length, framing.resize) };
+  const settings = {
+    ...rates,
+    learningRate,
+    framing,
+    pretrainedInput: pretrainedInputIfDifferent(situation, length, framing.resize),
+  };
   return {
     numWorkers: batch.numWorkers,
     recipe: recipeOf(situation, plan, settings),
@@ -222,7 +229,7 @@ function reasonsOf(
   return reasons;
 }
 
-/** Keeps the whole picture, unless the trial has shown the pretrained model's crop to be better beyond doubt. */
+/** Keeps the whole image, unless the model's own crop has scored better (`framings`) by over the margin of error. */
 function chooseFraming(
   { pretrained, imageSize, framings, fixed }: Situation,
   { inputShape }: Length,
@@ -240,7 +247,7 @@ function chooseFraming(
 }
 
 /** Returns the pretrained model's own input, unless the run has the same or the user has set another. */
-function ownInput(
+function pretrainedInputIfDifferent(
   { pretrained, fixed }: Situation,
   { inputShape }: Length,
   resize: DataRecipe['resize'],

@@ -19,6 +19,8 @@ import { NothingToLearnError } from '../errors.ts';
 
 /** With fewer classes, a model needs all of them, and a metric on two or three held-out ones would say little. */
 const MIN_CLASSES_TO_HOLD_OUT = 12;
+/** A held-out fraction is halved only while it covers at least this many paired classes. */
+const MIN_CLASSES_TO_HALVE = 20;
 
 /**
  * Each side takes one class or image in `every`, and at least `minClasses` paired classes. It takes a smaller fraction
@@ -112,7 +114,7 @@ export function chooseSplit(
   const reason =
     rule.unseenBy === 'name'
       ? `${describe(split.unseen)} are held out, to show how the model does on new classes.${untrained}`
-      : `There are too few ${untrained === '' ? '' : 'new '}classes to hold any out, so one image in ${rule.unseenEvery} of each class is held out instead (${describe(split.unseen)}).`;
+      : `There are too few ${inherited.trained.size === 0 ? '' : 'new '}classes to hold any out, so one image in ${rule.unseenEvery} of each class is held out instead (${describe(split.unseen)}).`;
   return choice(rule, split, reason);
 }
 
@@ -141,6 +143,7 @@ export function unlabeledSplit(dataset: ImageDataset): SplitChoice {
 export function chooseValidation({ rule, train, trainSizes, inherited }: SplitChoice): ValidationChoice {
   const isNew = (index: number): boolean => !inherited.trained.has(train.classes[index] as string);
   const newSizes = trainSizes.filter((_, index) => isNew(index));
+  // Classes that the test split's rule pins to training must not validate either.
   const sides = {
     trained: new Set([...inherited.trained, ...(rule.classSides?.train ?? [])]),
     heldOut: new Set<string>(),
@@ -169,7 +172,7 @@ export function chooseValidation({ rule, train, trainSizes, inherited }: SplitCh
 }
 
 /**
- * Returns a rule that holds out the classes whose name hashes to a `rank` below 1 / `every`. Its `classSides` lists the
+ * Returns a rule that holds out the classes whose name has a `hash` below 1 / `every`. Its `classSides` lists the
  * exceptions: classes that inherit the other side, classes that are added to reach `minClasses`, and classes that are
  * trained so that at most half of the free paired classes (those that inherit no side) are held out.
  */
@@ -184,31 +187,36 @@ function ruleByName(
   const numPaired = countPaired(sizes);
   // The fraction only ever halves as the data grows, so that no trained class becomes held out.
   let every: number = givenEvery ?? SIDES[side].every;
-  while (givenEvery === undefined && dataset.items.length / every > maxImages && numPaired / every >= 20) every *= 2;
+  while (
+    givenEvery === undefined &&
+    dataset.items.length / every > maxImages &&
+    numPaired / every >= MIN_CLASSES_TO_HALVE
+  )
+    every *= 2;
 
   const classes = dataset.classes
-    .map((name, index) => ({ name, rank: nameRank(name, side), isPaired: (sizes[index] as number) >= 2 }))
-    .sort((a, b) => a.rank - b.rank);
-  const isHeldOutByHash = (rank: number): boolean => rank < 1 / every;
+    .map((name, index) => ({ name, hash: nameRank(name, side), isPaired: (sizes[index] as number) >= 2 }))
+    .sort((a, b) => a.hash - b.hash);
+  const isHeldOutByHash = (hash: number): boolean => hash < 1 / every;
   const free = classes.filter(({ name }) => !trained.has(name) && !heldOut.has(name));
-  const chosen = new Set(heldOut);
-  let numChosen = classes.filter(({ name, isPaired }) => isPaired && heldOut.has(name)).length;
-  const maxChosen = numChosen + Math.floor(free.filter(({ isPaired }) => isPaired).length / 2);
-  for (const { name, rank, isPaired } of free) {
-    const isWanted = isHeldOutByHash(rank) || (isPaired && numChosen < minClasses);
-    if (!isWanted || (isPaired && numChosen >= maxChosen)) continue;
-    chosen.add(name);
-    numChosen += Number(isPaired);
+  const heldOutNames = new Set(heldOut);
+  let numPairedHeldOut = classes.filter(({ name, isPaired }) => isPaired && heldOut.has(name)).length;
+  const maxPairedHeldOut = numPairedHeldOut + Math.floor(free.filter(({ isPaired }) => isPaired).length / 2);
+  for (const { name, hash, isPaired } of free) {
+    const isWanted = isHeldOutByHash(hash) || (isPaired && numPairedHeldOut < minClasses);
+    if (!isWanted || (isPaired && numPairedHeldOut >= maxPairedHeldOut)) continue;
+    heldOutNames.add(name);
+    numPairedHeldOut += Number(isPaired);
   }
   const exceptions = classes
-    .filter(({ name, rank }) => chosen.has(name) !== isHeldOutByHash(rank))
+    .filter(({ name, hash }) => heldOutNames.has(name) !== isHeldOutByHash(hash))
     .map(({ name }) => name)
     .sort();
   const classSides = {
-    train: exceptions.filter((name) => !chosen.has(name)),
+    train: exceptions.filter((name) => !heldOutNames.has(name)),
     validation: [],
     test: [],
-    [side]: exceptions.filter((name) => chosen.has(name)),
+    [side]: exceptions.filter((name) => heldOutNames.has(name)),
   };
   return { unseenEvery: every, unseenBy: 'name', ...(exceptions.length > 0 && { classSides }) };
 }
@@ -216,6 +224,7 @@ function ruleByName(
 /** Returns rules that hold out ever more images of each class, because a small fraction of small classes has no pairs. */
 function rulesByImage({ items }: ImageDataset, side: HeldOutSide): HoldOutRule[] {
   const { every, maxImages } = SIDES[side];
+  // With `every` = 5, halvings(24) is [24, 12, 6, 5, 4, 3, 2].
   const halvings = (first: number): number[] =>
     first <= every ? [...new Set([every, 4, 3, 2])] : [first, ...halvings(Math.floor(first / 2))];
   return halvings(Math.ceil(items.length / maxImages)).map((unseenEvery) => ({ unseenEvery, unseenBy: 'image' }));
@@ -229,7 +238,11 @@ function firstUsable(
 ): { readonly rule: HoldOutRule; readonly split: DatasetSplit } | null {
   for (const rule of rules) {
     const split = trySplit(() => holdOut(dataset, rule, side));
-    if (split?.unseen != null && hasPairs(classSizes(split.unseen)) && hasPairs(classSizes(split.train))) {
+    if (
+      split?.unseen != null &&
+      hasTwoPairedClasses(classSizes(split.unseen)) &&
+      hasTwoPairedClasses(classSizes(split.train))
+    ) {
       return { rule, split };
     }
   }
@@ -255,14 +268,14 @@ function trySplit(split: () => DatasetSplit): DatasetSplit | null {
   }
 }
 
-function hasPairs(sizes: Int32Array): boolean {
+function hasTwoPairedClasses(sizes: Int32Array): boolean {
   return countPaired(sizes) >= 2;
 }
 
 /** Returns the class sizes of a training split. @throws NothingToLearnError if fewer than two classes have a pair */
 function trainableSizes(train: ImageDataset): Int32Array {
   const sizes = classSizes(train);
-  if (!hasPairs(sizes)) throw new NothingToLearnError(train.name, countPaired(sizes));
+  if (!hasTwoPairedClasses(sizes)) throw new NothingToLearnError(train.name, countPaired(sizes));
   return sizes;
 }
 

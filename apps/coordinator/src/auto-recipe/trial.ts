@@ -28,10 +28,10 @@ export interface TrialSettings {
   readonly signal: AbortSignal;
 }
 
-type Untried = Omit<Situation, 'speed' | 'framings'>;
+type SituationBeforeTrial = Omit<Situation, 'speed' | 'framings'>;
 
 /** Tells whether a trial can change the recipe. Without a budget, it only compares the framings. */
-export function needsTrial(situation: Untried): boolean {
+export function needsTrial(situation: SituationBeforeTrial): boolean {
   return situation.budgetSeconds < Infinity || comparesFramings(situation);
 }
 
@@ -45,6 +45,7 @@ export function withoutTrial(numCores: number): Pick<Situation, 'speed' | 'frami
       decodeSeconds: 0.002,
       embedSeconds: 0.06 / numCores,
       gradientSeconds: 0.06 / numCores,
+      // The stem is the frozen lower layers.
       stem: { seconds: 0.04 / numCores, isExact: true },
       applySeconds: 0.05,
     },
@@ -57,7 +58,7 @@ export function withoutTrial(numCores: number): Pick<Situation, 'speed' | 'frami
  * embeds and trains, and whether the model's own crop scores better than the whole picture.
  */
 export async function runTrial(
-  situation: Untried,
+  situation: SituationBeforeTrial,
   { precision, threads, gpu, plugins, signal }: TrialSettings,
 ): Promise<Pick<Situation, 'speed' | 'framings'>> {
   const { split, pretrained, imageSize, budgetSeconds, fixed } = situation;
@@ -65,12 +66,13 @@ export async function runTrial(
   // The third-smallest candidate size is timed, and the times of the others are scaled from it.
   const inputShape = fixed.inputShape ?? inputShapes(model, imageSize).slice(-3)[0] ?? model.inputShape;
   const classOf = (item: number): number => (split.train.items.at(item) as Item).classIndex;
-  const items = sampleClasses(split.train, MAX_IMAGES, 1).sort((a, b) => classOf(a) - classOf(b));
+  const seed = 1;
+  const items = sampleClasses(split.train, MAX_IMAGES, seed).sort((a, b) => classOf(a) - classOf(b));
   const decode = async (resize: DataRecipe['resize']) => {
     const [height, width, channels] = inputShape;
     await using loader = imageLoader(split.train, {
       shape: { height, width, channels },
-      seed: 1,
+      seed,
       resize,
       maxBroken: split.train.items.length,
     });
@@ -85,13 +87,14 @@ export async function runTrial(
   const { mode } = chooseMode(situation);
   // A batch must be large enough to keep the device busy, and small enough to take a slow one only seconds.
   const batchSize = gpu === undefined ? Math.min(32, Math.max(8, 4 * threads)) : 32;
+  const freezesLowerLayers = mode === 'quick';
   const recipe = {
     name: 'trial',
     model: { ...model, inputShape, batchNorm: 'frozen' },
     losses: [{ kind: 'pair-circle', gamma: 32, margin: 0.25 }],
     data: { ...data, cacheFeatures: true, sampler: { P: batchSize / 2, K: 2 } },
     batch: { global: batchSize },
-    optimizer: { kind: 'adamw', ...chooseRates(mode, model, mode === 'quick', batchSize, situation.graph) },
+    optimizer: { kind: 'adamw', ...chooseRates(mode, model, freezesLowerLayers, batchSize, situation.graph) },
     epochs: 1,
   };
   const folder = mkdtempSync(join(tmpdir(), 'circlet-trial-'));
@@ -122,15 +125,16 @@ export async function runTrial(
 
 /** Returns the seconds in which the teacher loads and embeds one image at its own input size. */
 export async function timeTeacher(
-  situation: Untried,
+  situation: SituationBeforeTrial,
   pretrained: Situation['pretrained'],
   settings: TrialSettings,
 ): Promise<number> {
+  // These settings make the trial skip both the training step and the comparison of framings.
   const fixed = { mode: 'probe', inputShape: pretrained.model.inputShape, framing: {} } as const;
   const { speed } = await runTrial({ ...situation, pretrained, graph: undefined, fixed }, settings);
   return speed.decodeSeconds + speed.embedSeconds;
 }
 
-function comparesFramings({ pretrained, fixed }: Untried): boolean {
+function comparesFramings({ pretrained, fixed }: SituationBeforeTrial): boolean {
   return !keepsWholePicture(pretrained.data.resize) && fixed.framing === undefined && fixed.unlabeled !== true;
 }

@@ -31,9 +31,10 @@ export function parserOf(name: string, command: Pick<Command, 'arguments' | 'fla
     .exitOverride()
     .configureOutput({ writeErr: () => undefined })
     .usage([...positional.map((one) => one.toUpperCase()), '[flags]'].join(' '));
-  const parseOptions = parser.parseOptions.bind(parser);
+  // Other spellings of the flags are normalized before commander parses them.
+  const parseNormalized = parser.parseOptions.bind(parser);
   const names = command.flags.map((flag) => flag.name);
-  parser.parseOptions = (args) => parseOptions(normalizeArguments(args, names));
+  parser.parseOptions = (args) => parseNormalized(normalizeArguments(args, names));
   positional.forEach((one) => parser.argument(one));
   for (const flag of command.flags) {
     const option = new Option(flagSyntax(flag), flag.help);
@@ -49,18 +50,19 @@ export function parserOf(name: string, command: Pick<Command, 'arguments' | 'fla
 /**
  * Returns the typed options of a command, and leaves its positional arguments in `parser.args`.
  *
- * @param given - The options that a library caller passed, in camel case. The flags in `args` override them.
+ * @param libraryOptions - The options that a library caller passed, in camel case. The flags in `args` override them.
  * @throws UsageError, WorkerUsageError
  */
 export function parseOptions<Options>(
   parser: Parser,
   { flags }: Pick<Command, 'flags'>,
   args: readonly string[],
-  given: object = {},
+  libraryOptions: object = {},
 ): Options {
   const names = flags.map((flag) => flag.name);
-  for (const [key, value] of Object.entries(given) as [string, unknown][]) {
+  for (const [key, value] of Object.entries(libraryOptions) as [string, unknown][]) {
     const flag = flags.find(({ name }) => name === flagName(key, names));
+    // `false` counts as absent, except for a flag where it turns off an inherited setting.
     if (value === undefined || (value === false && flag?.keepsFalse !== true)) continue;
     if (flag === undefined) {
       const meant = flags.find((candidate) => optionKey(candidate) === nearest(key, flags.map(optionKey)));

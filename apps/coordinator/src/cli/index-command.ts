@@ -1,4 +1,4 @@
-// What the commands on an index share.
+// The commands on an index (a store of labeled embeddings, which identifies images) share these flags and helpers.
 import { type Flag, UsageError } from '@circlet/common';
 import { formatRate } from '@circlet/common/threshold';
 import type { Calibration } from '@circlet/index';
@@ -30,14 +30,14 @@ export const FALSE_IDENTIFICATION_RATE: Flag = {
   name: 'false-identification-rate',
   value: 'RATE',
   help: 'Fraction of strangers that may get a label; default: what index calibrate last set, or 0.01',
-  parse: number('a fraction between 0 and 1, such as 0.01', (value) => value > 0 && value < 1),
+  parse: numberParser('a fraction between 0 and 1, such as 0.01', (value) => value > 0 && value < 1),
 };
 
 export const THRESHOLD: Flag = {
   name: 'threshold',
   value: 'COSINE',
   help: 'Lowest similarity that counts as a match',
-  parse: number('a cosine from -1 to 1', (value) => Math.abs(value) <= 1),
+  parse: numberParser('a cosine from -1 to 1', (value) => Math.abs(value) <= 1),
 };
 
 export const BOX: Flag = {
@@ -54,7 +54,7 @@ export function parseBox(text: string): number[] {
   throw new UsageError(`--box: expected left, top, right and bottom in pixels, such as 40,10,140,130, got '${text}'`);
 }
 
-function number(expected: string, isValid: (value: number) => boolean): NonNullable<Flag['parse']> {
+function numberParser(expected: string, isValid: (value: number) => boolean): NonNullable<Flag['parse']> {
   return (flag, text) => {
     if (String(text).trim() !== '' && isValid(Number(text))) return Number(text);
     throw new UsageError(`${flag}: expected ${expected}, got '${String(text)}'`);

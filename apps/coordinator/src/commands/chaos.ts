@@ -132,10 +132,10 @@ async function runTrial(
   ownDisk: string | null,
 ): Promise<number> {
   const { workers, steps, seed, plan } = settings;
-  const progress = progressOf(flags, folder, steps);
+  const progress = progressPrinter(flags, folder, steps);
   const recipe = flags.recipe ?? writeTinyRecipe(folder, workers, steps);
-  const hasSameBits = keepsBits(recipe, flags.set);
-  if (!hasSameBits)
+  const isDeterministic = keepsBits(recipe, flags.set);
+  if (!isDeterministic)
     progress.say(
       'The weights are not compared bit for bit, because the recipe is not deterministic and faults may change them.',
     );
@@ -149,7 +149,7 @@ async function runTrial(
     args: launchArguments(flags, settings, recipe),
     workers,
     plan,
-    compares: hasSameBits && flags.skipComparison !== true,
+    compares: isDeterministic && flags.skipComparison !== true,
     // The built-in recipe's tensors are so small that oneDNN's overhead for each call would be most of a step.
     environment: flags.recipe === undefined ? { TF_ENABLE_ONEDNN_OPTS: '0' } : {},
     patienceMs: silenceTimeouts(settings.timeouts).silenceMs + REPLACEMENT_MS,
@@ -167,6 +167,7 @@ async function runTrial(
   if (flags.keep === undefined && broken.length === 0) return EXIT.OK;
   // The trial's private file system disappears with the trial, so the run is copied out of it.
   if (ownDisk !== null) cpSync(join(ownDisk, DISTURBED), join(folder, DISTURBED), { recursive: true });
+  // `bits` is the bitwise comparison with the undisturbed run, or null if that run was skipped.
   const runs = result.bits === null ? [DISTURBED] : [DISTURBED, UNDISTURBED];
   progress.say(`The runs are kept in ${folder}: ${runs.join(', ')}`);
   return broken.length === 0 ? EXIT.OK : EXIT.FAILURE;
@@ -197,7 +198,7 @@ function launchArguments(
   ];
 }
 
-/** Creates the trial's folder. The path of a socket in it may have at most 107 bytes. @throws UsageError */
+/** Creates the trial's folder. Its name is short, as a socket's path in it has at most 107 bytes. @throws UsageError */
 function newFolder(keep: string | undefined): string {
   if (keep === undefined) return mkdtempSync(join(tmpdir(), 'circlet-chaos-'));
   const folder = resolve(keep);
@@ -207,7 +208,7 @@ function newFolder(keep: string | undefined): string {
 }
 
 /** Prints progress, and logs `vitals` (each process's memory, descriptors and threads), which reveal leaks. */
-function progressOf({ json = false }: ChaosFlags, folder: string, steps: number): TrialProgress {
+function progressPrinter({ json = false }: ChaosFlags, folder: string, steps: number): TrialProgress {
   const style = styleFor(process.stdout, process.env);
   const print = (text: string): void => {
     if (!json) process.stdout.write(`${text}\n`);

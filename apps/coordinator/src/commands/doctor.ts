@@ -73,7 +73,7 @@ export const command: Command<DoctorFlags> = {
 
 /** Checks whether this machine, or several, can train. Returns the exit code, which is 1 if something must be fixed. */
 export async function doctor(flags: DoctorFlags): Promise<number> {
-  const network = networkOf(flags);
+  const network = parseNetworkFlags(flags);
   if (flags.bind === undefined && (flags.nodes ?? flags.hosts) !== undefined) {
     process.stderr.write('--nodes has no effect without --bind, which leads a check of several hosts.\n');
   }
@@ -82,15 +82,16 @@ export async function doctor(flags: DoctorFlags): Promise<number> {
   };
   print('Examining this machine.');
   const examination = await examineMachine(process.env, resolve(flags.runs));
-  const tried = flags.gpus === true ? await tryGpus(print) : null;
-  const own = { ...examination, findings: [...examination.findings, ...(tried === null ? [] : [tried.finding])] };
-  const findings = network === null ? own.findings : await withOthers(own, network, print);
+  const gpuCheck = flags.gpus === true ? await tryGpus(print) : null;
+  const own = { ...examination, findings: [...examination.findings, ...(gpuCheck === null ? [] : [gpuCheck.finding])] };
+  const findings = network === null ? own.findings : await checkWithOtherHosts(own, network, print);
   const isFit = !hasError(findings);
   if (flags.json === true) {
-    process.stdout.write(`${JSON.stringify({ host: hostname(), isFit, findings, gpuTrial: tried?.trial })}\n`);
+    process.stdout.write(`${JSON.stringify({ host: hostname(), isFit, findings, gpuTrial: gpuCheck?.trial })}\n`);
   } else {
     print(formatFindings(findings, styleFor(process.stdout, process.env)));
-    if (tried !== null) print(`\n${formatGpuTrial(tried.trial, tried.gpus, (await gpuFacts(process.env)).gpus)}`);
+    if (gpuCheck !== null)
+      print(`\n${formatGpuTrial(gpuCheck.trial, gpuCheck.gpus, (await gpuFacts(process.env)).gpus)}`);
   }
   return isFit ? EXIT.OK : EXIT.FAILURE;
 }
@@ -134,7 +135,7 @@ type Network = { readonly patienceMs: number } & (
 );
 
 /** Returns the settings of a check between hosts, or null to check only this machine. @throws UsageError */
-function networkOf({ bind, nodes, hosts, peer, host, patience }: DoctorFlags): Network | null {
+function parseNetworkFlags({ bind, nodes, hosts, peer, host, patience }: DoctorFlags): Network | null {
   const patienceMs = 1_000 * wholeNumber('--patience', patience, 1, 86_400);
   const numHosts = wholeNumber(hosts === undefined ? '--nodes' : '--hosts', hosts ?? nodes ?? '2', 2, MAX_HOSTS);
   if (bind !== undefined && peer !== undefined) {
@@ -162,13 +163,13 @@ function networkOf({ bind, nodes, hosts, peer, host, patience }: DoctorFlags): N
  * Runs the network checks with the other hosts, as their leader (`--bind`) or as a guest (`--peer`). A `card` lists a
  * host's versions and devices. Returns this machine's passed checks, and the failed checks of all machines.
  */
-async function withOthers(
+async function checkWithOtherHosts(
   { findings, card }: Examination,
   network: Network,
   print: (text: string) => void,
 ): Promise<Finding[]> {
-  const wrong = findings.filter(({ severity }) => severity !== 'ok');
-  const own = { ...card, name: hostname(), findings: wrong };
+  const failedChecks = findings.filter(({ severity }) => severity !== 'ok');
+  const own = { ...card, name: hostname(), findings: failedChecks };
   const verdict =
     'peer' in network
       ? await beGuest({ ...network, card: own })

@@ -51,7 +51,7 @@ export async function explainEnv(flags: ExplainEnvFlags): Promise<number> {
     process.env,
     {
       workers,
-      gpus: { value: gpus.map(({ id }) => id), because: reasonFor(device, selection) },
+      gpus: { value: gpus.map(({ id }) => id), because: whyTheseGpus(device, selection) },
       threads: threadsOf(recipe.threads, flags.threads, workers.value),
       precision: {
         value: recipe.precision,
@@ -68,7 +68,7 @@ export async function explainEnv(flags: ExplainEnvFlags): Promise<number> {
   return 0;
 }
 
-function reasonFor(device: DeviceChoice, { numInstalled, problem }: GpuSelection): string {
+function whyTheseGpus(device: DeviceChoice, { numInstalled, problem }: GpuSelection): string {
   if (device === 'cpu') return '--device sets it';
   const visible = process.env['CUDA_VISIBLE_DEVICES'];
   if (numInstalled === 0) {
@@ -82,9 +82,9 @@ function reasonFor(device: DeviceChoice, { numInstalled, problem }: GpuSelection
 export function formatExplanation({ derived, hints, used, warnings }: Explanation, style: Style): string {
   return [
     style.bold(`A run started here with ${commandLine('launch')} would use`),
-    ...rows(derived),
+    ...alignedLines(derived),
     '',
-    ...(used.length === 0 ? [] : [style.bold('Environment variables in use'), ...rows(used), '']),
+    ...(used.length === 0 ? [] : [style.bold('Environment variables in use'), ...alignedLines(used), '']),
     ...(hints.length === 0
       ? ["No launcher's variables are set."]
       : [style.bold('Launchers whose variables are set, the innermost first'), ...hints.flatMap(hintLines)]),
@@ -92,7 +92,7 @@ export function formatExplanation({ derived, hints, used, warnings }: Explanatio
   ].join('\n');
 }
 
-function rows(derivations: readonly Derivation[]): string[] {
+function alignedLines(derivations: readonly Derivation[]): string[] {
   const width = Math.max(...derivations.map(({ what }) => what.length)) + 2;
   return derivations.map(({ what, value, because }) => `  ${what.padEnd(width)}${value}: ${because}`);
 }

@@ -68,6 +68,7 @@ export async function exportModel({ model, format, out, fold, page, names, plugi
   const { exportNetwork, matchWeights, readWeights, usualNames, WEIGHT_NAMES, writeWeights } = weights;
   const { buildNetwork } = await import('@circlet/training/network');
   const network = buildNetwork(recipe.model);
+  // A network from an ONNX file keeps that file's tensor names, unless --names chooses a scheme.
   const onnxNetwork = weights.isOnnxBackbone(network) && names === undefined ? network : null;
   const defaultScheme = () => (isBuiltIn('backbone', recipe.model.backbone) ? usualNames(network.name) : 'circlet');
   const scheme = names === undefined ? defaultScheme() : oneOf('--names', names, WEIGHT_NAMES);
@@ -76,11 +77,15 @@ export async function exportModel({ model, format, out, fold, page, names, plugi
   const path = resolve(out);
   const { mustHavePage, writePage } = await import('@circlet/embedder/page');
   if (page === true) mustHavePage();
-  const usage = { ...preprocessingMetadata(recipe.data), ...landmarkMetadata(recipe), ...thresholdMetadata(threshold) };
+  const inferenceMetadata = {
+    ...preprocessingMetadata(recipe.data),
+    ...landmarkMetadata(recipe),
+    ...thresholdMetadata(threshold),
+  };
   if (format !== 'safetensors') {
     // The names of classes may be those of people, and do not leave with the model.
-    const shared = { ...recipe, data: { ...recipe.data, classSides: undefined, detector: undefined } };
-    const metadata = { ...usage, 'circlet.recipe': formatRecipe(withoutGraph(shared)) };
+    const publishedRecipe = { ...recipe, data: { ...recipe.data, classSides: undefined, detector: undefined } };
+    const metadata = { ...inferenceMetadata, 'circlet.recipe': formatRecipe(withoutGraph(publishedRecipe)) };
     await exportNetwork(path, network, tensors, { format, fold: fold === true, version: CIRCLET_VERSION, metadata });
     if (page === true) {
       const colours = readFileSync(colourFile, 'utf8');
@@ -90,12 +95,15 @@ export async function exportModel({ model, format, out, fold, page, names, plugi
     // An export may be published, so it does not list its training classes. `evaluate` then cannot rule out an overlap.
     const { recordMetadata } = await import('@circlet/training/record');
     const { UNKNOWN_TRAINING } = await import('@circlet/data/record');
-    const metadata = { ...usage, ...recordMetadata(UNKNOWN_TRAINING) };
+    const metadata = { ...inferenceMetadata, ...recordMetadata(UNKNOWN_TRAINING) };
     if (onnxNetwork === null) await writeWeights(path, network, tensors, scheme, metadata);
-    else process.stdout.write(await weights.writeStateDict(path, onnxNetwork, tensors, metadata));
+    else {
+      const loadingAdvice = await weights.writeStateDict(path, onnxNetwork, tensors, metadata);
+      process.stdout.write(loadingAdvice);
+    }
   }
   const [height, width, channels] = network.inputShape;
-  const named =
+  const namingNote =
     format !== 'safetensors'
       ? ''
       : `, with the tensor names and layouts of ${onnxNetwork === null ? scheme : 'the original model'}`;
@@ -106,7 +114,8 @@ export async function exportModel({ model, format, out, fold, page, names, plugi
   );
   const unfit = threshold === null ? null : unfitWarning(threshold);
   if (unfit !== null) process.stdout.write(`${unfit}\n`);
-  if (format === 'safetensors' && (scheme !== 'circlet' || onnxNetwork !== null) && network.projection !== undefined) {
+  const isForOtherLibrary = scheme !== 'circlet' || onnxNetwork !== null;
+  if (format === 'safetensors' && isForOtherLibrary && network.projection !== undefined) {
     process.stdout.write(
       'The last layer is in probe.weight and probe.bias, which other libraries do not load with the backbone. ' +
         'With x = F.normalize(backbone(images)), the embedding is x + F.linear(x, weight, bias).\n',
@@ -130,7 +139,7 @@ export async function exportModel({ model, format, out, fold, page, names, plugi
   if (page === true) process.stdout.write(`Open ${join(path, 'index.html')} in a browser to try the model.\n`);
   process.stdout.write(
     `${path} holds ${network.name}, ` +
-      `which maps images of ${height}×${width}×${channels} to ${network.embeddingDimension} dimensions${named}\n`,
+      `which maps images of ${height}×${width}×${channels} to ${network.embeddingDimension} dimensions${namingNote}\n`,
   );
   return EXIT.OK;
 }

@@ -86,8 +86,8 @@ const MAX_SWEEP_VALUES = 24;
 
 /** Trains the missing runs and draws the figures. A failed run gives 1. @throws UsageError, RecipeInvalidError */
 export async function figures(flags: FigureFlags): Promise<number> {
-  const asked = await parseSettings(flags);
-  const { out, plan } = asked;
+  const settings = await parseSettings(flags);
+  const { out, plan } = settings;
   makeFolder(out);
   const gradients = join(out, GRADIENTS_FILE);
   const threads = flags.threads === undefined ? undefined : wholeNumber('--threads', flags.threads, 1);
@@ -96,16 +96,16 @@ export async function figures(flags: FigureFlags): Promise<number> {
   );
   if (code !== EXIT.OK) return code;
   using progress = figureProgress(process.stdout, plan.runs);
-  const end = flags.skipTraining === true ? { isStopped: false, hasFailed: false } : await trainAll(asked, progress);
+  const end = flags.skipTraining === true ? { isStopped: false, hasFailed: false } : await trainAll(settings, progress);
   if (end.isStopped) {
     progress.print('The command was stopped. Run it again to train the remaining runs.');
     return EXIT.INTERRUPTED;
   }
-  const facts = figureFacts(plan, readGradients(gradients), completeRuns(asked));
+  const facts = figureFacts(plan, readGradients(gradients), readFinishedRuns(settings));
   const page = await writePage(composeFigures(facts, pageStyle(new Date())), {
     folder: join(out, 'report'),
     withPng: true,
-    files: { 'figures.json': numbersOf(facts) },
+    files: { 'figures.json': plottedValuesJson(facts) },
   });
   progress.print(`Figures  ${page}`);
   return end.hasFailed ? EXIT.FAILURE : EXIT.OK;
@@ -114,16 +114,18 @@ export async function figures(flags: FigureFlags): Promise<number> {
 /** Checks all options before anything is trained. @throws UsageError, RecipeInvalidError */
 async function parseSettings(flags: FigureFlags): Promise<Settings> {
   const level = levelOf(flags.level);
-  const gammas = numbers('--gammas', flags.gammas, (value) => value > 0, 'above 0');
-  const margins = numbers('--margins', flags.margins, (value) => Math.abs(value) < 1, 'between -1 and 1');
+  const gammas = parseSweepValues('--gammas', flags.gammas, (value) => value > 0, 'above 0');
+  const margins = parseSweepValues('--margins', flags.margins, (value) => Math.abs(value) < 1, 'between -1 and 1');
   const device = deviceChoice(flags.device);
   const { gpus } = await chooseGpus(device, process.env);
   const workers = flags.workers === undefined ? undefined : wholeNumber('--workers', flags.workers, 1, MAX_WORKERS);
   const { value: numWorkers } = numWorkersOf(workers, null, gpus);
   const { value: auto } = autoPrecision(null, gpus.slice(0, numWorkers));
-  const asked = effectiveRecipe(readRecipe(flags.recipe ?? DEFAULT_RECIPE, auto), flags, auto);
-  // A fixed micro-batch size gives the compared runs the same BatchNorm statistics with any number of workers.
-  const recipe = applyOverrides(asked, { 'batch.shardSize': asked.batch.global / microBatchesFor(asked, numWorkers) });
+  const baseRecipe = effectiveRecipe(readRecipe(flags.recipe ?? DEFAULT_RECIPE, auto), flags, auto);
+  // A fixed micro-batch size (`shardSize`) gives all runs the same BatchNorm statistics with any number of workers.
+  const recipe = applyOverrides(baseRecipe, {
+    'batch.shardSize': baseRecipe.batch.global / microBatchesFor(baseRecipe, numWorkers),
+  });
   const plan = planFigures({ recipe, level, gammas, margins });
   const out = resolve(flags.out);
   assertReplaceable(join(out, 'report'));
@@ -161,13 +163,13 @@ async function trainAll(
   return { isStopped: false, hasFailed };
 }
 
-function completeRuns({ out, plan }: Settings): ReadonlyMap<string, RunFacts> {
+function readFinishedRuns({ out, plan }: Settings): ReadonlyMap<string, RunFacts> {
   const complete = plan.runs.filter((run) => runStatusOf(join(out, run.name), run.recipe) === 'kept');
   return new Map(complete.map(({ name }) => [name, readRun(join(out, name))]));
 }
 
-/** Returns the plotted values as JSON (null if unknown). Of the gradient maps, it has only the marked points. */
-function numbersOf({ gradients, ...facts }: FigureFacts): string {
+/** Returns the plotted values as JSON (null if unknown). Of the gradient maps, it has only marked points (`states`). */
+function plottedValuesJson({ gradients, ...facts }: FigureFacts): string {
   const { states, losses } = gradients;
   const atStates = losses.map(({ name, atStates: at }) => ({ name, ...at }));
   const statements = claims(facts.robustness, facts.balance);
@@ -189,7 +191,12 @@ function levelOf(text: string): Level {
 }
 
 /** Parses a list such as `32,80,256`. @throws UsageError */
-function numbers(flag: string, text: string, fits: (value: number) => boolean, range: string): readonly number[] {
+function parseSweepValues(
+  flag: string,
+  text: string,
+  fits: (value: number) => boolean,
+  range: string,
+): readonly number[] {
   const values = text.split(',').map((part) => (part.trim() === '' ? NaN : Number(part)));
   if (values.length <= MAX_SWEEP_VALUES && values.every((value) => Number.isFinite(value) && fits(value)))
     return values;

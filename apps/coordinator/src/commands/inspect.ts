@@ -130,6 +130,7 @@ async function inspect(flags: InspectFlags, [source = flags.data]: readonly stri
     skipped: dataset.skipped ?? [],
     caveats: [...dataset.caveats, ...unusedLevelWarnings(dataset, flags.classLevel), ...(faces?.warnings ?? [])],
     doubtfulFaces: faces?.doubtful ?? null,
+    // Duplicates are the groups of copies that leak across splits.
     duplicates: copies?.filter((group) => differ(group, 'split')) ?? null,
     copies: copies ?? null,
     sheet: { path: sheetPath, ...sheet, corrupt: sheet.corrupt.filter(({ reason }) => reason !== NO_FACE) },
@@ -161,7 +162,10 @@ interface Splits extends Pick<Inspection, 'splitNote' | 'trainedClasses'> {
   readonly splitOf: SplitOf;
 }
 
-/** Splits the data by each image's predefined split (`part`), or else as `train` would, or given `every` as `launch` would. */
+/**
+ * Uses each image's predefined split (`part`) if all have one. Otherwise it holds out one class in `every`, as
+ * `circlet launch` would, or without `every` what `circlet train` would.
+ */
 function splitsOf(dataset: ImageDataset, every: number | undefined): Splits {
   const parts = new Set(dataset.items.map(({ part }) => part));
   if (!parts.has(undefined)) {

@@ -102,8 +102,9 @@ export function predict(flags: PredictFlags): Promise<number> {
   return Promise.resolve(0);
 }
 
-/** @throws UsageError, ProfileInvalidError */
+/** Returns a scenario for each number in --workers, and the measured step. @throws UsageError, ProfileInvalidError */
 export function scenariosOf(flags: PredictFlags): { scenarios: readonly Scenario[]; profile: StepProfile } {
+  // The last argument of `link` is the latency in seconds, unless the flag gives one.
   const hosts: Omit<Cluster, 'workers'> = {
     workersPerHost: wholeNumber('--workers-per-host', flags.workersPerHost, 1, MAX_PREDICTED_WORKERS),
     link: link('--link', flags.link, LATENCY_SECONDS),
@@ -112,7 +113,7 @@ export function scenariosOf(flags: PredictFlags): { scenarios: readonly Scenario
     addBytesPerSecond: rate('--add-rate', flags.addRate),
   };
   // The profile is read last, so that a mistake on the command line is reported first.
-  const profile = profileOf(flags);
+  const profile = readProfile(flags);
   const wire = flags.wire ?? profile.wire;
   if (wire !== 'fp32' && wire !== 'bf16') throw new UsageError(`--wire: expected fp32 or bf16, got '${wire}'`);
   const strategy = {
@@ -143,7 +144,7 @@ function powerSGDRankOf(text: string, profile: StepProfile): number {
 }
 
 /** @throws UsageError where there is no profile */
-function profileOf({ run, profile }: PredictFlags): StepProfile {
+function readProfile({ run, profile }: PredictFlags): StepProfile {
   const file = profile === undefined ? join(resolve(run), PROFILE_FILE) : resolve(profile);
   if (!existsSync(file) || !statSync(file).isFile()) {
     throw new UsageError(

@@ -92,6 +92,7 @@ export async function prepare(flags: PrepareFlags): Promise<number> {
   const faces = detector && (await findFacesInWorker(dataset, detector, { valueRange: options.resize.valueRange }));
   faces?.warnings.forEach(print);
   const stop = new AbortController();
+  // The runner is the npx or Nx process that started this one.
   exitWithRunner();
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => stop.abort());
   const manifest = await prepareWithProgress(faces?.dataset ?? dataset, {
@@ -144,7 +145,7 @@ function optionsOf(flags: PrepareFlags, { definitions }: Plugins) {
   if (!(Number.isInteger(megabytes) && megabytes >= 1 && megabytes <= 2 ** 20)) {
     problems.push(`--shard-megabytes: expected an integer from 1 to 1048576, got '${shardMegabytes}'`);
   }
-  const shape = pixels === undefined ? undefined : shapeOf(pixels);
+  const shape = pixels === undefined ? undefined : parseShapeOrNull(pixels);
   if (shape === null) problems.push(`--pixels: expected height,width,channels as 112,112,3, got '${pixels}'`);
   const [black = NaN, white = NaN, ...rest] = valueRange.split(',').map(Number);
   if (valueRange !== 'auto' && !(black < white && Number.isFinite(white - black) && rest.length === 0))
@@ -156,14 +157,14 @@ function optionsOf(flags: PrepareFlags, { definitions }: Plugins) {
       kernel: kernel as ResizeKernel,
       fit: fit as 'fill' | 'cover',
       valueRange: valueRange === 'auto' ? ('auto' as const) : ([black, white] as const),
-      onRangeNote: printOnce(),
+      onRangeNote: distinctNotePrinter(),
     },
     shardBytes: megabytes * 2 ** 20,
     ...(shape === undefined || shape === null ? {} : { pixels: shape }),
   };
 }
 
-function printOnce(): (note: string) => void {
+function distinctNotePrinter(): (note: string) => void {
   const printed = new Set<string>();
   return (note) => {
     if (!printed.has(note)) process.stdout.write(`${note}\n`);
@@ -171,7 +172,7 @@ function printOnce(): (note: string) => void {
   };
 }
 
-function shapeOf(text: string): ImageShape | null {
+function parseShapeOrNull(text: string): ImageShape | null {
   const found = /^(\d{1,5}),(\d{1,5}),([13])$/.exec(text);
   if (found === null) return null;
   return { height: Number(found[1]), width: Number(found[2]), channels: Number(found[3]) as 1 | 3 };

@@ -51,15 +51,15 @@ export const command: Command<ReportFlags> = {
 const DEFAULT_RUN = 'runs/latest';
 
 /** Writes the report of one run or several. @throws UsageError if a folder is no run, has no steps or is damaged */
-export async function report(flags: ReportFlags, named: readonly string[]): Promise<number> {
+export async function report(flags: ReportFlags, runNames: readonly string[]): Promise<number> {
   const hourlyPrice = flags.hourlyPrice === undefined ? null : priceOf(flags.hourlyPrice);
   const threads = flags.threads === undefined ? undefined : wholeNumber('--threads', flags.threads, 1, 4096);
   const device = deviceChoice(flags.device);
   const withModel = flags.skipEmbeddings !== true;
   const folders =
-    named.length === 0
+    runNames.length === 0
       ? [followLatest(DEFAULT_RUN)]
-      : await Promise.all(named.map((run) => localRun(run, { withModel })));
+      : await Promise.all(runNames.map((run) => localRun(run, { withModel })));
   if (folders.length > MAX_COMPARED_RUNS) {
     throw new UsageError(
       `report: expected at most ${MAX_COMPARED_RUNS} runs, got ${folders.length}. ` +
@@ -67,15 +67,16 @@ export async function report(flags: ReportFlags, named: readonly string[]): Prom
     );
   }
   const runs = folders.map(readRun);
-  const twice = runs.find(({ name }, index) => runs.findIndex((run) => run.name === name) !== index);
-  if (twice !== undefined) {
+  const duplicate = runs.find(({ name }, index) => runs.findIndex((run) => run.name === name) !== index);
+  if (duplicate !== undefined) {
     throw new UsageError(
-      `report: expected runs of different names, got ${twice.name} more than once; name each run once`,
+      `report: expected runs of different names, got ${duplicate.name} more than once; name each run once`,
     );
   }
   const [first = DEFAULT_RUN] = folders;
   if (withModel && (await summarise(folders, threads, device, flags.plugin)) === EXIT.INTERRUPTED)
     return EXIT.INTERRUPTED;
+  // The runs are read again, because `summarise` may have added the data of their embedding plots.
   const summarisedRuns = folders.map(readRun);
   const folder = resolve(flags.out ?? join(first, runs.length === 1 ? 'report' : 'comparison'));
   const page = await writeReport(summarisedRuns, { folder, hourlyPrice, withPng: true, now: new Date() });

@@ -78,12 +78,12 @@ export async function takeOver(flags: TakeOverFlags, run: string = followLatest(
 /** The workers keep running through a failover, so `--device` can only confirm what they use. @throws UsageError */
 function assertSameDevice({ state: { job, membership } }: Predecessor, flags: TakeOverFlags): void {
   const device = deviceChoice(flags.device);
-  const used = [
+  const usedDevices = [
     membership.settings.device,
     ...(job.local === null ? [] : [job.local.gpus.length > 0 ? 'gpu' : 'cpu']),
     ...membership.members.map(({ join }) => join.hardware?.device),
   ];
-  const other = used.find((kind) => kind !== undefined && kind !== device);
+  const other = usedDevices.find((kind) => kind !== undefined && kind !== device);
   if (device === 'auto' || other === undefined) return;
   throw new UsageError(
     `--device=${device} contradicts the run, whose workers compute on the ${other.toUpperCase()}. Take it over without --device. To change the device, stop the run and resume it with --resume.`,
@@ -101,6 +101,7 @@ function optionsOf({ state }: Predecessor, flags: TakeOverFlags): JobOptions {
     ...{ numWorkers, numShards, resumePath, circletVersion },
     membership: { minWorkers, maxWorkers, dwellMs, waitMs, coordinatorWaitMs, maxFailures, hasFixedSize },
     timeouts: parseTimeouts(flags, process.env, settings),
+    // `runsRoot` is null if --run-dir named the run's folder.
     runs: { root: job.runsRoot ?? '', path: job.runsRoot === null ? settings.runDirectory : undefined },
     resumedRun: job.resumedRun,
     bind: job.address,

@@ -32,6 +32,7 @@ export interface LiveFeed extends Disposable {
   subscribe(send: (json: string) => void): Disposable;
   /** The retained histograms. Adding one replaces the array, so callers can detect changes by identity. */
   readonly densities: readonly PairDensity[];
+  /** The number of subscribers. */
   readonly numReaders: number;
   /** Sends the pending changes now. */
   flush(): void;
@@ -67,7 +68,8 @@ export function liveFeed({ state, sinceMs, intervalMs, ...earlier }: LiveFeedDep
     const json = JSON.stringify(message);
     subscribers.forEach((send) => send(json));
   };
-  const stateDelta = (): FeedMessage => {
+  /** Returns the changed parts, and records their tables in `lastSent`. */
+  const takeStateDelta = (): FeedMessage => {
     const { workers, edges, ...others } = Object.fromEntries(
       [...dirtyParts].map((part) => [part, state[part]]),
     ) as Partial<LiveState>;
@@ -82,7 +84,7 @@ export function liveFeed({ state, sinceMs, intervalMs, ...earlier }: LiveFeedDep
     if (timer !== null) clearTimeout(timer);
     timer = null;
     // The large state message goes first. It arrives slowly, so small ones before it would be drawn a frame earlier.
-    if (dirtyParts.size > 0) broadcast(stateDelta());
+    if (dirtyParts.size > 0) broadcast(takeStateDelta());
     if (pendingSteps.length > 0) broadcast({ type: 'steps', rows: pendingSteps });
     if (pendingEvents.length > 0) broadcast({ type: 'events', events: pendingEvents });
     pendingDensities.forEach((density) => broadcast({ type: 'density', density }));

@@ -95,6 +95,7 @@ export function liveRun(options: LiveRunOptions): LiveRun {
   let epoch = 0;
   /** The Recall@1 of a baseline that uses each image's pixels as its embedding. */
   let rawPixels: number | null = null;
+  /** The latest example queries with their nearest neighbours, which the gallery shows. */
   let { retrievals } = earlier?.pictures ?? NO_PLOTS;
   let ending: Pick<RunStatus, 'phase' | 'text'> | null = null;
 
@@ -149,6 +150,7 @@ export function liveRun(options: LiveRunOptions): LiveRun {
     get gallery() {
       if (retrievals === null) return null;
       const { step, tile, queries } = retrievals;
+      // The sheet is one JPEG of squares of `tile` pixels. Each row shows a query and then its nearest neighbours.
       const columns = 1 + Math.max(0, ...queries.map(({ neighbours }) => neighbours.length));
       return { step, sheet: `/gallery.jpg?step=${step}`, tile, columns, queries };
     },
@@ -174,6 +176,7 @@ export function liveRun(options: LiveRunOptions): LiveRun {
     const rate = stepRate(progress);
     imagesPerSecond = Number.isNaN(imagesPerSecond) ? rate : imagesPerSecond + EMA_WEIGHT * (rate - imagesPerSecond);
     const row = { learningRate, meanPositive, meanNegative, imagesPerSecond };
+    // A long curve merges steps and shows the range of their losses, which for one step is the loss itself.
     feed.step({ step: step + 1, loss, lossLeast: loss, lossMost: loss, ...row });
     feed.touch('status');
   };
@@ -233,6 +236,7 @@ export function liveRun(options: LiveRunOptions): LiveRun {
         case 'whereabouts':
           return ring.whereabouts(ranksOf(state()).length, rankOfSender(), body);
         case 'density': {
+          // This is a 2D histogram of positive and negative similarities, with one byte in each cell.
           const { step, pairs, betweenImages, cells, bins, least } = body;
           const between = betweenImages ? 'images' : 'classes';
           const packed = Buffer.from(cells).toString('base64');
@@ -293,6 +297,7 @@ const PHASES: Readonly<Record<MembershipState['phase'], RunStatus['phase']>> = {
  */
 function decisionBoundary(losses: Recipe['losses']): Boundary | null {
   const loss = losses.find(({ kind }) => kind === 'pair-circle' || kind === 'class-circle');
+  // The kinds are checked again to narrow the type.
   if (loss?.kind !== 'pair-circle' && loss?.kind !== 'class-circle') return null;
   const { margin } = loss;
   const optimumPositive = loss.optimumPositive ?? 1 + margin;

@@ -80,6 +80,7 @@ function fileRoute(name: string, type: string): PageHandler {
       return;
     }
     plain ??= readFileSync(url);
+    // A WOFF2 font is already compressed.
     gzipped ??= name.endsWith('.woff2') ? plain : gzipSync(plain, { level: 9 });
     const isGzipped = gzipped !== plain && String(headers['accept-encoding'] ?? '').includes('gzip');
     const body = isGzipped ? gzipped : plain;

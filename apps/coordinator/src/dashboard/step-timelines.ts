@@ -37,7 +37,7 @@ const MAX_CLOCK_READINGS = 64;
 export function stepTimelines(dependencies: StepTimelinesDependencies): StepTimelines {
   const { state, nowMs, wantTimeline, isTraced, isWatched, onStep } = dependencies;
   const readings = new Map<number, ClockReading[]>();
-  let wanted = { step: -1, atMs: -Infinity, generation: 0 };
+  let lastRequest = { step: -1, atMs: -Infinity, generation: 0 };
   let traces = new Map<number, Trace>();
   let lastStep = 0;
   let latest: StepTimelineFacts | null = null;
@@ -45,13 +45,14 @@ export function stepTimelines(dependencies: StepTimelinesDependencies): StepTime
     if (!isWatched()) return;
     const now = nowMs();
     const { generation, members, phase } = state();
-    const isPending = generation === wanted.generation && lastStep < wanted.step && now - wanted.atMs < MAX_WAIT_MS;
-    const isDue = now - wanted.atMs >= NUM_INTERVALS * reportIntervalMs(members.length);
+    const isPending =
+      generation === lastRequest.generation && lastStep < lastRequest.step && now - lastRequest.atMs < MAX_WAIT_MS;
+    const isDue = now - lastRequest.atMs >= NUM_INTERVALS * reportIntervalMs(members.length);
     if (phase !== 'running' || !isDue || isPending) return;
-    if (generation !== wanted.generation) readings.clear();
-    wanted = { step: lastStep + 2, atMs: now, generation };
+    if (generation !== lastRequest.generation) readings.clear();
+    lastRequest = { step: lastStep + 2, atMs: now, generation };
     traces = new Map();
-    if (!isTraced) members.filter(isInGeneration).forEach(({ id }) => wantTimeline(id, wanted.step));
+    if (!isTraced) members.filter(isInGeneration).forEach(({ id }) => wantTimeline(id, lastRequest.step));
   };
   return {
     applied(step) {
@@ -59,11 +60,12 @@ export function stepTimelines(dependencies: StepTimelinesDependencies): StepTime
       requestTraces();
     },
     receive(rank, trace) {
+      // A worker outside the process group has rank −1.
       if (rank < 0) return;
       // A requested trace has all of its worker's clock readings. With `--trace`, each has only the new ones.
       const before = isTraced ? (readings.get(rank) ?? []) : [];
       readings.set(rank, [...before, ...trace.readings].slice(-MAX_CLOCK_READINGS));
-      if (trace.step !== wanted.step) return;
+      if (trace.step !== lastRequest.step) return;
       traces.set(rank, trace);
       if (traces.size < state().members.filter(isInGeneration).length) return;
       latest = buildTimeline(traces, readings) ?? latest;
@@ -96,15 +98,16 @@ function buildTimeline(
   const begins = rows.flatMap(({ spans }) => spans.map(({ beginMs }) => beginMs));
   const firstMs = begins.reduce((min, beginMs) => Math.min(min, beginMs), Infinity);
   if (!Number.isFinite(firstMs)) return null;
-  const since = (ms: number): number => Math.round(1_000 * (ms - firstMs)) / 1_000;
+  const msSinceStart = (ms: number): number => Math.round(1_000 * (ms - firstMs)) / 1_000;
   const shifted = rows
     .toSorted((a, b) => a.rank - b.rank)
     .map(({ rank, uncertaintyMs, spans }) => ({
       rank,
       uncertaintyMs: Math.round(1_000 * uncertaintyMs) / 1_000,
-      spans: spans.map((span) => ({ ...span, beginMs: since(span.beginMs), endMs: since(span.endMs) })),
+      spans: spans.map((span) => ({ ...span, beginMs: msSinceStart(span.beginMs), endMs: msSinceStart(span.endMs) })),
     }));
   const lengthMs = shifted.reduce((max, { spans }) => Math.max(max, ...spans.map(({ endMs }) => endMs)), 0);
+  // Workers count steps from 0, and the dashboard from 1.
   return { step: step + 1, lengthMs, rows: shifted };
 }
 

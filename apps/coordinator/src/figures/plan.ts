@@ -80,10 +80,10 @@ export function planFigures({ recipe, level, gammas, margins }: PlanOptions): Fi
   };
   const circle = withRecipeValues(CIRCLE[level], recipe);
   const baseline = withRecipeValues(BASELINE[level], recipe);
-  const scale = level === 'class' ? 'scale' : 'gamma';
-  const sweep = (loss: LossVariant, key: string, values: readonly number[]): PlannedLine => ({
+  const baselineGammaKey = level === 'class' ? 'scale' : 'gamma';
+  const addSweepRuns = (loss: LossVariant, key: string, values: readonly number[]): PlannedLine => ({
     name: loss.title,
-    points: sorted(values).map((value) => ({
+    points: sortedUnique(values).map((value) => ({
       value,
       run: addRun({ ...loss, hyperparameters: { ...loss.hyperparameters, [key]: value } }),
     })),
@@ -98,12 +98,16 @@ export function planFigures({ recipe, level, gammas, margins }: PlanOptions): Fi
       runs: panel.runs.map((loss) => addRun(withRecipeValues(loss, recipe))),
     })),
     sweeps: [
-      { parameter: 'gamma', lines: [sweep(circle, 'gamma', gammas), sweep(baseline, scale, gammas)] },
+      {
+        parameter: 'gamma',
+        lines: [addSweepRuns(circle, 'gamma', gammas), addSweepRuns(baseline, baselineGammaKey, gammas)],
+      },
       {
         parameter: 'margin',
         lines: [
-          sweep(circle, 'margin', margins),
-          sweep(baseline, 'margin', [baseline.hyperparameters['margin'] ?? NaN]),
+          addSweepRuns(circle, 'margin', margins),
+          // The baseline's margin is not swept, so its line has a single point.
+          addSweepRuns(baseline, 'margin', [baseline.hyperparameters['margin'] ?? NaN]),
         ],
       },
     ],
@@ -123,6 +127,6 @@ function withRecipeValues(loss: LossVariant, { losses }: Recipe): LossVariant {
   return { ...loss, hyperparameters };
 }
 
-function sorted(values: readonly number[]): readonly number[] {
+function sortedUnique(values: readonly number[]): readonly number[] {
   return [...new Set(values)].sort((a, b) => a - b);
 }

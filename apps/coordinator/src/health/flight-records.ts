@@ -50,12 +50,12 @@ export function flightRecordName(number: number): string {
 export function flightRecords(dependencies: FlightRecordsDependencies): FlightRecords {
   const { request, nowMs, date, latest, store, onWritten, failed, timeoutMs = 10_000 } = dependencies;
   const records = new Map<string, { readonly record: ControlBodies['flightRecord']; readonly atMs: number }>();
-  const listeners = new Set<(id: string) => void>();
-  let number = (dependencies.firstNumber ?? 1) - 1;
+  const recordListeners = new Set<(id: string) => void>();
+  let lastFileNumber = (dependencies.firstNumber ?? 1) - 1;
 
   const write = (cause: string, members: readonly FlightMember[]): void => {
     if (![...records.values()].some(({ record }) => tellsOfTraining(record))) return;
-    const name = flightRecordName(++number);
+    const name = flightRecordName(++lastFileNumber);
     try {
       store(name, formatFlightRecordFile(cause, flightsOf(members), date()));
       onWritten(name);
@@ -82,7 +82,7 @@ export function flightRecords(dependencies: FlightRecordsDependencies): FlightRe
   return {
     receive(id, record) {
       records.set(id, { record, atMs: nowMs() });
-      listeners.forEach((listener) => listener(id));
+      recordListeners.forEach((listener) => listener(id));
     },
     async collect(cause, members, present = members) {
       const awaited = new Set(present.map(({ id }) => id));
@@ -93,10 +93,10 @@ export function flightRecords(dependencies: FlightRecordsDependencies): FlightRe
           awaited.delete(id);
           if (awaited.size > 0) return;
           clearTimeout(timer);
-          listeners.delete(checkAnswers);
+          recordListeners.delete(checkAnswers);
           resolve();
         };
-        listeners.add(checkAnswers);
+        recordListeners.add(checkAnswers);
       });
       write(cause, members);
     },

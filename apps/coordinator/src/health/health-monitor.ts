@@ -61,9 +61,9 @@ export function healthMonitor(dependencies: HealthMonitorDependencies): HealthMo
   let trainedGeneration = 0;
   /** The last generation in which a lost worker caused a flight record. */
   let recordedGeneration = 0;
-  const { numShards, hangTimeoutMs = DEFAULT_TIMEOUTS.hangTimeoutMs } = state().settings;
+  const { numShards: numMicroBatches, hangTimeoutMs = DEFAULT_TIMEOUTS.hangTimeoutMs } = state().settings;
   const watch = hangWatch(
-    numShards,
+    numMicroBatches,
     {
       began(hang) {
         const text = hangText(hang);
@@ -85,7 +85,7 @@ export function healthMonitor(dependencies: HealthMonitorDependencies): HealthMo
     },
     hangTimeoutMs / 1000,
   );
-  const starts = startWatch(longLimitSeconds(hangTimeoutMs / 1000));
+  const startup = startupWatch(longLimitSeconds(hangTimeoutMs / 1000));
   const flights = flightRecords({
     request: requestFlightRecord,
     nowMs,
@@ -112,14 +112,14 @@ export function healthMonitor(dependencies: HealthMonitorDependencies): HealthMo
       else if (message.kind === 'flightRecord') flights.receive(from, message.body);
       else {
         if (message.kind === 'progress') watch.applied(message.body);
-        if (message.kind === 'heartbeat') starts.receive(from, message.body, nowMs());
+        if (message.kind === 'heartbeat') startup.receive(from, message.body, nowMs());
         return false;
       }
       return true;
     },
     tick() {
       watch.tick(updateTrainingMembers(), nowMs());
-      const text = starts.tick(state(), nowMs());
+      const text = startup.tick(state(), nowMs());
       if (text === null) return;
       metrics.hang('busy');
       directory.log('hang', { text });
@@ -145,6 +145,7 @@ export function healthMonitor(dependencies: HealthMonitorDependencies): HealthMo
   };
 }
 
+/** Returns the rank that the others wait for, 'all', or null if the cause is no busy rank, such as a lost message. */
 function stuckRanksOf({ cause, chain }: Hang): StuckRanks {
   if (cause.kind !== 'busy') return null;
   // `chain` lists the waiting ranks. If none waits, each is stuck by itself.
@@ -160,24 +161,24 @@ function nextRecordNumber(folder: string): number {
  * Watches the time in which nobody trains, because workers open their data, build their graphs or restore a checkpoint.
  * These phases have no usual length, so they hang only when no worker's heartbeat has changed for a long time.
  */
-interface StartWatch {
+interface StartupWatch {
   receive(id: string, heartbeat: ControlBodies['heartbeat'], nowMs: number): void;
   /** Returns the description of a hang once it has reached the limit, and otherwise null. */
   tick(state: MembershipState, nowMs: number): string | null;
 }
 
-function startWatch(limitSeconds: number): StartWatch {
-  const positions = new Map<string, string>();
+function startupWatch(limitSeconds: number): StartupWatch {
+  const progressByWorker = new Map<string, string>();
   let lastProgressMs: number | null = null;
   return {
     receive(id, { phase, step, shareDone }, nowMs) {
-      const position = `${phase} ${step} ${shareDone}`;
-      if (positions.get(id) !== position) lastProgressMs = nowMs;
-      positions.set(id, position);
+      const progress = `${phase} ${step} ${shareDone}`;
+      if (progressByWorker.get(id) !== progress) lastProgressMs = nowMs;
+      progressByWorker.set(id, progress);
     },
     tick(state, nowMs) {
       // This forgets the workers that have left. The next heartbeats add the others again.
-      if (positions.size > state.members.length) positions.clear();
+      if (progressByWorker.size > state.members.length) progressByWorker.clear();
       // A worker is busy unless it waits for the next generation or has finished.
       const busy = state.members.find(({ waitingReport, finished }) => waitingReport === null && finished === null);
       if (busy === undefined || isTraining(state) || lastProgressMs === null) lastProgressMs = nowMs;

@@ -35,6 +35,7 @@ export function assembleJob(context: JobContext, endpoints: JobEndpoints, prefix
   const { recipe, runs } = options;
   const { security, control, origin } = endpoints;
   const inherited = predecessor?.state.membership ?? null;
+  // The folder is wrapped, so that each logged event also reaches the dashboard.
   const opened = openRunDirectory(options, predecessor);
   const folder = opened.path;
   const directory: RunDirectory = {
@@ -80,6 +81,7 @@ export function assembleJob(context: JobContext, endpoints: JobEndpoints, prefix
     // `record` flushes the ledger to disk, and `account` adds steps that a worker trained but never reported.
     record: () => ledger.record(),
     account: (report) => ledger.account(report),
+    // A slot is the index of a local worker. The state is saved because it lists the workers' processes.
     restart(slot) {
       context.job?.workers?.restart(slot);
       failover.save(membership.state);
@@ -112,8 +114,12 @@ export function assembleJob(context: JobContext, endpoints: JobEndpoints, prefix
   });
   const { runUrl } = state().settings;
   const mirror = runUrl === undefined ? null : runMirror(folder, runUrl, prefixLock);
-  const weights = recipe.teacher?.model;
-  const teacher = weights === undefined ? undefined : () => ({ weights, recipe: recipeFileOf(weights, '--teacher') });
+  const teacherFile = recipe.teacher?.model;
+  const teacher =
+    teacherFile === undefined
+      ? undefined
+      : () => ({ weights: teacherFile, recipe: recipeFileOf(teacherFile, '--teacher') });
+  // The workers reach the run's files, and those of a distillation teacher, through this server.
   const files = runFolderServer({ runDirectory: folder, resumePath: options.resumePath, mirror, teacher });
   const parts = { ...context, mirror, membership, ledger, observer, stragglers, history, tensorboard, live, health };
   context.job = {

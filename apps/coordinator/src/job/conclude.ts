@@ -41,6 +41,7 @@ export async function conclude(
   switch (outcome.kind) {
     case 'failed':
       metrics.failure(outcome.code);
+      // Under a launcher such as Slurm (`scheduled`), a node's fault gets an exit code that makes the job retry.
       if (options.scheduled !== undefined && (isNodeFault(outcome) || LOST_DATA.includes(outcome.code))) {
         throw new NodeFaultError(outcome.message);
       }
@@ -54,8 +55,8 @@ export async function conclude(
       return EXIT.OK;
     case 'complete':
     case 'stopped': {
-      const { first } = observer;
-      if (first === null) throw new RunFailedError('the workers finished without a plan; report this as a bug');
+      const { first: firstPlan } = observer;
+      if (firstPlan === null) throw new RunFailedError('the workers finished without a plan; report this as a bug');
       if (observer.heldOut?.choice?.hasPretrainedInput === true) adoptPretrainedInput(job);
       const report = buildReport({
         // The workers' hardware may have decided the recipe's precision since the start.
@@ -65,8 +66,7 @@ export async function conclude(
         threads: local?.threads ?? null,
         // A worker times only process groups (generations) that it was in. With several, the observer's total is used.
         finished: generation === 1 ? outcome.finished : { ...outcome.finished, trainSeconds: observer.trainSeconds },
-        // `first` is the training plan that the first workers agreed on.
-        agreed: first,
+        agreed: firstPlan,
         lastLoss: observer.last?.loss ?? null,
         unseen: observer.heldOut,
         pretrained: observer.pretrained,
@@ -81,11 +81,12 @@ export async function conclude(
       });
       job.tensorboard.finish(report);
       directory.write('report.json', `${JSON.stringify(report, null, 2)}\n`);
+      // This points `runs/latest` to the run.
       directory.publish();
       directory.log('ended', { complete: report.complete, steps: report.steps });
       const folder = directory.path;
       const page = await writeFinalReport(report, options, { folder, reporter, waitForWorkers, stop });
-      await uploadRecords(job);
+      await uploadRunFolder(job);
       const location = { directory: job.mirror?.url ?? directory.path, page };
       reporter.report(report, location.directory, page);
       options.scheduled?.onReport({ ...report, ...location });
@@ -121,14 +122,14 @@ export async function recordFailure(job: Job, error: Error): Promise<void> {
     job.health.failed(error.message);
   }
   writeTimeline(job);
-  if (!(error instanceof StorageError)) await uploadRecords(job);
+  if (!(error instanceof StorageError)) await uploadRunFolder(job);
 }
 
 /**
  * Uploads the run folder to its S3 bucket, if it has one. Checkpoints and the model were uploaded when they were
  * written, so a failure here loses only logs and reports, and is a warning.
  */
-async function uploadRecords({ mirror, directory, reporter }: Job): Promise<void> {
+async function uploadRunFolder({ mirror, directory, reporter }: Job): Promise<void> {
   await mirror?.saveAll().catch((error: Error) => {
     reporter.warn(`${error.message}. The bucket lacks the newest files of ${directory.path}`);
   });

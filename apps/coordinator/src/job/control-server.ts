@@ -71,15 +71,15 @@ export async function controlServer(
     throw new PortInUseError('the coordinator', bind, { cause });
   }
   // ZeroMQ allows only one send at a time on a socket.
-  let tail: Promise<void> = Promise.resolve();
+  let lastSend: Promise<void> = Promise.resolve();
   const send = <K extends ControlKind>(to: string, kind: K, body: ControlBodies[K]): void => {
-    tail = tail
+    lastSend = lastSend
       .then(() => socket.send([Buffer.from(to, 'hex'), encodeControl(kind, body, { incarnation, sequence: 0 })]))
       .catch((error: unknown) => {
         if ((error as NodeJS.ErrnoException).code === 'EHOSTUNREACH') handlers.unreachable(to);
       });
   };
-  const decode = (from: string, bytes: Buffer): ReturnType<typeof decodeEnvelope> | null => {
+  const decodeOrRefuse = (from: string, bytes: Buffer): ReturnType<typeof decodeEnvelope> | null => {
     try {
       return decodeEnvelope(bytes);
     } catch (error) {
@@ -93,7 +93,7 @@ export async function controlServer(
   const receive = async (): Promise<void> => {
     for await (const [identity = EMPTY, bytes] of socket) {
       const from = identity.toString('hex');
-      const envelope = decode(from, bytes ?? EMPTY);
+      const envelope = decodeOrRefuse(from, bytes ?? EMPTY);
       if (envelope !== null) handlers.message(from, envelope.message, envelope.head);
     }
   };
@@ -107,7 +107,7 @@ export async function controlServer(
     address: socket.lastEndpoint ?? bind,
     send,
     async [Symbol.asyncDispose]() {
-      await tail;
+      await lastSend;
       isClosed = true;
       socket.close();
     },

@@ -12,7 +12,7 @@ import { RELAY_PATH, relayRoute, targetsRoute } from '../telemetry/scrape-target
 import { type ControlHandlers, type ControlServer, controlServer } from './control-server.ts';
 import type { Job, JobContext } from './job.ts';
 
-/** Creates the job's keys, or takes those of a failed coordinator (`predecessor`). Each new token saves them. */
+/** Creates the job's keys, or takes those of a failed coordinator (`predecessor`). Minting a token saves them. */
 export function openSecurity(context: JobContext): Promise<JobSecurity> {
   const { options, predecessor, onStranger, warn } = context;
   const { mode, tokenMs } = options.access;
@@ -51,8 +51,8 @@ export function openDashboard(context: JobContext, { token }: PageToken): Return
     }),
   };
   const note = (text: string): void => reporter.note(text);
-  const former = predecessor === null ? null : { port: predecessor.state.job.pagePort, note };
-  return serveRun(routes, options.metrics, () => onStranger('http'), former);
+  const predecessorPage = predecessor === null ? null : { port: predecessor.state.job.pagePort, note };
+  return serveRun(routes, options.metrics, () => onStranger('http'), predecessorPage);
 }
 
 /**
@@ -64,9 +64,9 @@ export function openControl(context: JobContext, { socketOptions }: JobSecurity)
   const { options, incarnation, onStranger, timeMs } = context;
   const pingMs = pingIntervalMs(options.membership.maxWorkers);
   // One network failure closes all its connections within this time. A tick then lets `membership` decide who is lost.
-  const cutMs = allCutMs({ pingIntervalMs: pingMs });
-  const decideLater = throttled(() => {
-    setTimeout(() => jobOf(context).membership.dispatch({ kind: 'tick', nowMs: timeMs() }), cutMs).unref();
+  const allClosedMs = allCutMs({ pingIntervalMs: pingMs });
+  const scheduleTick = throttled(() => {
+    setTimeout(() => jobOf(context).membership.dispatch({ kind: 'tick', nowMs: timeMs() }), allClosedMs).unref();
   });
   // A send may still succeed just after the connection has closed, so each round of heartbeats is repeated.
   const findDisconnected = throttled(() => {
@@ -81,7 +81,7 @@ export function openControl(context: JobContext, { socketOptions }: JobSecurity)
     unauthorized: onStranger,
     unreachable(id) {
       jobOf(context).membership.dispatch({ kind: 'disconnected', id, nowMs: timeMs() });
-      decideLater();
+      scheduleTick();
     },
     disconnected: findDisconnected,
   };
@@ -116,6 +116,7 @@ function throttled(run: () => void): () => void {
  */
 export function sendHeartbeats({ membership, control }: Job, round?: number): void {
   const { members, step, phase } = membership.state;
+  // `reportIntervalMs` grows with the number of workers, so this ratio is 1 in a small run.
   const roundsPerHeartbeat = round === undefined ? 1 : reportIntervalMs(members.length) / reportIntervalMs(1);
   members.forEach(({ id, isDisconnected }, index) => {
     const isDue = (index + (round ?? 0)) % roundsPerHeartbeat === 0;

@@ -44,12 +44,13 @@ export function failoverWriter(dependencies: FailoverWriterDependencies): Failov
   let isSuperseded = false;
   let written: MembershipState | null = null;
   /** A state that awaits its write, and the messages that follow from it. */
-  let batch: { state: MembershipState; readonly sends: (() => void)[]; readonly timer: NodeJS.Timeout } | null = null;
+  let pending: { state: MembershipState; readonly sends: (() => void)[]; readonly timer: NodeJS.Timeout } | null = null;
 
+  /** Returns whether the state is on disk. After a disk error the messages are still sent, and `save` returns true. */
   const write = (membership: MembershipState): boolean => {
-    const sends = batch?.sends ?? [];
-    clearTimeout(batch?.timer);
-    batch = null;
+    const sends = pending?.sends ?? [];
+    clearTimeout(pending?.timer);
+    pending = null;
     // Messages must be in the ledger before the state marks them as received.
     ledger.flush();
     try {
@@ -58,6 +59,7 @@ export function failoverWriter(dependencies: FailoverWriterDependencies): Failov
       sends.forEach((sendNow) => sendNow());
       return isWritten;
     } catch (error) {
+      // `file.write` throws when another coordinator has taken over.
       isSuperseded = true;
       superseded(error as Error);
       return false;
@@ -74,13 +76,17 @@ export function failoverWriter(dependencies: FailoverWriterDependencies): Failov
       const isSamePhase = state.phase === written?.phase && state.generation === written.generation;
       const canWait = isSamePhase && state.phase !== 'ended' && state.members.length > MAX_MEMBERS_FOR_EACH_WRITE;
       if (isSuperseded || !canWait) return save(state);
-      batch ??= { state, sends: [], timer: setTimeout(() => batch !== null && save(batch.state), BATCH_MS).unref() };
-      batch.state = state;
+      pending ??= {
+        state,
+        sends: [],
+        timer: setTimeout(() => pending !== null && save(pending.state), BATCH_MS).unref(),
+      };
+      pending.state = state;
       return true;
     },
     send(to, kind, body) {
-      if (batch === null) send(to, kind, body);
-      else batch.sends.push(() => send(to, kind, body));
+      if (pending === null) send(to, kind, body);
+      else pending.sends.push(() => send(to, kind, body));
     },
     acknowledge(state) {
       // While a large group forms, every tick would bring new messages, and each write would delay the group.

@@ -24,7 +24,7 @@ export interface JobOptions {
   readonly bf16BucketMegabytes?: number | undefined;
   /** The value of `--device`. Default: auto. */
   readonly device?: DeviceChoice;
-  /** Whether the workers decide later to shard the class weights (head). `recipe` says replicated meanwhile. */
+  /** Whether sharding the class weights (head) is left to the workers. `recipe` says replicated until they decide. */
   readonly isHeadOpen?: boolean;
   /** The plugin files that the user of this process named. Local workers load these, and never those of a stored recipe. */
   readonly plugins?: readonly string[] | undefined;
@@ -49,6 +49,7 @@ export interface JobOptions {
   readonly resumeFlag?: string | null;
   /** The flags from which `circlet train` chose the recipe, as text. */
   readonly chosenWith?: string | undefined;
+  /** The address at which the coordinator listens for workers. */
   readonly bind: string;
   /** The workers that this process starts. It is null under `serve`, whose workers are started with `circlet join`. */
   readonly local: LocalWorkers | null;
@@ -123,8 +124,8 @@ export function formatJobRecipe(
   { recipe, isHeadOpen = false, bf16BucketMegabytes }: JobOptions,
   precision: WrittenRecipe['precision'] = recipe.precision,
 ): string {
-  const isSettled = precision !== 'auto' && bf16BucketMegabytes !== undefined;
-  const { collective } = isSettled ? withBf16Buckets({ ...recipe, precision }, bf16BucketMegabytes) : recipe;
+  const mayUseBf16Buckets = precision !== 'auto' && bf16BucketMegabytes !== undefined;
+  const { collective } = mayUseBf16Buckets ? withBf16Buckets({ ...recipe, precision }, bf16BucketMegabytes) : recipe;
   const head: WrittenRecipe['head'] = isHeadOpen ? { ...recipe.head, sharded: 'auto' } : recipe.head;
   return formatRecipe({ ...recipe, precision, collective, head });
 }

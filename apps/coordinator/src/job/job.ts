@@ -98,6 +98,7 @@ export function createJobContext(options: JobOptions, reporter: Reporter, predec
   });
   let superseded: (error: Error) => void = () => undefined;
   const whenSuperseded = new Promise<never>((_resolve, reject) => (superseded = reject));
+  // This prevents an unhandled rejection before anything awaits the promise.
   whenSuperseded.catch(() => undefined);
   const context: JobContext = {
     ...{ options, reporter, predecessor, metrics, targets, superseded, whenSuperseded },

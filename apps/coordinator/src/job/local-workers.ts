@@ -59,9 +59,11 @@ export function startLocalWorkers(
   const connection = { coordinatorAddress: address, peerTimeoutMs: peerTimeoutMs(timeouts) };
   // In a multi-node job, `group` starts the workers on all tasks. The token is empty with --security=plain.
   const group = scheduled?.group ?? null;
-  const run = { threads: recipe.threads, hasTrained: () => membership.state.hasTrained };
+  const groupRun = { threads: recipe.threads, hasTrained: () => membership.state.hasTrained };
   const start: typeof startWorkers =
-    group === null ? startWorkers : (...args) => group.startWorkers(...args, { ...run, token: memberToken() || null });
+    group === null
+      ? startWorkers
+      : (...args) => group.startWorkers(...args, { ...groupRun, token: memberToken() || null });
   const shownNotes = new Set<string>();
   return start(
     { numWorkers, ...connection, ...workerOptions, ...(adopted === undefined ? {} : { adopted }) },
@@ -77,6 +79,7 @@ export function startLocalWorkers(
       },
       crashed: (crash) => observer.crashed(crash),
       line: (slot, text) => {
+        // Without `verbose`, only lines that are marked as notes are shown, once for all workers.
         if (verbose) reporter.note(`worker ${slot}: ${text}`);
         else if (text.startsWith(NOTE_PREFIX) && !shownNotes.has(text)) {
           shownNotes.add(text);

@@ -51,7 +51,7 @@ export interface RunObserver {
   readonly trainSeconds: number;
   /** The last applied step. */
   readonly last: Progress | null;
-  /** The evaluations of the trained model, the pretrained model, and a baseline that compares raw pixels. */
+  /** The evaluations of the model that the run kept (`heldOut`), the pretrained model, and a raw-pixel baseline. */
   readonly heldOut: ControlBodies['evaluation'] | null;
   readonly pretrained: ControlBodies['evaluation'] | null;
   /** The last step's model has its own evaluation if the run kept the pretrained backbone. */
@@ -65,28 +65,29 @@ export interface RunObserver {
   readonly refusedBatches: number;
 }
 
-/** @param before - After a failover, the previous coordinator's state. It is null for a new run. */
+/** @param predecessor - After a failover, the previous coordinator's state. It is null for a new run. */
 export function observeRun(
   reporter: Reporter,
   metrics: CoordinatorMetrics,
   directory: RunDirectory,
   metricsAddress: string,
-  before: { readonly observed: ObservedRun; readonly membership: MembershipState } | null = null,
+  predecessor: { readonly observed: ObservedRun; readonly membership: MembershipState } | null = null,
 ): RunObserver {
   // `shape` holds the run's number of steps, world size and start time. It and `first` are null until training starts.
-  let { shape = null, first = null, last = null, lastMs = 0, devices = [] } = before?.observed ?? {};
-  const evaluations: Record<string, ControlBodies['evaluation']> = { ...before?.observed.evaluations };
-  const replicaDifferences = [...(before?.observed.replicaDifferences ?? [])];
-  const { saved = 0, leftOut = 0, failed = [] } = before?.observed.checkpoints ?? {};
+  let { shape = null, first = null, last = null, lastMs = 0, devices = [] } = predecessor?.observed ?? {};
+  const evaluations: Record<string, ControlBodies['evaluation']> = { ...predecessor?.observed.evaluations };
+  const replicaDifferences = [...(predecessor?.observed.replicaDifferences ?? [])];
+  const { saved = 0, leftOut = 0, failed = [] } = predecessor?.observed.checkpoints ?? {};
   const checkpoints = { saved, leftOut, failed: [...failed] };
-  const skipped = skippedBatchLog(directory.path, (text) => reporter.warn(text), before !== null);
+  const skipped = skippedBatchLog(directory.path, (text) => reporter.warn(text), predecessor !== null);
 
   const crashes: ControlBodies['crashed'][] = [];
 
   const onSkippedBatch = (message: ControlBodies['batchRefused']): void => {
     const { step, batch } = message;
     // Every rank reports the batch, and only the first report is announced.
-    if (!skipped.record(message)) return;
+    const isFirstReport = skipped.record(message);
+    if (!isFirstReport) return;
     directory.log('batch refused', { step, batch });
     metrics.batchSkipped();
     reporter.warn(
@@ -133,6 +134,7 @@ export function observeRun(
     updateDevices(state);
     const ranks = state.members.filter(isInGeneration).sort((a, b) => a.rank - b.rank);
     const worldSize = ranks.length;
+    // Only the first generation is announced. A later one just changes the world size.
     if (first !== null && shape !== null) {
       shape = { ...shape, worldSize };
       return;
@@ -151,7 +153,8 @@ export function observeRun(
   };
 
   // The previous coordinator was killed after training had started, but before it recorded that.
-  if (before !== null && first === null && before.membership.hasTrained) onGenerationStart(before.membership);
+  if (predecessor !== null && first === null && predecessor.membership.hasTrained)
+    onGenerationStart(predecessor.membership);
 
   return {
     get observed() {
@@ -264,6 +267,7 @@ export function observeRun(
       removedMembers(before, after).forEach(({ join }) => metrics.totals.gone(join.instance));
       const { recipe } = after.settings;
       if (recipe !== before.settings.recipe) tryWriting('recipe.yaml', () => directory.write('recipe.yaml', recipe));
+      // The first memory plan is the one in use. It sets the micro-batches (`numShards`) and activation checkpointing.
       const [plan] = after.settings.memoryPlans ?? [];
       if (plan !== undefined && plan !== before.settings.memoryPlans?.[0]) {
         const chosen = { shards: plan.numShards, activationCheckpointing: plan.checkpointing };

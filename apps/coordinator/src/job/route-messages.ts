@@ -58,20 +58,22 @@ export function messageRouter(receivers: MessageReceivers): ControlHandlers['mes
     const { sequence } = head;
     const event = { kind: 'message', id: from, nowMs: timeMs(), message: message as WorkerMessage } as const;
     if (member === undefined && !isHeard(membership.state, from, message.kind)) {
-      // The sender is not in the run. If its message has an `incarnation`, it has talked to a coordinator before. It is
+      // The sender is no member and is not joining. With an `incarnation`, it has talked to a coordinator before. It is
       // then no intruder but a worker that was declared lost, and `membership` tells it so.
       if (head.incarnation === 0) onStranger('not-a-member');
       membership.dispatch(event);
       return;
     }
     // `heard` is the last sequence number received. The worker resent this message, as its acknowledgement was lost.
+    // Messages that are never resent have the number 0.
     if (sequence > 0 && sequence <= (member?.heard ?? 0)) return;
     if (message.kind === 'fileRequest') {
       const { id } = message.body;
       return void receivers.files.answer(message.body).then((answer) => send(from, 'fileAnswer', { ...answer, id }));
     }
     live.message(from, message);
-    if (health.message(from, message)) return;
+    const isOnlyForHealth = health.message(from, message);
+    if (isOnlyForHealth) return;
     switch (message.kind) {
       case 'clockQuestion':
         return send(from, 'clockAnswer', { ...message.body, coordinatorMs: performance.now() });

@@ -36,8 +36,8 @@ export async function runJob(
 ): Promise<number> {
   const context = createJobContext(options, reporter, predecessor);
   using security = await openSecurity(context);
-  using buttons = pageToken(options.metrics, context.warn);
-  await using page = await openDashboard(context, buttons);
+  using buttonToken = pageToken(options.metrics, context.warn);
+  await using page = await openDashboard(context, buttonToken);
   await using control = await openControl(context, security);
   // A run in S3 locks its prefix against other jobs. After a failover only the uploads wait for that lock, because the
   // workers must hear from their coordinator at once.
@@ -45,7 +45,11 @@ export async function runJob(
   await using inheritedLock =
     inheritedUrl === undefined ? undefined : lockPrefix(inheritedUrl, (line) => reporter.note(line));
   const prefixLock = options.prefixLock ?? inheritedLock;
-  using job = assembleJob(context, { security, control, origin: page.origin, pageTokenFile: buttons.file }, prefixLock);
+  using job = assembleJob(
+    context,
+    { security, control, origin: page.origin, pageTokenFile: buttonToken.file },
+    prefixLock,
+  );
   const ticking = startTicking(job);
   const reporting = new AbortController();
   const stopListening = listenForStop(job, reporting, caller);
@@ -105,7 +109,7 @@ function startTicking(job: Job): NodeJS.Timeout {
 /** The first request stops the run after a checkpoint, or aborts `reporting` if it has ended. The second exits at once. */
 function listenForStop(job: Job, reporting: AbortController, caller?: Caller): () => void {
   const { membership, reporter, directory } = job;
-  const first = (reason: string): void => {
+  const onStop = (reason: string): void => {
     if (membership.state.phase === 'ended') return reporting.abort(reason);
     const what = membership.state.hasTrained
       ? 'The run finishes this step and saves a checkpoint.'
@@ -115,7 +119,7 @@ function listenForStop(job: Job, reporting: AbortController, caller?: Caller): (
     );
     membership.dispatch({ kind: 'stop', reason, nowMs: job.timeMs() });
   };
-  const second = (): void => {
+  const onForce = (): void => {
     job.workers?.kill();
     removeFailoverFiles(job.stateFile, directory);
     directory.discardIfEmpty('stopped');
@@ -123,9 +127,11 @@ function listenForStop(job: Job, reporting: AbortController, caller?: Caller): (
     process.exit(EXIT.INTERRUPTED);
   };
   // Under a launcher such as Slurm (`scheduled`), stop requests come from any of the job's nodes.
-  if (job.options.scheduled !== undefined) return job.options.scheduled.stop.subscribe({ first, second });
-  const aborting = caller === undefined ? undefined : addAbortListener(caller.signal, () => first('aborted'));
-  const stopListening = caller?.handlesSignals === false ? undefined : onStopRequests({ first, second });
+  if (job.options.scheduled !== undefined)
+    return job.options.scheduled.stop.subscribe({ first: onStop, second: onForce });
+  const aborting = caller === undefined ? undefined : addAbortListener(caller.signal, () => onStop('aborted'));
+  const stopListening =
+    caller?.handlesSignals === false ? undefined : onStopRequests({ first: onStop, second: onForce });
   return () => {
     aborting?.[Symbol.dispose]();
     stopListening?.();
@@ -135,12 +141,19 @@ function listenForStop(job: Job, reporting: AbortController, caller?: Caller): (
 /** Writes the token file, if workers need one, and prints the command that joins the run. @throws UsageError */
 function inviteWorkers({ options, predecessor, security, control, reporter, warn }: Job): TokenFile | null {
   const { tokenFile: path, tokenMs } = options.access;
-  const first = security.joinToken();
+  const initialToken = security.joinToken();
+  // The file is refreshed several times in a token's lifetime (`tokenMs`), so that its token never expires.
   const everyMs = Math.min(30_000, tokenMs / 8);
   const tokenFile =
-    first === null
+    initialToken === null
       ? null
-      : keepTokenFile({ path, address: control.address, token: () => security.joinToken() ?? first, everyMs, warn });
+      : keepTokenFile({
+          path,
+          address: control.address,
+          token: () => security.joinToken() ?? initialToken,
+          everyMs,
+          warn,
+        });
   if (predecessor === null) {
     const { host, port } = hostAndPort(control.address);
     const withToken = tokenFile === null ? '' : ` --token-file=${tokenFile.path}`;

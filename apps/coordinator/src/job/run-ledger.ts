@@ -52,19 +52,19 @@ export function runLedger(options: RunLedgerOptions): RunLedger {
   const { recipe, folder, resumed, takenOver = null, nowMs, warn, onPosition = () => undefined } = options;
   const resumedLedger = resumed?.ledger ?? null;
   // After a failover, the killed coordinator's ledger takes precedence. It begins with the resumed run's records.
-  const inherited = takenOver === null ? null : inheritedLedger(folder, resumedLedger);
-  if (inherited?.stored.damage != null) {
-    const { record, problem } = inherited.stored.damage;
+  const predecessorLedger = takenOver === null ? null : readPredecessorLedger(folder, resumedLedger);
+  if (predecessorLedger?.stored.damage != null) {
+    const { record, problem } = predecessorLedger.stored.damage;
     warn(
       `the ledger of this run is damaged at record ${record} (${problem}). ` +
         'It continues from the records before that one.',
     );
   }
-  if (inherited === null && takenOver?.hasTrained === true) {
+  if (predecessorLedger === null && takenOver?.hasTrained === true) {
     warn('the ledger has no record of this run, so it is rebuilt from what the workers still know');
   }
-  const previous = inherited ?? resumedLedger;
-  if (resumed !== null && inherited === null) {
+  const previous = predecessorLedger ?? resumedLedger;
+  if (resumed !== null && predecessorLedger === null) {
     const damage = previous?.stored.damage;
     if (previous === null) {
       warn(`${resumed.run} has no ledger, so its steps cannot be audited`);
@@ -76,7 +76,7 @@ export function runLedger(options: RunLedgerOptions): RunLedger {
     }
   }
   const intactBytes = previous?.bytes.subarray(0, previous.stored.wholeBytes) ?? Buffer.alloc(0);
-  const isSameRun = inherited !== null;
+  const isSameRun = predecessorLedger !== null;
   // A ledger that is already in this folder is appended to, because rewriting it could lose all of it in a crash.
   const isContinuedInPlace =
     resumed !== null && resumedLedger !== null && realpathSync(resumed.run) === realpathSync(folder);
@@ -124,10 +124,10 @@ function beginGeneration(keeper: LedgerKeeper, recipe: Recipe, folder: string, s
 }
 
 /** Returns the ledger that a killed coordinator wrote for this run, or null if no generation had started. */
-function inheritedLedger(folder: string, resumedLedger: FoundLedger | null): FoundLedger | null {
-  const inherited = ledgerOf(folder);
+function readPredecessorLedger(folder: string, resumedLedger: FoundLedger | null): FoundLedger | null {
+  const predecessorLedger = ledgerOf(folder);
   // A ledger numbers its runs, and each resume starts the next one.
-  const lastRun = (found: FoundLedger | null): number =>
+  const lastRunNumber = (found: FoundLedger | null): number =>
     replay(found?.stored.records ?? []).generations.at(-1)?.run ?? 0;
-  return lastRun(inherited) > lastRun(resumedLedger) ? inherited : null;
+  return lastRunNumber(predecessorLedger) > lastRunNumber(resumedLedger) ? predecessorLedger : null;
 }

@@ -89,20 +89,22 @@ function keyOf(secret: string, port: number): Buffer {
 }
 
 function channelOf(socket: Socket): Channel {
-  const plain = (address = ''): string => address.replace(/^::ffff:(?=\d+\.)/, '');
+  const withoutIPv6Prefix = (address = ''): string => address.replace(/^::ffff:(?=\d+\.)/, '');
   socket.setKeepAlive(true, KEEP_ALIVE_MS).setNoDelay(true);
   const lines = createInterface({ input: socket });
+  // The iterator is created at once, so that it buffers the lines that arrive before anyone reads.
   const received = lines[Symbol.asyncIterator]();
   const closed = new Promise<void>((resolve) => socket.once('close', () => resolve()));
   void closed.then(() => lines.close());
   // Any connection error ends the iteration, and readers need no more detail.
   [socket, lines].forEach((emitter) => emitter.on('error', () => undefined));
   return {
-    localHost: plain(socket.localAddress),
-    remoteHost: plain(socket.remoteAddress),
+    localHost: withoutIPv6Prefix(socket.localAddress),
+    remoteHost: withoutIPv6Prefix(socket.remoteAddress),
     send: (message) => void (socket.writable && socket.write(`${JSON.stringify(message)}\n`)),
     async close() {
       const timer = setTimeout(() => socket.destroy(), CLOSE_TIMEOUT_MS);
+      // The socket closes only after its remaining input has been read.
       socket.end().resume();
       await closed;
       clearTimeout(timer);

@@ -62,7 +62,7 @@ export function explainEnvironment(
   const isAlone = task === null || task.size === 1;
   return {
     derived: [
-      ...(task === null || isAlone ? onOneHost(workers) : asTask(task)),
+      ...(task === null || isAlone ? singleHostSettings(workers) : multiTaskSettings(task)),
       {
         what: 'devices',
         value: gpus.value.length === 0 ? 'the CPU' : `GPU ${gpus.value.join(', ')}`,
@@ -82,7 +82,7 @@ export function explainEnvironment(
   };
 }
 
-function onOneHost(workers: Reasoned<number>): Derivation[] {
+function singleHostSettings(workers: Reasoned<number>): Derivation[] {
   return [
     {
       what: 'rank',
@@ -95,7 +95,7 @@ function onOneHost(workers: Reasoned<number>): Derivation[] {
   ];
 }
 
-function asTask({ launcher, rank, size, host, port }: Task): Derivation[] {
+function multiTaskSettings({ launcher, rank, size, host, port }: Task): Derivation[] {
   return [
     { what: 'rank', value: `task ${rank}`, because: `${launcher} sets it, and the coordinator numbers the workers` },
     {
@@ -116,6 +116,7 @@ function asTask({ launcher, rank, size, host, port }: Task): Derivation[] {
   ];
 }
 
+/** Warns if nested launchers, such as torchrun inside Slurm, disagree on the rank or world size. */
 function nestingWarnings(hints: readonly LauncherHint[]): string[] {
   const [first, ...others] = hints.filter(({ rank, worldSize }) => rank !== null && worldSize !== null);
   const other = others.find(({ rank, worldSize }) => rank !== first?.rank || worldSize !== first?.worldSize);

@@ -36,7 +36,7 @@ const RETRY_MS = 250;
 /** A handshake fails in this way if the peer has another secret. Other failures mean that another program has the port. */
 const WRONG_KEY = /^ERR_SSL_.*(?:BAD_RECORD_MAC|DECRYPT)/;
 /** A follower logs why it is still waiting after this time. */
-const SLOW_MS = 15_000;
+const WARN_AFTER_MS = 15_000;
 
 /**
  * Runs the workers of this task (a process that a launcher such as Slurm started) for the leader, the task that runs
@@ -58,6 +58,7 @@ export async function follow(leader: Leader, options: FollowOptions): Promise<nu
       secretText === null
         ? null
         : await connectToTask(leader.host, port, secretText, stop).catch((error: NodeJS.ErrnoException) => {
+            // A secret from a file is read again at each attempt, but any other stays wrong.
             if (secret.file === null && WRONG_KEY.test(error.code ?? '')) {
               throw new UsageError(
                 `The secret of this task was rejected by ${where}. Set the same ${SECRET_VARIABLE} on all nodes. If another job uses that port, choose one with --rendezvous=HOST:PORT.`,
@@ -74,8 +75,8 @@ export async function follow(leader: Leader, options: FollowOptions): Promise<nu
     const waitedMs = performance.now() - startMs;
     if (waitedMs > timeoutMs)
       throw new RendezvousError(`This task has not reached ${where} within ${timeoutMs / 1000} s: ${obstacle}.`);
-    if (waitedMs > SLOW_MS && !hasWarned) reporter.warn(`Still waiting for ${where}: ${obstacle}.`);
-    hasWarned ||= waitedMs > SLOW_MS;
+    if (waitedMs > WARN_AFTER_MS && !hasWarned) reporter.warn(`Still waiting for ${where}: ${obstacle}.`);
+    hasWarned ||= waitedMs > WARN_AFTER_MS;
     await sleep(RETRY_MS);
   }
   return EXIT.PREEMPTED;

@@ -26,9 +26,9 @@ export interface LauncherHint {
 interface Launcher {
   readonly name: string;
   /** The launcher is detected when any of these variables is set. */
-  readonly signs: readonly string[];
+  readonly detectedBy: readonly string[];
   /** Further variables of the launcher, which do not identify it. */
-  readonly others?: readonly string[];
+  readonly otherVariables?: readonly string[];
   readonly rank?: string;
   readonly worldSize?: string;
   readonly localRank?: string;
@@ -36,7 +36,7 @@ interface Launcher {
   /** The variables that together identify a job. */
   readonly jobId?: readonly string[];
   /** Overrides values where the variables above are misleading, or are not plain numbers. */
-  correct?(environment: Environment): Partial<LauncherHint>;
+  overrides?(environment: Environment): Partial<LauncherHint>;
   meetingPoint?(environment: Environment): string | null;
 }
 
@@ -48,39 +48,45 @@ interface Launcher {
 const LAUNCHERS: readonly Launcher[] = [
   {
     name: 'torchrun',
-    signs: ['TORCHELASTIC_RUN_ID', 'GROUP_RANK', 'LOCAL_WORLD_SIZE'],
-    others: ['MASTER_ADDR', 'MASTER_PORT', 'ROLE_RANK', 'TORCHELASTIC_RESTART_COUNT', 'TORCHELASTIC_USE_AGENT_STORE'],
+    detectedBy: ['TORCHELASTIC_RUN_ID', 'GROUP_RANK', 'LOCAL_WORLD_SIZE'],
+    otherVariables: [
+      'MASTER_ADDR',
+      'MASTER_PORT',
+      'ROLE_RANK',
+      'TORCHELASTIC_RESTART_COUNT',
+      'TORCHELASTIC_USE_AGENT_STORE',
+    ],
     rank: 'RANK',
     worldSize: 'WORLD_SIZE',
     localRank: 'LOCAL_RANK',
     localSize: 'LOCAL_WORLD_SIZE',
     jobId: ['TORCHELASTIC_RUN_ID', 'MASTER_PORT'],
-    meetingPoint: master,
+    meetingPoint: masterAddress,
   },
   {
     name: 'Kubeflow (PyTorch)',
-    signs: ['PET_NODE_RANK', 'PET_NNODES', 'PET_NPROC_PER_NODE', 'PET_MASTER_ADDR', 'PET_RDZV_ENDPOINT'],
+    detectedBy: ['PET_NODE_RANK', 'PET_NNODES', 'PET_NPROC_PER_NODE', 'PET_MASTER_ADDR', 'PET_RDZV_ENDPOINT'],
     // One task runs in each pod. PyTorchJob's RANK counts pods, but its WORLD_SIZE counts GPUs.
     rank: 'PET_NODE_RANK',
     worldSize: 'PET_NNODES',
-    others: ['PET_MASTER_PORT', 'MASTER_ADDR', 'MASTER_PORT', 'WORLD_SIZE', 'RANK'],
-    correct: elasticPyTorchJob,
+    otherVariables: ['PET_MASTER_PORT', 'MASTER_ADDR', 'MASTER_PORT', 'WORLD_SIZE', 'RANK'],
+    overrides: elasticPyTorchJob,
     meetingPoint: (env) =>
-      joinHostPort(env['PET_MASTER_ADDR'], env['PET_MASTER_PORT']) ?? env['PET_RDZV_ENDPOINT'] ?? master(env),
+      joinHostPort(env['PET_MASTER_ADDR'], env['PET_MASTER_PORT']) ?? env['PET_RDZV_ENDPOINT'] ?? masterAddress(env),
   },
   {
     name: 'a launcher of PyTorch',
-    signs: ['RANK', 'WORLD_SIZE', 'MASTER_ADDR'],
-    others: ['MASTER_PORT'],
+    detectedBy: ['RANK', 'WORLD_SIZE', 'MASTER_ADDR'],
+    otherVariables: ['MASTER_PORT'],
     rank: 'RANK',
     worldSize: 'WORLD_SIZE',
     localRank: 'LOCAL_RANK',
-    meetingPoint: master,
+    meetingPoint: masterAddress,
   },
   {
     name: 'Open MPI',
-    signs: ['OMPI_COMM_WORLD_RANK', 'OMPI_COMM_WORLD_SIZE'],
-    others: ['OMPI_COMM_WORLD_LOCAL_SIZE', 'OMPI_COMM_WORLD_NODE_RANK', 'PMIX_RANK'],
+    detectedBy: ['OMPI_COMM_WORLD_RANK', 'OMPI_COMM_WORLD_SIZE'],
+    otherVariables: ['OMPI_COMM_WORLD_LOCAL_SIZE', 'OMPI_COMM_WORLD_NODE_RANK', 'PMIX_RANK'],
     rank: 'OMPI_COMM_WORLD_RANK',
     worldSize: 'OMPI_COMM_WORLD_SIZE',
     localRank: 'OMPI_COMM_WORLD_LOCAL_RANK',
@@ -94,8 +100,8 @@ const LAUNCHERS: readonly Launcher[] = [
   },
   {
     name: 'MPI (PMI)',
-    signs: ['PMI_RANK', 'PMI_SIZE'],
-    others: ['MPI_LOCALNRANKS'],
+    detectedBy: ['PMI_RANK', 'PMI_SIZE'],
+    otherVariables: ['MPI_LOCALNRANKS'],
     rank: 'PMI_RANK',
     worldSize: 'PMI_SIZE',
     localRank: 'MPI_LOCALRANKID',
@@ -103,8 +109,8 @@ const LAUNCHERS: readonly Launcher[] = [
   },
   {
     name: 'Slurm',
-    signs: ['SLURM_PROCID', 'SLURM_JOB_ID'],
-    others: [
+    detectedBy: ['SLURM_PROCID', 'SLURM_JOB_ID'],
+    otherVariables: [
       'SLURM_NODEID',
       'SLURM_NNODES',
       'SLURM_JOB_NODELIST',
@@ -117,51 +123,51 @@ const LAUNCHERS: readonly Launcher[] = [
     worldSize: 'SLURM_NTASKS',
     localRank: 'SLURM_LOCALID',
     jobId: ['SLURM_JOB_ID', 'SLURM_STEP_ID'],
-    correct: slurmStep,
+    overrides: slurmStep,
     meetingPoint: (env) => firstHost(env['SLURM_STEP_NODELIST'] ?? env['SLURM_JOB_NODELIST'] ?? ''),
   },
-  { name: 'MPI (PMIx)', signs: ['PMIX_RANK'], others: ['PMIX_NAMESPACE'], rank: 'PMIX_RANK' },
+  { name: 'MPI (PMIx)', detectedBy: ['PMIX_RANK'], otherVariables: ['PMIX_NAMESPACE'], rank: 'PMIX_RANK' },
   {
     name: 'JAX',
-    signs: ['JAX_PROCESS_ID', 'JAX_NUM_PROCESSES'],
-    others: ['JAX_COORDINATOR_ADDRESS'],
+    detectedBy: ['JAX_PROCESS_ID', 'JAX_NUM_PROCESSES'],
+    otherVariables: ['JAX_COORDINATOR_ADDRESS'],
     rank: 'JAX_PROCESS_ID',
     worldSize: 'JAX_NUM_PROCESSES',
     meetingPoint: (env) => env['JAX_COORDINATOR_ADDRESS'] ?? null,
   },
   {
     name: 'MXNet',
-    signs: ['DMLC_ROLE', 'DMLC_PS_ROOT_URI'],
-    others: ['DMLC_PS_ROOT_PORT'],
+    detectedBy: ['DMLC_ROLE', 'DMLC_PS_ROOT_URI'],
+    otherVariables: ['DMLC_PS_ROOT_PORT'],
     worldSize: 'DMLC_NUM_WORKER',
     meetingPoint: (env) => joinHostPort(env['DMLC_PS_ROOT_URI'], env['DMLC_PS_ROOT_PORT']),
   },
   {
     name: 'SkyPilot',
-    signs: ['SKYPILOT_NODE_RANK'],
-    others: ['SKYPILOT_NODE_IPS'],
+    detectedBy: ['SKYPILOT_NODE_RANK'],
+    otherVariables: ['SKYPILOT_NODE_IPS'],
     rank: 'SKYPILOT_NODE_RANK',
     worldSize: 'SKYPILOT_NUM_NODES',
     jobId: ['SKYPILOT_TASK_ID'],
-    correct: skyPilot,
+    overrides: skyPilot,
   },
   {
     name: 'SageMaker',
-    signs: ['SM_HOSTS', 'SM_RESOURCE_CONFIG', 'TRAINING_JOB_NAME', 'TRAINING_JOB_ARN'],
-    others: ['SM_CURRENT_HOST'],
-    correct: sageMaker,
+    detectedBy: ['SM_HOSTS', 'SM_RESOURCE_CONFIG', 'TRAINING_JOB_NAME', 'TRAINING_JOB_ARN'],
+    otherVariables: ['SM_CURRENT_HOST'],
+    overrides: sageMaker,
   },
   {
     name: 'Vertex AI',
-    signs: ['CLUSTER_SPEC'],
-    others: ['TF_CONFIG'],
-    correct: (env) => clusterSpec('CLUSTER_SPEC', env),
+    detectedBy: ['CLUSTER_SPEC'],
+    otherVariables: ['TF_CONFIG'],
+    overrides: (env) => clusterSpec('CLUSTER_SPEC', env),
   },
-  { name: 'a launcher of TensorFlow', signs: ['TF_CONFIG'], correct: (env) => clusterSpec('TF_CONFIG', env) },
+  { name: 'a launcher of TensorFlow', detectedBy: ['TF_CONFIG'], overrides: (env) => clusterSpec('TF_CONFIG', env) },
   {
     name: 'Kubernetes (Indexed Job, JobSet)',
-    signs: ['JOB_COMPLETION_INDEX'],
-    others: ['JOBSET_NAME', 'REPLICATED_JOB_NAME', 'JOB_INDEX'],
+    detectedBy: ['JOB_COMPLETION_INDEX'],
+    otherVariables: ['JOBSET_NAME', 'REPLICATED_JOB_NAME', 'JOB_INDEX'],
     rank: 'JOB_COMPLETION_INDEX',
     // Rank 0 is the pod with the same name and index 0, such as `train-0`, or `set-workers-0-0` in a JobSet.
     meetingPoint: ({ HOSTNAME: host, JOB_COMPLETION_INDEX: index }) =>
@@ -173,30 +179,32 @@ const LAUNCHERS: readonly Launcher[] = [
 export function launcherHints(environment: Environment): LauncherHint[] {
   const claimed = new Set<string>();
   return LAUNCHERS.flatMap((launcher) => {
-    const { name, signs, others = [], rank, worldSize, localRank, localSize, jobId = [] } = launcher;
+    const { name, detectedBy, otherVariables = [], rank, worldSize, localRank, localSize, jobId = [] } = launcher;
     const isSet = (variable: string): boolean => (environment[variable] ?? '') !== '';
-    if (!signs.some((sign) => isSet(sign) && !claimed.has(sign))) return [];
-    const all = [rank, worldSize, localRank, ...signs, ...others].filter((variable) => variable !== undefined);
+    if (!detectedBy.some((sign) => isSet(sign) && !claimed.has(sign))) return [];
+    const all = [rank, worldSize, localRank, ...detectedBy, ...otherVariables].filter(
+      (variable) => variable !== undefined,
+    );
     const variables = [...new Set(all)].filter(isSet);
     variables.forEach((variable) => claimed.add(variable));
-    const number = (variable: string | undefined): number | null =>
+    const readInteger = (variable: string | undefined): number | null =>
       variable !== undefined && /^\d+$/.test(environment[variable] ?? '') ? Number(environment[variable]) : null;
     const hint = {
       launcher: name,
       variables,
-      rank: number(rank),
-      worldSize: number(worldSize),
-      localRank: number(localRank),
-      localSize: number(localSize),
+      rank: readInteger(rank),
+      worldSize: readInteger(worldSize),
+      localRank: readInteger(localRank),
+      localSize: readInteger(localSize),
       jobId: jobId.some(isSet) ? jobId.map((variable) => environment[variable]).join(':') : null,
       meetingPoint: launcher.meetingPoint?.(environment) ?? null,
-      ...launcher.correct?.(environment),
+      ...launcher.overrides?.(environment),
     };
     const { rank: taskRank, worldSize: size } = hint;
     // An elastic job's world size is `MIN:MAX`, so it need not be a number.
     const isElastic = hint.minWorldSize !== undefined;
     const malformed = [rank, isElastic ? undefined : worldSize, localRank].filter(
-      (variable) => variable !== undefined && isSet(variable) && number(variable) === null,
+      (variable) => variable !== undefined && isSet(variable) && readInteger(variable) === null,
     );
     const problems = [
       ...malformed.map((variable) => `${variable}=${environment[variable as string]} is not a number`),
@@ -224,7 +232,7 @@ function slurmStep(env: Environment): Partial<LauncherHint> {
     : {};
 }
 
-function master({ MASTER_ADDR: host, MASTER_PORT: port }: Environment): string | null {
+function masterAddress({ MASTER_ADDR: host, MASTER_PORT: port }: Environment): string | null {
   return joinHostPort(host, port);
 }
 

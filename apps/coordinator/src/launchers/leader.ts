@@ -59,11 +59,12 @@ export async function acceptFollowers(
 ): Promise<Followers> {
   /** The connected followers, by rank. */
   const present = new Map<number, Follower>();
+  /** The offers of all tasks, with the leader's first. It is empty until `gather` has succeeded. */
   let offers: Offer[] = [];
   let listeners: Listeners | null = null;
-  let onChange = (): void => undefined;
+  let recheckGathering = (): void => undefined;
   let isClosed = false;
-  const serve = async (channel: Channel): Promise<void> => {
+  const readFromFollower = async (channel: Channel): Promise<void> => {
     let follower: Follower | null = null;
     for await (const message of channel) {
       if (message.kind === 'stop') stop.request(message.reason);
@@ -83,7 +84,7 @@ export async function acceptFollowers(
   const admit = (follower: Follower): void => {
     const { offer, channel } = follower;
     const problem = problemOf(offer, leaderOffer, [leaderOffer]);
-    // `offers` is empty until all tasks have arrived. Until then `gather` reports a problem, for the whole job.
+    // While `offers` is empty, `gather` reports a problem instead, for the whole job.
     if (problem !== null && offers.length > 0) return void dismiss(channel, problem);
     const former = present.get(offer.rank);
     present.set(offer.rank, follower);
@@ -94,10 +95,10 @@ export async function acceptFollowers(
       );
     }
     listeners?.arrived(follower);
-    onChange();
+    recheckGathering();
   };
   const address = { host: task.host === LOOPBACK ? LOOPBACK : undefined, port: task.port };
-  const stopListening = await listenForTasks(address, secret, (channel) => void serve(channel));
+  const stopListening = await listenForTasks(address, secret, (channel) => void readFromFollower(channel));
   // A node may resolve its own name to 127.0.1.1, so its address is learnt from the connection of another node.
   const leaderAddress = (): string =>
     [...present.values()].map(({ channel }) => channel.localHost).find((host) => !isLoopback(host)) ?? LOOPBACK;
@@ -110,14 +111,15 @@ export async function acceptFollowers(
           if (offers.length > 0) return;
           const others = [...present.values()].map(({ offer }) => offer).sort((a, b) => a.rank - b.rank);
           const all = [leaderOffer, ...others];
-          const isEnough = all.length >= (task.minSize ?? task.size);
+          const hasMinTasks = all.length >= (task.minSize ?? task.size);
+          // With the minimum of tasks present, each arrival restarts the wait for more (the last call).
           clearTimeout(lastCall);
           const waitMs = Math.min(lastCallMs, timeoutMs / 2);
-          if (isEnough && !isLastCallOver) lastCall = setTimeout(() => check(true), waitMs).unref();
+          if (hasMinTasks && !isLastCallOver) lastCall = setTimeout(() => check(true), waitMs).unref();
           // A problem ends the job once all tasks have connected and can get the error. A wrong size ends it at once.
           const hasWrongSize = others.some(({ size }) => size !== task.size);
-          const isComplete = all.length === task.size || (isEnough && isLastCallOver) || hasWrongSize;
-          if (!isComplete && !stop.signal.aborted) return;
+          const isWaitOver = all.length === task.size || (hasMinTasks && isLastCallOver) || hasWrongSize;
+          if (!isWaitOver && !stop.signal.aborted) return;
           clearTimeout(timer);
           if (stop.signal.aborted) return resolve(null);
           const [problem] = all.flatMap((offer) => problemOf(offer, leaderOffer, all) ?? []);
@@ -125,9 +127,9 @@ export async function acceptFollowers(
           offers = all;
           resolve(offers);
         };
-        onChange = () => check();
-        stop.signal.addEventListener('abort', onChange);
-        onChange();
+        recheckGathering = () => check();
+        stop.signal.addEventListener('abort', recheckGathering);
+        recheckGathering();
       }),
     addressOf(rank) {
       const host = present.get(rank)?.channel.remoteHost ?? LOOPBACK;
@@ -152,6 +154,7 @@ export async function acceptFollowers(
           });
           const taskOfSlot = (slot: number): number =>
             placements.findLast(({ firstSlot }) => firstSlot <= slot)?.rank ?? 0;
+          // A lost task's worker is reported as killed by a signal (true), without any last lines of output.
           const reportLost = (slot: number): void =>
             handlers.exited(slot, `was lost with task ${taskOfSlot(slot)}`, true, []);
           listeners = {
@@ -185,6 +188,7 @@ export async function acceptFollowers(
           const local = startWorkers({ ...options, ...workerOptionsOf(placements[0] as Placement) }, handlers);
           return {
             ...local,
+            // These workers exit with their task (`isSupervised`), so a later coordinator has none to adopt.
             started: [],
             restart(slot) {
               const follower = present.get(taskOfSlot(slot));

@@ -77,7 +77,7 @@ export function placeWorkers(
     const firstGpu = Math.floor((position * ids.length) / peers.length);
     const endGpu = Math.floor(((position + 1) * ids.length) / peers.length);
     const gpus = ids.slice(firstGpu, Math.max(firstGpu + 1, endGpu));
-    // `totalWorkers` is split evenly, and the first tasks take the remainder.
+    // `totalWorkers` is split evenly, and the first tasks take the remainder: 5 over 3 tasks gives 2, 2 and 1.
     const numWanted =
       totalWorkers === undefined ? Math.max(1, gpus.length) : Math.ceil((totalWorkers - index) / offers.length);
     const numWorkers = Math.min(numWanted, numLeft);
@@ -89,9 +89,9 @@ export function placeWorkers(
     const onSameCores = assignments.filter(
       ({ offer: other }) => other.host === offer.host && other.cpuSet === offer.cpuSet,
     );
-    const cores =
+    const coresPerWorker =
       numWorkers === 0 ? 1 : Math.min(offer.cores / sumWorkers(onSameCores), (offer.maxCores ?? Infinity) / numWorkers);
     const firstSlot = sumWorkers(assignments.slice(0, index));
-    return { rank: offer.rank, firstSlot, numWorkers, gpus, threads: Math.max(1, Math.floor(cores)) };
+    return { rank: offer.rank, firstSlot, numWorkers, gpus, threads: Math.max(1, Math.floor(coresPerWorker)) };
   });
 }

@@ -25,7 +25,7 @@ export function skyPilot({ SKYPILOT_NODE_IPS: list = '' }: Environment): Topolog
 /** SageMaker's training toolkit exports the hosts. An image without the toolkit has them only in resourceconfig.json. */
 export function sageMaker(env: Environment): Topology {
   const file = join(env['SM_INPUT_CONFIG_DIR'] ?? '/opt/ml/input/config', 'resourceconfig.json');
-  const config = parseJson(env['SM_RESOURCE_CONFIG'] ?? textOf(file));
+  const config = parseJson(env['SM_RESOURCE_CONFIG'] ?? readTextOrEmpty(file));
   const stored = isRecord(config) ? config : {};
   const hosts = env['SM_HOSTS'] ? parseJson(env['SM_HOSTS']) : stored['hosts'];
   if (hosts === undefined && !env['SM_HOSTS']) return {};
@@ -96,10 +96,11 @@ export function signOfSeveralNodes(env: Environment): string | undefined {
   const hasSeveral = (hosts: readonly string[] | null): boolean => new Set(hosts).size > 1;
   return Object.keys(env).find((name) => {
     const value = env[name] ?? '';
+    // An elastic job's count is `MIN:MAX`.
     if (NODE_COUNT.test(name)) return Number(value.split(':').at(-1)) > 1;
     if (NODE_RANK.test(name)) return Number(value) > 0;
     if (HOST_LIST.test(name)) return hasSeveral(value.match(/[^\s,;]+/g));
-    return HOST_FILE.test(name) && hasSeveral(textOf(value).match(/^[^\s#]+/gm));
+    return HOST_FILE.test(name) && hasSeveral(readTextOrEmpty(value).match(/^[^\s#]+/gm));
   });
 }
 
@@ -115,7 +116,7 @@ function parseJson(text: string): unknown {
   }
 }
 
-function textOf(file: string): string {
+function readTextOrEmpty(file: string): string {
   try {
     return readFileSync(file, 'utf8');
   } catch {

@@ -19,7 +19,7 @@ import { type RunFlags, workingFolder } from '../storage/download-run.ts';
 const LENGTH_KEYS = ['epochs', 'maxSteps'];
 /** These settings follow the hardware, which may differ after a restart. */
 const HARDWARE_KEYS = ['threads', 'data.decoders', 'xla'];
-const PROBE_TIMEOUT_MS = 2_000;
+const CONNECT_TIMEOUT_MS = 2_000;
 
 /** Returns the step of the newest checkpoint in a run folder, 0 for a finished run without one, and -1 otherwise. */
 function savedStepOf(folder: string): number {
@@ -63,12 +63,12 @@ export async function earlierAttempt(runDir: string | undefined): Promise<Earlie
   const folder = resolve(runDir);
   await assertNotRunning(folder);
   const finished = finishedReport(folder);
-  // The checkpoints of a finished run may have been deleted.
+  // The checkpoints of a finished run may have been deleted, and `savedStepOf` then gives 0.
   const stepWithoutCheckpoint = finished === null ? -1 : 0;
   const hasCheckpoint = savedStepOf(folder) > stepWithoutCheckpoint;
   const recipe = join(folder, existsSync(join(folder, TRAINED_RECIPE_FILE)) ? TRAINED_RECIPE_FILE : 'recipe.yaml');
   const resume = hasCheckpoint ? { ...resumePoint(folder, folder), recipe } : null;
-  const [resumeFlag, chosenWith] = [storedText(folder, 'resumeFlag'), storedText(folder, 'chosenWith')];
+  const [resumeFlag, chosenWith] = [runJsonField(folder, 'resumeFlag'), runJsonField(folder, 'chosenWith')];
   return { folder, finished, resume, progress: await progressOf(folder), resumeFlag, chosenWith, recipe };
 }
 
@@ -83,7 +83,7 @@ async function progressOf(folder: string): Promise<EarlierAttempt['progress']> {
   return null;
 }
 
-function storedText(folder: string, key: string): string | null {
+function runJsonField(folder: string, key: string): string | null {
   try {
     const value = (JSON.parse(readFileSync(join(folder, 'run.json'), 'utf8')) as Record<string, unknown>)[key];
     return typeof value === 'string' ? value : null;
@@ -164,7 +164,7 @@ export function isAlreadyDone(
   throw new UsageError(`${folder} holds a run with another recipe (${list.join(', ')}). ${remedy}`);
 }
 
-/** Refuses a run whose coordinator still listens. Only a launcher's job locks its folder. @throws UsageError */
+/** Refuses a run whose coordinator still listens, since not every run has a lock file. @throws UsageError */
 async function assertNotRunning(folder: string): Promise<void> {
   let address: string;
   try {
@@ -174,7 +174,7 @@ async function assertNotRunning(folder: string): Promise<void> {
     return;
   }
   const socket = connect(hostAndPort(address));
-  const isListening = await once(socket, 'connect', { signal: AbortSignal.timeout(PROBE_TIMEOUT_MS) }).then(
+  const isListening = await once(socket, 'connect', { signal: AbortSignal.timeout(CONNECT_TIMEOUT_MS) }).then(
     () => true,
     () => false,
   );

@@ -29,13 +29,14 @@ export async function lockRun({ runDir }: RunFlags, beatMs: number = HEARTBEAT_M
   const lockText = `process ${process.pid} on ${hostname()}\n${randomUUID()}\n`;
   try {
     makeFolder(dirname(file));
-    while (!create(file, lockText)) {
+    while (!tryCreate(file, lockText)) {
       const holder = await liveHolder(file, beatMs);
       if (holder !== null) {
         throw new UsageError(
           `The run in ${runDir} still has a coordinator, ${holder}. Stop that job, or choose another --run-dir.`,
         );
       }
+      // The lock was released or is stale. A released one is created anew, and a stale one is overwritten.
       if (!existsSync(file)) continue;
       // Of two jobs that replace a stale lock at once, the later one keeps it.
       writeFileSync(file, lockText);
@@ -62,7 +63,7 @@ export async function lockRun({ runDir }: RunFlags, beatMs: number = HEARTBEAT_M
 }
 
 /** Returns false when the file exists. */
-function create(file: string, text: string): boolean {
+function tryCreate(file: string, text: string): boolean {
   try {
     writeFileSync(file, text, { flag: 'wx' });
     return true;

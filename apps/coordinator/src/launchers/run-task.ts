@@ -56,7 +56,7 @@ export async function runTask(
   using stop = watchForStop(caller);
   using _client = await obeySshClient(stop);
   using _slurmJob = watchSlurmJob(task, process.env, stop);
-  const fromEnvironment = takeSecret(process.env);
+  const environmentSecret = takeSecret(process.env);
   const offer = await offerOf(task, flags, stop.signal);
   if (task.size === 1) {
     if (offer.isNodeFault === true && !stop.signal.aborted) throw new NodeFaultError(`${offer.host}: ${offer.problem}`);
@@ -65,11 +65,12 @@ export async function runTask(
     return code === EXIT.PREEMPTED && flags.runDir === undefined ? EXIT.OK : code;
   }
   const timeoutMs = 1000 * flags.rendezvousTimeout;
-  using secret = fromEnvironment ?? defaultSecret(task, flags);
+  using secret = environmentSecret ?? defaultSecret(task, flags);
   const plugins = namedPlugins(flags);
   const onReport = (report: object): void => caller?.emit('report', report);
   const { host, port } = task;
   let leader: Leader = { rank: 0, host };
+  // Task 0 leads first. Each round ends with the job's exit code, or names the task that leads the next round.
   for (;;) {
     // A restarted task always connects to task 0 first, so task 0 redirects it to a leader on another node. A leader on
     // task 0's own node has taken over the port, and needs no redirect.
@@ -106,6 +107,7 @@ async function lead(options: LeadOptions, coordinate: Coordinate): Promise<numbe
     reporter.note(
       `task ${task.rank} of ${task.size} (${task.launcher}) waits for the others at port ${task.port}; --standalone trains without them`,
     );
+    // `offers` is null if the job is stopped meanwhile. This task then stays the leader, and trains nothing.
     const offers = await followers.gather(timeoutMs);
     const { rank, host } = electLeader(offers ?? [offer]);
     if (rank !== task.rank) {
@@ -148,7 +150,11 @@ async function runCoordinator(
 function defaultSecret({ rank, port }: Task, { security, runs, runDir }: RunTaskFlags): JobSecret {
   if (security === 'plain') return fixedSecret('--security=plain');
   const isFolder = runDir !== undefined && !runDir.includes('://');
-  return sharedSecret(resolve(isFolder ? join(runDir, SECRET_FILE) : join(runs, `${SECRET_FILE}-${port}`)), rank === 0);
+  const writesSecret = rank === 0;
+  return sharedSecret(
+    resolve(isFolder ? join(runDir, SECRET_FILE) : join(runs, `${SECRET_FILE}-${port}`)),
+    writesSecret,
+  );
 }
 
 /** Returns what this node offers to the job's leader: its cores and GPUs, or the problem that makes it unusable. */
@@ -185,9 +191,11 @@ function asTaskError(error: unknown, { rank }: Task): unknown {
   if (error instanceof NodeFaultError) return error;
   const { code, message, url } = error as { code?: string; message: string; url?: string };
   const isOffline = code === 'CIRCLET_HUB_OFFLINE';
-  const model = isOffline || code === 'CIRCLET_HUB_UNAVAILABLE' ? url : undefined;
+  const hubModelUrl = isOffline || code === 'CIRCLET_HUB_UNAVAILABLE' ? url : undefined;
   const advice =
-    model === undefined ? '' : ` ${onLoginNode(`${commandLine('import')} --weights=${model} --out=runs/pretrained`)}`;
+    hubModelUrl === undefined
+      ? ''
+      : ` ${onLoginNode(`${commandLine('import')} --weights=${hubModelUrl} --out=runs/pretrained`)}`;
   if (isOffline) return Object.assign(error as Error, { message: `${message}${advice}` });
   if (!isNodeFault(error)) return error;
   return new NodeFaultError(`Task ${rank} on ${hostname()}: ${message}${advice}`, { cause: error });

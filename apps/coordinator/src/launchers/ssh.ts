@@ -15,13 +15,14 @@ import type { TaskStop } from './task-stop.ts';
 // end of the input stops the job, and the kernel closes the input even when this process is killed.
 
 const OVER_SSH = 'CIRCLET_OVER_SSH';
+/** This input line stops a task at once. Any other line after the first is the reason for an orderly stop. */
 const FORCE = 'force';
 /** The tasks have no terminal for a password prompt, and ssh exits when a host stops answering. */
 const SSH_OPTIONS = ['-T', '-o', 'BatchMode=yes', '-o', 'ConnectTimeout=30', '-o', 'ServerAliveInterval=15'];
 /** The rendezvous port is drawn from this range, above those used under Slurm and below Linux's ephemeral ports. */
 const PORTS = [30_000, 32_000] as const;
 
-const run = promisify(execFile);
+const execFileAsync = promisify(execFile);
 
 /** Runs a command on each host, in the same folder and from the same installation path. Returns the exit code. @throws UsageError */
 export async function launchOverSsh(command: string, options: TaskFlags & { readonly hosts: string }): Promise<number> {
@@ -38,7 +39,7 @@ export async function launchOverSsh(command: string, options: TaskFlags & { read
     flags.rendezvous ?? (await hostNameOf(hosts[0] as string)),
   );
   const rendezvous = `${host.includes(':') ? `[${host}]` : host}:${port}`;
-  // Unless a flag names another, `train` starts from a model on the hub.
+  // Unless a flag names another, `train` starts from a model on the hub, so the hosts need the hub's variables.
   const sources = command === 'train' ? { pretrained: 'hf://', ...flags } : flags;
   const variables = JSON.stringify({ ...forwardedVariables(process.env, sources), [SECRET_VARIABLE]: newSecret() });
   const clients = hosts.map((target, rank) => {
@@ -49,12 +50,12 @@ export async function launchOverSsh(command: string, options: TaskFlags & { read
     return client;
   });
   let isStopped = false;
-  const first = (reason: string): void => {
+  const onStop = (reason: string): void => {
     isStopped = true;
     clients.forEach(({ stdin }) => stdin.write(`${reason}\n`));
   };
-  const second = (): void => clients.forEach(({ stdin }) => stdin.end(`${FORCE}\n`));
-  const stopListening = onStopRequests({ first, second });
+  const onForce = (): void => clients.forEach(({ stdin }) => stdin.end(`${FORCE}\n`));
+  const stopListening = onStopRequests({ first: onStop, second: onForce });
   const codes = await Promise.all(clients.map(async (client) => (await once(client, 'exit'))[0] as number | null));
   stopListening();
   if (codes.includes(EXIT.INTERRUPTED)) return EXIT.INTERRUPTED;
@@ -82,14 +83,14 @@ export function forwardedVariables(environment: NodeJS.ProcessEnv, flags: object
 export async function obeySshClient(stop: TaskStop): Promise<Disposable | null> {
   if (process.env[OVER_SSH] === undefined) return null;
   delete process.env[OVER_SSH];
-  let isFirst = true;
+  let isFirstLine = true;
   await new Promise<void>((resolve) => {
     const lines = createInterface({ input: process.stdin });
     lines.on('line', (line) => {
-      if (isFirst) Object.assign(process.env, JSON.parse(line));
+      if (isFirstLine) Object.assign(process.env, JSON.parse(line));
       else if (line === FORCE) stop.force();
       else stop.request(line);
-      isFirst = false;
+      isFirstLine = false;
       resolve();
     });
     lines.on('close', () => {
@@ -116,7 +117,7 @@ function sshArguments(target: string, args: readonly string[]): string[] {
 
 /** Checks a host before any task starts, because the others would wait for it. @throws UsageError */
 async function assertCircletRuns(target: string): Promise<void> {
-  const { stdout } = await run('ssh', sshArguments(target, ['--version'])).catch(
+  const { stdout } = await execFileAsync('ssh', sshArguments(target, ['--version'])).catch(
     (cause: Error & { stderr?: string }) => {
       throw new UsageError(
         `Circlet cannot be started on ${target}: ${cause.stderr?.trim() || cause.message}\nThe host needs an ssh login without a prompt, the folder ${process.cwd()}, and Node and Circlet at the same paths as here.`,
@@ -133,6 +134,6 @@ async function assertCircletRuns(target: string): Promise<void> {
 
 /** Resolves an alias of ssh's configuration, which the other hosts do not know. */
 async function hostNameOf(target: string): Promise<string> {
-  const { stdout } = await run('ssh', ['-G', '-T', '--', target]);
+  const { stdout } = await execFileAsync('ssh', ['-G', '-T', '--', target]);
   return /^hostname (\S+)$/m.exec(stdout)?.[1] ?? target;
 }

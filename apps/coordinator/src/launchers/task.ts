@@ -48,12 +48,13 @@ export function resolveTask(
 ): Task | null {
   if (flags.standalone === true) return null;
   const hints = launcherHints(environment);
-  const hint = hints.find(({ rank, problems }) => rank !== null || problems.length > 0);
-  if (flags.nodeRank === undefined && hint === undefined) {
+  const innermost = hints.find(({ rank, problems }) => rank !== null || problems.length > 0);
+  if (flags.nodeRank === undefined && innermost === undefined) {
     if (flags.nodes === undefined && flags.rendezvous === undefined) return null;
     throw new UsageError('--nodes and --rendezvous need --node-rank, because no launcher has set a rank.');
   }
-  const launcherHint = flags.nodeRank === undefined ? hint : undefined;
+  // --node-rank overrides the launcher, whose rank, size and job id are then ignored.
+  const launcherHint = flags.nodeRank === undefined ? innermost : undefined;
   const launcher = launcherHint?.launcher ?? '--node-rank';
   if (launcherHint !== undefined && launcherHint.problems.length > 0) {
     throw new UsageError(
@@ -135,11 +136,11 @@ export function idleNodesWarning(environment: NodeJS.ProcessEnv, task: Task | nu
     return `This Slurm job has ${nodes} nodes, but only this one trains. Put srun in front of the command to use all of them.`;
   }
   // A Slurm step may be smaller than its allocation on purpose.
-  const others = Object.entries(environment).filter(([name]) => !(isSlurm && name.startsWith('SLURM_')));
+  const variablesToCheck = Object.entries(environment).filter(([name]) => !(isSlurm && name.startsWith('SLURM_')));
   const hint = launcherHints(environment).find(
     ({ launcher, isOneOfSeveral }) => isAlone && isOneOfSeveral && launcher !== task?.launcher,
   );
-  const sign = signOfSeveralNodes(Object.fromEntries(others)) ?? hint?.variables.join(', ');
+  const sign = signOfSeveralNodes(Object.fromEntries(variablesToCheck)) ?? hint?.variables.join(', ');
   if (sign === undefined) return null;
   return `This job seems to have other nodes (${sign}), but this run uses only this one. If they run the same command, each trains a separate copy. To train one model, pass --nodes, --node-rank and --rendezvous on every node. --standalone trains alone without this warning.`;
 }

@@ -47,7 +47,10 @@ export function isAside({ health }: MembershipState, member: MemberState, nowMs:
 export function formIfPossible(state: MembershipState, nowMs: number): Decision {
   const { settings } = state;
   const isBetweenGenerations = state.phase === 'forming' || state.phase === 'draining';
-  if (!isBetweenGenerations || state.members.some((member) => isInGeneration(member) || isAwaited(member))) {
+  if (
+    !isBetweenGenerations ||
+    state.members.some((member) => isInGeneration(member) || isDisconnectedCandidate(member))
+  ) {
     return { state, effects: [] };
   }
   // If one worker has finished, all have done the last step, and the others were only delayed while exiting.
@@ -101,11 +104,11 @@ function prepare(state: MembershipState, nowMs: number, candidates: readonly Can
   const chosen = keepsRanks ? assignRanks(candidates, numWorkers).flatMap((member) => member ?? []) : candidates;
   const receivers = laggingRanks(chosen);
   // With a sharded head no rank has another's class weights, so all must restore a checkpoint.
-  const source = hasFixedSize && receivers.length > 0 ? -1 : sourceOf(chosen);
-  // The source rank's report says where training continues.
+  const source = hasFixedSize && receivers.length > 0 ? -1 : furthestRank(chosen);
+  // The source rank's report says where training continues. `batches` also counts the skipped, non-finite ones.
   const waitingReport = chosen[source]?.waitingReport;
   const { step, batches } = waitingReport ?? { step: 0, batches: 0 };
-  const record = {
+  const prepared = {
     generation,
     members: chosen.map(({ join: { host, pid }, waitingReport: { endpoints } }, rank) => ({
       rank,
@@ -117,7 +120,7 @@ function prepare(state: MembershipState, nowMs: number, candidates: readonly Can
     batches,
     source,
     receivers: source < 0 ? [] : receivers,
-    resumePath: source < 0 ? checkpointsOf(state) : '',
+    resumePath: source < 0 ? checkpointFolderOf(state) : '',
   };
   const rankOf = new Map(chosen.map(({ id }, rank) => [id, rank]));
   const members = state.members.map((member) => {
@@ -127,15 +130,15 @@ function prepare(state: MembershipState, nowMs: number, candidates: readonly Can
       : { ...member, rank, waitingReport: null, ready: null, hasSettled: false, activity: 'forming the group' };
   });
   return {
-    state: { ...state, phase: 'preparing', generation, prepared: record, members, sinceMs: nowMs },
+    state: { ...state, phase: 'preparing', generation, prepared, members, sinceMs: nowMs },
     effects: [
       // The ledger (the log of trained samples) catches up (`account`) and is flushed (`record`) before this state is
       // saved, because a coordinator that takes over will not ask for these steps again.
       ...(waitingReport === undefined
         ? []
         : [{ kind: 'account', waitingReport } as const, { kind: 'record' } as const]),
-      ...chosen.map(({ id }, rank) => send(id, 'prepare', { ...record, rank })),
-      log('generation formed', { generation, workers: chosen.length, reason: formationReason(state, record) }),
+      ...chosen.map(({ id }, rank) => send(id, 'prepare', { ...prepared, rank })),
+      log('generation formed', { generation, workers: chosen.length, reason: formationReason(state, prepared) }),
     ],
   };
 }
@@ -151,7 +154,7 @@ function formationReason(
 }
 
 /** Returns whether a disconnected worker could join the next generation as soon as it reconnects. */
-function isAwaited({ isDisconnected, waitingReport, finished }: MemberState): boolean {
+function isDisconnectedCandidate({ isDisconnected, waitingReport, finished }: MemberState): boolean {
   return isDisconnected && waitingReport !== null && finished === null;
 }
 
@@ -160,12 +163,12 @@ function isCandidate(member: MemberState): member is Candidate {
 }
 
 /** Returns the run's checkpoint folder, whose newest complete checkpoint is used, or else the one it resumed from. */
-function checkpointsOf({ lastCheckpoint, settings }: MembershipState): string {
+function checkpointFolderOf({ lastCheckpoint, settings }: MembershipState): string {
   return lastCheckpoint === null ? settings.resumePath : dirname(lastCheckpoint);
 }
 
 /** Returns the rank that has trained furthest, or −1 when no rank has weights. */
-function sourceOf(chosen: readonly Candidate[]): number {
+function furthestRank(chosen: readonly Candidate[]): number {
   const furthest = Math.max(
     ...chosen.map(({ waitingReport }) => (waitingReport.hasState ? waitingReport.batches : -1)),
   );
@@ -174,7 +177,7 @@ function sourceOf(chosen: readonly Candidate[]): number {
 
 /** Returns the ranks that lack the weights of the furthest rank. */
 function laggingRanks(chosen: readonly Candidate[]): number[] {
-  const furthest = chosen[sourceOf(chosen)]?.waitingReport;
+  const furthest = chosen[furthestRank(chosen)]?.waitingReport;
   return chosen.flatMap(({ waitingReport: { hasState, step, batches } }, rank) =>
     hasState && step === furthest?.step && batches === furthest.batches ? [] : [rank],
   );
@@ -191,6 +194,7 @@ export function countWorkers(state: MembershipState, nowMs: number): { numHere: 
   const present = state.members.filter(
     (member) => !member.isLeaving && member.finished === null && !isAside(state, member, nowMs),
   );
+  // A restart counts unless its slot is quarantined, or it is overdue by `waitMs`.
   const restarting = state.restarts.filter(
     ({ slot, atMs }) =>
       nowMs >= quarantinedUntilMs(health, placeOf({ slot, host: '' })) && nowMs - atMs < settings.waitMs,

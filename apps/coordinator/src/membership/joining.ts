@@ -36,6 +36,7 @@ export function onJoin(state: MembershipState, id: string, nowMs: number, join: 
   const former = state.members.find((member) => member.finished === null && isSameWorker(member.join, join));
   if (former !== undefined) {
     const code = 'CIRCLET_COORDINATOR_WORKER_LOST';
+    // The worker's earlier membership is removed as lost, and then the join is handled again.
     const lost = lose(state, former, nowMs, { code, how: 'has rejoined', isGone: false });
     return andThen(lost, (next) => onJoin(next, id, nowMs, join));
   }
@@ -97,6 +98,7 @@ function predictRank(
   // A worker that the coordinator started is ranked by its index (`slot`), and any other (slot −1) by its arrival.
   if (!hasTrained) return { rank: Math.min(slot < 0 ? members.length : slot, numWorkers - 1), worldSize: numWorkers };
   if (hasFixedSize) {
+    // The class weights are sharded, so the members keep their ranks and the newcomer takes a free one.
     const newcomer = { rank: -1, join };
     const rank = assignRanks([...members, newcomer], numWorkers).indexOf(newcomer);
     return { rank: rank < 0 ? numWorkers - 1 : rank, worldSize: numWorkers };
@@ -110,6 +112,7 @@ function predictRank(
  * restarts). The old connection must then be dead.
  */
 function isSameWorker(a: ControlBodies['join'], b: ControlBodies['join']): boolean {
+  // A place is a local worker's slot or another worker's host, and `instance` identifies a process.
   return placeOf(a) === placeOf(b) && (a.slot >= 0 || a.instance === b.instance);
 }
 
@@ -139,12 +142,12 @@ export function onAvailable(
   if (report.generation !== expected) return { state, effects: [] };
   const waitingReport = { ...report, hasState: report.hasState && !member.isOutdated };
   return checkNumerics(state, member, waitingReport, (checked) =>
-    andThen(fixIfSharded(checked, report), (next) => onCandidate(next, member, nowMs, waitingReport)),
+    andThen(pinWorldSizeIfSharded(checked, report), (next) => onCandidate(next, member, nowMs, waitingReport)),
   );
 }
 
 /** Fixes the world size if a worker shards the class weights. Workers decide that, as only they see the classes. */
-function fixIfSharded(state: MembershipState, { shardedHead }: ControlBodies['available']): Decision {
+function pinWorldSizeIfSharded(state: MembershipState, { shardedHead }: ControlBodies['available']): Decision {
   const { settings } = state;
   if (shardedHead !== true || settings.hasFixedSize || state.generation > 0) return { state, effects: [] };
   const { numWorkers } = settings;

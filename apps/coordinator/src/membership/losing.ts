@@ -59,7 +59,7 @@ export function abandon(state: MembershipState, nowMs: number, reason: string): 
 /** Handles the exit of a worker process that this coordinator started. */
 export function onExited(state: MembershipState, slot: number, how: string, nowMs: number): Decision {
   const member = state.members.find(({ join }) => join.slot === slot);
-  if (member === undefined) return onLostProcess(state, slot, how, nowMs);
+  if (member === undefined) return onNonMemberExited(state, slot, how, nowMs);
   if (member.finished !== null) return { state, effects: [] };
   return lose(state, member, nowMs, { code: 'CIRCLET_COORDINATOR_WORKER_LOST', how, isGone: true });
 }
@@ -90,29 +90,29 @@ export function lose(state: MembershipState, member: MemberState, nowMs: number,
   if (isLostAgain(state, join.slot)) return fail(state, { ...failure, message: `${reason}${AGAIN}` }, member.id);
   // A worker that was asked to leave is not restarted, and training cannot start without it.
   if (!hasTrained && isRestarted && member.isLeaving) return fail(state, failure, member.id);
-  const left = withoutMember(state, member.id);
+  const remaining = withoutMember(state, member.id);
   const wasInGeneration = isInGeneration(member);
   if (!hasTrained && !isRestarted && !wasInGeneration) {
     // A worker that joined by hand and leaves before training starts simply makes room for another.
-    const fields = { host: join.host, pid: join.pid, joined: left.members.length, reason };
-    return { state: left, effects: [log('worker left', fields)] };
+    const fields = { host: join.host, pid: join.pid, joined: remaining.members.length, reason };
+    return { state: remaining, effects: [log('worker left', fields)] };
   }
   // `isShared` means that all workers were lost alike, and `isGone` that the process is known to have ended.
   const isBlameless = member.isLeaving || loss.isShared === true;
-  const failed = isBlameless ? left : countFailure(left, join, nowMs, code);
-  const atMs = isGone ? restartMs(failed.health, placeOf(join), nowMs) : nowMs + RETURN_MS;
+  const counted = isBlameless ? remaining : countFailure(remaining, join, nowMs, code);
+  const atMs = isGone ? restartMs(counted.health, placeOf(join), nowMs) : nowMs + RETURN_MS;
   const next: Decision = {
     state: {
-      ...failed,
+      ...counted,
       lastFailure: failure,
       restarts:
         isRestarted && !member.isLeaving && !state.stopping
-          ? withRestart(failed, { slot: join.slot, atMs, reason })
-          : failed.restarts,
+          ? withRestart(counted, { slot: join.slot, atMs, reason })
+          : counted.restarts,
     },
     effects: [
       log('worker lost', { rank, host: join.host, pid: join.pid, code, reason }),
-      ...logQuarantine(state, failed, placeOf(join), nowMs, code),
+      ...logQuarantine(state, counted, placeOf(join), nowMs, code),
     ],
   };
   return andThen(next, (lost) => {
@@ -134,7 +134,7 @@ function isLostAgain({ hasTrained, lostAtStart }: MembershipState, slot: number)
 }
 
 /** Handles the exit of a process that is not a member: it never joined, was lost, or was asked to leave. */
-function onLostProcess(state: MembershipState, slot: number, how: string, nowMs: number): Decision {
+function onNonMemberExited(state: MembershipState, slot: number, how: string, nowMs: number): Decision {
   if (state.dismissedSlots.includes(slot)) {
     return { state: { ...state, dismissedSlots: state.dismissedSlots.filter((other) => other !== slot) }, effects: [] };
   }
@@ -163,10 +163,11 @@ export function onSuspect(
   nowMs: number,
   { generation, rank, reason }: ControlBodies['suspect'],
 ): Decision {
-  const isCurrent = generation === state.generation && isInGeneration(member);
-  if (!isCurrent || state.phase === 'forming') return { state, effects: [] };
+  const isAboutCurrentGroup = generation === state.generation && isInGeneration(member);
+  if (!isAboutCurrentGroup || state.phase === 'forming') return { state, effects: [] };
   const text = `${describe(member)} reports: ${reason}`;
   const culprit = state.members.find((other) => isInGeneration(other) && other.rank === rank);
+  // A rank is blamed only while the members connect to each other (`preparing`).
   if (state.phase !== 'preparing' || culprit === undefined) return abandon(state, nowMs, text);
   const times = state.blamed?.id === culprit.id ? state.blamed.times + 1 : 1;
   if (times < MAX_BLAMES) return abandon({ ...state, blamed: { id: culprit.id, times } }, nowMs, text);
@@ -192,13 +193,12 @@ export function onFailed(
 ): Decision {
   const others = state.members.filter((other) => other.id !== member.id && hasCurrentWeights(other));
   // If the last worker with weights fails, the fault is not that of one machine.
-  const isLast = member.hasTrained && others.length === 0;
+  const isLastWithWeights = member.hasTrained && others.length === 0;
   // A worker that joined by hand may have been given a wrong data path. The run keeps waiting for another one.
   const isHostSpecific = !isLocalWorker(state, member) && code.startsWith('CIRCLET_DATA_');
-  const affectsAll =
-    (!state.hasTrained && !isHostSpecific) || (member.hasTrained && affectsAllWorkers(code, userError));
+  const endsRun = (!state.hasTrained && !isHostSpecific) || (member.hasTrained && affectsAllWorkers(code, userError));
   const how = `failed: ${message}`;
-  if (affectsAll || isLast) {
+  if (endsRun || isLastWithWeights) {
     const worker = { host: member.join.host, pid: member.join.pid, how };
     const text = failureText(state, member, { code, message, userError });
     return end(state, { kind: 'failed', code, userError, message: text, worker }, message, member.id);
@@ -243,6 +243,7 @@ function countFailure(state: MembershipState, join: Place, nowMs: number, code?:
   }
   const place = placeOf(join);
   const { maxFailures = DEFAULT_MAX_FAILURES } = state.settings;
+  // Diverged weights quarantine a place at once, unless `maxFailures` is 0, which turns quarantines off.
   const limit = code === DIVERGED_AGAIN ? Math.min(1, maxFailures) : maxFailures;
   // The place is needed if the run has too few workers without its restart.
   const restarts = state.restarts.filter(({ slot }) => placeOf({ slot, host: '' }) !== place);

@@ -30,23 +30,23 @@ export function onReady(
   const updated = withMember(state, { ...member, ready, isOutdated: false });
   const isAwaited = (other: MemberState): boolean => other.ready === null && isInGeneration(other);
   if (updated.members.some(isAwaited)) return { state: updated, effects: [] };
-  const ranks = updated.members.filter(isInGeneration).sort((a, b) => a.rank - b.rank);
-  const [first, ...others] = ranks as [MemberState, ...MemberState[]];
+  const groupMembers = updated.members.filter(isInGeneration).sort((a, b) => a.rank - b.rank);
+  const [first, ...others] = groupMembers as [MemberState, ...MemberState[]];
   for (const other of others) {
-    const difference = differenceOf(first, other);
-    if (difference !== null) return onDifference(updated, nowMs, first, other, difference);
+    const difference = describeDisagreement(first, other);
+    if (difference !== null) return onDisagreement(updated, nowMs, first, other, difference);
   }
-  return commit(updated, nowMs, ranks);
+  return commit(updated, nowMs, groupMembers);
 }
 
 /** Starts training in the prepared process group, once all of its ranks are ready and agree. */
-function commit(state: MembershipState, nowMs: number, ranks: readonly MemberState[]): Decision {
+function commit(state: MembershipState, nowMs: number, groupMembers: readonly MemberState[]): Decision {
   const { generation, hasTrained } = state;
   const members = state.members.map((member) =>
     isInGeneration(member) ? { ...member, hasTrained: true } : markOutdated(member),
   );
   // The step goes backwards if all workers have restored a checkpoint.
-  const step = ranks[0]?.ready?.firstStep ?? state.step;
+  const step = groupMembers[0]?.ready?.firstStep ?? state.step;
   const running: MembershipState = {
     ...state,
     ...{ phase: 'running', members, step, hasTrained: true, sinceMs: nowMs, blamed: null },
@@ -55,15 +55,20 @@ function commit(state: MembershipState, nowMs: number, ranks: readonly MemberSta
   const committed: Decision = {
     state: running,
     effects: [
-      ...ranks.map(({ id }) => send(id, 'commit', { generation })),
+      ...groupMembers.map(({ id }) => send(id, 'commit', { generation })),
       hasTrained
-        ? log('generation committed', { generation, workers: ranks.length, step: ranks[0]?.ready?.firstStep, reason })
-        : log('training started', { workers: ranks.length, reason }),
+        ? log('generation committed', {
+            generation,
+            workers: groupMembers.length,
+            step: groupMembers[0]?.ready?.firstStep,
+            reason,
+          })
+        : log('training started', { workers: groupMembers.length, reason }),
       ...(state.stopping ? stopMessages(running) : []),
     ],
   };
   // If a member has asked to leave meanwhile, the group is drained: it ends after a step and forms again without it.
-  const hasLeaver = !state.stopping && ranks.some(({ isLeaving }) => isLeaving);
+  const hasLeaver = !state.stopping && groupMembers.some(({ isLeaving }) => isLeaving);
   return hasLeaver
     ? andThen(committed, (next) => drainForLeavers(next, nowMs, 'a worker was asked to leave'))
     : committed;
@@ -76,7 +81,7 @@ function markOutdated(member: MemberState): MemberState {
 }
 
 /** Refuses a new worker whose data, step or graphs differ. Before the first step, a difference ends the run. */
-function onDifference(
+function onDisagreement(
   state: MembershipState,
   nowMs: number,
   first: MemberState,
@@ -93,7 +98,7 @@ function onDifference(
   return andThen(refused, (next) => abandon(next, nowMs, message));
 }
 
-function differenceOf({ ready: a }: MemberState, { ready: b }: MemberState): string | null {
+function describeDisagreement({ ready: a }: MemberState, { ready: b }: MemberState): string | null {
   if (a?.dataFingerprint !== b?.dataFingerprint) return 'see different data. Give all hosts the same files';
   if (a?.firstBatch !== b?.firstBatch || a?.firstStep !== b?.firstStep) {
     return `are at steps ${a?.firstStep} and ${b?.firstStep}. Report this as a bug`;

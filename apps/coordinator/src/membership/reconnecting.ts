@@ -39,8 +39,8 @@ export function onTakenOver(state: MembershipState, alive: readonly number[], no
     other.isStarted && !isAlive(other.slot) ? { ...other, ...delayedRestart } : other,
   );
   // Before training starts every local slot is needed, so one without a process, member or restart gets a restart.
-  const initial = settings.restartsWorkers && !hasTrained ? [...Array(settings.numWorkers).keys()] : [];
-  const missing = initial.filter((slot) => !isAlive(slot) && !hasJoined(slot));
+  const neededSlots = settings.restartsWorkers && !hasTrained ? [...Array(settings.numWorkers).keys()] : [];
+  const missing = neededSlots.filter((slot) => !isAlive(slot) && !hasJoined(slot));
   const unscheduled = missing.filter((slot) => !restarts.some((other) => other.slot === slot));
   const reason = 'it was not connected when the new coordinator took over';
   restarts.push(...unscheduled.map((slot) => ({ slot, ...delayedRestart, reason })));
@@ -66,9 +66,10 @@ export function onReconnected(
     const reason = "the new coordinator's state is older than this worker's";
     return { state, effects: [send(member.id, 'leftBehind', { reason })] };
   }
-  const back = { ...member, isDisconnected: false, connectionMs: nowMs };
-  const updated = withMember(state, back);
-  // `account` adds this progress report to the ledger. It reads only `batches` and `refused` (non-finite batches).
+  const reconnected = { ...member, isDisconnected: false, connectionMs: nowMs };
+  const updated = withMember(state, reconnected);
+  // The effect `account` adds this report to the ledger, and `record` flushes it. Only `batches` and `refused`
+  // (non-finite batches) are read, so the other fields are placeholders.
   const waitingReport = {
     generation,
     batches,
@@ -84,10 +85,10 @@ export function onReconnected(
     effects: [
       send(member.id, 'welcomeBack', { sequence: member.heard, peerTimeoutMs: peerTimeoutMs(state.settings) }),
       // The ledger gets the steps that were trained while disconnected, or that a killed coordinator had not written.
-      ...(isTraining(state) && isInGeneration(back) && generation === state.generation
+      ...(isTraining(state) && isInGeneration(reconnected) && generation === state.generation
         ? [{ kind: 'account', waitingReport } as const, { kind: 'record' } as const]
         : []),
-      ...pendingOrders(updated, back),
+      ...pendingOrders(updated, reconnected),
       ...logReconnect(member),
     ],
   };
@@ -115,8 +116,11 @@ function pendingOrders(state: MembershipState, member: MemberState): Effect[] {
 
 /** Repeats the welcome for a worker whose join was received but whose answer was lost. */
 export function onJoinedAgain(state: MembershipState, member: MemberState, nowMs: number): Decision {
-  const back = { ...member, isDisconnected: false, connectionMs: nowMs, lastHeartbeatMs: nowMs };
-  return { state: withMember(state, back), effects: [welcome(state, member.id, member.join), ...logReconnect(member)] };
+  const reconnected = { ...member, isDisconnected: false, connectionMs: nowMs, lastHeartbeatMs: nowMs };
+  return {
+    state: withMember(state, reconnected),
+    effects: [welcome(state, member.id, member.join), ...logReconnect(member)],
+  };
 }
 
 /** Logs a reconnection, unless the break was too short to be noticed. */

@@ -144,6 +144,7 @@ export interface MembershipSettings {
   /** Whether the coordinator started the workers that have slots, and restarts them. */
   readonly restartsWorkers: boolean;
   readonly circletVersion: string;
+  /** The id of the job, which is the path of its run folder. */
   readonly job: string;
   readonly recipe: string;
   /** The training config (`recipe`) for each value of `precision: auto`. Absent if the workers do not decide it. */
@@ -280,6 +281,7 @@ export type Outcome =
   | { readonly kind: 'cancelled'; readonly reason: string }
   | (Failure & { readonly kind: 'failed'; readonly userError: boolean });
 
+/** The result of handling an event: the next state, and the effects that the caller performs. */
 export interface Decision {
   readonly state: MembershipState;
   readonly effects: readonly Effect[];
@@ -342,10 +344,10 @@ export function hasCommitted(before: MembershipState, after: MembershipState): b
 
 /** Returns the members of `before` that are missing from `after`. */
 export function removedMembers(before: MembershipState, after: MembershipState): MemberState[] {
-  // Most changes are heartbeats, after which both lists share their positions.
+  // Most changes are heartbeats, after which both lists share one cached map from id to index.
   if (before.members === after.members) return [];
-  const positions = positionsOf(after.members);
-  return positions === positionsOf(before.members) ? [] : before.members.filter(({ id }) => !positions.has(id));
+  const indexById = indexByIdOf(after.members);
+  return indexById === indexByIdOf(before.members) ? [] : before.members.filter(({ id }) => !indexById.has(id));
 }
 
 /** Counts the workers that would remain without this one, leaving out those that are leaving or have finished. */
@@ -354,17 +356,17 @@ export function countRemaining({ members }: MembershipState, id: string): number
 }
 
 /** Every worker sends a heartbeat each second, so searching the list for each would take quadratic time. */
-const positionsByList = new WeakMap<readonly MemberState[], ReadonlyMap<string, number>>();
+const indexCache = new WeakMap<readonly MemberState[], ReadonlyMap<string, number>>();
 
 /** Returns each member's index by its id. */
-function positionsOf(members: readonly MemberState[]): ReadonlyMap<string, number> {
-  const positions = positionsByList.get(members) ?? new Map(members.map(({ id }, at) => [id, at]));
-  positionsByList.set(members, positions);
-  return positions;
+function indexByIdOf(members: readonly MemberState[]): ReadonlyMap<string, number> {
+  const indexById = indexCache.get(members) ?? new Map(members.map(({ id }, at) => [id, at]));
+  indexCache.set(members, indexById);
+  return indexById;
 }
 
 export function memberOf({ members }: MembershipState, id: string): MemberState | undefined {
-  return members[positionsOf(members).get(id) ?? -1];
+  return members[indexByIdOf(members).get(id) ?? -1];
 }
 
 /** A worker's place in a generation. */
@@ -374,25 +376,26 @@ interface RankPlace {
   readonly host: string;
 }
 
-const ranksByPositions = new WeakMap<object, readonly RankPlace[]>();
+/** The key is the map from `indexByIdOf`, which `withMember` passes on to the new list of members. */
+const ranksCache = new WeakMap<object, readonly RankPlace[]>();
 
 /** Lists the members that have a rank. It returns the same array for as long as only `withMember` changes them. */
 export function ranksOf({ members }: MembershipState): readonly RankPlace[] {
-  const positions = positionsOf(members);
+  const indexById = indexByIdOf(members);
   const ranks =
-    ranksByPositions.get(positions) ??
+    ranksCache.get(indexById) ??
     members.filter(({ rank }) => rank >= 0).map(({ id, rank, join: { host } }) => ({ id, rank, host }));
-  ranksByPositions.set(positions, ranks);
+  ranksCache.set(indexById, ranks);
   return ranks;
 }
 
 /** Replaces the member with this id, whose rank must stay the same. */
 export function withMember(state: MembershipState, member: MemberState): MembershipState {
-  const positions = positionsOf(state.members);
-  const at = positions.get(member.id);
+  const indexById = indexByIdOf(state.members);
+  const at = indexById.get(member.id);
   if (at === undefined) return state;
   const members = state.members.with(at, member);
-  positionsByList.set(members, positions);
+  indexCache.set(members, indexById);
   return { ...state, members };
 }
 

@@ -78,6 +78,7 @@ function onMessage(
       return onSuspect(updated, member, nowMs, message.body);
     case 'leaving':
       return onLeaving(updated, member, nowMs, message.body.reason);
+    // Once a step is applied, the memory plan (micro-batches and activation checkpointing) can no longer change.
     case 'progress':
       return {
         state: { ...withFinalMemoryPlan(updated), step: Math.max(updated.step, message.body.step + 1) },
@@ -94,6 +95,7 @@ function onMessage(
       const { step, hasFailed, reason } = message.body;
       return { state: updated, effects: [log(`checkpoint ${hasFailed ? 'failed' : 'left out'}`, { step, reason })] };
     }
+    // A lack of GPU memory before the first step is retried. For any other failure the retry returns null.
     case 'failed':
       return (
         retryWithLessMemory(updated, member, message.body) ??

@@ -27,7 +27,8 @@ const ABANDON_MS = 30_000;
  */
 export function onTick(state: MembershipState, nowMs: number): Decision {
   for (const member of state.members) {
-    const loss = lossOf(state, member, nowMs);
+    const loss = whyLost(state, member, nowMs);
+    // Losing a worker changes the members, so the tick starts again with the new state.
     if (loss !== null) return andThen(lose(state, member, nowMs, loss), (next) => onTick(next, nowMs));
   }
   let decision: Decision = { state, effects: [] };
@@ -37,7 +38,7 @@ export function onTick(state: MembershipState, nowMs: number): Decision {
   return decision;
 }
 
-function lossOf(state: MembershipState, member: MemberState, nowMs: number): Loss | null {
+function whyLost(state: MembershipState, member: MemberState, nowMs: number): Loss | null {
   const { settings, phase, generation, sinceMs } = state;
   const { finished, isDisconnected, rank, lastHeartbeatMs, activity } = member;
   if (finished !== null) return null;
@@ -72,7 +73,8 @@ export function restart(state: MembershipState, nowMs: number): Decision {
 
 /**
  * Ends the run when it has had too few workers for too long. Workers that are starting or will be restarted count. The
- * remaining ones first save a checkpoint. A sharded head is re-sharded instead, if enough workers are left.
+ * remaining ones first save a checkpoint. Class weights that are sharded over the ranks (`hasFixedSize`) are re-sharded
+ * instead, if enough workers are left.
  */
 function checkMinWorkers(state: MembershipState, nowMs: number): Decision {
   const { settings, hasTrained, tooFewSinceMs } = state;
@@ -93,5 +95,6 @@ function checkMinWorkers(state: MembershipState, nowMs: number): Decision {
   const reason = `the run has had only ${workers(numHere)} of at least ${settings.minWorkers} for ${Math.round(settings.waitMs / 1000)} s`;
   const failure = failureWith(state, reason);
   if (!canSave) return fail(waited, failure);
+  // The remaining workers form a last generation to save, after which the run ends with the error `givenUp`.
   return andThen(onStop({ ...waited, givenUp: failure }, reason), (next) => formIfPossible(next, nowMs));
 }

@@ -23,7 +23,7 @@ const UNKNOWN_SECONDS = 120;
 /** A graph's first run on a GPU may compile for minutes, however fast the steps are. */
 const COMPILING_SECONDS = 1_200;
 /** A phase counts as hung after this multiple of its median duration in the last `WINDOW` steps. */
-const FACTOR = 3;
+const DEADLINE_FACTOR = 3;
 const WINDOW = 9;
 
 /** A disk or network may stall for minutes, and ending a hang costs a restart, so the limit is many deadlines long. */
@@ -55,26 +55,26 @@ interface Duration {
 export function phaseDeadlines(initialMicroBatches: number = 1, floorSeconds: number = FLOOR_SECONDS): PhaseDeadlines {
   const recent = new Map<string, readonly Duration[]>();
   /** Each phase's longest duration in the first step of a generation. */
-  const first = new Map<string, Duration>();
+  const firstStepDurations = new Map<string, Duration>();
   let microBatches = initialMicroBatches;
   let isFirstStep = true;
   /** Scales a measured duration up to the current number of micro-batches. */
   const expected = (past: Duration): number => past.seconds * Math.max(1, microBatches / past.microBatches);
-  const seconds = (phase: string): number => {
+  const deadlineOf = (phase: string): number => {
     if (phase === 'compiling') return Math.max(floorSeconds, COMPILING_SECONDS);
     const durations = (recent.get(phase) ?? []).map(expected);
     const estimates = durations.length === 0 ? [] : [median(durations, 'lower')];
-    const firstStep = first.get(phase);
+    const firstStep = firstStepDurations.get(phase);
     if (firstStep !== undefined && (isFirstStep || durations.length === 0)) estimates.push(expected(firstStep));
-    return Math.max(floorSeconds, estimates.length === 0 ? UNKNOWN_SECONDS : FACTOR * Math.max(...estimates));
+    return Math.max(floorSeconds, estimates.length === 0 ? UNKNOWN_SECONDS : DEADLINE_FACTOR * Math.max(...estimates));
   };
   return {
     observe(durations) {
       for (const { phase, seconds } of durations) {
         const duration = { seconds, microBatches };
-        const longest = first.get(phase);
+        const longest = firstStepDurations.get(phase);
         if (!isFirstStep) recent.set(phase, [...(recent.get(phase) ?? []), duration].slice(-WINDOW));
-        else if (longest === undefined || seconds > expected(longest)) first.set(phase, duration);
+        else if (longest === undefined || seconds > expected(longest)) firstStepDurations.set(phase, duration);
       }
       isFirstStep = false;
     },
@@ -82,17 +82,17 @@ export function phaseDeadlines(initialMicroBatches: number = 1, floorSeconds: nu
       microBatches = microBatchesPerWorker;
       isFirstStep = true;
     },
-    seconds,
+    seconds: deadlineOf,
     limitSeconds(phase) {
       if (phase === 'compiling' || phase === 'checkpoint' || isEvaluating(phase))
-        return longLimitSeconds(seconds(phase));
+        return longLimitSeconds(deadlineOf(phase));
       // A hang timeout below the default shortens the minimum too.
-      return Math.max(MIN_LIMIT_SECONDS * Math.min(1, floorSeconds / FLOOR_SECONDS), LIMIT_FACTOR * seconds(phase));
+      return Math.max(MIN_LIMIT_SECONDS * Math.min(1, floorSeconds / FLOOR_SECONDS), LIMIT_FACTOR * deadlineOf(phase));
     },
   };
 }
 
 /** Returns the limit of a phase whose length is hard to predict. */
 export function longLimitSeconds(deadlineSeconds: number): number {
-  return Math.max(LONG_LIMIT_SECONDS, FACTOR * deadlineSeconds);
+  return Math.max(LONG_LIMIT_SECONDS, DEADLINE_FACTOR * deadlineSeconds);
 }

@@ -5,7 +5,7 @@ import { FLOOR_SECONDS } from './deadline.ts';
 /** A rank's wait for `peer` (negative: for all ranks) in collective op number `sequence` of the stream `lane`. */
 export type Waiting = ControlBodies['whereabouts']['waiting'][number];
 
-/** A rank's last status report: its phase, its step and the collective ops that it waits in. */
+/** A rank's last status report: its phase, step, time without progress (`idleSeconds`) and waits in collective ops. */
 export interface RankStatus {
   readonly rank: number;
   /** The age of the report. */
@@ -65,11 +65,11 @@ export function findHang(
       return [hang];
     })
     .filter((hang) => hang.seconds >= deadlineOf(hang, deadlineSeconds, floorSeconds));
-  const longest = hangs.toSorted((a, b) => b.seconds - a.seconds || b.chain.length - a.chain.length)[0] ?? null;
+  const oldest = hangs.toSorted((a, b) => b.seconds - a.seconds || b.chain.length - a.chain.length)[0] ?? null;
   // Among the chains to that cause, the longest shows the most waiting ranks.
   return hangs
-    .filter(({ cause }) => longest !== null && sameCause(cause, longest.cause))
-    .reduce((best, hang) => (best === null || hang.chain.length > best.chain.length ? hang : best), longest);
+    .filter(({ cause }) => oldest !== null && sameCause(cause, oldest.cause))
+    .reduce((best, hang) => (best === null || hang.chain.length > best.chain.length ? hang : best), oldest);
 }
 
 function longestPause({ ageSeconds, whereabouts: { idleSeconds, waiting } }: RankStatus): number {
@@ -91,6 +91,7 @@ export function sameCause(a: Hang['cause'], b: Hang['cause']): boolean {
  */
 function deadlineOf({ cause }: Hang, deadlineSeconds: (phase: string) => number, floorSeconds: number): number {
   if (cause.kind === 'silent' && !isEvaluating(cause.phase) && cause.phase !== 'compiling') return floorSeconds;
+  // A lost message has no phase of its own, so it gets the deadline of the phase with the all-reduce.
   return deadlineSeconds(cause.kind === 'busy' || cause.kind === 'silent' ? cause.phase : 'gradients');
 }
 
@@ -137,7 +138,7 @@ function blockingWait({ waiting }: RankStatus['whereabouts'], incoming: Waiting 
   return same ?? waiting.toSorted((a, b) => b.seconds - a.seconds)[0];
 }
 
-/** Returns whether a rank is past the collective op that it is awaited in, on the same stream (lane). Its ops may overlap. */
+/** Tells whether a rank has left the op that it is awaited in, and waits in a later op of the same stream (lane). */
 function hasPassed({ waiting }: RankStatus['whereabouts'], incoming: Waiting): boolean {
   if (waiting.some((wait) => isSameCollective(wait, incoming))) return false;
   return waiting.some(({ lane, sequence }) => lane === incoming.lane && sequence > incoming.sequence);

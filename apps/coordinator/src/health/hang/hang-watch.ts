@@ -21,7 +21,7 @@ export interface HangWatch {
 export interface HangListeners {
   /** Is called once when a hang is detected. */
   readonly began: (hang: Hang) => void;
-  /** Is called when a hang has reached its limit, and again at twice its length if that has not ended it. */
+  /** Is called when a hang has lasted too long to wait for, and again each time that its duration has doubled. */
   readonly becamePermanent: (hang: Hang) => void;
   /** Is called every second with the hang's duration, and with 0 when it ends. */
   readonly lasts: (seconds: number) => void;
@@ -47,7 +47,7 @@ export function hangWatch(
   /** How long the current hang had lasted when a lost message was first seen in it. */
   let lostAtSeconds = Infinity;
   /** How long the current hang had lasted when it was last called permanent. */
-  let gaveUpAtSeconds = 0;
+  let permanentAtSeconds = 0;
   let isCompilationReported = false;
   /** Returns the seconds after which a hang counts as permanent. */
   const limitOf = (hang: Hang): number => {
@@ -72,15 +72,15 @@ export function hangWatch(
     current = hang;
     if (hang === null) {
       lostAtSeconds = Infinity;
-      gaveUpAtSeconds = 0;
+      permanentAtSeconds = 0;
       if (previous === null) return;
       ended(previous);
       return lasts(0);
     }
     if (isMessageLost(hang)) lostAtSeconds = Math.min(lostAtSeconds, hang.seconds);
     if (previous === null || !isSameHang(previous, hang)) began(hang);
-    if (hang.seconds >= Math.max(limitOf(hang), 2 * gaveUpAtSeconds)) {
-      gaveUpAtSeconds = hang.seconds;
+    if (hang.seconds >= Math.max(limitOf(hang), 2 * permanentAtSeconds)) {
+      permanentAtSeconds = hang.seconds;
       becamePermanent(hang);
     }
     lasts(hang.seconds);
@@ -114,7 +114,9 @@ export function hangWatch(
 
 /** When all ranks are stuck in one phase, the rank with the longest pause keeps changing. That is still one hang. */
 function isSameHang(a: Hang, b: Hang): boolean {
-  const commonPhase = ({ cause, chain }: Hang): string | null =>
+  const phaseIfNobodyWaits = ({ cause, chain }: Hang): string | null =>
     cause.kind === 'busy' && chain.length === 0 ? cause.phase : null;
-  return sameCause(a.cause, b.cause) || (commonPhase(a) !== null && commonPhase(a) === commonPhase(b));
+  return (
+    sameCause(a.cause, b.cause) || (phaseIfNobodyWaits(a) !== null && phaseIfNobodyWaits(a) === phaseIfNobodyWaits(b))
+  );
 }

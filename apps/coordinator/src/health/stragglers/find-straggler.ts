@@ -21,7 +21,7 @@ export const STAY_RATIO = 1.12;
 const MIN_STEP_FRACTION = 0.05;
 /** A link that is busy for less than this fraction of the time is not the bottleneck. */
 const MIN_BUSY_FRACTION = 0.4;
-/** An edge this many times slower than the median one is slow. */
+/** A link (edge) this many times slower than the median one is slow. */
 const EDGE_RATIO = 2;
 /** Any of these marks a host as busy: its load average per core, or the fraction of time spent waiting or stolen. */
 const BUSY = { loadPerCore: 1.25, cpuPressure: 0.3, cpuSteal: 0.05 };
@@ -66,9 +66,9 @@ function slowRank(timings: readonly RankTimings[], minRatio: number): Straggler 
       `and the others ${percent(lowerMedian(others.map(fraction)))}: image decoding there does not keep up`;
     return { rank, cause: 'input', who: `rank ${rank}`, ratio, text };
   }
-  const times = perStep(compute, slowest) / lowerMedian(others.map((timing) => perStep(compute, timing)));
-  const slower = `${where} takes ${times.toFixed(1)} times as long as the median to compute`;
-  const isHost = isBusier(slowest, others);
+  const computeRatio = perStep(compute, slowest) / lowerMedian(others.map((timing) => perStep(compute, timing)));
+  const slower = `${where} takes ${computeRatio.toFixed(1)} times as long as the median to compute`;
+  const isHost = isHostOverloaded(slowest, others);
   const why = isHost ? 'its host is busy with something else' : 'its device or its cores are slower';
   return {
     rank,
@@ -80,11 +80,12 @@ function slowRank(timings: readonly RankTimings[], minRatio: number): Straggler 
 }
 
 /** Returns whether a rank's host has more load than the other hosts, and most of its other ranks are slow too. */
-function isBusier({ host, load }: RankTimings, others: readonly RankTimings[]): boolean {
+function isHostOverloaded({ host, load }: RankTimings, others: readonly RankTimings[]): boolean {
   const elsewhere = others.filter((other) => other.host !== host);
   if (elsewhere.length === 0) return false;
   const computing = ({ computeSeconds, steps }: RankTimings): number => computeSeconds / steps;
   const sameHostSeconds = lowerMedian(others.filter((other) => other.host === host).map(computing));
+  // If the rank is alone on its host, the median is NaN, so this check is skipped and the load decides.
   if (sameHostSeconds < STAY_RATIO * lowerMedian(elsewhere.map(computing))) return false;
   const exceeds = (of: (one: typeof load) => number, threshold: number): boolean =>
     of(load) >= threshold && of(load) >= 1.5 * lowerMedian(elsewhere.map((other) => of(other.load)));
@@ -98,6 +99,7 @@ function isBusier({ host, load }: RankTimings, others: readonly RankTimings[]): 
 function describeLoad({ load: { load, cores, cpuPressure, cpuSteal } }: RankTimings): string {
   return [
     `load ${load.toFixed(1)} on ${cores} core${cores === 1 ? '' : 's'}`,
+    // A negative pressure means that it is unknown.
     ...(cpuPressure < 0 ? [] : [`processes wait for a core ${percent(cpuPressure)} of the time`]),
     ...(cpuSteal < BUSY.cpuSteal ? [] : [`other virtual machines steal ${percent(cpuSteal)} of the CPU time`]),
   ].join(', ');

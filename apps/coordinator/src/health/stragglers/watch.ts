@@ -10,7 +10,7 @@ export interface AnnouncedStraggler {
 
 /** The state of the straggler detector. */
 export interface DetectorState {
-  /** Each worker's timings since the last round, by id. The map is updated in place unless it is empty. */
+  /** Each worker's timings since the last round, by id. It is updated in place, unless empty and so perhaps shared. */
   readonly sums: Map<string, RankTimings>;
   /** The list of workers with which `sums` was last compared. */
   readonly members?: readonly Member[];
@@ -89,10 +89,10 @@ function judgeRound(state: DetectorState, round: readonly RankTimings[]): Detect
   const isSuspect = found !== null && (announced === null || found.cause === 'network' || found.ratio >= ENTER_RATIO);
   if (isSuspect) {
     const { suspect } = state;
-    const first = Math.min(...round.map(({ lastStep, steps }) => lastStep + 1 - steps));
+    const roundFirstStep = Math.min(...round.map(({ lastStep, steps }) => lastStep + 1 - steps));
     const isSameSuspect = suspect !== null && isSame(suspect.straggler, found);
     const rounds = isSameSuspect ? suspect.rounds + 1 : 1;
-    const firstStep = isSameSuspect ? suspect.firstStep : first;
+    const firstStep = isSameSuspect ? suspect.firstStep : roundFirstStep;
     if (rounds >= ENTER_ROUNDS) {
       const began: AnnouncedStraggler = { straggler: found, firstStep };
       return {
