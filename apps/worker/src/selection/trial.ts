@@ -20,6 +20,7 @@ export interface TrialOptions {
   readonly labels: readonly number[];
   /** The comparison of the framings ends after this time. */
   readonly maxSeconds: number;
+  /** Whether to time a training step too. */
   readonly timesTraining: boolean;
   readonly threads: number;
   readonly plugin: readonly string[];
@@ -34,8 +35,8 @@ export interface TrialResult {
   readonly gradientSeconds: number;
   readonly applySeconds: number;
   /**
-   * The time of one image in the frozen layers, which `gradientSeconds` then leaves out, and whether they give the fp32
-   * output that the held-out images need. It is null if their output cannot be cached.
+   * The stem is the frozen lower layers, and is null if their output cannot be cached. `seconds` is one image's time in
+   * them, which `gradientSeconds` leaves out. `isExact` means that they compute in fp32, as evaluation needs.
    */
   readonly stem: { readonly seconds: number; readonly isExact: boolean } | null;
   /** The mAP@R of both framings, and the half-width of their difference's 95% interval. Null if it was not measured. */
@@ -58,7 +59,7 @@ export async function runTrial(options: TrialOptions): Promise<TrialResult> {
   const imageBytes = numElements(recipe.model.inputShape);
   const pixels = readFileSync(options.pixels);
   const numFramings = pixels.length / imageBytes / labels.length;
-  // A batch that runs past the last image continues with the first.
+  // `pixels` has the shape [framings, N, imageBytes]. A batch that runs past the last image continues with the first.
   const batchAt = (first: number, framing = 0): Uint8Array =>
     Buffer.concat(
       Array.from({ length: batchSize }, (_, at) => {
@@ -72,10 +73,11 @@ export async function runTrial(options: TrialOptions): Promise<TrialResult> {
   const isComparing = (): boolean =>
     numFramings > 1 && numEmbedded < labels.length && process.uptime() - startSeconds < maxSeconds;
   while (timings.length <= MIN_TIMINGS || isComparing()) {
-    for (const [framing, rows] of embeddings.entries()) {
+    for (const [framing, flatEmbeddings] of embeddings.entries()) {
       const [embedded, seconds] = await timed(() => trainer.embed(batchAt(numEmbedded, framing), batchSize, batchSize));
-      for (const value of embedded) rows.push(value);
+      for (const value of embedded) flatEmbeddings.push(value);
       timings.push(seconds);
+      // Startup ends with the first batch.
       startSeconds ||= process.uptime();
     }
     numEmbedded += batchSize;
@@ -95,22 +97,24 @@ async function timeStep(
   const items = Int32Array.from({ length: batchSize }, (_, at) => at);
   // Each two images form a made-up class, so that every image has a positive.
   const labels = items.map((at) => Math.floor(at / 2));
-  const [stems, gradients, applies]: [number[], number[], number[]] = [[], [], []];
-  while (gradients.length <= MIN_TIMINGS) {
+  const [stemTimes, gradientTimes, applyTimes]: [number[], number[], number[]] = [[], [], []];
+  while (gradientTimes.length <= MIN_TIMINGS) {
     const [input, stemSeconds] = await timed(
       async () => (await trainer.stem?.(images, batchSize, batchSize)) ?? images,
     );
-    stems.push(stemSeconds);
+    stemTimes.push(stemSeconds);
     const [pending, seconds] = await timed(() => trainer.gradients([{ images: input, items, labels }]));
-    gradients.push(seconds);
+    gradientTimes.push(seconds);
     const [, applySeconds] = await timed(() => trainer.apply(pending));
-    applies.push(applySeconds);
+    applyTimes.push(applySeconds);
   }
   return {
-    gradientSeconds: typicalTime(gradients) / batchSize,
-    applySeconds: typicalTime(applies),
+    gradientSeconds: typicalTime(gradientTimes) / batchSize,
+    applySeconds: typicalTime(applyTimes),
     stem:
-      trainer.stem === undefined ? null : { seconds: typicalTime(stems) / batchSize, isExact: precision === 'fp32' },
+      trainer.stem === undefined
+        ? null
+        : { seconds: typicalTime(stemTimes) / batchSize, isExact: precision === 'fp32' },
   };
 }
 

@@ -50,7 +50,7 @@ interface Tasks {
   /** Works like `model` for a face detector alone. */
   detector: { options: { readonly file: DetectorFile; readonly threads?: number | undefined }; result: void };
   trial: { options: TrialOptions; result: TrialResult };
-  /** The result is a warning if the model gives different pictures one embedding. */
+  /** The result is a warning if the model gives different images the same embedding. */
   'try-model': { options: { readonly model: string }; result: string | null };
   'check-labels': { options: LabelCheckOptions; result: LabelCheck };
   summarise: { options: Omit<SummariseOptions, 'print'>; result: void };
@@ -89,7 +89,7 @@ export function sentError(error: unknown): SentError {
 
 export type { ModelInfo, ThresholdChoice };
 
-/** A call to a loaded model. Each image is the bytes or the absolute path of a file. */
+/** A call to a loaded model. Each image is a file's bytes or absolute path. Errors number them from `firstNumber`. */
 export type ModelCall = { readonly images: readonly (Uint8Array | string)[] } & (
   | { readonly method: 'embed'; readonly firstNumber: number }
   | { readonly method: 'embedFaces'; readonly scope: 'main' | 'all'; readonly face?: Omit<Face, 'score'> | undefined }
@@ -110,5 +110,5 @@ export type ModelReply<Info> =
   | { readonly kind: 'answer'; readonly id: number; readonly result: unknown }
   | { readonly kind: 'failure'; readonly id: number; readonly error: SentError };
 
-/** The last argument of a worker that waits for a {@link TaskRequest}. The others only name the process in `ps`. */
+/** As a worker's last argument, this makes it wait for a {@link TaskRequest}. Earlier arguments only show in `ps`. */
 export const AWAIT_REQUEST = '--ipc';

@@ -20,6 +20,7 @@ const TASKS: { [Name in TaskName]: Task<Name> } = {
   join,
   async evaluate(options, onProgress) {
     const { evaluateModel } = await import('@circlet/inference/evaluate');
+    // The flags that say where the labels come from are among the options.
     return evaluateModel({ ...options, labels: options, print, terminal: stream, onProgress });
   },
   embed: async (options, onProgress) =>
@@ -64,10 +65,9 @@ export function endWithParent(): void {
 /** Joins a coordinator's run as one worker, and returns the exit code when the worker has left it. */
 async function join(options: TaskOptions<'join'>): Promise<number> {
   const { coordinator, tokenFile, host, data, threads, decoders, slot = -1, peerTimeoutMs } = options;
-  // Only a worker that a coordinator started has a slot, which is its index among those workers. The starter `task` is
-  // one node's process in a multi-node job.
+  // Only a worker that a coordinator started has a slot, which is its index among those workers.
   let starter: Starter = 'user';
-  if (slot >= 0) starter = options.supervised === true ? 'task' : 'coordinator';
+  if (slot >= 0) starter = options.supervised === true ? 'job-node' : 'coordinator';
   // A coordinator's own worker outlives it, to wait for a successor.
   if (starter === 'coordinator') process.off('disconnect', endWithParent);
   await loadPlugins(options.plugin);
@@ -94,20 +94,21 @@ async function join(options: TaskOptions<'join'>): Promise<number> {
  *
  * - `user`: SIGTERM, SIGHUP and Ctrl-C ask it to leave the run in order. A second Ctrl-C ends it at once.
  * - `coordinator`: only SIGTERM asks it to leave. The coordinator handles the terminal's signals.
- * - `task` (a node's process in a scheduler's job): it ignores all three. A scheduler such as Slurm signals every
+ * - `job-node` (a node's process in a multi-node job): it ignores all three. A scheduler such as Slurm signals every
  *   process, and the worker's parent stops the run.
  */
-type Starter = 'user' | 'coordinator' | 'task';
+type Starter = 'user' | 'coordinator' | 'job-node';
 
 /** Returns an AbortSignal that fires when an OS signal asks the worker to leave. SIGTERM never kills it outright. */
 function leaveOnSignals(starter: Starter): AbortSignal {
   const leave = new AbortController();
-  let askedAtMs = Infinity;
+  let firstSignalMs = Infinity;
   for (const signal of STOP_SIGNALS) {
     process.on(signal, () => {
-      if (starter === 'task' || (starter === 'coordinator' && signal !== 'SIGTERM')) return;
-      if (signal === 'SIGINT' && performance.now() - askedAtMs > SAME_PRESS_MS) killSelf(signal);
-      askedAtMs = Math.min(askedAtMs, performance.now());
+      if (starter === 'job-node' || (starter === 'coordinator' && signal !== 'SIGTERM')) return;
+      const isSecondPress = signal === 'SIGINT' && performance.now() - firstSignalMs > SAME_PRESS_MS;
+      if (isSecondPress) killSelf(signal);
+      firstSignalMs = Math.min(firstSignalMs, performance.now());
       leave.abort(`received ${signal}`);
     });
   }

@@ -66,9 +66,9 @@ export function flightRecord(nowMs: () => number): FlightRecord {
   };
   const inOrder = (): RingEntry[] => [...ring.slice(next), ...ring.slice(0, next)];
   const switchPhase = (phase: string): void => {
-    const at = nowMs();
-    current.endMs = at;
-    current = newPhase(phase, at);
+    const atMs = nowMs();
+    current.endMs = atMs;
+    current = newPhase(phase, atMs);
   };
   return {
     begin(nextGeneration, worldSize = 1) {
@@ -96,26 +96,30 @@ export function flightRecord(nowMs: () => number): FlightRecord {
     },
     collective: append,
     whereabouts() {
-      const at = nowMs();
+      const atMs = nowMs();
       const collectives = ring.flatMap(({ generation: entryGeneration, activity }) =>
-        // Only a collective op has a `lane`, the connection that carries it.
-        entryGeneration === generation && 'lane' in activity ? [activity] : [],
+        entryGeneration === generation && isCollective(activity) ? [activity] : [],
       );
       const progressTimes = collectives.map(({ movedMs, endMs }) => Math.max(movedMs, endMs ?? 0));
       const waiting = collectives
         .filter(({ endMs }) => endMs === null)
-        .flatMap((activity) => pendingWaits(activity).map((wait) => waitingOf(activity, wait, at)));
-      const idleSeconds = (at - Math.max(current.movedMs, ...progressTimes)) / 1000;
+        .flatMap((activity) => pendingWaits(activity).map((wait) => waitMessage(activity, wait, atMs)));
+      const idleSeconds = (atMs - Math.max(current.movedMs, ...progressTimes)) / 1000;
       return { generation, step, phase: overrides.at(-1) ?? current.phase, idleSeconds, waiting };
     },
     entries() {
-      const at = nowMs();
+      const atMs = nowMs();
       const all = inOrder();
-      const lastPhase = all.findLastIndex(({ activity }) => !('lane' in activity));
+      const lastPhase = all.findLastIndex(({ activity }) => !isCollective(activity));
       const kept = all.filter((_, index) => index >= all.length - maxEntries || index === lastPhase);
-      return { entries: kept.map((entry) => entryOf(entry, at)) };
+      return { entries: kept.map((entry) => entryMessage(entry, atMs)) };
     },
   };
+}
+
+/** Only a collective op has a `lane`, the queue that it runs on. */
+function isCollective(activity: RingEntry['activity']): activity is Readonly<CollectiveActivity> {
+  return 'lane' in activity;
 }
 
 type PendingWait = ReturnType<typeof pendingWaits>[number];
@@ -128,7 +132,7 @@ function pendingWaits({ waits }: Readonly<CollectiveActivity>) {
   });
 }
 
-function waitingOf(
+function waitMessage(
   { name, lane, sequence, phase, chunk }: Readonly<CollectiveActivity>,
   { kind, peer, sinceMs }: PendingWait,
   atMs: number,
@@ -136,12 +140,12 @@ function waitingOf(
   return { name, lane, sequence, phase, chunk, kind, peer: peer ?? -1, seconds: (atMs - sinceMs) / 1000 };
 }
 
-function entryOf({ generation, step, activity }: RingEntry, atMs: number): Entry {
+function entryMessage({ generation, step, activity }: RingEntry, atMs: number): Entry {
   const { beginMs, endMs } = activity;
   const times = { beganAgo: (atMs - beginMs) / 1000, endedAgo: endMs === null ? -1 : (atMs - endMs) / 1000 };
-  if (!('lane' in activity)) {
-    const nothing = { lane: '', sequence: 0, phase: '', chunk: 0, waits: [], failed: false };
-    return { generation, step, kind: 'phase', name: activity.phase, ...nothing, ...times };
+  if (!isCollective(activity)) {
+    const emptyOpFields = { lane: '', sequence: 0, phase: '', chunk: 0, waits: [], failed: false };
+    return { generation, step, kind: 'phase', name: activity.phase, ...emptyOpFields, ...times };
   }
   const { name, lane, sequence, phase, chunk, hasFailed: failed } = activity;
   const waits = pendingWaits(activity).map(

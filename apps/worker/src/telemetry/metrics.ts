@@ -16,6 +16,7 @@ export interface WorkerMetrics extends Pick<CollectiveMetrics, 'collective' | 'w
     readonly flops: Counter;
     readonly hardwareLimit: Gauge;
     readonly brokenImages: Gauge;
+    /** The count of `countRejection`. */
     readonly strangers: Counter;
     readonly collectives: CollectiveMetrics;
     readonly gpus: GpuMetrics;
@@ -115,7 +116,7 @@ export function workerMetrics(): WorkerMetrics {
     labelNames: ['outcome'],
     registers,
   });
-  const writing = new Histogram({
+  const checkpointSeconds = new Histogram({
     name: 'circlet_worker_checkpoint_write_seconds',
     help: 'Time to write, verify and rename a checkpoint in the background.',
     buckets: WRITE_BUCKETS,
@@ -163,7 +164,7 @@ export function workerMetrics(): WorkerMetrics {
     countRejection: (reason) => strangers.inc({ reason }),
     checkpoint(outcome, seconds) {
       checkpoints.inc({ outcome });
-      if (seconds !== undefined) writing.observe(seconds);
+      if (seconds !== undefined) checkpointSeconds.observe(seconds);
     },
   };
 }

@@ -5,21 +5,21 @@ import type { WorkerMetrics } from './metrics.ts';
 type Total = ControlBodies['totals']['totals'][number];
 
 /** The part of a prom-client metric that returns its values. */
-interface Readable {
+interface ReadableMetric {
   get(): Promise<MetricObjectWithValues<MetricValue<string>>>;
 }
 
 /** Maps a cluster-wide metric of the coordinator (the supervising process) to this worker's `source` for it. */
-interface Source {
+interface MetricMapping {
   readonly metric: string;
   readonly labels: readonly string[];
-  readonly source: Readable;
+  readonly source: ReadableMetric;
   /** For a histogram, this suffix selects the series. */
   readonly series?: string;
 }
 
 /** Lists the metrics that the coordinator sums over the workers, so that one scrape of it covers the whole cluster. */
-function sourcesOf({ parts }: WorkerMetrics): Source[] {
+function mappingsOf({ parts }: WorkerMetrics): MetricMapping[] {
   const { collectives, gpus } = parts;
   return [
     { metric: 'circlet_workers_phase_seconds_total', labels: ['phase'], source: parts.phases, series: '_sum' },
@@ -30,7 +30,7 @@ function sourcesOf({ parts }: WorkerMetrics): Source[] {
     {
       metric: 'circlet_workers_edge_waiting_seconds_total',
       labels: ['from', 'to'],
-      source: edges(collectives.waiting),
+      source: waitsByLink(collectives.waiting),
     },
     { metric: 'circlet_workers_flops_total', labels: [], source: parts.flops },
     { metric: 'circlet_workers_hardware_limit_flops', labels: [], source: parts.hardwareLimit },
@@ -44,7 +44,7 @@ function sourcesOf({ parts }: WorkerMetrics): Source[] {
 }
 
 /** Relabels the time spent waiting to receive with the ranks at both ends of the link. */
-function edges(waiting: Readable): Readable {
+function waitsByLink(waiting: ReadableMetric): ReadableMetric {
   return {
     async get() {
       const metric = await waiting.get();
@@ -64,11 +64,11 @@ export async function totalsOf(metrics: WorkerMetrics): Promise<Total[]> {
     { metric: 'circlet_workers_resident_bytes', labels: [], value: process.memoryUsage.rss() },
     { metric: 'circlet_workers_cpu_seconds_total', labels: [], value: (cpu.user + cpu.system) / 1e6 },
   ];
-  const totals = await Promise.all(sourcesOf(metrics).map(read));
+  const totals = await Promise.all(mappingsOf(metrics).map(read));
   return [...totals.flat(), ...usage];
 }
 
-async function read({ metric, labels, source, series }: Source): Promise<Total[]> {
+async function read({ metric, labels, source, series }: MetricMapping): Promise<Total[]> {
   const { name, values } = await source.get();
   const isWanted = ({ metricName }: Partial<MetricValueWithName<string>>): boolean =>
     series === undefined || metricName === `${name}${series}`;

@@ -48,12 +48,14 @@ export function stepReporting(
   const isRankZero = rank === 0;
   return {
     onLoaded() {
+      // These are the corrupt images that the loader has replaced since the last call.
       const replaced = data.takeReplaced();
       for (let first = 0; first < replaced.length; first += MAX_IMAGES_PER_MESSAGE) {
         link.send('imagesReplaced', { images: replaced.slice(first, first + MAX_IMAGES_PER_MESSAGE) });
       }
     },
     onStep({ step, batch, pending, seconds }: StepResult) {
+      // `pending` is the result of the step's forward and backward pass.
       const { loss, learningRate, gradientNorm, statistics, similarities } = pending;
       const skipped = data.skipped.length;
       metrics.step({ ...communicationTimes(pending), seconds, loss, learningRate, images, skipped, flops });
@@ -78,17 +80,19 @@ export function stepReporting(
     onSkipped({ step, batch, pending: { loss, gradientNorm }, microBatches }) {
       metrics.batchSkipped();
       const { items } = data.split.train;
-      const trained = microBatches.flatMap((microBatch) =>
+      const imageIds = microBatches.flatMap((microBatch) =>
         [...microBatch.items].map((item) => items.at(item)?.id ?? ''),
       );
-      for (let first = 0; first < Math.max(1, trained.length); first += MAX_IMAGES_PER_MESSAGE) {
-        const part = trained.slice(first, first + MAX_IMAGES_PER_MESSAGE);
+      // One message is sent even if there are no images to list.
+      for (let first = 0; first < Math.max(1, imageIds.length); first += MAX_IMAGES_PER_MESSAGE) {
+        const part = imageIds.slice(first, first + MAX_IMAGES_PER_MESSAGE);
         link.send('batchRefused', { step, batch, rank, loss, gradientNorm, images: part });
       }
     },
     onValidated(step, scores) {
       if (scores === null) return null;
       const { split, validation } = data;
+      // `unseen` is the held-out split. A separate validation set takes its place.
       const message =
         validation === null
           ? scoresMessage('unseen', step, scores, split)
