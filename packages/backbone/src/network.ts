@@ -53,7 +53,7 @@ export interface Network {
   readonly folded: readonly FoldedSpec[];
   /** This is set if the network is a backbone plus one linear layer, so that each can run alone. */
   readonly projection?: LinearProbe;
-  /** This is the `projection` if it alone is trained, on the features of a frozen backbone. */
+  /** This equals `projection` in linear probing, where the backbone is frozen and only that layer is trained. */
   readonly probe?: LinearProbe;
   /** Cuts the backbone after its frozen lower layers. It returns null if there is no such cut. */
   stem?(isFrozen: (parameter: string) => boolean): Stem | null;
@@ -63,9 +63,10 @@ export interface Network {
 
 /** The frozen lower layers of a backbone. Their output, S values for each image, can be computed once and cached. */
 export interface Stem {
+  /** The number of output values for each image, S. */
   readonly length: number;
   forward(images_BHWC: Tensor4D, context: ForwardContext): Tensor2D;
-  /** Runs the rest of the backbone on that output. A stem that is the whole backbone has none. */
+  /** Runs the rest of the backbone on that output. It is absent if the whole backbone is frozen. */
   readonly finish?: (stem_BS: Tensor2D, context: ForwardContext) => Tensor2D;
 }
 

@@ -141,24 +141,26 @@ function batchNorm(
     if (axis !== -1 && axis !== input.rank - 1) reject(`normalises axis ${axis}, but only the last axis is supported`);
     const channels = input.shape.at(-1) ?? 1;
     const x = input.rank === 2 || input.rank === 4 ? input : tf.reshape(input, [-1, channels]);
-    const shaped = (y: tf.Tensor): tf.Tensor => (x === input ? y : tf.reshape(y, input.shape));
-    const vector = (key: string, absent = 0): tf.Tensor1D =>
-      (weightOf(key, context) as tf.Tensor1D | undefined) ?? tf.tensor1d(new Float32Array(channels).fill(absent));
+    const inInputShape = (y: tf.Tensor): tf.Tensor => (x === input ? y : tf.reshape(y, input.shape));
+    const vector = (key: string, fillIfMissing = 0): tf.Tensor1D =>
+      (weightOf(key, context) as tf.Tensor1D | undefined) ??
+      tf.tensor1d(new Float32Array(channels).fill(fillIfMissing));
     const [scale, offset] = [vector('gamma', 1), vector('beta')];
     if (!context.training || context.batchNorm === 'frozen') {
-      return shaped(
+      return inInputShape(
         batchNormInference(x, scale, offset, vector('moving_mean'), vector('moving_variance'), { epsilon }),
       );
     }
     const synchronised = context.batchNorm === 'synchronised';
     const { y, mean, variance } = batchNormTraining(x, scale, offset, { epsilon, synchronised });
-    // tfjs averages the biased variance. The size of a synchronised batch is not known here, so that one stays unbiased.
+    // `variance` is unbiased, but tfjs keeps the biased one, which is (n − 1)/n of it. With SyncBatchNorm, n is not
+    // known here, so the variance stays unbiased.
     const count = x.size / channels;
     const recorded = synchronised ? variance : tf.mul(variance, (count - 1) / count);
     context.recordStatistics?.(
       { buffer: `${path}.running_mean`, value: mean },
       { buffer: `${path}.running_var`, value: recorded },
     );
-    return shaped(y);
+    return inInputShape(y);
   };
 }

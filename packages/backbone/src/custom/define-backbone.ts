@@ -59,10 +59,10 @@ export function defineBackbone<Options = object>(spec: BackboneSpec<Options>): B
 }
 
 /** The trainer keeps the class weights under this name. */
-const RESERVED = 'head.weight';
+const CLASS_WEIGHTS_NAME = 'head.weight';
 
 /**
- * Builds a definition's network. That of a plugin is checked now and in each forward pass.
+ * Builds a definition's network. A plugin's network is checked here and in each forward pass.
  *
  * @param seed Seeds `Math.random` while a plugin builds, so that all workers get the same initial weights.
  * @throws PluginError (`CIRCLET_PLUGIN_FAILED`), BackboneOptionsError
@@ -116,8 +116,8 @@ function problemOf(network: Network, { inputShape, embeddingDimension }: Backbon
     return `gives ${network.embeddingDimension} dimensions, but the recipe's model.embeddingDimension is ${embeddingDimension}. Make them equal.`;
   }
   const names = [...network.parameters, ...network.buffers].map(({ name }) => name);
-  if (names.includes(RESERVED))
-    return `has a parameter ${RESERVED}, which is the name of the class weights. Rename the layer head, for example to fc.`;
+  if (names.includes(CLASS_WEIGHTS_NAME))
+    return `has a parameter ${CLASS_WEIGHTS_NAME}, which is the name of the class weights. Rename the layer head, for example to fc.`;
   const duplicate = names.find((name, index) => names.indexOf(name) !== index);
   if (duplicate !== undefined) return `has two parameters named ${duplicate}. Rename one of the layers.`;
   return network.parameters.some(({ trainable }) => trainable)
@@ -132,6 +132,7 @@ function checkedForward(
   images_BHWC: Parameters<Network['forward']>[0],
   context: ForwardContext,
 ): ForwardResult {
+  // A batch norm that trains records its statistics, so a buffer that stays in this set belongs to one that never ran.
   const unrecorded = new Set(
     context.training && context.batchNorm !== 'frozen' ? network.buffers.map(({ name }) => name) : [],
   );
@@ -146,6 +147,7 @@ function checkedForward(
     );
   };
   const forward = (): ForwardResult => network.forward(images_BHWC, { ...context, recordStatistics });
+  // `refuseTrainable` is called for each tf.variable that the forward pass reads.
   const result = callTraced(definition, forward, refuseTrainable);
   const output: unknown = result.embeddings_BD;
   const expected = [images_BHWC.shape[0], network.embeddingDimension];

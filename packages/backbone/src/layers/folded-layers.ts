@@ -34,7 +34,7 @@ export interface ConvBatchNormOptions extends ConvolutionOptions {
  *
  * Folding can also speed up a PReLU between two such layers. Their weights negate the channels whose slope is above 1,
  * before the PReLU and again after it. The PReLU is then max(x, slope · x) on every channel, which takes two passes
- * over memory instead of four.
+ * over memory instead of four. (For a slope above 1, PReLU(x) = min(x, slope · x) = −max(−x, −slope · x).)
  */
 export function convBatchNorm(
   table: NetworkTable,
@@ -45,7 +45,7 @@ export function convBatchNorm(
   const { inChannels, outChannels, hasBias = false, precedingPRelu, followingPRelu } = options;
   const convolve = convolution(table, path, options);
   const normalise = batchNorm(table, normPath, outChannels);
-  const { shape, applied } = convolutionGeometry(options);
+  const { shape, convOptions } = convolutionGeometry(options);
   const filter = table.fold({ name: `${path}.folded_weight`, shape, value: foldedFilter }, [`${path}.weight`]);
   const bias = table.fold({ name: `${path}.folded_bias`, shape: [outChannels], value: foldedBias }, [
     ...batchNormTensorNames(normPath),
@@ -53,23 +53,25 @@ export function convBatchNorm(
   ]);
 
   function foldedFilter(tensorOf: TensorOf): Tensor {
-    const factor_O = tf.mul(scale(tensorOf, normPath), signs(tensorOf, followingPRelu));
+    const factor_O = tf.mul(normScale(tensorOf, normPath), preluSigns(tensorOf, followingPRelu));
     const scaled_HWIO = tf.mul(tensorOf(`${path}.weight`), factor_O);
     return precedingPRelu === undefined
       ? scaled_HWIO
-      : tf.mul(scaled_HWIO, tf.reshape(signs(tensorOf, precedingPRelu), [inChannels, 1]));
+      : tf.mul(scaled_HWIO, tf.reshape(preluSigns(tensorOf, precedingPRelu), [inChannels, 1]));
   }
 
   function foldedBias(tensorOf: TensorOf): Tensor {
-    const shift_C = shift(tensorOf, normPath);
-    const biased_C = hasBias ? tf.add(shift_C, tf.mul(tensorOf(`${path}.bias`), scale(tensorOf, normPath))) : shift_C;
-    return tf.mul(biased_C, signs(tensorOf, followingPRelu));
+    const shift_C = normShift(tensorOf, normPath);
+    const biased_C = hasBias
+      ? tf.add(shift_C, tf.mul(tensorOf(`${path}.bias`), normScale(tensorOf, normPath)))
+      : shift_C;
+    return tf.mul(biased_C, preluSigns(tensorOf, followingPRelu));
   }
 
   return (x_BHWC, context) => {
     if (context.folded !== true) return normalise(convolve(x_BHWC, context), context);
     const filter_HWIO = parameterOf(context, filter) as Tensor4D;
-    const y_BHWC = ops.conv2d(x_BHWC, filter_HWIO, applied);
+    const y_BHWC = ops.conv2d(x_BHWC, filter_HWIO, convOptions);
     return ops.biasAdd(y_BHWC, parameterOf(context, bias) as Tensor1D);
   };
 }
@@ -100,21 +102,24 @@ export function linearBatchNorm(
     ...batchNormTensorNames(normAfter.path),
   ]);
 
+  // With norm 1 before and norm 2 after the layer, y = ((x · scale₁ + shift₁) W + b) · scale₂ + shift₂.
+  // So the folded weight is scale₁ · W · scale₂, and the folded bias is (shift₁ W + b) · scale₂ + shift₂.
+
   /** Reshapes the weight to [positions, C, D], because its row f belongs to channel f mod C. */
   function byChannel(tensorOf: TensorOf): Tensor {
     return tf.reshape(tensorOf(`${path}.weight`), [inFeatures / channels, channels, outFeatures]);
   }
 
   function foldedWeight(tensorOf: TensorOf): Tensor {
-    const before_C1 = tf.reshape(scale(tensorOf, normBefore.path), [channels, 1]);
-    const scaled = tf.mul(tf.mul(byChannel(tensorOf), before_C1), scale(tensorOf, normAfter.path));
+    const before_C1 = tf.reshape(normScale(tensorOf, normBefore.path), [channels, 1]);
+    const scaled = tf.mul(tf.mul(byChannel(tensorOf), before_C1), normScale(tensorOf, normAfter.path));
     return tf.reshape(scaled, [inFeatures, outFeatures]);
   }
 
   function foldedBias(tensorOf: TensorOf): Tensor {
-    const before_C1 = tf.reshape(shift(tensorOf, normBefore.path), [channels, 1]);
+    const before_C1 = tf.reshape(normShift(tensorOf, normBefore.path), [channels, 1]);
     const constant_D = tf.add(tf.sum(tf.mul(byChannel(tensorOf), before_C1), [0, 1]), tensorOf(`${path}.bias`));
-    return tf.add(tf.mul(constant_D, scale(tensorOf, normAfter.path)), shift(tensorOf, normAfter.path));
+    return tf.add(tf.mul(constant_D, normScale(tensorOf, normAfter.path)), normShift(tensorOf, normAfter.path));
   }
 
   return (x_BF, context) =>
@@ -132,15 +137,15 @@ function batchNormTensorNames(path: string): string[] {
   return ['weight', 'bias', 'running_mean', 'running_var'].map((part) => `${path}.${part}`);
 }
 
-function scale(tensorOf: TensorOf, path: string): Tensor {
+function normScale(tensorOf: TensorOf, path: string): Tensor {
   return tf.mul(tensorOf(`${path}.weight`), tf.rsqrt(tf.add(tensorOf(`${path}.running_var`), EPSILON)));
 }
 
-function shift(tensorOf: TensorOf, path: string): Tensor {
-  return tf.sub(tensorOf(`${path}.bias`), tf.mul(tensorOf(`${path}.running_mean`), scale(tensorOf, path)));
+function normShift(tensorOf: TensorOf, path: string): Tensor {
+  return tf.sub(tensorOf(`${path}.bias`), tf.mul(tensorOf(`${path}.running_mean`), normScale(tensorOf, path)));
 }
 
 /** Returns −1 for each channel whose slope is above 1, and otherwise 1. */
-function signs(tensorOf: TensorOf, slopes: string | undefined): Tensor {
+function preluSigns(tensorOf: TensorOf, slopes: string | undefined): Tensor {
   return slopes === undefined ? tf.scalar(1) : tf.where(tf.greater(tensorOf(slopes), 1), tf.scalar(-1), tf.scalar(1));
 }

@@ -7,7 +7,7 @@ import { ops, tf } from '../runtime.ts';
 
 // Shapes: B = images, H, W = height and width, C = channels, I, O = input and output channels, D = features.
 // Each factory here registers its parameters in `table` under the name prefix `path`, like a module's `__init__`, and
-// returns its forward function. That function reads the parameters' tensors from its `context`.
+// returns its forward function. Registering returns a name, by which that function finds the tensor in its `context`.
 
 /** Every batch norm adds this to the variance. It is PyTorch's default. */
 export const EPSILON = 1e-5;
@@ -50,22 +50,23 @@ export interface ConvolutionOptions {
 /** Returns the HWIO shape of a convolution's filter, and the options to apply it with. */
 export function convolutionGeometry(options: ConvolutionOptions): {
   readonly shape: readonly number[];
-  readonly applied: Conv2dOptions;
+  readonly convOptions: Conv2dOptions;
 } {
   const { inChannels, outChannels, kernelSize, stride, groups = 1, globalKernel } = options;
   const padding = globalKernel === undefined ? (kernelSize - 1) / 2 : 'valid';
   return {
     shape: [...(globalKernel ?? [kernelSize, kernelSize]), inChannels / groups, outChannels],
-    applied: { stride, padding, groups },
+    convOptions: { stride, padding, groups },
   };
 }
 
 /** Builds a convolution whose padding keeps the size at stride 1. Its filter has the layout HWIO. */
 export function convolution(table: NetworkTable, path: string, options: ConvolutionOptions): Layer {
   const { outChannels, initializer, hasBias = false } = options;
-  const { shape, applied } = convolutionGeometry(options);
+  const { shape, convOptions } = convolutionGeometry(options);
   const weight = table.parameter(`${path}.weight`, shape, 'weight', initializer);
-  const convolve: Layer = (x_BHWC, context) => ops.conv2d(x_BHWC, parameterOf(context, weight) as Tensor4D, applied);
+  const convolve: Layer = (x_BHWC, context) =>
+    ops.conv2d(x_BHWC, parameterOf(context, weight) as Tensor4D, convOptions);
   if (!hasBias) return convolve;
   const bias = table.parameter(`${path}.bias`, [outChannels], 'bias', constant(0), { trainable: false });
   return (x_BHWC, context) => ops.biasAdd(convolve(x_BHWC, context), parameterOf(context, bias) as Tensor1D);

@@ -9,6 +9,7 @@ import { childPath, type Module, type ModuleLike } from './module.ts';
 import { globalPool as pool, type Pooling, poolingProblems } from './pooling.ts';
 
 // These are the public layer builders. Names, defaults and initial weights follow torch.nn, but maps are [batch, height, width, channels].
+// A module's `declare` registers its parameters under the name prefix `path`, and returns its forward function.
 
 export type { Module, ModuleLike };
 
@@ -47,7 +48,7 @@ export function conv2d(options: Conv2dOptions): Module {
     const weight = table.parameter(`${path}.weight`, shape, 'weight', initializer);
     const offset = bias ? table.parameter(`${path}.bias`, [outChannels], 'bias', initializer) : null;
     return (x, context) => {
-      assertInput(path, x, [4], inChannels);
+      assertInput(path, x, { ranks: [4], channels: inChannels });
       const filter = layers.parameterOf(context, weight) as Tensor4D;
       const y = ops.conv2d(x as Tensor4D, filter, { stride, padding, dilation, groups });
       return offset === null ? y : ops.biasAdd(y, layers.parameterOf(context, offset) as Tensor1D);
@@ -64,7 +65,7 @@ export function linear(inFeatures: number, outFeatures: number): Module {
   assertSizes('linear', { inFeatures, outFeatures });
   return leaf(({ table }, path) => {
     const onRows = layers.linear(table, path, inFeatures, outFeatures);
-    return checked(path, [2, 3, 4], inFeatures, (x, context) =>
+    return withInputCheck(path, { ranks: [2, 3, 4], channels: inFeatures }, (x, context) =>
       x.rank === 2
         ? onRows(x as Tensor2D, context)
         : tf.reshape(onRows(tf.reshape(x, [-1, inFeatures]), context), x.shape.with(-1, outFeatures)),
@@ -79,7 +80,9 @@ export function linear(inFeatures: number, outFeatures: number): Module {
  */
 export function batchNorm(channels: number): Module {
   assertSizes('batchNorm', { channels });
-  return leaf(({ table }, path) => checked(path, [2, 4], channels, layers.batchNorm(table, path, channels)));
+  return leaf(({ table }, path) =>
+    withInputCheck(path, { ranks: [2, 4], channels }, layers.batchNorm(table, path, channels)),
+  );
 }
 
 /**
@@ -89,7 +92,7 @@ export function batchNorm(channels: number): Module {
  */
 export function prelu(channels: number): Module {
   assertSizes('prelu', { channels });
-  return leaf(({ table }, path) => checked(path, [4], channels, layers.prelu(table, path, channels)));
+  return leaf(({ table }, path) => withInputCheck(path, { ranks: [4], channels }, layers.prelu(table, path, channels)));
 }
 
 /**
@@ -124,7 +127,9 @@ export function maxPool2d(options: {
   assertKeys('maxPool2d', options, ['kernelSize', 'stride', 'padding']);
   const { kernelSize: size, stride = size, padding = 0 } = options;
   assertSizes('maxPool2d', { kernelSize: size, stride });
-  return leaf((_, path) => checked<Tensor4D>(path, [4], null, (x) => ops.maxPool(x, { size, stride, padding })));
+  return leaf((_, path) =>
+    withInputCheck<Tensor4D>(path, { ranks: [4], channels: null }, (x) => ops.maxPool(x, { size, stride, padding })),
+  );
 }
 
 /**
@@ -135,7 +140,7 @@ export function maxPool2d(options: {
 export function globalPool(kind: Exclude<Pooling, 'gem-learned'> = 'average'): Module {
   const problems = poolingProblems(kind);
   if (problems.length > 0) throw new BackboneOptionsError('nn.globalPool', problems);
-  return leaf(({ table }, path) => checked(path, [4], null, pool(table, kind)));
+  return leaf(({ table }, path) => withInputCheck(path, { ranks: [4], channels: null }, pool(table, kind)));
 }
 
 /**
@@ -225,6 +230,7 @@ export function module<C extends Children, Input = Tensor>(
   }
   return {
     declare(scope, path) {
+      // Each child becomes a forward function if it is a layer, and its registered name if it is a parameter.
       const declared = Object.entries(children).map(([key, child]): [string, string | layers.Layer<Tensor>] => {
         const name = childPath(path, key);
         if (!isParameter(child)) return [key, scope.add(child, name)];
@@ -251,23 +257,28 @@ function leaf(declare: Module['declare']): Module {
   return { declare: (scope, path) => declare(scope, path === '' ? '0' : path) };
 }
 
-function checked<X extends Tensor>(
+interface ExpectedInput {
+  readonly ranks: readonly number[];
+  /** The size of the last axis, or null for any size. */
+  readonly channels: number | null;
+}
+
+function withInputCheck<X extends Tensor>(
   path: string,
-  ranks: readonly number[],
-  channels: number | null,
+  expected: ExpectedInput,
   layer: (x: X, context: Parameters<layers.Layer>[1]) => Tensor,
 ): layers.Layer<Tensor> {
   return (x, context) => {
-    assertInput(path, x, ranks, channels);
+    assertInput(path, x, expected);
     return layer(x as X, context);
   };
 }
 
-function assertInput(path: string, x: unknown, ranks: readonly number[], channels: number | null): void {
+function assertInput(path: string, x: unknown, { ranks, channels }: ExpectedInput): void {
   const hasRank = x instanceof tf.Tensor && ranks.includes(x.rank);
   if (hasRank && (channels === null || (x as Tensor).shape.at(-1) === channels)) return;
-  const middle = ['', 'tokens, ', 'height, width, '];
-  const shapes = ranks.map((rank) => `[batch, ${middle[rank - 2] ?? ''}${channels ?? 'channels'}]`);
+  const innerAxes = ['', 'tokens, ', 'height, width, '];
+  const shapes = ranks.map((rank) => `[batch, ${innerAxes[rank - 2] ?? ''}${channels ?? 'channels'}]`);
   throw new BackboneOptionsError(`layer ${path}`, [
     `expected an input ${shapes.join(' or ')}, got ${describeValue(x)}`,
   ]);

@@ -34,13 +34,13 @@ export interface BierOptions extends Partial<InceptionOptions> {
 export function bier(options: BierOptions = {}): Network {
   const { inputShape = [224, 224, 3], embeddingDimension = 512, widthMultiplier = 1, recompute = [] } = options;
   const { diversityWeight = 5e-5, normWeight = 1e5 } = options;
-  const trunk = { inputShape, embeddingDimension, widthMultiplier, recompute };
-  assertOptions({ ...trunk, diversityWeight, normWeight });
+  const trunkOptions = { inputShape, embeddingDimension, widthMultiplier, recompute };
+  assertOptions({ ...trunkOptions, diversityWeight, normWeight });
 
   const table = networkTable();
   const name = networkName('bier', widthMultiplier);
-  const stem = inceptionStem(table, trunk);
-  const modules = inceptionModules(table, trunk, { inChannels: stem.channels, first: '3a', last: '5b' });
+  const stem = inceptionStem(table, trunkOptions);
+  const modules = inceptionModules(table, trunkOptions, { inChannels: stem.channels, first: '3a', last: '5b' });
   const learners = LEARNER_FRACTIONS.map((fraction, m) => {
     const [path, dimension] = [`fc.${m}`, fraction * embeddingDimension];
     return { fraction, path, dimension, project: linear(table, path, modules.channels, dimension) };
@@ -125,6 +125,7 @@ function adversarialDiversity(
     const similarities = regressors.map(({ source, target, regress }) =>
       tf.mean(tf.square(tf.mul(embed(target), regress(embed(source), context)))),
     );
+    // The penalties are mean (‖row‖² − 1)² for a weight [in, out], and max(0, ‖b‖² − 1) for a bias.
     const weightPenalties = [...learners.map(({ path }) => path), ...regressorPaths].map((path) =>
       tf.mean(tf.square(tf.sub(tf.sum(squares(`${path}.weight`), 1), 1))),
     );
@@ -133,6 +134,7 @@ function adversarialDiversity(
   };
 }
 
+/** 2 · x.detach() − x has the value x and the derivative −1. */
 function withReversedGradient(x_BE: Tensor2D): Tensor2D {
   return tf.sub(tf.mul(ops.stopGradient(x_BE), 2), x_BE);
 }

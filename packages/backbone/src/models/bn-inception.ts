@@ -35,14 +35,14 @@ export interface BnInceptionOptions {
 export function bnInception(options: BnInceptionOptions = {}): Network {
   const { inputShape = [224, 224, 3], pooling = 'maximum', embeddingDimension = 512 } = options;
   const { widthMultiplier = 1, recompute = [] } = options;
-  const trunk = { inputShape, embeddingDimension, widthMultiplier, recompute };
-  const problems = [...inceptionProblems(trunk), ...poolingProblems(pooling)];
+  const trunkOptions = { inputShape, embeddingDimension, widthMultiplier, recompute };
+  const problems = [...inceptionProblems(trunkOptions), ...poolingProblems(pooling)];
   if (problems.length > 0) throw new BackboneOptionsError('bn-inception', problems);
 
   const table = networkTable();
   const name = networkName('bn-inception', widthMultiplier);
-  const stem = inceptionStem(table, trunk);
-  const modules = inceptionModules(table, trunk, { inChannels: stem.channels, first: '3a', last: '5b' });
+  const stem = inceptionStem(table, trunkOptions);
+  const modules = inceptionModules(table, trunkOptions, { inChannels: stem.channels, first: '3a', last: '5b' });
   const convolutions = sequence(stem.layer, modules.layer);
   const pool = globalPool(table, pooling);
   const project = linear(table, 'fc', modules.channels, embeddingDimension);
@@ -83,20 +83,23 @@ interface ModuleRange {
   readonly prefix?: string;
 }
 
-/** Describes a module that keeps the feature map's size. {@link InceptionWidths} explains the arguments. */
+/** Describes a module that keeps the feature map's size. The numbers are the channels of each branch's convolutions. */
 const fullSize = (
-  single: number,
-  triple: InceptionWidths['triple'],
-  double: InceptionWidths['double'],
-  projected: number,
+  conv1x1: number,
+  conv3x3: InceptionWidths['conv3x3'],
+  double3x3: InceptionWidths['double3x3'],
+  poolProj: number,
   pool: InceptionWidths['pool'] = 'average',
-): InceptionWidths => ({ single, triple, double, projected, pool });
+): InceptionWidths => ({ conv1x1, conv3x3, double3x3, poolProj, pool });
 
-const downsampling = (triple: InceptionWidths['triple'], double: InceptionWidths['double']): InceptionWidths => ({
-  single: null,
-  triple,
-  double,
-  projected: null,
+const downsampling = (
+  conv3x3: InceptionWidths['conv3x3'],
+  double3x3: InceptionWidths['double3x3'],
+): InceptionWidths => ({
+  conv1x1: null,
+  conv3x3,
+  double3x3,
+  poolProj: null,
   pool: 'maximum',
 });
 
@@ -144,12 +147,15 @@ export function inceptionModules(
   return { layer: sequence(...layers), channels };
 }
 
-function scaledWidths({ single, triple, double, projected, pool }: InceptionWidths, factor: number): InceptionWidths {
+function scaledWidths(
+  { conv1x1, conv3x3, double3x3, poolProj, pool }: InceptionWidths,
+  factor: number,
+): InceptionWidths {
   return {
-    single: single === null ? null : single * factor,
-    triple: [triple[0] * factor, triple[1] * factor],
-    double: [double[0] * factor, double[1] * factor, double[2] * factor],
-    projected: projected === null ? null : projected * factor,
+    conv1x1: conv1x1 === null ? null : conv1x1 * factor,
+    conv3x3: [conv3x3[0] * factor, conv3x3[1] * factor],
+    double3x3: [double3x3[0] * factor, double3x3[1] * factor, double3x3[2] * factor],
+    poolProj: poolProj === null ? null : poolProj * factor,
     pool,
   };
 }
@@ -158,10 +164,12 @@ function scaledWidths({ single, triple, double, projected, pool }: InceptionWidt
 export function inceptionProblems(options: InceptionOptions): string[] {
   const { inputShape, widthMultiplier, recompute } = options;
   const problems = sharedProblems({ ...options, dropout: 0, reduction: 32 });
+  // `sharedProblems` has already reported a multiplier that fails for 64 channels.
   if (Number.isInteger(64 * widthMultiplier) && !Number.isInteger(32 * widthMultiplier)) {
     problems.push(`widthMultiplier must scale 32 channels to an integer (1, 0.5, 0.25 …), got ${widthMultiplier}`);
   }
   // The strided convolutions and the pooling branch beside them give the same size only for even feature maps.
+  // The stem leaves ⌊⌈side / 2⌉ / 4⌋ of a side, which two modules then halve.
   const isEven = inputShape.slice(0, 2).every((side) => Math.floor(Math.ceil(side / 2) / 4) % 4 === 0);
   if (problems.length === 0 && !isEven) {
     problems.push(
@@ -175,19 +183,19 @@ export function inceptionProblems(options: InceptionOptions): string[] {
 /** The channels of a module's branches, in the order in which their outputs are concatenated. */
 interface InceptionWidths {
   /** The 1×1 branch. It is null in the two modules that downsample. */
-  readonly single: number | null;
+  readonly conv1x1: number | null;
   /** The branch of a 1×1 and a 3×3 convolution. */
-  readonly triple: readonly [reduce: number, outChannels: number];
+  readonly conv3x3: readonly [reduce: number, outChannels: number];
   /** The branch of a 1×1 and two 3×3 convolutions. */
-  readonly double: readonly [reduce: number, first: number, second: number];
+  readonly double3x3: readonly [reduce: number, first: number, second: number];
   /** The 1×1 convolution after the pooling. Null means that the module downsamples: all branches end with stride 2. */
-  readonly projected: number | null;
+  readonly poolProj: number | null;
   readonly pool: 'average' | 'maximum';
 }
 
 /** Returns a module's number of output channels. */
-function moduleChannels({ single, triple, double, projected }: InceptionWidths, inChannels: number): number {
-  return (single ?? 0) + triple[1] + double[2] + (projected ?? inChannels);
+function moduleChannels({ conv1x1, conv3x3, double3x3, poolProj }: InceptionWidths, inChannels: number): number {
+  return (conv1x1 ?? 0) + conv3x3[1] + double3x3[2] + (poolProj ?? inChannels);
 }
 
 /** Builds a convolution with bias, a batch norm and a ReLU. The Caffe model has both bias and norm, and so do its weight files. */
@@ -213,25 +221,27 @@ function averagePool3x3(x_BHWC: Tensor4D): Tensor4D {
 
 /** Builds four parallel branches, or three if the module downsamples (Ioffe & Szegedy, ICML 2015, appendix). */
 function inceptionModule(table: NetworkTable, path: string, inChannels: number, widths: InceptionWidths): Layer {
-  const { single, triple, double, projected, pool } = widths;
-  const stride = projected === null ? 2 : 1;
+  const { conv1x1, conv3x3, double3x3, poolProj, pool } = widths;
+  const stride = poolProj === null ? 2 : 1;
   const layer = (part: string, inputs: number, outputs: number, kernelSize: number, layerStride?: number): Layer =>
     inceptionConvolution(table, `${path}_${part}`, inputs, outputs, kernelSize, layerStride);
   const branches: Layer[] = [];
-  if (single !== null) branches.push(layer('1x1', inChannels, single, 1));
-  branches.push(sequence(layer('3x3_reduce', inChannels, triple[0], 1), layer('3x3', triple[0], triple[1], 3, stride)));
+  if (conv1x1 !== null) branches.push(layer('1x1', inChannels, conv1x1, 1));
+  branches.push(
+    sequence(layer('3x3_reduce', inChannels, conv3x3[0], 1), layer('3x3', conv3x3[0], conv3x3[1], 3, stride)),
+  );
   branches.push(
     sequence(
-      layer('double_3x3_reduce', inChannels, double[0], 1),
-      layer('double_3x3_1', double[0], double[1], 3),
-      layer('double_3x3_2', double[1], double[2], 3, stride),
+      layer('double_3x3_reduce', inChannels, double3x3[0], 1),
+      layer('double_3x3_1', double3x3[0], double3x3[1], 3),
+      layer('double_3x3_2', double3x3[1], double3x3[2], 3, stride),
     ),
   );
-  if (projected === null) branches.push(ceilMaxPool);
+  if (poolProj === null) branches.push(ceilMaxPool);
   else {
     const pooling: Layer =
       pool === 'average' ? averagePool3x3 : (x_BHWC) => ops.maxPool(x_BHWC, { size: 3, stride: 1, padding: 1 });
-    branches.push(sequence(pooling, layer('pool_proj', inChannels, projected, 1)));
+    branches.push(sequence(pooling, layer('pool_proj', inChannels, poolProj, 1)));
   }
   return (x_BHWC, context) =>
     tf.concat(

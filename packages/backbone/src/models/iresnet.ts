@@ -75,7 +75,7 @@ export function iresnet(options: IResNetOptions): Network {
       outChannels: stemChannels,
       kernelSize: 3,
       stride: 1,
-      initializer: IRESNET_CONVOLUTION,
+      initializer: CONV_INITIALIZER,
     }),
     prelu(table, 'prelu', stemChannels),
   ];
@@ -142,22 +142,22 @@ function assertOptions(options: Required<IResNetOptions>): void {
 }
 
 /** The reference implementations initialize every convolution from N(0, 0.1²), whatever its size. */
-const IRESNET_CONVOLUTION: Initializer = { kind: 'normal', standardDeviation: 0.1 };
+const CONV_INITIALIZER: Initializer = { kind: 'normal', standardDeviation: 0.1 };
 
 /**
  * insightface's IBasicBlock: BN, conv 3×3, BN, PReLU, conv 3×3 with the stride, BN, and the sum with the input, without
  * a final activation. The shortcut has a conv 1×1 and a BN where the shape changes.
  */
 function improvedBlock(table: NetworkTable, path: string, { inChannels, outChannels, stride }: BlockOptions): Layer {
-  const initializer = IRESNET_CONVOLUTION;
-  // In evaluation, both convolutions negate the channels whose slope is above 1, which allows a faster PReLU.
+  const initializer = CONV_INITIALIZER;
+  // In evaluation, both convolutions negate (mirror) the channels whose slope is above 1, for a faster PReLU.
   const slopes = `${path}.prelu.weight`;
   const conv1 = { inChannels, outChannels, kernelSize: 3, stride: 1, initializer, followingPRelu: slopes };
   const conv2 = { inChannels: outChannels, outChannels, kernelSize: 3, stride, initializer, precedingPRelu: slopes };
   const residual = sequence(
     batchNorm(table, `${path}.bn1`, inChannels),
     convBatchNorm(table, `${path}.conv1`, `${path}.bn2`, conv1),
-    prelu(table, `${path}.prelu`, outChannels, true),
+    prelu(table, `${path}.prelu`, outChannels, /* mirrored */ true),
     convBatchNorm(table, `${path}.conv2`, `${path}.bn3`, conv2),
   );
   if (stride === 1 && inChannels === outChannels) return (x_BHWC, context) => tf.add(residual(x_BHWC, context), x_BHWC);

@@ -55,13 +55,14 @@ export function mgn(options: MgnOptions = {}): Network {
   const table = networkTable();
   const name = networkName('mgn', widthMultiplier);
   const width = 64 * widthMultiplier;
-  const stage = (path: string, number: number, blocks: readonly number[], stride: number): Layer => {
+  /** Builds the listed blocks of one of ResNet50's stages 1 to 4. Only block 0 applies the stride. */
+  const stage = (prefix: string, number: number, { blocks, stride }: { blocks: number[]; stride: number }): Layer => {
     const outChannels = width * 2 ** (number - 1) * BOTTLENECK_EXPANSION;
     const stageInChannels = number === 1 ? width : outChannels / 2;
     const layers = blocks.map((block) => {
       const inChannels = block === 0 ? stageInChannels : outChannels;
       const options = { inChannels, outChannels, stride: block === 0 ? stride : 1 };
-      const layer = bottleneckBlock(table, `${path}layer${number}.${block}`, options);
+      const layer = bottleneckBlock(table, `${prefix}layer${number}.${block}`, options);
       return recompute.includes(number) ? checkpointed(layer) : layer;
     });
     return sequence(...layers);
@@ -69,17 +70,17 @@ export function mgn(options: MgnOptions = {}): Network {
   const trunk = sequence<Tensor4D>(
     convBatchNorm(table, 'conv1', 'bn1', kaimingConv(inputShape[2], width, 7, 2)),
     (x_BHWC) => ops.maxPool(ops.relu(x_BHWC), { size: 3, stride: 2, padding: 1 }),
-    stage('', 1, [0, 1, 2], 1),
-    stage('', 2, [0, 1, 2, 3], 2),
-    stage('', 3, [0], 2),
+    stage('', 1, { blocks: [0, 1, 2], stride: 1 }),
+    stage('', 2, { blocks: [0, 1, 2, 3], stride: 2 }),
+    stage('', 3, { blocks: [0], stride: 2 }),
   );
   const numPooled = width * 8 * BOTTLENECK_EXPANSION;
   const headChannels = { inChannels: numPooled, outChannels: embeddingDimension / NUM_PARTS };
   const branches = BRANCHES.map((branch) => ({
     ...branch,
     body: sequence(
-      stage(`${branch.name}.`, 3, [1, 2, 3, 4, 5], 1),
-      stage(`${branch.name}.`, 4, [0, 1, 2], branch.stride),
+      stage(`${branch.name}.`, 3, { blocks: [1, 2, 3, 4, 5], stride: 1 }),
+      stage(`${branch.name}.`, 4, { blocks: [0, 1, 2], stride: branch.stride }),
     ),
   }));
   const globalHeads = branches.map((branch) => partHead(table, `${branch.name}_head`, headChannels));
@@ -94,8 +95,8 @@ export function mgn(options: MgnOptions = {}): Network {
     const stripeParts = maps.flatMap((map_BHWC, index) => {
       const heads = stripeHeads[index] ?? [];
       if (heads.length === 0) return [];
-      const rows_BR1C = maxPoolStripes(map_BHWC, heads.length);
-      return heads.map((head, row) => head(tf.slice4d(rows_BR1C, [0, row, 0, 0], [-1, 1, -1, -1]), context));
+      const stripes_BR1C = maxPoolStripes(map_BHWC, heads.length);
+      return heads.map((head, stripe) => head(tf.slice4d(stripes_BR1C, [0, stripe, 0, 0], [-1, 1, -1, -1]), context));
     });
     const parts = [...globalParts, ...stripeParts].filter((part) => part !== undefined);
     return {

@@ -63,21 +63,26 @@ export function mobileFaceNet(options: MobileFaceNetOptions = {}): Network {
 
   // The table registers parameters by name. Shapes: B = images, H × W = map, C = channels, D = embedding dimension.
   const table = networkTable();
-  const inStage = (stage: number, layer: Layer): Layer => (recompute.includes(stage) ? checkpointed(layer) : layer);
+  const checkpointIfAsked = (stage: number, layer: Layer): Layer =>
+    recompute.includes(stage) ? checkpointed(layer) : layer;
   let channels = 128 * widthMultiplier;
   const body = [
     convBnPrelu(table, 'layers.0', kaimingConv(inputShape[2], channels, 3, 2)),
-    inStage(1, convBnPrelu(table, 'layers.1', { ...kaimingConv(channels, channels, 3), groups: STEM_GROUPS })),
+    checkpointIfAsked(
+      1,
+      convBnPrelu(table, 'layers.1', { ...kaimingConv(channels, channels, 3), groups: STEM_GROUPS }),
+    ),
   ];
   STAGES.forEach((stage, index) => {
+    const stageNumber = index + 2;
     // insightface gives each stage two entries in `layers`: its first block, and the list of its residual blocks.
     const outChannels = stage.channels * widthMultiplier;
     const first = { inChannels: channels, outChannels, stride: 2 };
-    body.push(inStage(index + 2, invertedBlock(table, `layers.${2 * index + 2}`, stage.firstInner, first)));
+    body.push(checkpointIfAsked(stageNumber, invertedBlock(table, `layers.${2 * index + 2}`, stage.firstInner, first)));
     for (let block = 0; block < stage.numResiduals; block += 1) {
       const path = `layers.${2 * index + 3}.layers.${block}`;
       const residual = invertedBlock(table, path, stage.inner, { inChannels: outChannels, outChannels, stride: 1 });
-      body.push(inStage(index + 2, (x_BHWC, context) => tf.add(residual(x_BHWC, context), x_BHWC)));
+      body.push(checkpointIfAsked(stageNumber, (x_BHWC, context) => tf.add(residual(x_BHWC, context), x_BHWC)));
     }
     channels = outChannels;
   });

@@ -76,6 +76,7 @@ function resnet(depth: ResNetDepth, options: ResNetOptions): Network {
   const numPooled = trunkChannels(depth, widthMultiplier);
   const embeddingDimension = options.embeddingDimension ?? numPooled;
   const trunkOptions = { inputShape, widthMultiplier, lastStride, stemPool, recompute };
+  // Only a dimension that the caller gave is checked. The stand-in 1 always passes.
   assertOptions(depth, { ...trunkOptions, bnNeck, pooling, embeddingDimension: options.embeddingDimension ?? 1 });
 
   const table = networkTable();

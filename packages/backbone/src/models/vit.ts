@@ -83,6 +83,7 @@ export function vit(options: VitOptions = {}): Network {
     blocks.slice(first, end).reduce((x, { run, isCheckpointed }) => {
       return isCheckpointed && context.training ? ops.recomputed(() => run(x, batch, context)) : run(x, batch, context);
     }, x_MD);
+  // An image's tokens are its class token, its registers and its patches, in this order.
   const meanPatch = (x_MD: Tensor2D, batch: number): Tensor2D =>
     ops.meanOfTokens(x_MD, batch, 1 + registers, numPatches);
   // The forward pass is split before block `cut`, which is at least depth / 2. `lower` returns the tokens that enter
@@ -93,14 +94,12 @@ export function vit(options: VitOptions = {}): Network {
     const tokens = runBlocks(middle, batch, context, depth / 2, cut);
     return pooling === 'class-and-middle' ? [tokens, meanPatch(norm(middle, context), batch)] : [tokens];
   };
-  const upper = ([x_MD, ...pooled]: Tensor2D[], batch: number, context: ForwardContext, cut: number): Tensor2D => {
+  const upper = ([x_MD, ...middleMean]: Tensor2D[], batch: number, context: ForwardContext, cut: number): Tensor2D => {
     const tokens = norm(runBlocks(x_MD as Tensor2D, batch, context, cut, depth), context);
+    // `tokens` is [M, D] for `class-and-mean`. Otherwise the last block has left only the class tokens, [B, D].
     if (pooling === 'class') return tokens;
     const isMean = pooling === 'class-and-mean';
-    return tf.concat(
-      isMean ? [ops.meanOfTokens(tokens, batch, 0, 1), meanPatch(tokens, batch)] : [tokens, ...pooled],
-      1,
-    );
+    return tf.concat(isMean ? [classTokenOf(tokens, batch), meanPatch(tokens, batch)] : [tokens, ...middleMean], 1);
   };
   // The stem is the frozen lower layers, whose output training can cache as one row of S values for each image.
   const stem = (isFrozen: (parameter: string) => boolean): Stem | null => {
@@ -185,6 +184,11 @@ export function vitFeatures(model: { readonly vit?: VitRecipe | undefined; reado
   return SIZES[size].dimension * model.width * (pooling === 'class' ? 1 : 2);
 }
 
+/** Returns each image's first token, [B, D], as the mean of that one token. */
+function classTokenOf(x_MD: Tensor2D, batch: number): Tensor2D {
+  return ops.meanOfTokens(x_MD, batch, 0, 1);
+}
+
 /** Embeds the patches. Learned tokens and positions have the role `bias`, so weight decay treats them as biases. */
 function tokenEmbedding(
   table: NetworkTable,
@@ -227,6 +231,7 @@ function transformerBlock(
   const { numHeads } = SIZES[settings.size];
   const layerScale = (name: string): string | undefined => (settings.layerScale ? `${path}.${name}.gamma` : undefined);
   const norm1 = layerNorm(table, `${path}.norm1`, settings);
+  // The queries carry attention's factor 1/√(head dimension).
   const query = linear(table, `${path}.attn.q`, dimension, dimension, Math.sqrt(numHeads / dimension));
   const key = linear(table, `${path}.attn.k`, dimension, dimension);
   const value = linear(table, `${path}.attn.v`, dimension, dimension);
@@ -237,12 +242,12 @@ function transformerBlock(
   const add = (branch: Tensor2D, x: Tensor2D): Tensor2D => ops.fp32(() => tf.add(branch, x));
 
   return (x_MD, batch, context) => {
-    const kept = (tokens: Tensor2D): Tensor2D => (onlyClassToken ? ops.meanOfTokens(tokens, batch, 0, 1) : tokens);
+    const queryTokens = (tokens: Tensor2D): Tensor2D => (onlyClassToken ? classTokenOf(tokens, batch) : tokens);
     const normalised_MD = norm1(x_MD, context);
-    const queries = query(kept(normalised_MD), context);
+    const queries = query(queryTokens(normalised_MD), context);
     const [keys, values] = [key(normalised_MD, context), value(normalised_MD, context)];
     const attended = ops.attention(queries, keys, values, { batch, numHeads });
-    const x = add(project(attended, context), kept(x_MD));
+    const x = add(project(attended, context), queryTokens(x_MD));
     return add(fc2(ops.gelu(fc1(norm2(x, context), context)), context), x);
   };
 }
@@ -263,6 +268,7 @@ function linear(
   const apply = (x: Tensor2D, context: ForwardContext, names: readonly string[], factor?: Tensor): Tensor2D =>
     ops.linear(x, ...(names.map((name) => parameterOf(context, name)) as [Tensor2D, Tensor1D]), factor);
   if (scale === undefined) return (x, context) => apply(x, context, [weight, bias]);
+  // `table.fold` declares a tensor that is precomputed for evaluation, and lists the tensors that it replaces.
   const gamma = typeof scale === 'string' ? [table.parameter(scale, [outFeatures], 'norm-scale', ONES)] : [];
   const scaleOf = (tensorOf: TensorOf): Tensor => (typeof scale === 'string' ? tensorOf(scale) : tf.scalar(scale));
   const fold = (name: string, shape: readonly number[]): string =>

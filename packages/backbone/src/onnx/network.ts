@@ -47,7 +47,7 @@ export interface OnnxNetwork extends Network {
   readonly embedding: string;
   /** The initializers that the network has as parameters and buffers, and the head's parameters. */
   readonly weights: ReadonlyMap<string, OnnxWeight>;
-  /** The names of each block's parameters, from the image to the embeddings. */
+  /** The parameter names of each block (such as a residual block), from the image to the embeddings. */
   readonly layers: readonly (readonly string[])[];
   /** Converts a weight's values from the file's layout to the network's. */
   fromOnnx(name: string, values: Float32Array): Float32Array;
@@ -77,6 +77,7 @@ export function onnxNetwork(file: OnnxGraph, options: OnnxNetworkOptions): OnnxN
     const variables = new Map<string, TensorType>(
       [...allWeights].map(([name, { shape }]) => [name, { shape, dtype: 'float32' }]),
     );
+    // This permutes the NHWC shape to the graph's own axis order, which needs no values.
     const { shape } = valueOf(
       { dtype: 'float32', shape: [batch, ...inputShape], values: new Float32Array() },
       input.order,
@@ -87,29 +88,30 @@ export function onnxNetwork(file: OnnxGraph, options: OnnxNetworkOptions): OnnxN
   if (options.output != null) assertActivation(source, options.output);
   const wanted = options.output == null ? source.outputs : [options.output];
   // Some graphs declare a dynamic batch, but have the size of the exporter's example baked in.
-  const [fileBatch, whole] = firstThatRuns(input.batch === null ? [TRIAL_BATCH, 1, 2] : [input.batch], (batch) => {
+  // `fileBatch` is a batch size at which the graph runs as it is written.
+  const [fileBatch, sourcePlan] = firstThatRuns(input.batch === null ? [TRIAL_BATCH, 1, 2] : [input.batch], (batch) => {
     const plan = planAt(source, batch, wanted);
     if (wanted.some((name) => plan.types.get(name)?.shape[0] === batch)) return plan;
     throw new OnnxGraphError('no output has the batch as its first axis');
   });
   // The graph is cut at `output`. The head pools that tensor, and ends in a linear layer if the width must change.
-  const output = options.output ?? defaultOutput(source, whole);
-  const head = poolingNodes(whole, input.name, output, inputShape);
-  const lastOf = (nodes: readonly OnnxNode[]): string => nodes.at(-1)?.outputs[0] ?? output;
+  const output = options.output ?? defaultOutput(source, sourcePlan);
+  const head = poolingNodes(sourcePlan, input.name, output, inputShape);
+  const outputAfter = (nodes: readonly OnnxNode[]): string => nodes.at(-1)?.outputs[0] ?? output;
   const graphWithHead = (): OnnxGraph => ({ ...source, nodes: [...source.nodes, ...head] });
-  const pooled = head.length === 0 ? whole : planAt(graphWithHead(), fileBatch, [lastOf(head)]);
-  const numFeatures = pooled.types.get(lastOf(head))?.shape[1] as number;
+  const pooledPlan = head.length === 0 ? sourcePlan : planAt(graphWithHead(), fileBatch, [outputAfter(head)]);
+  const numFeatures = pooledPlan.types.get(outputAfter(head))?.shape[1] as number;
   const { embeddingDimension = numFeatures } = options;
   if (embeddingDimension !== numFeatures) {
-    const linear = linearNode(lastOf(head));
+    const linear = linearNode(outputAfter(head));
     const [, weight = '', bias = ''] = linear.inputs;
     allWeights.set(weight, { shape: [embeddingDimension, numFeatures], order: [1, 0], role: 'weight' });
     allWeights.set(bias, { shape: [embeddingDimension], order: [0], role: 'bias' });
     head.push(linear);
   }
-  const [graph, embedding] = [graphWithHead(), lastOf(head)];
+  const [graph, embedding] = [graphWithHead(), outputAfter(head)];
   const isAlreadyPlanned = head.length === 0 && wanted.join() === embedding;
-  const filePlan = isAlreadyPlanned ? whole : planAt(graph, fileBatch, [embedding]);
+  const filePlan = isAlreadyPlanned ? sourcePlan : planAt(graph, fileBatch, [embedding]);
 
   const table = networkTable();
   const weights = new Map<string, OnnxWeight>();
@@ -129,7 +131,10 @@ export function onnxNetwork(file: OnnxGraph, options: OnnxNetworkOptions): OnnxN
       const trainable = weight.isFrozen !== true;
       const initial = fileValues === undefined || fileValues.length === 0 ? 0 : fromOnnx(name, fileValues);
       if (weight.role === 'buffer') table.buffer(name, shape, initial, momentumOf(step));
-      else table.parameter(name, shape, weight.role, initializerOf(fileValues && initial, numFeatures), { trainable });
+      else {
+        const initializer = fileValues === undefined ? linearInitializer(numFeatures) : initializerOf(initial);
+        table.parameter(name, shape, weight.role, initializer, { trainable });
+      }
     }
   }
 
@@ -151,7 +156,7 @@ export function onnxNetwork(file: OnnxGraph, options: OnnxNetworkOptions): OnnxN
   });
   const parametersOf = (steps: readonly OnnxNode[]): string[] =>
     [...new Set(steps.flatMap(({ inputs }) => inputs))].filter(
-      (name) => (weights.get(name)?.role ?? 'buffer') !== 'buffer',
+      (name) => weights.has(name) && weights.get(name)?.role !== 'buffer',
     );
   return {
     ...network,
@@ -178,6 +183,7 @@ function imageInput(
   [, , channels]: ImageShape,
 ): { name: string; batch: number | null; order: readonly number[] } {
   const [input] = inputs;
+  // An input that declares no shape has 0 axes.
   if (input === undefined || inputs.length > 1 || ![0, 4].includes(input.shape.length)) {
     const shown = inputs
       .slice(0, 8)
@@ -204,9 +210,12 @@ function firstThatRuns([batch = 1, ...others]: readonly number[], planAt: (batch
   }
 }
 
-/** @param initial It is undefined for the head's linear layer, which is initialized as in PyTorch. */
-function initializerOf(initial: Float32Array | 0 | undefined, inFeatures: number): Initializer {
-  if (initial === undefined) return { kind: 'uniform', bound: 1 / Math.sqrt(inFeatures) };
+/** This is the default initialization of PyTorch's `nn.Linear`. */
+function linearInitializer(inFeatures: number): Initializer {
+  return { kind: 'uniform', bound: 1 / Math.sqrt(inFeatures) };
+}
+
+function initializerOf(initial: Float32Array | 0): Initializer {
   return initial === 0 ? { kind: 'constant', value: 0 } : { kind: 'values', values: initial };
 }
 

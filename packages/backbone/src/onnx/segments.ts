@@ -31,6 +31,7 @@ export interface PlannedNetwork {
   readonly images: Endpoint;
   readonly embeddings: Endpoint;
   readonly weights: ReadonlyMap<string, OnnxWeight>;
+  /** The stages that use activation checkpointing. */
   readonly recompute: readonly number[];
   /** A batch size at which the graph runs as it is written, and the plan for it. */
   readonly fileBatch: number;
@@ -49,8 +50,8 @@ export function segment(network: PlannedNetwork, from: Endpoint, to: Endpoint): 
     const plan = network.planFor(batch);
     if (plan === null) return null;
     // Without the node that produces `from`, the backward search from `to` stops there.
-    const later = plan.steps.filter(({ outputs }) => !outputs.includes(from.name));
-    return fuse({ ...plan, steps: nodesFor(later, [to.name]) }, from.name, to.name);
+    const withoutProducer = plan.steps.filter(({ outputs }) => !outputs.includes(from.name));
+    return fuse({ ...plan, steps: nodesFor(withoutProducer, [to.name]) }, from.name, to.name);
   };
 
   const run: Segment = (x, context) => {
@@ -93,7 +94,10 @@ function trainsBatchNorms({ training, batchNorm }: ForwardContext): boolean {
   return training && batchNorm !== 'frozen';
 }
 
-/** Cuts a network after its frozen blocks. It returns null if the first block is trained. */
+/**
+ * Cuts a network after its frozen blocks (such as residual blocks). They form the stem, whose output can be cached as
+ * [B, S], one flat row for each image. It returns null if the first block is trained.
+ */
 export function stemOf(network: PlannedNetwork, isFrozen: (parameter: string) => boolean): Stem | null {
   const { images, embeddings, weights, fileBatch, filePlan } = network;
   const blocks = blocksOf(filePlan, images.name);
@@ -103,20 +107,22 @@ export function stemOf(network: PlannedNetwork, isFrozen: (parameter: string) =>
   );
   const shapeOf = (name: string, plan: Plan | null = filePlan): readonly number[] => plan?.types.get(name)?.shape ?? [];
   // A first axis of size 1 need not be the batch, so a second batch size confirms it.
-  const other = network.planFor(fileBatch + 1);
+  const largerPlan = network.planFor(fileBatch + 1);
   // The cut is the last tensor between two blocks that depends on no trained weight and has a batch axis.
   const name = blocks
     .slice(0, -1)
     .map((block) => block.at(-1)?.outputs[0] ?? '')
-    .findLast((end) => !trained.has(end) && shapeOf(end)[0] === fileBatch && shapeOf(end, other)[0] === fileBatch + 1);
+    .findLast(
+      (end) => !trained.has(end) && shapeOf(end)[0] === fileBatch && shapeOf(end, largerPlan)[0] === fileBatch + 1,
+    );
   if (name === undefined) return null;
   const shape = shapeOf(name);
   const cut = { name, order: shape.length === 4 ? CHANNELS_LAST : identityOrder(shape.length) };
-  const sides = cut.order.slice(1).map((axis) => shape[axis] as number);
+  const shapePerImage = cut.order.slice(1).map((axis) => shape[axis] as number);
   const [lower, upper] = [segment(network, images, cut), segment(network, cut, embeddings)];
   return {
-    length: numElements(sides),
+    length: numElements(shapePerImage),
     forward: (images_BHWC, context) => tf.reshape(lower(images_BHWC, context), [images_BHWC.shape[0], -1]),
-    finish: (stem_BS, context) => upper(tf.reshape(stem_BS, [-1, ...sides]), context) as tf.Tensor2D,
+    finish: (stem_BS, context) => upper(tf.reshape(stem_BS, [-1, ...shapePerImage]), context) as tf.Tensor2D,
   };
 }
