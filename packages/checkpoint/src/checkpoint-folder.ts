@@ -31,7 +31,7 @@ export function checkpointName(step: number): string {
  *
  * Folders that are being written or removed have names that start with a dot, so a folder named `step-N` is complete. A
  * `.step-N.replaced-PID` folder is complete too, and counts if `step-N` is missing, which happens when the writer was
- * killed between its two renames.
+ * killed after it moved the old `step-N` aside and before it put the new one in its place.
  */
 export async function listCheckpoints(directory: string): Promise<CheckpointReference[]> {
   const names = await namesIn(directory);
@@ -120,10 +120,13 @@ export async function removeLeftovers(directory: string): Promise<void> {
   for (const name of await namesIn(directory)) {
     if (!/^\.(step-\d{6,}\.(partial|replaced|removed)|latest)-\d+$/.test(name)) continue;
     const path = join(directory, name);
+    if (!name.includes('.partial-')) {
+      await rm(path, { recursive: true, force: true });
+      continue;
+    }
     const hidden = join(directory, name.replace('.partial-', '.removed-'));
     await rm(hidden, { recursive: true, force: true });
-    if (hidden === path) continue; // Any leftover but a partial checkpoint is removed at this point.
-    // The folder is renamed first, because its writer may still be adding files while they are removed.
+    // A partial checkpoint is renamed first, because its writer may still be adding files while they are removed.
     await rename(path, hidden).catch((error: unknown) => {
       if (!isMissing(error)) throw error;
     });

@@ -63,7 +63,7 @@ export function encodeHeader(
   for (const name of order) {
     const { shape } = tensors.get(name) as TensorSource;
     if (name === '__metadata__') throw new CheckpointContentError(path, 'no tensor may be called __metadata__');
-    const end = begin + 4 * numElements(shape);
+    const end = begin + Float32Array.BYTES_PER_ELEMENT * numElements(shape);
     parts.push(
       `${JSON.stringify(name)}:{"dtype":"F32","shape":${JSON.stringify(shape)},"data_offsets":[${begin},${end}]}`,
     );
@@ -76,7 +76,7 @@ export function encodeHeader(
 export function frameHeader(text: string): Uint8Array {
   const json = Buffer.from(text);
   const padded = Math.ceil(json.length / 8) * 8;
-  const bytes = new Uint8Array(8 + padded).fill(0x20);
+  const bytes = new Uint8Array(8 + padded).fill(' '.charCodeAt(0));
   new DataView(bytes.buffer).setBigUint64(0, BigInt(padded), true);
   bytes.set(json, 8);
   return bytes;
@@ -94,8 +94,8 @@ export function fileOrder(names: Iterable<string>): string[] {
  * @throws CheckpointDamagedError that names the first violated rule
  */
 export function decodeHeader(path: string, json: Uint8Array, dataBytes: number): SafetensorsHeader {
-  const damaged = (difference: string, cause?: unknown): CheckpointDamagedError =>
-    new CheckpointDamagedError(path, difference, { cause });
+  const damaged = (problem: string, cause?: unknown): CheckpointDamagedError =>
+    new CheckpointDamagedError(path, problem, { cause });
   let header: unknown;
   try {
     header = JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(json));
@@ -105,27 +105,28 @@ export function decodeHeader(path: string, json: Uint8Array, dataBytes: number):
   if (json[0] !== '{'.charCodeAt(0) || !isRecord(header)) throw damaged('its header is not a JSON object');
   const { metadata, entries } = parseEntries(header, damaged);
   entries.sort((a, b) => a.begin - b.begin || a.end - b.end);
-  let expected = 0;
+  let nextOffset = 0;
   for (const { name, dtype, shape, begin, end } of entries) {
-    if (begin !== expected) throw damaged(`tensor ${name} should begin at byte ${expected}, its header says ${begin}`);
-    const size = DTYPE_BYTES[dtype];
-    if (size === undefined) throw damaged(`tensor ${name} has the unsupported dtype ${dtype}`);
-    const bytes = size * numElements(shape);
+    if (begin !== nextOffset)
+      throw damaged(`tensor ${name} should begin at byte ${nextOffset}, its header says ${begin}`);
+    const bytesPerValue = DTYPE_BYTES[dtype];
+    if (bytesPerValue === undefined) throw damaged(`tensor ${name} has the unsupported dtype ${dtype}`);
+    const bytes = bytesPerValue * numElements(shape);
     if (end - begin !== bytes) {
       throw damaged(
         `tensor ${name} of shape [${shape.join(', ')}] needs ${bytes} bytes, its header says ${end - begin}`,
       );
     }
-    expected = end;
+    nextOffset = end;
   }
-  if (expected !== dataBytes)
-    throw damaged(`its tensors need ${expected} bytes behind the header, there are ${dataBytes}`);
+  if (nextOffset !== dataBytes)
+    throw damaged(`its tensors need ${nextOffset} bytes behind the header, there are ${dataBytes}`);
   return { entries, metadata };
 }
 
 function parseEntries(
   header: Record<string, unknown>,
-  damaged: (difference: string) => Error,
+  damaged: (problem: string) => Error,
 ): { metadata: Record<string, string>; entries: TensorEntry[] } {
   const entries: TensorEntry[] = [];
   let metadata: Record<string, string> = {};

@@ -47,6 +47,7 @@ export async function readSafetensors(
     const values = new Float32Array(isWanted(name) ? numElements(shape) : 0);
     let offset = 0;
     for await (const piece of pieces) {
+      // An unwanted tensor is read too, because the file is read and hashed in sequence.
       if (values.length === 0) continue;
       values.set(piece, offset);
       offset += piece.length;
@@ -80,8 +81,9 @@ export async function scanSafetensors(
     throw new CheckpointDamagedError(path, `it should have ${expected.bytes} bytes, it has ${size}`);
   }
   const hash = createHash('sha256');
-  const read: Read = (into) => readFully(file, path, into, hash);
-  const header = decodeHeader(path, ...(await readHeader(path, size, read)));
+  const read: Read = (into) => readAndHash(file, path, into, hash);
+  const [json, dataBytes] = await readHeader(path, size, read);
+  const header = decodeHeader(path, json, dataBytes);
   inspect?.(header.entries);
   for (const entry of header.entries) await onTensor({ ...entry, pieces: readChunks(entry, read) });
   const sha256 = hash.digest('hex');
@@ -93,6 +95,7 @@ export async function scanSafetensors(
 
 type Read = (into: Uint8Array) => Promise<void>;
 
+/** The file begins with the header's length as a little-endian u64. `dataBytes` counts the bytes after the header. */
 async function readHeader(path: string, size: number, read: Read): Promise<[json: Uint8Array, dataBytes: number]> {
   if (size < 8) throw new CheckpointDamagedError(path, `a safetensors file has at least 8 bytes, it has ${size}`);
   const prefix = new Uint8Array(8);
@@ -121,7 +124,7 @@ async function* readChunks({ dtype, shape, begin, end }: TensorEntry, read: Read
   }
 }
 
-async function readFully(file: FileHandle, path: string, into: Uint8Array, hash: Hash): Promise<void> {
+async function readAndHash(file: FileHandle, path: string, into: Uint8Array, hash: Hash): Promise<void> {
   for (let done = 0; done < into.length;) {
     const { bytesRead } = await file.read(into, done, into.length - done);
     if (bytesRead === 0) throw new CheckpointDamagedError(path, 'it became shorter while it was read');

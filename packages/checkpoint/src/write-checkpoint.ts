@@ -24,7 +24,7 @@ export interface CheckpointContent extends CheckpointState {
 
 /** A draft is a checkpoint that is being written in a hidden folder. End it with `complete` or `discard`. */
 export interface CheckpointDraft {
-  /** Stores a chunk of a tensor that arrives before the writer reaches it. @throws CheckpointWriteError */
+  /** Keeps a chunk of a tensor on disk until `complete` writes that tensor. @throws CheckpointWriteError */
   stage(name: string, piece: Float32Array): Promise<void>;
   /** Returns a tensor's staged chunks, or undefined if it has none. */
   staged(name: string): AsyncIterable<Float32Array> | undefined;
@@ -57,12 +57,12 @@ export async function draftCheckpoint(directory: string, step: number): Promise<
   if (!Number.isSafeInteger(step) || step < 0) {
     throw new CheckpointContentError(path, `its step must be an integer of at least 0, got ${step}`);
   }
-  const partial = join(directory, `.${name}.partial-${process.pid}`);
-  const staged = stageTensors(join(partial, 'staged'));
+  const draftPath = join(directory, `.${name}.partial-${process.pid}`);
+  const staged = stageTensors(join(draftPath, 'staged'));
   const discard = async (): Promise<void> => {
     try {
       await staged[Symbol.asyncDispose]();
-      await rm(partial, { recursive: true, force: true });
+      await rm(draftPath, { recursive: true, force: true });
     } catch {
       // The caller reports the original error, and the next checkpoint's writer removes any leftovers.
     }
@@ -80,7 +80,7 @@ export async function draftCheckpoint(directory: string, step: number): Promise<
   await discardOnError(async () => {
     await mkdir(directory, { recursive: true });
     await removeLeftovers(directory);
-    await mkdir(partial);
+    await mkdir(draftPath);
   });
   return {
     stage: (name, piece) => discardOnError(() => staged.add(name, piece)),
@@ -88,41 +88,41 @@ export async function draftCheckpoint(directory: string, step: number): Promise<
     discard,
     complete: (content) =>
       discardOnError(async () => {
-        await writeFiles(partial, content);
+        await writeFiles(draftPath, content);
         await staged[Symbol.asyncDispose]();
-        await publishDraft(directory, partial, step);
+        await publishDraft(directory, draftPath, step);
         return { name, step, path };
       }),
   };
 }
 
 /** Verifies a draft whose files are flushed, gives it its final name, and points `latest` at it. */
-export async function publishDraft(directory: string, partial: string, step: number): Promise<void> {
+export async function publishDraft(directory: string, draftPath: string, step: number): Promise<void> {
   const name = checkpointName(step);
-  await verifyCheckpoint(partial, step, { fromDisk: true });
-  await flushPath(partial);
-  await moveIntoPlace(directory, partial, name);
+  await verifyCheckpoint(draftPath, step, { fromDisk: true });
+  await flushPath(draftPath);
+  await moveIntoPlace(directory, draftPath, name);
   await pointLatestAt(directory, name);
 }
 
-async function writeFiles(partial: string, content: CheckpointContent): Promise<void> {
+async function writeFiles(draftPath: string, content: CheckpointContent): Promise<void> {
   const metadata = { format: 'circlet', step: String(content.step) };
-  const model = await writeSafetensors(join(partial, 'model.safetensors'), content.model, metadata);
-  const optimizer = await writeSafetensors(join(partial, 'optimizer.safetensors'), content.optimizer, metadata);
+  const model = await writeSafetensors(join(draftPath, 'model.safetensors'), content.model, metadata);
+  const optimizer = await writeSafetensors(join(draftPath, 'optimizer.safetensors'), content.optimizer, metadata);
   const files = { 'model.safetensors': model, 'optimizer.safetensors': optimizer };
-  await writeFlushed(join(partial, 'state.json'), () => [Buffer.from(encodeState(content, files))]);
+  await writeFlushed(join(draftPath, 'state.json'), () => [Buffer.from(encodeState(content, files))]);
 }
 
 /** Renames a draft to its final name. An older checkpoint of this step is moved away first, because rename cannot replace a full folder. */
-async function moveIntoPlace(directory: string, partial: string, name: string): Promise<void> {
+async function moveIntoPlace(directory: string, draftPath: string, name: string): Promise<void> {
   const path = join(directory, name);
   const replaced = join(directory, `.${name}.replaced-${process.pid}`);
-  const replaces = (await listCheckpoints(directory)).some((other) => other.name === name);
-  if (replaces) await rename(path, replaced);
+  const hasOlder = (await listCheckpoints(directory)).some((other) => other.name === name);
+  if (hasOlder) await rename(path, replaced);
   try {
-    await rename(partial, path);
+    await rename(draftPath, path);
   } catch (error) {
-    if (replaces) await rename(replaced, path);
+    if (hasOlder) await rename(replaced, path);
     throw error;
   }
   await flushPath(directory);

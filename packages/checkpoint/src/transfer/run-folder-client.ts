@@ -47,7 +47,7 @@ export interface RunFolder {
   saveFile(name: string, write: (path: string) => Promise<void>, signal?: AbortSignal): Promise<string>;
   /** Returns the file of the run's face detector. */
   readDetector(): Promise<Uint8Array>;
-  /** Returns the teacher's recipe and weights file. The file is downloaded unless this host has it at the same path. */
+  /** Returns the distillation teacher's recipe and weights, which are downloaded unless this host has the same file. */
   openTeacher(sha256: string | undefined): Promise<LocalCheckpoint & { readonly recipe: string }>;
   /** Removes old checkpoints. */
   prune(retention: RetentionOptions): Promise<void>;
@@ -110,11 +110,12 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
     const where = errorCode.startsWith('CIRCLET_') ? '' : "on the coordinator's host: ";
     throw Object.assign(new Error(`${where}${error}`), { code: errorCode });
   };
-  let probed: ReturnType<typeof probe> | undefined;
-  const access = (): ReturnType<typeof probe> => (probed ??= probe(path, request));
+  // `isShared` means that this host sees the coordinator's disk. `url` is empty unless the run is in object storage.
+  let detected: ReturnType<typeof detectStorage> | undefined;
+  const storage = (): ReturnType<typeof detectStorage> => (detected ??= detectStorage(path, request));
   /** Has the coordinator copy a saved file to object storage, if the run is kept there. Returns the path or URL to show to the user. */
   const mirror = async (name: string, fields: RequestFields, signal?: AbortSignal): Promise<string> => {
-    const { url } = await access();
+    const { url } = await storage();
     if (url === '') return join(path, name);
     await abortable(request, signal)('mirror', fields).catch((error: unknown) => {
       signal?.throwIfAborted();
@@ -132,14 +133,14 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
     path,
     async beginCheckpoint(step) {
       const name = checkpointName(step);
-      const saved = async (onDisk?: () => void): Promise<CheckpointReference> => {
-        if ((await access()).url !== '') onDisk?.();
+      const mirrorCheckpoint = async (onDisk?: () => void): Promise<CheckpointReference> => {
+        if ((await storage()).url !== '') onDisk?.();
         return { name, step, path: await mirror(`checkpoints/${name}`, { isCheckpoint: true, step }) };
       };
-      if ((await access()).isShared) {
+      if ((await storage()).isShared) {
         return {
           directory: checkpoints,
-          finish: (written, onDisk) => written.then(() => saved(onDisk)),
+          finish: (written, onDisk) => written.then(() => mirrorCheckpoint(onDisk)),
           discard: () => Promise.resolve(),
         };
       }
@@ -160,7 +161,8 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
             await begun;
             for (const file of CHECKPOINT_FILES)
               await upload(join(local.path, file), { ...target, name: file }, request);
-            const { sha256 } = await fileDigest(join(local.path, 'state.json'), false);
+            // state.json holds the other files' checksums, so its hash identifies the whole checkpoint.
+            const { sha256 } = await fileDigest(join(local.path, 'state.json'), /* fromDisk */ false);
             await request('commit', { ...target, sha256 });
           } catch (error) {
             await discard();
@@ -168,13 +170,13 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
             throw isExplained ? error : new CheckpointWriteError(join(checkpoints, name), error);
           }
           await staging[Symbol.asyncDispose]();
-          return await saved(onDisk);
+          return await mirrorCheckpoint(onDisk);
         },
       };
     },
     async saveFile(name, write, signal) {
       const saved = join(path, name);
-      if ((await access()).isShared) {
+      if ((await storage()).isShared) {
         await write(saved);
         return await mirror(name, { name }, signal);
       }
@@ -184,7 +186,10 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
       const target = { upload: randomId(), name };
       try {
         await upload(local, target, abortable(request, signal));
-        await abortable(request, signal)('commit', { ...target, sha256: (await fileDigest(local, false)).sha256 });
+        await abortable(request, signal)('commit', {
+          ...target,
+          sha256: (await fileDigest(local, /* fromDisk */ false)).sha256,
+        });
       } catch (error) {
         request('discard', target).catch(() => undefined);
         signal?.throwIfAborted();
@@ -198,7 +203,7 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
       const read = (offset: number): Promise<FileAnswer> => request('teacher', { name: 'weights', offset });
       const { path: remotePath = '', sizes: [size = 0] = [] } = await read(0);
       const hasTeacherHash = async (file: string): Promise<boolean> =>
-        (await fileDigest(file, false).catch(() => null))?.sha256 === sha256;
+        (await fileDigest(file, /* fromDisk */ false).catch(() => null))?.sha256 === sha256;
       if (await hasTeacherHash(remotePath))
         return { path: remotePath, recipe, [Symbol.asyncDispose]: () => Promise.resolve() };
       const staging = await stagingFolder();
@@ -213,7 +218,7 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
       }
     },
     async prune(retention) {
-      const { isShared, url } = await access();
+      const { isShared, url } = await storage();
       if (isShared && url === '') return void (await pruneCheckpoints(checkpoints, retention));
       const { steps = [] } = await request('list');
       await request('prune', { keepLast: retention.keepLast, steps: steps.filter((step) => retention.isKept?.(step)) });
@@ -231,7 +236,10 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
 }
 
 /** Tests for a shared disk by making a folder that the coordinator looks for. `url` is the run's S3 URL, or empty. */
-async function probe(runDirectory: string, request: RequestFunction): Promise<{ isShared: boolean; url: string }> {
+async function detectStorage(
+  runDirectory: string,
+  request: RequestFunction,
+): Promise<{ isShared: boolean; url: string }> {
   const id = randomId();
   const folder = join(runDirectory, probeName(id));
   await mkdir(folder).catch(() => undefined);
@@ -282,7 +290,7 @@ async function localCopy(
   request: RequestFunction,
   { signal, onProgress }: DownloadOptions,
 ): Promise<LocalCheckpoint> {
-  const localDigest = await fileDigest(join(path, 'state.json'), false).catch(() => null);
+  const localDigest = await fileDigest(join(path, 'state.json'), /* fromDisk */ false).catch(() => null);
   if (localDigest !== null && localDigest.sha256 === sha256)
     return { path, [Symbol.asyncDispose]: () => Promise.resolve() };
   const staging = await stagingFolder();

@@ -85,14 +85,14 @@ export function runFolderServer(options: RunFolderServerOptions): RunFolderServe
   const draftOf = ({ upload = 0, isCheckpoint = false, step = 0, name = '' }: FileRequest): string =>
     isCheckpoint
       ? join(checkpoints, `.${checkpointName(step)}.partial-${upload}`)
-      : join(runDirectory, `${allowedName(name, false)}.${upload}.partial`);
+      : join(runDirectory, `${allowedName(name, 'run folder')}.${upload}.partial`);
 
   /** Makes a checkpoint the one that `read` serves, and returns its file sizes and checksum. */
   async function offer(path: string, step: number): Promise<FileAnswer> {
     const sizes: number[] = [];
     for (const name of CHECKPOINT_FILES) sizes.push(await sizeOf(join(path, name)));
     offered = { step, path };
-    return { path, step, sizes, sha256: (await fileDigest(join(path, 'state.json'), false)).sha256 };
+    return { path, step, sizes, sha256: (await fileDigest(join(path, 'state.json'), /* fromDisk */ false)).sha256 };
   }
 
   async function locate(step: number): Promise<string> {
@@ -117,7 +117,7 @@ export function runFolderServer(options: RunFolderServerOptions): RunFolderServe
       const notes = unfinished.map(({ message }) => ({ level: 'warn', text: `skipped a checkpoint: ${message}` }));
       const source = (await listCheckpoints(checkpoints)).length > 0 ? checkpoints : resumePath;
       if (source === '') return { notes };
-      // `source` holds no checkpoints, so it is itself the one that the user named, and there is no fallback.
+      // If `source` contains no checkpoints, it is itself the one that the user named, and there is no fallback.
       if ((await listCheckpoints(source)).length === 0) {
         return { ...(await offer(source, (await readCheckpointState(source)).step)), notes };
       }
@@ -138,7 +138,7 @@ export function runFolderServer(options: RunFolderServerOptions): RunFolderServe
     async read({ step = 0, name = '', offset = 0 }) {
       // A coordinator that replaces a failed one during a download has not located this checkpoint yet.
       if (offered?.step !== step) offered = { step, path: await locate(step) };
-      return await readChunk(join(offered.path, allowedName(name, true)), offset);
+      return await readChunk(join(offered.path, allowedName(name, 'checkpoint')), offset);
     },
     detector: ({ offset = 0 }) => readChunk(join(runDirectory, DETECTOR_FILE), offset),
     async teacher({ name, offset = 0 }) {
@@ -153,7 +153,7 @@ export function runFolderServer(options: RunFolderServerOptions): RunFolderServe
     },
     async write(request) {
       const { isCheckpoint = false, name = '', offset = 0, data = new Uint8Array(0) } = request;
-      const path = isCheckpoint ? join(draftOf(request), allowedName(name, true)) : draftOf(request);
+      const path = isCheckpoint ? join(draftOf(request), allowedName(name, 'checkpoint')) : draftOf(request);
       await using file = await open(path, constants.O_WRONLY | constants.O_CREAT);
       for (let done = 0; done < data.length;) {
         done += (await file.write(data, done, data.length - done, offset + done)).bytesWritten;
@@ -164,10 +164,11 @@ export function runFolderServer(options: RunFolderServerOptions): RunFolderServe
       const draft = draftOf(request);
       const path = isCheckpoint ? join(checkpoints, checkpointName(step)) : join(runDirectory, name);
       // A missing draft means that this request is a retry. It succeeds if the final path has the right checksum.
-      const isRepeated = !existsSync(draft);
-      const source = isRepeated ? path : draft;
+      const isRetry = !existsSync(draft);
+      const source = isRetry ? path : draft;
+      // state.json holds the other files' checksums, so its hash identifies the whole checkpoint.
       await assertDigest(isCheckpoint ? join(source, 'state.json') : source, sha256);
-      if (isRepeated) {
+      if (isRetry) {
         if (isCheckpoint) await pointLatestAt(checkpoints, checkpointName(step));
       } else if (isCheckpoint) {
         for (const file of CHECKPOINT_FILES) await flushPath(join(draft, file));
@@ -179,7 +180,7 @@ export function runFolderServer(options: RunFolderServerOptions): RunFolderServe
     },
     discard: (request) => rm(draftOf(request), { recursive: true, force: true }),
     async mirror({ isCheckpoint = false, step = 0, name = '' }) {
-      await (isCheckpoint ? mirror?.saveCheckpoint(step) : mirror?.saveFile(allowedName(name, false)));
+      await (isCheckpoint ? mirror?.saveCheckpoint(step) : mirror?.saveFile(allowedName(name, 'run folder')));
     },
     async list() {
       const local = (await enqueue(() => listCheckpoints(checkpoints))).map(({ step }) => step);
@@ -209,9 +210,9 @@ export function runFolderServer(options: RunFolderServerOptions): RunFolderServe
   };
 }
 
-function allowedName(name: string, isInCheckpoint: boolean): string {
-  if (isInCheckpoint ? CHECKPOINT_FILES.includes(name) : RUN_FILE.test(name)) return name;
-  throw new Error(`'${readable(name, 100)}' is not a file of a ${isInCheckpoint ? 'checkpoint' : 'run folder'}`);
+function allowedName(name: string, place: 'checkpoint' | 'run folder'): string {
+  if (place === 'checkpoint' ? CHECKPOINT_FILES.includes(name) : RUN_FILE.test(name)) return name;
+  throw new Error(`'${readable(name, 100)}' is not a file of a ${place}`);
 }
 
 async function readChunk(path: string, offset: number): Promise<FileAnswer> {
@@ -228,7 +229,7 @@ async function sizeOf(path: string): Promise<number> {
 }
 
 async function assertDigest(path: string, expected: string): Promise<void> {
-  const { sha256 } = await fileDigest(path, false);
+  const { sha256 } = await fileDigest(path, /* fromDisk */ false);
   if (sha256 !== expected) throw new Error(`${basename(path)} arrived with SHA-256 ${sha256} instead of ${expected}`);
 }
 
