@@ -39,7 +39,7 @@ export interface TrainOptions extends CallOptions, LabelOptions {
   readonly detector?: string;
   /** The peak learning rate. */
   readonly lr?: number;
-  /** The global batch size over all workers. A P×K sampler keeps its K. */
+  /** The global batch size over all workers. A sampler of P classes × K images keeps its K. */
   readonly batchSize?: number;
   /** With the recipe `'auto'`, the time for the whole call, at the speed measured on this machine. Default: 12 on a CPU. */
   readonly minutes?: number;
@@ -121,15 +121,17 @@ export async function train({
     else if (event === 'warning') process.emitWarning((fields as { text: string }).text, 'CircletWarning');
   };
   let report: TrainResult | undefined;
-  await withListener(options.signal, listener, async (signal, listen) => {
+  // If the user's callback throws, `guardedListener` aborts `signal`, and the error is rethrown after the run.
+  await withListener(options.signal, listener, async (signal, guardedListener) => {
     const emit = (event: string, fields: object): void => {
       if (event === 'report') report = fields as TrainResult;
-      listen(event, fields);
+      guardedListener(event, fields);
     };
     const caller = { signal, emit, handlesSignals: options.signal === undefined };
     if (recipe === 'auto') return core.train(await optionsOf('train', options), caller);
-    const named = { ...options, recipe: typeof recipe === 'object' ? undefined : recipe };
-    const resolved = await optionsOf<LaunchFlags>('launch', named);
+    // `optionsOf` checks options as the command's flags. No flag takes a recipe object, so that is added afterwards.
+    const launchOptions = { ...options, recipe: typeof recipe === 'object' ? undefined : recipe };
+    const resolved = await optionsOf<LaunchFlags>('launch', launchOptions);
     return core.launch(typeof recipe === 'object' ? withRecipe(resolved, recipe) : resolved, 'launch', caller);
   });
   if (report !== undefined) return report;
