@@ -12,7 +12,7 @@ export interface GatherCodec {
   /** Works like `roundAndEncode`, but returns a fresh copy. */
   roundAndEncodeCopy(values: Float32Array): Uint8Array;
   decodeInto(values: Float32Array, payload: Uint8Array): void;
-  /** Returns a payload's bytes in memory that outlives its message: a view of `values`, or a pooled buffer. */
+  /** After `decodeInto`, returns the payload in memory that outlives it: a view of `values`, or a pooled copy. */
   keep(values: Float32Array, payload: Uint8Array): Uint8Array;
   release(buffers: readonly Uint8Array[]): void;
 }
@@ -41,7 +41,7 @@ export function bytesCodec(bytesPerElement: number): GatherCodec {
 export function float32Codec(reducer: Reducer): Codec {
   const addInto = (values: Float32Array, payload: Uint8Array) => reducer.add(values, floatsOf(payload));
   return {
-    ...bytesCodec(4),
+    ...bytesCodec(Float32Array.BYTES_PER_ELEMENT),
     encodeInPlace: bytesOf,
     addInto,
     addAndEncode(values, payload) {
@@ -53,18 +53,19 @@ export function float32Codec(reducer: Reducer): Codec {
 
 export function bfloat16Codec(reducer: Reducer): Codec {
   const pool = new BufferPool();
-  const packed = ({ buffer, byteOffset, byteLength }: Uint8Array) =>
+  const asUint16 = ({ buffer, byteOffset, byteLength }: Uint8Array) =>
     new Uint16Array(buffer, byteOffset, byteLength / 2);
+  // A bfloat16 takes 2 bytes, so encoded values fit into the first half of their own float32 memory.
   const firstHalf = ({ buffer, byteOffset, length }: Float32Array) => new Uint8Array(buffer, byteOffset, 2 * length);
   const roundInto = (bytes: Uint8Array, values: Float32Array): Uint8Array => {
-    reducer.roundAndPack(packed(bytes), values);
+    reducer.roundAndPack(asUint16(bytes), values);
     return bytes;
   };
   return {
     bytesPerElement: 2,
     roundAndEncode: (values) => roundInto(pool.acquire(2 * values.length), values),
     roundAndEncodeCopy: (values) => roundInto(Buffer.allocUnsafeSlow(2 * values.length), values),
-    decodeInto: (values, payload) => reducer.unpack(values, packed(payload)),
+    decodeInto: (values, payload) => reducer.unpack(values, asUint16(payload)),
     keep(_values, payload) {
       const bytes = pool.acquire(payload.length);
       bytes.set(payload);
@@ -73,13 +74,13 @@ export function bfloat16Codec(reducer: Reducer): Codec {
     release: (buffers) => pool.release(buffers),
     encodeInPlace(values) {
       const bytes = firstHalf(values);
-      reducer.pack(packed(bytes), values);
+      reducer.pack(asUint16(bytes), values);
       return bytes;
     },
-    addInto: (values, payload) => reducer.addPacked(values, packed(payload)),
+    addInto: (values, payload) => reducer.addPacked(values, asUint16(payload)),
     addAndEncode(values, payload) {
       const bytes = firstHalf(values);
-      reducer.addAndPack(packed(bytes), packed(payload), values);
+      reducer.addAndPack(asUint16(bytes), asUint16(payload), values);
       return bytes;
     },
   };
@@ -87,7 +88,7 @@ export function bfloat16Codec(reducer: Reducer): Codec {
 
 /** Returns a payload as floats, without copying. */
 export function floatsOf(payload: Uint8Array): Float32Array {
-  return new Float32Array(payload.buffer, payload.byteOffset, payload.byteLength / 4);
+  return new Float32Array(payload.buffer, payload.byteOffset, payload.byteLength / Float32Array.BYTES_PER_ELEMENT);
 }
 
 /** Returns floats as bytes, without copying. */
@@ -107,8 +108,8 @@ class BufferPool {
   /** Returns a buffer that is aligned for any element type, and not zeroed. */
   acquire(bytes: number): Uint8Array {
     const size = 2 ** Math.ceil(Math.log2(Math.max(1, bytes)));
-    const pool = this.#idle.get(size)?.pop() ?? Buffer.allocUnsafeSlow(size).buffer;
-    return new Uint8Array(pool, 0, bytes);
+    const buffer = this.#idle.get(size)?.pop() ?? Buffer.allocUnsafeSlow(size).buffer;
+    return new Uint8Array(buffer, 0, bytes);
   }
 
   release(buffers: readonly Uint8Array[]): void {

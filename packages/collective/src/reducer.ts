@@ -25,15 +25,15 @@ export const scalarReducer: Reducer = {
   add(target, first, ...others) {
     if (first === undefined) return;
     const sum = others.length === 0 ? first : first.slice();
-    for (const values of others) accumulate(sum, sum, values);
-    accumulate(target, sum, target);
+    for (const values of others) writeSum(sum, sum, values);
+    writeSum(target, sum, target);
   },
   pack: (packed, values) => packBfloat16(values, packed),
   unpack: (target, packed) => unpackBfloat16(packed, target),
   addPacked(target, packed) {
     const source = new Float32Array(target.length);
     unpackBfloat16(packed, source);
-    accumulate(target, source, target);
+    writeSum(target, source, target);
   },
   addAndPack(sums, packed, values) {
     scalarReducer.addPacked(values, packed);
@@ -45,7 +45,7 @@ export const scalarReducer: Reducer = {
   },
 };
 
-function accumulate(target: Float32Array, left: Float32Array, right: Float32Array): void {
+function writeSum(target: Float32Array, left: Float32Array, right: Float32Array): void {
   for (let index = 0; index < target.length; index++) {
     target[index] = (left[index] as number) + (right[index] as number);
   }
@@ -96,13 +96,14 @@ export function bfloat16PairReducer(reducer: Reducer): Reducer {
     ...reducer,
     add(target, first, ...others) {
       if (first === undefined) return;
+      // `begin` counts bfloat16 values. There are 2 in each word of `target`, and each takes 2 bytes.
       for (let begin = 0; begin < 2 * target.length; begin += BLOCK_LENGTH) {
         const sums = block.subarray(0, Math.min(BLOCK_LENGTH, 2 * target.length - begin));
         const valuesOf = ({ buffer, byteOffset }: Float32Array): Uint16Array =>
           new Uint16Array(buffer, byteOffset + 2 * begin, sums.length);
         reducer.unpack(sums, valuesOf(first));
         for (const words of others) reducer.addPacked(sums, valuesOf(words));
-        reducer.addAndPack(valuesOf(target), valuesOf(target), sums);
+        reducer.addAndPack(valuesOf(target), valuesOf(target), sums); // target ← round(target + sums)
       }
     },
   };

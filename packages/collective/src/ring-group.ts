@@ -47,6 +47,7 @@ export interface RingGroupOptions extends PlanOverrides {
   readonly sharedMemoryFromBytes?: number;
 }
 
+const FLOAT_BYTES = 4;
 const SHARED_MEMORY_FROM_BYTES = 65_536;
 
 const ALL_REDUCE = { sum: OPERATION.ALL_REDUCE_SUM, mean: OPERATION.ALL_REDUCE_MEAN, max: OPERATION.ALL_REDUCE_MAX };
@@ -76,7 +77,7 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
    * Returns the setting of an all-gather or a reduce-scatter in two levels: within each host, and between the hosts.
    * Returns null for one ring over all ranks. A single host needs the setting only to use its shared memory.
    */
-  const twoLevels = <C extends GatherCodec>(
+  const twoLevelSetting = <C extends GatherCodec>(
     bytes: number,
     codec: C,
     { lane = 'bulk' }: CollectiveOptions,
@@ -86,7 +87,10 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
     const isRingOnly = plan().rules.every(({ algorithm }) => algorithm === 'ring');
     const usesOneRing = hosts.length === 1 ? memory === null : isRingOnly || !gathersInTwoLevels(hosts);
     if (usesOneRing) return null;
-    const phases = memory === null ? localPhasesInFrames(codecs.fp32, codec) : localPhasesInMemory(memory, false, lane);
+    const phases =
+      memory === null
+        ? localPhasesInFrames(codecs.fp32, codec)
+        : localPhasesInMemory(memory, /* bf16Pairs */ false, lane);
     return { hosts, phases, codec };
   };
 
@@ -113,12 +117,12 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
       // Only a float32 sum or mean can be rounded for the wire. Pairs and maxima travel as unchanged 32-bit words.
       const codec = combiner === reducer ? codecs[wire] : float32Codec(combiner);
       const parts = new TensorList(buffer instanceof Float32Array ? [buffer] : buffer);
-      const bytes = 4 * parts.length;
+      const bytes = FLOAT_BYTES * parts.length;
       const { algorithm: chosen, chunkBytes } = choiceFor(plan(), parts.length * codec.bytesPerElement);
       // Shared memory can only add.
       const memory = operation === 'max' ? null : memoryFor(bytes, lane);
       const { algorithm, stages } = allReduceBy(chosen, { hosts, lane, bf16Pairs, reducer: combiner, memory });
-      const how = { codec, factor: operation === 'mean' ? 1 / size : 1 };
+      const stageOptions = { codec, factor: operation === 'mean' ? 1 / size : 1 };
       return scheduler.run({
         options,
         operation: ALL_REDUCE[operation],
@@ -128,7 +132,7 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
         algorithm,
         busFraction: 2 * peerFraction,
         chunkBytes,
-        stages: stages.map((stage) => (context) => stage(context, parts, how)),
+        stages: stages.map((stage) => (context) => stage(context, parts, stageOptions)),
       });
     },
 
@@ -142,10 +146,10 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
         operation: OPERATION.ALL_REDUCE_TREE,
         total,
         bytesPerElement: codecs.fp32.bytesPerElement,
-        bytes: 4 * total,
+        bytes: FLOAT_BYTES * total,
         algorithm: 'tree',
         busFraction: 2 * peerFraction,
-        chunkBytes: choiceFor(plan(), 4 * total).chunkBytes,
+        chunkBytes: choiceFor(plan(), FLOAT_BYTES * total).chunkBytes,
         stages: [(context) => treeAllReduce(context, { leaves, localSums }, codecs.fp32)],
       });
     },
@@ -157,7 +161,7 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
       const gathered = new (local.constructor as new (length: number) => typeof local)(total);
       gathered.set(local, segments[rank]?.begin ?? 0);
       const codec = bytesCodec(local.BYTES_PER_ELEMENT);
-      const setting = twoLevels(gathered.byteLength, codec, options);
+      const setting = twoLevelSetting(gathered.byteLength, codec, options);
       // An all-gather only copies bytes, so the element type does not matter.
       const buffer = gathered as unknown as Float32Array;
       await scheduler.run({
@@ -172,7 +176,7 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
         stages: [
           (context) =>
             setting === null
-              ? ringAllGather(context, new TensorList([buffer]), segments, codec, 0)
+              ? ringAllGather(context, new TensorList([buffer]), segments, codec, /* firstStep */ 0)
               : twoLevelAllGather(context, buffer, segments, setting),
         ],
       });
@@ -183,7 +187,7 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
       assertCounts('reduceScatter', counts, size);
       assertCountsSumTo('reduceScatter', counts, buffer.length);
       const segments = segmentsOf(counts);
-      const setting = twoLevels(buffer.byteLength, codecs.fp32, options);
+      const setting = twoLevelSetting(buffer.byteLength, codecs.fp32, options);
       let sums: Float32Array | undefined;
       const reduce = async (context: RingContext): Promise<Float32Array> => {
         if (setting !== null) return twoLevelReduceScatter(context, buffer, segments, setting);

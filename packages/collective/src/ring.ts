@@ -50,7 +50,8 @@ export async function ringReduceScatter(
   for (let step = 0; step < size - 1; step++) {
     for (const chunk of chunksAt(rank - step - 2)) {
       const frame = await expectFrame(context, step, chunk, codec.bytesPerElement);
-      if (step < size - 2) {
+      const isForwarded = step < size - 2;
+      if (isForwarded) {
         const payload = codec.addAndEncode(parts.at(chunk), frame.payload);
         outgoing.push({ step: step + 1, chunk, payload: () => payload });
       } else {
@@ -106,7 +107,8 @@ export function allGatherPhase(
   codec: GatherCodec,
 ): AllGatherPhase {
   const { size } = context;
-  // The mean segment size decides, because all ranks agree on it.
+  // A segment is large if copying it takes longer than a barrier's size − 1 hops. The mean size decides, because all
+  // ranks agree on it.
   const isLarge = (parts.length * codec.bytesPerElement) / size > (size - 1) * BYTES_COPIED_IN_A_HOP;
   const pooled: Uint8Array[] = [];
   const holdUntilBarrier = (payload: Uint8Array): Uint8Array => {
@@ -129,7 +131,8 @@ export function allGatherPhase(
         const kept = isLarge ? holdUntilBarrier(codec.keep(values, payload)) : payload;
         outgoing.push({ step: nextStep, chunk, payload: () => kept });
       }
-      if (nextStep === null || isLarge) free();
+      const isFrameForwarded = nextStep !== null && !isLarge;
+      if (!isFrameForwarded) free();
     },
     async finish() {
       await outgoing.drained();
@@ -144,19 +147,20 @@ export function allGatherPhase(
 export async function ringBroadcast(context: RingContext, buffer: Uint8Array, root: number): Promise<void> {
   const { rank, size, chunkLength } = context;
   const outgoing = new Sender(context);
-  const position = wrap(rank - root, size);
+  const hopsFromRoot = wrap(rank - root, size);
   context.setPhase('broadcast');
   for (const chunk of chunksOf({ begin: 0, end: buffer.length }, chunkLength)) {
     let payload = buffer.subarray(chunk.begin, chunk.end);
-    if (position === 0) {
+    if (hopsFromRoot === 0) {
+      // The caller may overwrite the buffer while the frame is still queued.
       payload = copyOf(payload);
     } else {
-      const frame = await expectFrame(context, 0, chunk, 1);
+      const frame = await expectFrame(context, /* step */ 0, chunk, buffer.BYTES_PER_ELEMENT);
       ({ payload } = frame);
       buffer.set(payload, chunk.begin);
-      if (position === size - 1) frame.free();
+      if (hopsFromRoot === size - 1) frame.free();
     }
-    if (position < size - 1) outgoing.push({ step: 0, chunk, payload: () => payload });
+    if (hopsFromRoot < size - 1) outgoing.push({ step: 0, chunk, payload: () => payload });
   }
   await outgoing.drained();
 }

@@ -126,13 +126,13 @@ export class Scheduler {
       }
     };
     const mayStart = isPipelined ? (previousStagesEnded[0] as Promise<unknown>) : previousOpEnded;
-    const ended = mayStart.then(() => this.#start(op, laneName, sequence, runStages));
+    const ended = mayStart.then(() => this.#execute(op, laneName, sequence, runStages));
     // Stages that failed or never ran are marked as ended too, so that the next op does not wait forever.
     lane.tail = ended.catch(() => undefined).then(() => endStage.forEach((end) => end()));
     await ended;
   }
 
-  async #start(
+  async #execute(
     op: QueuedOp,
     laneName: 'bulk' | 'urgent',
     sequence: number,
@@ -183,6 +183,7 @@ export class Scheduler {
     } catch (error) {
       activity.hasFailed = true;
       this.fail(error instanceof Error ? error : new Error(String(error)));
+      // This is the group's first failure, which may have caused `error`.
       throw this.#transport.signal.reason;
     } finally {
       signal?.removeEventListener('abort', abort);
@@ -223,7 +224,7 @@ export class Scheduler {
         clearTimeout(timer);
       }
     };
-    const waiting = async <T>(kind: WaitKind, peer: number, begin: () => Promise<T>): Promise<T> => {
+    const recordWait = async <T>(kind: WaitKind, peer: number, begin: () => Promise<T>): Promise<T> => {
       const beginMs = performance.now();
       try {
         return await trackWait(activity, kind, peer, begin);
@@ -232,8 +233,8 @@ export class Scheduler {
       }
     };
     return {
-      send: (header, payload) => waiting('send', to, () => edge.send(header, payload)),
-      receive: () => waiting('receive', from, receive),
+      send: (header, payload) => recordWait('send', to, () => edge.send(header, payload)),
+      receive: () => recordWait('receive', from, receive),
     };
   }
 }

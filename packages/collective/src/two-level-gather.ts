@@ -38,9 +38,10 @@ export async function twoLevelAllGather(
   const blockOf = (rank: number): Float32Array => buffer.subarray(blocks[rank]?.begin, blocks[rank]?.end);
   // A surplus rank exchanges no column, so it first shares its block within its host.
   if (local.length > numColumnsOf(hosts)) await gatherWithinHost(context, local, local.map(blockOf), codec);
-  const { columns, own, parts, segments } = columnsOf(context.self, blockOf, setting);
+  const { columns, ownColumn, parts, segments } = columnsOf(context.self, blockOf, setting);
   // Each column is gathered across the hosts, and then all columns are gathered within each host.
-  if (own !== undefined) await bruckAllGather(context, across, new TensorList(own.tensors), own.cells, codec);
+  if (ownColumn !== undefined)
+    await bruckAllGather(context, across, new TensorList(ownColumn.tensors), ownColumn.cells, codec);
   if (local.length > 1) await phases.allGather(subRing(context, local, 0), parts, segments);
   // The columns that `columnsOf` has concatenated are copied back into the buffer.
   for (const { views, tensors } of columns.filter(({ views, tensors }) => tensors !== views)) {
@@ -62,22 +63,25 @@ export async function twoLevelReduceScatter(
   const { hosts, phases, codec } = setting;
   const { local, across } = ringsOf(hosts, context.self);
   const blockOf = (rank: number): Float32Array => buffer.subarray(blocks[rank]?.begin, blocks[rank]?.end);
-  const { own, parts, segments } = columnsOf(context.self, blockOf, setting);
+  const { ownColumn, parts, segments } = columnsOf(context.self, blockOf, setting);
   // Each column is summed within each host, and then across the hosts. Every host ends with its own cell of it.
   if (local.length > 1) await phases.reduceScatter(subRing(context, local, 0), parts, segments);
   const numColumns = numColumnsOf(hosts);
   const localRank = local.indexOf(context.self);
-  const cells = local.map((_, column) => new Float32Array(lengthOf(inColumn(local, column, numColumns).map(blockOf))));
-  if (own !== undefined) {
-    const column = new TensorList(own.tensors);
-    await bruckReduceScatter(context, across, column, own.cells, codec);
-    cells[localRank]?.set(column.at(own.cells[across.indexOf(context.self)] as Segment));
+  // `hostCells[c]` receives the sums of this host's cell of column c. The entries of surplus ranks are empty.
+  const hostCells = local.map(
+    (_, column) => new Float32Array(lengthOf(ranksInColumn(local, column, numColumns).map(blockOf))),
+  );
+  if (ownColumn !== undefined) {
+    const column = new TensorList(ownColumn.tensors);
+    await bruckReduceScatter(context, across, column, ownColumn.cells, codec);
+    hostCells[localRank]?.set(column.at(ownColumn.cells[across.indexOf(context.self)] as Segment));
   }
-  if (local.length > numColumns) await gatherWithinHost(context, local, cells, codec);
+  if (local.length > numColumns) await gatherWithinHost(context, local, hostCells, codec);
   // A cell may also hold the blocks of surplus ranks, so this rank cuts out its own.
-  const earlierRanksInCell = inColumn(local.slice(0, localRank), localRank % numColumns, numColumns);
+  const earlierRanksInCell = ranksInColumn(local.slice(0, localRank), localRank % numColumns, numColumns);
   const begin = lengthOf(earlierRanksInCell.map(blockOf));
-  return (cells[localRank % numColumns] as Float32Array).slice(begin, begin + blockOf(context.self).length);
+  return (hostCells[localRank % numColumns] as Float32Array).slice(begin, begin + blockOf(context.self).length);
 }
 
 interface Column {
@@ -91,7 +95,7 @@ interface Column {
 
 /**
  * Arranges the buffer in columns, with one of `segments` for each rank of this host. A column that travels over sockets
- * is concatenated, because each tensor would be a message of its own. A surplus rank has no `own` column.
+ * is concatenated, because each tensor would be a message of its own. A surplus rank has no `ownColumn`.
  */
 function columnsOf(
   self: number,
@@ -101,14 +105,15 @@ function columnsOf(
   const { local } = ringsOf(hosts, self);
   const numColumns = numColumnsOf(hosts);
   const columns = local.slice(0, numColumns).map((owner, column): Column => {
-    const byHost = hosts.map((ranks) => inColumn(ranks, column, numColumns).map(blockOf));
+    const byHost = hosts.map((ranks) => ranksInColumn(ranks, column, numColumns).map(blockOf));
     const views = byHost.flat();
-    const tensors = phases.isInMemory && owner !== self ? views : [concatenated(views)];
+    const usesSockets = !phases.isInMemory || owner === self;
+    const tensors = usesSockets ? [concatenated(views)] : views;
     return { views, tensors, cells: segmentsOf(byHost.map(lengthOf)) };
   });
   return {
     columns,
-    own: columns[local.indexOf(self)],
+    ownColumn: columns[local.indexOf(self)],
     parts: new TensorList(columns.flatMap(({ tensors }) => tensors)),
     segments: segmentsOf(local.map((_, column) => lengthOf(columns[column]?.views ?? []))),
   };
@@ -129,7 +134,7 @@ function numColumnsOf(hosts: Hosts): number {
   return Math.min(...hosts.map((ranks) => ranks.length));
 }
 
-function inColumn(ranks: readonly number[], column: number, numColumns: number): number[] {
+function ranksInColumn(ranks: readonly number[], column: number, numColumns: number): number[] {
   return ranks.filter((_, localRank) => localRank % numColumns === column);
 }
 

@@ -23,7 +23,7 @@ export const PAGE_LENGTH = 16_384;
  * (docs/design-notes.md#shared-memory-and-frames).
  */
 export const FLOATS = 1_024;
-export const TERMS: number = FLOATS + 4 * PAGE_LENGTH;
+export const TERMS: number = FLOATS + Float32Array.BYTES_PER_ELEMENT * PAGE_LENGTH;
 
 /**
  * The exports of `REDUCER_MODULE`. Each function processes `bytes` bytes of floats, and may overwrite up to seven more
@@ -54,7 +54,8 @@ export interface SumExports {
 
 export const SUM_BLOCK_BYTES = 64;
 
-// Instructions have their names from the WebAssembly text format. Alignments are only hints.
+// Instructions have their names from the WebAssembly text format. `Code` is bytes for its stack machine, so operands
+// precede their instruction. A vector has 16 bytes. The 3 and 4 below are log₂ of an alignment, which is only a hint.
 const i32ShrU: Code = [0x76];
 const v128Load16x4U = (offset: number): Code => simd(0x04, 3, ...leb(offset));
 const v128Store = (offset: number): Code => simd(0x0b, 4, ...leb(offset));
@@ -71,7 +72,7 @@ const i32x4Add = simd(0xae);
 /** These are the indices of a kernel's vector locals. The imported local `AT` holds the loop's current byte offset. */
 const [WORDS, IS_NAN, ONE, HALF, QUIET, HIGH_MASK, LOW_SUM, HIGH_SUM] = [4, 5, 6, 7, 8, 9, 10, 11];
 
-/** Pushes the offset of the packed terms that belong to the floats at `AT`. */
+/** Pushes AT / 2, the offset of the packed terms that belong to the floats at `AT`. */
 const packedAt: Code = [...localGet(AT), ...i32Const(1), ...i32ShrU];
 
 /** Loads four packed terms as floats. */
@@ -117,7 +118,7 @@ const packEight: Code = [
 ];
 
 /** The kernels of `wasmReducer`, which copies values through the module's own memory. */
-export const REDUCER_MODULE: Uint8Array = assemble(3, {
+export const REDUCER_MODULE: Uint8Array = assemble(/* numPages */ 3, {
   add: storeLoop(FLOATS, 32, (offset) => [...load(FLOATS + offset), ...load(TERMS + offset), ...f32x4Add]),
   pack: [...setConstants, ...loop(32, packEight)],
   unpack: storeLoop(FLOATS, 32, unpacked),
@@ -136,6 +137,7 @@ export function sumModule(terms: readonly number[], numPages: number): Uint8Arra
     ...(isFirst ? value : [...localGet(sum), ...value, ...f32x4Add]),
     ...localSet(sum),
   ];
+  // A bfloat16 is the upper half of a float32, so a word's low value is `word << 16` and its high `word & HIGH_MASK`.
   const pairSum = (offset: number): Code => [
     ...terms.flatMap((term, index) => [
       ...[...load(term + offset), ...localSet(WORDS)],

@@ -10,6 +10,7 @@ export interface Exchange {
   readonly kept: Segment;
 }
 
+/** The algorithm needs a power of two of ranks, which are called active. The remaining ones are the extra ranks. */
 export interface HalvingDoublingSchedule {
   /** If this is an extra rank, it sends its whole buffer to this rank and waits for the result. */
   readonly sendAllTo: number | null;
@@ -33,6 +34,7 @@ export function halvingDoublingSchedule(rank: number, size: number, length: numb
   const numExtra = size - numActive;
   const isPaired = rank < 2 * numExtra;
   if (isPaired && rank % 2 === 0) return { sendAllTo: rank + 1, receiveAllFrom: null, exchanges: [] };
+  // Active ranks are renumbered from 0: first the odd rank of each pair, then the unpaired ones. `peer` inverts this.
   const activeRank = isPaired ? (rank - 1) / 2 : rank - numExtra;
   const exchanges: Exchange[] = [];
   let [begin, end] = [0, length];
@@ -63,15 +65,17 @@ export const halvingDoublingAllReduce: AllReduce = async (context, parts, { code
   // An extra rank sends its buffer in step 0 and gets the result in the last step. Halving and doubling lie between.
   const lastStep = 2 * Math.floor(Math.log2(context.size)) + 1;
   const wholeBuffer: Segment = { begin: 0, end: parts.length };
-  const { to, drained } = linksOf(context, parts);
+  const { to: linkTo, drained } = linksOf(context, parts);
   const sendSums = (peer: number, step: number, segment: Segment): void =>
-    to(peer).send(step, segment, (chunk) => codec.encodeInPlace(parts.at(chunk)));
+    linkTo(peer).send(step, segment, (chunk) => codec.encodeInPlace(parts.at(chunk)));
   const sendResult = (peer: number, step: number, segment: Segment): void =>
-    to(peer).send(step, segment, (chunk) => codec.roundAndEncodeCopy(parts.at(chunk)));
+    linkTo(peer).send(step, segment, (chunk) => codec.roundAndEncodeCopy(parts.at(chunk)));
   const add = (peer: number, step: number, segment: Segment): Promise<void> =>
-    to(peer).receive(step, segment, codec.bytesPerElement, (chunk, payload) => codec.addInto(parts.at(chunk), payload));
+    linkTo(peer).receive(step, segment, codec.bytesPerElement, (chunk, payload) =>
+      codec.addInto(parts.at(chunk), payload),
+    );
   const receiveResult = (peer: number, step: number, segment: Segment): Promise<void> =>
-    to(peer).receive(step, segment, codec.bytesPerElement, (chunk, payload) =>
+    linkTo(peer).receive(step, segment, codec.bytesPerElement, (chunk, payload) =>
       codec.decodeInto(parts.at(chunk), payload),
     );
 
@@ -82,15 +86,16 @@ export const halvingDoublingAllReduce: AllReduce = async (context, parts, { code
     await add(peer, 1 + index, kept);
   }
   if (sendAllTo === null) {
-    // `codec` rounds the sums to the wire's dtype as they are sent, which always happens with two or more ranks.
+    // The range that this rank kept last is fully summed. `factor` scales it, as for a mean, before it is sent.
     if (factor !== 1) parts.slices(exchanges.at(-1)?.kept ?? wholeBuffer).forEach((sums) => scale(sums, factor));
   } else {
     sendSums(sendAllTo, 0, wholeBuffer);
   }
   context.setPhase('doubling');
   for (const [index, { peer, sent, kept }] of [...exchanges.entries()].reverse()) {
-    sendResult(peer, 2 * exchanges.length - index, kept);
-    await receiveResult(peer, 2 * exchanges.length - index, sent);
+    const step = 2 * exchanges.length - index;
+    sendResult(peer, step, kept);
+    await receiveResult(peer, step, sent);
   }
   if (receiveAllFrom !== null) sendResult(receiveAllFrom, lastStep, wholeBuffer);
   if (sendAllTo !== null) await receiveResult(sendAllTo, lastStep, wholeBuffer);

@@ -16,7 +16,7 @@ import { ringAllReduce } from './ring.ts';
  * (frames) and shared memory both add in the ring's order, so their float32 sums have the same bits.
  */
 export interface LocalPhases {
-  /** In shared memory, a reduce-scatter writes only to the rank's own segment. */
+  /** Whether the phases use shared memory, where a reduce-scatter writes only to the rank's own segment. */
   readonly isInMemory: boolean;
   reduceScatter(context: RingContext, parts: TensorList, segments: readonly Segment[]): Promise<void>;
   allGather(context: RingContext, parts: TensorList, segments: readonly Segment[]): Promise<void>;
@@ -48,7 +48,7 @@ export function localPhasesInFrames(float32: Codec, gatherCodec: GatherCodec = f
   return {
     isInMemory: false,
     reduceScatter: (context, parts, segments) => ringReduceScatter(context, parts, segments, float32),
-    allGather: (context, parts, segments) => ringAllGather(context, parts, segments, gatherCodec, 0),
+    allGather: (context, parts, segments) => ringAllGather(context, parts, segments, gatherCodec, /* firstStep */ 0),
   };
 }
 
@@ -88,7 +88,7 @@ export function twoLevelAllReduce(hosts: Hosts, phases: LocalPhases): readonly A
   // `codec` encodes the values that travel between hosts. `factor` scales the sums, as for a mean.
   const betweenHosts: AllReduce = async (context, parts, { codec, factor }) => {
     const { local, across } = ringsOf(hosts, context.self);
-    if (across.length === 0) return;
+    if (across.length === 0) return; // A surplus rank owns no segment.
     const owned = new TensorList(parts.slices(segmentsFor(local, parts)[local.indexOf(context.self)] as Segment));
     const ring = subRing(context, across, stepsWithin);
     if (isRingAcross(hosts.length, owned.length * codec.bytesPerElement)) {

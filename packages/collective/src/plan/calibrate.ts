@@ -17,19 +17,19 @@ export interface CalibrationDependencies {
   readonly nowMs: () => number;
 }
 
-/** A measurement takes the fastest of NUM_TRIALS trials (NUM_HOPS for latency), because a busy CPU only adds time. */
-const NUM_HOPS = 12;
+/** A measurement takes the fastest of this many trials, because a busy CPU only adds time. */
+const NUM_LATENCY_TRIALS = 12;
 const NUM_TRIALS = 5;
 
 /** An all-reduce must last this long, or buffers and a rate limiter's burst hide the link's bandwidth. */
 const MIN_TRIAL_SECONDS = 0.06;
 /** The size of each rank's segment (1 / world size of the buffer) in the first all-reduce, if the buffer has room. */
-const FIRST_BYTES = 524_288;
+const FIRST_SEGMENT_BYTES = 524_288;
 /** Each rank's part of the all-gather that measures the fixed cost of one message between ranks (a frame). */
-const FRAMED_BYTES = 262_144;
+const GATHER_PART_BYTES = 262_144;
 /** The largest buffer that a trial allocates on each rank. */
 const MAX_BUFFER_BYTES = 32 * 1_048_576;
-/** That all-gather is timed with this many frames for each part, and with one. */
+/** A frame's fixed cost comes from timing an all-gather with this many frames for each part, and with one. */
 const NUM_SMALL_FRAMES = 8;
 /** The fixed cost of smaller frames would count as the link's. */
 const MIN_TRIAL_CHUNK_BYTES = 131_072;
@@ -58,18 +58,19 @@ export async function calibrate(dependencies: CalibrationDependencies): Promise<
     return maxOverRanks(group, fastest);
   };
   const maxSegmentBytes = 2 ** Math.floor(Math.log2(MAX_BUFFER_BYTES / size));
-  const framedBytes = Math.min(FRAMED_BYTES, maxSegmentBytes);
+  const gatherPartBytes = Math.min(GATHER_PART_BYTES, maxSegmentBytes);
   const gather = (): Promise<unknown> =>
-    group.allGather(new Uint8Array(framedBytes), new Array<number>(size).fill(framedBytes), options);
+    group.allGather(new Uint8Array(gatherPartBytes), new Array<number>(size).fill(gatherPartBytes), options);
 
   // A barrier takes size − 1 hops around the ring. `bulk` is the queue (lane) that also carries the gradients.
-  const latencySeconds = (await fastestOf(NUM_HOPS, () => group.barrier({ ...options, lane: 'bulk' }))) / (size - 1);
+  const latencySeconds =
+    (await fastestOf(NUM_LATENCY_TRIALS, () => group.barrier({ ...options, lane: 'bulk' }))) / (size - 1);
 
   const [fewestStreams = 1, ...otherStreamCounts] = dependencies.streams;
   useStreams(fewestStreams);
   // Bandwidth is measured with an all-reduce, because an all-gather would allocate its result while the link is idle.
   const timeAllReduce = (numTrials: number, segmentBytes: number): Promise<number> => {
-    const buffer = new Float32Array((size * segmentBytes) / 4).fill(0);
+    const buffer = new Float32Array((size * segmentBytes) / Float32Array.BYTES_PER_ELEMENT).fill(0);
     // As in a large all-reduce, several frames are in flight, so that the link does not wait for a CPU.
     usePlan(
       fixedPlan(hosts, {
@@ -78,7 +79,7 @@ export async function calibrate(dependencies: CalibrationDependencies): Promise<
     );
     return fastestOf(numTrials, () => group.allReduce(buffer, options));
   };
-  let segmentBytes = Math.min(FIRST_BYTES, maxSegmentBytes);
+  let segmentBytes = Math.min(FIRST_SEGMENT_BYTES, maxSegmentBytes);
   let seconds = await timeAllReduce(1, segmentBytes);
   while (seconds < MIN_TRIAL_SECONDS && segmentBytes < maxSegmentBytes) {
     segmentBytes *= 2;
@@ -93,10 +94,10 @@ export async function calibrate(dependencies: CalibrationDependencies): Promise<
     if (trialSeconds < CLEARLY_FASTER * seconds) [streams, seconds] = [count, trialSeconds];
   }
   useStreams(streams);
-  // Each segment crosses a link twice, as a partial sum and as a result.
+  // The ring takes 2(size − 1) steps, and each lasts latencySeconds + segmentBytes · secondsPerByte.
   const secondsPerByte = Math.max(0, seconds / (2 * (size - 1)) - latencySeconds) / segmentBytes;
 
-  usePlan(fixedPlan(hosts, { chunkBytes: framedBytes / NUM_SMALL_FRAMES }));
+  usePlan(fixedPlan(hosts, { chunkBytes: gatherPartBytes / NUM_SMALL_FRAMES }));
   const smallFramesSeconds = await fastestOf(NUM_TRIALS, gather);
   usePlan(fixedPlan(hosts, { chunkBytes: DEFAULT_CHUNK_BYTES }));
   const oneFrameSeconds = await fastestOf(NUM_TRIALS, gather);
@@ -112,8 +113,8 @@ export async function calibrate(dependencies: CalibrationDependencies): Promise<
   // A two-level all-reduce sums within hosts, then between them. The time beyond the network's is the local cost.
   if (!hasTwoLevels(hosts)) return measured;
   usePlan(fixedPlan(hosts, { algorithm: 'two-level' }));
-  // With many ranks, one segment is so small that the fixed costs would count as costs per byte.
-  const buffer = new Float32Array((segmentBytes / 4) * Math.ceil(size / 4));
+  // The buffer has a segment for every four ranks, because with many ranks fixed costs would dominate a single one.
+  const buffer = new Float32Array((segmentBytes / Float32Array.BYTES_PER_ELEMENT) * Math.ceil(size / 4));
   const twoLevelSeconds = await fastestOf(NUM_TRIALS, () => group.allReduce(buffer, options));
   const crossHostSeconds = predictSeconds('two-level', buffer.byteLength, DEFAULT_CHUNK_BYTES, measured, hosts);
   return { ...measured, localSecondsPerByte: Math.max(0, twoLevelSeconds - crossHostSeconds) / buffer.byteLength };

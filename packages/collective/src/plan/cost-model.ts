@@ -49,11 +49,11 @@ export function predictSeconds(
 
 function ringSeconds(size: number, bytes: number, chunkBytes: number, calibration: Calibration): number {
   const { latencySeconds, secondsPerByte, secondsPerFrame, secondsPerSummedByte } = calibration;
-  const segment = bytes / size;
-  const chunk = Math.min(chunkBytes, segment);
-  const transferSeconds = segment * secondsPerByte + numFrames(segment, chunk) * secondsPerFrame;
-  const firstChunkSeconds = latencySeconds + secondsPerFrame + chunk * secondsPerByte;
-  const addChunkSeconds = chunk * secondsPerSummedByte;
+  const segmentBytes = bytes / size;
+  const firstChunkBytes = Math.min(chunkBytes, segmentBytes);
+  const transferSeconds = segmentBytes * secondsPerByte + numFrames(segmentBytes, firstChunkBytes) * secondsPerFrame;
+  const firstChunkSeconds = latencySeconds + secondsPerFrame + firstChunkBytes * secondsPerByte;
+  const addChunkSeconds = firstChunkBytes * secondsPerSummedByte;
   const reduceScatter = (size - 1) * Math.max(transferSeconds, firstChunkSeconds + addChunkSeconds);
   const allGather = (size - 1) * Math.max(transferSeconds, firstChunkSeconds);
   return reduceScatter + allGather + latencySeconds + addChunkSeconds;
@@ -85,6 +85,7 @@ function halvingDoublingSeconds(
 function twoLevelSeconds(bytes: number, chunkBytes: number, calibration: Calibration, hosts: Hosts): number {
   const perHost = Math.max(...hosts.map((ranks) => ranks.length));
   const numSegments = Math.min(...hosts.map((ranks) => ranks.length));
+  // On each host, `numSegments` ranks all-reduce one segment each, and share the host's bandwidth.
   const sharedLink = { ...calibration, secondsPerByte: calibration.secondsPerByte * numSegments };
   const allReduceSeconds = isRingAcross(hosts.length, bytes / numSegments) ? ringSeconds : bruckSeconds;
   const acrossHosts = allReduceSeconds(hosts.length, bytes / numSegments, chunkBytes, sharedLink);
@@ -96,6 +97,7 @@ function twoLevelSeconds(bytes: number, chunkBytes: number, calibration: Calibra
 function bruckSeconds(size: number, bytes: number, chunkBytes: number, calibration: Calibration): number {
   const { latencySeconds, secondsPerByte, secondsPerFrame, secondsPerSummedByte } = calibration;
   return distancesOf(size).reduce((seconds, distance) => {
+    // An all-gather step sends the `distance` segments that a rank has, or the fewer that its peer still lacks.
     const stepBytes = (bytes / size) * Math.min(distance, size - distance);
     const transfer = latencySeconds + stepBytes * secondsPerByte + numFrames(stepBytes, chunkBytes) * secondsPerFrame;
     return seconds + 2 * transfer + Math.min(stepBytes, chunkBytes) * secondsPerSummedByte;

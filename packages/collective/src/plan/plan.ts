@@ -32,10 +32,10 @@ export interface CollectivePlan {
 export const DEFAULT_CHUNK_BYTES = 2_097_152;
 
 /** The chunk sizes to consider. The default comes first, so it wins unless another is clearly faster. */
-const CHUNKS: readonly number[] = [DEFAULT_CHUNK_BYTES, 4_194_304, 1_048_576, 524_288, 262_144];
+const CHUNK_SIZES: readonly number[] = [DEFAULT_CHUNK_BYTES, 4_194_304, 1_048_576, 524_288, 262_144];
 
 /** A rule may start at 0, or at a power of two from 256 bytes to 256 MiB on the wire. */
-const SIZES: readonly number[] = [0, ...Array.from({ length: 21 }, (_, power) => 256 * 2 ** power)];
+const RULE_STARTS: readonly number[] = [0, ...Array.from({ length: 21 }, (_, power) => 256 * 2 ** power)];
 
 /** An alternative must be 5% faster to be chosen, because neither the model nor the measurements are more precise. */
 export const CLEARLY_FASTER = 0.95;
@@ -64,12 +64,12 @@ export function fixedPlan(hosts: Hosts, { algorithm, chunkBytes, streams }: Plan
 export function choosePlan(calibration: Calibration, hosts: Hosts, overrides: PlanOverrides): CollectivePlan {
   const fixed = fixedAlgorithm(overrides.algorithm);
   const algorithms = fixed === null ? candidates(hosts) : [fixed];
-  const chunks = overrides.chunkBytes == null ? CHUNKS : [overrides.chunkBytes];
+  const chunkSizes = overrides.chunkBytes == null ? CHUNK_SIZES : [overrides.chunkBytes];
   const rules: (Choice & { fromBytes: number })[] = [];
-  for (const fromBytes of SIZES) {
-    // Each rule is chosen for the middle of its range of sizes.
+  for (const fromBytes of RULE_STARTS) {
+    // Each rule is chosen for the middle of its range of sizes, which ends at twice its start.
     const bytes = Math.max(256, fromBytes) * 1.5;
-    const { algorithm, chunkBytes } = fastest(algorithms, chunks, bytes, calibration, hosts);
+    const { algorithm, chunkBytes } = fastest(algorithms, chunkSizes, bytes, calibration, hosts);
     const last = rules.at(-1);
     if (last?.algorithm !== algorithm || last.chunkBytes !== chunkBytes)
       rules.push({ fromBytes, algorithm, chunkBytes });
@@ -90,14 +90,14 @@ function candidates(hosts: Hosts): readonly Algorithm[] {
 
 function fastest(
   algorithms: readonly Algorithm[],
-  chunks: readonly number[],
+  chunkSizes: readonly number[],
   bytes: number,
   calibration: Calibration,
   hosts: Hosts,
 ): Choice {
   let best: (Choice & { seconds: number }) | undefined;
   for (const algorithm of algorithms) {
-    for (const chunkBytes of chunks) {
+    for (const chunkBytes of chunkSizes) {
       const seconds = predictSeconds(algorithm, bytes, chunkBytes, calibration, hosts);
       if (best === undefined || seconds < CLEARLY_FASTER * best.seconds) best = { algorithm, chunkBytes, seconds };
     }

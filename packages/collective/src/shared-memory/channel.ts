@@ -11,7 +11,7 @@ export interface ChannelOptions {
   /** The address of each local rank's block of shared memory (its region), and this rank's index among them. */
   readonly endpoints: readonly string[];
   readonly rank: number;
-  /** The channel's number among those that share an op. */
+  /** The number of this channel (thread) among those that share an op. */
   readonly index: number;
   /** The number of its barrier, from 0 to 2 · MAX_THREADS. It works with the channel of that barrier on every other rank. */
   readonly barrier: number;
@@ -19,7 +19,7 @@ export interface ChannelOptions {
   readonly cancelled: Int32Array;
 }
 
-/** One collective op. An all-reduce is a reduce-scatter and an all-gather in one pass. */
+/** One collective op, which threads (channels) share. An all-reduce is a reduce-scatter and an all-gather at once. */
 export interface ChannelJob {
   readonly reduceScatter: boolean;
   readonly allGather: boolean;
@@ -40,6 +40,9 @@ export interface ChannelJob {
   readonly channelsBefore: number;
 }
 
+/** The size of a tensor's element, and of a barrier's counter or flag. */
+const WORD_BYTES = 4;
+
 /** A round handles one piece of each segment. This many rounds are in flight at once, and each has its own slots. */
 const DEPTH = 3;
 
@@ -56,7 +59,7 @@ const SLEEP_MS = 20;
 /** Returns the largest `slotLength` for which the slots of all channels fit into a region. */
 export function maxSlotLength(numRanks: number, numChannels: number): number {
   const numBlocks = (REGION_BYTES - SLOTS_FROM) / (numChannels * DEPTH * numRanks * SUM_BLOCK_BYTES);
-  return (Math.floor(numBlocks) * SUM_BLOCK_BYTES) / 4;
+  return (Math.floor(numBlocks) * SUM_BLOCK_BYTES) / WORD_BYTES;
 }
 
 /**
@@ -124,7 +127,7 @@ export class Channel implements Disposable {
     const size = segments.length;
     /** Returns a slot's byte offset in any region. The slots form an array of shape [channels, DEPTH, ranks]. */
     const slotOf = (owner: number, round: number): number =>
-      SLOTS_FROM + (((job.channelsBefore + index) * DEPTH + (round % DEPTH)) * size + owner) * 4 * slotLength;
+      SLOTS_FROM + (((job.channelsBefore + index) * DEPTH + (round % DEPTH)) * size + owner) * WORD_BYTES * slotLength;
     const pieceOf = (owner: number, round: number): Segment => {
       const segment = segments[owner] as Segment;
       const begin = Math.min(segment.end, segment.begin + (round * numChannels + index) * pieceLength);
@@ -137,23 +140,25 @@ export class Channel implements Disposable {
       for (const tensor of tensors) {
         const [begin, end] = [Math.max(piece.begin, tensor.begin), Math.min(piece.end, tensor.end)];
         if (begin >= end) continue;
-        const shared = this.#addressOf(slot + 4 * (begin - piece.begin));
-        const local = tensor.address + BigInt(4 * (begin - tensor.begin));
-        if (direction === 'in') this.#libc.memcpy(shared, local, 4 * (end - begin));
-        else this.#libc.memcpy(local, shared, 4 * (end - begin));
+        const shared = this.#addressOf(slot + WORD_BYTES * (begin - piece.begin));
+        const local = tensor.address + BigInt(WORD_BYTES * (begin - tensor.begin));
+        if (direction === 'in') this.#libc.memcpy(shared, local, WORD_BYTES * (end - begin));
+        else this.#libc.memcpy(local, shared, WORD_BYTES * (end - begin));
       }
     };
     const sum = (round: number): void => {
       const { begin, end } = pieceOf(rank, round);
       if (begin === end) return;
       const slot = slotOf(rank, round);
-      this.#kernels[bf16Pairs ? 'sumPairs' : 'sumFloats'](slot + 4 * (end - begin), slot);
+      // The kernel takes the end offset first, and leaves the sums in this rank's slot.
+      this.#kernels[bf16Pairs ? 'sumPairs' : 'sumFloats'](slot + WORD_BYTES * (end - begin), slot);
       if (factor !== 1) scale(new Float32Array(this.#words.buffer, rank * REGION_BYTES + slot, end - begin), factor);
       copy('out', rank, round);
     };
 
     const numPieces = Math.ceil(Math.max(...segments.map(({ begin, end }) => end - begin)) / pieceLength);
     const numOwnPieces = Math.ceil((numPieces - index) / numChannels);
+    // The last piece, numOwnPieces − 1, is summed one round later, and gathered two rounds later.
     const lastRound = numOwnPieces + (allGather ? 1 : 0);
     // No slot may be overwritten until all ranks have finished the previous job.
     this.#arrive();
@@ -173,10 +178,10 @@ export class Channel implements Disposable {
 
   /** Arrives at the next barrier. The last rank to arrive wakes those that sleep. */
   #arrive(): void {
-    Atomics.store(this.#words, this.#offsetOf(this.#options.rank, 'arrived') / 4, ++this.#numBarriers);
+    Atomics.store(this.#words, this.#offsetOf(this.#options.rank, 'arrived') / WORD_BYTES, ++this.#numBarriers);
     if (!this.#haveAllArrived()) return;
     for (const peer of this.#peers) {
-      const wasAsleep = Atomics.exchange(this.#words, this.#offsetOf(peer, 'isAsleep') / 4, 0) === 1;
+      const wasAsleep = Atomics.exchange(this.#words, this.#offsetOf(peer, 'isAsleep') / WORD_BYTES, 0) === 1;
       if (wasAsleep) this.#libc.semPost(this.#addressOf(this.#offsetOf(peer, 'semaphore')));
     }
   }
@@ -184,26 +189,27 @@ export class Channel implements Disposable {
   /** Blocks until all ranks have arrived at this rank's latest barrier, and returns how many milliseconds that took. */
   #waitForPeers(): number {
     const { rank, cancelled } = this.#options;
-    const isAsleep = this.#offsetOf(rank, 'isAsleep') / 4;
+    const asleepFlagIndex = this.#offsetOf(rank, 'isAsleep') / WORD_BYTES;
     const beginMs = performance.now();
     while (!this.#haveAllArrived()) {
       if (performance.now() < beginMs + this.#spinMs) continue;
       // A peer that has finished may leave, which cancels the group. Reading the flag first lets this rank finish too.
       const isCancelled = Atomics.load(cancelled, 0) === 1;
       // From here on, the last rank to arrive posts the semaphore.
-      Atomics.store(this.#words, isAsleep, 1);
+      Atomics.store(this.#words, asleepFlagIndex, 1);
       if (this.#haveAllArrived()) break;
       if (isCancelled) throw new Error('the collective op was cancelled');
       this.#libc.semWait(this.#addressOf(this.#offsetOf(rank, 'semaphore')), SLEEP_MS);
     }
-    Atomics.store(this.#words, isAsleep, 0);
+    Atomics.store(this.#words, asleepFlagIndex, 0);
     return performance.now() - beginMs;
   }
 
   #haveAllArrived(): boolean {
     // The counters wrap around, so their differences are compared.
     return this.#peers.every(
-      (peer) => ((Atomics.load(this.#words, this.#offsetOf(peer, 'arrived') / 4) - this.#numBarriers) | 0) >= 0,
+      (peer) =>
+        ((Atomics.load(this.#words, this.#offsetOf(peer, 'arrived') / WORD_BYTES) - this.#numBarriers) | 0) >= 0,
     );
   }
 

@@ -13,7 +13,7 @@ import { MAX_THREADS } from './region.ts';
 const PIECE_LENGTH = 131_072;
 
 /**
- * A queue has its own threads, barriers and slots, so ops on different queues may overlap. `bulk` sums gradient
+ * A queue has its own threads, barriers and buffers, so ops on different queues may overlap. `bulk` sums gradient
  * buckets, and `urgent` runs small ops that must not wait for them. `gather` runs the final all-gather of a
  * hierarchical all-reduce, while `bulk` already runs the reduce-scatter of the next one.
  */
@@ -67,7 +67,7 @@ export class SharedMemory implements AsyncDisposable {
           thread.request({ open: { endpoints, rank, index, barrier: FIRST_BARRIER[queue] + index, cancelled } }),
         ),
       );
-      await memory.#all(opening);
+      await memory.#awaitThreads(opening);
       return memory;
     } catch {
       await memory[Symbol.asyncDispose]();
@@ -97,9 +97,9 @@ export class SharedMemory implements AsyncDisposable {
     }: Pick<ChannelJob, 'reduceScatter' | 'allGather' | 'bf16Pairs' | 'factor'> & { readonly queue: Queue },
   ): Promise<void> {
     const { size, chunkLength, signal } = context;
-    // Each rank checks that its predecessor is in the same op. On a mismatch it stays out, so no sum is wrong.
+    // Each rank checks that its predecessor is in the same op. On a mismatch it throws before it adds anything.
     // An op that reaches `gather` has passed that check in its first stage.
-    if (queue !== 'gather') await ringBarrier(context, 1);
+    if (queue !== 'gather') await ringBarrier(context, /* numSteps */ 1);
     const queues = [...this.#threads.keys()];
     const countChannels = (some: readonly Queue[]): number =>
       some.reduce((sum, each) => sum + this.#numThreadsOf(each), 0);
@@ -115,14 +115,14 @@ export class SharedMemory implements AsyncDisposable {
     const job: ChannelJob = { ...op, tensors, segments, slotLength, pieceLength, numChannels, channelsBefore };
     signal.throwIfAborted();
     const threads = this.#threads.get(queue)?.slice(0, numChannels) ?? [];
-    // Overlapping ops need a listener each.
+    // A signal registers the same function only once, so each of several overlapping ops needs its own wrapper.
     const cancel = (): void => this.#cancel();
     signal.addEventListener('abort', cancel);
     // The threads hold only addresses, so this reference keeps the tensors from being collected.
     tensorsInUse.add(parts);
     try {
       await context.trackLocalWait(async () =>
-        Math.max(0, ...(await this.#all(threads.map((thread) => thread.request({ run: job }))))),
+        Math.max(0, ...(await this.#awaitThreads(threads.map((thread) => thread.request({ run: job }))))),
       );
     } finally {
       tensorsInUse.delete(parts);
@@ -131,7 +131,7 @@ export class SharedMemory implements AsyncDisposable {
   }
 
   /** Returns the ms that each thread waited for peers. If one fails, it stops the others, then rejects. */
-  async #all(replies: readonly Promise<number>[]): Promise<number[]> {
+  async #awaitThreads(replies: readonly Promise<number>[]): Promise<number[]> {
     try {
       return await Promise.all(replies);
     } catch (error) {

@@ -37,7 +37,7 @@ export interface AeadResult {
  */
 export function runAead(message: AeadMessage, output: () => Buffer): AeadResult | null | Promise<AeadResult | null> {
   const openSsl = message.payload.length >= POOLED_FROM_BYTES ? loadOpenSsl() : null;
-  return openSsl === null ? nodeAead(message) : pooledAead(openSsl, message, output());
+  return openSsl === null ? nodeAead(message) : threadPoolAead(openSsl, message, output());
 }
 
 /** Works like `runAead` through `node:crypto`, which blocks the event loop and allocates its output. */
@@ -71,7 +71,7 @@ export function fastestCipher(): Cipher {
   const openSsl = loadOpenSsl();
   if (openSsl === null || !getCiphers().includes('aes-256-ocb')) return (fastest = 'aes-256-gcm');
   const [text, written] = [Buffer.alloc(POOLED_FROM_BYTES), new Int32Array(1)];
-  const fastestMs = (cipher: Cipher): number => {
+  const bestTrialMs = (cipher: Cipher): number => {
     const context = openSsl.create();
     try {
       const [key, nonce] = [Buffer.alloc(32), Buffer.alloc(12)];
@@ -87,7 +87,7 @@ export function fastestCipher(): Cipher {
       openSsl.free(context);
     }
   };
-  return (fastest = fastestMs('aes-256-ocb') < fastestMs('aes-256-gcm') ? 'aes-256-ocb' : 'aes-256-gcm');
+  return (fastest = bestTrialMs('aes-256-ocb') < bestTrialMs('aes-256-gcm') ? 'aes-256-ocb' : 'aes-256-gcm');
 }
 
 /** These are the return values of OpenSSL's functions, and the directions of EVP_CipherInit_ex. */
@@ -99,13 +99,14 @@ const GET_TAG = 0x10;
 const SET_TAG = 0x11;
 
 /** Encrypts a message with OpenSSL on a pool thread, or decrypts it if it has an authentication tag. */
-async function pooledAead(openSsl: OpenSsl, message: AeadMessage, output: Buffer): Promise<AeadResult | null> {
+async function threadPoolAead(openSsl: OpenSsl, message: AeadMessage, output: Buffer): Promise<AeadResult | null> {
   const { cipher, key, nonce, associatedData, header, payload, tag } = message;
   const { init, update, control, final } = openSsl;
   // OCB holds back an incomplete block, so the pool thread gets whole blocks and the last bytes go with the header.
   const bulkBytes = payload.length - (payload.length % BLOCK_BYTES);
   const rest = Buffer.concat([payload.subarray(bulkBytes), header]);
   const restOutput = Buffer.alloc(rest.length + BLOCK_BYTES);
+  // OpenSSL stores the number of bytes that each call has output here.
   const written = new Int32Array(new ArrayBuffer(4));
   const context = openSsl.create();
   if (context === null) check(STATUS.failed);
@@ -142,6 +143,7 @@ interface OpenSsl extends Readonly<Record<'free' | 'init' | 'update' | 'control'
   readonly create: () => unknown;
 }
 
+/** This is undefined before the first attempt to bind OpenSSL, and null if that failed. */
 let loaded: OpenSsl | null | undefined;
 
 /** Binds the OpenSSL inside Node, which exports its functions for add-ons. Returns null for a Node that does not. */

@@ -44,7 +44,7 @@ export async function connectGroup(bound: BoundLanes, options: ConnectGroupOptio
   }
   const { rank, endpoints, reducer = defaultReducer(), algorithm = 'auto' } = options;
   const size = endpoints.length;
-  const hosts = hostsOf(endpoints.map(([bulk = '']) => bulk));
+  const hosts = hostsOf(endpoints.map(([firstAddress = '']) => firstAddress));
   const transport = await zeromqTransport(bound, { ...options, peers: directPeers(hosts, rank) });
   const { local } = ringsOf(hosts, rank);
   const regions = local.map((member) => endpoints[member]?.[REGION_INDEX] ?? '');
@@ -62,13 +62,13 @@ export async function connectGroup(bound: BoundLanes, options: ConnectGroupOptio
   if (hasTwoLevels(hosts)) queues.push('gather');
   const openedMemory = await SharedMemory.open(local.indexOf(rank), regions, queues, threads).catch(() => null);
   try {
-    const threadCounts = await agree(setupGroup, options, openedMemory?.numThreads ?? 0);
+    const threadCounts = await exchangeSettings(setupGroup, options, openedMemory?.numThreads ?? 0);
     // A host uses shared memory only if all its ranks have opened it.
     const numThreads = Math.min(...local.map((member) => threadCounts[member] ?? 0));
     if (openedMemory !== null && numThreads > 0) memory = Object.assign(openedMemory, { numThreads });
     else await openedMemory?.[Symbol.asyncDispose]();
-    const numStreams = options.streams == null ? [1, 2, 4] : [options.streams];
-    const streams = numStreams.map((count) => Math.min(count, transport.maxStreams));
+    const streamCountsToTry = options.streams == null ? [1, 2, 4] : [options.streams];
+    const streams = streamCountsToTry.map((count) => Math.min(count, transport.maxStreams));
     const useStreams = (count: number): void => transport.useStreams(count);
     // If all ranks share memory, there is no algorithm to choose.
     const hasChoice = hosts.length > 1 || memory === null;
@@ -98,10 +98,10 @@ export async function connectGroup(bound: BoundLanes, options: ConnectGroupOptio
 }
 
 /**
- * Checks that all ranks have the same overrides, and returns each rank's number of shared-memory threads, which is 0 without it.
+ * Checks that all ranks have the same overrides, and returns each rank's number of shared-memory threads, or 0.
  * @throws CollectiveArgumentError if the overrides differ
  */
-async function agree(group: Group, overrides: PlanOverrides, numThreads: number): Promise<number[]> {
+async function exchangeSettings(group: Group, overrides: PlanOverrides, numThreads: number): Promise<number[]> {
   const { rank, size } = group;
   const { algorithm = 'auto', chunkBytes, streams } = overrides;
   // An automatic choice travels as the algorithm −1, or as 0 bytes or streams.

@@ -23,7 +23,7 @@ export interface DirectLinksOptions {
   /** The first message on each connection (HELLO), which identifies this rank. */
   readonly hello: FrameHeader;
   /** Authenticates or encrypts the messages (frames) of each connection. */
-  readonly seals: GroupGuard;
+  readonly groupGuard: GroupGuard;
   /** Counts messages on both ends, to detect an attacker who drops some. It is null unless they are encrypted. */
   readonly liveness: Liveness | null;
   /** Called when the connection to a peer closes. */
@@ -47,7 +47,7 @@ export interface DirectLinks extends Disposable {
 
 /** Connects to `peers`, each of which does the same with this rank. `bound` holds this rank's receiving sockets. */
 export function directLinks(bound: BoundLanes, options: DirectLinksOptions): DirectLinks {
-  const { rank, size, job, generation, peers, endpoints, sends, hello, seals, liveness, onDisconnect, onFailed } =
+  const { rank, size, job, generation, peers, endpoints, sends, hello, groupGuard, liveness, onDisconnect, onFailed } =
     options;
   const linkOf = new Map<string, { readonly push: PushLane; readonly inbox: Inbox }>();
   const waitingFor = new Set<string>();
@@ -58,6 +58,7 @@ export function directLinks(bound: BoundLanes, options: DirectLinksOptions): Dir
     return link;
   };
 
+  /** Registers the link in `linkOf` and `waitingFor`, connects, and sends this rank's HELLO. */
   async function connect(lane: Lane, peer: number): Promise<void> {
     const endpointIndex = endpointIndexOf(lane);
     const keys = bound.guard.pushOptions(endpoints[peer]?.[KEY_INDEX] ?? '');
@@ -65,8 +66,9 @@ export function directLinks(bound: BoundLanes, options: DirectLinksOptions): Dir
       lingerMs: 0,
       peerTimeoutMs: bound.peerTimeoutMs,
       keys,
-      protect: seals.sender(peer, endpointIndex),
+      protect: groupGuard.sender(peer, endpointIndex),
       onQueued: () => liveness?.sent(peer, endpointIndex),
+      // An idle connection repeats its HELLO once, so that the receiver notices if the last frame was lost.
       probe: bound.guard.mode === 'authenticated' ? hello : undefined,
     });
     linkOf.set(`${lane} ${peer}`, { push, inbox: new Inbox() });
@@ -80,10 +82,11 @@ export function directLinks(bound: BoundLanes, options: DirectLinksOptions): Dir
     }
   }
 
-  function read(lane: Lane): Promise<void> {
+  /** Routes a lane's frames to the peers' inboxes from here on, and resolves when every peer's HELLO has arrived. */
+  function startReading(lane: Lane): Promise<void> {
     const endpointIndex = endpointIndexOf(lane);
-    const inspector = (peer: number) => seals.inspector(peer, endpointIndex);
-    const decryptor = (peer: number) => seals.decryptor(peer, endpointIndex);
+    const inspector = (peer: number) => groupGuard.inspector(peer, endpointIndex);
+    const decryptor = (peer: number) => groupGuard.decryptor(peer, endpointIndex);
     const expected = { ranks: peers, job, generation, size, guard: bound.guard, inspector, decryptor };
     return new Promise((resolve, reject) => {
       void readLane(bound.direct[lane].pull, expected, {
@@ -107,9 +110,9 @@ export function directLinks(bound: BoundLanes, options: DirectLinksOptions): Dir
     });
   }
 
-  const pairs = LANES.flatMap((lane) => peers.map((peer) => connect(lane, peer)));
-  const greetings = peers.length === 0 ? [] : LANES.map(read);
-  const connected = Promise.all([...pairs, ...greetings]).then(() => undefined);
+  const hellosSent = LANES.flatMap((lane) => peers.map((peer) => connect(lane, peer)));
+  const hellosReceived = peers.length === 0 ? [] : LANES.map(startReading);
+  const connected = Promise.all([...hellosSent, ...hellosReceived]).then(() => undefined);
   // The group may fail before this promise is awaited, so its rejection must not count as unhandled.
   connected.catch(() => undefined);
   return {

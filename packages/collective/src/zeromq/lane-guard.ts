@@ -68,11 +68,12 @@ export async function laneGuard({ mode, onStranger }: LaneSecurity): Promise<Lan
   const members = new Promise<ReadonlySet<string>>((resolve) => (resolveMembers = resolve));
   const isEncrypted = mode === 'encrypted';
   const onUnproven = (): void => onStranger('no-keys');
+  // A peer proves that it owns its key with a password that is derived from both ranks' keys.
   // Passwords travel unencrypted, so in the mode `encrypted` each is single-use and worthless to an eavesdropper.
   const passwords = await passwordList({ keys: localKeys, admit: isMember, onUnproven, isSingleUse: isEncrypted });
   const curveList = isEncrypted ? await allowList(isMember) : null;
   let numConnections = 0;
-  const purposesInUse = new Set<string>();
+  const usedSenderIds = new Set<string>();
   return {
     mode,
     publicKey: localKeys.publicKey,
@@ -90,7 +91,7 @@ export async function laneGuard({ mode, onStranger }: LaneSecurity): Promise<Lan
     admit(identity) {
       if (!identity.keys.every(isPublicKey)) return null;
       resolveMembers(new Set(identity.keys));
-      return groupGuard(localKeys, identity, isEncrypted, purposesInUse);
+      return groupGuard(localKeys, identity, isEncrypted, usedSenderIds);
     },
     [Symbol.dispose]() {
       // This rejects the connections that are still waiting.
@@ -125,25 +126,32 @@ function plainGuard(onStranger: OnStranger): LaneGuard {
 }
 
 /** Derives a key for each job, generation, connection and direction, so that a frame is invalid in any other. */
-function groupGuard(localKeys: KeyPair, identity: GroupIdentity, isEncrypted: boolean, inUse: Set<string>): GroupGuard {
+function groupGuard(
+  localKeys: KeyPair,
+  identity: GroupIdentity,
+  isEncrypted: boolean,
+  usedSenderIds: Set<string>,
+): GroupGuard {
   const { job, generation, rank, keys } = identity;
   const label = isEncrypted ? 'circlet encrypted frame' : 'circlet frame';
-  const secret = (peer: number, from: number, to: number, endpointIndex: number): Buffer =>
+  const secret = (peer: number, { from, to }: { from: number; to: number }, endpointIndex: number): Buffer =>
     commonSecret(localKeys, keys[peer] ?? '', [label, job, generation, from, to, endpointIndex]);
   return {
     sender(peer, endpointIndex) {
-      const purpose = JSON.stringify([job, generation, rank, peer, endpointIndex]);
-      if (inUse.has(purpose)) {
+      const senderId = JSON.stringify([job, generation, rank, peer, endpointIndex]);
+      if (usedSenderIds.has(senderId)) {
         throw new CollectiveArgumentError(
           `rank ${rank} has used its sockets for generation ${generation} before; bind new ones`,
         );
       }
-      inUse.add(purpose);
-      if (isEncrypted) return frameEncryptor(secret(peer, rank, peer, endpointIndex), rank);
-      const sealer = frameSealer(secret(peer, rank, peer, endpointIndex));
+      usedSenderIds.add(senderId);
+      if (isEncrypted) return frameEncryptor(secret(peer, { from: rank, to: peer }, endpointIndex), rank);
+      const sealer = frameSealer(secret(peer, { from: rank, to: peer }, endpointIndex));
       return (header, payload) => [sealer.seal(header, payload), payload];
     },
-    inspector: (peer, endpointIndex) => (isEncrypted ? null : sealInspector(secret(peer, peer, rank, endpointIndex))),
-    decryptor: (peer, endpointIndex) => (isEncrypted ? frameDecryptor(secret(peer, peer, rank, endpointIndex)) : null),
+    inspector: (peer, endpointIndex) =>
+      isEncrypted ? null : sealInspector(secret(peer, { from: peer, to: rank }, endpointIndex)),
+    decryptor: (peer, endpointIndex) =>
+      isEncrypted ? frameDecryptor(secret(peer, { from: peer, to: rank }, endpointIndex)) : null,
   };
 }

@@ -84,22 +84,23 @@ export async function bindLanes(options: BindOptions = {}): Promise<BoundLanes> 
   if (context.ioThreads < maxStreams) context.ioThreads = maxStreams;
   const guard = await laneGuard(options.security ?? { mode: 'plain', onStranger: () => undefined });
   const open = async (lane: string, keys: object = guard.pullOptions): Promise<LaneSocket> => {
-    const bind = address(lane, host);
+    const bindAddress = freshAddress(lane, host);
     const pull = new Pull({
       linger: 0,
-      ipv6: isIPv6Address(bind),
+      ipv6: isIPv6Address(bindAddress),
       maxMessageSize: maxFrameBytes,
       ...heartbeat(HEARTBEAT_MS, peerTimeoutMs),
       ...keys,
     });
     const watch = watchConnections(pull, guard.onStranger);
-    await pull.bind(bind);
+    await pull.bind(bindAddress);
     return { pull, watch };
   };
   const bulk = await open('bulk');
   const urgent = await open('urgent');
   const direct = { bulk: await open('direct-bulk'), urgent: await open('direct-urgent') };
   const streams: LaneSocket[] = [];
+  // `bulk` is connection 1, so the additional ones are named from 2.
   while (streams.length < maxStreams - 1) streams.push(await open(`bulk-${streams.length + 2}`));
   const liveness = guard.curve === null ? null : (await open('liveness', guard.curve.pullOptions)).pull;
   const region = sharedMemory ? createRegion() : null;
@@ -128,7 +129,7 @@ export async function bindLanes(options: BindOptions = {}): Promise<BoundLanes> 
   };
 }
 
-function address(lane: string, host: string | undefined): string {
+function freshAddress(lane: string, host: string | undefined): string {
   if (host !== undefined) return tcpAddress(host, '*');
   return HAS_ABSTRACT_SOCKETS
     ? `ipc://@circlet-${process.pid}-${randomBytes(8).toString('hex')}-${lane}`

@@ -39,17 +39,18 @@ type Report = [rank: number, sent: [endpointIndex: number, count: number][]];
 
 interface Incoming {
   readonly peer: number;
+  /** The number of frames that the peer says it has sent on this connection. */
   reported: number;
   received: number;
   /** The number of heartbeat intervals for which a reported frame has been missing while nothing arrived. */
-  numStalls: number;
+  stalledTicks: number;
 }
 
 export function watchLiveness(options: LivenessOptions): Liveness {
   const { rank, pull, peers, peerTimeoutMs, onDisconnect, onWithheld } = options;
   const incoming = new Map<string, Incoming>();
   const incomingOf = (peer: number, endpointIndex: number): Incoming => {
-    const connection = incoming.get(`${peer} ${endpointIndex}`) ?? { peer, reported: 0, received: 0, numStalls: 0 };
+    const connection = incoming.get(`${peer} ${endpointIndex}`) ?? { peer, reported: 0, received: 0, stalledTicks: 0 };
     incoming.set(`${peer} ${endpointIndex}`, connection);
     return connection;
   };
@@ -62,7 +63,7 @@ export function watchLiveness(options: LivenessOptions): Liveness {
     }),
   );
 
-  async function report(peer: number): Promise<void> {
+  async function sendReport(peer: number): Promise<void> {
     const link = links.get(peer);
     // A socket takes one pending send at a time.
     if (link === undefined || link.isSending) return;
@@ -77,7 +78,7 @@ export function watchLiveness(options: LivenessOptions): Liveness {
     try {
       push.ipv6 = isIPv6Address(address);
       push.connect(address);
-      await report(peer);
+      await sendReport(peer);
     } catch (cause) {
       throw new ConnectError(rank, peer, messageOf(cause));
     }
@@ -92,11 +93,11 @@ export function watchLiveness(options: LivenessOptions): Liveness {
 
   // Stalls are counted in timer ticks, not by the clock, so that a blocked event loop does not blame its peers.
   const timer = setInterval(() => {
-    for (const peer of links.keys()) report(peer).catch(() => undefined);
+    for (const peer of links.keys()) sendReport(peer).catch(() => undefined);
     for (const connection of incoming.values()) {
       if (connection.received < connection.reported) {
-        const stalledMs = connection.numStalls * HEARTBEAT_MS;
-        connection.numStalls++;
+        const stalledMs = connection.stalledTicks * HEARTBEAT_MS;
+        connection.stalledTicks++;
         if (stalledMs >= peerTimeoutMs) onWithheld(connection.peer);
       }
     }
@@ -115,7 +116,7 @@ export function watchLiveness(options: LivenessOptions): Liveness {
     received(peer, endpointIndex) {
       const connection = incomingOf(peer, endpointIndex);
       connection.received++;
-      connection.numStalls = 0;
+      connection.stalledTicks = 0;
     },
     [Symbol.dispose]() {
       clearInterval(timer);

@@ -49,6 +49,7 @@ export async function readLane(socket: Pull, expected: Senders, listeners: PullL
       const header = acceptedHeader(parts, expected, inspectors);
       const [, payload] = parts;
       if (header === null) continue;
+      // An ABORT has its reason in `name`. A HELLO has the job in `name`, and the world size in `total`.
       if (header.kind === FRAME.ABORT) {
         listeners.aborted(header.rank, header.name);
       } else if (header.kind === FRAME.DATA && greeted.has(header.rank)) {
@@ -78,9 +79,9 @@ async function decrypt(
   { ranks, guard }: Senders,
   decryptors: ReadonlyMap<number, DecryptFrame | null | undefined>,
 ): Promise<Buffer[]> {
-  const [head = EMPTY, payload = EMPTY] = parts;
-  const sender = senderOf(head) ?? -1;
-  const frame = parts.length === 2 ? await decryptors.get(sender)?.(head, payload) : null;
+  const [headerBytes = EMPTY, payload = EMPTY] = parts;
+  const sender = senderOf(headerBytes) ?? -1;
+  const frame = parts.length === 2 ? await decryptors.get(sender)?.(headerBytes, payload) : null;
   if (frame) return [frame.header, frame.payload];
   guard.onStranger('forged');
   throw new FramesLostError(ranks.includes(sender) ? sender : (ranks[0] as number));
@@ -97,11 +98,11 @@ function acceptedHeader(
   { ranks, generation, guard: { mode, onStranger } }: Senders,
   inspectors: ReadonlyMap<number, SealInspector | null>,
 ): FrameHeader | null {
-  const [head = EMPTY, payload = EMPTY] = parts;
+  const [headerBytes = EMPTY, payload = EMPTY] = parts;
   let header: FrameHeader;
   try {
     if (parts.length !== 2) throw new ProtocolMessageError(`expected a frame of 2 parts, got ${parts.length}`);
-    header = decodeFrame(mode === 'authenticated' ? unsealed(head) : head);
+    header = decodeFrame(mode === 'authenticated' ? unsealed(headerBytes) : headerBytes);
   } catch (error) {
     if (mode !== 'authenticated') throw error;
     onStranger('junk');
@@ -112,9 +113,10 @@ function acceptedHeader(
     return null;
   }
   if (mode !== 'authenticated') return header;
-  // A forwarded ABORT names the rank that it started from, and not its sender.
+  // A forwarded ABORT names the rank that it started from, and not its sender. It travels only on the ring, where a
+  // socket has one possible sender.
   const sender = ranks.length === 1 ? (ranks[0] as number) : header.rank;
-  const verdict = inspectors.get(sender)?.inspect(head, payload) ?? 'forged';
+  const verdict = inspectors.get(sender)?.inspect(headerBytes, payload) ?? 'forged';
   // `next` is the expected frame. `lost` is a valid frame that shows that earlier ones are missing.
   if (verdict === 'next') return header;
   if (verdict === 'lost') throw new FramesLostError(sender);
@@ -131,6 +133,6 @@ function isHello(header: FrameHeader, { ranks, job, size }: Senders): boolean {
 function frameOf(header: FrameHeader, received: Buffer): Frame {
   // Small payloads share a block of Node's buffer pool, at any offset. Large ones are in ZeroMQ's own aligned memory.
   const ownsBuffer = received.byteLength === received.buffer.byteLength;
-  const payload = received.byteOffset % 4 === 0 ? received : Uint8Array.from(received);
+  const payload = received.byteOffset % Float32Array.BYTES_PER_ELEMENT === 0 ? received : Uint8Array.from(received);
   return { header, payload, free: () => (ownsBuffer ? freePayload(received) : undefined) };
 }

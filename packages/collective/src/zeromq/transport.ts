@@ -83,7 +83,8 @@ export async function zeromqTransport(bound: BoundLanes, options: ZeromqTranspor
       keys: bound.guard.pushOptions(keys[successor] ?? ''),
       protect: groupGuard.sender(successor, endpointIndex),
       onQueued: () => liveness?.sent(successor, endpointIndex),
-      probe: bound.guard.mode === 'authenticated' ? newHeader(FRAME.HELLO, rank, job) : undefined,
+      // An idle connection repeats its HELLO once, so that the receiver notices if the last frame was lost.
+      probe: bound.guard.mode === 'authenticated' ? controlHeader(FRAME.HELLO, rank, job) : undefined,
     });
     return { socket, push, inbox: new Inbox(), endpointIndex };
   };
@@ -108,15 +109,19 @@ export async function zeromqTransport(bound: BoundLanes, options: ZeromqTranspor
     sends.fail(error);
     // Each rank forwards the ABORT to its successor, so all ranks fail at once instead of timing out.
     const isRelayed = error instanceof GroupAbortedError;
-    const header = newHeader(FRAME.ABORT, isRelayed ? error.origin : rank, isRelayed ? error.reason : error.message);
+    const header = controlHeader(
+      FRAME.ABORT,
+      isRelayed ? error.origin : rank,
+      isRelayed ? error.reason : error.message,
+    );
     urgent.push.send(header, EMPTY).catch(() => undefined);
   };
   const reportLost = (peer: number): void => {
     if (!isClosed && !failure.signal.aborted) onLost(peer);
   };
   const graceTimers: NodeJS.Timeout[] = [];
-  const reportLostAfter = (peer: number, withinMs: number): void => {
-    graceTimers.push(setTimeout(() => reportLost(peer), withinMs));
+  const reportLostAfter = (peer: number, graceMs: number): void => {
+    graceTimers.push(setTimeout(() => reportLost(peer), graceMs));
   };
   const edge = ({ push, inbox }: RingConnection): Edge => ({
     send: (header, payload) => sends.send(push, header, payload),
@@ -139,8 +144,16 @@ export async function zeromqTransport(bound: BoundLanes, options: ZeromqTranspor
       onWithheld: (peer) => fail(new FramesLostError(peer)),
     });
   const direct = directLinks(bound, {
-    ...{ rank, size, job, generation, peers, endpoints, sends, seals: groupGuard, liveness },
-    hello: newHeader(FRAME.HELLO, rank, job),
+    rank,
+    size,
+    job,
+    generation,
+    peers,
+    endpoints,
+    sends,
+    groupGuard,
+    liveness,
+    hello: controlHeader(FRAME.HELLO, rank, job),
     onDisconnect: (peer) => reportLostAfter(peer, ABORT_GRACE_MS.successor),
     onFailed: (error) => {
       if (!isClosed) fail(error);
@@ -186,18 +199,19 @@ export async function zeromqTransport(bound: BoundLanes, options: ZeromqTranspor
   }
   return transport;
 
-  function newHeader(kind: number, from: number, name: string): FrameHeader {
+  /** `name` carries the job's ID in a HELLO, and the reason in an ABORT. */
+  function controlHeader(kind: number, from: number, name: string): FrameHeader {
     return { kind, generation, rank: from, sequence: 0, operation: 0, step: 0, offset: 0, total: size, name };
   }
 
   /** Connects to the successor and identifies this rank. */
   async function sendHello({ push, endpointIndex }: RingConnection): Promise<void> {
     // With two ranks the successor is also the predecessor, so its ABORT arrives directly.
-    const withinMs = size === 2 ? ABORT_GRACE_MS.predecessor : ABORT_GRACE_MS.successor;
-    push.onDisconnect(() => reportLostAfter(successor, withinMs));
+    const graceMs = size === 2 ? ABORT_GRACE_MS.predecessor : ABORT_GRACE_MS.successor;
+    push.onDisconnect(() => reportLostAfter(successor, graceMs));
     try {
       push.connect(endpoints[successor]?.[endpointIndex] ?? '');
-      await push.send(newHeader(FRAME.HELLO, rank, job), EMPTY);
+      await push.send(controlHeader(FRAME.HELLO, rank, job), EMPTY);
     } catch (cause) {
       throw new ConnectError(rank, successor, messageOf(cause));
     }
@@ -205,6 +219,7 @@ export async function zeromqTransport(bound: BoundLanes, options: ZeromqTranspor
 
   /** Starts reading a connection, and resolves when the predecessor has identified itself. */
   function receiveHello({ socket, inbox, endpointIndex }: RingConnection): Promise<void> {
+    // `onLast` fires when the socket's last accepted connection closes.
     socket.watch.onLast(() => reportLostAfter(predecessor, ABORT_GRACE_MS.predecessor));
     return new Promise((resolve, reject) => {
       const inspector = () => groupGuard.inspector(predecessor, endpointIndex);
