@@ -26,7 +26,7 @@ export interface Crash extends Activity {
 }
 
 /** Tells a child which of its file descriptors is the record. */
-const VARIABLE = 'CIRCLET_CRASH_RECORD_FD';
+const FD_VARIABLE = 'CIRCLET_CRASH_RECORD_FD';
 const MAX_BYTES = 16_384;
 const STARTING: Activity = { phase: 'starting', step: 0, lastCall: '', runningCalls: [] };
 
@@ -38,9 +38,9 @@ const activity = { ...STARTING, runningCalls: [] as string[] };
 
 /** Starts to record this process's activity, if its parent has asked for that. */
 export function startCrashRecord(): void {
-  if (process.env[VARIABLE] !== undefined) recordDescriptor = Number(process.env[VARIABLE]);
+  if (process.env[FD_VARIABLE] !== undefined) recordDescriptor = Number(process.env[FD_VARIABLE]);
   // This process's own children do not inherit the descriptor.
-  delete process.env[VARIABLE];
+  delete process.env[FD_VARIABLE];
 }
 
 /** Empties the record, so that a signal that this process sends itself does not count as a crash. */
@@ -92,12 +92,16 @@ export function spawnRecorded(
 ): RecordedProcess {
   const { stdio, env = process.env } = options;
   const file = openNameless();
-  const inherited = file === null ? {} : { stdio: [...stdio, file], env: { ...env, [VARIABLE]: String(stdio.length) } };
+  // An entry's index in `stdio` is its descriptor in the child.
+  const inherited =
+    file === null ? {} : { stdio: [...stdio, file], env: { ...env, [FD_VARIABLE]: String(stdio.length) } };
   const child = Object.assign(spawn(command, args, { ...options, ...inherited }), { crash: null as Crash | null });
+  // A child without a pid failed to start, and emits no `exit`.
   if (child.pid === undefined && file !== null) closeSync(file);
   child.once('exit', (code, exitSignal) => {
     const signal = exitSignal ?? faultOfExitCode(code);
     const lastActivity = file === null ? { ...STARTING, phase: 'unknown' } : readAndClose(file);
+    // The activity is null if the child has called `stopCrashRecord`.
     if (signal === null || lastActivity === null || STOP_SIGNALS.some((stop) => stop === signal)) return;
     child.crash = { pid: child.pid ?? 0, signal, ...lastActivity };
   });

@@ -15,7 +15,7 @@ export interface ProgressDisplay extends Disposable {
   readonly width: number;
   /** Throttles updates: returns true, and restarts the interval, if it last did so at least `intervalMs` ago. */
   isDue(intervalMs: number): boolean;
-  /** Replaces the progress lines in a terminal, and prints them elsewhere. In a terminal they must fit `width`. */
+  /** Replaces the progress lines in a terminal, where they must fit `width`. Any other stream gets them appended. */
   show(...lines: readonly string[]): void;
   /** Prints a line that stays, in place of the progress lines. */
   print(text: string): void;
@@ -32,7 +32,7 @@ export function progressDisplay(stream: ProgressStream, nowMs = (): number => pe
   const isTerminal = stream.isTTY === true;
   let shown: readonly string[] = [];
   let lastDueMs = -Infinity;
-  /** Moves the cursor to the first progress line. If the terminal has become narrower, a line may span several rows. */
+  /** Returns the escape code that moves the cursor to the first progress line. A narrowed terminal may wrap lines. */
   const toTop = (): string => {
     const columns = stream.columns || Infinity;
     const rows = shown.map((line) => Math.max(1, Math.ceil(stripVTControlCharacters(line).length / columns)));
@@ -84,16 +84,16 @@ export function phaseProgress(
   stream: ProgressStream,
   title: string,
   nowMs = (): number => performance.now(),
-): Disposable & { readonly onShare: (share: number) => void } {
+): Disposable & { readonly onShare: (fraction: number) => void } {
   const display = progressDisplay(stream, nowMs);
   const startMs = nowMs();
   // This starts the throttle's interval, so that the first line appears only after it.
   display.isDue(0);
   return {
-    onShare(share) {
-      if (share <= 0 || !display.isDue(display.isTerminal ? 500 : 10_000)) return;
-      const left = duration(((nowMs() - startMs) * (1 - share)) / share / 1000);
-      display.show(`${title}: ${Math.floor(100 * share)}%, ${left} left`.slice(0, display.width));
+    onShare(fraction) {
+      if (fraction <= 0 || !display.isDue(display.isTerminal ? 500 : 10_000)) return;
+      const left = duration(((nowMs() - startMs) * (1 - fraction)) / fraction / 1000);
+      display.show(`${title}: ${Math.floor(100 * fraction)}%, ${left} left`.slice(0, display.width));
     },
     [Symbol.dispose]: display[Symbol.dispose],
   };

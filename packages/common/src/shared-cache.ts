@@ -1,5 +1,6 @@
 // Several hosts may fill one cache at once. `flock` cannot keep them apart, because it succeeds on every node of some
-// Lustre, GPFS and NFS mounts. So each process writes a private draft and renames it, and a lock file only saves work.
+// Lustre, GPFS and NFS mounts. So each process writes its own temporary copy (a draft) and renames it.
+// A lock file only avoids duplicate work.
 import { createHash, randomBytes } from 'node:crypto';
 import { readFileSync, readlinkSync } from 'node:fs';
 import { mkdir, readdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';
@@ -12,21 +13,22 @@ import { isAlive } from './programs.ts';
 const STALE_MS = 60_000;
 const HEARTBEAT_MS = 5_000;
 const POLL_MS = 200;
+/** Matches an {@link ownerTag}: the PID namespace, the PID and a random suffix. */
 const OWNER_TAG = /\b([0-9a-f]{12})-(\d+)-[0-9a-f]{8}\b/;
 
 /** Returns a unique word for a file's name or contents, from which {@link hasOwnerEnded} can tell whether this process lives. */
 export function ownerTag(): string {
-  return `${pidSpace()}-${process.pid}-${randomBytes(4).toString('hex')}`;
+  return `${pidNamespace()}-${process.pid}-${randomBytes(4).toString('hex')}`;
 }
 
 /** Tells whether a text has the tag of a process that has ended. It is false for other hosts and containers. */
 export function hasOwnerEnded(text: string): boolean {
   const [, space, pid] = OWNER_TAG.exec(text) ?? [];
-  return space === pidSpace() && !isAlive(Number(pid));
+  return space === pidNamespace() && !isAlive(Number(pid));
 }
 
 /** Identifies the processes whose IDs mean the same as here. Host names alone repeat among containers. */
-function pidSpace(): string {
+function pidNamespace(): string {
   const hash = createHash('sha256').update(hostname());
   try {
     hash.update(readFileSync('/proc/sys/kernel/random/boot_id')).update(readlinkSync('/proc/self/ns/pid'));
@@ -70,8 +72,9 @@ export async function tryLock(path: string): Promise<AsyncDisposable | null> {
   await mkdir(dirname(path), { recursive: true });
   while (!(await createFile(path, text))) {
     const holder = await readLock(path);
-    // Another process may have replaced an abandoned lock already.
-    if (!(await isAbandoned(path, holder)) || (await readLock(path)) !== holder) return null;
+    if (!(await isAbandoned(path, holder))) return null;
+    // Another process may have replaced the abandoned lock already.
+    if ((await readLock(path)) !== holder) return null;
     await rm(path, { force: true });
   }
   const heartbeat = keepAlive(path);

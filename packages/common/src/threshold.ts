@@ -40,6 +40,7 @@ export function thresholdMetadata(threshold: Threshold | null): Record<string, s
 /** Reads what {@link thresholdMetadata} wrote, or returns null if it is absent. @throws SyntaxError if it is damaged */
 export function thresholdFromMetadata(metadata: Readonly<Record<string, unknown>> = {}): Threshold | null {
   const json = metadata[CALIBRATION_KEY];
+  // An entry that is not a string is damaged, and parsing '' throws the SyntaxError for it.
   return json === undefined ? null : parseThreshold(typeof json === 'string' ? json : '');
 }
 
@@ -57,8 +58,8 @@ const STORED_TRAINED_WARNING = 'The model was trained on some of these classes, 
 /** From this error rate on, a model cannot decide whether two images show the same thing. */
 const UNFIT_ERROR_RATE = 0.25;
 /**
- * This text is part of the stored format, so it must not change. Some stored thresholds with high error rates have the
- * warning and others lack it, and no field tells them apart.
+ * Only this prefix shows whether a stored threshold already has the warning of {@link unfitWarning}, so it must not
+ * change.
  */
 const STORED_UNFIT_PREFIX = 'This model is not fit for use';
 

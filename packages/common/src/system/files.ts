@@ -38,6 +38,7 @@ const MAX_RETRIES = 200;
 /** Windows refuses a rename while a reader or a virus scanner has the target, or a file of a moved folder, open. */
 function isRetryable(error: unknown, target: string): boolean {
   const { code = '' } = error as NodeJS.ErrnoException;
+  // A target that is an existing folder gives the same codes, but waiting would not help.
   return isWindows && ['EPERM', 'EACCES', 'EBUSY'].includes(code) && !isFolder(target);
 }
 
@@ -93,7 +94,7 @@ export function linkFolder(folder: string, link: string): void {
 
 const MAX_NAME_BYTES = 255;
 
-/** Follows a part `latest` of a path if it is a file that names a folder beside it. Any other text is returned as it is. */
+/** Turns `runs/latest/x` into `runs/NAME/x` if `latest` is a file that holds a folder's NAME. Other paths stay. */
 export function followLatest(path: string): string {
   const [, link, rest = ''] = /^(.*?[\\/]latest)([\\/].*)?$/.exec(path) ?? [];
   if (link === undefined) return path;
@@ -113,6 +114,7 @@ const NETWORK_DISKS = [0x6969, 0xff534d42, 0xfe534d42, 0x0bd00bd0, 0x47504653, 0
 /** Returns whether a path is known to lie on a file system that several hosts can mount. */
 export function isOnNetworkDisk(path: string): boolean {
   try {
+    // `>>> 0` reads the type as an unsigned 32-bit number.
     return process.platform === 'linux' && NETWORK_DISKS.includes(fs.statfsSync(path).type >>> 0);
   } catch {
     return false;
