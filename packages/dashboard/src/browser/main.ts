@@ -17,7 +17,7 @@ import { workers } from './panels/workers.ts';
 import { authorised, pageToken } from './token.ts';
 
 /** The texts for the states of the connection. `locked` means that the page lacks a valid access token. */
-const LINK: Readonly<Record<LinkState | 'over', string>> = {
+const CONNECTION_TEXTS: Readonly<Record<LinkState | 'over', string>> = {
   connecting: 'connecting …',
   live: 'live',
   lost: 'connection lost, trying again …',
@@ -28,13 +28,15 @@ const LINK: Readonly<Record<LinkState | 'over', string>> = {
 const page = pageState();
 const token = pageToken(location, history, sessionStorage);
 const announce = (text: string): void => setText(byId('spoken'), text);
-const colours = pageColours(() => drawn.forEach((one) => one.repaint()));
+// The callback runs when the theme changes.
+const colours = pageColours(() => canvasPanels.forEach((one) => one.repaint()));
 const plots = curves(colours, announce);
 // This panel plots the density of same-class and different-class similarities, with Circle loss's decision boundary.
-const pairs = circle(colours);
-const step = timeline(colours);
-const drawn = [plots, pairs, step];
+const similarityPlot = circle(colours);
+const stepTimeline = timeline(colours);
+const canvasPanels = [plots, similarityPlot, stepTimeline];
 const load = async (path: string): Promise<Blob> => {
+  // Without its leading slash, the path is relative to the page.
   const response = await fetch(path.slice(1), { headers: authorised(token.value) });
   if (!response.ok) throw new Error(`${path} answered ${response.status}`);
   return await response.blob();
@@ -47,15 +49,15 @@ interface Panel {
   readonly show: () => void;
 }
 
-const panel = (parts: readonly Part[], show: (of: typeof page) => void): Panel => ({ parts, show: () => show(page) });
+const panel = (parts: readonly Part[], show: (state: PageState) => void): Panel => ({ parts, show: () => show(page) });
 const panels: readonly Panel[] = [
   panel(['run', 'status', 'workers', 'steps', 'scores', 'rawPixels'], headline()),
   panel(['run', 'status'], buttons.show),
   panel(['steps', 'scores', 'verifications', 'markers', 'rawPixels', 'run'], plots.show),
   panel(['workers'], workers(buttons.drain)),
-  panel(['densities', 'boundary'], pairs.show),
+  panel(['densities', 'boundary'], similarityPlot.show),
   panel(['edges', 'workers'], ring()),
-  panel(['timeline'], step.show),
+  panel(['timeline'], stepTimeline.show),
   panel(['gallery'], gallery(load)),
   panel(['events'], events()),
   panel(['run'], footer()),
@@ -67,7 +69,7 @@ const draw = (): void => {
   stale.forEach(({ show }) => show());
   stale.clear();
 };
-const changed = (parts: readonly Part[]): void => {
+const scheduleRedraw = (parts: readonly Part[]): void => {
   if (stale.size === 0) requestAnimationFrame(draw);
   panels.filter((one) => one.parts.some((part) => parts.includes(part))).forEach((one) => stale.add(one));
 };
@@ -80,7 +82,7 @@ const onMessage = (message: FeedMessage): void => {
     // A new coordinator may serve another run or another version of this page, so the page reloads.
     if (sinceMs !== message.sinceMs) return location.reload();
   }
-  changed(page.apply(message));
+  scheduleRedraw(page.apply(message));
 };
 
 /** Returns the advice for a lost coordinator. It is built here, because the page can no longer ask for it. */
@@ -100,7 +102,7 @@ const connection = connect({
     // The coordinator exits when its run ends, so a lost connection is expected then.
     const hasEnded = page.live !== null && isOver(page.live.status.phase);
     const state = linkState === 'lost' && hasEnded ? 'over' : linkState;
-    setText(link, LINK[state]);
+    setText(link, CONNECTION_TEXTS[state]);
     setAttribute(link, 'data-state', state);
     setText(byId('rescue'), state === 'lost' ? failoverAdvice() : '');
     document.documentElement.classList.toggle('is-stale', state === 'lost');

@@ -22,10 +22,10 @@ const MARGIN = { left: 40, right: 12, top: 12, bottom: 38 };
 export function circle(colours: Colours): { show(page: PageState): void; repaint(): void } {
   const picture = element('div', { class: 'square', role: 'img' });
   const label = 'Step shown in the similarity plot';
-  const range = element('input', { type: 'range', min: 0, max: 0, value: 0, 'aria-label': label });
+  const slider = element('input', { type: 'range', min: 0, max: 0, value: 0, 'aria-label': label });
   const from = element('span', {}, '');
   const to = element('span', {}, '');
-  const scrub = element('div', { class: 'scrub' }, from, range, to);
+  const scrub = element('div', { class: 'scrub' }, from, slider, to);
   const kind = element('span');
   const means = [element('span'), element('span')] as const;
   const caption = element('p', { class: 'aside' }, kind, symbol('p'), means[0], symbol('n'), means[1]);
@@ -40,31 +40,32 @@ export function circle(colours: Colours): { show(page: PageState): void; repaint
   let frames: readonly PairDensity[] = [];
   let boundary: Boundary | null = null;
   let path: readonly (readonly [negative: number, positive: number])[] = [];
-  let isAtEnd = true;
-  let shown: PairDensity | null = null;
+  let followsLatest = true;
+  let paintedFrame: PairDensity | null = null;
 
-  const frameShown = (): PairDensity | undefined => frames[isAtEnd ? frames.length - 1 : Number(range.value)];
+  const selectedFrame = (): PairDensity | undefined => frames[followsLatest ? frames.length - 1 : Number(slider.value)];
   /** Paints the selected frame and fades it in over the previous one. */
   const showSelectedFrame = (): void => {
-    const next = frameShown();
-    if (next === undefined || next === shown) return;
+    const next = selectedFrame();
+    if (next === undefined || next === paintedFrame) return;
     setText(to, `step ${integer(next.step)}`);
-    setAttribute(range, 'aria-valuetext', `step ${next.step}`);
-    if (shown !== null && !reducedMotion.matches) {
-      paintDensity(previousLayer, shown, colours);
+    setAttribute(slider, 'aria-valuetext', `step ${next.step}`);
+    if (paintedFrame !== null && !reducedMotion.matches) {
+      paintDensity(previousLayer, paintedFrame, colours);
       currentLayer.animate({ opacity: [0, 1] }, { duration: FADE_MS, easing: 'ease-out' });
     }
     paintDensity(currentLayer, next, colours);
-    shown = next;
+    paintedFrame = next;
   };
-  range.addEventListener('input', () => {
-    isAtEnd = Number(range.value) === frames.length - 1;
+  slider.addEventListener('input', () => {
+    followsLatest = Number(slider.value) === frames.length - 1;
     showSelectedFrame();
   });
 
   const draw = (): void => {
     const { context, width, height } = canvas.clear();
-    const { least: minimum = -0.5 } = shown ?? {};
+    // Both axes run from `minimum` to 1. `x` and `y` map a similarity to pixels.
+    const { least: minimum = -0.5 } = paintedFrame ?? {};
     const side = Math.min(width - MARGIN.left - MARGIN.right, height - MARGIN.top - MARGIN.bottom);
     if (side <= 0) return;
     const x = (negative: number): number => MARGIN.left + (side * (negative - minimum)) / (1 - minimum);
@@ -93,8 +94,8 @@ export function circle(colours: Colours): { show(page: PageState): void; repaint
       for (const part of [picture, scrub, caption]) part.hidden = !hasFrames;
       empty.hidden = hasFrames;
       if (!hasFrames) return;
-      range.max = String(frames.length - 1);
-      if (isAtEnd) range.value = range.max;
+      slider.max = String(frames.length - 1);
+      if (followsLatest) slider.value = slider.max;
       setText(from, `step ${integer(frames[0]?.step ?? 0)}`);
       const [positives, negatives] = [steps.column('meanPositive'), steps.column('meanNegative')];
       const stride = Math.max(1, Math.floor(positives.length / PATH_POINTS));
@@ -102,19 +103,19 @@ export function circle(colours: Colours): { show(page: PageState): void; repaint
         index % stride === 0 || index === positives.length - 1 ? [[negatives[index] as number, positive] as const] : [],
       );
       const [negative = NaN, positive = NaN] = path.at(-1) ?? [];
-      const between = frameShown()?.between === 'classes' ? 'images and class weights' : 'images';
+      const between = selectedFrame()?.between === 'classes' ? 'images and class weights' : 'images';
       setText(kind, `Pairs of ${between}: `);
       setText(means[0], ` ${score(positive)}, `);
       const remark = boundary === null ? ' This loss has no decision boundary.' : '';
       setText(means[1], ` ${score(negative)} on average.${remark}`);
       picture.setAttribute(
         'aria-label',
-        `Density of similarity pairs of step ${frameShown()?.step ?? 0}. Mean similarity of positive pairs ${score(positive)}, of negative pairs ${score(negative)}; the target is 1 and 0.${boundary === null ? '' : ` The decision boundary is a circle of radius ${score(boundary.radius)} around the target.`}`,
+        `Density of similarity pairs of step ${selectedFrame()?.step ?? 0}. Mean similarity of positive pairs ${score(positive)}, of negative pairs ${score(negative)}; the target is 1 and 0.${boundary === null ? '' : ` The decision boundary is a circle of radius ${score(boundary.radius)} around the target.`}`,
       );
       redraw();
     },
     repaint() {
-      if (shown !== null) paintDensity(currentLayer, shown, colours);
+      if (paintedFrame !== null) paintDensity(currentLayer, paintedFrame, colours);
       draw();
     },
   };
@@ -129,6 +130,7 @@ type Scale = (value: number) => number;
 
 /** Decodes a frame and smooths it with a 1–2–1 kernel, because a batch has too few positives to show their density. */
 function cellsOf({ cells, bins }: PairDensity): Float32Array {
+  // `cells` is a [bins, bins] grid of bytes in base64, with s_p by row and s_n by column.
   const raw = Float32Array.from(atob(cells), (character) => character.charCodeAt(0) / 255);
   return smooth(smooth(raw, bins, 1), bins, bins);
 }
@@ -155,12 +157,12 @@ function paintDensity(canvas: HTMLCanvasElement, frame: PairDensity, colours: Co
     const low = Math.min(stops.length - 2, Math.floor(position));
     const fraction = position - low;
     const rowFromTop = bins - 1 - Math.floor(index / bins);
-    const pixel = 4 * (rowFromTop * bins + (index % bins));
+    const rgbaOffset = 4 * (rowFromTop * bins + (index % bins));
     const [a, b] = [stops[low] as number[], stops[low + 1] as number[]];
     for (let channel = 0; channel < 3; channel++) {
-      image.data[pixel + channel] = (a[channel] as number) * (1 - fraction) + (b[channel] as number) * fraction;
+      image.data[rgbaOffset + channel] = (a[channel] as number) * (1 - fraction) + (b[channel] as number) * fraction;
     }
-    image.data[pixel + 3] = 255;
+    image.data[rgbaOffset + 3] = 255;
   });
   context.putImageData(image, 0, 0);
 }
@@ -180,10 +182,10 @@ function drawAxes(context: CanvasRenderingContext2D, colours: Colours, x: Scale,
   context.stroke();
 }
 
-function drawBoundary(context: CanvasRenderingContext2D, colours: Colours, x: Scale, y: Scale, of: Boundary): void {
-  const radius = x(of.radius) - x(0);
+function drawBoundary(context: CanvasRenderingContext2D, colours: Colours, x: Scale, y: Scale, arc: Boundary): void {
+  const radius = x(arc.radius) - x(0);
   context.beginPath();
-  context.arc(x(of.centreNegative), y(of.centrePositive), radius, 0, 2 * Math.PI);
+  context.arc(x(arc.centreNegative), y(arc.centrePositive), radius, 0, 2 * Math.PI);
   context.fillStyle = withAlpha(colours.of('loss'), 0.07);
   context.fill();
   context.lineWidth = 2.5;

@@ -30,7 +30,9 @@ export function controls(token: PageToken, announce: (text: string) => void): Co
   let tokenFile = '';
   let isLocked = false;
   // Escape closes any dialog, so it is reopened while the page is locked.
-  dialog.addEventListener('close', () => isLocked && dialog.showModal());
+  dialog.addEventListener('close', () => {
+    if (isLocked) dialog.showModal();
+  });
   const button = (text: string, question: () => Confirmation): HTMLButtonElement => {
     const created = element('button', { type: 'button', disabled: true }, text);
     created.addEventListener('click', () => ask(question()));
@@ -52,14 +54,17 @@ export function controls(token: PageToken, announce: (text: string) => void): Co
   }));
   byId('controls').append(checkpoint, stop);
 
-  const field = (): { root: HTMLElement; input: HTMLInputElement } => {
+  const tokenField = (): { field: HTMLElement; input: HTMLInputElement } => {
     const input = element('input', { type: 'password', id: 'ask-token', autocomplete: 'off', spellcheck: 'false' });
     const hint =
       tokenFile === ''
         ? ["Use the token that this dashboard's readers were given (--metrics-token-file)."]
         : ["Print it on the run's host: ", element('code', {}, `cat ${tokenFile}`)];
     const label = element('label', { for: 'ask-token' }, 'Run token');
-    return { root: element('div', { class: 'field' }, label, input, element('p', { class: 'aside' }, ...hint)), input };
+    return {
+      field: element('div', { class: 'field' }, label, input, element('p', { class: 'aside' }, ...hint)),
+      input,
+    };
   };
   const open = (title: string, children: readonly Node[], focus: HTMLElement): void => {
     dialog.replaceChildren(element('h2', { id: 'ask-title' }, title), ...children);
@@ -67,7 +72,7 @@ export function controls(token: PageToken, announce: (text: string) => void): Co
     focus.focus();
   };
   const ask = (question: Confirmation, problem = ''): void => {
-    const { root, input } = field();
+    const { field, input } = tokenField();
     const needsToken = token.value === null;
     const no = element('button', { type: 'button', class: 'quiet' }, 'Cancel');
     const yes = element('button', { type: 'submit' }, question.yes);
@@ -76,7 +81,7 @@ export function controls(token: PageToken, announce: (text: string) => void): Co
       'form',
       {},
       element('p', {}, question.text),
-      ...(needsToken ? [root] : []),
+      ...(needsToken ? [field] : []),
       element('p', { class: 'problem', role: 'alert' }, problem),
       element('div', { class: 'row' }, no, yes),
     );
@@ -133,12 +138,12 @@ export function controls(token: PageToken, announce: (text: string) => void): Co
       });
     },
     unlock(problem, onToken) {
-      const { root, input } = field();
+      const { field, input } = tokenField();
       const form = element(
         'form',
         {},
         element('p', {}, "Enter the run's token to see this dashboard."),
-        root,
+        field,
         element('p', { class: 'problem', role: 'alert' }, problem),
         element('div', { class: 'row' }, element('button', { type: 'submit' }, 'Unlock')),
       );

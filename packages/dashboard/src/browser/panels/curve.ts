@@ -49,11 +49,11 @@ const MARKER_COLOURS: Readonly<Record<Marker['kind'], string>> = { lost: 'bad', 
 /** Creates a card with one metric over steps, a cursor for mouse and keys, and markers where the workers changed. */
 export function curve(options: CurveOptions): Curve {
   const { title, colour, colours, format, range, hasPoints = false, hasBand = false, announce } = options;
-  const value = element('span', { class: 'now' });
-  const at = element('span', { class: 'at' });
+  const valueLabel = element('span', { class: 'now' });
+  const stepLabel = element('span', { class: 'at' });
   const container = element('div', { class: 'plot', tabindex: 0, role: 'img' });
   const empty = element('p', { class: 'empty' }, options.empty);
-  const caption = element('figcaption', {}, element('h2', {}, title), at, value);
+  const caption = element('figcaption', {}, element('h2', {}, title), stepLabel, valueLabel);
   const root = element('figure', { class: 'card curve', 'data-curve': colour }, caption, container, empty);
   let data: CurveData = { steps: [], values: [], markers: [], span: [0, 1] };
   /** The newest data. `data` is what was last drawn. */
@@ -64,11 +64,11 @@ export function curve(options: CurveOptions): Curve {
   const updateReadout = (): void => {
     const index = plot?.cursor.idx ?? data.values.length - 1;
     const isAtCursor = plot?.cursor.idx !== null && plot?.cursor.idx !== undefined;
-    setText(value, isAtCursor ? format(data.values[index] ?? NaN) : format(lastValue));
+    setText(valueLabel, isAtCursor ? format(data.values[index] ?? NaN) : format(lastValue));
     const step = data.steps[index];
-    setText(at, isAtCursor && step !== undefined ? `step ${integer(step)}${markerAt(step)}` : '');
+    setText(stepLabel, isAtCursor && step !== undefined ? `step ${integer(step)}${nearbyMarkerText(step)}` : '');
   };
-  const markerAt = (step: number): string => {
+  const nearbyMarkerText = (step: number): string => {
     const reach = (data.steps.at(-1) ?? 0) / 100;
     const near = data.markers.find((marker) => Math.abs(marker.step - step) <= reach);
     return near === undefined ? '' : ` · ${near.text}`;
@@ -107,9 +107,10 @@ export function curve(options: CurveOptions): Curve {
           { ...axis, grid: { show: false }, size: 26, space: 70, values: (_u, ticks) => ticks.map(integer) },
           { ...axis, size: 46, space: 34, values: (_u, ticks) => ticks.map(shortTick) },
         ],
+        // Series 0 is the x axis. With a band, series 1 and 2 are its upper and lower edge.
         series: [
           {},
-          ...(hasBand ? [HIDDEN, HIDDEN] : []),
+          ...(hasBand ? [BAND_EDGE, BAND_EDGE] : []),
           {
             stroke: () => colours.of(colour),
             width: 1.75,
@@ -128,12 +129,12 @@ export function curve(options: CurveOptions): Curve {
   const looksUnchanged = ({ scales, width }: uPlot, next: CurveData): boolean => {
     const { markers, level, span, steps, values } = next;
     if (markers !== data.markers || level?.value !== data.level?.value) return false;
-    const [step = NaN, value = NaN, drawn = NaN] = [steps.at(-1), values.at(-1), data.steps.at(-1)];
+    const [step = NaN, value = NaN, drawnStep = NaN] = [steps.at(-1), values.at(-1), data.steps.at(-1)];
     const { x, y } = scales as Readonly<Record<'x' | 'y', { readonly min: number; readonly max: number }>>;
     const isWithinPixel = (a: number, b: number): boolean => Math.abs(a - b) < (x.max - x.min) / width;
     if (!isWithinPixel(span[0], data.span[0]) || !isWithinPixel(span[1], data.span[1])) return false;
-    if (hasPoints) return steps.length === data.steps.length && step === drawn && value === data.values.at(-1);
-    return isWithinPixel(step, drawn) && value >= y.min && value <= y.max;
+    if (hasPoints) return steps.length === data.steps.length && step === drawnStep && value === data.values.at(-1);
+    return isWithinPixel(step, drawnStep) && value >= y.min && value <= y.max;
   };
   const drawMarkers = (u: uPlot): void => {
     const { ctx } = u;
@@ -187,6 +188,7 @@ export function curve(options: CurveOptions): Curve {
     if (plot === null || last < 0) return;
     const from = plot.cursor.idx ?? last;
     const stride = Math.max(1, Math.round(last / 50));
+    // `next` is the cursor's new index, null to hide the cursor, or undefined for any other key.
     const next = { ArrowLeft: from - stride, ArrowRight: from + stride, Home: 0, End: last, Escape: null }[event.key];
     if (next === undefined) return;
     event.preventDefault();
@@ -233,7 +235,7 @@ function copied(data: CurveData): CurveData {
 }
 
 /** An invisible series that bounds the shaded band. */
-const HIDDEN: uPlot.Series = { width: 0, stroke: 'transparent', points: { show: false } };
+const BAND_EDGE: uPlot.Series = { width: 0, stroke: 'transparent', points: { show: false } };
 
 function sizeOf({ clientWidth, clientHeight }: HTMLElement): { width: number; height: number } {
   return { width: Math.max(120, clientWidth), height: Math.max(120, clientHeight) };

@@ -15,13 +15,13 @@ const PHASES: Readonly<Record<RunStatus['phase'], string>> = {
 
 /** Shows the run's name, phase, progress and key figures. `rawPixels` is the baseline Recall@1 without a network. */
 export function headline(): (page: PageState) => void {
-  const tab = document.querySelector('title') as HTMLTitleElement;
+  const tabTitle = document.querySelector('title') as HTMLTitleElement;
   const name = byId('run-name');
   const about = byId('run-about');
-  const state = element('span', { class: 'pill' });
-  const done = element('div', { class: 'done' });
+  const phaseBadge = element('span', { class: 'pill' });
+  const barFill = element('div', { class: 'done' });
   const attributes = { class: 'bar', role: 'progressbar', 'aria-label': 'Steps trained', 'aria-valuemin': 0 };
-  const bar = element('div', attributes, done);
+  const bar = element('div', attributes, barFill);
   const progressText = element('p', { class: 'along' });
   byId('progress').append(bar, progressText);
   const figures = new Map(
@@ -32,7 +32,7 @@ export function headline(): (page: PageState) => void {
       return [title, { value, note }] as const;
     }),
   );
-  const show = (title: string, value: string, note = ''): void => {
+  const showFigure = (title: string, value: string, note = ''): void => {
     const found = figures.get(title);
     if (found === undefined) return;
     setText(found.value, value);
@@ -42,15 +42,18 @@ export function headline(): (page: PageState) => void {
     if (live === null) return;
     const { run, status } = live;
     setText(name, run?.name ?? 'Waiting for the run');
-    if (state.parentNode === null) name.after(state);
-    setText(state, status.stopping && status.phase === 'training' ? 'stopping after this step' : PHASES[status.phase]);
-    setAttribute(state, 'data-phase', status.phase);
+    if (phaseBadge.parentNode === null) name.after(phaseBadge);
+    setText(
+      phaseBadge,
+      status.stopping && status.phase === 'training' ? 'stopping after this step' : PHASES[status.phase],
+    );
+    setAttribute(phaseBadge, 'data-phase', status.phase);
     setText(about, aboutText(live));
-    setText(tab, `${run === null ? '' : `${run.name} · `}${PHASES[status.phase]} · Circlet`);
+    setText(tabTitle, `${run === null ? '' : `${run.name} · `}${PHASES[status.phase]} · Circlet`);
     const total = run?.totalSteps ?? 0;
     const fraction = total === 0 ? 0 : Math.min(1, status.steps / total);
     // Three decimals are finer than a pixel of the bar.
-    done.style.transform = `scaleX(${fraction.toFixed(3)})`;
+    barFill.style.transform = `scaleX(${fraction.toFixed(3)})`;
     setAttribute(bar, 'aria-valuemax', String(total));
     setAttribute(bar, 'aria-valuenow', String(status.steps));
     setAttribute(bar, 'aria-valuetext', `${status.steps} of ${total} steps`);
@@ -62,17 +65,25 @@ export function headline(): (page: PageState) => void {
         : `step ${integer(status.steps)} of ${integer(total)} · epoch ${status.epoch.toFixed(1)} of ${Number(epochs.toFixed(1))} · generation ${status.generation}`,
     );
     const last = (column: 'loss' | 'learningRate' | 'imagesPerSecond'): number => steps.column(column).at(-1) ?? NaN;
-    show('Loss', figure(last('loss')), run === null ? '' : lossNote(steps.column('loss')));
+    showFigure('Loss', figure(last('loss')), run === null ? '' : lossNote(steps.column('loss')));
     const recall = live.scores.columns.recallAt1.at(-1) ?? NaN;
-    show('Recall@1', score(recall), live.rawPixels === null ? 'validation' : `raw pixels ${score(live.rawPixels)}`);
-    show('Images per second', figure(last('imagesPerSecond')), run === null ? '' : `${integer(run.images)} per step`);
-    show('Learning rate', figure(last('learningRate')));
+    showFigure(
+      'Recall@1',
+      score(recall),
+      live.rawPixels === null ? 'validation' : `raw pixels ${score(live.rawPixels)}`,
+    );
+    showFigure(
+      'Images per second',
+      figure(last('imagesPerSecond')),
+      run === null ? '' : `${integer(run.images)} per step`,
+    );
+    showFigure('Learning rate', figure(last('learningRate')));
     const numOf = (state: WorkerState): number => live.workers.filter((worker) => worker.state === state).length;
     const lost = numOf('lost');
     // After the run has ended the workers exit one by one, so their count means nothing.
-    if (isOver(status.phase)) show('Workers', '–', 'all have left');
-    else show('Workers', integer(numOf('training')), lost > 0 ? `${plural(lost, 'worker')} lost` : 'training');
-    show('Time left', timeLeft(status, total), checkpointNote(status));
+    if (isOver(status.phase)) showFigure('Workers', '–', 'all have left');
+    else showFigure('Workers', integer(numOf('training')), lost > 0 ? `${plural(lost, 'worker')} lost` : 'training');
+    showFigure('Time left', timeLeft(status, total), checkpointNote(status));
   };
 }
 
