@@ -48,11 +48,11 @@ let hasOneDnnOps: boolean | undefined;
 /** Tells whether oneDNN is turned on, and this build of TensorFlow has its ops. */
 export function usesOneDnn({ api, context }: Runtime): boolean {
   if (process.arch !== 'x64' || process.env['TF_ENABLE_ONEDNN_OPTS'] !== '1') return false;
-  const probe = (): boolean => {
+  const createOneDnnOp = (): boolean => {
     api.TFE_DeleteOp(checked(api, 'oneDNN', (status) => api.TFE_NewOp(context, '_MklLayerNorm', status)));
     return true;
   };
-  hasOneDnnOps ??= tryOr(probe, false);
+  hasOneDnnOps ??= tryOr(createOneDnnOp, false);
   return hasOneDnnOps;
 }
 
@@ -104,9 +104,14 @@ export function startRuntime(options: RuntimeOptions): Runtime {
   const { api, version, allowTf32 } = openLibrary(directory, effectiveLogLevel(options));
   // Only NVIDIA's libraries read NVIDIA_TF32_OVERRIDE. The matrix products that XLA generates obey TensorFlow's own switch.
   const wantsTf32 = options.tf32 === true && process.env['NVIDIA_TF32_OVERRIDE'] !== '0';
+  // This sets the switch, and returns false if the build has none.
   const hasTf32Switch = allowTf32(wantsTf32);
   const gpu = selectedDevice()?.gpu;
-  enableXlaCache(version, undefined, gpu == null ? undefined : { ...gpu, tf32: wantsTf32, directory });
+  enableXlaCache(
+    version,
+    /* cache: the default folder */ undefined,
+    gpu == null ? undefined : { ...gpu, tf32: wantsTf32, directory },
+  );
   const blockingThreads = threadBudget(maxBlockedThreads(process.env['UV_THREADPOOL_SIZE']));
   const configProto = encodeConfigProto(options);
   const contextOptions = api.TFE_NewContextOptions();
@@ -124,7 +129,7 @@ export function startRuntime(options: RuntimeOptions): Runtime {
     context,
     version,
     devices,
-    emulatesBf16: options.emulateBf16 ?? !(cuda !== null || processorHasBf16()),
+    emulatesBf16: options.emulateBf16 ?? (cuda === null && !processorHasBf16()),
     hasUnwantedTf32: !wantsTf32 && !hasTf32Switch && (cuda?.capability ?? 0) >= FIRST_TF32_CAPABILITY,
     configProto,
     options,

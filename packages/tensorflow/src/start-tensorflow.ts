@@ -22,6 +22,7 @@ const MAX_LOG_LINES = 8;
 
 /** Finds the TensorFlow build for the selected device. @throws RuntimeMissingError */
 export function locateTensorflow(): RuntimeLocation {
+  // `gpu` is null if the CPU was selected. If nothing was selected, the choice is left to TensorFlow.
   return locateRuntime(undefined, { forCpu: selectedDevice()?.gpu === null });
 }
 
@@ -58,6 +59,7 @@ export function startTensorflow({ directory, threads, deterministic, tf32 }: Sta
  * because `startRuntime` turns it off through that variable.
  */
 export function mayUseTf32(): boolean {
+  // The GPUs that have bf16 are the ones that have TF32.
   return gpuHasBf16(selectedDevice()?.gpu?.capability ?? null) && process.env['NVIDIA_TF32_OVERRIDE'] !== '0';
 }
 
@@ -86,6 +88,7 @@ function diagnose(gpu: Gpu, directory: string): GpuUnusableError {
 
 /** Picks the warnings, the errors and the notes about unusable libraries and GPUs out of TensorFlow's log. */
 function gpuProblemsIn(log: string): string[] {
+  // A line is "[date time: ]<severity> … file.cc:12] text", with the severity Info, Warning, Error or Fatal.
   const problems = [...log.matchAll(/^(?:[\d-]+ [\d:.]+: )?([IWEF])[\d ][^\]\n]*\] (.*)$/gm)]
     .filter(([, severity, text = '']) => severity !== 'I' || /^(Could not (load|find)|Ignoring visible)/.test(text))
     .map(([, , text = '']) => readable(text.replace(/; LD_LIBRARY_PATH:.*|\. Please make sure .*/, ''), 400));

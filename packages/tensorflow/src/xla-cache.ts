@@ -37,7 +37,8 @@ export function enableXlaCache(version: string, cache: string = cacheDirectory()
   const description = gpu === undefined ? cpuDescription : `${cpuDescription} ${describeGpu(gpu)}`;
   const hash = createHash('sha256').update(description).digest('hex').slice(0, 12);
   const directory = join(cache, 'tensorflow', `loops-${version}-${process.arch}-${hash}`);
-  if (isUsable(directory)) {
+  const isUsable = createAndPrune(directory);
+  if (isUsable) {
     const devices = `--tf_xla_persistent_cache_device_types=${gpu === undefined ? 'CPU' : 'CPU,GPU'}`;
     process.env['TF_XLA_FLAGS'] = `${flags} ${devices} --tf_xla_persistent_cache_directory=${directory}`.trim();
   }
@@ -52,7 +53,7 @@ function describeGpu({ name, capability, tf32, directory }: GpuTarget): string {
 }
 
 /** Creates the folder, and removes old and truncated entries. It returns false if the folder cannot be used. */
-function isUsable(directory: string): boolean {
+function createAndPrune(directory: string): boolean {
   // TF_XLA_FLAGS is split at whitespace. If environment variables are not UTF-8, only printable ASCII is safe.
   const unsafeCharacter = HAS_UTF8_ENVIRONMENT ? /\s/ : /[^!-~]/;
   if (unsafeCharacter.test(directory)) return false;

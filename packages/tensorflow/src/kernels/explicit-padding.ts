@@ -24,7 +24,7 @@ export function explicitPaddingKernels(): void {
       const explicit = kernelFunction(wrap(original));
       return (call) => (hasNumericPadding(call.attrs) ? explicit(call) : original(call));
     });
-  const valid = (
+  const runUnpadded = (
     original: tf.KernelFunc,
     inputs: tf.NamedTensorInfoMap,
     attributes: tf.NamedAttrMap,
@@ -33,54 +33,60 @@ export function explicitPaddingKernels(): void {
 
   for (const [forward, inputGradient, filterGradient] of CONVOLUTIONS) {
     replace(forward, (original) => ({ x, filter }, attributes, backend) => {
-      const info = convolution((x as tf.TensorInfo).shape, (filter as tf.TensorInfo).shape, attributes);
+      const info = convolutionPadding((x as tf.TensorInfo).shape, (filter as tf.TensorInfo).shape, attributes);
       const inputs = { x: tf.pad(x as tf.Tensor, info.padding), filter: filter as tf.TensorInfo };
-      return valid(original, inputs, attributes, backend);
+      return runUnpadded(original, inputs, attributes, backend);
     });
     replace(inputGradient, (original) => ({ dy, filter }, attributes, backend) => {
       const shape = attributes['inputShape'] as number[];
-      const { padding, paddedShape } = convolution(shape, (filter as tf.TensorInfo).shape, attributes);
+      const { padding, paddedShape } = convolutionPadding(shape, (filter as tf.TensorInfo).shape, attributes);
       const inputs = { dy: dy as tf.TensorInfo, filter: filter as tf.TensorInfo };
       return removePadding(
-        valid(original, inputs, { ...attributes, inputShape: paddedShape }, backend),
+        runUnpadded(original, inputs, { ...attributes, inputShape: paddedShape }, backend),
         padding,
         shape,
       );
     });
     replace(filterGradient, (original) => ({ x, dy }, attributes, backend) => {
-      const info = convolution((x as tf.TensorInfo).shape, attributes['filterShape'] as number[], attributes);
-      return valid(original, { x: tf.pad(x as tf.Tensor, info.padding), dy: dy as tf.TensorInfo }, attributes, backend);
+      const info = convolutionPadding((x as tf.TensorInfo).shape, attributes['filterShape'] as number[], attributes);
+      return runUnpadded(
+        original,
+        { x: tf.pad(x as tf.Tensor, info.padding), dy: dy as tf.TensorInfo },
+        attributes,
+        backend,
+      );
     });
   }
   replace(tf.MaxPool, (original) => ({ x }, attributes, backend) => {
-    const { padding } = pooling((x as tf.TensorInfo).shape, attributes);
-    return valid(original, { x: tf.pad(x as tf.Tensor, padding, MAX_POOL_PADDING) }, attributes, backend);
+    const { padding } = poolPadding((x as tf.TensorInfo).shape, attributes);
+    return runUnpadded(original, { x: tf.pad(x as tf.Tensor, padding, MAX_POOL_PADDING) }, attributes, backend);
   });
   replace(tf.MaxPoolGrad, (original) => ({ dy, input, output }, attributes, backend) => {
     const { shape } = input as tf.TensorInfo;
-    const { padding } = pooling(shape, attributes);
+    const { padding } = poolPadding(shape, attributes);
     const inputs = {
       dy: dy as tf.TensorInfo,
       input: tf.pad(input as tf.Tensor, padding, MAX_POOL_PADDING),
       output: output as tf.TensorInfo,
     };
-    return removePadding(valid(original, inputs, attributes, backend), padding, shape);
+    return removePadding(runUnpadded(original, inputs, attributes, backend), padding, shape);
   });
-  // tfjs leaves the padding out of the average, like PyTorch's `count_include_pad=False`.
+  // tfjs leaves the padding out of the average, like PyTorch's `count_include_pad=False`. So an average that includes
+  // the zeros is divided by the fraction of its window that lies inside the image.
   replace(tf.AvgPool, (original) => ({ x }, attributes, backend) => {
     const { shape } = x as tf.TensorInfo;
-    const { padding } = pooling(shape, attributes);
-    const average = valid(original, { x: tf.pad(x as tf.Tensor, padding) }, attributes, backend);
-    const fraction = fractionInside(shape, padding, (ones) => valid(original, { x: ones }, attributes, backend));
+    const { padding } = poolPadding(shape, attributes);
+    const average = runUnpadded(original, { x: tf.pad(x as tf.Tensor, padding) }, attributes, backend);
+    const fraction = fractionInside(shape, padding, (ones) => runUnpadded(original, { x: ones }, attributes, backend));
     return tf.div(average, fraction);
   });
   replace(tf.AvgPoolGrad, (original) => ({ dy, input }, attributes, backend) => {
     const { shape } = input as tf.TensorInfo;
-    const { padding } = pooling(shape, attributes);
+    const { padding } = poolPadding(shape, attributes);
     const pool = tf.getKernel(tf.AvgPool, BACKEND_NAME).kernelFunc;
-    const fraction = fractionInside(shape, padding, (ones) => valid(pool, { x: ones }, attributes, backend));
+    const fraction = fractionInside(shape, padding, (ones) => runUnpadded(pool, { x: ones }, attributes, backend));
     const inputs = { dy: tf.div(dy as tf.Tensor, fraction), input: tf.pad(input as tf.Tensor, padding) };
-    return removePadding(valid(original, inputs, attributes, backend), padding, shape);
+    return removePadding(runUnpadded(original, inputs, attributes, backend), padding, shape);
   });
 }
 
@@ -95,7 +101,7 @@ interface Padded {
   readonly paddedShape: number[];
 }
 
-function convolution(
+function convolutionPadding(
   inputShape: readonly number[],
   filterShape: readonly number[],
   attributes: tf.NamedAttrMap,
@@ -111,7 +117,7 @@ function convolution(
   return paddedBy(inputShape, info.padInfo);
 }
 
-function pooling(inputShape: readonly number[], attributes: tf.NamedAttrMap): Padded {
+function poolPadding(inputShape: readonly number[], attributes: tf.NamedAttrMap): Padded {
   const info = tf.backend_util.computePool2DInfo(
     inputShape as [number, number, number, number],
     attributes['filterSize'] as [number, number],

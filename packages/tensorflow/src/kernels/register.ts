@@ -50,6 +50,7 @@ export function registerKernels(runtime: Runtime, tfjs: TfjsBackend, functions: 
     const strides = attrs['strides'] ?? (attrs['begin'] as number[]).map(() => 1);
     return original({ ...call, attrs: { ...attrs, strides } });
   });
+  // Each of these wraps the kernels that are registered before it, so the last one sees a call first.
   depthwiseKernels();
   stridedPointwiseKernels();
   explicitPaddingKernels();
@@ -66,6 +67,7 @@ function secondsUntilKernel(runtime: Runtime, tfjs: TfjsBackend): Kernel {
     if (trace === undefined || gpusOf(runtime).length > 0 || isDeterministic) return tf.scalar(NaN);
     const { graph } = trace;
     const [id] = backend.getInputTensorIds([x as tf.TensorInfo]);
+    // Each op has no inputs or attributes, and one output. The last argument is a control dependency.
     const [begin] = graph.add('Timestamp', [], [], 1);
     const [end] = graph.add('Timestamp', [], [], 1, [operationOf(trace.node(id as number))]);
     // The subtraction needs float64, because float32 resolves the time since 1970 only to minutes.
@@ -143,6 +145,7 @@ const unsortedSegmentSum: Kernel = ({ x, segmentIds }, attributes, backend) => {
 /** TensorFlow's depthwise kernel ignores its `dilations`, so a dilated convolution is composed of undilated ones. */
 function depthwiseKernels(): void {
   const dilated = kernelFunction(({ x, filter }, attributes) => {
+    // A depthwise filter [H, W, C, multiplier] equals a filter [H, W, 1, C · multiplier] with C groups.
     const [height, width, groups] = (filter as tf.Tensor4D).shape;
     return conv2d(x as tf.Tensor4D, tf.reshape(filter as tf.Tensor, [height, width, 1, -1]), {
       stride: 1,

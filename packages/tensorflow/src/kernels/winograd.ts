@@ -16,7 +16,7 @@ type Operands = readonly [tf.Tensor4D, tf.Tensor4D];
 
 /** Describes how a convolution, its input gradient or its filter gradient is computed with Winograd's algorithm. */
 interface ConvolutionKernel {
-  readonly operands: readonly [string, string];
+  readonly operandNames: readonly [string, string];
   filterShape(operands: Operands, attributes: tf.NamedAttrMap): readonly number[];
   /**
    * The index of the operand that must be computed before any of Winograd's transforms starts. Without that wait,
@@ -34,7 +34,7 @@ interface ConvolutionKernel {
 
 const KERNELS: Readonly<Record<string, ConvolutionKernel>> = {
   [tf.Conv2D]: {
-    operands: ['x', 'filter'],
+    operandNames: ['x', 'filter'],
     filterShape: ([, filter]) => filter.shape,
     awaited: 0,
     compute: (fused, [x, filter]) => convolution(fused, x, filter),
@@ -42,7 +42,7 @@ const KERNELS: Readonly<Record<string, ConvolutionKernel>> = {
     combine: (results) => tf.concat(results),
   },
   [tf.Conv2DBackpropInput]: {
-    operands: ['dy', 'filter'],
+    operandNames: ['dy', 'filter'],
     filterShape: ([, filter]) => filter.shape,
     awaited: 0,
     compute: (fused, [dy, filter]) => inputGradient(fused, dy, filter),
@@ -50,7 +50,7 @@ const KERNELS: Readonly<Record<string, ConvolutionKernel>> = {
     combine: (results) => tf.concat(results),
   },
   [tf.Conv2DBackpropFilter]: {
-    operands: ['x', 'dy'],
+    operandNames: ['x', 'dy'],
     filterShape: (_, { filterShape }) => filterShape as number[],
     awaited: 1,
     compute: (fused, [x, dy]) => filterGradient(fused, x, dy),
@@ -94,7 +94,7 @@ function winogradConvolution(
   direct: tf.KernelFunc,
 ): tf.Tensor | null {
   const trace = tfjs.activeProgram()?.trace;
-  const tensorOperands = kernel.operands.map((name) => inputs[name]) as unknown as Operands;
+  const tensorOperands = kernel.operandNames.map((name) => inputs[name]) as unknown as Operands;
   const filterShape = kernel.filterShape(tensorOperands, attrs);
   if (trace === undefined || !isSuitable(tensorOperands[0].shape, filterShape, attrs)) return null;
   // A frozen graph (with constant weights) prepares a direct convolution's filter once. For a single image, that beats
@@ -102,6 +102,7 @@ function winogradConvolution(
   if (trace.isFrozen && tensorOperands[0].shape[0] === 1) return null;
   const { backend } = tfjs;
   const nodesOf = (tensors: readonly tf.Tensor[]) => backend.getInputTensorIds(tensors).map((id) => trace.node(id));
+  // Under mixed precision this casts the operands to 16 bits, which rules Winograd out.
   const nodes = trace.operands('Conv2D', nodesOf(tensorOperands));
   if (nodes.some(({ dtype }) => dtype !== DT.FLOAT)) return null;
   const tensorOf = (node: GraphNode) => backend.createOutputTensor(trace.register(node));
@@ -111,13 +112,14 @@ function winogradConvolution(
   const [, , channels = 0, outputs = 0] = filterShape;
   const size = [images, height, width, channels, outputs] as const;
   const key = size.join('x');
+  // Each size is timed with both algorithms later, together with its gradients if the graph computes any.
+  // `directConvolutions` lists the sizes at which direct won.
   const hasGradients = kernel !== KERNELS[tf.Conv2D] || trace.tileableConvolutions.get(key)?.hasGradients === true;
-  // Sizes that Winograd can tile are timed with both algorithms later. `directConvolutions` lists where direct won.
   trace.tileableConvolutions.set(key, { size, hasGradients });
   // A running graph can be aborted only between ops, so both algorithms split a large batch into the same groups.
   const computeDirect = ([first, second]: Operands): tf.Tensor =>
     direct({
-      inputs: { [kernel.operands[0]]: first, [kernel.operands[1]]: second },
+      inputs: { [kernel.operandNames[0]]: first, [kernel.operandNames[1]]: second },
       attrs: { ...attrs, inputShape: [first.shape[0], height, width, channels] },
       backend,
     }) as tf.Tensor;
@@ -139,14 +141,14 @@ function winogradConvolution(
     if (groups.length === 1) return computeGroup(operands);
     return kernel.combine(groups.map(([begin, count]) => computeGroup(kernel.sliceImages(operands, begin, count))));
   };
-  // The trace counts the FLOPs of a direct convolution, so that its total does not depend on the algorithm.
+  // The trace counts a direct convolution's FLOPs, 2 · B·H·W · filter size, whichever algorithm runs.
   const flops =
     (2 * numElements(tensorOperands[0].shape) * numElements(filterShape)) / (tensorOperands[0].shape[3] ?? 1);
   return tf.tidy(() => trace.countedAs(flops, () => trace.fp32Scope(compute)));
 }
 
 function isSuitable(
-  [, rows, columns]: readonly [number, number, number, number],
+  [, mapHeight, mapWidth]: readonly [number, number, number, number],
   [height, width, channels = 0, outputs = 0]: readonly number[],
   attributes: tf.NamedAttrMap,
 ): boolean {
@@ -156,7 +158,7 @@ function isSuitable(
     height === 3 &&
     width === 3 &&
     Math.min(channels, outputs) >= MIN_CHANNELS &&
-    Math.min(rows, columns) >= MIN_SIDE &&
+    Math.min(mapHeight, mapWidth) >= MIN_SIDE &&
     isOne(strides) &&
     isOne(dilations) &&
     pad === 'same' &&

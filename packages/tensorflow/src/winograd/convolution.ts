@@ -10,8 +10,11 @@ import { alongAxis, inputAxis, inputGradientAxis, outputAxis, outputGradientAxis
  * filter w and their product. Both gradients are transposes of it, so they share one transform of the output's
  * gradient and need as few multiplications.
  *
- * Shapes: B = images, H × W = feature map, P × Q = tiles, M = 4 and N = 6 are the sides of an output and an input tile,
- * C or I = input channels, K or O = output channels.
+ * Shapes: H × W = feature map, P × Q = tiles down and across, M = 4 and N = 6 are the sides of an output and an input
+ * tile, C or I = input channels, K or O = output channels. In a shape, B is the batch size and not the matrix.
+ *
+ * Each transform takes two passes, one for each spatial axis, and `halfTransformed` lies between them. The reshape
+ * before a pass merges the axes that it leaves alone.
  */
 
 /**
@@ -34,8 +37,8 @@ export function imageGroups(
   [images, height, width]: readonly [number, number, number, number],
   [, , channels = 0, outputs = 0]: readonly number[],
 ): (readonly [begin: number, size: number])[] {
-  const [rows, columns] = numTiles(height, width);
-  const bytes = 4 * N * N * images * rows * columns * Math.max(channels, outputs);
+  const [tilesDown, tilesAcross] = numTiles(height, width);
+  const bytes = Float32Array.BYTES_PER_ELEMENT * N * N * images * tilesDown * tilesAcross * Math.max(channels, outputs);
   const size = Math.ceil(images / Math.ceil(bytes / MAX_TILE_BYTES));
   return Array.from({ length: Math.ceil(images / size) }, (_, group) => {
     const begin = group * size;
@@ -49,7 +52,7 @@ export type Fused = (name: string, x: tf.Tensor, body: (x: tf.Tensor) => tf.Tens
 /** Returns the output, [B, H, W, K]. */
 export function convolution(fused: Fused, x_BHWC: tf.Tensor4D, filter_HWIO: tf.Tensor4D): tf.Tensor {
   const [images, height, width] = x_BHWC.shape;
-  const products = tf.matMul(tilesOf(fused, x_BHWC), filterTiles(fused, filter_HWIO));
+  const products = tf.matMul(inputTiles(fused, x_BHWC), filterTiles(fused, filter_HWIO));
   return outputOf(fused, products, [images, height, width, filter_HWIO.shape[3]]);
 }
 
@@ -57,13 +60,14 @@ export function convolution(fused: Fused, x_BHWC: tf.Tensor4D, filter_HWIO: tf.T
 export function inputGradient(fused: Fused, dy_BHWK: tf.Tensor4D, filter_HWIO: tf.Tensor4D): tf.Tensor {
   const [images, height, width] = dy_BHWK.shape;
   const channels = filter_HWIO.shape[2];
-  const [rows, columns] = numTiles(height, width);
+  const [tilesDown, tilesAcross] = numTiles(height, width);
   const tiles = tf.matMul(outputGradientTiles(fused, dy_BHWK), filterTiles(fused, filter_HWIO), false, true);
+  // [N, N, B·P, Q, C] → [N, B·P, W, C] → [B, H, W, C]
   const halfTransformed = fused(`input_gradient_columns_${height}x${width}`, tiles, (x) =>
-    inputGradientAxis(F4, tf.reshape(x, [N, N, images * rows, columns, channels]), width),
+    inputGradientAxis(F4, tf.reshape(x, [N, N, images * tilesDown, tilesAcross, channels]), width),
   );
   return fused(`input_gradient_rows_${height}x${width}`, halfTransformed, (x) => {
-    const dx = inputGradientAxis(F4, tf.reshape(x, [1, N, images, rows, width * channels]), height);
+    const dx = inputGradientAxis(F4, tf.reshape(x, [1, N, images, tilesDown, width * channels]), height);
     return tf.reshape(dx, [images, height, width, channels]);
   });
 }
@@ -72,8 +76,9 @@ export function inputGradient(fused: Fused, dy_BHWK: tf.Tensor4D, filter_HWIO: t
 export function filterGradient(fused: Fused, x_BHWC: tf.Tensor4D, dy_BHWK: tf.Tensor4D): tf.Tensor {
   const channels = x_BHWC.shape[3];
   const outputs = dy_BHWK.shape[3];
-  const tiles = tf.matMul(tilesOf(fused, x_BHWC), outputGradientTiles(fused, dy_BHWK), true, false);
+  const tiles = tf.matMul(inputTiles(fused, x_BHWC), outputGradientTiles(fused, dy_BHWK), true, false);
   const matrix = transposed(F4.filter);
+  // [N, N, C·K] → [3, N, C·K] → [3, 3, C, K]
   const halfTransformed = fused('filter_gradient_rows', tiles, (x) =>
     alongAxis(matrix, tf.reshape(x, [1, N, N * channels * outputs])),
   );
@@ -82,34 +87,36 @@ export function filterGradient(fused: Fused, x_BHWC: tf.Tensor4D, dy_BHWK: tf.Te
   );
 }
 
-function numTiles(height: number, width: number): [rows: number, columns: number] {
+function numTiles(height: number, width: number): [tilesDown: number, tilesAcross: number] {
   return [Math.ceil(height / M), Math.ceil(width / M)];
 }
 
 /** Returns Bᵀ x B for all tiles, [N², B·P·Q, C]. */
-function tilesOf(fused: Fused, x: tf.Tensor4D): tf.Tensor3D {
+function inputTiles(fused: Fused, x: tf.Tensor4D): tf.Tensor3D {
   const [images, height, width, channels] = x.shape;
-  const [rows, columns] = numTiles(height, width);
-  // The map gets one zero before each axis, and after it enough zeros to fill one block beyond the last tile.
+  const [tilesDown, tilesAcross] = numTiles(height, width);
+  // A tile reads its own M pixels and 2 of the next M. So an axis is padded to (tiles + 1) · M, with one zero in front.
   const paddingAfter = (tiles: number, size: number) => (tiles + 1) * M - 1 - size;
+  // [B, (P + 1)·M, (Q + 1)·M, C] → [N, B·P, (Q + 1)·M, C] → [N, N, B·P, Q, C]
   const halfTransformed = fused('input_rows', x, (values) => {
     const padded = tf.pad4d(values as tf.Tensor4D, [
       [0, 0],
-      [1, paddingAfter(rows, height)],
-      [1, paddingAfter(columns, width)],
+      [1, paddingAfter(tilesDown, height)],
+      [1, paddingAfter(tilesAcross, width)],
       [0, 0],
     ]);
-    return inputAxis(F4, tf.reshape(padded, [1, 1, images, rows + 1, M * (columns + 1) * M * channels]));
+    return inputAxis(F4, tf.reshape(padded, [1, 1, images, tilesDown + 1, M * (tilesAcross + 1) * M * channels]));
   });
   return fused(`input_columns_${channels}`, halfTransformed, (values) => {
-    const tiles = inputAxis(F4, tf.reshape(values, [N, 1, images * rows, columns + 1, M * channels]));
-    return tf.reshape(tiles, [N * N, images * rows * columns, channels]);
+    const tiles = inputAxis(F4, tf.reshape(values, [N, 1, images * tilesDown, tilesAcross + 1, M * channels]));
+    return tf.reshape(tiles, [N * N, images * tilesDown * tilesAcross, channels]);
   }) as tf.Tensor3D;
 }
 
 /** Returns G w Gᵀ, [N², C, K]. */
 function filterTiles(fused: Fused, filter: tf.Tensor4D): tf.Tensor3D {
   const [, , channels, outputs] = filter.shape;
+  // [3, 3, C·K] → [N, 3, C·K] → [N, N, C·K]
   const halfTransformed = fused('filter_rows', filter, (w) =>
     alongAxis(F4.filter, tf.reshape(w, [1, 3, 3 * channels * outputs])),
   );
@@ -124,13 +131,14 @@ function outputOf(
   products: tf.Tensor,
   [images, height, width, outputs]: readonly [number, number, number, number],
 ): tf.Tensor {
-  const [rows, columns] = numTiles(height, width);
+  const [tilesDown, tilesAcross] = numTiles(height, width);
+  // [N, N, B·P·Q, K] → [N, B·P, Q·M, K] → [B, P·M, Q·M, K], which is cropped to H × W.
   const halfTransformed = fused('output_columns', products, (m) =>
-    outputAxis(F4, tf.reshape(m, [N, N, images * rows * columns, outputs])),
+    outputAxis(F4, tf.reshape(m, [N, N, images * tilesDown * tilesAcross, outputs])),
   );
   return fused(`output_rows_${height}x${width}`, halfTransformed, (m) => {
-    const blocks = outputAxis(F4, tf.reshape(m, [1, N, images * rows, columns * M * outputs]));
-    const padded = tf.reshape(blocks, [images, rows * M, columns * M, outputs]);
+    const blocks = outputAxis(F4, tf.reshape(m, [1, N, images * tilesDown, tilesAcross * M * outputs]));
+    const padded = tf.reshape(blocks, [images, tilesDown * M, tilesAcross * M, outputs]);
     return tf.slice(padded, [0, 0, 0, 0], [images, height, width, outputs]);
   });
 }
@@ -138,18 +146,19 @@ function outputOf(
 /** Returns A dy Aᵀ for all tiles, [N², B·P·Q, K]. */
 function outputGradientTiles(fused: Fused, dy: tf.Tensor4D): tf.Tensor3D {
   const [images, height, width, outputs] = dy.shape;
-  const [rows, columns] = numTiles(height, width);
+  const [tilesDown, tilesAcross] = numTiles(height, width);
+  // [B, P·M, Q·M, K] → [N, B·P, Q·M, K] → [N, N, B·P·Q, K]
   const halfTransformed = fused('output_gradient_rows', dy, (values) => {
     const padded = tf.pad4d(values as tf.Tensor4D, [
       [0, 0],
-      [0, rows * M - height],
-      [0, columns * M - width],
+      [0, tilesDown * M - height],
+      [0, tilesAcross * M - width],
       [0, 0],
     ]);
-    return outputGradientAxis(F4, tf.reshape(padded, [1, 1, images * rows, M * columns * M * outputs]));
+    return outputGradientAxis(F4, tf.reshape(padded, [1, 1, images * tilesDown, M * tilesAcross * M * outputs]));
   });
   return fused(`output_gradient_columns_${outputs}`, halfTransformed, (values) => {
-    const tiles = outputGradientAxis(F4, tf.reshape(values, [N, 1, images * rows * columns, M * outputs]));
-    return tf.reshape(tiles, [N * N, images * rows * columns, outputs]);
+    const tiles = outputGradientAxis(F4, tf.reshape(values, [N, 1, images * tilesDown * tilesAcross, M * outputs]));
+    return tf.reshape(tiles, [N * N, images * tilesDown * tilesAcross, outputs]);
   }) as tf.Tensor3D;
 }
