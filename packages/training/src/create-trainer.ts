@@ -52,10 +52,12 @@ export function createTrainer(options: TrainerOptions): Trainer {
   // The gradient graphs are compiled at their first use, because the process group may not exist yet.
   let compiled: GradientStep | null = null;
   let currentGroup = group;
-  const regularStep = (): GradientStep => (compiled ??= gradientStep(store, plan, programsOf(plan), currentGroup));
+  const regularGradientStep = (): GradientStep =>
+    (compiled ??= gradientStep(store, plan, programsOf(plan), currentGroup));
   const optimizer = optimizerStep(engine, plan, variables);
   const embed = embedder(engine, recipe, plan.model, variables, options.embedPrecision ?? 'fp32');
   const trainingMode = trainingModeEmbedder(engine, recipe, plan.model, variables);
+  // The head is the matrix of class weights. If it is sharded, each rank has its own rows of it.
   const isSharded = (name: string): boolean => plan.head?.sharded === true && isOfHead(name);
   const replicated = variables.all().filter(({ name }) => !isSharded(name));
   // Ranks compare hashes of the replicated variables, one slice at a time, to detect that their copies have diverged.
@@ -71,11 +73,12 @@ export function createTrainer(options: TrainerOptions): Trainer {
       return { ...planned, model: withFrozenBackbone(planned.model), compression: null };
     return planned.compression !== null && step < firstCompressedStep ? { ...planned, compression: null } : planned;
   };
-  let earlySteps: { frozen?: GradientStep; uncompressed?: GradientStep } = {};
+  // Those early phases have their own graphs. `activePlan` copies only what it changes, so identity tells the phase.
+  let earlyGradientSteps: { frozen?: GradientStep; uncompressed?: GradientStep } = {};
   const gradientStepFor = (active: TrainingPlan): GradientStep => {
-    if (active === plan) return regularStep();
+    if (active === plan) return regularGradientStep();
     const phase = active.model === plan.model ? 'uncompressed' : 'frozen';
-    return (earlySteps[phase] ??= gradientStep(store, active, programsOf(active), currentGroup));
+    return (earlyGradientSteps[phase] ??= gradientStep(store, active, programsOf(active), currentGroup));
   };
 
   /** Takes a snapshot of the wanted variables, which `readHeld` later copies to the host. */
@@ -84,7 +87,7 @@ export function createTrainer(options: TrainerOptions): Trainer {
     return holdVariables(wanted, plan.head, step);
   };
 
-  /** Runs the frozen layers on pixels. A Float32Array already holds their output. */
+  /** Runs the frozen layers (the `stem`) on pixels. A Float32Array already holds their output. */
   const withFeatures = async (microBatches: readonly TrainingBatch[]): Promise<TrainingBatch[]> => {
     const batches: TrainingBatch[] = [];
     for (const { images, ...rest } of microBatches) {
@@ -117,16 +120,16 @@ export function createTrainer(options: TrainerOptions): Trainer {
     numParameters: numParameters(plan),
     gradientShapes: allReducedParameters(plan).map(({ shape }) => shape),
     get flopsPerStep() {
-      return regularStep().flops;
+      return regularGradientStep().flops;
     },
     get planHash() {
-      return regularStep().planHash;
+      return regularGradientStep().planHash;
     },
     regroup(next) {
       plan = planTraining(options, next);
       currentGroup = next;
       compiled = null;
-      earlySteps = {};
+      earlyGradientSteps = {};
     },
     compileAhead(numRanks) {
       const { rank, ranks: currentRanks } = plan;

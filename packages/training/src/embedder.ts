@@ -17,7 +17,7 @@ type Rows = Uint8Array | Float32Array;
 export interface Embedder extends Disposable {
   /** Turns [count, H, W, C] pixels, or their `features`, into [count, D] embeddings that are not normalised. */
   run(input: Rows, count: number, batchSize?: number): Promise<Float32Array>;
-  /** Turns pixels, or the output of `stem`, into the embeddings of the backbone alone, without a linear probe. */
+  /** Turns pixels, or the frozen layers' output, into the backbone's embeddings, before any added linear layer. */
   features(images: Rows, count: number): Promise<Float32Array>;
   /** Turns pixels into the output of the model's frozen layers. */
   readonly stem: FeatureExtractor;
@@ -37,8 +37,8 @@ export function embedder(
   variables: TrainingVariables,
   precision: Recipe['precision'],
 ): Embedder {
-  const { projection: probe, embeddingDimension: dimension } = model.network;
-  const network = probe?.backbone ?? model.network;
+  const { projection: linearLayer, embeddingDimension: dimension } = model.network;
+  const network = linearLayer?.backbone ?? model.network;
   const shared = { sources: sourcesOf(variables), precision, dimension };
   const ofPixels = { ...shared, input: { shape: network.inputShape, dtype: 'uint8' }, folded: network.folded } as const;
   const backbone = stage(engine, {
@@ -46,6 +46,7 @@ export function embedder(
     forward: (images, context) => network.forward(normalise(images, recipe.data.normalization), context).embeddings_BD,
   });
   const { stem } = model;
+  // `finish` runs the upper layers. It is undefined if the whole backbone is frozen.
   const finish = stem?.finish;
   // The lower layers are part of the training step, so they run in its precision.
   const [lower, upper] =
@@ -65,12 +66,12 @@ export function embedder(
           }),
         ];
   const projection =
-    probe &&
+    linearLayer &&
     stage(engine, {
       ...shared,
       input: { shape: [dimension], dtype: 'float32' },
-      folded: probe.folded,
-      forward: (features, context) => probe.project(features as tf.Tensor2D, context),
+      folded: linearLayer.folded,
+      forward: (features, context) => linearLayer.project(features as tf.Tensor2D, context),
     });
   return {
     async run(input, count, batchSize) {
@@ -87,7 +88,8 @@ export function embedder(
       projection?.invalidate();
       upper?.invalidate();
       if (changed === 'all') lower?.invalidate();
-      if (model.network.probe === undefined || changed === 'all') backbone.invalidate();
+      const trainsBackbone = model.network.probe === undefined;
+      if (trainsBackbone || changed === 'all') backbone.invalidate();
     },
     [Symbol.dispose]() {
       for (const part of [backbone, lower, upper, projection]) part?.[Symbol.dispose]();
@@ -100,7 +102,7 @@ interface StageSpec {
   readonly input: TensorSpec;
   readonly dimension: number;
   readonly precision: Recipe['precision'];
-  /** The model's variables, from which the inference weights in `folded` are computed. */
+  /** The model's variables, from which the inference weights (`folded`, as batch norms are folded in) are computed. */
   readonly sources: Record<string, Variable>;
   readonly folded: readonly FoldedSpec[];
   forward(input: tf.Tensor, context: ForwardContext): tf.Tensor2D;

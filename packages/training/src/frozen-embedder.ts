@@ -32,6 +32,7 @@ export async function frozenEmbedder(
     Array.from(tensors, ([name, { shape }]) => ({ name, shape })),
   );
   const valuesOf = (name: string): Float32Array => tensors.get(name)?.values as Float32Array;
+  // These graphs have no collective ops (ports), and a CPU runs their ops one after the other.
   const common = { ports: false, cancellable: false, sequential: true, variables: {} };
 
   // `folded` lists the inference weights. Some are computed once, as by folding a batch norm into its convolution.
@@ -74,22 +75,23 @@ export async function frozenEmbedder(
       const batchSize = concurrency === undefined ? wantedSize : 1;
       const program = programs.get(batchSize) ?? compile(batchSize);
       programs.set(batchSize, program);
-      const [length, dimension] = [numElements(network.inputShape), network.embeddingDimension];
-      const rows_BD = new Float32Array(count * dimension);
+      const [imageBytes, dimension] = [numElements(network.inputShape), network.embeddingDimension];
+      const embeddings_BD = new Float32Array(count * dimension);
+      // The concurrent loops share this index of the first image that none of them has taken.
       let next = 0;
       const runBatches = async (): Promise<void> => {
         while (next < count) {
           const begin = next;
           next += batchSize;
           const size = Math.min(batchSize, count - begin);
-          const padded = new Uint8Array(batchSize * length);
-          padded.set(images.subarray(begin * length, (begin + size) * length));
+          const padded = new Uint8Array(batchSize * imageBytes);
+          padded.set(images.subarray(begin * imageBytes, (begin + size) * imageBytes));
           const { embeddings } = await program.run({ ...weights, images: padded });
-          rows_BD.set((await readAndDispose(embeddings)).subarray(0, size * dimension), begin * dimension);
+          embeddings_BD.set((await readAndDispose(embeddings)).subarray(0, size * dimension), begin * dimension);
         }
       };
       await Promise.all(Array.from({ length: concurrency ?? 1 }, runBatches));
-      return rows_BD;
+      return embeddings_BD;
     },
     [Symbol.dispose]() {
       disposeAll(weights);

@@ -59,6 +59,7 @@ export function powerSGD(
       const target_KMN = tf.add(stacked_KMN, inputs[errorName(index)] as tf.Tensor);
       return { names, gradients, target_KMN, lastQ_KRM: inputs[warmStartName(index)] as tf.Tensor };
     });
+    // One power iteration, with sums over the workers: P = orthonormalize(Σ lastQ · target), then Q = Σ P · targetᵀ.
     const localPs = local.map(({ lastQ_KRM, target_KMN }) => tf.matMul(lastQ_KRM, target_KMN));
     // The step waits for P, so its all-reduce uses the urgent stream, which does not queue behind gradient buckets.
     const ps = orthonormalizeAll(unpack(allReduce(pack(localPs), { name: 'powersgd/p' }), localPs));
@@ -73,8 +74,8 @@ export function powerSGD(
       const [p_KRN, q_KRM] = [commonPs[index] as tf.Tensor, qs[index] as tf.Tensor];
       const sum_KMN = reproducibleProduct(q_KRM, p_KRN);
       unpack(tf.reshape(sum_KMN, [-1]), gradients).forEach((sum, position) => (sums[names[position] as string] = sum));
-      // PyTorch subtracts the mean over workers here. The buffers then have the same sum, which is all that later steps depend
-      // on, but they drift apart, and losing one worker's buffer would be a large error.
+      // The error is what this worker's own approximation misses. PyTorch subtracts the workers' mean instead, which
+      // gives the same sum of errors. But its buffers drift apart, so losing one worker's would be a large error.
       state[errorName(index)] = tf.sub(target_KMN, tf.matMul(localQs[index] as tf.Tensor, p_KRN, true, false));
       state[warmStartName(index)] = warmStart(q_KRM, lastQ_KRM);
     });
@@ -103,6 +104,7 @@ export function reproducibleProduct(q_KRM: tf.Tensor, p_KRN: tf.Tensor): tf.Tens
 
 /** Rounds each column to a fixed-point grid with `bits` bits, by adding and subtracting a large offset. */
 function roundColumns(x_KRN: tf.Tensor, bits: number): tf.Tensor {
+  // float32 keeps 24 bits, so numbers near this offset are at least max · 2^−bits apart.
   const offset_K1N = tf.mul(tf.max(tf.abs(x_KRN), 1, true), 2 ** (25 - bits));
   return tf.sub(tf.add(x_KRN, offset_K1N), offset_K1N);
 }

@@ -35,9 +35,9 @@ export function checkTrainingData(
 
   const sampler = createSampler();
   const pairLoss = recipe.losses.find(isPairLevel);
-  // A cross-batch memory finds positives in earlier batches.
+  // Only the named samplers can lack positives: P×K batches have them, and a cross-batch memory finds earlier ones.
   if (pairLoss !== undefined && typeof recipe.data.sampler === 'string' && memoryOf(recipe) === null) {
-    const fraction = anchorFraction(split.train, sampler, recipe.batch.global);
+    const fraction = fractionWithPositive(split.train, sampler, recipe.batch.global);
     const howMany = fraction === 0 ? 'no anchor has' : `only ${(100 * fraction).toFixed(1)}% of the anchors have`;
     const text =
       `${howMany} a positive (another image of its class) in the ${recipe.data.sampler} batches, which ${pairLoss.kind} needs. ` +
@@ -68,14 +68,16 @@ function batchProblems({ data, batch, losses, teacher }: Recipe, { train, unseen
   const numClassesWithPairs = countPaired(classSizes(train));
   // An item's `part` is its predefined split. Without those, every `data.unseenEvery`-th class is held out.
   const isSplitByClass = unseen !== null && train.items.at(0)?.part === undefined;
-  const orAll = isSplitByClass
+  const orTrainHeldOut = isSplitByClass
     ? `, or also train the ${unseen.classes.length} held-out classes with --set=data.unseenEvery=0`
     : '';
   const orTeacher = teacher == null ? '' : ', or learn from the teacher alone with --unlabeled';
-  const tooFewClasses = (text: string): number => problems.push({ code: 'CIRCLET_DATA_TOO_FEW_CLASSES', text });
+  const addTooFewClasses = (text: string): number => problems.push({ code: 'CIRCLET_DATA_TOO_FEW_CLASSES', text });
   // A sampler that is an object, and not a name, draws P classes with K images each.
   if (train.classes.length < 2 && (losses.length > 0 || typeof data.sampler === 'object')) {
-    tooFewClasses(`${train.name} has one class, so no image has a negative. Add classes${orAll}${orTeacher}`);
+    addTooFewClasses(
+      `${train.name} has one class, so no image has a negative. Add classes${orTrainHeldOut}${orTeacher}`,
+    );
   }
   const hasOnlyPairLosses = losses.length > 0 && losses.every(isPairLevel) && memoryOf({ losses }) === null;
   const needsPairs = typeof data.sampler === 'object' || hasOnlyPairLosses;
@@ -91,8 +93,8 @@ function batchProblems({ data, batch, losses, teacher }: Recipe, { train, unseen
       const advice =
         numClassesWithPairs < 2
           ? CLASS_LEVEL_ADVICE
-          : `Pass --batch-size=${powerOfTwoUpTo(numClassesWithPairs) * K} or add classes${orAll}`;
-      tooFewClasses(
+          : `Pass --batch-size=${powerOfTwoUpTo(numClassesWithPairs) * K} or add classes${orTrainHeldOut}`;
+      addTooFewClasses(
         `a P×K batch takes ${P} classes (data.sampler.P) with at least 2 images each, ` +
           `and ${train.name} has ${numClassesWithPairs}. ${advice}`,
       );
@@ -100,7 +102,7 @@ function batchProblems({ data, batch, losses, teacher }: Recipe, { train, unseen
   } else if (numImages < batch.global) {
     problems.push({
       code: 'CIRCLET_DATA_TOO_FEW_IMAGES',
-      text: `a global batch takes ${batch.global} images, and ${train.name} has ${numImages}. Pass --batch-size=${powerOfTwoUpTo(numImages)} or add images${orAll}`,
+      text: `a global batch takes ${batch.global} images, and ${train.name} has ${numImages}. Pass --batch-size=${powerOfTwoUpTo(numImages)} or add images${orTrainHeldOut}`,
     });
   }
   return problems;
@@ -119,7 +121,7 @@ function positivesAdvice(train: ImageDataset, globalBatch: number): string {
 }
 
 /** Returns the fraction of the images in the first batches that share their batch with another image of their class. */
-function anchorFraction({ items }: ImageDataset, sampler: PlannedSampler, globalBatch: number): number {
+function fractionWithPositive({ items }: ImageDataset, sampler: PlannedSampler, globalBatch: number): number {
   let numAnchors = 0;
   // A position is a batch's index in the sampler's stream.
   for (let position = 0; position < MAX_SAMPLED_STEPS; position++) {
@@ -151,6 +153,7 @@ export function evaluationProblem(heldOut: ImageDataset): string | null {
     if (part === 'query') queries.push(item);
     else galleryCameras.set(classIndex, new Set(galleryCameras.get(classIndex)).add(sourceIndex));
   });
+  // Without a predefined query split, every image is a query against all others.
   if (queries.length === 0) {
     if (countPaired(classSizes(heldOut)) > 0) return null;
     return `every class of ${name} has one image, so no query has a match. Add a second image to these classes`;

@@ -13,7 +13,7 @@ const RECORD_BYTES = 17;
 export interface HashOptions {
   /** All ranks of this group must make the call. Without one, this process reads all the images. */
   readonly group?: Pick<Group, 'rank' | 'size' | 'allGather'>;
-  /** Whether each copy of the data is read in full, as before a resume. The ranks that share a copy divide it. */
+  /** Whether each disk's copy of the data is read in full, as before a resume. The ranks that share one divide it. */
   readonly checksCopies?: boolean;
   readonly signal?: AbortSignal;
   /** Receives the fraction of its images that this rank has read. */
@@ -41,9 +41,9 @@ export interface ContentHash {
 export async function contentHash(
   dataset: ImageDataset,
   previous: ContentHash | undefined,
-  { group, checksCopies = false, ...reading }: HashOptions,
+  { group, checksCopies = false, ...withoutGroup }: HashOptions,
 ): Promise<ContentHash> {
-  const { signal, onShare: onProgress } = reading;
+  const { signal, onShare: onProgress } = withoutGroup;
   const { rank = 0, size = 1 } = group ?? {};
   const ranks = Array.from({ length: size }, (_, index) => index);
   const gather = async (name: string, local: (string | null)[], counts: number[]): Promise<(string | null)[]> => {
@@ -55,6 +55,7 @@ export async function contentHash(
   const isHashed = first.kind !== 'prepared' && first.kind !== 'plugin';
   const datasetId = combineDigests([dataset.fingerprint]);
   const copyId = isHashed ? copyIdOf(first.path) : null;
+  // Each field travels as a digest or null, so the last one uses `copyId` for true.
   const report = [datasetId, copyId, previous?.hash ?? null, previous?.coversCopy === true ? copyId : null];
   const reports = await gather(
     'data hash',
@@ -71,28 +72,29 @@ export async function contentHash(
   ];
   if (!isHashed) return { coversCopy: true };
   // The coordinator will refuse ranks whose data differ. Their parts would not fit together, so each is on its own.
-  if (datasetIds.some((other) => other !== datasetId)) return await contentHash(dataset, previous, reading);
+  if (datasetIds.some((other) => other !== datasetId)) return await contentHash(dataset, previous, withoutGroup);
   const earlierHash = previous?.hash ?? hashes.find((hash) => hash !== null);
   const mustCheckSomeCopy = checksCopies && coveredCopies.includes(null);
   if (earlierHash !== undefined && !mustCheckSomeCopy) {
     return previous ?? { hash: earlierHash, coversCopy: false };
   }
 
-  const length = Math.min(MAX_HASHED_IMAGES, dataset.items.length);
-  const firstOf = (part: number, numParts: number): number => Math.floor((part * length) / numParts);
+  const numHashed = Math.min(MAX_HASHED_IMAGES, dataset.items.length);
+  const startOfPart = (part: number, numParts: number): number => Math.floor((part * numHashed) / numParts);
   const readPart = (part: number, numParts: number): Promise<(string | null)[]> => {
-    const [begin, end] = [firstOf(part, numParts), firstOf(part + 1, numParts)];
-    const itemAt = (index: number): number => Math.floor(((begin + index) * dataset.items.length) / length);
+    const [begin, end] = [startOfPart(part, numParts), startOfPart(part + 1, numParts)];
+    // The hashed images are spread evenly over the data set.
+    const itemAt = (index: number): number => Math.floor(((begin + index) * dataset.items.length) / numHashed);
     const items = Int32Array.from({ length: end - begin }, (_, index) => itemAt(index));
     return imageDigests(dataset, { items, signal, onProgress: (numDone) => onProgress?.(numDone / items.length) });
   };
-  const counts = ranks.map((part) => firstOf(part + 1, size) - firstOf(part, size));
+  const counts = ranks.map((part) => startOfPart(part + 1, size) - startOfPart(part, size));
   const digests = await gather('image digests', await readPart(rank, size), counts);
   const ranksOfCopy = ranks.filter((other) => copyIds[other] === copyId);
   if (checksCopies && ranksOfCopy.length < size) {
     // If an image of this copy was replaced, the rank that reads it gets another hash than the checkpoint has.
     const part = ranksOfCopy.indexOf(rank);
-    const begin = firstOf(part, ranksOfCopy.length);
+    const begin = startOfPart(part, ranksOfCopy.length);
     (await readPart(part, ranksOfCopy.length)).forEach((digest, index) => (digests[begin + index] = digest));
   }
   return { hash: combineDigests(digests), coversCopy: checksCopies || ranksOfCopy.length === size };

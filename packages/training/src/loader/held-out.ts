@@ -24,18 +24,18 @@ export interface EvaluationImages extends AsyncDisposable {
   readonly loaders: readonly ImageLoader[];
   loaderOf(images: ImageDataset): ImageLoader;
   /**
-   * @param trained - Returns the images that the model has seen. Their duplicates in this split are not scored.
+   * @param seenImages - Returns the images that the model has seen. Their duplicates in this split are not scored.
    * @param preferred - Returns the images from which a sample is taken first, if they suffice.
    */
   split(
     name: HeldOut['name'],
     images: ImageDataset,
-    trained: () => readonly Images[],
+    seenImages: () => readonly Images[],
     preferred?: () => Int32Array,
   ): HeldOut;
 }
 
-/** More images than this hardly change a covariance. */
+/** The `train` split is embedded to fit the whitening, whose covariance more images would hardly change. */
 const MAX_WHITENING_IMAGES = 20_000;
 
 export function evaluationImages(recipe: Recipe, decoders: number, caches: FeatureCaches): EvaluationImages {
@@ -61,7 +61,7 @@ export function evaluationImages(recipe: Recipe, decoders: number, caches: Featu
       return opened.map(({ loader }) => loader);
     },
     loaderOf,
-    split(name, dataset, trained, preferred) {
+    split(name, dataset, seenImages, preferred) {
       const maxImages = recipe.validation.maxImages?.[name] ?? (name === 'train' ? MAX_WHITENING_IMAGES : Infinity);
       let sample: Int32Array | undefined;
       let distinct: DistinctImages | undefined;
@@ -88,7 +88,7 @@ export function evaluationImages(recipe: Recipe, decoders: number, caches: Featu
             ...options,
             processes: decoders,
             items: itemsOf(),
-            trained: trained(),
+            trained: seenImages(),
           })),
         preparedFor,
       });

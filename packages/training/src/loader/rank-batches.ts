@@ -3,8 +3,7 @@ import type { MicroBatchRange } from '../plan/micro-batch-plan.ts';
 import type { TrainingBatch } from '../trainer.ts';
 import type { FeatureCache } from './feature-cache.ts';
 
-/** This many batches are prefetched. */
-export const AHEAD = 3;
+export const PREFETCHED_BATCHES = 3;
 
 /**
  * Loads one rank's micro-batches of each global batch, like a `DistributedSampler` with a `DataLoader`. A
@@ -27,7 +26,7 @@ interface RankBatchesOptions {
   readonly globalBatch: number;
   readonly lastStep: number;
   readonly loader: ImageLoader;
-  /** This many micro-batches are prefetched beyond {@link AHEAD} batches, to keep additional decoder processes busy. */
+  /** This many micro-batches are prefetched beyond {@link PREFETCHED_BATCHES}, to keep additional decoders busy. */
   readonly extraMicroBatches: number;
   /** Returns the cache of the frozen layers' output, which replaces the loader if there is one. */
   readonly currentCache: () => FeatureCache | undefined;
@@ -60,7 +59,8 @@ export function rankBatches(options: RankBatchesOptions): RankBatches {
     async batches(position) {
       if (last?.position === position) return last.batches;
       const cache = currentCache();
-      const ahead = cache !== undefined ? 0 : AHEAD + Math.ceil(extraMicroBatches / Math.max(1, assignedRange.count));
+      const ahead =
+        cache !== undefined ? 0 : PREFETCHED_BATCHES + Math.ceil(extraMicroBatches / Math.max(1, assignedRange.count));
       for (let next = Math.max(position, lastPrefetched + 1); next < Math.min(position + ahead, lastStep); next++) {
         requests(next).forEach((request) => loader.prefetch(request));
         lastPrefetched = next;
@@ -69,15 +69,15 @@ export function rankBatches(options: RankBatchesOptions): RankBatches {
       const requested = requests(position);
       let loaded: TrainingBatch[] = [];
       if (cache === undefined) loaded.push(...(await Promise.all(requested.map((request) => loader.load(request)))));
-      // The backbone runs one batch at a time.
+      // A cache miss runs the frozen layers, which take one batch at a time.
       else for (const { items } of requested) loaded.push(await cache.load(items));
       loaded = await withTeacher(loaded);
       // `deal` was called during the load, so this step was abandoned and nothing is recorded.
       if (rangeAtStart !== assignedRange) return loaded;
       requested.forEach(({ items, augment: { shard: microBatch } }, index) => {
-        const first = position * globalBatch + microBatch * sampler.shardSize;
+        const firstSample = position * globalBatch + microBatch * sampler.shardSize;
         const loadedItems = loaded[index]?.items ?? items;
-        replaced.push(...replacedImages(first, items, loadedItems, train.items, loader.skipped));
+        replaced.push(...replacedImages(firstSample, items, loadedItems, train.items, loader.skipped));
       });
       last = { position, batches: loaded };
       return loaded;
@@ -99,7 +99,7 @@ export function rankBatches(options: RankBatchesOptions): RankBatches {
 
 /** A corrupt image, and the image that was trained in its place. */
 export interface ReplacedImage {
-  /** The position in the global sample order since the start of training. */
+  /** The image's index in the global sample order since the start of training. It counts images, not batches. */
   readonly position: number;
   readonly image: string;
   readonly replacement: string;
@@ -109,11 +109,11 @@ export interface ReplacedImage {
 /**
  * Finds the replaced images of a micro-batch, by comparing its planned items with the loaded ones.
  *
- * @param firstPosition The micro-batch's first position in the global sample order.
+ * @param firstSample The index of the micro-batch's first image in the global sample order.
  * @param skipped The corrupt images found so far, with their reasons.
  */
 export function replacedImages(
-  firstPosition: number,
+  firstSample: number,
   planned: Int32Array,
   loaded: Int32Array,
   items: { at(index: number): Pick<Item, 'id'> | undefined },
@@ -125,6 +125,6 @@ export function replacedImages(
     const image = (items.at(itemIndex) as Item).id;
     const replacement = (items.at(loadedIndex) as Item).id;
     const reason = skipped.find(({ id }) => id === image)?.reason ?? '';
-    return [{ position: firstPosition + index, image, replacement, reason }];
+    return [{ position: firstSample + index, image, replacement, reason }];
   });
 }

@@ -47,7 +47,7 @@ export function splitForTraining(
   const weights = sets.map(({ images, weight }) => ({ numClasses: images.classes.length, weight }));
   const { global } = recipe.batch;
   const { sampler: kind } = recipe.data;
-  const shared = {
+  const samplerOptions = {
     seed: recipe.seed,
     shardSize: global / numMicroBatches,
     ...(sets.some(({ weight }) => weight > 1) && { weights }),
@@ -55,11 +55,11 @@ export function splitForTraining(
   const checked = checkTrainingData(recipe, split, () =>
     createSampler(
       split.train,
-      // Any other sampler draws P classes with K images each. `acrossSources` spreads those over different cameras.
+      // A sampler is a name, or P classes with K images each. `acrossSources` spreads those over different cameras.
       typeof kind === 'string'
-        ? { ...shared, kind, globalBatch: global }
+        ? { ...samplerOptions, kind, globalBatch: global }
         : {
-            ...shared,
+            ...samplerOptions,
             kind: 'pk',
             classesPerBatch: kind.P,
             imagesPerClass: kind.K,
@@ -71,25 +71,25 @@ export function splitForTraining(
   const warnings = [
     ...checked.warnings,
     ...sharedNameWarnings([dataset, ...more]),
-    ...((validation ?? mainSplit.unseen) === null ? unusedValidationWarnings(recipe) : []),
+    ...(validation === null && mainSplit.unseen === null ? unusedValidationWarnings(recipe) : []),
   ];
   return { ...checked, validation, warnings };
 }
 
 /** Names the keys that have no effect in a run without held-out images. */
 function unusedValidationWarnings({ validation }: Recipe): string[] {
-  const hasSets = (validation.verification ?? []).length > 0;
-  const isSet = {
-    'everySteps (--validate-every)': !hasSets && validation.everySteps > 0,
-    everyEpochs: !hasSets && validation.everyEpochs > 0,
+  const hasVerificationSets = (validation.verification ?? []).length > 0;
+  const isSetInVain = {
+    'everySteps (--validate-every)': !hasVerificationSets && validation.everySteps > 0,
+    everyEpochs: !hasVerificationSets && validation.everyEpochs > 0,
     earlyStop: validation.earlyStop !== null,
     metric: validation.metric !== undefined,
     keepPretrained: validation.keepPretrained === true,
     'maxImages.test': validation.maxImages?.test !== undefined,
   };
-  const keys = Object.entries(isSet).flatMap(([key, value]) => (value ? [`validation.${key}`] : []));
+  const keys = Object.entries(isSetInVain).flatMap(([key, value]) => (value ? [`validation.${key}`] : []));
   if (keys.length === 0) return [];
-  const orSets = hasSets ? '' : ', or name a verification set with --validate-on';
+  const orSets = hasVerificationSets ? '' : ', or name a verification set with --validate-on';
   return [
     `${keys.join(' and ')} ${keys.length === 1 ? 'has' : 'have'} no effect, because no class is held out. Hold some out with --set=data.unseenEvery=10${orSets}`,
   ];

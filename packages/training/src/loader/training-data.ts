@@ -25,7 +25,7 @@ import { suggestUnlabeled } from './check-training-data.ts';
 import { type ContentHash, contentHash, type HashOptions } from './content-hash.ts';
 import { featureCaches, type FillOptions } from './feature-caches.ts';
 import { evaluationImages, type HeldOut } from './held-out.ts';
-import { AHEAD, type RankBatches, rankBatches } from './rank-batches.ts';
+import { PREFETCHED_BATCHES, type RankBatches, rankBatches } from './rank-batches.ts';
 import { augmentOptions, datasetOptionsOf, shapeOf } from './recipe-options.ts';
 import { splitForTraining } from './split-for-training.ts';
 import { type Teacher, teacherCache, type TeacherCache } from './teacher-cache.ts';
@@ -80,7 +80,9 @@ const IMAGES_PER_DECODER = 64;
 function trainingPart(dataset: ImageDataset): ImageDataset {
   if (dataset.items.at(0)?.part === undefined) return dataset;
   const trained = new Set<number>();
-  dataset.items.forEach(({ part, classIndex }) => part === 'train' && trained.add(classIndex));
+  dataset.items.forEach(({ part, classIndex }) => {
+    if (part === 'train') trained.add(classIndex);
+  });
   const classIndices = [...trained].sort((a, b) => a - b);
   if (classIndices.length === 0) {
     const text = `${dataset.name} has no training split. Add images to that split, or leave this data set out`;
@@ -126,7 +128,7 @@ export async function openTrainingData(
   // `data.more` names further data sets, which add training classes and are never evaluated.
   const openedMore: ImageDataset[] = [];
   for (const other of recipe.data.more ?? []) openedMore.push(await open(other.source));
-  // Data that cannot be split is refused before its faces are sought, which may take hours.
+  // This trial split throws for unusable data before its faces are sought, which may take hours.
   if (findFaces !== undefined) splitForTraining(opened, recipe, numMicroBatches, openedMore.map(trainingPart));
   const faces = await findFaces?.(opened);
   const dataset = faces?.dataset ?? opened;
@@ -152,8 +154,8 @@ export async function openTrainingData(
     resize,
     augment: augmentOptions(augmentation, source),
     transforms: recipe.data.transforms,
-    // `AHEAD` batches are prefetched. This limit is never reached, because a rank queues only its own micro-batches.
-    prefetch: (AHEAD + 1) * numMicroBatches + extraMicroBatches,
+    // This limit on queued micro-batches is never reached, because a rank queues only its own.
+    prefetch: (PREFETCHED_BATCHES + 1) * numMicroBatches + extraMicroBatches,
     maxBroken,
   });
   const caches = featureCaches();
@@ -170,6 +172,7 @@ export async function openTrainingData(
     currentCache: () => caches.get(split.train),
     withTeacher: async (batches) => (await teacher?.addTo(batches)) ?? batches,
   });
+  /** Returns the indices of the images that any rank draws in the whole run. */
   const drawnItems = (): Int32Array => rankLoader.itemsFrom(0, { first: 0, count: numMicroBatches });
   const isPartlyFrozen = cachesFeatures(recipe) && recipe.model.linearProbe !== true;
   // Whitening prefers the images that training draws, because the frozen layers' output for them is cached anyway.
@@ -177,9 +180,9 @@ export async function openTrainingData(
   const hasWhitening = recipe.model.whitening === true;
   let drawn: Images | undefined;
   // A run on a time budget may draw few of its images, and only those are searched for copies of the held-out ones.
-  const trained = (): Images => {
-    const isShort = recipe.validation.maxImages?.train !== undefined && lastStep < sampler.stepsPerEpoch;
-    if (!isShort) return split.train;
+  const seenImages = (): Images => {
+    const drawsFewImages = recipe.validation.maxImages?.train !== undefined && lastStep < sampler.stepsPerEpoch;
+    if (!drawsFewImages) return split.train;
     if (drawn !== undefined) return drawn;
     const items = [...new Set([...trainSample.items, ...drawnItems()])];
     drawn = gatherImages(items.length, (at) => [split.train, items[at] as number]);
@@ -213,10 +216,10 @@ export async function openTrainingData(
     test:
       split.unseen &&
       evaluated.split('test', split.unseen, () => [
-        trained(),
-        ...(validation === null || !hasWhitening ? [] : [validation]),
+        seenImages(),
+        ...(validation !== null && hasWhitening ? [validation] : []),
       ]),
-    validation: validation && evaluated.split('validation', validation, () => [trained()]),
+    validation: validation && evaluated.split('validation', validation, () => [seenImages()]),
     trainSample,
     cacheFeatures(extract, { position, ...options }) {
       // The test scores and the threshold must come from fp32, but a partly frozen backbone caches in the training
@@ -233,6 +236,7 @@ export async function openTrainingData(
     },
     useTeacher: (model) => void (teacher = teacherCache(split.train, model, decoders)),
     mustBeThatOf(state) {
+      // The sampler is not needed, but resuming it throws if the data has changed.
       resumeSampler(split.train, state as unknown as SamplerState);
       const saved = (state as unknown as SamplerState).content;
       if (saved != null && saved !== content) throw new DataChangedError(dataset.name, String(saved), String(content));

@@ -21,6 +21,8 @@ export interface LossState {
 
 /** These are the current values of the losses' parameters and buffers while {@link withLossTensors} runs. */
 let current: Record<string, tf.Tensor> = {};
+/** These are the values in `current` that a loss has assigned. */
+const assigned = new Set<tf.Tensor>();
 
 /** Runs a loss's `build`, and adopts the float32 variables that it creates. Those that are not trainable are buffers. */
 export function collectVariables<T>(path: string, build: () => T): { readonly built: T; readonly state: LossState } {
@@ -30,10 +32,10 @@ export function collectVariables<T>(path: string, build: () => T): { readonly bu
   const created = Object.values(registered).filter((variable) => !earlier.has(variable));
   // tfjs refuses a name that is registered, and a loss may be built again.
   for (const { name } of created) delete registered[name];
-  // tfjs names variables and layers by counters of the process, which differ between workers. Positions do not.
-  const isNamed = ({ name }: tf.Variable): boolean => /^[a-z_][\w.-]*$/i.test(name);
+  // tfjs's automatic names hold counters that differ between workers, so such a variable is named by its index.
+  const isNamedByUser = ({ name }: tf.Variable): boolean => /^[a-z_][\w.-]*$/i.test(name);
   const floats = created.filter(({ dtype }) => dtype === 'float32');
-  const names = new Map(floats.map((each, index) => [each, `${path}.${isNamed(each) ? each.name : index}`]));
+  const names = new Map(floats.map((each, index) => [each, `${path}.${isNamedByUser(each) ? each.name : index}`]));
   const specs = [...names].map(([variable, name]): ParameterSpec => {
     const { shape, trainable } = variable;
     const values = Float32Array.from(variable.dataSync());
@@ -63,15 +65,13 @@ function redirect(variable: tf.Variable, name: string, startsFinite: boolean): v
       }
       // The value must outlive the `tidy` scopes around the loss.
       const detached = tf.keep(stopGradient(value));
-      if (assigned.delete(lossTensor(name))) lossTensor(name).dispose();
+      const wasAssignedBefore = assigned.delete(lossTensor(name));
+      if (wasAssignedBefore) lossTensor(name).dispose();
       assigned.add(detached);
       current[name] = detached;
     },
   });
 }
-
-/** These are the values in `current` that a loss has assigned. */
-const assigned = new Set<tf.Tensor>();
 
 export function lossTensor(name: string): tf.Tensor {
   return current[name] as tf.Tensor;

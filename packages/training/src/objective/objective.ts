@@ -46,6 +46,7 @@ export function classObjective(
   globalBatch: number,
 ): Objective {
   return fp32(() => {
+    // `head` is the function that computes a loss from the embeddings and the class weights, `head_CD`.
     const results = losses.map(({ loss, head = classHead(loss), weight, input, parts }) => {
       const result = headOfParts(head, parts)(outputs[input], head_CD, labels_B);
       return { value: tf.mul<tf.Scalar>(tf.sum(result.losses_B), weight / globalBatch), result };
@@ -77,6 +78,7 @@ export function pairObjective(
 ): Objective {
   return fp32(() => {
     // A loss that `remembers` uses the cross-batch memory. One that `isPerAnchor` can be split over ranks by anchor.
+    // One with `parts` applies to each slice of the embedding.
     const results = losses.map(({ loss: fullLoss, weight, remembers, isPerAnchor, parts }) => {
       const loss: MemoryLoss = parts === null ? fullLoss : pairLossOfParts(fullLoss, parts);
       const lossMemory = remembers ? memory : undefined;

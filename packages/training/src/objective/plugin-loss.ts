@@ -45,12 +45,12 @@ export interface PluginLoss {
  * Adapts a loss from a plugin (a user's file) to the interface of the built-in ones. The statistics for the dashboard
  * come from a built-in loss without a margin. Nothing uses that loss's value, so TensorFlow prunes it from the graph.
  *
- * @param find Returns the plugin's definition.
+ * @param findDefinition It is called only once the plugin is needed.
  */
-export function pluginLoss(recipe: LossEntry, find: () => LossDefinition, setting: LossSetting): PluginLoss {
+export function pluginLoss(recipe: LossEntry, findDefinition: () => LossDefinition, setting: LossSetting): PluginLoss {
   const { kind: name, level = 'pair' } = recipe;
   // A trainer that only embeds has one placeholder class. It never traces the loss, and does not need its plugin.
-  const specs = setting.numClasses > 1 ? builtLoss(find(), recipe, setting).specs : [];
+  const specs = setting.numClasses > 1 ? buildOnce(findDefinition(), recipe, setting).specs : [];
   // `x` holds embeddings or class cosines, and the mask `nonzero_B` is 0 for samples whose embedding is all zeros.
   const evaluate = (
     x: tf.Tensor2D,
@@ -59,8 +59,9 @@ export function pluginLoss(recipe: LossEntry, find: () => LossDefinition, settin
     statistics: () => LossResult,
     nonzero_B?: tf.Tensor1D,
   ): LossResult => {
-    const definition = find();
-    const built = builtLoss(definition, recipe, setting);
+    const definition = findDefinition();
+    const built = buildOnce(definition, recipe, setting);
+    // A complete loss takes positional arguments and has its own statistics. A plain formula takes named inputs.
     if (built.formula.kind !== undefined) return callFormula(definition, built, x, labels, nonzero_B) as LossResult;
     const value = callFormula(definition, built, inputs());
     const [size] = labels.shape;
@@ -77,7 +78,7 @@ export function pluginLoss(recipe: LossEntry, find: () => LossDefinition, settin
     return {
       ...statistics(),
       loss: value.rank === 0 ? (value as tf.Scalar) : tf.mean(value),
-      losses_B: tf.mul(valid_B, value),
+      losses_B: tf.mul(valid_B, value), // This broadcasts a scalar.
       valid_B,
     };
   };
@@ -142,7 +143,7 @@ function callFormula(definition: LossDefinition, { formula, names }: BuiltLoss, 
 /** Losses are requested at every world size change, and each is built once. */
 const builtLosses = new WeakMap<LossDefinition, Map<string, BuiltLoss>>();
 
-function builtLoss(definition: LossDefinition, recipe: LossEntry, setting: LossSetting): BuiltLoss {
+function buildOnce(definition: LossDefinition, recipe: LossEntry, setting: LossSetting): BuiltLoss {
   const byKey = builtLosses.get(definition) ?? new Map<string, BuiltLoss>();
   const key = JSON.stringify([recipe, setting]);
   const built = byKey.get(key) ?? build(definition, recipe, setting);
@@ -176,7 +177,8 @@ function moduleLoss(definition: LossDefinition, module: nn.Module, path: string,
   const table = networkTable();
   const scope = moduleScope(table);
   const forward = callPlugin(definition, () => scope.add(module, path));
-  if (table.buffers.length > 0 || scope.nextRandomIndex() > 0) {
+  const hasBatchNormOrDropout = table.buffers.length > 0 || scope.nextRandomIndex() > 0;
+  if (hasBatchNormOrDropout) {
     throw pluginFailure(definition, 'has a batch norm or dropout, which only a backbone can have. Move it there.');
   }
   const formula = (inputs: unknown): tf.Tensor => {

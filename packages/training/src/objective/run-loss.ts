@@ -11,7 +11,8 @@ import { type BufferChanges, withLossTensors } from './loss-state.ts';
 import { type LossInput, specsOf } from './losses.ts';
 import { classObjective, NUM_STATISTICS, type Objective, sumOfObjectives } from './objective.ts';
 
-// Shapes: B = samples, D = embedding dimension, C = classes, R = this rank's rows of the class weights (the head).
+// A "run" is one execution of the gradient graph, on `runSize` samples in one or more micro-batches.
+// Shapes: B = samples, D = embedding dimension, E = the teacher's, R = this rank's rows of the class weights (head).
 // `sample_2RK` is an excerpt of the similarities for plots, and `remembered_BD` goes into the cross-batch memory.
 
 type Tensors = Readonly<Record<string, tf.Tensor>>;
@@ -34,8 +35,7 @@ interface RunLoss extends Objective {
 }
 
 /**
- * Computes the loss of one execution of the gradient graph, which covers one or more micro-batches. It is scaled so
- * that the values and gradients of all executions on all ranks add up to those of the global batch.
+ * Computes the loss of one run. The values and gradients of all runs on all ranks add up to those of the global batch.
  *
  * @param inputs The graph's inputs: `labels`, and `allLabels` or `embeddingGradients` if a loss needs the global batch.
  */
@@ -48,15 +48,15 @@ export function lossOfRun(
   const { losses, recipe, head, model, teacher } = plan;
   const terms: Objective[] = [];
   const changes: BufferChanges[] = [];
-  const add = (term: Term): void => {
+  const addTerm = (term: Term): void => {
     terms.push(term.result);
     changes.push(term.changes);
   };
   // `gathering` says how a loss sees the global batch: by an all-gather in this graph, or by gradient caching.
-  if (plan.gathering === 'direct') add(directBatchLossOnce(plan, outputs, parameters, inputs));
-  if (plan.gathering === 'cached') add(cachedBatchLoss(plan, outputs, parameters, inputs));
+  if (plan.gathering === 'direct') addTerm(directBatchLossWithState(plan, outputs, parameters, inputs));
+  if (plan.gathering === 'cached') addTerm(cachedBatchLoss(plan, outputs, parameters, inputs));
   if (losses.classLevel.length > 0 && head?.sharded === false) {
-    add(classLosses(plan, outputs, parameters, inputs['labels'] as tf.Tensor1D));
+    addTerm(classLosses(plan, outputs, parameters, inputs['labels'] as tf.Tensor1D));
   }
   if (teacher?.loss === 'cosine') {
     const teacher_BD = inputs[TEACHER] as tf.Tensor2D;
@@ -103,7 +103,7 @@ function classLosses(plan: TrainingPlan, outputs: Outputs, parameters: Tensors, 
  * Every rank computes the whole gradient of the pair-level losses' parameters, and the whole change of their buffers.
  * Only those of rank 0 enter the all-reduce. The other ranks multiply by 0, so that all graphs have the same ops.
  */
-function directBatchLossOnce(plan: TrainingPlan, outputs: Outputs, parameters: Tensors, inputs: Tensors): Term {
+function directBatchLossWithState(plan: TrainingPlan, outputs: Outputs, parameters: Tensors, inputs: Tensors): Term {
   const ofRankZero = (x: tf.Tensor): tf.Tensor => fp32(() => tf.mul(x, plan.rank === 0 ? 1 : 0));
   const countedOnce = tf.customGrad((x) => ({ value: tf.clone(x as tf.Tensor), gradFunc: ofRankZero }));
   const ofLosses = specsOf(plan.losses.pairLevel).map(
@@ -146,6 +146,7 @@ function directBatchLoss(plan: TrainingPlan, outputs: Outputs, parameters: Tenso
 function cachedBatchLoss(plan: TrainingPlan, outputs: Outputs, parameters: Tensors, inputs: Tensors): Term {
   const local_BD = outputs[batchLossInputs(plan)[0] as LossInput];
   return fp32(() => {
+    // The gradient of Σ x · g with respect to x is g.
     let surrogate: tf.Scalar = tf.sum(tf.mul(local_BD, inputs['embeddingGradients'] as tf.Tensor));
     const specs = specsOf(plan.losses.pairLevel);
     const updates = specs.length === 0 ? [] : unpack(inputs[PAIR_LOSS_UPDATES] as tf.Tensor1D, specs);

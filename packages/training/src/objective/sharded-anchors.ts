@@ -19,9 +19,9 @@ export type BatchResult = Pick<LossResult, 'loss' | 'statistics' | 'sample_2RK'>
 /** From this many pairs in a step, dividing them among the ranks saves more time than the reduce-scatter costs. */
 const MIN_PAIRS_TO_SHARD = 1_024 * 1_024;
 
-/** Returns whether each rank computes only its anchors' pairs. `capacity` is the cross-batch memory's size, or 0. */
-export function shardsAnchors({ batch, deterministic }: Recipe, capacity: number): boolean {
-  return batch.shardAnchors ?? (!deterministic && batch.global * (batch.global + capacity) >= MIN_PAIRS_TO_SHARD);
+/** Returns whether each rank computes only its anchors' pairs. `memorySize` is 0 without a cross-batch memory. */
+export function shardsAnchors({ batch, deterministic }: Recipe, memorySize: number): boolean {
+  return batch.shardAnchors ?? (!deterministic && batch.global * (batch.global + memorySize) >= MIN_PAIRS_TO_SHARD);
 }
 
 /**
@@ -70,9 +70,10 @@ function averageOverRanks({ loss, statistics, sample_2RK }: LossResult, { rank, 
   const { meanPositive, meanNegative, pastBoundary, validAnchors, zeroVectors } = statistics;
   const weighted = [loss, meanPositive, meanNegative, pastBoundary].map((mean) => tf.mul(mean, validAnchors));
   const row = stackWithGradientOfFirst([...weighted, validAnchors, zeroVectors]);
+  // The ranks' rows [1, 6] are gathered and added. `sum` and `mean` take an index into that row.
   const sums = tf.sum(allGather(row, { name: 'anchors/sums', counts: rowCounts.map(() => 1), rank }), 0);
   const sum = (index: number): tf.Scalar => tf.reshape(tf.slice(sums, index, 1), []);
-  const numValid = sum(weighted.length);
+  const numValid = sum(4);
   const mean = (index: number): tf.Scalar => tf.div(sum(index), tf.maximum(numValid, 1));
   return {
     loss: mean(0),
@@ -81,7 +82,7 @@ function averageOverRanks({ loss, statistics, sample_2RK }: LossResult, { rank, 
       meanNegative: mean(2),
       pastBoundary: mean(3),
       validAnchors: numValid,
-      zeroVectors: sum(weighted.length + 1),
+      zeroVectors: sum(5),
     },
     sample_2RK,
   };

@@ -92,11 +92,13 @@ function scalarValues(
   optimizer: OptimizerRecipe,
   learningRate: number,
   gradientScale: number,
-  count: number,
+  numUpdates: number,
 ): number[] {
   const corrections =
-    optimizer.kind === 'sgd' ? [1, 1] : [1 / (1 - optimizer.beta1 ** count), Math.sqrt(1 - optimizer.beta2 ** count)];
-  return [learningRate, gradientScale, count, ...corrections];
+    optimizer.kind === 'sgd'
+      ? [1, 1]
+      : [1 / (1 - optimizer.beta1 ** numUpdates), Math.sqrt(1 - optimizer.beta2 ** numUpdates)];
+  return [learningRate, gradientScale, numUpdates, ...corrections];
 }
 
 /** Compiles the update of parameter groups and running statistics. `rows_K` lists the K sampled classifier rows. */
@@ -118,8 +120,9 @@ function compileUpdate(
     ports: false,
     xla,
     inputs: {
+      // The classifier's scalars come first, and then the backbone's.
       scalars: float32([2 * SCALARS.length]),
-      // This vector holds the all-reduced loss, its statistics and batch norm's batch statistics.
+      // This all-reduced vector is [loss, its statistics, batch norm's statistics, changes to the losses' buffers].
       [TOTALS]: float32([totalsLength(model)]),
       ...Object.fromEntries(groups.map((group) => [gradientName(group.name), float32(gradientShape(plan, group))])),
       ...headRowsInput(plan),
@@ -172,6 +175,7 @@ function unpackScalars(vector: tf.Tensor): [head: UpdateScalars, backbone: Updat
 function updateRunningStatistics({ buffers, network }: Model, { inputs, variables, assign }: ProgramScope): void {
   const batch = tf.slice(inputs[TOTALS] as tf.Tensor1D, 1 + NUM_STATISTICS, numValues(buffers));
   const momenta = network.buffers.map(({ momentum = BATCH_NORM_MOMENTUM }) => momentum);
+  // This expands one factor for each buffer to the flat vector of all buffers. Equal factors need only a scalar.
   const perValue = (factors: readonly number[]): tf.Tensor | number =>
     new Set(factors).size === 1
       ? (factors[0] as number)

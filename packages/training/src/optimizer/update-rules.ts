@@ -41,8 +41,9 @@ const SIMD_VALUES = 16;
 /** Adds the elementwise ops that update one parameter group and its optimizer state ("slots") to a traced graph. */
 export function updateGroup(optimizer: OptimizerRecipe, update: Update, scope: ProgramScope): void {
   const { group, scalars, rows_K } = update;
-  // A flat group stores many small parameters in one vector. `fusible` lets XLA fuse the ops into few kernels.
+  // The in-place ops serve one whole parameter: neither sampled rows, nor a flat group (many small ones in a vector).
   const inPlace = !group.isFlat && rows_K === undefined;
+  // `fusible` lets XLA fuse the ops into few kernels.
   fusible(() => {
     const gradient = optimizer.clipNorm === null ? update.gradient : tf.mul(update.gradient, scalars.gradientScale);
     const clipped = { ...update, gradient };
@@ -89,16 +90,16 @@ function adam({ kind, beta1, beta2, epsilon }: Adam, update: Update, scope: Prog
   const [firstName, secondName] = [slotName('first', name), slotName('second', name)];
   const weights = read(name);
   const gradient = kind === 'adam' ? withL2Decay(update.gradient, () => weights, group) : update.gradient;
-  const first = tf.add(tf.mul(read(firstName), beta1), tf.mul(gradient, 1 - beta1));
-  const second = tf.add(tf.mul(read(secondName), beta2), tf.mul(tf.square(gradient), 1 - beta2));
-  const denominator = tf.add(tf.div(tf.sqrt(second), secondCorrection), epsilon);
+  const firstMoment = tf.add(tf.mul(read(firstName), beta1), tf.mul(gradient, 1 - beta1));
+  const secondMoment = tf.add(tf.mul(read(secondName), beta2), tf.mul(tf.square(gradient), 1 - beta2));
+  const denominator = tf.add(tf.div(tf.sqrt(secondMoment), secondCorrection), epsilon);
   const shrunk =
     kind === 'adam' || group.weightDecay === 0
       ? weights
       : tf.mul(weights, tf.sub(1, tf.mul(learningRate, decayOf(weights, group))));
-  write(firstName, first);
-  write(secondName, second);
-  write(name, tf.sub(shrunk, tf.mul(tf.mul(learningRate, firstCorrection), tf.div(first, denominator))));
+  write(firstName, firstMoment);
+  write(secondName, secondMoment);
+  write(name, tf.sub(shrunk, tf.mul(tf.mul(learningRate, firstCorrection), tf.div(firstMoment, denominator))));
 }
 
 /** The same step as {@link adam} up to rounding, in one pass over memory. */
@@ -127,8 +128,8 @@ function withL2Decay(gradient: tf.Tensor, readWeights: () => tf.Tensor, group: P
 }
 
 /**
- * Returns a group's weight decay, which with a floor is one number for each row. The floor applies to a row's largest value and not
- * to its norm, because a maximum has the same bits on all hardware, and a sum does not.
+ * Returns a group's weight decay. With `decayFloor` it is [C, 1], and 0 for rows whose largest magnitude is below that.
+ * The test uses no norm, because a maximum has the same bits on all hardware, and a sum does not.
  */
 function decayOf(weights: tf.Tensor, { weightDecay, decayFloor }: ParameterGroup): tf.Tensor | number {
   if (decayFloor === undefined) return weightDecay;

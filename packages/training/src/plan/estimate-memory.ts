@@ -11,7 +11,7 @@ import { usesXla } from './fusion.ts';
 import { HEAD, numValues } from './model.ts';
 import { planTraining, type TrainerOptions, type TrainingPlan } from './training-plan.ts';
 
-// Shapes: B = global batch, C = classes, R = this rank's classes, D = embedding dimension.
+// Shapes: B = global batch, C = classes, R = this rank's classes, D = embedding dimension, E = the teacher's.
 
 /** The estimate is raised by this factor for cuDNN's workspaces and the allocator's fragmentation. */
 const HEADROOM = 1.1;
@@ -28,7 +28,8 @@ export function estimateMemory(options: Omit<TrainerOptions, 'group'>): number {
   const plan = planTraining(options, options.place ?? null);
   const { recipe, model } = plan;
   const numTrainable = numValues(model.parameters.filter(({ trainable }) => trainable));
-  const copiesPerWeight = (recipe.optimizer.kind === 'sgd' ? 1 : 2) + (recipe.movingAverage === null ? 0 : 1);
+  const numMoments = recipe.optimizer.kind === 'sgd' ? 1 : 2;
+  const copiesPerWeight = numMoments + (recipe.movingAverage === null ? 0 : 1);
   const numState = numValues(model.parameters) + copiesPerWeight * numTrainable;
   // A checkpoint holds a second copy of the state while training continues. Gradients are summed or packed into a second
   // copy, and PowerSGD keeps two more.
@@ -70,7 +71,7 @@ function activationBytes(engine: Engine, plan: TrainingPlan): number {
   return program.peakBytes ?? 0;
 }
 
-/** Builds a loss of the real tensor sizes for `runSize` samples. Zeros stand in for the rest of the global batch. */
+/** Builds the loss of one graph's `runSize` samples, at its real sizes. Zeros stand in for the rest of the batch. */
 function totalLoss(plan: TrainingPlan, tensors: Tensors): tf.Scalar {
   const { recipe, losses, head, runSize, batchesInRun } = plan;
   const { global } = recipe.batch;
@@ -88,13 +89,13 @@ function totalLoss(plan: TrainingPlan, tensors: Tensors): tf.Scalar {
       memory: memoryIn(plan, tensors),
       teacher_BE: tensors[TEACHER],
     };
-    terms.push(batchObjective(plan, gathered, compared, 1).value);
+    terms.push(batchObjective(plan, gathered, compared, /* numRanks */ 1).value);
   }
   if (head?.sharded === false) {
     terms.push(classObjective(losses.classLevel, outputs, head_CD, tf.slice(labels_B, 0, runSize), global).value);
   }
   if (plan.teacher?.loss === 'cosine') {
-    terms.push(cosineDistillation(outputs.embeddings, tensors[TEACHER] as tf.Tensor2D, 1, global).value);
+    terms.push(cosineDistillation(outputs.embeddings, tensors[TEACHER] as tf.Tensor2D, /* weight */ 1, global).value);
   }
   return fp32(() => tf.addN(terms));
 }

@@ -58,8 +58,8 @@ export function buildModel(
   }));
   const statistics = network.buffers.map(({ name, shape }) => ({ name, shape }));
   // `probe` is set for linear probing, in which the whole backbone is frozen.
-  const areFrozen = recipe.model.batchNorm === 'frozen' || network.probe !== undefined;
-  if (areFrozen) {
+  const areStatisticsFrozen = recipe.model.batchNorm === 'frozen' || network.probe !== undefined;
+  if (areStatisticsFrozen) {
     parameters.push(...statistics.map((each) => ({ ...each, group: 'norm-scale' as const, trainable: false })));
   }
   if (head !== null) {
@@ -68,12 +68,13 @@ export function buildModel(
     parameters.push({ name: HEAD, shape: [head.numRows, dimension], group: 'head', trainable });
   }
   const isFrozen = (name: string): boolean => !parameters.some((each) => each.name === name && each.trainable);
+  // A batch norm that trains must see every batch, even if its layer is frozen.
+  const cachesFrozenLayers = cachesFeatures(recipe) && (areStatisticsFrozen || statistics.length === 0);
   return {
     network,
-    // A batch norm that trains must see every batch, even if its layer is frozen.
-    stem: cachesFeatures(recipe) && (areFrozen || statistics.length === 0) ? (network.stem?.(isFrozen) ?? null) : null,
+    stem: cachesFrozenLayers ? (network.stem?.(isFrozen) ?? null) : null,
     parameters,
-    buffers: areFrozen ? [] : statistics,
+    buffers: areStatisticsFrozen ? [] : statistics,
     lossBuffers: ofLosses.filter(({ trainable }) => !trainable),
     *initialValues() {
       yield* drawParameters({ parameters: specs }, seed);

@@ -84,7 +84,7 @@ export interface TrainingPlan {
   readonly numRuns: number;
   /** The samples in one run: one micro-batch, or all of this rank's with SyncBatchNorm or `batch.keepActivations`. */
   readonly runSize: number;
-  /** The micro-batches in one run. Each has its own forward pass, batch statistics and dropout mask. */
+  /** The forward passes in one run, each with its own batch statistics and dropout mask. SyncBatchNorm has one. */
   readonly batchesInRun: number;
   /** The number of samples of the global batch that each rank embeds. */
   readonly rowCounts: readonly number[];
@@ -135,24 +135,24 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
     );
   }
   const microBatchSize = global / numMicroBatches;
-  const synchronised = recipe.model.batchNorm === 'synchronised';
-  const runsAtOnce = synchronised || (recipe.batch.keepActivations && !recipe.deterministic);
+  const syncsBatchNorm = recipe.model.batchNorm === 'synchronised';
   // Deterministic mode always runs single micro-batches, so that the bits do not depend on the world size.
-  const cached = !runsAtOnce && (recipe.deterministic || ranks.some(({ count }) => count > 1));
-  const gatheringIfNeeded = cached ? 'cached' : 'direct';
+  const hasSingleRun = syncsBatchNorm || (recipe.batch.keepActivations && !recipe.deterministic);
+  const accumulates = !hasSingleRun && (recipe.deterministic || ranks.some(({ count }) => count > 1));
+  const gatheringIfNeeded = accumulates ? 'cached' : 'direct';
   const weightsPerClass = losses.classLevel[0]?.loss.weightsPerClass ?? 1;
   const head = losses.classLevel.length === 0 ? null : planHead(recipe, numClasses, rank, size, weightsPerClass);
   const teacher = planDistillation(recipe);
   const inputs = batchLossInputs({ losses, head, teacher });
-  if (cached && inputs.length > 1) {
+  if (accumulates && inputs.length > 1) {
     throw new TrainingPlanError(
       'with gradient accumulation, losses over the global batch cannot mix embeddings and features as inputs; choose one, give each worker one micro-batch, or set batch.keepActivations',
     );
   }
   const rowCounts = ranks.map(({ count }) => count * microBatchSize);
   // Ranks can divide the anchors only if their graphs have the same ops, because collective ops run in the order of
-  // their depth in the graph.
-  const haveSameOps = !runsAtOnce || synchronised || numMicroBatches % size === 0;
+  // their depth in the graph. The ops differ only if the ranks' graphs hold different numbers of forward passes.
+  const haveSameOps = !hasSingleRun || syncsBatchNorm || numMicroBatches % size === 0;
   const canShardAnchors = size > 1 && haveSameOps && losses.pairLevel.some(({ isPerAnchor }) => isPerAnchor);
   const model = buildModel(network, recipe, head, specsOf([...losses.pairLevel, ...losses.classLevel]));
   return {
@@ -169,9 +169,9 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
     rank,
     ranks,
     localMicroBatches,
-    numRuns: runsAtOnce ? 1 : localMicroBatches.count,
-    runSize: runsAtOnce ? localMicroBatches.count * microBatchSize : microBatchSize,
-    batchesInRun: runsAtOnce && !synchronised ? localMicroBatches.count : 1,
+    numRuns: hasSingleRun ? 1 : localMicroBatches.count,
+    runSize: hasSingleRun ? localMicroBatches.count * microBatchSize : microBatchSize,
+    batchesInRun: hasSingleRun && !syncsBatchNorm ? localMicroBatches.count : 1,
     rowCounts,
     ports: size > 1 || recipe.deterministic,
     compression: size > 1 ? planCompression(recipe, model, head) : null,
@@ -201,12 +201,12 @@ export function allReducedParameters({ model, head }: Pick<TrainingPlan, 'model'
  * Hashes what all ranks must agree on before the first step. Ranks with different numbers of micro-batches have
  * different graphs, so only the graphs' collective ops and their order are included.
  */
-export function planHash({ recipe, numMicroBatches, model, head, losses }: TrainingPlan, lastOfStep: Program): string {
-  const ports = lastOfStep.ports.map(({ name, kind, lane, numElements }) => [
+export function planHash({ recipe, numMicroBatches, model, head, losses }: TrainingPlan, lastGraph: Program): string {
+  const ports = lastGraph.ports.map(({ name, kind, lane, numElements }) => [
     name,
     kind,
     lane,
-    kind === 'allGather' ? 0 : numElements,
+    kind === 'allGather' ? 0 : numElements, // The ranks may contribute different numbers of rows.
   ]);
   // Each rank has its own number of rows of a sharded head, so `numClasses` is hashed instead.
   const parameters = model.parameters.map(({ name, shape }) => [name, name === HEAD ? shape.slice(1) : shape]);

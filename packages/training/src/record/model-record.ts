@@ -28,6 +28,7 @@ const MAX_METADATA_LENGTH = 6 * 2 ** 20;
 const MAX_IMAGES_TO_REOPEN = 200_000;
 /** This limit ends a chain of initial weights that forms a cycle. */
 const MAX_ANCESTOR_DEPTH = 16;
+/** Initial weights with such a name count as another program's, so no record is lost if they are gone. */
 const FOREIGN_WEIGHTS = /^hf:|\.(?:pth?|bin|ckpt|onnx)$/;
 
 /**
@@ -36,7 +37,7 @@ const FOREIGN_WEIGHTS = /^hf:|\.(?:pth?|bin|ckpt|onnx)$/;
  *
  * @param weights - A model file, or the folder of a run or checkpoint.
  * @param source - The data at hand, which may be the training data in a new place.
- * @returns Null for weights that Circlet did not train.
+ * @returns Null for weights that Circlet did not train, and `UNKNOWN_TRAINING` if their data cannot be identified.
  */
 export async function trainingRecordOf(
   weights: string | null,
@@ -47,26 +48,27 @@ export async function trainingRecordOf(
   const file = statSync(weights).isDirectory() ? join(weights, 'model.safetensors') : weights;
   // The file is RUN/model.safetensors or RUN/checkpoints/step-N/model.safetensors.
   const isCheckpoint = basename(dirname(dirname(resolve(file)))) === 'checkpoints';
-  const run = resolve(file, isCheckpoint ? '../../..' : '..');
+  const runFolder = resolve(file, isCheckpoint ? '../../..' : '..');
   const metadata = metadataOf(file);
   const inModel = metadata[METADATA_KEY];
   // Other programs' weights have no step. Imported weights have step 0, and so does a run that has no model file yet,
   // so at step 0 only run.json identifies a run.
   const step = metadata['step'] ?? (existsSync(file) ? undefined : '0');
-  const isOfRun = step !== undefined && (step !== '0' || existsSync(join(run, 'run.json')));
+  const isOfRun = step !== undefined && (step !== '0' || existsSync(join(runFolder, 'run.json')));
   const stored = [
-    isOfRun ? recordInFolder(run) : null,
+    isOfRun ? recordInFolder(runFolder) : null,
     inModel === undefined ? null : parseTrainingRecord(inModel),
   ].filter((record) => record !== null);
   if (stored.length > 0) return mergeRecords(stored);
+  // No record is stored, so it is derived from the run's recipe and data, and from its initial weights in turn.
   if (!isOfRun) return (await isCircletOnnx(file)) ? UNKNOWN_TRAINING : null;
-  if (!isFile(join(run, 'recipe.yaml')) || depth > MAX_ANCESTOR_DEPTH) return UNKNOWN_TRAINING;
-  const recipe = parseStoredRecipe(readTextFile('a recipe', join(run, 'recipe.yaml'), MAX_RECIPE_BYTES));
+  if (!isFile(join(runFolder, 'recipe.yaml')) || depth > MAX_ANCESTOR_DEPTH) return UNKNOWN_TRAINING;
+  const recipe = parseStoredRecipe(readTextFile('a recipe', join(runFolder, 'recipe.yaml'), MAX_RECIPE_BYTES));
   const { initialWeights } = recipe.model;
   const isAncestorGone =
     initialWeights !== null && !existsSync(initialWeights) && !FOREIGN_WEIGHTS.test(initialWeights);
   const ancestors = isAncestorGone ? UNKNOWN_TRAINING : await trainingRecordOf(initialWeights, source, depth + 1);
-  return mergeRecords([await deriveRecord(run, recipe, source), ...(ancestors === null ? [] : [ancestors])]);
+  return mergeRecords([await deriveRecord(runFolder, recipe, source), ...(ancestors === null ? [] : [ancestors])]);
 }
 
 /** Merges the records of the models that a run learns from: its initial weights and its teacher. Returns null if none has one. */
@@ -91,8 +93,8 @@ export async function trainedLabels(weights: string, items: readonly Sighting[])
   return [...overlapOf(record, [...new Set(items.map(({ label }) => label))], items).trained];
 }
 
-export function recordInFolder(run: string): TrainingRecord | null {
-  const path = join(run, TRAINING_RECORD_FILE);
+export function recordInFolder(runFolder: string): TrainingRecord | null {
+  const path = join(runFolder, TRAINING_RECORD_FILE);
   return isFile(path) ? parseTrainingRecord(readFileSync(path, 'utf8')) : null;
 }
 
@@ -123,9 +125,9 @@ function metadataOf(file: string): Readonly<Record<string, string>> {
  * Rebuilds a run's record from its data, which is recognized by the fingerprint at the start of ledger.jsonl. If a data
  * set does not match, it is tried again without the files that were added after the run started.
  */
-async function deriveRecord(run: string, recipe: Recipe, source: string | undefined): Promise<TrainingRecord> {
+async function deriveRecord(runFolder: string, recipe: Recipe, source: string | undefined): Promise<TrainingRecord> {
   const startOf = (name: string): Promise<string> =>
-    text(createReadStream(join(run, name), { end: 2 ** 14 })).catch(() => '');
+    text(createReadStream(join(runFolder, name), { end: 2 ** 14 })).catch(() => '');
   const [, fingerprint, numImages] =
     /"dataFingerprint":"(\w+)","numImages":(\d+)/.exec(await startOf('ledger.jsonl')) ?? [];
   if (fingerprint === undefined) return UNKNOWN_TRAINING;

@@ -72,6 +72,7 @@ export function withViews(engine: Engine): Engine {
       const entries = Object.entries(definition.variables);
       const variables = Object.fromEntries(entries.filter(([, variable]) => !(variable instanceof VariableView)));
       const nameInBody = new Map(entries.map(([name, variable]) => [variable, name]));
+      // The graph gets each flat vector in place of its views. `parts` splits it, with a null name for an unused view.
       const parts = flatVariablesOf(Object.values(definition.variables)).map(({ storage, views }) => {
         variables[storage.name] = storage;
         const tensors = views.map((view) => ({ name: nameInBody.get(view) ?? null, shape: view.spec.shape }));
@@ -117,8 +118,8 @@ export function writeAll(entries: Iterable<readonly [Variable, HostArray]>): voi
     else variable.write(values);
   }
   for (const { storage, views } of flatVariablesOf([...pending.keys()])) {
-    const isComplete = views.every((view) => pending.has(view));
-    const vector = isComplete ? new Float32Array(numValues([storage.spec])) : storage.readSync();
+    const overwritesAll = views.every((view) => pending.has(view));
+    const vector = overwritesAll ? new Float32Array(numValues([storage.spec])) : storage.readSync();
     for (const view of views) {
       const values = pending.get(view);
       if (values === undefined) continue;

@@ -21,7 +21,7 @@ interface Progress {
 }
 
 const BATCH_SIZE = 64;
-/** The std of a random head. Rows get the norm of its rows, to keep the logits' scale and effective learning rate. */
+/** The std of random class weights. New rows get their norm, to keep the logits' scale and effective learning rate. */
 const RANDOM_STD = 0.01;
 
 /**
@@ -58,6 +58,7 @@ export async function initializeHeadFromEmbeddings(
     labels.subarray(begin, begin + group.size * BATCH_SIZE).forEach((label, index) => {
       const seen = numSeen[label] as number;
       numSeen[label] = seen + 1;
+      // A class's images go to its sub-centers round-robin. A row outside the range belongs to another rank.
       const row = label * rowsPerClass + (seen % rowsPerClass) - firstRow;
       if (row < 0 || row >= numRows) return;
       const sum = rowOf(sums_RD, row, dimension);
@@ -68,7 +69,8 @@ export async function initializeHeadFromEmbeddings(
 
   for (let row = 0; row < numRows; row++) {
     const sum = rowOf(sums_RD, row, dimension);
-    if (!rescale(sum, RANDOM_STD * Math.sqrt(dimension))) sum.set(rowOf(head.values, row, dimension));
+    const hasDirection = rescale(sum, RANDOM_STD * Math.sqrt(dimension));
+    if (!hasDirection) sum.set(rowOf(head.values, row, dimension));
   }
   const initialized = new Map(tensors);
   for (const name of [HEAD, averageName(HEAD)]) {
@@ -87,7 +89,9 @@ async function embedBatch(trainer: Trainer, images: HeadImages, start: number, o
   for (let index = 0; index < output.length / dimension; index++) {
     const embedding = rowOf(embeddings_BD, index, dimension);
     // The loader replaces a corrupt image with another one, which must not count for this class.
-    if (batch.items[index] === requested[index] && rescale(embedding, 1)) output.set(embedding, index * dimension);
+    if (batch.items[index] !== requested[index]) continue;
+    const hasDirection = rescale(embedding, 1);
+    if (hasDirection) output.set(embedding, index * dimension);
   }
 }
 

@@ -18,7 +18,7 @@ import { averageName, PARAMETER_STATE_PREFIXES } from './variables.ts';
 
 type Tensors = ReadonlyMap<string, StateTensor>;
 
-/** Copies this rank's part of a piece, which starts at the index `begin` of the complete tensor. */
+/** A tensor travels in pieces. This copies this rank's part of the piece that starts at the flat index `begin`. */
 type CopyPiece = (name: string, piece: Float32Array, begin: number) => void;
 
 /**
@@ -108,13 +108,13 @@ async function readAndSend(
 
 async function receive(group: Group, sizeOf: (name: string) => number, copyPiece: CopyPiece): Promise<CheckpointState> {
   for (;;) {
-    const next = await broadcastJson<string | CheckpointState>(group, 0, null, 'restore');
-    if (typeof next !== 'string') return next;
-    const length = sizeOf(next);
+    const nameOrState = await broadcastJson<string | CheckpointState>(group, 0, null, 'restore');
+    if (typeof nameOrState !== 'string') return nameOrState;
+    const length = sizeOf(nameOrState);
     for (let begin = 0; begin < length; begin += PIECE_VALUES) {
       const piece = new Float32Array(Math.min(PIECE_VALUES, length - begin));
       await group.broadcast(piece, 0, { name: 'restore' });
-      copyPiece(next, piece, begin);
+      copyPiece(nameOrState, piece, begin);
     }
   }
 }
@@ -129,6 +129,7 @@ function expectedTensors(tensors: Tensors): ExpectedTensors {
   const ofLosses = all.filter(({ name }) => name.startsWith(LOSS_PREFIX));
   for (const { name, shape } of ofLosses) optional.set(name, shape);
   for (const { name, shape } of [...model, ...ofLosses]) {
+    // A tensor without optimizer state is frozen. Its stored state is skipped, so that may be of any kind.
     const isFrozen = !ownPrefixes.some((prefix) => tensors.has(prefix + name));
     for (const prefix of isFrozen ? PARAMETER_STATE_PREFIXES : ownPrefixes) optional.set(prefix + name, shape);
   }

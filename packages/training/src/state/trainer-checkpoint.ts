@@ -50,7 +50,7 @@ export async function beginCheckpoint(
   try {
     await afterDraftCreated();
     const held = trainer.hold();
-    await gatherRows(held, group, writer).catch((error: unknown) => {
+    await stageShardedRows(held, group, writer).catch((error: unknown) => {
       held[Symbol.dispose]();
       throw error;
     });
@@ -94,6 +94,7 @@ interface DraftWriter {
 
 /** Resolves when the draft's folder is created, or when that has failed. */
 async function startDraft(directory: string, step: number): Promise<DraftWriter> {
+  // Writes are chained onto this promise. Once it rejects, later writes are skipped and `result` has the error.
   let draft = draftCheckpoint(directory, step);
   await draft.catch(() => undefined);
   return {
@@ -110,7 +111,7 @@ async function startDraft(directory: string, step: number): Promise<DraftWriter>
 }
 
 /** Gathers the sharded tensors on rank 0, which stages them on disk one by one. */
-async function gatherRows(held: HeldState, group: Group | null, writer: DraftWriter | null): Promise<void> {
+async function stageShardedRows(held: HeldState, group: Group | null, writer: DraftWriter | null): Promise<void> {
   const sharded = fileOrder(held.tensors.keys()).filter((name) => held.tensors.get(name)?.part !== undefined);
   if (group === null || group.size === 1) return;
   for (const name of sharded) {
@@ -130,7 +131,7 @@ async function writeHeld(
   const sources: TensorSources = new Map(
     [...held.tensors].map(([name, tensor]) => [
       name,
-      { shape: fullShape(tensor), values: draft.staged(name) ?? rowsOf(tensor, null) },
+      { shape: fullShape(tensor), values: draft.staged(name) ?? rowsOf(tensor, /* group */ null) },
     ]),
   );
   const model = modelTensors({ tensors: sources });
@@ -174,7 +175,7 @@ async function* rowsOf({ shape, part, read }: HeldTensor, group: Group | null): 
   yield* rowsOfAllRanks({ shape, values: await read(), ...(part === undefined ? {} : { part }) }, group);
 }
 
-/** Sends this rank's rows of all sharded tensors, in the file's order, on a rank that does not write them. */
+/** Takes part in gathering all sharded tensors, in the file's order, and drops the rows. Iterating transfers them. */
 async function drainShardedRows(
   tensors: ReadonlyMap<string, HeldTensor>,
   rows: (name: string, tensor: HeldTensor) => AsyncIterable<Float32Array>,

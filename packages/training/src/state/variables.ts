@@ -68,6 +68,7 @@ export function createVariables(engine: Engine, model: Model, recipe: Recipe): T
   const byName = new Map<string, Variable>();
   const viewValues: [Variable, Float32Array][] = [];
   for (const { name, shape, values } of initialValues(model, recipe)) {
+    // A tensor that no flat vector holds gets its own variable. The views' values are uploaded together afterwards.
     const view = views.get(name);
     if (view === undefined) storage.set(name, engine.createVariable(name, { shape, dtype: 'float32' }, values));
     else viewValues.push([view, values]);
@@ -108,7 +109,7 @@ function createFlatVariables(
   groups: readonly ParameterGroup[],
 ): FlatVariable[] {
   const prefixes = [
-    '',
+    '', // The parameters themselves have no prefix.
     ...slotNames(recipe.optimizer, ''),
     ...(recipe.movingAverage === null ? [] : [averageName('')]),
   ];
@@ -136,8 +137,8 @@ interface InitialValue {
 /** Yields the initial values lazily, so that the host holds one large tensor at a time. */
 function* initialValues(model: Model, recipe: Recipe): Generator<InitialValue> {
   const trainable = model.parameters.filter((parameter) => parameter.trainable);
-  const followed = [...trainable, ...(recipe.movingAverage?.buffers === true ? model.buffers : [])];
-  const averaged = new Set(recipe.movingAverage === null ? [] : followed.map(({ name }) => name));
+  const emaCandidates = [...trainable, ...(recipe.movingAverage?.buffers === true ? model.buffers : [])];
+  const averaged = new Set(recipe.movingAverage === null ? [] : emaCandidates.map(({ name }) => name));
   const shapes = new Map([...model.parameters, ...model.buffers].map(({ name, shape }) => [name, shape]));
   for (const [name, values] of model.initialValues()) {
     const shape = shapes.get(name) as readonly number[];

@@ -25,7 +25,7 @@ export function normalise(images_BHWC: tf.Tensor, { mean, deviation, bgr }: Data
 
 type Tensors = Readonly<Record<string, tf.Tensor>>;
 
-/** Describes a training graph's input of `runSize` images, or of the frozen layers' output for them. */
+/** Describes a training graph's input of `runSize` images, or of the output of the frozen layers (`stem`). */
 export function imagesSpec({ model: { network, stem }, runSize }: TrainingPlan): TensorSpec {
   return stem === null
     ? { shape: [runSize, ...network.inputShape], dtype: 'uint8' }
@@ -72,6 +72,7 @@ function forwardTraining(
   const statistics = new Map<string, tf.Tensor>();
   const context: ForwardContext = {
     parameters,
+    // Training reads running statistics only if they are frozen, and the model then lists them as parameters.
     buffers: parameters,
     training: true,
     batchNorm,
@@ -97,6 +98,7 @@ function forwardTraining(
 function forwardAfterStem({ network, stem }: Model, stem_BS: tf.Tensor2D, context: ForwardContext): ForwardResult {
   const features_BD = stem?.finish?.(stem_BS, context) ?? stem_BS;
   const embeddings_BD = network.projection?.project(features_BD, context) ?? features_BD;
+  // With a linear probe the backbone is frozen, so a loss on its features would train nothing.
   return { embeddings_BD, features_BD: network.probe === undefined ? features_BD : embeddings_BD };
 }
 

@@ -44,8 +44,8 @@ export interface CacheInputs {
   readonly headRows: Readonly<Record<string, Int32Array>>;
   /** If the loss compares similarities with a teacher's, this holds its embeddings of the global batch. */
   readonly teacher: Readonly<Record<string, Float32Array>>;
-  /** Returns the dropout seeds of this rank's micro-batch number `run`. */
-  readonly dropoutSeeds: (run: number) => Int32Array;
+  /** Returns the dropout seeds of one of this rank's micro-batches. */
+  readonly dropoutSeeds: (microBatch: number) => Int32Array;
 }
 
 /**
@@ -58,7 +58,7 @@ export interface CacheInputs {
  */
 export interface GradientCache {
   compute(
-    runs: readonly TrainingBatch[],
+    microBatches: readonly TrainingBatch[],
     inputs: CacheInputs,
     signal: AbortSignal | undefined,
   ): Promise<CachedGradients>;
@@ -78,10 +78,10 @@ export function gradientCache(
   const counts = plan.rowCounts.map((rows) => rows * dimension);
   const localOffset = counts.slice(0, plan.rank).reduce((sum, count) => sum + count, 0);
   return {
-    async compute(runs, { labels, headRows, teacher, dropoutSeeds }, signal) {
+    async compute(microBatches, { labels, headRows, teacher, dropoutSeeds }, signal) {
       const options = signal === undefined ? {} : { signal };
       const parts: Float32Array[] = [];
-      for (const [index, { images }] of runs.entries()) {
+      for (const [index, { images }] of microBatches.entries()) {
         const outputs = await embedding.run({ images, dropoutSeeds: dropoutSeeds(index) }, options);
         parts.push(await readAndDispose(outputs['embeddings']));
       }
@@ -172,18 +172,21 @@ export function compileBatchLoss(
       const memory = memoryIn(plan, scope.variables);
       const lossTensors = Object.fromEntries(specs.map(({ name }) => [name, scope.variables[name] as tf.Tensor]));
       const embeddings = scope.inputs['embeddings'] as tf.Tensor2D;
-      const head_RD = sharded ? (parameterInStep(plan, HEAD, scope) as tf.Tensor2D) : null;
+      // These are this rank's rows of the class weights.
+      const headShard = sharded ? (parameterInStep(plan, HEAD, scope) as tf.Tensor2D) : null;
+      // This holds the gradient of each of the losses' parameters, and the change to each of their buffers.
       const updates: Record<string, tf.Tensor> = {};
       const { value, grads } = tf.valueAndGrads(() => {
         const lossInputs = {
           labels_B: scope.inputs['labels'] as tf.Tensor1D,
-          head_RD,
+          head_RD: headShard,
           memory,
           teacher_BE: scope.inputs[TEACHER],
         };
         const { result: objective, changes } = withLossTensors(lossTensors, () =>
-          batchObjective(plan, { [input]: embeddings }, lossInputs, 1),
+          batchObjective(plan, { [input]: embeddings }, lossInputs, /* numRanks */ 1),
         );
+        // tfjs disposes every tensor that a differentiated function does not return, unless it is kept.
         for (const [name, change] of Object.entries(changes)) updates[name] = tf.keep(change);
         statistics = tf.keep(objective.statistics);
         sample_2RK = tf.keep(objective.sample_2RK ?? sample_2RK);
@@ -191,7 +194,7 @@ export function compileBatchLoss(
       })([
         ...trained.map((name) => lossTensors[name] as tf.Tensor),
         embeddings,
-        ...(head_RD === null ? [] : [head_RD]),
+        ...(headShard === null ? [] : [headShard]),
       ]);
       trained.forEach((name, index) => (updates[name] = grads[index] as tf.Tensor));
       const [gradients, headGradient] = grads.slice(trained.length) as [tf.Tensor, tf.Tensor | undefined];

@@ -158,12 +158,12 @@ interface LocalResults {
 function forwardAndBackward(plan: TrainingPlan, scope: ProgramScope): LocalResults {
   const trainable = computedGradients(plan);
   const { inputs } = scope;
-  const scale = inputs[LOSS_SCALE];
+  const scale = inputs[LOSS_SCALE]; // Only fp16 has one.
   // If one graph holds several micro-batches, each further one gets its own copy of the parameters, because tfjs would
   // add the gradients of a shared tensor in 16 bits.
-  const copied = trainable.filter(({ name }) => name !== HEAD && !name.startsWith(LOSS_PREFIX));
+  const networkSpecs = trainable.filter(({ name }) => name !== HEAD && !name.startsWith(LOSS_PREFIX));
   const copies = Array.from({ length: plan.batchesInRun - 1 }, () =>
-    copied.map(({ name }) => tf.clone(scope.variables[name] as tf.Tensor)),
+    networkSpecs.map(({ name }) => tf.clone(scope.variables[name] as tf.Tensor)),
   );
   // `sample_2RK` is an excerpt of the similarities for plots, and `remembered_BD` goes into the cross-batch memory.
   let auxiliary:
@@ -172,7 +172,7 @@ function forwardAndBackward(plan: TrainingPlan, scope: ProgramScope): LocalResul
   const objective = (...values: tf.Tensor[]): tf.Scalar => {
     // `values` holds the trainable parameters, followed by the copies of each further micro-batch.
     const rest = [...values];
-    const parameters = [trainable, ...copies.map(() => copied)].map((specs) => ({
+    const parameters = [trainable, ...copies.map(() => networkSpecs)].map((specs) => ({
       ...scope.variables,
       ...Object.fromEntries(specs.map(({ name }) => [name, rest.shift() as tf.Tensor])),
     }));
@@ -196,14 +196,15 @@ function forwardAndBackward(plan: TrainingPlan, scope: ProgramScope): LocalResul
     weights.length === 0 ? { value: objective(), grads: [] } : tf.valueAndGrads(objective)(weights);
   const { statistics, sample_2RK, batchStatistics, remembered_BD } = auxiliary as NonNullable<typeof auxiliary>;
   // All micro-batches weigh the same in the running statistics. SyncBatchNorm's are equal on all ranks already.
-  const weight = plan.recipe.model.batchNorm === 'synchronised' ? 1 / plan.ranks.length : 1 / plan.numMicroBatches;
+  const statisticsShare =
+    plan.recipe.model.batchNorm === 'synchronised' ? 1 / plan.ranks.length : 1 / plan.numMicroBatches;
   const local: Record<string, tf.Tensor> = {
     [TOTALS]: fp32(() =>
-      tf.concat([tf.reshape(value, [1]), statistics, tf.mul(batchStatistics, weight), ...bufferChanges]),
+      tf.concat([tf.reshape(value, [1]), statistics, tf.mul(batchStatistics, statisticsShare), ...bufferChanges]),
     ),
   };
   tf.dispose([statistics, batchStatistics, ...bufferChanges]);
-  const gradients = [...trainable, ...copies.flatMap(() => copied)].map(({ name }, index) => ({
+  const gradients = [...trainable, ...copies.flatMap(() => networkSpecs)].map(({ name }, index) => ({
     output: gradientName(name),
     // The loss scale is removed at once, so accumulation, the norm and clipping are the same in every precision.
     gradient: scale === undefined ? (grads[index] as tf.Tensor) : unscaled(grads[index] as tf.Tensor, scale),
@@ -233,14 +234,14 @@ function allReduceGradients(sums: Tensors, plan: TrainingPlan, inputs: Tensors):
   const all = computedGradients(plan);
   const outputs: Record<string, tf.Tensor> = { ...sums };
   // Each rank already has the complete gradient of its own rows of a sharded head.
-  let shared = plan.head?.sharded === true ? all.filter(({ name }) => name !== HEAD) : all;
+  let toAllReduce = plan.head?.sharded === true ? all.filter(({ name }) => name !== HEAD) : all;
   if (plan.compression !== null) {
     const compressed = powerSGD(plan.compression, (name) => sums[gradientName(name)] as tf.Tensor, inputs);
     for (const [name, sum] of Object.entries(compressed.sums)) outputs[gradientName(name)] = sum;
     Object.assign(outputs, compressed.state);
-    shared = shared.filter(({ name }) => !(name in compressed.sums));
+    toAllReduce = toAllReduce.filter(({ name }) => !(name in compressed.sums));
   }
-  gradientBuckets(shared, plan.recipe.collective).forEach(({ names: parameters, bf16 }, bucket) => {
+  gradientBuckets(toAllReduce, plan.recipe.collective).forEach(({ names: parameters, bf16 }, bucket) => {
     const names = parameters.map(gradientName);
     const gradients = names.map((name) => sums[name] as tf.Tensor);
     const results = allReduceBucket(gradients, { name: `bucket${bucket}`, bf16 });
@@ -260,6 +261,7 @@ function withNormsAndFlatGradients(
   const outputs: Record<string, tf.Tensor> = { ...sums };
   const gradientOf = ({ name }: { readonly name: string }): tf.Tensor => sums[gradientName(name)] as tf.Tensor;
   for (const { storage, views } of flatVariablesOf(Object.values(variables))) {
+    // A flat vector that this step does not train has no gradients.
     if (!views.every(({ name }) => gradientName(name) in sums)) continue;
     outputs[gradientName(storage.name)] = fp32(() => pack(views.map(gradientOf)));
     for (const { name } of views) delete outputs[gradientName(name)];

@@ -135,6 +135,7 @@ export function gradientStep(
     planHash: planHash(plan, programs.at(-1) as Program),
     flops: flopsOf([
       ...programs,
+      // The caching pass executes its embedding graph once for each run.
       ...(cachePrograms === null ? [] : [...programs.map(() => cachePrograms.embedding), cachePrograms.batchLoss]),
     ]),
     async run(microBatches, { step, lossScale, compressionInputs, signal, commitFlags }) {
@@ -157,8 +158,8 @@ export function gradientStep(
         (await cache?.compute(runs, { labels: allLabels, headRows, teacher, dropoutSeeds }, signal)) ?? null;
       const cachedHead = cached?.head ?? null;
       const embeddedMs = cached === null ? null : performance.now();
-      const times: RunTimes[] = [];
-      let sample = cached?.similarities;
+      const runTimes: RunTimes[] = [];
+      let cachedSample = cached?.similarities;
       // "Ports" are the collective ops inside a compiled graph.
       const ports: PortTimes[] = [];
       // A single worker reports no collectives, even in the deterministic mode, where its graphs contain some.
@@ -195,22 +196,22 @@ export function gradientStep(
           sums = outputs;
           const endMs = performance.now();
           const [forwardSeconds = NaN] = await readAndDispose(removeOutput(sums, FORWARD_SECONDS));
-          times.push({ beginMs: runBeginMs, endMs, forwardSeconds });
+          runTimes.push({ beginMs: runBeginMs, endMs, forwardSeconds });
         }
         // Without collective ops there are no other ranks, so this rank's own requests to stop or save decide.
         if (!plan.ports) commitFlags?.mark();
-        const endMs = times.at(-1)?.endMs ?? beginMs;
+        const endMs = runTimes.at(-1)?.endMs ?? beginMs;
         const overlap = overlapOf(ports);
-        const readyMs = overlap?.backwardEndMs ?? endMs;
+        const backwardEndMs = overlap?.backwardEndMs ?? endMs;
         const totals = (await sums[TOTALS]?.read()) as Float32Array;
         const [localBackbone = NaN, localHead = NaN] = await readAndDispose(removeOutput(sums, SQUARED_NORMS));
         const local = Float32Array.of(localBackbone, cachedHead?.squaredNorm ?? localHead, cached?.loss ?? 0);
-        const agreeBeginMs = performance.now();
+        const normSyncBeginMs = performance.now();
         const [backbone = NaN, head = NaN, cachedLoss = NaN] = await valuesOfRankZero(local, group, options);
-        const agreeMs = performance.now() - agreeBeginMs;
+        const normSyncMs = performance.now() - normSyncBeginMs;
         // These are the similarities of R anchors to K partners, for plots, stacked on marks of positive and negative.
-        const sample_2RK = sample ?? removeOutput(sums, SIMILARITIES);
-        sample = undefined; // `sampling.take` disposes of it, so the `catch` below must not.
+        const sample_2RK = cachedSample ?? removeOutput(sums, SIMILARITIES);
+        cachedSample = undefined; // `sampling.take` disposes of it, so the `catch` below must not.
         const similarities = await sampling.take(sample_2RK);
         if (cachedHead !== null) sums[gradientName(HEAD)] = cachedHead.gradient;
         return {
@@ -220,19 +221,20 @@ export function gradientStep(
             ...(plan.memory === null ? {} : { [BATCH_LABELS]: allLabels }),
             ...(plan.memory === null || cached === null ? {} : { [BATCH_EMBEDDINGS]: cached.embeddings }),
           },
+          // `totals` begins with the runs' loss and its statistics, which exclude the losses of the caching pass.
           loss: (totals[0] as number) + cachedLoss,
           statistics: [...(cached?.statistics ?? totals.subarray(1, 1 + NUM_STATISTICS))],
           squaredNorms: { backbone, head },
           seconds: {
-            forwardBackward: (readyMs - beginMs) / 1000,
+            forwardBackward: (backwardEndMs - beginMs) / 1000,
             gatherWait: waitedMs / 1000,
-            allReduceWait: (endMs - readyMs + agreeMs) / 1000,
+            allReduceWait: (endMs - backwardEndMs + normSyncMs) / 1000,
             allReduce: overlap?.allReduceSeconds ?? 0,
             allReduceHidden: overlap?.hiddenSeconds ?? 0,
           },
           beginMs,
           similarities,
-          passes: passesOf({ beginMs, embeddedMs, runs: times, backwardEndMs: readyMs }),
+          passes: passesOf({ beginMs, embeddedMs, runs: runTimes, backwardEndMs }),
           exchanges: [...(cached?.ports ?? []), ...ports.sort((a, b) => a.port.index - b.port.index)].map((times) =>
             exchangeTimes(times, beginMs),
           ),
@@ -240,7 +242,7 @@ export function gradientStep(
       } catch (error) {
         disposeAll(sums);
         cachedHead?.gradient[Symbol.dispose]();
-        sample?.[Symbol.dispose]();
+        cachedSample?.[Symbol.dispose]();
         throw error;
       }
     },
@@ -284,6 +286,7 @@ function cachedInputs(
   const length = localGradients.length / numRuns;
   const embeddingGradients = localGradients.slice(run * length, (run + 1) * length);
   if (lossUpdates === null) return { embeddingGradients };
+  // All ranks have the same `lossUpdates`, and the runs' results are summed, so only one run may add them.
   const isFirst = rank === 0 && run === 0;
   return { embeddingGradients, [PAIR_LOSS_UPDATES]: isFirst ? lossUpdates : new Float32Array(lossUpdates.length) };
 }
