@@ -33,6 +33,7 @@ export function toTorch({ shape, values }: NamedTensor, channels: number): Named
 export function withInputsReversed({ shape, values }: NamedTensor): NamedTensor {
   const [, , inputs = 0, outputs = 0] = shape;
   const reversed = values.map((_, at) => {
+    // The flat index is at = (position · I + input) · O + output, where a position is one of the H · W.
     const [position, input] = [Math.floor(at / (inputs * outputs)), Math.floor(at / outputs) % inputs];
     const reversedInput = inputs - 1 - input;
     return values[(position * inputs + reversedInput) * outputs + (at % outputs)] as number;

@@ -48,16 +48,16 @@ export async function matchWeights(
     return { names: 'graph', tensors: inOrder(network, loaded, seed), leftOut: [], initial, numMerged: 0 };
   }
   if (isVit(network)) return matchAnyPrefix({ ...file, tensors: splitVitTensors(file.tensors) }, network, names, seed);
-  let byNames: WeightsMismatchError;
+  let nameMismatch: WeightsMismatchError;
   try {
     return matchAnyPrefix(file, network, names, seed);
   } catch (error) {
     if (file.graph === null || names !== 'auto' || !(error instanceof WeightsMismatchError)) throw error;
-    byNames = error;
+    nameMismatch = error;
   }
   const matched = await matchGraph(file.path, file.graph, file.tensors, network).catch((error: unknown) => {
     if (!(error instanceof WeightsStructureError)) throw error;
-    throw new WeightsStructureError(file.path, network.name, error.place, byNames.differences);
+    throw new WeightsStructureError(file.path, network.name, error.place, nameMismatch.differences);
   });
   const { tensors, numMerged } = matched;
   return { names: 'graph', tensors: inOrder(network, tensors, seed), leftOut: [], initial: [], numMerged };
@@ -87,41 +87,39 @@ function matchAnyPrefix(
   throw mismatches.reduce((best, mismatch) => (count(mismatch) < count(best) ? mismatch : best));
 }
 
-/** Matches by name. `inside` and `outside` list the file's tensors under the prefix and those elsewhere. */
+/** Matches by name. `inside` and `outside` the prefix, each tensor has a short name and its full key in the file. */
 function matchNames(
   file: WeightsFile,
-  { prefix, inside, outside }: Submodule,
+  submodule: Submodule,
   network: Network,
   names: WeightNames | 'auto',
   seed: number,
 ): MatchedWeights {
-  const scheme = names === 'auto' ? namesOf(file, inside.keys(), network) : names;
+  const { prefix, inside } = submodule;
+  const scheme = names === 'auto' ? detectScheme(file, inside.keys(), network) : names;
   const map = nameMapOf(network, scheme);
   const isCircletLayout = scheme === 'circlet';
   const needed = new Map([...network.parameters, ...network.buffers].map(({ name, shape }) => [name, shape]));
-  const namesInFile = new Set([...inside.keys()].map(map.toCirclet));
+  /** The network's names for the tensors under the prefix. */
+  const providedNames = new Set([...inside.keys()].map(map.toCirclet));
   const loaded = new Map<string, NamedTensor>();
-  const leftOut: string[] = [];
+  const isLacking = (name: string): boolean => {
+    const networkName = map.toCirclet(name);
+    return networkName !== null && needed.has(networkName) && !providedNames.has(networkName);
+  };
+  const { used, leftOut } = selectTensors(submodule, isLacking);
   const unexpected: string[] = [];
   /** The shape mismatches, by the network's names. */
-  const shapes = new Map<string, string>();
-  const used = new Map(inside);
-  // Tensors outside the prefix are used too if the network needs them, as for a BNNeck stored beside the backbone.
-  for (const [name, fileName] of outside) {
+  const wrongShapes = new Map<string, string>();
+  for (const [name, key] of used) {
+    const { shape, values } = file.tensors.get(key) as NamedTensor;
     const networkName = map.toCirclet(name);
-    if (networkName !== null && needed.has(networkName) && !namesInFile.has(networkName) && !used.has(name))
-      used.set(name, fileName);
-    else leftOut.push(fileName);
-  }
-  for (const [name, fileName] of used) {
-    const { shape, values } = file.tensors.get(fileName) as NamedTensor;
-    const networkName = map.toCirclet(name);
-    const targets = networkName === null ? [] : targetsOf(networkName, needed, namesInFile);
+    const targets = networkName === null ? [] : targetsOf(networkName, needed, providedNames);
     // A tensor that fills nothing is an error, unless it is known to be irrelevant, as a classifier is.
     const isIgnorable =
       networkName === null || (targets.length === 0 && (map.skipsMismatch(networkName) || isTrainingOnly(name)));
-    if (isIgnorable) leftOut.push(fileName);
-    else if (targets.length === 0 || targets.some((target) => loaded.has(target))) unexpected.push(fileName);
+    if (isIgnorable) leftOut.push(key);
+    else if (targets.length === 0 || targets.some((target) => loaded.has(target))) unexpected.push(key);
     for (const target of targets) {
       const targetShape = needed.get(target) as readonly number[];
       const expected = isCircletLayout ? targetShape : torchShape(targetShape);
@@ -131,16 +129,16 @@ function matchNames(
           : fromTorch(values, { shape: targetShape, channels: flattenedChannels(network, target) });
         const tensor = { shape: targetShape, values: converted };
         loaded.set(target, map.expectsBgr(target) ? withInputsReversed(tensor) : tensor);
-      } else if (map.skipsMismatch(target)) leftOut.push(fileName);
-      else shapes.set(target, `${fileName} should be [${expected.join(', ')}], it is [${shape.join(', ')}]`);
+      } else if (map.skipsMismatch(target)) leftOut.push(key);
+      else wrongShapes.set(target, `${key} should be [${expected.join(', ')}], it is [${shape.join(', ')}]`);
     }
   }
   const absent = [...needed.keys()].filter((name) => !loaded.has(name));
   const missing = absent
-    .filter((name) => !map.isOptional(name) && !name.startsWith(PROBE_PREFIX) && !shapes.has(name))
+    .filter((name) => !map.isOptional(name) && !name.startsWith(PROBE_PREFIX) && !wrongShapes.has(name))
     .map((name) => prefix + map.toLibrary(name));
-  if (missing.length > 0 || unexpected.length > 0 || shapes.size > 0) {
-    const differences = { missing, unexpected, shapes: [...shapes.values()] };
+  if (missing.length > 0 || unexpected.length > 0 || wrongShapes.size > 0) {
+    const differences = { missing, unexpected, shapes: [...wrongShapes.values()] };
     throw new WeightsMismatchError(file.path, network.name, scheme, differences);
   }
   return {
@@ -153,6 +151,20 @@ function matchNames(
   };
 }
 
+/** Selects a submodule's tensors, and those outside it that it lacks, such as a BNNeck stored beside the backbone. */
+function selectTensors(
+  { inside, outside }: Submodule,
+  isLacking: (name: string) => boolean,
+): { used: Map<string, string>; leftOut: string[] } {
+  const used = new Map(inside);
+  const leftOut: string[] = [];
+  for (const [name, key] of outside) {
+    if (isLacking(name) && !used.has(name)) used.set(name, key);
+    else leftOut.push(key);
+  }
+  return { used, leftOut };
+}
+
 /** The MGN and ABE backbones have these parallel branches, which all start as copies of the same pretrained layers. */
 const BRANCHES = ['b1', 'b2', 'b3', 'attention'];
 
@@ -160,9 +172,9 @@ const BRANCHES = ['b1', 'b2', 'b3', 'attention'];
 function targetsOf(
   name: string,
   needed: ReadonlyMap<string, readonly number[]>,
-  namesInFile: ReadonlySet<string | null>,
+  providedNames: ReadonlySet<string | null>,
 ): readonly string[] {
-  const copies = BRANCHES.map((branch) => `${branch}.${name}`).filter((target) => !namesInFile.has(target));
+  const copies = BRANCHES.map((branch) => `${branch}.${name}`).filter((target) => !providedNames.has(target));
   return [name, ...copies].filter((target) => needed.has(target));
 }
 
@@ -173,9 +185,10 @@ function isShape(found: readonly number[], expected: readonly number[]): boolean
   return plain.join() === expected.join();
 }
 
-function namesOf({ tensors, metadata }: WeightsFile, names: Iterable<string>, network: Network): WeightNames {
-  const stem = network.parameters[0]; // This is a convolution's filter, whose shape reveals the layout.
-  const isCircletLayout = stem !== undefined && tensors.get(stem.name)?.shape.join() === stem.shape.join();
+function detectScheme({ tensors, metadata }: WeightsFile, names: Iterable<string>, network: Network): WeightNames {
+  const firstFilter = network.parameters[0]; // Its shape reveals the layout.
+  const isCircletLayout =
+    firstFilter !== undefined && tensors.get(firstFilter.name)?.shape.join() === firstFilter.shape.join();
   const isCirclet = metadata['format'] === 'circlet' || isCircletLayout;
   return isVit(network) && !isCirclet ? guessVitNames([...names]) : guessNames(network.name, names, isCirclet);
 }

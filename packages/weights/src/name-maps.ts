@@ -44,7 +44,7 @@ export function isTrainingOnly(name: string): boolean {
 const never = (): boolean => false;
 
 /** Returns a test for the parameters that built-in backbones add to the pretrained networks of a library. */
-function isNewLayer(names: WeightNames): (name: string) => boolean {
+function newLayerTest(names: WeightNames): (name: string) => boolean {
   return (name) => BUILT_IN_BACKBONES.some(({ weights }) => weights.names === names && weights.newLayers?.test(name));
 }
 
@@ -59,7 +59,7 @@ const identity: NameMap = {
 /** The ResNets of torchvision and timm, whose `fc` is the ImageNet classifier. */
 const classifierNet: NameMap = {
   ...identity,
-  isOptional: isNewLayer('torchvision'),
+  isOptional: newLayerTest('torchvision'),
   skipsMismatch: (name) => name.startsWith('fc.'),
 };
 
@@ -128,7 +128,7 @@ const fastReid: NameMap = {
 const pretrainedModels: NameMap = {
   ...identity,
   toCirclet: (name) => (COUNTER.test(name) || name.startsWith('last_linear.') ? null : name),
-  isOptional: isNewLayer('pretrainedmodels'),
+  isOptional: newLayerTest('pretrainedmodels'),
   expectsBgr: (name) => name === 'conv1_7x7_s2.weight',
 };
 
@@ -144,7 +144,7 @@ const NAME_MAPS: Readonly<Record<WeightNames, NameMap>> = {
   transformers,
   'fast-reid': fastReid,
   pretrainedmodels: pretrainedModels,
-  dinov2: identity,
+  dinov2: identity, // `nameMapOf` translates the names of a ViT.
 };
 
 /** Returns how a source names the tensors of this network. */

@@ -56,18 +56,21 @@ export function vitNameMap(
   network: Network,
   names: string,
 ): { readonly toCirclet: (name: string) => string | null; readonly toLibrary: (name: string) => string } {
-  const used = (name: string): string | null => (UNUSED.test(name) ? null : name);
+  const unlessUnused = (name: string): string | null => (UNUSED.test(name) ? null : name);
   if (names !== 'transformers') {
     return {
-      toCirclet: (name) => used(name === 'reg_token' ? 'register_tokens' : name),
+      toCirclet: (name) => unlessUnused(name === 'reg_token' ? 'register_tokens' : name),
       toLibrary: (name) => (name === 'register_tokens' && names === 'timm' ? 'reg_token' : name),
     };
   }
-  const reversed: Renames = [...TRANSFORMERS_VIT, ...TRANSFORMERS_IN_MEMORY].map(([ours, theirs]) => [theirs, ours]);
-  const written = isDinov2(network) ? TRANSFORMERS : TRANSFORMERS_VIT;
+  const theirsToOurs: Renames = [...TRANSFORMERS_VIT, ...TRANSFORMERS_IN_MEMORY].map(([ours, theirs]) => [
+    theirs,
+    ours,
+  ]);
+  const oursToTheirs = isDinov2(network) ? TRANSFORMERS : TRANSFORMERS_VIT;
   return {
-    toCirclet: (name) => used(rename(name.replace(/^(encoder\.layer|layers)\./, 'blocks.'), reversed)),
-    toLibrary: (name) => rename(name, written).replace(/^blocks\./, 'encoder.layer.'),
+    toCirclet: (name) => unlessUnused(rename(name.replace(/^(encoder\.layer|layers)\./, 'blocks.'), theirsToOurs)),
+    toLibrary: (name) => rename(name, oursToTheirs).replace(/^blocks\./, 'encoder.layer.'),
   };
 }
 
@@ -76,6 +79,7 @@ export function splitVitTensors(tensors: TensorMap): TensorMap {
   const split = new Map<string, NamedTensor>();
   for (const [name, tensor] of tensors) {
     const { shape, values } = tensor;
+    // `qkv` has 3 · D rows. `pos_embed` is [1, positions, D], and a square number of positions lacks the class token.
     const [rows = 0, numPositions = 0, dimension = 0] = shape;
     const isSquareGrid = shape.length === 3 && rows === 1 && Number.isInteger(Math.sqrt(numPositions));
     if (/\battn\.qkv\.(weight|bias)$/.test(name) && rows % 3 === 0) {
@@ -109,6 +113,7 @@ export function joinVitTensors(network: Network, tensors: TensorMap, names: stri
     joined.set(name.replace('.q.', '.qkv.'), { shape: shape.with(0, 3 * (shape[0] ?? 0)), values: fused });
   }
   const dimension = network.parameters.find(({ name }) => name === 'cls_token')?.shape[2] ?? 0;
+  // A strict load into DINOv2 needs the mask token, which Circlet does not keep.
   if (names === 'dinov2' || (names === 'transformers' && isDinov2(network))) {
     joined.set(vitNameMap(network, names).toLibrary('mask_token'), {
       shape: [1, dimension],

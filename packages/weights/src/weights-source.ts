@@ -28,8 +28,8 @@ export async function openWeights(source: WeightsSource): Promise<OpenedWeights>
   const path = isLocal ? await weightsFileAt(source) : await source.fetchWeights();
   const shards = isShardIndex(path) ? readShardIndex(path).map((name) => join(dirname(path), name)) : null;
   const file = shards?.[0] ?? path;
-  const { first, size } = await beginningOf(file);
-  const opened = { path, format: formatOf(file, first), isZip: isZip(first), size, shards };
+  const { firstBytes, size } = await beginningOf(file);
+  const opened = { path, format: formatOf(file, firstBytes), isZip: isZip(firstBytes), size, shards };
   return isLocal ? opened : { ...opened, fetchBeside: (name) => source.fetchBeside(name) };
 }
 
@@ -54,7 +54,7 @@ async function weightsFileAt(source: string): Promise<string> {
 /** This many leading bytes identify a file's format. */
 const FIRST_BYTES = 32;
 
-async function beginningOf(path: string): Promise<{ readonly first: Buffer; readonly size: number }> {
+async function beginningOf(path: string): Promise<{ readonly firstBytes: Buffer; readonly size: number }> {
   const file = await open(path, 'r').catch((cause: NodeJS.ErrnoException) => {
     throw new WeightsUnreadableError(path, cause.code === 'ENOENT' ? 'it does not exist' : cause.message, { cause });
   });
@@ -67,34 +67,36 @@ async function beginningOf(path: string): Promise<{ readonly first: Buffer; read
     }
     const bytes = Buffer.alloc(Math.min(FIRST_BYTES, stats.size));
     await file.read(bytes, 0, bytes.length, 0);
-    return { first: bytes, size: stats.size };
+    return { firstBytes: bytes, size: stats.size };
   } finally {
     await file.close();
   }
 }
 
 /** Before version 1.6, `torch.save` began a file with the pickled magic number 0x1950a86a20f9469cfc6c. */
-const TORCH_PICKLES = Buffer.from('8a0a6cfc9c46f920', 'hex');
+const TORCH_MAGIC_NUMBER = Buffer.from('8a0a6cfc9c46f920', 'hex');
 
 /** Before version 0.1.10, it wrote a tar file that begins with this name. */
 const TORCH_TAR = Buffer.from('sys_info\0');
 
-const isZip = (first: Buffer): boolean => first.subarray(0, 4).toString('latin1') === 'PK\x03\x04';
+const isZip = (firstBytes: Buffer): boolean => firstBytes.subarray(0, 4).toString('latin1') === 'PK\x03\x04';
 
 /** Recognises a weights file's format by its first bytes, and explains common wrong downloads. */
-function formatOf(path: string, first: Buffer): WeightsFormat {
-  if (isZip(first) || (first[0] === 0x80 && first.includes(TORCH_PICKLES))) return 'PyTorch';
-  if (first[8] === 0x7b /* { */) return 'safetensors';
+function formatOf(path: string, firstBytes: Buffer): WeightsFormat {
+  if (isZip(firstBytes) || (firstBytes[0] === 0x80 /* pickle's PROTO */ && firstBytes.includes(TORCH_MAGIC_NUMBER)))
+    return 'PyTorch';
+  // A safetensors file has its JSON header after an 8-byte length.
+  if (firstBytes[8] === 0x7b /* { */) return 'safetensors';
   // A ModelProto: its first field is the version of the format, a small number.
-  if (first[0] === 0x08 && (first[1] as number) < 0x20) return 'ONNX';
-  if (first.subarray(0, TORCH_TAR.length).equals(TORCH_TAR)) {
+  if (firstBytes[0] === 0x08 && (firstBytes[1] as number) < 0x20) return 'ONNX';
+  if (firstBytes.subarray(0, TORCH_TAR.length).equals(TORCH_TAR)) {
     throw new WeightsUnsupportedError(
       path,
       'is a tar file as PyTorch wrote them before version 0.1.10',
       'load it in PyTorch and save it again: torch.save(torch.load(FILE), OTHER)',
     );
   }
-  const text = first.toString('latin1');
+  const text = firstBytes.toString('latin1');
   if (text.startsWith('version https://git-lfs')) {
     throw new WeightsUnsupportedError(
       path,

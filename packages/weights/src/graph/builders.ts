@@ -14,7 +14,7 @@ import {
 // These functions add an op to a graph and work out its shape. An op that would change nothing is left out.
 // Tracing uses a batch of `TRACED_BATCH`, a prime, so its multiples mark the sizes that depend on the batch.
 
-/** Refuses a form of an op that the graph cannot express. `form` continues the op's name, as in "with padding". */
+/** Refuses a form of an op that the graph cannot express. The message continues the op's name, as in "with padding". */
 export class UnsupportedForm extends Error {}
 
 export function assertSupported(condition: boolean, form: string): asserts condition {
@@ -39,6 +39,7 @@ export function binary(kind: Elementwise, a: GraphValue, b: GraphValue): GraphVa
   return node({ kind, a, b }, broadcastShape([a.shape, b.shape]));
 }
 
+/** `xs` is [a, b, ifTrue, ifFalse], as in `torch.where(a > b, ifTrue, ifFalse)`. */
 export function select(comparison: Comparison, ...xs: [GraphValue, GraphValue, GraphValue, GraphValue]): GraphValue {
   return node({ kind: 'select', comparison, xs }, broadcastShape(xs.map(({ shape }) => shape)));
 }
@@ -58,6 +59,7 @@ export function reshape<X extends GraphValue>(
 export function reshape(x: GraphValue, shape: readonly number[]): GraphValue {
   if (x.shape.join() === shape.join()) return x;
   if (x.kind === 'constant') return { ...x, name: `${x.name}.as_${shape.join('x')}`, shape };
+  // Two reshapes in a row become one.
   if (x.kind === 'computed' && (x.op.kind === 'reshape' || x.op.kind === 'flatten')) return reshape(x.op.x, shape);
   if (x.shape.length === 4 && shape.length === 2 && shape[0] === TRACED_BATCH && x.shape[0] === TRACED_BATCH) {
     return node({ kind: 'flatten', x }, shape);
@@ -133,7 +135,7 @@ export function tile(x: GraphValue, repeats: readonly number[], images: GraphVal
       copies === TRACED_BATCH && value.shape[axis] === 1,
       'by the batch size, other than of an axis of size 1',
     );
-    const firstValue_B111 = [1, 2, 3].reduce((rest, side) => slice(rest, side, 0, 1), images);
+    const firstValue_B111 = [1, 2, 3].reduce((rest, imageAxis) => slice(rest, imageAxis, 0, 1), images);
     return binary('add', value, reshape(binary('multiply', firstValue_B111, filled(0)), zerosShape));
   }, x);
 }

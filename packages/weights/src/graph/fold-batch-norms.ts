@@ -17,7 +17,7 @@ export function foldBatchNorms(output: Computed): Computed {
     for (const operand of operands(value.op)) uses.set(operand, (uses.get(operand) ?? 0) + 1);
   }
   const replacements = new Map<GraphValue, GraphValue>();
-  /** Returns the op of a value that has exactly one consumer, and otherwise null. */
+  /** Returns the already folded op of a value that has exactly one consumer, and otherwise null. */
   const soleUseOp = (value: GraphValue): GraphOp | null => {
     const replacement = replacements.get(value);
     return uses.get(value) === 1 && replacement?.kind === 'computed' ? replacement.op : null;
@@ -57,11 +57,12 @@ function foldedOp(op: GraphOp, soleUseOp: (value: GraphValue) => GraphOp | null)
     }
   }
   if (op.kind === 'linear') {
-    const flat = soleUseOp(op.x);
-    const norm = flat?.kind === 'flatten' ? opOf(flat.x) : flat;
+    const before = soleUseOp(op.x);
+    // The pattern is norm → linear, or norm → flatten → linear.
+    const norm = before?.kind === 'flatten' ? opOf(before.x) : before;
     if (norm?.kind !== 'batchNorm') return null;
     const x: GraphValue =
-      flat?.kind === 'flatten' ? { kind: 'computed', shape: op.x.shape, op: { kind: 'flatten', x: norm.x } } : norm.x;
+      before?.kind === 'flatten' ? { kind: 'computed', shape: op.x.shape, op: { kind: 'flatten', x: norm.x } } : norm.x;
     return { kind: 'linear', x, ...foldPrecedingNorm(op, norm) };
   }
   return null;
@@ -110,16 +111,17 @@ function foldPrecedingNorm(
 ): { readonly weight: Constant; readonly bias: Constant } {
   const { scale, shift } = affineOf(norm);
   const numOut = weight.shape[1] as number;
-  const constant = Float64Array.from({ length: numOut }, (_, o) => bias?.values[o] ?? 0);
+  // With W of shape [in, out], (x · scale + shift) W + b = x (scale · W) + (shift W + b).
+  const foldedBias = Float64Array.from({ length: numOut }, (_, o) => bias?.values[o] ?? 0);
   const values = weight.values.map((w, i) => {
     const channel = Math.floor(i / numOut) % scale.length;
-    constant[i % numOut] = (constant[i % numOut] as number) + (shift[channel] as number) * w;
+    foldedBias[i % numOut] = (foldedBias[i % numOut] as number) + (shift[channel] as number) * w;
     return w * (scale[channel] as number);
   });
   const name = bias?.name ?? biasName(weight);
   return {
     weight: { ...weight, values },
-    bias: { kind: 'constant', name, shape: [numOut], values: Float32Array.from(constant) },
+    bias: { kind: 'constant', name, shape: [numOut], values: Float32Array.from(foldedBias) },
   };
 }
 

@@ -61,7 +61,7 @@ export type GraphOp =
     }
   | { readonly kind: 'gather'; readonly x: GraphValue; readonly axis: number; readonly indices: readonly number[] }
   | { readonly kind: 'concat'; readonly xs: readonly GraphValue[]; readonly axis: number }
-  /** `xs` is [a, b, c, d], and the result is c where a compares so with b, and d elsewhere. */
+  /** `xs` is [a, b, ifTrue, ifFalse], as in `torch.where(a > b, ifTrue, ifFalse)` for the comparison `Greater`. */
   | { readonly kind: 'select'; readonly comparison: Comparison; readonly xs: readonly GraphValue[] }
   /** This averages a feature map over height and width, to [B, C]. */
   | { readonly kind: 'mean'; readonly x: GraphValue }

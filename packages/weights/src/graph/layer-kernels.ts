@@ -6,8 +6,8 @@ import type { RecordedKernels, Recording } from './kernel-recording.ts';
 
 /** Records convolutions, pooling, batch norm and PReLU. Zero padding is fused into the convolution after it. */
 export const layerKernels: RecordedKernels = {
-  CircletConv2d: ownConvolution,
-  CircletGroupedConv2d: ownConvolution,
+  CircletConv2d: circletConvolution,
+  CircletGroupedConv2d: circletConvolution,
   Conv2D: (call) => tfjsConvolution(call, call.constant('filter')),
   DepthwiseConv2dNative(call) {
     const filter = call.constant('filter');
@@ -27,7 +27,7 @@ export const layerKernels: RecordedKernels = {
   },
   CircletBatchNormInference({ value, constant, attrs }) {
     const input = value('x');
-    // Features [B, C] arrive reshaped to [B, 1, 1, C].
+    // Features [B, C] arrive reshaped to [B, 1, 1, C]. The norm is recorded on the features themselves.
     const source = input.kind === 'computed' && input.op.kind === 'reshape' ? input.op.x : input;
     const x = source.shape.length === 2 && source.shape[1] === input.shape[3] ? source : input;
     const affine = { scale: constant('scale'), offset: constant('offset') };
@@ -52,19 +52,19 @@ function prelu(x: GraphValue, slope: Constant): GraphValue {
   return node({ kind: 'prelu', x, slope: reshape(slope, [size]) }, x.shape);
 }
 
-function ownConvolution({ value, constant, attrs }: Recording): GraphValue {
+function circletConvolution({ value, constant, attrs }: Recording): GraphValue {
   return convolution(value('x'), constant('filter'), attrs['stride'] as number, attrs['padding'], attrs['dilations']);
 }
 
 function tfjsConvolution({ value, attrs }: Recording, filter: Constant): GraphValue {
-  const [stride, other] = sidesOf(attrs['strides']);
+  const [stride, other] = pairOf(attrs['strides']);
   assertSupported(stride === other, 'with two different strides');
   assertSupported(attrs['dataFormat'] === 'NHWC' && roundsDown(attrs), 'in NCHW, or with rounding up');
   return convolution(value('x'), filter, stride, attrs['pad'], attrs['dilations']);
 }
 
 function convolution(input: GraphValue, filter: Constant, stride: number, pad: unknown, rates: unknown): GraphValue {
-  const dilation = sidesOf(rates ?? 1);
+  const dilation = pairOf(rates ?? 1);
   const [height = 0, width = 0, inputsPerGroup = 1, numOut = 0] = filter.shape;
   const { sides, shape } = windowsOf(input, [height, width], [stride, stride], dilation, pad);
   const precedingPad = input.kind === 'computed' && input.op.kind === 'pad' ? input.op : null;
@@ -80,13 +80,14 @@ function convolution(input: GraphValue, filter: Constant, stride: number, pad: u
 }
 
 interface Windows {
+  /** The padding at the top, bottom, left and right. */
   readonly sides: Padding;
   /** The output's shape, with the input's channels. */
   readonly shape: readonly number[];
 }
 
 function poolingWindow({ value, attrs }: Recording): Windows & { x: GraphValue; size: Sides; stride: Sides } {
-  const [x, size, stride] = [value('x'), sidesOf(attrs['filterSize']), sidesOf(attrs['strides'])];
+  const [x, size, stride] = [value('x'), pairOf(attrs['filterSize']), pairOf(attrs['strides'])];
   assertSupported(roundsDown(attrs), 'with rounding up');
   return { x, size, stride, ...windowsOf(x, size, stride, [1, 1], attrs['pad']) };
 }
@@ -100,16 +101,16 @@ function windowsOf(x: GraphValue, size: Sides, stride: Sides, dilation: Sides, p
     [...dilation],
     pad as 'same' | 'valid' | number,
   ).padInfo;
-  const count = (padded: number, axis: 0 | 1): number =>
+  const outputSize = (padded: number, axis: 0 | 1): number =>
     Math.floor((padded - dilation[axis] * (size[axis] - 1) - 1) / stride[axis]) + 1;
   return {
     sides: [top, bottom, left, right],
-    shape: [shape[0], count(top + shape[1] + bottom, 0), count(left + shape[2] + right, 1), shape[3]],
+    shape: [shape[0], outputSize(top + shape[1] + bottom, 0), outputSize(left + shape[2] + right, 1), shape[3]],
   };
 }
 
 /** Expands a single number to [height, width], like PyTorch's `_pair`. */
-function sidesOf(size: unknown): Sides {
+function pairOf(size: unknown): Sides {
   return Array.isArray(size) ? (size as unknown as Sides) : [size as number, size as number];
 }
 

@@ -138,6 +138,7 @@ class RecorderBackend extends tf.KernelBackend {
     return 1e-7;
   }
 
+  // Placeholders share no data, so their references need no counting.
   override incRef(): void {
     return;
   }

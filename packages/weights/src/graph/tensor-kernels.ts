@@ -23,17 +23,17 @@ type Kernel = RecordedKernels[string];
 
 const [ZERO, ONE] = [filled(0), filled(1)];
 
-const pointwise =
+const unaryKernel =
   (record: (x: GraphValue, attrs: Readonly<Record<string, number>>) => GraphValue): Kernel =>
   ({ value, attrs }) =>
     record(value('x'), attrs as Record<string, number>);
 
-const elementwise =
+const binaryKernel =
   (kind: Elementwise): Kernel =>
   ({ value }) =>
     binary(kind, value('a'), value('b'));
 
-/** Returns the mask of `first` compared with `second`, or its negation. */
+/** Compares the inputs named `first` and `second`. Passing ZERO, ONE negates the mask: a ≥ b is not b > a. */
 const comparing =
   (comparison: Comparison, first: string, second: string, ifTrue = ONE, ifFalse = ZERO): Kernel =>
   ({ value }) =>
@@ -50,15 +50,15 @@ const relu = (x: GraphValue): GraphValue => node({ kind: 'relu', x }, x.shape);
 
 /** Records tfjs's arithmetic and its ops on shapes, for tensors of any rank. A boolean tensor becomes zeros and ones. */
 export const tensorKernels: RecordedKernels = {
-  ...Object.fromEntries(UNARY_OPS.map((name) => [name, pointwise((x) => node({ kind: 'unary', name, x }, x.shape))])),
-  CircletRelu: pointwise(relu),
-  Relu: pointwise(relu),
-  Relu6: pointwise((x) => binary('minimum', relu(x), filled(6))),
-  Sigmoid: pointwise((x) => node({ kind: 'sigmoid', x }, x.shape)),
-  Square: pointwise((x) => binary('multiply', x, x)),
-  Rsqrt: pointwise((x) => binary('power', x, filled(-0.5))),
-  Reciprocal: pointwise((x) => binary('divide', ONE, x)),
-  ClipByValue: pointwise((x, { clipValueMin = 0, clipValueMax = 0 }) =>
+  ...Object.fromEntries(UNARY_OPS.map((name) => [name, unaryKernel((x) => node({ kind: 'unary', name, x }, x.shape))])),
+  CircletRelu: unaryKernel(relu),
+  Relu: unaryKernel(relu),
+  Relu6: unaryKernel((x) => binary('minimum', relu(x), filled(6))),
+  Sigmoid: unaryKernel((x) => node({ kind: 'sigmoid', x }, x.shape)),
+  Square: unaryKernel((x) => binary('multiply', x, x)),
+  Rsqrt: unaryKernel((x) => binary('power', x, filled(-0.5))),
+  Reciprocal: unaryKernel((x) => binary('divide', ONE, x)),
+  ClipByValue: unaryKernel((x, { clipValueMin = 0, clipValueMax = 0 }) =>
     binary('minimum', binary('maximum', x, filled(clipValueMin)), filled(clipValueMax)),
   ),
   Softmax: ({ value }) => node({ kind: 'softmax', x: value('logits') }, value('logits').shape),
@@ -66,12 +66,12 @@ export const tensorKernels: RecordedKernels = {
   Add: ({ value }) => add(value('a'), value('b')),
   CircletBiasAdd: ({ value }) => add(value('x'), value('bias')),
   AddN: ({ inputs }) => Object.values(inputs).reduce(add),
-  Sub: elementwise('subtract'),
-  Multiply: elementwise('multiply'),
-  RealDiv: elementwise('divide'),
-  Maximum: elementwise('maximum'),
-  Minimum: elementwise('minimum'),
-  Pow: elementwise('power'),
+  Sub: binaryKernel('subtract'),
+  Multiply: binaryKernel('multiply'),
+  RealDiv: binaryKernel('divide'),
+  Maximum: binaryKernel('maximum'),
+  Minimum: binaryKernel('minimum'),
+  Pow: binaryKernel('power'),
   SquaredDifference: ({ value }) => binary('power', binary('subtract', value('a'), value('b')), filled(2)),
 
   Greater: comparing('Greater', 'a', 'b'),
@@ -80,9 +80,9 @@ export const tensorKernels: RecordedKernels = {
   LessEqual: comparing('Greater', 'a', 'b', ZERO, ONE),
   Equal: comparing('Equal', 'a', 'b'),
   NotEqual: comparing('Equal', 'a', 'b', ZERO, ONE),
-  LogicalAnd: elementwise('minimum'),
-  LogicalOr: elementwise('maximum'),
-  LogicalNot: pointwise((x) => binary('subtract', ONE, x)),
+  LogicalAnd: binaryKernel('minimum'),
+  LogicalOr: binaryKernel('maximum'),
+  LogicalNot: unaryKernel((x) => binary('subtract', ONE, x)),
   Select: ({ value }) => select('Greater', value('condition'), ZERO, value('t'), value('e')),
   Cast({ value, attrs: { dtype } }) {
     const x = value('x');
@@ -170,8 +170,8 @@ export const tensorKernels: RecordedKernels = {
       ...masks,
     );
     const sliced = strides.reduce((rest, step, axis) => {
-      const [first, last] = [begin[axis], end[axis]] as [number, number];
-      return slice(rest, axis, first, Math.ceil((last - first) / step), step);
+      const [first, stop] = [begin[axis], end[axis]] as [number, number];
+      return slice(rest, axis, first, Math.ceil((stop - first) / step), step);
     }, x);
     return reshape(sliced, finalShape);
   },
@@ -190,7 +190,9 @@ export const tensorKernels: RecordedKernels = {
   DepthToSpace({ value, attrs }) {
     const x = value('x');
     assertSupported(attrs['dataFormat'] === 'NHWC', 'in NCHW');
-    const [size, batch = 0, height = 0, width = 0, depth = 0] = [attrs['blockSize'] as number, ...x.shape];
+    const size = attrs['blockSize'] as number;
+    const [batch = 0, height = 0, width = 0, depth = 0] = x.shape;
+    // With C output channels, [B·H, W, size, size·C] → [B·H, size, W, size·C] → [B, H·size, W·size, C].
     const blocks = transpose(reshape(x, [batch * height, width, size, depth / size]), [0, 2, 1, 3]);
     return reshape(blocks, [batch, height * size, width * size, depth / size ** 2]);
   },
@@ -206,6 +208,7 @@ function add(a: GraphValue, b: GraphValue): GraphValue {
     : binary('add', a, b);
 }
 
+/** Like `torch.full`. The graph's input `images` supplies the batch size, if the shape depends on it. */
 export function filledLike(value: number, shape: readonly number[], images: GraphValue): GraphValue {
   return tile(filled(value, Array<number>(shape.length).fill(1)), shape, images);
 }

@@ -73,8 +73,8 @@ function hasFoldedNorms(graph: GraphProto): boolean {
 
 /**
  * Returns the tensors under PyTorch's keys and in its layouts. `missing` lists the original model's tensors that the
- * graph never had, and `untrained` those that were cut off, which keep their pretrained values. `added` lists the keys
- * that the original model lacks.
+ * graph never had, and `untrained` those after the chosen output, which keep their pretrained values. `added` lists the
+ * keys that the original model lacks.
  */
 export function toStateDict(
   network: OnnxBackbone,
@@ -103,18 +103,19 @@ export function toStateDict(
  * has added may be absent. @throws WeightsMismatchError, WeightsFormatError
  */
 export async function fromInitializers(file: WeightsFile, network: OnnxBackbone): Promise<Map<string, NamedTensor>> {
-  const model = file.format === 'ONNX' ? await readOnnxModel(file.path) : null;
+  const onnxModel = file.format === 'ONNX' ? await readOnnxModel(file.path) : null;
   const keys = keysOf(network);
   const find = (name: string): NamedTensor | undefined => {
-    if (model === null) {
+    if (onnxModel === null) {
       const tensor = file.tensors.get(keys.get(name)?.key ?? name);
       return tensor !== undefined && keys.get(name)?.isTransposed === true ? transposed(tensor) : tensor;
     }
     // The file's probe was fitted to the graph's output, so it is not loaded if the graph is cut at an inner tensor.
-    if (name.startsWith(PROBE_PREFIX) && network.output !== model.graph.outputs[0]) return undefined;
-    const tensor = model.graph.initializers.get(name);
+    if (name.startsWith(PROBE_PREFIX) && network.output !== onnxModel.graph.outputs[0]) return undefined;
+    const tensor = onnxModel.graph.initializers.get(name);
     return tensor && { shape: tensor.shape, values: new Float32Array(tensor.values) };
   };
+  // The stored graph has the values of its constants, so the file must supply only the other initializers.
   const required = new Set(network.proto.graph.initializer.flatMap((tensor) => (hasValues(tensor) ? [] : tensor.name)));
   const loaded = new Map<string, NamedTensor>();
   const [missing, shapes]: [string[], string[]] = [[], []];
@@ -132,5 +133,9 @@ export async function fromInitializers(file: WeightsFile, network: OnnxBackbone)
     }
   }
   if (missing.length + shapes.length === 0) return loaded;
-  throw new WeightsMismatchError(file.path, "the recipe's ONNX graph", 'its', { missing, unexpected: [], shapes });
+  throw new WeightsMismatchError(file.path, "the recipe's ONNX graph", /* whose names */ 'its', {
+    missing,
+    unexpected: [],
+    shapes,
+  });
 }

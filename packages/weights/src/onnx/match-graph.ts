@@ -37,10 +37,10 @@ export async function matchGraph(
 ): Promise<MatchedGraph> {
   const graph = { producers: producersOf(nodes), output: outputs[0] ?? '' };
   const specs = [...network.parameters, ...network.buffers];
-  const shapes = new Map(specs.map(({ name, shape }) => [name, { shape, values: new Float32Array(0) }]));
+  const placeholders = new Map(specs.map(({ name, shape }) => [name, { shape, values: new Float32Array(0) }]));
   const tensors = new Map<string, NamedTensor>();
   const visited = new Map<GraphValue, OnnxNode | undefined>();
-  const output = await recordNetwork(network, shapes);
+  const output = await recordNetwork(network, placeholders);
   const theirs = embeddingsOf(graph, output) ?? producerOf(graph, graph.output);
   const stack: Pair[] = [{ ours: output, theirs, merged: null }];
   let numMerged = 0;
@@ -48,11 +48,10 @@ export async function matchGraph(
     const { theirs, merged } = pair;
     const ours = unflattened(pair.ours);
     if (visited.has(ours) && visited.get(ours) === theirs) continue;
-    // A branch ends at the images, where both graphs must end. A value that was matched with another node is an error.
-    if (ours.kind !== 'computed' || theirs === undefined || visited.has(ours)) {
-      if (ours.kind === 'computed' || theirs !== undefined) refuse(ours, theirs);
-      continue;
-    }
+    // A branch ends at the images, which no node computes. Both graphs must reach them together.
+    if (ours.kind !== 'computed' && theirs === undefined) continue;
+    // The graphs differ if only one has ended, or if this value was matched with another node.
+    if (ours.kind !== 'computed' || theirs === undefined || visited.has(ours)) refuse(ours, theirs);
     visited.set(ours, theirs);
     const { op } = ours;
     if (op.kind === 'batchNorm' && !isSameOp(op, theirs)) {
@@ -76,6 +75,7 @@ export async function matchGraph(
   }
   return { tensors, numMerged };
 
+  /** Copies a node's weights into `tensors`. A node's input 0 is x, input 1 its weight, and input 2 its bias. */
   function takeWeights(op: GraphOp, node: OnnxNode, merged: Norm | null): void {
     switch (op.kind) {
       case 'convolution':
@@ -114,8 +114,9 @@ export async function matchGraph(
     const found = initializers.get(node.inputs[input] ?? '');
     const expected = torchShape(shape);
     // ONNX may store a per-channel vector as [C, 1, 1].
-    const isFound = expected.length === 1 ? found?.values.length === shape[0] : found?.shape.join() === expected.join();
-    if (found === undefined || !isFound) {
+    const hasShape =
+      expected.length === 1 ? found?.values.length === shape[0] : found?.shape.join() === expected.join();
+    if (found === undefined || !hasShape) {
       const got = `${found === undefined ? 'no weights' : `[${found.shape.join(', ')}]`} of ${nameOf(node)}`;
       throw differs(`${name} of shape [${expected.join(', ')}]`, got);
     }

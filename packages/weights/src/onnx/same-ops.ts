@@ -38,8 +38,10 @@ export function isSameOp(op: GraphOp, { opType, attributes }: OnnxNode): boolean
   if (OP_TYPES[op.kind]?.includes(opType) !== true) return false;
   const integers = (key: string): number[] | undefined =>
     attributes[key] === undefined ? undefined : [attributes[key]].flat().filter((value) => typeof value === 'number');
-  const isAll = (key: string, wanted: number): boolean => (integers(key) ?? []).every((value) => value === wanted);
-  if (op.kind === 'linear') return integers('transB')?.[0] === 1 && isAll('alpha', 1) && isAll('beta', 1);
+  const isAbsentOrAll = (key: string, wanted: number): boolean =>
+    (integers(key) ?? []).every((value) => value === wanted);
+  if (op.kind === 'linear')
+    return integers('transB')?.[0] === 1 && isAbsentOrAll('alpha', 1) && isAbsentOrAll('beta', 1);
   if (opType === 'AveragePool')
     return op.kind === 'mean' && integers('kernel_shape')?.join() === op.x.shape.slice(1, 3).join();
   if (op.kind === 'maxPool') {
@@ -47,16 +49,16 @@ export function isSameOp(op: GraphOp, { opType, attributes }: OnnxNode): boolean
       integers('kernel_shape')?.join() === op.size.join() &&
       (integers('strides') ?? [1, 1]).join() === op.stride.join() &&
       (integers('pads') ?? [0]).every((pixels) => pixels === op.padding) &&
-      isAll('ceil_mode', 0)
+      isAbsentOrAll('ceil_mode', 0)
     );
   }
   if (op.kind !== 'convolution') return true;
   const [top = 0, left = 0, bottom = 0, right = 0] = integers('pads') ?? [];
   const padding: Padding = [top, bottom, left, right];
   return (
-    isAll('strides', op.stride) &&
+    isAbsentOrAll('strides', op.stride) &&
     (integers('dilations') ?? [1, 1]).join() === (op.dilation ?? [1, 1]).join() &&
-    isAll('group', op.groups ?? 1) &&
+    isAbsentOrAll('group', op.groups ?? 1) &&
     op.padding.join() === padding.join()
   );
 }
@@ -65,7 +67,11 @@ export function isSameOp(op: GraphOp, { opType, attributes }: OnnxNode): boolean
 export function producerOf({ producers }: LinkedGraph, name: string): OnnxNode | undefined {
   let node = producers.get(name);
   // The loop is bounded, because a corrupt graph may have a cycle.
-  for (let left = MAX_TRANSPARENT; left > 0 && node !== undefined && TRANSPARENT.includes(node.opType); left -= 1) {
+  for (
+    let skipsLeft = MAX_TRANSPARENT;
+    skipsLeft > 0 && node !== undefined && TRANSPARENT.includes(node.opType);
+    skipsLeft -= 1
+  ) {
     node = producers.get(node.inputs[0] ?? '');
   }
   return node;
@@ -79,7 +85,7 @@ export function unflattened(value: GraphValue): GraphValue {
 /** Returns the node that computes the embeddings, skipping a classifier after it, or undefined if there is none. */
 export function embeddingsOf(graph: LinkedGraph, output: GraphValue): OnnxNode | undefined {
   let node = producerOf(graph, graph.output);
-  for (let left = CLASSIFIER.length; left > 0 && !isAlike(graph, output, node); left -= 1) {
+  for (let skipsLeft = CLASSIFIER.length; skipsLeft > 0 && !isAlike(graph, output, node); skipsLeft -= 1) {
     if (node === undefined || !CLASSIFIER.includes(node.opType)) return undefined;
     node = producerOf(graph, node.inputs[0] ?? '');
   }
@@ -95,13 +101,14 @@ export function isAlike(
 ): boolean {
   const ours = unflattened(value);
   if (steps === 0) return true;
+  // If either graph has reached its input, both must have.
   if (ours.kind !== 'computed' || node === undefined) return ours.kind !== 'computed' && node === undefined;
   const { op } = ours;
   if (op.kind === 'batchNorm' && !isSameOp(op, node)) return isAlike(graph, op.x, node, steps);
   if (!isSameOp(op, node)) return false;
   const [first, second] = node.inputs.map((name) => producerOf(graph, name));
-  const isSum = (a: GraphValue, b: GraphValue): boolean =>
+  const matchesInputs = (a: GraphValue, b: GraphValue): boolean =>
     isAlike(graph, a, first, steps - 1) && isAlike(graph, b, second, steps - 1);
-  if (op.kind === 'add') return isSum(op.a, op.b) || isSum(op.b, op.a);
+  if (op.kind === 'add') return matchesInputs(op.a, op.b) || matchesInputs(op.b, op.a);
   return !('x' in op) || isAlike(graph, op.x, first, steps - 1);
 }

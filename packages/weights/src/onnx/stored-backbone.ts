@@ -30,7 +30,7 @@ export interface OnnxBackbone extends OnnxNetwork {
 
 /** A stored graph may come from an untrusted model, so it unpacks to at most this size. */
 const MAX_UNPACKED_BYTES = 2 ** 28;
-const WHERE = 'model.onnx.graph';
+const RECIPE_KEY = 'model.onnx.graph';
 
 /**
  * Returns the part of a file's graph that computes the chosen output, as the text that a recipe stores.
@@ -80,9 +80,10 @@ export function packBackbone(
 
 /** Builds the network of a stored graph. Its weights are 0 until they are loaded. @throws WeightsFormatError, BackboneError */
 export function onnxBackbone(packed: string, options: OnnxBackboneOptions): OnnxBackbone {
-  const { proto, graph, weightless } = unpack(packed);
+  const { proto, graph, shapeOnly } = unpack(packed);
   const network = onnxNetwork(graph, options);
-  const cutOff = weightless
+  // The weights after the chosen output are kept only for exports, as frozen parameters.
+  const cutOff = shapeOnly
     .filter(({ name }) => !network.weights.has(name))
     .map(
       (tensor) =>
@@ -110,14 +111,14 @@ function unpack(packed: string) {
   try {
     const bytes = brotliDecompressSync(Buffer.from(packed, 'base64'), { maxOutputLength: MAX_UNPACKED_BYTES });
     const proto = decodeModel(bytes);
-    const weightless = proto.graph.initializer
+    const shapeOnly = proto.graph.initializer
       .filter((tensor) => !hasValues(tensor))
       .map((tensor) => ({ name: tensor.name ?? '', shape: shapeOf(tensor) }));
-    const count = weightCounter(WHERE, 'graph');
-    for (const { shape } of weightless) count(shape);
-    return { proto, weightless, graph: graphOf(proto, new Set(weightless.map(({ name }) => name))) };
+    const countTowardsLimit = weightCounter(RECIPE_KEY, 'graph');
+    for (const { shape } of shapeOnly) countTowardsLimit(shape);
+    return { proto, shapeOnly, graph: graphOf(proto, new Set(shapeOnly.map(({ name }) => name))) };
   } catch (cause) {
     if (cause instanceof WeightsFormatError) throw cause;
-    throw new WeightsFormatError(WHERE, 'graph', 'it is damaged in the recipe', { cause });
+    throw new WeightsFormatError(RECIPE_KEY, 'graph', 'it is damaged in the recipe', { cause });
   }
 }

@@ -38,6 +38,7 @@ export function encodeBackbone(
     ...graph.initializer.filter(({ name }) => !trained.has(name ?? '')),
     ...Array.from(trained, ([name, { shape, values }]) => floatTensor(name, shape, values)),
   ];
+  // `head` is the pooling and the embedding layer. `projection` is a linear probe or whitening after them.
   graph.node.push(...network.head.map(nodeProto));
   let output = network.embedding;
   if (network.projection !== undefined) {
@@ -60,14 +61,17 @@ export function encodeBackbone(
   const [height, width, channels] = network.inputShape;
   const [batch = {}, ...sides] = graph.input[0]?.type?.tensorType?.shape?.dim ?? [];
   const isChannelsLast = Number(sides[0]?.dimValue) !== channels && Number(sides[2]?.dimValue) === channels;
-  const info = (name: string, sizes: readonly number[]): onnx.ValueInfoProto.$Properties => {
+  const batchedValueInfo = (name: string, sizes: readonly number[]): onnx.ValueInfoProto.$Properties => {
     const dim = [Number(batch.dimValue) > 0 ? batch : { dimParam: 'N' }, ...sizes.map((dimValue) => ({ dimValue }))];
     return { name, type: { tensorType: { elemType: FLOAT, shape: { dim } } } };
   };
   graph.input = [
-    info(graph.input[0]?.name ?? '', isChannelsLast ? [height, width, channels] : [channels, height, width]),
+    batchedValueInfo(
+      graph.input[0]?.name ?? '',
+      isChannelsLast ? [height, width, channels] : [channels, height, width],
+    ),
   ];
-  graph.output = [info(output, [network.embeddingDimension])];
+  graph.output = [batchedValueInfo(output, [network.embeddingDimension])];
   for (const [{ name }, wanted] of [
     [graph.input[0], 'images'],
     [graph.output[0], 'embeddings'],
@@ -97,9 +101,10 @@ function nodeProto({ opType, name, inputs, outputs, attributes }: OnnxNode): Nod
   return { opType, name, input: [...inputs], output: [...outputs], attribute };
 }
 
-/** Computes `x + x·Wᵀ + b` from the normalized features, in the form that `readOnnxModel` recognizes. */
+/** Computes `n + n·Wᵀ + b` from the normalized features n, in the form that `readOnnxModel` recognizes. */
 function projectionNodes(features: string, hasAxesInput: boolean): NodeProto[] {
-  // An empty name stands for the features.
+  // All names get the prefix, except for this placeholder of the features.
+  const x = '';
   const node = (
     name: string,
     opType: string,
@@ -108,18 +113,18 @@ function projectionNodes(features: string, hasAxesInput: boolean): NodeProto[] {
   ) => ({
     opType,
     name: PROBE_PREFIX + name,
-    input: inputs.map((input) => (input === '' ? features : PROBE_PREFIX + input)),
+    input: inputs.map((input) => (input === x ? features : PROBE_PREFIX + input)),
     output: [PROBE_PREFIX + name],
     attribute,
   });
   return [
-    node('squares', 'Mul', ['', '']),
+    node('squares', 'Mul', [x, x]),
     hasAxesInput
       ? node('sum', 'ReduceSum', ['squares', 'axes'])
       : node('sum', 'ReduceSum', ['squares'], integers('axes', [1])),
     node('clamped', 'Max', ['sum', 'epsilon']),
     node('scale', 'Pow', ['clamped', 'exponent']),
-    node('normalized', 'Mul', ['', 'scale']),
+    node('normalized', 'Mul', [x, 'scale']),
     node('linear', 'Gemm', ['normalized', 'weight', 'bias'], integer('transB', 1)),
     node('output', 'Add', ['normalized', 'linear']),
   ];

@@ -82,13 +82,15 @@ function findWeights(value: PickleValue, keys: readonly string[], search: Search
   const inner: Found[] = [];
   for (const [key, entry] of entriesOf(value, search)) {
     if (isTensor(entry)) {
+      // The tensors of a list have no names, so they are no state_dict.
       if (!isArray(value)) tensors.set(key, entry);
     } else if (keys.length < MAX_SEARCH_DEPTH && !TRAINING_STATE.test(key)) {
       const found = findWeights(entry, [...keys, key], search);
       if (found.tensors.size > 0) inner.push(found);
     }
   }
-  const usual = USUAL_KEYS.map((key) => inner.find((found) => found.keys[keys.length] === key)).find(Boolean);
+  const foundUnder = (key: string): Found | undefined => inner.find((found) => found.keys[keys.length] === key);
+  const usual = USUAL_KEYS.map(foundUnder).find((found) => found !== undefined);
   // A checkpoint may have a few tensors of its own beside the weights, such as the last loss.
   return (usual === undefined ? inner : [usual]).reduce(
     (best, found) => (found.tensors.size > best.tensors.size ? found : best),

@@ -19,11 +19,12 @@ export async function openTorchArchive(path: string): Promise<TorchFile> {
     const entries = await entriesOf(path, zip);
     const order = entries.get('byteorder');
     if (order !== undefined) {
+      // The entry says "little" or "big". A much longer one is refused without being read.
       const isShort = order.uncompressedSize <= 16;
       assertLittleEndian(path, isShort ? new TextDecoder().decode(await contentOf(path, zip, order)) : '?');
     }
     return {
-      value: await valueOf(path, zip, entries.get('data.pkl') as Entry),
+      value: await unpickle(path, zip, entries.get('data.pkl') as Entry),
       sizeOf: (key) => entries.get(`data/${key}`)?.uncompressedSize ?? null,
       read: (key) => contentOf(path, zip, entries.get(`data/${key}`) as Entry),
       [Symbol.asyncDispose]() {
@@ -37,7 +38,7 @@ export async function openTorchArchive(path: string): Promise<TorchFile> {
   }
 }
 
-async function valueOf(path: string, zip: ZipFile, entry: Entry): Promise<PickleValue> {
+async function unpickle(path: string, zip: ZipFile, entry: Entry): Promise<PickleValue> {
   const size = entry.uncompressedSize;
   if (size > MAX_WEIGHTS_PICKLE_BYTES) {
     const expected = `expected at most ${MAX_WEIGHTS_PICKLE_BYTES} bytes in data.pkl`;
@@ -84,7 +85,7 @@ async function entriesOf(path: string, zip: ZipFile): Promise<Map<string, Entry>
   const pickle = [...all.keys()].find((name) => /^[^/]*\/?data\.pkl$/.test(name));
   if (pickle === undefined) throw new WeightsFormatError(path, FORMAT, 'it is a zip file without data.pkl');
   const folder = pickle.slice(0, -'data.pkl'.length);
-  const below = new Map<string, Entry>();
+  const inFolder = new Map<string, Entry>();
   for (const [name, entry] of all) {
     // A TorchScript archive also holds compressed source code, which is not needed.
     if (!name.startsWith(folder) || name.startsWith(`${folder}code/`)) continue;
@@ -94,9 +95,9 @@ async function entriesOf(path: string, zip: ZipFile): Promise<Map<string, Entry>
     if (entry.relativeOffsetOfLocalHeader + entry.uncompressedSize > zip.fileSize) {
       throw new WeightsFormatError(path, FORMAT, `${name} lies beyond the end of the file`);
     }
-    below.set(name.slice(folder.length), entry);
+    inFolder.set(name.slice(folder.length), entry);
   }
-  return below;
+  return inFolder;
 }
 
 function damaged(path: string, cause: unknown): WeightsFormatError {

@@ -80,7 +80,7 @@ export class StorageReference implements PickleObject {
   }
 }
 
-/** Maps each storage class to its safetensors dtype and its bytes per element. */
+/** Each storage class has its own stand-in object, by which `loadStorage` looks up its dtype and bytes per element. */
 const STORAGES: ReadonlyMap<PickleFunction, readonly [dtype: string | null, bytes: number, name: string]> = new Map(
   (
     [
@@ -102,10 +102,10 @@ const STORAGES: ReadonlyMap<PickleFunction, readonly [dtype: string | null, byte
       ['QInt32Storage', null, 4],
       ['storage.UntypedStorage', null, 1],
     ] as const
-  ).map(([name, dtype, bytes]) => [{ kind: 'function', call: storageCalled }, [dtype, bytes, name]]),
+  ).map(([name, dtype, bytes]) => [{ kind: 'function', call: refuseEmbeddedStorage }, [dtype, bytes, name]]),
 );
 
-function storageCalled(): PickleValue {
+function refuseEmbeddedStorage(): PickleValue {
   throw new Error('a storage is embedded in the pickle');
 }
 
@@ -135,10 +135,10 @@ const rebuildTensor: PickleFunction = {
     if (shape.length > MAX_TENSOR_RANK) return new UnreadableTensor(`a tensor of ${shape.length} dimensions`);
     const { storage } = reference;
     if (storage.dtype === null) return new UnreadableTensor('a tensor of complex or quantized values');
-    const last = shape.reduce((sum, size, axis) => sum + (size - 1) * (strides[axis] as number), offset);
+    const lastIndex = shape.reduce((sum, size, axis) => sum + (size - 1) * (strides[axis] as number), offset);
     const numValues = numElements(shape);
     // An expanded tensor (stride 0) is refused, because a small file could then demand any amount of memory.
-    if (numValues > storage.numValues || (numValues > 0 && last >= storage.numValues)) {
+    if (numValues > storage.numValues || (numValues > 0 && lastIndex >= storage.numValues)) {
       return new UnreadableTensor(
         `a tensor of shape [${shape.join(', ')}] in a storage of ${storage.numValues} values`,
       );
@@ -168,7 +168,7 @@ function unreadable(description: string): PickleFunction {
   return { kind: 'function', call: () => new UnreadableTensor(description) };
 }
 
-const listed: PickleFunction = { kind: 'function', call: ([values]) => values ?? [] };
+const sizeAsList: PickleFunction = { kind: 'function', call: ([values]) => values ?? [] };
 
 /** The names that a state_dict needs (torch/_utils.py). Every other name becomes an `OpaqueObject`. */
 export const TORCH_NAMES: PickleNames = new Map<string, PickleFunction>([
@@ -179,7 +179,7 @@ export const TORCH_NAMES: PickleNames = new Map<string, PickleFunction>([
   ['torch.nn.parameter.Parameter', rebuildParameter],
   ['torch._utils._rebuild_parameter', rebuildParameter],
   ['torch._utils._rebuild_parameter_with_state', rebuildParameter],
-  ['torch.Size', listed],
+  ['torch.Size', sizeAsList],
   ['torch._tensor._rebuild_from_type_v2', rebuildFromType],
   ['torch._utils._rebuild_tensor_v3', unreadable('a tensor of 8-bit floats or wide unsigned integers')],
   ['torch._utils._rebuild_qtensor', unreadable('a quantized tensor')],
@@ -190,14 +190,14 @@ export const TORCH_NAMES: PickleNames = new Map<string, PickleFunction>([
 
 /** Implements `persistent_load`. An id is `('storage', class, key, device, numel)`, to which old files add a view. */
 export function loadStorage(id: PickleValue): StorageReference | OpaqueObject {
-  const [tag, storageClass, key, , numValues, part = null] = isArray(id) ? id : [];
+  const [tag, storageClass, key, , numValues, view = null] = isArray(id) ? id : [];
   // Before version 1.6, the class of a pickled module is written as ('module', class, file name, source code).
   if (tag === 'module' && storageClass instanceof OpaqueObject) return storageClass;
   const kind = STORAGES.get(storageClass as PickleFunction);
   if (tag !== 'storage' || kind === undefined || typeof key !== 'string' || !isCount(numValues)) {
     throw new Error('it refers to something other than a storage of numbers');
   }
-  if (part !== null) throw new Error('a storage is a view of another storage');
+  if (view !== null) throw new Error('a storage is a view of another storage');
   const [dtype, bytesPerValue] = kind;
   return new StorageReference({ key, dtype, bytesPerValue, numValues });
 }

@@ -24,6 +24,7 @@ export interface TensorflowGraph {
 /** Max pooling pads with this value, which is below every activation. */
 const LOWEST = -3.4e38;
 
+// An attribute's key gives its type: `s` is a string in base64, `i` an integer, `f` a float and `b` a boolean.
 const text = (value: string) => ({ s: Buffer.from(value).toString('base64') });
 const numbers = (...values: number[]) => ({ list: { i: values.map(String) } });
 const FLOAT = { type: 'DT_FLOAT' };
@@ -51,7 +52,7 @@ export function tensorflowNodes(output: Computed, dialect: Dialect): TensorflowG
   const names = new Map<GraphValue, string>();
   const written = new Set<string>();
 
-  function add(name: string, op: string, input: readonly string[], attr: TensorflowNode['attr'] = {}): string {
+  function addNode(name: string, op: string, input: readonly string[], attr: TensorflowNode['attr'] = {}): string {
     nodes.push({ name, op, input, attr: { T: FLOAT, ...attr } });
     return name;
   }
@@ -70,7 +71,7 @@ export function tensorflowNodes(output: Computed, dialect: Dialect): TensorflowG
     return name;
   }
   function withBias(name: string, input: string, bias: Constant | null): string {
-    return bias === null ? input : add(name, 'BiasAdd', [input, nameOf(bias)], { data_format: NHWC });
+    return bias === null ? input : addNode(name, 'BiasAdd', [input, nameOf(bias)], { data_format: NHWC });
   }
 
   /** Returns a convolution's input and padding attributes, and adds a Pad node if the runtime needs one. */
@@ -88,7 +89,7 @@ export function tensorflowNodes(output: Computed, dialect: Dialect): TensorflowG
     const isSame = stride === 1 && top === bottom && left === right && 2 * top === height - 1 && 2 * left === width - 1;
     if (isSame && dilation === undefined) return { x: nameOf(x), padding: { padding: text('SAME') } };
     const paddings = constant(`${name}/sides`, [4, 2], Int32Array.of(0, 0, top, bottom, left, right, 0, 0));
-    return { x: add(`${name}/padded`, 'Pad', [nameOf(x), paddings]), padding: { padding: text('VALID') } };
+    return { x: addNode(`${name}/padded`, 'Pad', [nameOf(x), paddings]), padding: { padding: text('VALID') } };
   }
 
   /** tfjs has no grouped convolution, so this writes a depthwise one and sums over the input channels of each group. */
@@ -99,24 +100,33 @@ export function tensorflowNodes(output: Computed, dialect: Dialect): TensorflowG
     const outputsPerGroup = numOut / groups;
     // The filter's layout [kernel position (`cell`), input, group, output] becomes [cell, group, input, output].
     const values = filter.values.map((_, at) => {
-      const channel = Math.floor(at / outputsPerGroup) % (groups * inputsPerGroup);
-      const [cell, group] = [Math.floor(at / (inputsPerGroup * numOut)), Math.floor(channel / inputsPerGroup)];
+      const outputInGroup = at % outputsPerGroup;
+      const input = Math.floor(at / outputsPerGroup) % inputsPerGroup;
+      const group = Math.floor(at / (inputsPerGroup * outputsPerGroup)) % groups;
+      const cell = Math.floor(at / (inputsPerGroup * numOut));
       return filter.values[
-        (cell * inputsPerGroup + (channel % inputsPerGroup)) * numOut + group * outputsPerGroup + (at % outputsPerGroup)
+        (cell * inputsPerGroup + input) * numOut + group * outputsPerGroup + outputInGroup
       ] as number;
     });
     const depthwise = constant(`${name}/filter`, [height, width, groups * inputsPerGroup, outputsPerGroup], values);
-    const terms = add(inputsPerGroup === 1 ? name : `${name}/terms`, 'DepthwiseConv2dNative', [x, depthwise], attr);
+    const terms = addNode(inputsPerGroup === 1 ? name : `${name}/terms`, 'DepthwiseConv2dNative', [x, depthwise], attr);
     if (inputsPerGroup === 1) return terms;
     const integers = (part: string, ...list: number[]): string =>
       constant(`${name}/${part}`, [list.length], Int32Array.from(list));
-    const side = (pixels: number, size: number): number => Math.floor((pixels - size) / stride) + 1;
+    const outputSize = (pixels: number, size: number): number => Math.floor((pixels - size) / stride) + 1;
     const [, inHeight = 0, inWidth = 0] = op.x.shape;
-    const [outHeight, outWidth] = [side(inHeight + top + bottom, height), side(inWidth + left + right, width)];
+    const [outHeight, outWidth] = [
+      outputSize(inHeight + top + bottom, height),
+      outputSize(inWidth + left + right, width),
+    ];
     const shape = integers('shape', -1, outHeight, outWidth, numOut);
-    const grouped = add(`${name}/grouped`, 'Reshape', [terms, integers('groups', -1, inputsPerGroup, outputsPerGroup)]);
-    const summed = add(`${name}/summed`, 'Sum', [grouped, integers('axis', 1)], { keep_dims: { b: false } });
-    return add(name, 'Reshape', [summed, shape]);
+    // [B·H·W·groups, inputs, outputs] is summed over the inputs, and reshaped to [B, H, W, groups · outputs].
+    const grouped = addNode(`${name}/grouped`, 'Reshape', [
+      terms,
+      integers('groups', -1, inputsPerGroup, outputsPerGroup),
+    ]);
+    const summed = addNode(`${name}/summed`, 'Sum', [grouped, integers('axis', 1)], { keep_dims: { b: false } });
+    return addNode(name, 'Reshape', [summed, shape]);
   }
 
   function write(name: string, op: GraphOp): string {
@@ -133,7 +143,7 @@ export function tensorflowNodes(output: Computed, dialect: Dialect): TensorflowG
         const convName = op.bias === null ? name : inner('convolution');
         const y =
           op.groups === undefined
-            ? add(convName, 'Conv2D', [x, nameOf(op.filter)], attr)
+            ? addNode(convName, 'Conv2D', [x, nameOf(op.filter)], attr)
             : groupedConvolution(convName, op, x, attr);
         return withBias(name, y, op.bias);
       }
@@ -141,27 +151,27 @@ export function tensorflowNodes(output: Computed, dialect: Dialect): TensorflowG
         const { scale, offset, mean, variance, epsilon } = op;
         if (op.x.shape.length === 4) {
           const attr = { U: FLOAT, epsilon: { f: epsilon }, is_training: { b: false }, data_format: NHWC };
-          return add(name, 'FusedBatchNormV3', [op.x, scale, offset, mean, variance].map(nameOf), attr);
+          return addNode(name, 'FusedBatchNormV3', [op.x, scale, offset, mean, variance].map(nameOf), attr);
         }
         // The fused op takes only 4D inputs.
         const factor = scale.values.map((s, c) => s / Math.sqrt((variance.values[c] as number) + epsilon));
         const shift = offset.values.map((o, c) => o - (mean.values[c] as number) * (factor[c] as number));
-        const scaled = add(inner('scaled'), 'Mul', [nameOf(op.x), constant(inner('factor'), scale.shape, factor)]);
-        return add(name, 'AddV2', [scaled, constant(inner('shift'), offset.shape, shift)]);
+        const scaled = addNode(inner('scaled'), 'Mul', [nameOf(op.x), constant(inner('factor'), scale.shape, factor)]);
+        return addNode(name, 'AddV2', [scaled, constant(inner('shift'), offset.shape, shift)]);
       }
       case 'prelu': {
-        if (dialect === 'tfjs') return add(name, 'Prelu', [nameOf(op.x), nameOf(op.slope)]);
+        if (dialect === 'tfjs') return addNode(name, 'Prelu', [nameOf(op.x), nameOf(op.slope)]);
         // max(x, 0) − slope · max(−x, 0).
-        const above = add(inner('above'), 'Relu', [nameOf(op.x)]);
-        const below = add(inner('below'), 'Relu', [add(inner('negative'), 'Neg', [nameOf(op.x)])]);
-        return add(name, 'Sub', [above, add(inner('scaled'), 'Mul', [below, nameOf(op.slope)])]);
+        const above = addNode(inner('above'), 'Relu', [nameOf(op.x)]);
+        const below = addNode(inner('below'), 'Relu', [addNode(inner('negative'), 'Neg', [nameOf(op.x)])]);
+        return addNode(name, 'Sub', [above, addNode(inner('scaled'), 'Mul', [below, nameOf(op.slope)])]);
       }
       case 'relu':
-        return add(name, 'Relu', [nameOf(op.x)]);
+        return addNode(name, 'Relu', [nameOf(op.x)]);
       case 'sigmoid':
-        return add(name, 'Sigmoid', [nameOf(op.x)]);
+        return addNode(name, 'Sigmoid', [nameOf(op.x)]);
       case 'unary':
-        return add(name, op.name, [nameOf(op.x)]);
+        return addNode(name, op.name, [nameOf(op.x)]);
       case 'maxPool': {
         const { size, stride, padding } = op;
         const sides = Int32Array.of(0, 0, ...(op.sides ?? [padding, padding, padding, padding]), 0, 0);
@@ -169,20 +179,20 @@ export function tensorflowNodes(output: Computed, dialect: Dialect): TensorflowG
         const lowest = constant(inner('lowest'), [], Float32Array.of(LOWEST));
         const padded = sides.every((pixels) => pixels === 0)
           ? nameOf(op.x)
-          : add(inner('padded'), 'PadV2', [nameOf(op.x), paddings, lowest]);
-        return add(name, 'MaxPool', [padded], poolAttributes(size, stride));
+          : addNode(inner('padded'), 'PadV2', [nameOf(op.x), paddings, lowest]);
+        return addNode(name, 'MaxPool', [padded], poolAttributes(size, stride));
       }
       case 'averagePool':
-        return add(name, 'AvgPool', [nameOf(op.x)], poolAttributes(op.size, op.stride));
+        return addNode(name, 'AvgPool', [nameOf(op.x)], poolAttributes(op.size, op.stride));
       case 'pad': {
         const sides = constant(inner('sides'), [op.paddings.length, 2], Int32Array.from(op.paddings.flat()));
-        return add(name, 'Pad', [nameOf(op.x), sides]);
+        return addNode(name, 'Pad', [nameOf(op.x), sides]);
       }
       case 'slice': {
         const along = (value: number, other: number): number[] =>
           op.x.shape.map((_, axis) => (axis === op.axis ? value : other));
         const input = [integers('begin', ...along(op.first, 0)), integers('size', ...along(op.count, -1))];
-        return add(name, 'Slice', [nameOf(op.x), ...input], { Index: INT32 });
+        return addNode(name, 'Slice', [nameOf(op.x), ...input], { Index: INT32 });
       }
       case 'gather': {
         const indices = constant(inner('indices'), [op.indices.length], Int32Array.from(op.indices));
@@ -192,33 +202,36 @@ export function tensorflowNodes(output: Computed, dialect: Dialect): TensorflowG
       }
       case 'concat': {
         const axis = constant(inner('axis'), [], Int32Array.of(op.axis));
-        return add(name, 'ConcatV2', [...op.xs.map(nameOf), axis], { N: { i: String(op.xs.length) } });
+        return addNode(name, 'ConcatV2', [...op.xs.map(nameOf), axis], { N: { i: String(op.xs.length) } });
       }
       case 'select': {
         const input = op.xs.map(nameOf);
-        return add(name, 'SelectV2', [add(inner('mask'), op.comparison, input.slice(0, 2)), ...input.slice(2)]);
+        return addNode(name, 'SelectV2', [addNode(inner('mask'), op.comparison, input.slice(0, 2)), ...input.slice(2)]);
       }
       case 'mean':
-        return add(name, 'Mean', [nameOf(op.x), integers('axes', 1, 2)], { keep_dims: { b: false } });
+        return addNode(name, 'Mean', [nameOf(op.x), integers('axes', 1, 2)], { keep_dims: { b: false } });
       case 'reduce':
-        return add(name, op.name, [nameOf(op.x), integers('axes', ...op.axes)], { keep_dims: { b: op.keepDims } });
+        return addNode(name, op.name, [nameOf(op.x), integers('axes', ...op.axes)], { keep_dims: { b: op.keepDims } });
       case 'flatten':
-        return add(name, 'Reshape', [nameOf(op.x), integers('shape', -1, numElements(op.x.shape.slice(1)))]);
+        return addNode(name, 'Reshape', [nameOf(op.x), integers('shape', -1, numElements(op.x.shape.slice(1)))]);
       case 'reshape':
-        return add(name, 'Reshape', [nameOf(op.x), integers('shape', ...op.sides)]);
+        return addNode(name, 'Reshape', [nameOf(op.x), integers('shape', ...op.sides)]);
       case 'transpose':
-        return add(name, 'Transpose', [nameOf(op.x), integers('order', ...op.order)]);
+        return addNode(name, 'Transpose', [nameOf(op.x), integers('order', ...op.order)]);
       case 'softmax':
-        return add(name, 'Softmax', [nameOf(op.x)]);
+        return addNode(name, 'Softmax', [nameOf(op.x)]);
       case 'batchMatMul':
-        return add(name, 'BatchMatMulV2', [nameOf(op.a), nameOf(op.b)], { adj_x: { b: false }, adj_y: { b: false } });
+        return addNode(name, 'BatchMatMulV2', [nameOf(op.a), nameOf(op.b)], {
+          adj_x: { b: false },
+          adj_y: { b: false },
+        });
       case 'linear': {
         const attr = { transpose_a: { b: false }, transpose_b: { b: false } };
         const input = [nameOf(op.x), nameOf(op.weight)];
-        return withBias(name, add(op.bias === null ? name : inner('product'), 'MatMul', input, attr), op.bias);
+        return withBias(name, addNode(op.bias === null ? name : inner('product'), 'MatMul', input, attr), op.bias);
       }
       default:
-        return add(name, ELEMENTWISE[op.kind], [nameOf(op.a), nameOf(op.b)]);
+        return addNode(name, ELEMENTWISE[op.kind], [nameOf(op.a), nameOf(op.b)]);
     }
   }
 
@@ -241,6 +254,7 @@ function undilated({ dilation: [down, across] = [1, 1], filter, ...op }: Convolu
   const size = numElements(channels);
   const values = new Float32Array(numElements(shape));
   for (let cell = 0; cell < height * width; cell += 1) {
+    // The cell at (row, column) moves to (row · down, column · across).
     const target = Math.floor(cell / width) * down * shape[1] + (cell % width) * across;
     values.set(filter.values.subarray(cell * size, (cell + 1) * size), target * size);
   }
