@@ -46,6 +46,7 @@ export interface TrainOptions extends Omit<LaunchFlags, keyof typeof LAUNCH_DEFA
 
 export const DEFAULT_MODEL = 'hf://facebook/dinov2-small';
 export const DEFAULT_MINUTES = 12;
+const ALIGNED_FACE_SIZE = { height: 112, width: 112 };
 
 /**
  * Chooses the recipe (training config) of `circlet train`, in this order:
@@ -71,10 +72,12 @@ export async function chooseTraining(
       `--mode=${flags.mode} has no effect, because model.linearProbe chooses ${mode}. Leave one of them out.`,
     );
   }
-  const batchSize = flags.batchSize === undefined ? undefined : wholeNumber('--batch-size', flags.batchSize, 4);
+  const batchSize =
+    flags.batchSize === undefined ? undefined : wholeNumber('--batch-size', flags.batchSize, /* min */ 4);
   const [epochs, steps] = [overrides['epochs'], overrides['maxSteps']].map(positive);
   const { workers, unlabeled = false } = flags;
   const size = flags.imageSize === undefined ? undefined : imageSizeOf(flags.imageSize);
+  // Under a launcher such as Slurm, `group` describes all processes of the job, and `group.own` this one.
   const group = scheduled?.group;
   // A recipe for the GPUs of other machines needs none here, unless they are to be timed.
   const isForOtherHost = flags.check === true && flags.device === 'gpu' && flags.minutes === undefined;
@@ -89,43 +92,46 @@ export async function chooseTraining(
   );
   const teacher = hasTeacher ? (await findTeacher(teacherName, log)).file : undefined;
   // This finds the classes of the data that these models, or those they started from, trained on or held out.
-  const sidesOf = async (...models: (string | undefined)[]): Promise<InheritedSides> => {
+  const classesSeenBy = async (...models: (string | undefined)[]): Promise<InheritedSides> => {
     const record = await ancestorsRecord(models, source);
     return record === null ? NO_ANCESTORS : await findOverlap(record, dataset);
   };
   const weights = expandHome(flags.pretrained ?? DEFAULT_MODEL);
-  const inherited = await sidesOf(weights);
+  const inherited = await classesSeenBy(weights);
   // Classes that the teacher trained on are kept out of the test split. They may be used for validation, because the
   // teacher is not among the models that validation compares.
-  const withTeacher = teacher === undefined ? inherited : await sidesOf(weights, teacher);
+  const inheritedWithTeacher = teacher === undefined ? inherited : await classesSeenBy(weights, teacher);
   const splitOf = (images: ImageDataset): SplitChoice =>
-    unlabeled ? unlabeledSplit(images) : { ...chooseSplit(images, holdOutRuleOf(overrides), withTeacher), inherited };
+    unlabeled
+      ? unlabeledSplit(images)
+      : { ...chooseSplit(images, holdOutRuleOf(overrides), inheritedWithTeacher), inherited };
   const split = splitOf(dataset);
   // `coordinate` chooses the detector again, and says where it is from.
   const detector = await chooseDetector(flags, [flags.pretrained, teacher, source], () => undefined, data);
-  const imageSize = detector === null ? await typicalImageSize(dataset) : { height: 112, width: 112 };
+  const imageSize = detector === null ? await typicalImageSize(dataset) : ALIGNED_FACE_SIZE;
   if (imageSize === null) {
     throw new UsageError(
       `No sampled image of ${source} can be decoded. ${commandLine('inspect')} ${source} shows why.`,
     );
   }
-  const start = flags.pretrained ?? (detector === null ? DEFAULT_MODEL : await defaultFaceModel(log));
-  const run = isRun(expandHome(start)) ? sectionsOfRun(expandHome(start)) : null;
-  const described = run ?? (await pretrainedSections(start, { log, withWeights: false }, overridesOf(flags)));
-  const graph = await graphTraits(described.model);
-  const hasRange = 'data.resize.valueRange' in overrides || (described.data.resize.valueRange ?? 'auto') !== 'auto';
+  const startingModel = flags.pretrained ?? (detector === null ? DEFAULT_MODEL : await defaultFaceModel(log));
+  const earlierRun = isRun(expandHome(startingModel)) ? sectionsOfRun(expandHome(startingModel)) : null;
+  const sections =
+    earlierRun ?? (await pretrainedSections(startingModel, { log, withWeights: false }, overridesOf(flags)));
+  const graph = await graphTraits(sections.model);
+  const hasRange = 'data.resize.valueRange' in overrides || (sections.data.resize.valueRange ?? 'auto') !== 'auto';
   const range = hasRange ? null : await sampleValueRange(dataset);
   const resize = {
     valueRange: 'auto' as const,
-    ...described.data.resize,
+    ...sections.data.resize,
     ...(range && { valueRange: range.valueRange }),
   };
-  const pretrained = { ...described, data: { ...described.data, resize } };
+  const pretrained = { ...sections, data: { ...sections.data, resize } };
   const isSet = (pattern: RegExp): boolean => Object.keys(overrides).some((key) => pattern.test(key));
   const framing = isSet(/^data\.resize\.(fit|cropFraction)$/) ? framingOf(overrides) : undefined;
   // An earlier run and an ONNX graph of a fixed size keep their input size.
-  const keepsInputShape = run !== null || graph?.takesAnySize === false;
-  const keptShape = keepsInputShape ? described.model.inputShape : undefined;
+  const keepsInputShape = earlierRun !== null || graph?.takesAnySize === false;
+  const keptShape = keepsInputShape ? sections.model.inputShape : undefined;
   const fixed: Situation['fixed'] = {
     mode,
     workers,
@@ -138,7 +144,8 @@ export async function chooseTraining(
     faces: detector !== null,
     unlabeled,
     whitening: overrides['model.whitening'] === false ? false : undefined,
-    pooling: run !== null || isSet(/^model\.(vit|embeddingDimension)\b/),
+    // `pooling` tells whether the pooling is fixed, and `uncached` whether the frozen layers' cache may be ruled out.
+    pooling: earlierRun !== null || isSet(/^model\.(vit|embeddingDimension)\b/),
     uncached:
       isSet(/^(data\.(augmentation|transforms)|model\.batchNorm|optimizer\.rateFactors)\b/) ||
       overrides['deterministic'] === true ||
@@ -156,7 +163,7 @@ export async function chooseTraining(
     fixed,
   };
   const givenThreads = flags.threads === undefined ? null : wholeNumber('--threads', flags.threads, 1);
-  const threads = threadsOf(givenThreads ?? group?.own.threads ?? null, flags.threads, 1).value;
+  const threads = threadsOf(givenThreads ?? group?.own.threads ?? null, flags.threads, /* numWorkers */ 1).value;
   let trial = withoutTrial(threads);
   let teacherSeconds = trial.speed.embedSeconds;
   let downloadMs = 0;
@@ -164,14 +171,15 @@ export async function chooseTraining(
   if (needsTrial(situation) && (flags.check !== true || flags.minutes !== undefined)) {
     const downloadBegun = performance.now();
     await ensureTensorflow(deviceChoice(flags.device), caller);
-    if (run === null && described.model.onnx === undefined) await pretrainedSections(start, { log });
+    // This second call downloads the weights, which the first one left out.
+    if (earlierRun === null && sections.model.onnx === undefined) await pretrainedSections(startingModel, { log });
     downloadMs = performance.now() - downloadBegun;
     const precision = (['fp32', 'bf16', 'fp16'] as const).find((name) => name === overrides['precision']);
     // The faces are found now, so that the time counts against the budget. The workers take them from the cache.
     const signal = scheduled?.stop.signal ?? caller?.signal ?? new AbortController().signal;
     const settings = { device: flags.device, threads, valueRange: resize.valueRange, signal };
     const faces = detector && (await findFacesInWorker(dataset, detector, settings));
-    const tried = faces === null ? situation : { ...situation, split: splitOf(faces.dataset) };
+    const trialSituation = faces === null ? situation : { ...situation, split: splitOf(faces.dataset) };
     log('note', 'Trying the pretrained model on some of the images.');
     const trialSettings = {
       precision: precision ?? autoPrecision(null, gpus).value,
@@ -180,9 +188,9 @@ export async function chooseTraining(
       plugins: namedPlugins(flags),
       signal,
     };
-    trial = await runTrial(tried, trialSettings);
+    trial = await runTrial(trialSituation, trialSettings);
     if (teacher !== undefined && budgetSeconds < Infinity)
-      teacherSeconds = await timeTeacher(tried, sectionsOfRun(teacher), trialSettings);
+      teacherSeconds = await timeTeacher(trialSituation, sectionsOfRun(teacher), trialSettings);
   }
   // The first download of the model and of TensorFlow does not count against the budget.
   const spentSeconds = trial.speed.isAssumed === true ? 0 : (performance.now() - begun - downloadMs) / 1000;
@@ -195,13 +203,13 @@ export async function chooseTraining(
   const sizes = classSizes(dataset).sort();
   const found = `${dataset.name} has ${dataset.items.length} images in ${sizes.length} classes of ${[...new Set([sizes[0], sizes.at(-1)])].join(' to ')} images each.`;
   const why =
-    flags.pretrained === undefined && start === DEFAULT_MODEL
+    flags.pretrained === undefined && startingModel === DEFAULT_MODEL
       ? ` (DINOv2 ViT-S/14), whose features suit most photographs; --pretrained names another model${detector === null ? '' : ', and published face weights are far better (docs/faces.md)'}`
       : '';
   const reasons = [
     ['Data', found],
     ...(range === null ? [] : [['Range', range.reason] as const]),
-    ['Backbone', `Training starts from ${start}${why}.`],
+    ['Backbone', `Training starts from ${startingModel}${why}.`],
     ...choice.reasons,
   ] as const;
   return { ...choice, reasons, isByFolders: dataset.isByFolders === true };
@@ -244,9 +252,9 @@ function isRun(path: string): boolean {
 
 /** A run that goes on from another reads nested folders and unknown labels as that one did, unless flags say otherwise. */
 export function withRememberedLabels(flags: TrainOptions): TrainOptions {
-  const start = expandHome(flags.pretrained ?? DEFAULT_MODEL);
-  if (!isRun(start)) return flags;
-  const { classLevel, unknownLabels } = rememberedLabels(storedModel(start, '--pretrained').recipe.data);
+  const startingModel = expandHome(flags.pretrained ?? DEFAULT_MODEL);
+  if (!isRun(startingModel)) return flags;
+  const { classLevel, unknownLabels } = rememberedLabels(storedModel(startingModel, '--pretrained').recipe.data);
   return { ...flags, classLevel: flags.classLevel ?? classLevel, unknownLabels: flags.unknownLabels ?? unknownLabels };
 }
 

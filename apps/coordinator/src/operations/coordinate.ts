@@ -105,7 +105,7 @@ export const LAUNCH_DEFAULTS = {
 /** On a host without a GPU, `--check` assumes that a job of this many workers is meant for other nodes' GPUs. */
 const MIN_GPU_JOB_WORKERS = 8;
 /** This warning rests on measurements with AVX2: docs/design-notes.md#mixed-precision. */
-const EMULATED =
+const EMULATED_BF16_WARNING =
   'This hardware has no native bf16, so operands are rounded to bf16 and computed in fp32. ' +
   '--precision=fp32 is faster here.';
 
@@ -133,6 +133,7 @@ export async function coordinate(
   using _lock = continuesInPlace && !check ? await lockRun(userFlags) : null;
   await using prefixLock = isS3Url(runDir) && !check ? lockPrefix(runDir, (line) => reporter.note(line)) : undefined;
   await prefixLock?.confirm();
+  // `local` holds the flags with their s3:// runs replaced by downloaded folders.
   const local = await withLocalRuns(userFlags, (line) => reporter.warn(line));
   // Everything that can be wrong is found out before anything is started or written.
   if (userFlags.resume !== undefined && userFlags.pretrained !== undefined) {
@@ -143,6 +144,7 @@ export async function coordinate(
   const earlier = continuesInPlace ? await earlierAttempt(local.runDir) : null;
   const plan = await planner?.(earlier);
   const group = plan?.group ?? scheduled?.group ?? null;
+  // `resumeFlag` is only recorded in run.json. `resume` says where training continues.
   const resumeFlag = originalResume(earlier, userFlags);
   const resume = earlier?.resume ?? (local.resume === undefined ? null : resumePoint(local.resume, local.runs));
   const resumedRecipe = resume?.recipe ?? (earlier?.finished == null ? undefined : earlier.recipe);
@@ -152,11 +154,11 @@ export async function coordinate(
   // A login node, which has no GPU, may check a command for the nodes that do.
   const isForOtherHost = flags.check === true && device === 'gpu';
   const localDevice = isForOtherHost ? 'auto' : device;
-  const { gpus, problem } = await chooseGpus(command === 'serve' ? 'cpu' : localDevice, process.env);
+  const { gpus, problem: gpuWarning } = await chooseGpus(command === 'serve' ? 'cpu' : localDevice, process.env);
   // A restarted job may have other nodes than its earlier attempt.
   const isRestartedJob = earlier !== null && scheduled !== undefined;
   const usualWorkers = group?.numWorkers ?? numWorkersOf(flags.workers, isRestartedJob ? null : resume, gpus).value;
-  const { value: auto } = autoPrecision(resume, gpus.slice(0, usualWorkers));
+  const { value: hostPrecision } = autoPrecision(resume, gpus.slice(0, usualWorkers));
   const text =
     flags.recipeText ??
     recipeText(flags.recipe ?? (flags.resume === undefined ? undefined : resume?.recipe) ?? DEFAULT_RECIPE);
@@ -171,11 +173,18 @@ export async function coordinate(
   });
   const withPinnedTeacher = await withTeacher(unresolved, 'teacher.model' in flagValues(flags), log);
   const { model, teacher, data } = withPinnedTeacher;
-  const origins = [resume?.run, earlier?.folder, flags.recipe, model.initialWeights, teacher?.model, data.source];
+  const detectorOrigins = [
+    resume?.run,
+    earlier?.folder,
+    flags.recipe,
+    model.initialWeights,
+    teacher?.model,
+    data.source,
+  ];
   const { recipe: written, detector } = await withDetector(
     await withPlugins(withPinnedTeacher, flags),
     flags,
-    origins,
+    detectorOrigins,
     log,
   );
   // A linear probe gets one worker by default, because every worker would compute all features for itself.
@@ -187,7 +196,11 @@ export async function coordinate(
     command === 'serve' || group !== null || isForOtherHost || (flags.check === true && plan !== undefined);
   const isPrecisionOpen = isHardwareOpen && resume === null && written.precision === 'auto';
   // `written` is the recipe with the other flags applied. Applying them again would undo what the plugins resolved.
-  const recipe = effectiveRecipe(written, { data: flags.data, check: flags.check }, isPrecisionOpen ? 'fp32' : auto);
+  const recipe = effectiveRecipe(
+    written,
+    { data: flags.data, check: flags.check },
+    isPrecisionOpen ? 'fp32' : hostPrecision,
+  );
   if (earlier !== null && isAlreadyDone(earlier, recipe, written)) {
     const report = { ...earlier.finished, complete: true, directory: flags.runUrl ?? earlier.folder, page: null };
     reporter.note(`The run in ${report.directory} is finished. To train it further, raise --epochs or --steps.`);
@@ -200,8 +213,8 @@ export async function coordinate(
   const bind = listenAddress('--bind', flags.bind ?? tcpAddress(group?.address ?? LOOPBACK, '*'));
   const isOneHost = command === 'launch' && (group?.address ?? LOOPBACK) === LOOPBACK;
   const earlierChoice = earlier?.resume == null ? null : earlier.chosenWith;
-  const isOwnRecipe = userFlags.recipeText !== undefined || (flags.recipe !== undefined && existsSync(flags.recipe));
-  const userValues = userValuesOf(flags, isOwnRecipe ? text : null);
+  const isUserRecipe = userFlags.recipeText !== undefined || (flags.recipe !== undefined && existsSync(flags.recipe));
+  const userValues = userValuesOf(flags, isUserRecipe ? text : null);
   const bf16BucketMegabytes = autoBf16BucketMegabytes(resume, gpus.length > 0 || device === 'gpu', userValues);
   const options: JobOptions = {
     recipe,
@@ -233,8 +246,8 @@ export async function coordinate(
     skipEmbeddings: flags.skipEmbeddings === true,
     circletVersion: CIRCLET_VERSION,
   };
-  const original = flags.batchSize === undefined ? written : parseWrittenRecipe(text, flags.plugin);
-  const rateAdvice = flags.batchSize === undefined ? null : unscaledRateAdvice(original, recipe);
+  const beforeBatchFlag = flags.batchSize === undefined ? written : parseWrittenRecipe(text, flags.plugin);
+  const rateAdvice = flags.batchSize === undefined ? null : unscaledRateAdvice(beforeBatchFlag, recipe);
   const withBuckets = bf16BucketMegabytes === undefined ? recipe : withBf16Buckets(recipe, bf16BucketMegabytes);
   const settingWarnings = [
     ...ignoredKeyWarnings(userValues, withBuckets),
@@ -245,7 +258,7 @@ export async function coordinate(
   for (const warning of settingWarnings) log('warn', check ? `warning: ${warning}` : warning);
   if (flags.check === true) {
     const usesGpus = device === 'gpu' || gpus.length > 0 || (device === 'auto' && numWorkers >= MIN_GPU_JOB_WORKERS);
-    const idleGpus = usesGpus ? idleGpusWarning(original, recipe, numWorkers) : null;
+    const idleGpus = usesGpus ? idleGpusWarning(beforeBatchFlag, recipe, numWorkers) : null;
     if (rateAdvice !== null) log('note', rateAdvice);
     if (idleGpus !== null) log('warn', `warning: ${idleGpus}`);
     process.stdout.write(
@@ -254,7 +267,7 @@ export async function coordinate(
     return 0;
   }
   await ensureTensorflow(device, caller);
-  introduce(options, reporter);
+  printIntroduction(options, reporter);
   if (rateAdvice !== null) reporter.note(rateAdvice);
   if (resume?.shards != null && resume.shards !== numMicroBatches) {
     reporter.note(
@@ -274,7 +287,7 @@ export async function coordinate(
   }
   const weightsWarning = resume === null ? missingWeights(recipe) : null;
   for (const warning of [
-    problem,
+    gpuWarning,
     weightsWarning,
     accessWarning(options.access, options.bind),
     pageWarning(options.metrics),
@@ -282,7 +295,7 @@ export async function coordinate(
     if (warning !== null) reporter.warn(warning);
   }
   if (options.local !== null && recipe.precision === 'bf16' && !hasNativeBf16(gpus.slice(0, numWorkers)))
-    reporter.warn(EMULATED);
+    reporter.warn(EMULATED_BF16_WARNING);
   return await runJob(options, reporter, null, caller);
 }
 
@@ -381,7 +394,7 @@ function traceOptions({ trace, traceSteps: numSteps }: LaunchFlags): TraceOption
 }
 
 /** Prints the opening lines of a run, which describe its recipe, model and batches. */
-function introduce(options: JobOptions, reporter: Reporter): void {
+function printIntroduction(options: JobOptions, reporter: Reporter): void {
   const { recipe, numWorkers, numShards: numMicroBatches, local, resumePath } = options;
   const precision = options.isPrecisionOpen === true ? 'bf16 (fp32 if a worker lacks bf16)' : recipe.precision;
   reporter.note(

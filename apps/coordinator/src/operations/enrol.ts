@@ -1,4 +1,5 @@
-// Implements `index add`, which brings an index up to date with files, folders and data sets.
+// Implements `index add`, which brings an index up to date with files, folders and data sets. An item is an
+// image that the index holds. A table is a file of paths and labels, such as the CSV that `circlet group` writes.
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
@@ -18,7 +19,7 @@ import { storedModel } from '../settings/stored-model.ts';
 import {
   type FileChanges,
   fileChanges,
-  hasOrHad,
+  hasOrHadLabel,
   inheritedLabel,
   isUncorrectedGroup,
   itemFinder,
@@ -29,6 +30,7 @@ import { isGroupsTable, matchGroups } from './table-groups.ts';
 import {
   allItems,
   embedBatches,
+  type EmbeddedImage,
   type ImageFlags,
   type Images,
   type IndexFlags,
@@ -82,7 +84,10 @@ const COPIES_PER_WRITE = 64;
 export async function enrol(sources: readonly string[], flags: EnrolFlags, context: TaskContext): Promise<Enrolment> {
   const { label } = flags;
   // Folders are read as the model's run read its own, unless the flags say otherwise.
-  const local = await withDownloads({ model: await modelSource(flags, true), device: flags.device }, context);
+  const local = await withDownloads(
+    { model: await modelSource(flags, /* mayBeNew */ true), device: flags.device },
+    context,
+  );
   const { data } = storedModel(local.model).recipe;
   if (flags.faces === true && data.faces !== true) {
     throw new UsageError(
@@ -91,7 +96,7 @@ export async function enrol(sources: readonly string[], flags: EnrolFlags, conte
   }
   const { classLevel = data.classLevel, unknownLabels = data.unknownLabels } = flags;
   const labelFlags = label === undefined ? { ...flags, classLevel, unknownLabels } : flags;
-  await using images = await openImages(sources, labelFlags, context, label === undefined);
+  await using images = await openImages(sources, labelFlags, context, /* needsLabels */ label === undefined);
   for (const dataset of images.datasets) {
     unusedLevelWarnings(dataset, flags.classLevel).forEach((warning) => context.onLine?.(warning));
   }
@@ -102,7 +107,7 @@ export async function enrol(sources: readonly string[], flags: EnrolFlags, conte
 /** Follows the moved and relabelled images, enrols the new ones, erases the replaced ones, and calibrates. */
 export async function enrolImages(job: Job): Promise<Enrolment> {
   const { sources, images, index, model, context } = job;
-  const { label, metadata, keepImages, box } = job.flags;
+  const { label, box } = job.flags;
   const items: IndexItem[] = [];
   for await (const item of allItems(index, undefined)) items.push(item);
   const found = await sourceImages(job, items);
@@ -131,22 +136,7 @@ export async function enrolImages(job: Job): Promise<Enrolment> {
     faceAt: (position) => found[position]?.face,
   });
   for await (const batch of batches) {
-    const newItems = batch.map(({ position, path, bytes, className, faces, vector }): NewItem => {
-      const face = found[position]?.face;
-      const fileLabel = found[position]?.label ?? label ?? className;
-      const atPath = predecessors.get(path && resolve(path));
-      // A table may list several faces of the new photo, of which only the one with the item's label succeeds it.
-      const predecessor = atPath !== undefined && hasOrHad(atPath, fileLabel) ? atPath : undefined;
-      return {
-        image: path ?? bytes,
-        label: predecessor === undefined ? fileLabel : inheritedLabel(predecessor, fileLabel),
-        box: face?.box ?? box,
-        faces,
-        vector: box === undefined && faces === undefined ? vector : undefined,
-        metadata: metadata ?? predecessor?.metadata,
-        keepImage: keepImages === true || path === null || face !== undefined,
-      };
-    });
+    const newItems = batch.map((image) => newItemOf(image, found[image.position], predecessors, job.flags));
     for (const [at, { id, isNew, isRelabelled, warnings: doubts }] of (await index.enrol(newItems)).entries()) {
       const [image, newItem] = [batch[at] as (typeof batch)[number], newItems[at] as NewItem];
       if (isNew) added.push({ id, label: newItem.label, image: image.name });
@@ -158,7 +148,7 @@ export async function enrolImages(job: Job): Promise<Enrolment> {
       for (const { message } of doubts) context.onLine?.(`${readable(image.name, 500)} (item ${id}): ${message}`);
     }
   }
-  await applyFlags(
+  await applyFlagsToPresent(
     job,
     items.filter(({ id }) => presentIds.has(id)),
   );
@@ -166,10 +156,10 @@ export async function enrolImages(job: Job): Promise<Enrolment> {
   const unknown = items.length === 0 ? [] : (await unknownImages(job)).flatMap(itemsOf);
   // `group` writes `unknown` for every lone photo, which says nothing against a name that was given by hand.
   const sourceLabels = new Set(found.map((image) => image?.label));
-  const withdrawn = unknown.filter(
+  const nowUnknown = unknown.filter(
     (item) => !presentIds.has(item.id) && (isUncorrectedGroup(item) || sourceLabels.has(item.label)),
   );
-  const gone = [...new Set([...changes.gone, ...withdrawn])];
+  const gone = [...new Set([...changes.gone, ...nowUnknown])];
   const replaced: IndexItem[] = [];
   for (const item of changes.replaced) {
     // An unreadable file replaces nothing, and a picture that the index keeps may be its last copy.
@@ -179,13 +169,36 @@ export async function enrolImages(job: Job): Promise<Enrolment> {
   if (replaced.length > 0) await index.remove(replaced.map(({ id }) => id));
   // After a large addition, the next call of `identify` would otherwise have to wait for a calibration.
   const calibration = added.length > (await index.count()) / 10 ? await index.calibrate() : null;
-  // Each photo was checked against the earlier batches only.
+  // Each photo was checked against the earlier batches only, so the whole index is checked for mistakes again.
   const suspects = calibration !== null && (await index.count()) <= MAX_CHECKED_ITEMS ? await index.suspects() : [];
   const broken = images.count - added.length - present;
   return { added, present, broken, moved: [...moved.values()], replaced, gone, warnings, suspects, calibration };
 }
 
-/** Describes the images of all sources, with the labels that the index has for their tables' unnamed groups. */
+/** Builds an image's item. It inherits from its predecessor, the item whose file the image has overwritten. */
+function newItemOf(
+  { path, bytes, className, faces, vector }: EmbeddedImage,
+  source: SourceImage | null | undefined,
+  predecessors: ReadonlyMap<string | null, IndexItem>,
+  { label, metadata, keepImages, box }: EnrolFlags,
+): NewItem {
+  const face = source?.face;
+  const fileLabel = source?.label ?? label ?? className;
+  const atPath = predecessors.get(path && resolve(path));
+  // A table may list several faces of the new photo, of which only the one with the item's label replaces it.
+  const predecessor = atPath !== undefined && hasOrHadLabel(atPath, fileLabel) ? atPath : undefined;
+  return {
+    image: path ?? bytes,
+    label: predecessor === undefined ? fileLabel : inheritedLabel(predecessor, fileLabel),
+    box: face?.box ?? box,
+    faces,
+    vector: box === undefined && faces === undefined ? vector : undefined,
+    metadata: metadata ?? predecessor?.metadata,
+    keepImage: keepImages === true || path === null || face !== undefined,
+  };
+}
+
+/** Describes the images of all sources, and gives a table's clusters (`group-1`, …) their labels in the index. */
 async function sourceImages(job: Job, items: readonly IndexItem[]): Promise<(SourceImage | null)[]> {
   const bySource: (SourceImage | null)[][] = [];
   for (const dataset of job.images.datasets) bySource.push(await describeImages(job, dataset, dataset.items.keys()));
@@ -268,7 +281,7 @@ function classOf({ classes, items }: ImageDataset, position: number): string {
 }
 
 /** Applies `--keep-images` to items that were enrolled before, and says that `--metadata` does not change them. */
-async function applyFlags({ index, flags, context }: Job, items: readonly IndexItem[]): Promise<void> {
+async function applyFlagsToPresent({ index, flags, context }: Job, items: readonly IndexItem[]): Promise<void> {
   const { keepImages, metadata } = flags;
   for (let first = 0; keepImages === true && first < items.length; first += COPIES_PER_WRITE) {
     context.signal.throwIfAborted();

@@ -1,5 +1,7 @@
 // Compares an index's items with the images of `index add`, so that the index follows a folder that was corrected.
-// An image and its item are matched by the digest of the file's content.
+// An image and its item are matched by the digest of the file's content. A user may also have corrected labels in the
+// index: an item's `formerLabels` are its earlier ones, and `movedFrom` is the first that it was moved or split out of.
+// `isChosen` marks a face or box that the user picked. A group is a cluster of `circlet group`, such as `group-1`.
 import { dirname, sep } from 'node:path';
 import { groupNumber } from '@circlet/common/group-label';
 import { type IndexItem, isSamePart } from '@circlet/index';
@@ -25,7 +27,7 @@ interface Move {
   readonly id: number;
   readonly path?: string;
   readonly label?: string;
-  /** The new label of the file of an item that keeps its own. */
+  /** If the item keeps its corrected label, this is the label that its file has now. */
   readonly movedFrom?: string;
 }
 
@@ -57,6 +59,7 @@ export function fileChanges(
   { sources, isLabelGiven, hasBox = false, exists }: Options,
 ): FileChanges {
   const imageAt = new Map(images.map((image) => [image?.path, image]));
+  // An item is stale if its file is gone or has other content.
   const isStale = ({ path, digest }: IndexItem): boolean =>
     path !== null && (imageAt.has(path) ? imageAt.get(path)?.digest !== digest : !exists(path));
   const itemsOf = itemFinder(items);
@@ -74,7 +77,7 @@ export function fileChanges(
   }
 
   // Second, an unclaimed item takes the new label of its image.
-  function canFollow(item: IndexItem, { path, face, isByFolder }: SourceImage): boolean {
+  function canTakeLabel(item: IndexItem, { path, face, isByFolder }: SourceImage): boolean {
     // The label of a whole photo says nothing about a face that was chosen in it.
     if (hasBox || claimed.has(item) || (item.isChosen === true && face === undefined)) return false;
     if (path !== null && isStale(item)) return true;
@@ -82,7 +85,7 @@ export function fileChanges(
     const isInPlace = item.path === path || face !== undefined;
     return isInPlace && !isLabelGiven && (isByFolder !== true || path === null);
   }
-  function follow(item: IndexItem, { path, label }: SourceImage): Move {
+  function moveToImage(item: IndexItem, { path, label }: SourceImage): Move {
     const { id } = item;
     if (path === null || item.path === null) return { id, label };
     // Renaming a folder does not undo the move of one of its items to another label.
@@ -93,12 +96,12 @@ export function fileChanges(
   for (const copies of groupBy(unmatched, ({ digest, face, label }) => (face?.cropDigest ?? digest) + label).values()) {
     const [match] = copies.flatMap((image) =>
       itemsOf(image)
-        .filter((item) => canFollow(item, image))
+        .filter((item) => canTakeLabel(item, image))
         .map((item) => ({ item, image })),
     );
     if (match !== undefined) {
       claimed.add(match.item);
-      moved.set(match.item.id, follow(match.item, match.image));
+      moved.set(match.item.id, moveToImage(match.item, match.image));
     }
     // Without an item, only the first copy is enrolled.
     for (const { position } of match === undefined ? copies.slice(1) : copies) present.push(position);
@@ -111,16 +114,16 @@ export function fileChanges(
     ({ digest }): string | null => digest,
   );
   const [replaced, gone]: [IndexItem[], IndexItem[]] = [[], []];
-  const named = new Set(sources);
+  const namedPaths = new Set(sources);
   for (const item of items) {
     if (item.path === null || moved.has(item.id) || !isStale(item)) continue;
     const { id, path } = item;
     const copy = copiesOf.get(item.digest)?.find((image) => item.isChosen === true || agreesWith(item, image));
     // A file that is named by itself may be a camera's snapshot, which each new photo overwrites.
-    const mayBeReplaced = !named.has(path) && !hasBox && item.isChosen !== true;
+    const mayBeReplaced = !namedPaths.has(path) && !hasBox && item.isChosen !== true;
     // A folder keeps its name after a rename in the index, whereas `--label` may give a former name to another thing.
     const fileLabel = imageAt.get(path)?.label;
-    const hasSameLabel = isLabelGiven ? item.label === fileLabel : hasOrHad(item, fileLabel);
+    const hasSameLabel = isLabelGiven ? item.label === fileLabel : hasOrHadLabel(item, fileLabel);
     if (copy?.path) moved.set(id, { id, path: copy.path });
     else if (mayBeReplaced && hasSameLabel) replaced.push(item);
     else if (imageAt.has(path) || sources.some((source) => path.startsWith(source + sep))) gone.push(item);
@@ -153,10 +156,10 @@ export function isUncorrectedGroup({ label, formerLabels }: IndexItem): boolean 
 /** A label that was corrected in the index stays, while the image has a former label or only a group's number. */
 function agreesWith(item: IndexItem, { label, isUnnamed }: SourceImage): boolean {
   const isGroup = isUnnamed === true || groupNumber(label) !== null;
-  return hasOrHad(item, label) || (isGroup && !isUncorrectedGroup(item));
+  return hasOrHadLabel(item, label) || (isGroup && !isUncorrectedGroup(item));
 }
 
-export function hasOrHad({ label, formerLabels = [] }: IndexItem, sought: string | undefined): boolean {
+export function hasOrHadLabel({ label, formerLabels = [] }: IndexItem, sought: string | undefined): boolean {
   return sought !== undefined && [label, ...formerLabels].includes(sought);
 }
 

@@ -49,10 +49,13 @@ export async function group(source: string, flags: GroupFlags, context: TaskCont
   assertReplaceable();
   const { images, withoutFace, removed, skipped, ...counts } = await groupFolder(source, flags, context);
   const inRoot = (path: string): string => relativePath(imageRoot, path);
+  // An image that is in no group has the label null.
   const byLabel = new Map<string | null, GroupedImage[]>();
   for (const { label, path, ...region } of images) {
     const image = { path: inRoot(path), ...region };
-    if (!byLabel.get(label)?.push(image)) byLabel.set(label, [image]);
+    const members = byLabel.get(label);
+    if (members === undefined) byLabel.set(label, [image]);
+    else members.push(image);
   }
   const { compare } = new Intl.Collator('en', { numeric: true });
   const groups = [...byLabel]
@@ -69,17 +72,18 @@ export async function group(source: string, flags: GroupFlags, context: TaskCont
       .then((bytes) => previewFile(bytes, landmarks))
       .catch(() => null);
   });
+  // The table may have been edited while the images were embedded.
   assertReplaceable();
   writeFileSync(table, csv);
   writeFileSync(page, html + tableMark(csv));
-  const left = { withoutFace: withoutFace.map(inRoot), removed: removed.map(inRoot), broken: skipped.length };
-  return { groups, alone, ...left, ...counts, imageRoot, table, page };
+  const leftOut = { withoutFace: withoutFace.map(inRoot), removed: removed.map(inRoot), broken: skipped.length };
+  return { groups, alone, ...leftOut, ...counts, imageRoot, table, page };
 }
 
 /** Loads the model, embeds the folder's images and clusters them. */
 async function groupFolder(source: string, flags: GroupFlags, context: TaskContext): Promise<GroupedPhotos> {
   const { index: location, faces, plugin, threads, device, precision, minFaceSize, outsideLinks = false } = flags;
-  await using images = await openImages([source], { kind: 'folder', outsideLinks }, context, false);
+  await using images = await openImages([source], { kind: 'folder', outsideLinks }, context, /* needsLabels */ false);
   const paths = images.datasets.flatMap((dataset) =>
     Array.from(dataset.items.keys(), (item) => (dataset.locate(item) as { readonly path: string }).path),
   );
@@ -88,7 +92,7 @@ async function groupFolder(source: string, flags: GroupFlags, context: TaskConte
   } catch (cause) {
     throw new UsageError(`Cannot make the output: ${messageOf(cause)}. Name another with --output=FOLDER.`, { cause });
   }
-  const name = await modelSource(flags, true);
+  const name = await modelSource(flags, /* mayBeNew */ true);
   await using model = await loadModel(
     { model: name, plugin, threads, device, precision, minFaceSize, maxBatch: 16 },
     context,

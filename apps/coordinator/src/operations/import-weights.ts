@@ -44,7 +44,7 @@ const WARNING_FILE = 'warning.txt';
 
 /**
  * Converts another framework's weights into a Circlet model, and returns its path and lines about the conversion.
- * `doubt` is the warning that was logged if the model gives different pictures one embedding.
+ * `doubt` is the warning that was logged if the model embeds different pictures alike.
  * @throws UsageError, RecipeInvalidError, RecipeNotFoundError, BackboneOptionsError, WeightsError
  */
 export async function convertWeights(
@@ -57,7 +57,7 @@ export async function convertWeights(
   const origins = [flags.weights, flags.recipe];
   const faceFlags = flags.weights === SFACE.url ? { faces: true, ...flags } : flags;
   const { recipe, detector } = await withDetector(await recipeOfWeights(flags, log), faceFlags, origins, log);
-  // The recipe has the hub's commit, or the ONNX file in a folder.
+  // For a Hub model or a folder, `initialWeights` is more exact than the flag: it names the commit or the ONNX file.
   const source = (isDescribed(flags.weights) && recipe.model.initialWeights) || resolve(flags.weights);
   // The weight readers are imported here, so that other commands start without them.
   const { describeMatch, matchWeights, readWeights, WEIGHT_NAMES, writeWeights } = await import('@circlet/weights');
@@ -80,15 +80,15 @@ export async function convertWeights(
   if (detector !== null) await writeFile(join(out, DETECTOR_FILE), detector.bytes);
   await writeWeights(model, network, matched.tensors, 'circlet', metadata);
   await writeFile(join(out, 'recipe.yaml'), formatRecipe(recipe));
-  const choices = flags.recipe === undefined ? '' : describeChoices(recipe.model);
-  const warning = warnOfNewLayer(recipe.model, matched.initial);
+  const choices = flags.recipe === undefined ? '' : describeUnconfirmed(recipe.model);
+  const warning = newLayerWarning(recipe.model, matched.initial);
   // Weights that Circlet has trained need no test, because their run has validated them.
   const doubt = file.metadata['format'] === 'circlet' ? null : await tryModel(out, flags, log);
   if (doubt !== null) log('warn', doubt);
   return { model, description: `${describeMatch(file, matched)}\n${choices}${warning}${note}`, doubt };
 }
 
-/** Returns a warning if a model gives different pictures one embedding. A host that cannot run it can still import it. */
+/** Returns a warning if a model embeds different pictures alike. A host that cannot run it can still import it. */
 async function tryModel(model: string, { plugin }: ImportFlags, log: HubOptions['log']): Promise<string | null> {
   const { signal } = new AbortController();
   try {
@@ -114,15 +114,16 @@ export async function importedModel(source: string, log: HubOptions['log']): Pro
     return convertOnce(source, createHash('sha256').update(CIRCLET_VERSION + SFACE.sha256 + YUNET.sha256), log);
   const hub = isHubUrl(source) ? new HubModel(source, { log }) : null;
   // A repository without a config.json may hold the files of a Circlet model.
-  const stored =
+  const circletRecipe =
     hub !== null && !isOnnxFile(source) && (await hub.fetchFile('config.json')) === null
       ? await hub.fetchFile('recipe.yaml')
       : null;
-  if (hub !== null && stored !== null) {
-    if (readStoredRecipe(stored).data.faces === true) await hub.fetchFile(DETECTOR_FILE);
+  if (hub !== null && circletRecipe !== null) {
+    if (readStoredRecipe(circletRecipe).data.faces === true) await hub.fetchFile(DETECTOR_FILE);
     return hub.fetchWeights();
   }
   const flags = { weights: hub?.url ?? resolve(source), names: 'auto' };
+  // The conversion builds the recipe again, so its warnings are remembered in order to log each only once.
   const warned: string[] = [];
   const warn: typeof log = (level, text) => {
     if (level !== 'warn') return;
@@ -210,7 +211,7 @@ async function recipeOfWeights(flags: Omit<ImportFlags, 'out'>, log: HubOptions[
 }
 
 /** Lists the settings that the weights cannot confirm. A wrong one gives other embeddings without any error. */
-function describeChoices(model: ModelRecipe): string {
+function describeUnconfirmed(model: ModelRecipe): string {
   if (resnetFeatures(model) === null) return '';
   const { lastStride, stemPool, pooling } = model;
   const choices = Object.entries({ lastStride, stemPool, pooling: pooling ?? 'average' });
@@ -221,7 +222,7 @@ function describeChoices(model: ModelRecipe): string {
 }
 
 /** Warns if the embedding layer is new, as with ImageNet weights. `initial` lists the tensors that the file lacked. */
-function warnOfNewLayer({ backbone, width, embeddingDimension }: ModelRecipe, initial: readonly string[]): string {
+function newLayerWarning({ backbone, width, embeddingDimension }: ModelRecipe, initial: readonly string[]): string {
   // A new BatchNorm after the backbone needs no warning, because it starts as the identity and changes no cosine.
   if (!initial.some((name) => /^(fc|embedding|b\d+_head)\b.*\.weight$/.test(name))) return '';
   const own = resnetFeatures({ backbone, width });

@@ -35,15 +35,16 @@ const URL_SCHEME = /^[a-z][a-z0-9+.-]+:\/\//i;
 
 /** Loads a model into a worker process, and starts another if that crashes. @throws as `runTask` */
 export async function loadModel(
-  given: TaskOptions<'model'>,
+  userOptions: TaskOptions<'model'>,
   { signal = new AbortController().signal }: { readonly signal?: AbortSignal | undefined } = {},
 ): Promise<LoadedModel> {
-  const local = await withDownloads(given, { signal });
-  const first = { ...local, plugin: local.plugin?.map((path) => resolve(path)) };
-  let worker = await startModelProcess('model', first, signal);
+  const local = await withDownloads(userOptions, { signal });
+  const startOptions = { ...local, plugin: local.plugin?.map((path) => resolve(path)) };
+  let worker = await startModelProcess('model', startOptions, signal);
   const { info } = worker;
   // A restart must find the same files after the working directory has changed, or `runs/latest` has moved on.
-  const options = { ...first, model: local.source === undefined ? info.source : local.model };
+  // `local.source` is set only for a downloaded or converted model, whose path in the cache is stable already.
+  const options = { ...startOptions, model: local.source === undefined ? info.source : local.model };
 
   let restarting: Promise<ModelProcess> | undefined;
   async function restart(): Promise<ModelProcess> {
@@ -96,14 +97,14 @@ export async function loadModel(
 
   return {
     ...info,
-    minFaceSize: given.minFaceSize,
+    minFaceSize: userOptions.minFaceSize,
     embed: embed as LoadedModel['embed'],
-    embedFaces: (image, { signal: stop, scope = 'all', face: given } = {}) =>
+    embedFaces: (image, { signal: stop, scope = 'all', face: chosenFace } = {}) =>
       trackCall(async () => {
         const images = [checkedImage(image, 0)];
         const [faces = []] = (await withinLimit(1, async () => {
           stop?.throwIfAborted();
-          return callWorker({ method: 'embedFaces', images: await readBlobs(images), scope, face: given });
+          return callWorker({ method: 'embedFaces', images: await readBlobs(images), scope, face: chosenFace });
         })) as EmbeddedFace[][];
         return faces.map((face) => ({ ...face, embedding: markEmbedding(face.embedding.slice(), info.sha256) }));
       }),

@@ -22,6 +22,7 @@ export async function train(options: TrainOptions, caller?: Caller): Promise<num
   const { data } = options;
   if (data === undefined) throw new UsageError(`Name the photos to train on, as in: ${commandLine('train')} photos`);
   using reporter = reporterOf(options, caller);
+  // The chosen recipe names the pretrained model, so that flag is not passed on.
   const { pretrained: _inRecipe, ...rest } = options;
   const flags: LaunchFlags = {
     ...LAUNCH_DEFAULTS,
@@ -51,7 +52,7 @@ function resumeTraining(options: TrainOptions, caller: Caller | undefined): Prom
   return launch({ ...LAUNCH_DEFAULTS, ...options }, 'launch', caller);
 }
 
-/** Under a launcher, only the coordinating task chooses a recipe, and only at the run's first attempt. */
+/** Returns the callback by which `coordinate` gets the recipe. A restarted job keeps its first choice. */
 function planner(
   source: string,
   options: TrainOptions,
@@ -106,6 +107,7 @@ async function keepChoice(
   }
   const { model, batch } = readStoredRecipe(earlier.recipe);
   const numDevices = group?.numWorkers ?? (await chooseGpus(deviceChoice(flags.device), process.env)).gpus.length;
+  // Each worker needs at least one micro-batch, which has `shardSize` images.
   const maxWorkers = model.linearProbe === true ? 1 : batch.global / (batch.shardSize ?? 1);
   return {
     recipeText: recipeText(earlier.recipe),

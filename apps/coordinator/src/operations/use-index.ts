@@ -85,7 +85,7 @@ export async function openWithModel(
 }
 
 /**
- * Answers each image of the sources with the index. It returns the answers, and the number of skipped images.
+ * Embeds each image of the sources and passes it to `answer`. It returns the answers, and the number of skipped images.
  * @param scope - With `all`, a face model gives all faces of a photo, and a photo without one is not skipped.
  */
 export async function queryIndex<Answer>(
@@ -95,7 +95,7 @@ export async function queryIndex<Answer>(
   answer: (index: ImageIndex, query: EmbeddedImage) => Promise<Answer>,
   scope: 'main' | 'all' = 'main',
 ): Promise<{ index: string; rows: number; model: string; broken: number; results: Answer[] }> {
-  await using images = await openImages(sources, flags, context, false);
+  await using images = await openImages(sources, flags, context, /* needsLabels */ false);
   await using opened = await openWithModel(flags, context);
   const { index, model } = opened;
   const results: Answer[] = [];
@@ -135,7 +135,7 @@ interface Image {
   readonly path: string | null;
 }
 
-interface EmbeddedImage extends Image {
+export interface EmbeddedImage extends Image {
   /** For a face model, this is the embedding of the first of `faces`. It is empty if there is none. */
   readonly vector: Float32Array;
   readonly faces?: readonly EmbeddedFace[];
@@ -157,6 +157,7 @@ export async function openImages(
     const dataset = await open(!needsLabels).catch(async (cause: unknown) => {
       const { code = '' } = cause as NodeJS.ErrnoException;
       const mayLackLabels = needsLabels && ['CIRCLET_DATA_KIND', 'CIRCLET_DATA_NO_IMAGES'].includes(code);
+      // If the source opens once loose (unlabeled) images are allowed, only the labels were missing.
       await using loose = mayLackLabels ? await open(true).catch(() => null) : null;
       if (loose === null) throw cause;
       const remedy = `Give a --label=NAME, or take each file's name as its label with --name-pattern='^(?<id>.+)\\.\\w+$', or put the images of each label in a folder of its own`;
@@ -190,16 +191,17 @@ export async function* embedBatches(
 ): AsyncGenerator<EmbeddedImage[]> {
   const { resize } = model.readRecipe().data;
   let numBroken = 0;
-  const skip = (name: string, error: unknown): [] => {
+  const reportBroken = (name: string, error: unknown): [] => {
     onLine?.(`Skipped ${readable(name, 500)}: ${messageOf(error)}`);
     numBroken++;
     return [];
   };
+  /** Returns a list of one image, or an empty list if the image is skipped or broken. */
   async function embed([dataset, item]: readonly [ImageDataset, number], position: number): Promise<EmbeddedImage[]> {
     if (skipped?.has(position) === true) return [];
     const { id: name, classIndex } = dataset.items.at(item) as Item;
-    const file = await imageFile(dataset.locate(item), resize).catch((error: unknown) => skip(name, error));
-    if (Array.isArray(file)) return file;
+    const file = await imageFile(dataset.locate(item), resize).catch((error: unknown) => reportBroken(name, error));
+    if (Array.isArray(file)) return [];
     const face = faceAt?.(position);
     const { bytes, path } = face && file.photo ? file.photo : file;
     const image = { bytes, path, position, item, name, className: dataset.classes[classIndex] as string };
@@ -210,10 +212,10 @@ export async function* embedBatches(
         scope,
         ...(face && { face: { box: face.box, landmarks: face.landmarks } }),
       });
-      if (scope === 'main' && faces.length === 0) return skip(name, NO_FACE);
+      if (scope === 'main' && faces.length === 0) return reportBroken(name, NO_FACE);
       return [{ ...image, vector: faces[0]?.embedding ?? new Float32Array(), faces }];
     } catch (error) {
-      if (/^CIRCLET_DATA_IMAGE_/.test((error as NodeJS.ErrnoException).code ?? '')) return skip(name, error);
+      if (/^CIRCLET_DATA_IMAGE_/.test((error as NodeJS.ErrnoException).code ?? '')) return reportBroken(name, error);
       throw error;
     }
   }

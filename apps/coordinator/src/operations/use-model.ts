@@ -108,7 +108,7 @@ function assertSplittable({ protocol, part, counts, merge, curve }: TaskOptions<
     throw new UsageError('--workers counts and merges all parts itself, so omit --part, --counts and --merge.');
   }
   try {
-    // The process that writes the curve starts only after hours of counting.
+    // The process that writes the curve starts only after hours of counting, so the file is tested for writing now.
     if (curve !== undefined) closeSync(openSync(curve, 'a'));
   } catch (cause) {
     throw new UsageError(`--curve: expected a file that can be written, ${messageOf(cause)}`, { cause });
@@ -129,13 +129,14 @@ async function countDistractors(
     context.sharesStderr === true && process.stderr.isTTY
       ? prepareReporter(process.stderr, () => performance.now())
       : null;
-  const parts = new Map<number, TaskProgress>();
-  const sum = (key: keyof TaskProgress): number => [...parts.values()].reduce((total, part) => total + part[key], 0);
+  const progressByPart = new Map<number, TaskProgress>();
+  const sum = (key: keyof TaskProgress): number =>
+    [...progressByPart.values()].reduce((total, part) => total + part[key], 0);
   const countPart = async (counts: string, index: number): Promise<void> => {
     const onProgress = (progress: TaskProgress): void => {
-      parts.set(index, progress);
+      progressByPart.set(index, progress);
       // The total is known only when every part has reported.
-      if (parts.size < files.length) return;
+      if (progressByPart.size < files.length) return;
       const [numDone, numItems] = [sum('numDone'), sum('numImages')];
       display?.update({ numDone, numItems, numBroken: 0, numDuplicates: 0, numBefore: 0 });
     };

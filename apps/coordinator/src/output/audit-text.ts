@@ -29,19 +29,19 @@ export function formatAudit(audit: Audit, style: Style): string {
     ...(abandonedPositions === 0 ? [] : [row('abandoned', abandoned)]),
     ...(tornBytes === 0 ? [] : [row('torn', `${tornBytes} bytes of a partly written record were skipped`)]),
     ...(plan === null ? [] : shortened(skipped.map((batch) => skippedLine(plan, batch)))),
-    ...shortened(imageLines(replaced)),
+    ...shortened(corruptImageLines(replaced)),
   ].join('\n');
 }
 
 function verdict({ isProven, findings, refused: skipped, steps }: Audit): string {
-  if (isProven) return `Proven: every planned sample was trained exactly once${exceptFor(skipped)}.`;
+  if (isProven) return `Proven: every planned sample was trained exactly once${skippedBatchesClause(skipped)}.`;
   const isExactSoFar = findings.every(({ kind }) => kind === 'unfinished');
   return isExactSoFar && steps > 0
     ? `Not proven: training has not finished. Every sample of the first ${steps} steps was trained exactly once.`
     : 'Not proven: the ledger does not show that every planned sample was trained exactly once.';
 }
 
-function exceptFor({ length }: Audit['refused']): string {
+function skippedBatchesClause({ length }: Audit['refused']): string {
   if (length === 0) return '';
   const batches = length === 1 ? '1 non-finite batch, which was' : `${length} non-finite batches, which were`;
   return `, except for ${batches} skipped and made up for at the end`;
@@ -68,16 +68,16 @@ function planLines(plan: PositionPlan): string[] {
 
 function generationLine(history: GenerationHistory, next: GenerationHistory | undefined): string {
   const { run, generation, folder, workers, step, endStep, ended, abandoned } = history;
-  const from = step === endStep ? `no step after ${step}` : `steps ${step} to ${endStep - 1}`;
-  const left = abandoned === null ? '' : `; positions ${abandoned[0]} to ${abandoned[1] - 1} were discarded`;
+  const stepRange = step === endStep ? `no step after ${step}` : `steps ${step} to ${endStep - 1}`;
+  const discarded = abandoned === null ? '' : `; positions ${abandoned[0]} to ${abandoned[1] - 1} were discarded`;
   const name = generation === 1 ? `run ${run}` : `run ${run}.${generation}`;
   const workersText = `${workers} worker${workers === 1 ? '' : 's'}`;
   const end = next?.run === run ? 'the next generation continues' : (ended ?? 'no end recorded');
-  return row(name, `${folder}, ${workersText}: ${from}${left}; ${end}`);
+  return row(name, `${folder}, ${workersText}: ${stepRange}${discarded}; ${end}`);
 }
 
 /** Formats one line for each corrupt image, however often it was replaced. */
-function imageLines(replaced: readonly RecordOf<'replaced'>[]): string[] {
+function corruptImageLines(replaced: readonly RecordOf<'replaced'>[]): string[] {
   const byImage = new Map<string, RecordOf<'replaced'>[]>();
   for (const record of replaced) {
     const records = byImage.get(record.image);
@@ -92,8 +92,10 @@ function imageLines(replaced: readonly RecordOf<'replaced'>[]): string[] {
 }
 
 function shortened(lines: readonly string[]): string[] {
-  const left = lines.length - MAX_LINES;
-  return left > 0 ? [...lines.slice(0, MAX_LINES), `  There are ${left} more; --json lists all.`] : [...lines];
+  const numHidden = lines.length - MAX_LINES;
+  return numHidden > 0
+    ? [...lines.slice(0, MAX_LINES), `  There are ${numHidden} more; --json lists all.`]
+    : [...lines];
 }
 
 function row(title: string, text: string): string {

@@ -151,7 +151,7 @@ const DESCRIBERS: Readonly<Record<string, (fields: Fields) => PartialDescription
   }),
   'replicas differed': ({ step, outcome, ranks }) => ({
     kind: 'warning',
-    text: `The workers' weights diverged before step ${asText(step)}${listOf(ranks)}.`,
+    text: `The workers' weights diverged before step ${asText(step)}${ranksInParentheses(ranks)}.`,
     reason: REPLICA_OUTCOMES[asText(outcome)] ?? asText(outcome),
     advice: 'Memory or a CPU or GPU may be failing on that host. Run circlet doctor there.',
   }),
@@ -215,6 +215,6 @@ function asText(value: unknown): string {
   return typeof value === 'string' || typeof value === 'number' ? String(value) : '';
 }
 
-function listOf(ranks: unknown): string {
+function ranksInParentheses(ranks: unknown): string {
   return Array.isArray(ranks) && ranks.length > 0 ? ` (rank ${ranks.join(', ')})` : '';
 }

@@ -27,7 +27,7 @@ export interface Inspection {
   readonly doubtfulFaces: readonly DoubtfulPhoto[] | null;
   /** The groups of images that are copies of each other, or null if they were not looked for. */
   readonly copies: readonly (readonly Copy[])[] | null;
-  /** Those of the groups that span several splits. */
+  /** The groups of `copies` that span several splits. */
   readonly duplicates: readonly (readonly DuplicateImage[])[] | null;
   /** The contact sheet: an image file with a row of sample images for each of some classes. */
   readonly sheet: Omit<ContactSheet, 'jpeg'> & { readonly path: string };
@@ -96,9 +96,9 @@ function copyLines(groups: readonly (readonly Copy[])[]): string[] {
     `Exact, resized or re-encoded copies of other images: ${formatCount(numCopies)}. --json lists them all.`,
     ...kinds
       .filter(([, { length }]) => length > 0)
-      .flatMap(([where, some]) => [
-        `  Pictures with copies ${where}: ${formatCount(some.length)}`,
-        ...some
+      .flatMap(([where, groupsOfKind]) => [
+        `  Pictures with copies ${where}: ${formatCount(groupsOfKind.length)}`,
+        ...groupsOfKind
           .slice(0, MAX_EXAMPLES)
           .map((group) => `    ${listSome(group.map(({ id, split }) => `${id} (${split})`))}`),
       ]),

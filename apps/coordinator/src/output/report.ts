@@ -38,7 +38,7 @@ export interface Report {
   readonly pretrained?: Readonly<Record<string, number>> | null;
   /** The metrics of the trained model on the same images, if the run kept the pretrained backbone instead. */
   readonly trained?: Readonly<Record<string, number>> | null;
-  /** The models that the run chose from, with their metrics and margins on the validation images. */
+  /** The models that the run chose from, with their validation metrics and confidence intervals (`margins`). */
   readonly candidates?: readonly {
     readonly name: string;
     readonly chosen: boolean;
@@ -198,15 +198,15 @@ export function formatReport(report: Report, directory: string, style: Style, pa
   if (report.stragglers.length > 0) {
     lines.push('', style.bold('Stragglers that slowed all workers down'), ...report.stragglers.map(stragglerLine));
   }
-  const best =
+  const bestStepNote =
     report.modelStep > 0 && report.modelStep < report.steps
       ? ` (from step ${report.modelStep}, the best validation)`
       : '';
-  const healed = report.replicaDifferences.flatMap(({ ranks }) => ranks);
-  if (healed.length > 0) {
+  const diverged = report.replicaDifferences.flatMap(({ ranks }) => ranks);
+  if (diverged.length > 0) {
     lines.push(
       '',
-      `The weights of rank ${[...new Set(healed)].join(', ')} diverged and were replaced; report.json says when. ` +
+      `The weights of rank ${[...new Set(diverged)].join(', ')} diverged and were replaced; report.json says when. ` +
         "Test that host's memory.",
     );
   }
@@ -220,7 +220,7 @@ export function formatReport(report: Report, directory: string, style: Style, pa
   lines.push(...warningLines(report, style));
   lines.push(
     '',
-    `${style.bold('Model ')}  ${report.model}${best}`,
+    `${style.bold('Model ')}  ${report.model}${bestStepNote}`,
     `${style.bold('Report')}  ${page ?? `${directory}/report.json`}`,
     '',
   );

@@ -57,13 +57,13 @@ export function textReporter(options: TextReporterOptions): Reporter {
     // Nothing is drawn below the final report.
     if (isOver) return;
     const { width } = display;
-    const below = workerLines(workers, { rows: stream.rows || DEFAULT_ROWS, width }).map((text) => style.dim(text));
-    const phases = below.length > 0 ? '' : phaseSummary(workers);
-    const first =
+    const perWorker = workerLines(workers, { rows: stream.rows || DEFAULT_ROWS, width }).map((text) => style.dim(text));
+    const phases = perWorker.length > 0 ? '' : phaseSummary(workers);
+    const headline =
       latest === null || workers.some(isInLongPhase)
         ? phaseSummary(workers).slice(0, width)
         : liveProgress(latest.progress, latest.run, latest.rate, phases, width);
-    display.show(first, ...below);
+    display.show(headline, ...perWorker);
   };
 
   return {
@@ -145,10 +145,10 @@ function plainProgress(progress: Progress, run: RunShape, rate: Rate): string {
 /** Formats the terminal's progress line, dropping parts until it fits `width`. `phases` sums up the workers, or is empty. */
 function liveProgress(progress: Progress, run: RunShape, rate: Rate, phases: string, width: number): string {
   const [epoch, step, loss, speed, left] = progressParts(progress, run, rate);
-  const done = progressBar((progress.step + 1) / run.totalSteps, BAR_CELLS);
+  const bar = progressBar((progress.step + 1) / run.totalSteps, BAR_CELLS);
   const lines = [
-    [done, epoch, step, loss, speed, left, ...(phases === '' ? [] : [phases])],
-    [done, epoch, step, loss, speed, left],
+    [bar, epoch, step, loss, speed, left, ...(phases === '' ? [] : [phases])],
+    [bar, epoch, step, loss, speed, left],
     [epoch, step, loss, speed, left],
     [step, loss, left],
     [step, left],

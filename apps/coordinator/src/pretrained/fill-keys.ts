@@ -26,6 +26,7 @@ export function filledRecipe(
   const backbone = overrides['model.backbone'] ?? model['backbone'];
   const network =
     backbone === undefined ? architecture : { backbone, vit: backbone === 'vit' ? architecture?.vit : undefined };
+  // This may run twice, because whether the weights' crop applies depends on the input size of the filled recipe.
   const withDefaults = (resize: object): WrittenRecipe => {
     const filled = {
       ...document,
@@ -66,22 +67,31 @@ export function reportDifferences(
     );
   }
   const differences: string[] = [];
-  const compare = <T>(key: string, inRecipe: T, inWeights: T, isSame: (a: T, b: T) => boolean = isDeepStrictEqual) => {
+  const addIfDifferent = <T>(
+    key: string,
+    inRecipe: T,
+    inWeights: T,
+    isSame: (a: T, b: T) => boolean = isDeepStrictEqual,
+  ) => {
     if (!isSame(inRecipe, inWeights))
       differences.push(`${key} is ${JSON.stringify(inRecipe)} instead of ${JSON.stringify(inWeights)}`);
   };
   const { resize, normalization, inputShape } = preprocessing;
   if (architecture?.vit !== undefined && model.backbone === 'vit') {
-    compare('model.vit.layerNormEpsilon', model.vit?.layerNormEpsilon ?? 1e-6, architecture.vit.layerNormEpsilon);
+    addIfDifferent(
+      'model.vit.layerNormEpsilon',
+      model.vit?.layerNormEpsilon ?? 1e-6,
+      architecture.vit.layerNormEpsilon,
+    );
   }
-  compare('data.normalization.mean', data.normalization.mean, normalization.mean, isNear);
-  compare('data.normalization.deviation', data.normalization.deviation, normalization.deviation, isNear);
-  compare('data.normalization.bgr', data.normalization.bgr ?? false, normalization.bgr ?? false);
-  compare('data.resize.kernel', data.resize.kernel, resize.kernel, (a, b) => filterOf(a) === filterOf(b));
+  addIfDifferent('data.normalization.mean', data.normalization.mean, normalization.mean, isNear);
+  addIfDifferent('data.normalization.deviation', data.normalization.deviation, normalization.deviation, isNear);
+  addIfDifferent('data.normalization.bgr', data.normalization.bgr ?? false, normalization.bgr ?? false);
+  addIfDifferent('data.resize.kernel', data.resize.kernel, resize.kernel, (a, b) => filterOf(a) === filterOf(b));
   // Showing the network the whole picture is a free choice, and only another crop is likely to be a mistake.
   if (hasAspectRatioOf(preprocessing, recipe) && !keepsWholePicture(data.resize)) {
-    compare('data.resize.fit', data.resize.fit, resize.fit);
-    compare('data.resize.cropFraction', data.resize.cropFraction ?? 1, resize.cropFraction ?? 1);
+    addIfDifferent('data.resize.fit', data.resize.fit, resize.fit);
+    addIfDifferent('data.resize.cropFraction', data.resize.cropFraction ?? 1, resize.cropFraction ?? 1);
   }
   if (differences.length > 0) {
     warn(

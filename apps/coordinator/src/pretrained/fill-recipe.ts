@@ -63,21 +63,23 @@ export async function recipeWithPretrained(
 
   const stored = resumed === undefined ? null : readStoredRecipe(resumed);
   const earlierRun = stored ?? recipeOfOnnxRun(expandHome(source));
+  // Case 1: an earlier run has an ONNX backbone.
   if (earlierRun?.model.onnx !== undefined && !isBackboneFixed) {
     assertSameOutput(output, earlierRun);
     const resumesSameWeights = stored !== null && isSameSource(source, earlierRun.model.initialWeights);
     return withGraph(
-      asStored(resumesSameWeights ? (earlierRun.model.initialWeights ?? source) : source, earlierRun),
-      true,
+      pretrainedOfRun(resumesSameWeights ? (earlierRun.model.initialWeights ?? source) : source, earlierRun),
+      /* isStated */ true,
       graphFill,
     );
   }
   if (backbone === undefined && isOnnxFile(source) && !isDescribed(source)) {
     throw new UsageError(`model.initialWeights: expected an ONNX file, found none at ${source}. Check the path.`);
   }
+  // Cases 2 and 3. `isDescribed` holds for a Hub model, an existing ONNX file, or a folder with one or a config.json.
   if (!isDescribed(source) && !isOnnxFile(source)) return asWritten();
   if (stored?.model.initialWeights != null && isSameSource(source, stored.model.initialWeights)) {
-    return filledRecipe(document, flags, asStored(stored.model.initialWeights, stored), resumed);
+    return filledRecipe(document, flags, pretrainedOfRun(stored.model.initialWeights, stored), resumed);
   }
   // A resumed run has its weights and its preprocessing, so it does not read another local ONNX file.
   if (!isDescribed(source) || (stored !== null && isOnnxFile(source) && !isHubUrl(source))) return asWritten();
@@ -85,6 +87,7 @@ export async function recipeWithPretrained(
   const withWeights = resumed === undefined && options.withWeights !== false;
   const pretrained = (await openPretrained(source, { ...options, withWeights })) as PretrainedModel;
   const { architecture, library } = pretrained;
+  // Case 4: the recipe's backbone is kept if it is fixed, or if the file's weights fit it and no output is named.
   if (isOnnxFile(pretrained.source)) {
     const wantsGraph = !hasNonOnnxBackbone || output !== undefined;
     if (isBackboneFixed || (!wantsGraph && (await fitsNetwork(pretrained.source, asWritten().model, options)))) {
@@ -97,6 +100,7 @@ export async function recipeWithPretrained(
     if (hasNonOnnxBackbone) log('note', `${source} is not the recipe's ${backbone}, so its own network is used.`);
     return await withOnnxFile(pretrained, graphFill, options);
   }
+  // Case 5: a network that Circlet cannot build must be exported to ONNX, unless its weights fit the recipe.
   const isUnknownNetwork = architecture === null && library != null;
   if (isUnknownNetwork && backbone === undefined) throw needsExport(library, pretrained.source);
   const recipe = filledRecipe(document, flags, pretrained, resumed);
@@ -142,6 +146,6 @@ function isSameSource(source: string, stored: unknown): boolean {
 }
 
 /** Returns the model as a run has stored it. */
-function asStored(source: string, { model, data: { resize, normalization } }: Recipe): PretrainedModel {
+function pretrainedOfRun(source: string, { model, data: { resize, normalization } }: Recipe): PretrainedModel {
   return { source, architecture: model, preprocessing: { inputShape: model.inputShape, resize, normalization } };
 }

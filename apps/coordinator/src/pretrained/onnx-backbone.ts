@@ -28,6 +28,7 @@ export interface OnnxChoices {
   readonly overrides: Readonly<Record<string, OverrideValue>>;
   /** The recipe's input size, which is used if the graph takes any size. */
   readonly usualShape?: unknown;
+  /** Whether the recipe sets `data.normalization`. */
   readonly hasNormalization?: boolean;
   /** Whether the recipe was written for another network, so that the model's own preprocessing comes first. */
   readonly isReplaced?: boolean;
@@ -60,17 +61,19 @@ export async function describeOnnx(
   const file = await readOnnxModel(isHubUrl(source) ? new HubModel(source, options) : source);
   const [height, width, channels] = declaredShape(file);
   const inMetadata = preprocessingInMetadata(file.metadata, [height ?? 224, width ?? 224, channels], options.log);
-  const found = inMetadata ?? configured;
-  const declared = found !== null && channels === 1 ? inGrey(found) : found;
+  const inMetadataOrConfig = inMetadata ?? configured;
+  const documented = inMetadataOrConfig !== null && channels === 1 ? inGrey(inMetadataOrConfig) : inMetadataOrConfig;
   // A graph that scales its own input gets unnormalized pixels from 0 to `range.white`, whatever its config says.
   // Circlet's own metadata already accounts for that.
   const range = statedPreprocessing(file.metadata) === null ? file.images.range : null;
-  const stated = range === null ? declared : unnormalized(declared ?? imageNetPreprocessing(channels), range.white);
+  const stated = range === null ? documented : unnormalized(documented ?? imageNetPreprocessing(channels), range.white);
   const scalingNote =
     range && `${source} scales its own input and takes pixels from 0 to ${range.white}: ${range.reason}.`;
   if (stated !== null && scalingNote !== null) assertNotNormalizedTwice(scalingNote, stated, choices.overrides);
-  const usual = Array.isArray(choices.usualShape) ? (choices.usualShape as number[]) : (stated?.inputShape ?? []);
-  const ownShape = [height ?? usual[0] ?? 224, width ?? usual[1] ?? 224, channels] as const;
+  const fallbackShape = Array.isArray(choices.usualShape)
+    ? (choices.usualShape as number[])
+    : (stated?.inputShape ?? []);
+  const ownShape = [height ?? fallbackShape[0] ?? 224, width ?? fallbackShape[1] ?? 224, channels] as const;
 
   // The schema validates only whole recipes, so the `model` section is validated inside an arbitrary preset.
   const overrides = Object.entries(choices.overrides).filter(([key]) => key.startsWith('model.'));
@@ -90,9 +93,10 @@ export async function describeOnnx(
   }
   const network = onnxBackbone(onnx.graph, { inputShape, output: onnx.output });
   const embeddingDimension = hasDimension ? model.embeddingDimension : network.embeddingDimension;
+  // Circlet's export may hold a final whitening or linear probe, which fits only the file's own output.
   const whitening = file.hasProjection && onnx.output === fileOutput;
   const preprocessing = { ...(stated ?? imageNetPreprocessing(channels)), inputShape: ownShape };
-  const hasNormalization =
+  const userNormalizationWins =
     (choices.hasNormalization === true && (stated === null || choices.isReplaced !== true)) ||
     Object.keys(choices.overrides).some((key) => /^data\.normalization(?!\.bgr)/.test(key));
 
@@ -121,20 +125,24 @@ export async function describeOnnx(
     );
     if (scalingNote !== null) {
       log('note', scalingNote);
-      if (range?.isCentred === false && !hasNormalization && declared?.normalization.mean.some((each) => each !== 0)) {
+      if (
+        range?.isCentred === false &&
+        !userNormalizationWins &&
+        documented?.normalization.mean.some((each) => each !== 0)
+      ) {
         log(
           'warn',
           "The model's configuration subtracts a mean, but its graph does not, and Circlet follows the graph. If the model needs that mean, set data.normalization with --set.",
         );
       }
-    } else if (stated === null && hasNormalization) {
+    } else if (stated === null && userNormalizationWins) {
       log('note', 'The model states no preprocessing, so images are normalized as the recipe or the flags say.');
     } else if (stated === null) {
       log(
         'warn',
         `The model states no preprocessing that Circlet can use, so ImageNet's normalization is used: --mean=${mean} --std=${std}. If the model expects another, pass its values to train, launch or import. InsightFace's models take --mean=0.5 --std=0.5, and AdaFace's also --bgr.`,
       );
-    } else if (!hasNormalization) {
+    } else if (!userNormalizationWins) {
       log(
         'note',
         `The preprocessing comes from the model's ${inMetadata === null ? 'configuration' : 'metadata'}: mean ${mean} and std ${std}.`,
@@ -171,10 +179,10 @@ function assertNotNormalizedTwice(
 
 /** Returns the input's height, width and channels. A side that the file leaves free is null. */
 function declaredShape({ images }: OnnxModel): [number | null, number | null, 1 | 3] {
-  const [, first = null, second = null, last = null] = images.shape;
+  const [, axis1 = null, axis2 = null, axis3 = null] = images.shape;
   // The layout is NHWC if only the last axis can be the channels, and otherwise NCHW.
-  if (first !== 1 && first !== 3 && (last === 1 || last === 3)) return [first, second, last];
-  return [second, last, first === 1 ? 1 : 3];
+  if (axis1 !== 1 && axis1 !== 3 && (axis3 === 1 || axis3 === 3)) return [axis1, axis2, axis3];
+  return [axis2, axis3, axis1 === 1 ? 1 : 3];
 }
 
 /** Reads the entries that Circlet's export writes, or those of the guide's lines for timm and transformers. */

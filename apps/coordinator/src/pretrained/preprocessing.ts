@@ -102,7 +102,9 @@ function parseKeys<Config>(schema: z.ZodType<Config>, value: unknown, onProblem:
 
 /** Converts OpenCLIP's open_clip_config.json, or its `preprocess_cfg` alone. */
 export function openClipPreprocessing(file: Record<string, unknown>, onProblem: OnProblem): Preprocessing | null {
-  const { model_cfg: model, preprocess_cfg: keys = model === undefined ? file : {} } = file;
+  const model = file['model_cfg'];
+  const isPreprocessCfgAlone = model === undefined;
+  const { preprocess_cfg: keys = isPreprocessCfgAlone ? file : {} } = file;
   const size = isRecord(model) && isRecord(model['vision_cfg']) ? model['vision_cfg']['image_size'] : undefined;
   const config = parseKeys(openClipSchema, { size, ...(keys as object) }, onProblem);
   if (config === undefined) return null;
@@ -118,9 +120,9 @@ export function openClipPreprocessing(file: Record<string, unknown>, onProblem: 
 export function timmPreprocessing(pretrainedCfg: unknown, onProblem: OnProblem): Preprocessing | null {
   const config = parseKeys(timmSchema, pretrainedCfg, onProblem);
   if (config === undefined) return null;
-  const { input_size: size, interpolation, crop_mode: mode, crop_pct: cropFraction } = config;
+  const { input_size: size_CHW, interpolation, crop_mode: mode, crop_pct: cropFraction } = config;
   return {
-    inputShape: [size[1], size[2], 3],
+    inputShape: [size_CHW[1], size_CHW[2], 3],
     resize: {
       kernel: `pil-${interpolation}`,
       fit: mode === 'center' ? 'cover' : 'fill',
@@ -157,10 +159,10 @@ export function transformersPreprocessing(
   const size = config.size ?? config.crop_size ?? { height: 224, width: 224 };
   const shorterSide = typeof size === 'number' ? size : 'shortest_edge' in size ? size.shortest_edge : null;
   const resized = shorterSide === null ? rectangle.parse(size) : { height: shorterSide, width: shorterSide };
-  const isSquare = config.default_to_square ?? !(processor === '' ? isCropped : KEEPS_ASPECT.test(processor));
+  const numberMeansSquare = config.default_to_square ?? !(processor === '' ? isCropped : KEEPS_ASPECT.test(processor));
   const isStretched =
     shorterSide === null ||
-    (isSquare && typeof size === 'number') ||
+    (numberMeansSquare && typeof size === 'number') ||
     (isConvNext && shorterSide >= CONVNEXT_STRETCH_SIZE);
   // A network has one input size, so Circlet always resizes, and then stretches or crops.
   if (!isStretched && !isCropped && !isConvNext) onProblem('size is a shorter side, and do_center_crop is not true');
@@ -213,6 +215,7 @@ export function warnOfProblem(where: string, log: (level: 'warn', text: string) 
     );
 }
 
+/** Rescales a mean and std to pixels from 0 to 255. `unit` is the pixel value that the source maps to 1. */
 function inPixels(mean: readonly number[], std: readonly number[], unit: number): Preprocessing['normalization'] {
   return { mean: scalePixels(mean, unit), deviation: scalePixels(std, unit) };
 }

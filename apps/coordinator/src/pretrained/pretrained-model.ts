@@ -98,7 +98,7 @@ export function isDescribed(source: string): boolean {
   if (hubUrlOf(source) !== null || existsSync(join(path, 'config.json'))) return true;
   if (isOnnxFile(path)) return existsSync(path);
   // A folder counts as an ONNX model only if it has neither PyTorch weights nor a run's recipe.
-  return isOnnxFile(firstIn(path, [...WEIGHTS_FILES, 'recipe.yaml', ...ONNX_FILES]) ?? '');
+  return isOnnxFile(firstExisting(path, [...WEIGHTS_FILES, 'recipe.yaml', ...ONNX_FILES]) ?? '');
 }
 
 /**
@@ -119,11 +119,12 @@ export async function openPretrained(source: string, options: PretrainedOptions)
   const hub = url === null ? null : new HubModel(url, options);
   const path = resolve(expandHome(source));
   const folder = isOnnxFile(path) ? configFolder(dirname(path)) : path;
-  const onProblem = (file: string) =>
+  const warnerFor = (file: string) =>
     warnOfProblem(hub === null ? join(folder, file) : `${file} of ${url}`, options.log);
+  // An invalid JSON file is an error, but beside an ONNX file, which works without it, only a warning.
   const read = async (file: string, fetch = () => hub?.fetchFile(file)): Promise<Record<string, unknown> | null> => {
     const found = hub === null ? join(folder, file) : await fetch();
-    return found != null && existsSync(found) ? readConfig(found, isOnnxFile(source) ? onProblem(file) : null) : null;
+    return found != null && existsSync(found) ? readConfig(found, isOnnxFile(source) ? warnerFor(file) : null) : null;
   };
 
   const config = await read('config.json');
@@ -135,21 +136,21 @@ export async function openPretrained(source: string, options: PretrainedOptions)
     // Early versions of timm wrote the keys of pretrained_cfg at the top level, and so do users who save it themselves.
     const timm = config?.['pretrained_cfg'] ?? config;
     if (library === 'timm' || (library === null && isRecord(timm) && 'input_size' in timm && 'mean' in timm)) {
-      return timmPreprocessing(timm, onProblem('config.json'));
+      return timmPreprocessing(timm, warnerFor('config.json'));
     }
-    const own = await read(PROCESSOR_FILE);
-    const keys = own ?? (await readOptional(JOINT_PROCESSOR_FILE))?.['image_processor'];
+    const processorConfig = await read(PROCESSOR_FILE);
+    const keys = processorConfig ?? (await readOptional(JOINT_PROCESSOR_FILE))?.['image_processor'];
     return transformersPreprocessing(
       keys,
       config?.['model_type'],
-      onProblem(own ? PROCESSOR_FILE : JOINT_PROCESSOR_FILE),
+      warnerFor(processorConfig ? PROCESSOR_FILE : JOINT_PROCESSOR_FILE),
     );
   };
   const asOnnx = async (file: string): Promise<PretrainedModel> => {
     let preprocessing = await readPreprocessing();
     for (const name of OPEN_CLIP_FILES) {
       const keys = preprocessing === null ? await readOptional(name) : null;
-      if (keys !== null) preprocessing = openClipPreprocessing(keys, onProblem(name));
+      if (keys !== null) preprocessing = openClipPreprocessing(keys, warnerFor(name));
     }
     return { source: hub === null ? realWeightsPath(file) : file, architecture: null, preprocessing };
   };
@@ -161,7 +162,7 @@ export async function openPretrained(source: string, options: PretrainedOptions)
   // PyTorch's weights are preferred, unless their network is known to be none of Circlet's.
   const files = library !== null && architecture === null ? ONNX_FILES : [...WEIGHTS_FILES, ...ONNX_FILES];
   // If the hub does not answer, the download of the weights says so.
-  const file = hub === null ? firstIn(path, files) : await hub.findFile(files).catch(() => undefined);
+  const file = hub === null ? firstExisting(path, files) : await hub.findFile(files).catch(() => undefined);
   if (file !== undefined && isOnnxFile(file)) return asOnnx(`${hub?.url ?? path}/${file}`);
   const preprocessing = config !== null || hub === null ? await readPreprocessing() : null;
   // Without a config.json, only the weights show that the model exists.
@@ -177,12 +178,12 @@ function libraryOf(config: Record<string, unknown> | null): Library | null {
 /** An ONNX file's configuration lies beside it, or as on the hub beside the folder `onnx`. */
 function configFolder(folder: string): string {
   return basename(folder) === 'onnx' &&
-    firstIn(folder, ['config.json', PROCESSOR_FILE, JOINT_PROCESSOR_FILE, ...OPEN_CLIP_FILES]) === undefined
+    firstExisting(folder, ['config.json', PROCESSOR_FILE, JOINT_PROCESSOR_FILE, ...OPEN_CLIP_FILES]) === undefined
     ? dirname(folder)
     : folder;
 }
 
-function firstIn(folder: string, files: readonly string[]): string | undefined {
+function firstExisting(folder: string, files: readonly string[]): string | undefined {
   return files.find((file) => existsSync(join(folder, file)));
 }
 

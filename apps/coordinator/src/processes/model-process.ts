@@ -45,6 +45,7 @@ export async function startModelProcess<Name extends keyof Protocols>(
   const keepAlive = (isAwaited: boolean): void => {
     for (const handle of [child, child.channel, child.stderr as Socket | null]) handle?.[isAwaited ? 'ref' : 'unref']();
   };
+  // This promise resolves when the process has ended, to the error with which all calls then reject.
   const ended = once(child, 'close')
     .then(
       () => howItEnded(child, lastLine()),

@@ -104,6 +104,14 @@ interface Worker {
 export function startWorkers(options: WorkerProcessesOptions, handlers: WorkerProcessesHandlers): WorkerProcesses {
   const { numWorkers, coordinatorAddress, threads, gpus, environment, joinToken, patienceMs, tree, adopted } = options;
   const { firstSlot = 0, isSupervised = false } = options;
+  // `running` also holds workers that a restart has replaced, until they exit. `workers` has the newest of each slot.
+  const running = new Set<Worker>();
+  let onAllExited: () => void = () => undefined;
+  const removeFromRunning = (worker: Worker): void => {
+    running.delete(worker);
+    if (running.size === 0) onAllExited();
+  };
+  const workers = new Map<number, Worker>();
   const start = (slot: number): Worker => {
     const gpu = gpus[(slot - firstSlot) % Math.max(1, gpus.length)];
     const task = {
@@ -133,7 +141,7 @@ export function startWorkers(options: WorkerProcessesOptions, handlers: WorkerPr
     });
     const oomKillsBefore = tree.numOomKills();
     const output = watchLines(child, (text) => handlers.line(slot, text));
-    const exited = (how: string, bySignal: boolean, lines: readonly string[]): void => {
+    const reportExit = (how: string, bySignal: boolean, lines: readonly string[]): void => {
       // The exit of a worker that a restart has already replaced is not reported.
       if (workers.get(slot) === worker) handlers.exited(slot, how, bySignal, lines);
     };
@@ -147,16 +155,20 @@ export function startWorkers(options: WorkerProcessesOptions, handlers: WorkerPr
       if (child.crash !== null && !isKilledHere) handlers.crashed?.({ host: hostname(), ...child.crash });
       if (signal === null || ABORT_SIGNALS.includes(signal)) return;
       const maybeOomKilled = signal === 'SIGKILL' && tree.numOomKills() > oomKillsBefore;
-      exited(killedBy(signal), true, maybeOomKilled ? [...output.last, OOM_KILL_HINT] : output.last);
+      reportExit(killedBy(signal), /* bySignal */ true, maybeOomKilled ? [...output.last, OOM_KILL_HINT] : output.last);
     });
     child.on('close', (code, signal) => {
-      onExit(worker);
+      removeFromRunning(worker);
       const { last, outOfMemory } = output;
       if (signal === null)
-        exited(child.crash === null ? `ended with exit code ${code}` : describeCrash(child.crash), false, last);
+        reportExit(
+          child.crash === null ? `ended with exit code ${code}` : describeCrash(child.crash),
+          /* bySignal */ false,
+          last,
+        );
       else if (!ABORT_SIGNALS.includes(signal)) return;
-      else if (outOfMemory === null) exited(killedBy(signal), true, last);
-      else exited('ran out of memory', true, [outOfMemory, LESS_MEMORY]);
+      else if (outOfMemory === null) reportExit(killedBy(signal), /* bySignal */ true, last);
+      else reportExit('ran out of memory', /* bySignal */ true, [outOfMemory, LESS_MEMORY]);
     });
     const pid = child.pid ?? 0;
     const worker: Worker = {
@@ -176,18 +188,11 @@ export function startWorkers(options: WorkerProcessesOptions, handlers: WorkerPr
     const polling = setInterval(() => {
       if (isAlive()) return;
       clearInterval(polling);
-      onExit(worker);
+      removeFromRunning(worker);
       if (workers.get(started.slot) === worker) handlers.exited(started.slot, 'has ended', false, []);
     }, POLL_MS);
     return worker;
   };
-  const running = new Set<Worker>();
-  let onAllExited: () => void = () => undefined;
-  const onExit = (worker: Worker): void => {
-    running.delete(worker);
-    if (running.size === 0) onAllExited();
-  };
-  const workers = new Map<number, Worker>();
   if (adopted === undefined)
     for (let slot = firstSlot; slot < firstSlot + numWorkers; slot++) workers.set(slot, start(slot));
   else adopted.forEach((started) => workers.set(started.slot, adopt(started)));

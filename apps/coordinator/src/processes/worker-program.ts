@@ -84,7 +84,7 @@ export async function runInWorker<Name extends TaskName>(
     ...spawnOptions,
     stdio: ['ignore', 'pipe', sharesStderr ? 'inherit' : 'pipe', 'ipc'],
   });
-  // A server finishes its requests. The other tasks have nothing to save.
+  // On an abort, the API server may finish its requests. The other tasks have nothing to save, so they are killed.
   using _abort = addAbortListener(signal, () =>
     name === 'api' ? forwardSignal(child, 'SIGTERM') : child.kill('SIGKILL'),
   );

@@ -61,7 +61,6 @@ export async function groupsPage(
   hasIndex: boolean,
   preview: (image: GroupedImage) => Promise<Buffer | null>,
 ): Promise<string> {
-  let numThumbnails = 0;
   async function section(title: string, images: readonly GroupedImage[], limit: number): Promise<string> {
     const count = Math.min(limit, images.length);
     const tags: string[] = [];
@@ -70,13 +69,15 @@ export async function groupsPage(
       const [name, jpeg] = [escapeHtml(image.path), await preview(image)];
       tags.push(`<img alt="${name}" title="${name}" src="data:image/jpeg;base64,${jpeg?.toString('base64') ?? ''}">`);
     }
-    numThumbnails += count;
     const size = `${count < images.length ? `${count} of ` : ''}${formatCount(images.length)}`;
     return `<h2>${escapeHtml(title)} <small>${size}</small></h2>\n<div>${tags.join('')}</div>`;
   }
   const sections: string[] = [];
+  let numThumbnails = 0;
   for (const { label, images } of groups) {
-    if (numThumbnails < MAX_THUMBNAILS) sections.push(await section(label, images, MAX_THUMBNAILS_PER_GROUP));
+    if (numThumbnails >= MAX_THUMBNAILS) break;
+    sections.push(await section(label, images, MAX_THUMBNAILS_PER_GROUP));
+    numThumbnails += Math.min(MAX_THUMBNAILS_PER_GROUP, images.length);
   }
   const numHidden = groups.length - sections.length;
   if (numHidden > 0) sections.push(`<p>Smaller groups that are only in the table: ${formatCount(numHidden)}.</p>`);

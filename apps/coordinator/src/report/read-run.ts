@@ -46,7 +46,7 @@ export function readRun(run: string): RunFacts {
   const startedAt = start?.startedAt ?? '';
   const startedMs = Date.parse(startedAt);
   const weightsWarning = missingWeights(recipe);
-  const training = events.find(({ event }) => event === 'training');
+  const trainingStart = events.find(({ event }) => event === 'training');
   return {
     // `latest` is resolved to the folder's real name.
     name: basename(realpathSync(folder)),
@@ -59,10 +59,16 @@ export function readRun(run: string): RunFacts {
     },
     outcome: outcomeOf(report, events),
     startedAt,
-    facts: listSettings(recipe, start, report, textOf(training?.fields['engine']), machineOf(file('profile.json'))),
+    facts: listSettings(
+      recipe,
+      start,
+      report,
+      textOf(trainingStart?.fields['engine']),
+      machineOf(file('profile.json')),
+    ),
     notes: [...(weightsWarning === null ? [] : [weightsWarning]), ...(report?.data.notes ?? [])],
     steps,
-    epochs: report?.epochs ?? epochsOf(steps, recipe.epochs, training),
+    epochs: report?.epochs ?? epochsOf(steps, recipe.epochs, trainingStart),
     curves: curvesOf(history),
     // `pretrained` and `rawPixels` are baselines: the scores before training, and those of pixels as embeddings.
     scores: report?.scores ?? null,
@@ -76,7 +82,7 @@ export function readRun(run: string): RunFacts {
     history: clusterHistory(
       events,
       Number.isFinite(startedMs) ? startedMs : (events[0]?.timeMs ?? 0),
-      stepAt(history, training?.timeMs ?? null),
+      stepAt(history, trainingStart?.timeMs ?? null),
     ),
     summary: readSummary(folder),
   };
@@ -107,9 +113,9 @@ function machineOf(path: string): string | null {
   return parseProfile(readTextFile('a step profile', path, MAX_PROFILE_BYTES), path).measured.machine;
 }
 
-function epochsOf(steps: number, epochs: number, training: LoggedEvent | undefined): number | null {
-  const total = training?.fields['totalSteps'];
-  return typeof total === 'number' && total > 0 ? (steps / total) * epochs : null;
+function epochsOf(steps: number, totalEpochs: number, trainingStart: LoggedEvent | undefined): number | null {
+  const totalSteps = trainingStart?.fields['totalSteps'];
+  return typeof totalSteps === 'number' && totalSteps > 0 ? (steps / totalSteps) * totalEpochs : null;
 }
 
 /** Selects the curves. `positive5` is the 5th percentile of positive similarities. A point merges `stride` steps. */

@@ -53,12 +53,23 @@ const number = z.number();
 const texts = z.array(z.string());
 const scores = z.record(z.string(), number).nullable().default(null);
 
-const report: z.ZodType<StoredReport> = z.object({
+const reportSchema: z.ZodType<StoredReport> = z.object({
   complete: z.boolean(),
-  ...{ steps: number, epochs: number, workers: number, trainSeconds: number, imagesPerSecond: number },
-  ...{ threadsPerWorker: number.nullable().default(null), modelStep: number.nullable().default(null) },
-  ...{ precision: z.string(), engine: z.string(), parameters: number },
-  ...{ scores, pretrained: scores, trained: scores, rawPixels: scores, conventions: texts.default([]) },
+  steps: number,
+  epochs: number,
+  workers: number,
+  trainSeconds: number,
+  imagesPerSecond: number,
+  threadsPerWorker: number.nullable().default(null),
+  modelStep: number.nullable().default(null),
+  precision: z.string(),
+  engine: z.string(),
+  parameters: number,
+  scores,
+  pretrained: scores,
+  trained: scores,
+  rawPixels: scores,
+  conventions: texts.default([]),
   margins: z.object({ scores, pretrained: scores, trained: scores, rawPixels: scores }).optional(),
   threshold: z.custom<Threshold>(isThreshold).nullable().default(null),
   versions: z.object({ circlet: z.string(), node: z.string() }),
@@ -78,8 +89,11 @@ const device: z.ZodType<WorkerDevice> = z.object({
   untilStep: number.optional(),
 });
 
-const start: z.ZodType<StoredStart> = z.object({
-  ...{ circlet: z.string(), node: z.string(), startedAt: z.string(), workers: number },
+const startSchema: z.ZodType<StoredStart> = z.object({
+  circlet: z.string(),
+  node: z.string(),
+  startedAt: z.string(),
+  workers: number,
   threadsPerWorker: number.nullable().default(null),
   gpus: z.array(z.union([z.string(), number])).default([]),
   devices: z.array(device).optional(),
@@ -88,12 +102,12 @@ const start: z.ZodType<StoredStart> = z.object({
 
 /** Reads report.json, or returns null if it does not exist. @throws UsageError when it is invalid */
 export function readStoredReport(path: string): StoredReport | null {
-  return read(path, report, 'the report');
+  return read(path, reportSchema, 'the report');
 }
 
 /** Reads run.json, or returns null if it does not exist. @throws UsageError when it is invalid */
 export function readStoredStart(path: string): StoredStart | null {
-  return read(path, start, 'the run.json');
+  return read(path, startSchema, 'the run.json');
 }
 
 function read<T>(path: string, schema: z.ZodType<T>, what: string): T | null {

@@ -64,7 +64,7 @@ export async function writePage(
     renameSync(partial, folder);
     rmSync(former, { recursive: true, force: true });
   } catch (cause) {
-    clean(partial);
+    removePartial(partial);
     throw new UsageError(
       `cannot write the report to ${folder}: ${(cause as Error).message}; free some space or choose another folder with --out`,
       { cause },
@@ -74,7 +74,7 @@ export async function writePage(
 }
 
 /** Removes the temporary folder. Errors are ignored, because the caller reports the original one. */
-function clean(partial: string): void {
+function removePartial(partial: string): void {
   try {
     rmSync(partial, { recursive: true, force: true });
   } catch {

@@ -35,7 +35,7 @@ export interface RunDirectory {
   log(event: string, fields?: Readonly<Record<string, unknown>>): void;
   /** Points the `latest` link beside the folder to this run. */
   publish(): void;
-  /** Removes the folder if it holds no results. Hang dumps (flight records) are results unless it was `stopped`. */
+  /** Removes the folder if it holds no results. Hang dumps (flight records) count unless the run was `stopped`. */
   discardIfEmpty(ending?: 'ended' | 'stopped'): void;
 }
 
@@ -107,7 +107,7 @@ export function runDirectoryAt(
 }
 
 function createStampedFolder(root: string, recipeName: string, now: Date): string {
-  const stamp = now.toISOString().replaceAll(/[-:]/g, '').replace('T', '-').slice(0, 15);
+  const stamp = now.toISOString().replaceAll(/[-:]/g, '').replace('T', '-').slice(0, 'YYYYMMDD-HHMMSS'.length);
   const slug = recipeName.replaceAll(/[^A-Za-z0-9._-]+/g, '-');
   makeFolder(root);
   for (let attempt = 0; ; attempt++) {

@@ -22,6 +22,9 @@ import { recipeDifference } from '@circlet/report';
 import { hubUrlOf, isHubUrl, isS3Url } from '@circlet/storage';
 import { absoluteSource } from './data-flags.ts';
 
+// A recipe has three stages: a written one may hold `auto` values, an overridden one has them resolved, and the
+// effective one also has its paths checked. A stored recipe is the file that a run has saved.
+
 /** The flags that change a recipe, a run's YAML configuration. Its schema parses and checks their values. */
 export interface RecipeFlags extends LabelFlags {
   readonly data?: string | undefined;
@@ -81,9 +84,9 @@ export function writtenRecipeOf(text: string, flags: RecipeFlags, resumed?: stri
   const written = parseWrittenRecipe(text, flags.plugin);
   const stored = resumed === undefined ? null : readStoredRecipe(resumed);
   const { readerVersion, resize } = (stored ?? written).data;
-  // A stored recipe without a range reads 16-bit images as viewers do, so only a new run gets `auto`.
-  const isNew = resumed === undefined && readerVersion >= 3;
-  const valueRange = written.data.resize.valueRange ?? (isNew ? 'auto' : resize.valueRange);
+  // `valueRange` maps 16-bit pixels to 0–255. Resumed runs and readers before version 3 keep theirs, even if unset.
+  const defaultsToAuto = resumed === undefined && readerVersion >= 3;
+  const valueRange = written.data.resize.valueRange ?? (defaultsToAuto ? 'auto' : resize.valueRange);
   const kept = { 'data.readerVersion': readerVersion, ...(valueRange && { 'data.resize.valueRange': valueRange }) };
   const flagged = withFlags(overrideWritten(written, kept), flags);
   if (written.movingAverage !== null || flagged.movingAverage === null) return flagged;
@@ -170,7 +173,7 @@ function imageSizeOverrides(imageSize: string): Record<string, number> {
 
 /**
  * Returns the number of micro-batches of a global batch for this many workers.
- * @param resumed - The number of the resumed run. It is kept if every worker gets a micro-batch, because BatchNorm
+ * @param resumed - The resumed run's count. It is kept if every worker gets a micro-batch, because BatchNorm
  * statistics depend on it.
  * @throws UsageError if a worker would have nothing to do; RecipeBatchError
  */
@@ -268,6 +271,7 @@ export function scalePixels(values: readonly number[], unit = 255): number[] {
 /** The values are quoted, because an override is read as YAML and a pattern or a column's name is plain text. */
 function labelOverrides(flags: LabelFlags): Record<string, string> {
   const { layout, unknownLabels, namePattern, cameraPattern, columns } = flags;
+  // A numeric level becomes a number, and a level's name stays text.
   const classLevel = Number(flags.classLevel) || flags.classLevel;
   const imageRoot = flags.imageRoot && resolve(flags.imageRoot);
   const values = { layout, classLevel, unknownLabels, namePattern, cameraPattern, columns, imageRoot };

@@ -1,4 +1,5 @@
-// A model, a run or a prepared set that aligns faces keeps its detector in its folder, and its hash in its recipe.
+// A model, a run or a prepared set (from `circlet prepare`) that aligns faces keeps its detector in its folder,
+// and the detector's hash in its recipe.
 import { existsSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { DETECTOR_FILE } from '@circlet/checkpoint';
@@ -102,6 +103,7 @@ async function storedDetector(origin: Origins[number], log: HubOptions['log']): 
   });
   if (local === null) return null;
   const folder = isFile(local) ? dirname(local) : local;
+  // A checkpoint lies two folders below its run's.
   const root = basename(dirname(folder)) === 'checkpoints' ? join(folder, '../..') : folder;
   const isCircletFolder = MARKER_FILES.some((name) => existsSync(join(root, name)));
   return isCircletFolder && isFile(join(root, DETECTOR_FILE)) ? join(root, DETECTOR_FILE) : null;

@@ -60,7 +60,7 @@ export function landmarkMetadata({
 }
 
 /** Leaves out the settings that new models get by default, which change ordinary photos by a few grey levels at most. */
-function essentialsOf(metadata: Metadata): Metadata {
+function withoutMinorDefaults(metadata: Metadata): Metadata {
   const isDefault = ([key, value]: [string, string]): boolean =>
     key === SHRINK_ON_LOAD || (key === VALUE_RANGE && value === 'auto');
   return Object.fromEntries(Object.entries(metadata).filter((entry) => !isDefault(entry)));
@@ -89,9 +89,10 @@ export function importedThreshold(
   }
   if (threshold === null) return { threshold, note: '' };
   if (hasNewTensors) return dropped('the network has new layers');
-  const [inRecipe, inFile] = [essentialsOf(preprocessingMetadata(data)), essentialsOf(metadata)];
+  const [inRecipe, inFile] = [withoutMinorDefaults(preprocessingMetadata(data)), withoutMinorDefaults(metadata)];
   // An export states its preprocessing, and a run's own model does not.
   const statesPreprocessing = 'circlet.mean' in metadata;
+  // The optional keys are listed too, because the file may have one that the recipe lacks.
   const comparedKeys = [...Object.keys(inRecipe), BGR, CROP_FRACTION, VALUE_RANGE, FACES];
   if (statesPreprocessing && comparedKeys.some((key) => inFile[key] !== inRecipe[key])) {
     return dropped('the recipe prepares images differently');

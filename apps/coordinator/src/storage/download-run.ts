@@ -83,7 +83,7 @@ export async function localModel(path: string): Promise<string> {
   // The URL has the form RUN[/checkpoints/step-N][/FILE.safetensors].
   const [, run = url, checkpoint = '', file = MODEL] =
     /^(s3:\/\/.+?)(\/checkpoints\/step-\d+)?(?:\/([^/]+\.safetensors))?$/.exec(url) ?? [];
-  const name = `${checkpoint}/${file}`.slice(1);
+  const name = `${checkpoint}/${file}`.slice('/'.length);
   const folder = await cachedRun(run, (other) =>
     [name, 'recipe.yaml', TRAINING_RECORD_FILE, DETECTOR_FILE].includes(other),
   );
@@ -97,7 +97,7 @@ export async function localModel(path: string): Promise<string> {
 /** Downloads a run without its checkpoints. @throws UsageError, StorageError */
 export async function localRun(path: string, { withModel }: { readonly withModel: boolean }): Promise<string> {
   if (!isS3Url(path)) return followLatest(path);
-  const folder = await cachedRun(path, (name) => (name === MODEL ? withModel : isRecord(name)));
+  const folder = await cachedRun(path, (name) => (name === MODEL ? withModel : describesRun(name)));
   if (!existsSync(join(folder, 'recipe.yaml')))
     throw new UsageError(`expected a run at ${path}, found no recipe.yaml there`);
   return folder;
@@ -114,7 +114,7 @@ function localFolder(root: string, url: string): string {
 }
 
 /** Tells whether a file is one of the small ones that describe a run, such as its recipe, events and curves. */
-function isRecord(name: string): boolean {
+function describesRun(name: string): boolean {
   return isMirrored(name) && name !== MODEL && !name.startsWith('report/');
 }
 
@@ -159,7 +159,7 @@ async function downloadToResume(path: string, root: string, warn: Warn): Promise
   if (!existsSync(folder)) {
     await fillFolder(folder, async (draft) => {
       await downloadCheckpoints(bucket, objects, draft, warn, named);
-      for (const { name } of objects) if (isRecord(name)) await bucket.download(name, join(draft, name));
+      for (const { name } of objects) if (describesRun(name)) await bucket.download(name, join(draft, name));
     });
   }
   return named === undefined ? folder : join(folder, named);
@@ -176,8 +176,8 @@ async function openWorkingFolder(bucket: S3Folder, folder: string, warn: Warn): 
   }
   if (existsSync(folder)) {
     // The bucket is read first, so that it never seems ahead of a job that still trains in this folder during a --check.
-    const remote = await historyOf(async (name) => (has(name) ? await bucket.read(name) : null));
-    const local = await historyOf((name) => readFile(join(folder, name)).catch(() => null));
+    const remote = await readStartAndLedger(async (name) => (has(name) ? await bucket.read(name) : null));
+    const local = await readStartAndLedger((name) => readFile(join(folder, name)).catch(() => null));
     // A ledger is an append-only log of trained samples, so one that begins with another has at least its steps.
     const isSameRun = local.startedAt !== null && local.startedAt === remote.startedAt;
     if (isSameRun && beginsWith(local.ledger, remote.ledger)) return;
@@ -196,12 +196,13 @@ async function openWorkingFolder(bucket: S3Folder, folder: string, warn: Warn): 
   await fillFolder(folder, async (draft) => {
     await downloadCheckpoints(bucket, objects, draft, warn);
     for (const { name } of objects) if (isMirrored(name)) await bucket.download(name, join(draft, name));
+    // The outdated folder makes way for the draft only once the download is complete.
     await rm(folder, { recursive: true, force: true });
   });
 }
 
 /** Reads a run's start time, which identifies it, and its ledger. */
-async function historyOf(
+async function readStartAndLedger(
   read: (name: string) => Promise<Buffer | null>,
 ): Promise<{ startedAt: string | null; ledger: Buffer }> {
   const startedAt = /"startedAt": "([^"]+)"/.exec((await read('run.json'))?.toString('utf8') ?? '')?.[1] ?? null;
@@ -258,9 +259,9 @@ async function downloadCheckpoints(
   };
   // A named checkpoint has no fallback. Otherwise the target of `latest` comes first, then the rest, newest first.
   const hasPointer = named === undefined && objects.some(({ name }) => name === LATEST);
-  const first = hasPointer ? `checkpoints/${(await bucket.read(LATEST)).toString('utf8').trim()}` : named;
-  const others = named === undefined ? complete.filter((other) => other.folder !== first).toReversed() : [];
-  for (const checkpoint of [...complete.filter((other) => other.folder === first), ...others]) {
+  const preferred = hasPointer ? `checkpoints/${(await bucket.read(LATEST)).toString('utf8').trim()}` : named;
+  const others = named === undefined ? complete.filter((other) => other.folder !== preferred).toReversed() : [];
+  for (const checkpoint of [...complete.filter((other) => other.folder === preferred), ...others]) {
     const state = await download(checkpoint).catch(skipIfDamaged(checkpoint));
     if (state === null) continue;
     await writeFile(join(folder, LATEST), `${basename(checkpoint.folder)}\n`);

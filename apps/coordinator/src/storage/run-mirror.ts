@@ -25,7 +25,7 @@ export interface RunMirror extends CheckpointMirror {
   saveAll(): Promise<void>;
 }
 
-/** @param lock - Is confirmed before each change to the bucket, so that a job that has lost its prefix leaves it alone. */
+/** @param lock - Is confirmed before each change to the bucket, so that a job stops writing once another holds it. */
 export function runMirror(runDirectory: string, url: string, lock?: PrefixLock): RunMirror {
   const unguarded = s3Folder(url);
   const confirm = async (): Promise<void> => await lock?.confirm();
@@ -107,10 +107,12 @@ export function runMirror(runDirectory: string, url: string, lock?: PrefixLock):
         await saveMissing();
         const all = await bucketCheckpoints();
         const newest = all.filter(({ isComplete }) => isComplete).slice(-Math.max(1, keepLast));
-        const local = (await localCheckpoints()).map(({ step }) => step);
+        const localSteps = (await localCheckpoints()).map(({ step }) => step);
         for (const checkpoint of all) {
           const { step, folder, files, isComplete } = checkpoint;
-          if (newest.includes(checkpoint) || local.includes(step) || (isComplete && isKept?.(step) === true)) continue;
+          if (newest.includes(checkpoint) || localSteps.includes(step) || (isComplete && isKept?.(step) === true))
+            continue;
+          // The manifest goes first, so that a half-deleted checkpoint never looks complete.
           for (const file of [MANIFEST, ...TENSOR_FILES])
             if (files.includes(file)) await bucket.remove(`${folder}/${file}`);
         }

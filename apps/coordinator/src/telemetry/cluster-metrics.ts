@@ -45,9 +45,9 @@ export function clusterMetrics(registry: Registry): ClusterMetrics {
     labelNames: ['state'],
     registers,
     collect() {
-      const now = latest;
-      if (now === null) return;
-      const labels = now.members.map((member) => stateLabelOf(member, now));
+      const membership = latest;
+      if (membership === null) return;
+      const labels = membership.members.map((member) => stateLabelOf(member, membership));
       for (const state of MEMBER_STATES) this.set({ state }, labels.filter((other) => other === state).length);
     },
   });
@@ -101,8 +101,8 @@ export function clusterMetrics(registry: Registry): ClusterMetrics {
   });
   // The series start at 0, because Prometheus sees no increase in one that first appears as 1.
   for (const code of WORKER_LOSS_CODES) lost.inc({ code }, 0);
-  let abandonedMs: number | null = null;
-  let isCommitted = false;
+  let recoveringSinceMs: number | null = null;
+  let hasNextGenerationStarted = false;
   return {
     changed(before, after, nowMs) {
       latest = after;
@@ -113,15 +113,15 @@ export function clusterMetrics(registry: Registry): ClusterMetrics {
       // A generation that ends between two steps discards no work, so it does not count as abandoned.
       if (isTraining(before) && !isTraining(after) && isAbandoned(before, after)) {
         abandonedGenerations.inc();
-        abandonedMs ??= nowMs;
-        isCommitted = false;
+        recoveringSinceMs ??= nowMs;
+        hasNextGenerationStarted = false;
       }
-      if (hasCommitted(before, after)) isCommitted = true;
+      if (hasCommitted(before, after)) hasNextGenerationStarted = true;
     },
     applied(nowMs) {
-      if (abandonedMs === null || !isCommitted) return;
-      recovery.observe((nowMs - abandonedMs) / 1000);
-      abandonedMs = null;
+      if (recoveringSinceMs === null || !hasNextGenerationStarted) return;
+      recovery.observe((nowMs - recoveringSinceMs) / 1000);
+      recoveringSinceMs = null;
     },
     lost: (code) => lost.inc({ code: boundedLabel(ERROR_CODES, code) }),
     ledger(at, abandoned) {
@@ -142,6 +142,7 @@ function stateLabelOf(member: MemberState, state: MembershipState): MemberStateL
   if (finished !== null) return 'finished';
   if (isLeaving) return 'leaving';
   if (waitingReport !== null) return 'waiting';
+  // A worker outside a generation has a negative rank.
   if (rank < 0 && !hasTrained) return 'building';
   return isTraining(state) ? 'training' : 'preparing';
 }

@@ -168,7 +168,7 @@ export function coordinatorMetrics(): CoordinatorMetrics {
         accuracies.reset();
         values.slice(0, MAX_VERIFICATION_SETS).forEach(({ name, value }) => accuracies.set({ set: name }, value));
       }
-      // The others are baselines, and not scores of the model in training.
+      // Only the held-out (`unseen`) and validation scores go into `scores`, which leaves out the baselines.
       if (what !== 'unseen' && what !== 'validation') return;
       values.forEach(({ name, value }) => scores.set({ score: boundedLabel(SCORE_NAMES, name) }, value));
     },

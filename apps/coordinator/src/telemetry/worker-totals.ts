@@ -4,10 +4,10 @@ import { MAX_LABEL_CHARACTERS, MAX_SERIES } from './limits.ts';
 
 /** Aggregates the workers' metrics in the coordinator's registry, so that Prometheus needs only one scrape address. */
 export interface WorkerTotals {
-  /** Replaces a worker's values. `process` identifies the worker across reconnections. */
-  receive(process: string, totals: ControlBodies['totals']): void;
+  /** Replaces a worker's values. `workerId` identifies the worker across reconnections. */
+  receive(workerId: string, totals: ControlBodies['totals']): void;
   /** Marks a worker as gone. Its counters still count, but its gauges do not. */
-  gone(process: string): void;
+  gone(workerId: string): void;
   /** Returns each worker's total of a metric. Counters include workers that are gone. */
   valuesOf(metric: string): readonly number[];
 }
@@ -104,23 +104,23 @@ const METRICS: Readonly<Record<string, TotalMetric>> = {
 /** Beyond this many departed workers, the counters of the oldest are merged into one sum. */
 const MAX_DEPARTED = 512;
 
-/** The series of one metric, keyed by their labels as JSON. */
-type Values = Map<string, number[]>;
+/** The series of one metric, keyed by their labels as JSON. A report may give one series several values. */
+type ValuesByLabels = Map<string, number[]>;
 
 export function workerTotals(registry: Registry): WorkerTotals {
   /** Each worker's last report, by worker and then by metric. */
-  const reported = new Map<string, Map<string, Values>>();
+  const reported = new Map<string, Map<string, ValuesByLabels>>();
   /** The departed workers, oldest first. */
   const departed = new Set<string>();
   /** The merged counters of the oldest departed workers. */
-  const archived = new Map<string, Values>();
-  const reportsOf = (metric: string, reduction: Reduction): Values[] => {
-    const all: Values[] = [];
+  const archived = new Map<string, ValuesByLabels>();
+  const reportsOf = (metric: string, reduction: Reduction): ValuesByLabels[] => {
+    const all: ValuesByLabels[] = [];
     const before = archived.get(metric);
     if (before !== undefined) all.push(before);
-    for (const [process, values] of reported) {
+    for (const [workerId, values] of reported) {
       const workerValues = values.get(metric);
-      if (workerValues !== undefined && (reduction === 'counter' || !departed.has(process))) all.push(workerValues);
+      if (workerValues !== undefined && (reduction === 'counter' || !departed.has(workerId))) all.push(workerValues);
     }
     return all;
   };
@@ -161,8 +161,8 @@ export function workerTotals(registry: Registry): WorkerTotals {
     }
   }
 
-  const archive = (process: string): void => {
-    for (const [metric, values] of reported.get(process) ?? []) {
+  const archive = (workerId: string): void => {
+    for (const [metric, values] of reported.get(workerId) ?? []) {
       if (METRICS[metric]?.reduction !== 'counter') continue;
       const sums = archived.get(metric) ?? new Map<string, number[]>();
       values.forEach((workerValues, key) =>
@@ -170,14 +170,14 @@ export function workerTotals(registry: Registry): WorkerTotals {
       );
       archived.set(metric, sums);
     }
-    reported.delete(process);
-    departed.delete(process);
+    reported.delete(workerId);
+    departed.delete(workerId);
   };
 
   return {
-    receive(process, { totals }) {
-      departed.delete(process);
-      const values = new Map<string, Values>();
+    receive(workerId, { totals }) {
+      departed.delete(workerId);
+      const values = new Map<string, ValuesByLabels>();
       for (const { metric, labels, value } of totals) {
         const definition = Object.hasOwn(METRICS, metric) ? METRICS[metric] : undefined;
         const fits =
@@ -188,13 +188,13 @@ export function workerTotals(registry: Registry): WorkerTotals {
         if (series.size < MAX_SERIES || series.has(key)) series.set(key, [...(series.get(key) ?? []), value]);
         values.set(metric, series);
       }
-      reported.set(process, values);
+      reported.set(workerId, values);
     },
-    gone(process) {
-      if (!reported.has(process)) return;
-      departed.add(process);
-      const [first] = departed;
-      if (departed.size > MAX_DEPARTED && first !== undefined) archive(first);
+    gone(workerId) {
+      if (!reported.has(workerId)) return;
+      departed.add(workerId);
+      const [oldest] = departed;
+      if (departed.size > MAX_DEPARTED && oldest !== undefined) archive(oldest);
     },
     valuesOf(metric) {
       const definition = Object.hasOwn(METRICS, metric) ? METRICS[metric] : undefined;

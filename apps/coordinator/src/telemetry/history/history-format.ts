@@ -22,7 +22,7 @@ export interface HistoryWork {
   readonly images: number;
   /** The training time, summed over the workers. */
   readonly workerSeconds: number;
-  /** The CPU time and the next two fields are the workers' last reports, or null without any. */
+  /** The CPU time, `flops` and `limitPerWorker` are the workers' last reports, or null without any. */
   readonly processorSeconds: number | null;
   readonly flops: number | null;
   /** The measured peak FLOP/s of a worker's hardware, averaged over the workers. */
@@ -32,7 +32,11 @@ export interface HistoryWork {
 }
 
 export const NO_WORK: HistoryWork = {
-  ...{ images: 0, workerSeconds: 0, processorSeconds: null, flops: null, limitPerWorker: null },
+  images: 0,
+  workerSeconds: 0,
+  processorSeconds: null,
+  flops: null,
+  limitPerWorker: null,
   phaseSeconds: {},
 };
 
@@ -66,7 +70,7 @@ const amount = z.number().nonnegative();
 const numberOrNaN = z.union([z.number(), z.null().transform(() => NaN)]);
 
 /** Returns the schema of a series, whose columns must have equal lengths. */
-function seriesOf<C extends Columns>(columns: C) {
+function seriesSchema<C extends Columns>(columns: C) {
   const named = Object.fromEntries(
     Object.keys(columns).map((name) => [name, z.array(numberOrNaN).max(MAX_HISTORY_ROWS)]),
   );
@@ -80,8 +84,8 @@ function seriesOf<C extends Columns>(columns: C) {
 
 const schema = z.object({
   format: z.literal(1),
-  steps: seriesOf(HISTORY_COLUMNS),
-  validations: seriesOf(SCORE_COLUMNS),
+  steps: seriesSchema(HISTORY_COLUMNS),
+  validations: seriesSchema(SCORE_COLUMNS),
   verifications: z
     .array(z.object({ step: amount, accuracies: z.array(z.object({ name: z.string(), value: numberOrNaN })) }))
     .max(MAX_HISTORY_ROWS)

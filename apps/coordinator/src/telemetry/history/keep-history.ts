@@ -38,33 +38,33 @@ export interface HistoryOptions {
 const SAVE_MS = 10_000;
 
 export function keepHistory(options: HistoryOptions): HistoryKeeper {
-  const { folder, before: membership, isReopened = false, totals, nowMs, warn } = options;
+  const { folder, before: takenOver, isReopened = false, totals, nowMs, warn } = options;
   const path = join(folder, HISTORY_FILE);
-  const before = membership === null && !isReopened ? null : earlierHistory(folder, warn);
-  const steps = thinnedSeries(HISTORY_COLUMNS, MAX_HISTORY_ROWS, before?.steps);
-  const validations = thinnedSeries(SCORE_COLUMNS, MAX_SCORE_ROWS, before?.validations);
-  let verifications = before?.verifications;
+  const earlier = takenOver === null && !isReopened ? null : earlierHistory(folder, warn);
+  const steps = thinnedSeries(HISTORY_COLUMNS, MAX_HISTORY_ROWS, earlier?.steps);
+  const validations = thinnedSeries(SCORE_COLUMNS, MAX_SCORE_ROWS, earlier?.validations);
+  let verifications = earlier?.verifications;
   // `work` sums the run's images, time and FLOPs. Its `limitPerWorker` is a worker's mean peak FLOP/s.
-  let work = before?.work ?? NO_WORK;
+  let work = earlier?.work ?? NO_WORK;
   // `seconds` is the training time so far. `startMs` is backdated by it, so that the time continues after a restart.
   let seconds = steps.column('seconds').at(-1) ?? 0;
-  let startMs = membership === null ? null : nowMs() - 1000 * seconds;
-  let workers = membership === null ? 0 : worldSizeOf(membership);
+  let startMs = takenOver === null ? null : nowMs() - 1000 * seconds;
+  let worldSize = takenOver === null ? 0 : worldSizeOf(takenOver);
   let savedMs = nowMs();
   let hasFailed = false;
   /** Writes are chained on this promise, so that only one runs at a time. */
   let written = Promise.resolve();
 
   const onStep = (progress: ControlBodies['progress']): void => {
-    const now = startMs === null ? 0 : (nowMs() - startMs) / 1000;
+    const elapsedSeconds = startMs === null ? 0 : (nowMs() - startMs) / 1000;
     const phaseSeconds = { ...work.phaseSeconds };
     for (const timing of progress.seconds) {
       phaseSeconds[timing.phase] = (phaseSeconds[timing.phase] ?? 0) + timing.seconds;
     }
-    const workerSeconds = work.workerSeconds + Math.max(0, now - seconds) * workers;
+    const workerSeconds = work.workerSeconds + Math.max(0, elapsedSeconds - seconds) * worldSize;
     work = { ...work, images: work.images + progress.images, workerSeconds, phaseSeconds };
-    seconds = now;
-    steps.push(historyRow(progress, seconds, workers));
+    seconds = elapsedSeconds;
+    steps.push(historyRow(progress, seconds, worldSize));
     if (nowMs() - savedMs >= SAVE_MS) void save();
   };
   let hasValidationClasses = false;
@@ -127,7 +127,7 @@ export function keepHistory(options: HistoryOptions): HistoryKeeper {
     changed(before, after) {
       if (!hasCommitted(before, after)) return;
       startMs ??= nowMs() - 1000 * seconds;
-      workers = worldSizeOf(after);
+      worldSize = worldSizeOf(after);
     },
     get curves() {
       return curves();

@@ -36,8 +36,8 @@ export function tensorboardLog({ folder: run, resumedRun, warn }: TensorboardOpt
   let failedAtMs: number | null = null;
 
   function openFile(firstRecords: readonly Buffer[]): NonNullable<typeof file> {
-    const number = Number(EVENT_FILE_NAME.exec(eventFiles(folder).at(-1) ?? '')?.[1] ?? 0) + 1;
-    const path = join(folder, `events.out.tfevents.${String(number).padStart(6, '0')}.circlet`);
+    const lastNumber = Number(EVENT_FILE_NAME.exec(eventFiles(folder).at(-1) ?? '')?.[1] ?? 0);
+    const path = join(folder, `events.out.tfevents.${String(lastNumber + 1).padStart(6, '0')}.circlet`);
     writeFileSync(path, Buffer.concat([versionRecord(), ...firstRecords]), { flag: 'wx' });
     return { path, numBytes: 0 };
   }
@@ -125,6 +125,7 @@ function removeStepsAfter(folder: string, step: number): Map<string, number> {
   const lastSteps = new Map<string, number>();
   for (const name of eventFiles(folder).reverse()) {
     const bytes = readFileSync(join(folder, name));
+    // A record without a group, such as the file's version, holds no scalars and always stays.
     const kept = readRecords(bytes).filter((record) => record.group === null || record.step <= step);
     if (kept.reduce((sum, record) => sum + record.bytes.length, 0) < bytes.length)
       writeRecords(join(folder, name), kept);

@@ -11,6 +11,7 @@ export interface TracedWorker {
 }
 
 type Span = ControlBodies['trace']['spans'][number];
+/** `ph` is an event's type: `M` is metadata, `X` a whole span, and `b` and `e` begin and end an async span. */
 type Event = Readonly<Record<string, unknown>>;
 
 interface TimedWorker extends TracedWorker {
@@ -34,10 +35,10 @@ export function* chromeTrace(workers: readonly TracedWorker[]): Generator<string
   let separator = '\n';
   for (const worker of timed) {
     const tracks = tracksOf(worker);
-    yield separator + linesOf(namesOf(worker, tracks));
+    yield separator + linesOf(metadataEvents(worker, tracks));
     separator = ',\n';
     for (const { spans } of worker.steps) {
-      if (spans.length > 0) yield separator + linesOf(spans.flatMap((span) => eventsOf(span, worker, tracks)));
+      if (spans.length > 0) yield separator + linesOf(spans.flatMap((span) => spanEvents(span, worker, tracks)));
     }
   }
   yield '\n]}\n';
@@ -59,20 +60,20 @@ function tracksOf({ steps }: TracedWorker): readonly string[] {
   return [...names].toSorted((a, b) => Number(b === 'step') - Number(a === 'step') || (a < b ? -1 : 1));
 }
 
-function namesOf({ rank, host, pid, uncertaintyMs }: TimedWorker, tracks: readonly string[]): Event[] {
-  const name = (what: string, tid: number, args: Event): Event => ({ ph: 'M', pid: rank, tid, name: what, args });
+function metadataEvents({ rank, host, pid, uncertaintyMs }: TimedWorker, tracks: readonly string[]): Event[] {
+  const metadata = (what: string, tid: number, args: Event): Event => ({ ph: 'M', pid: rank, tid, name: what, args });
   return [
-    name('process_name', 0, { name: `rank ${rank} (pid ${pid} on ${host})` }),
-    name('process_labels', 0, { labels: `clock ±${uncertaintyMs.toFixed(3)} ms` }),
-    name('process_sort_index', 0, { sort_index: rank }),
+    metadata('process_name', 0, { name: `rank ${rank} (pid ${pid} on ${host})` }),
+    metadata('process_labels', 0, { labels: `clock ±${uncertaintyMs.toFixed(3)} ms` }),
+    metadata('process_sort_index', 0, { sort_index: rank }),
     ...tracks.flatMap((track, tid) => [
-      name('thread_name', tid, { name: track }),
-      name('thread_sort_index', tid, { sort_index: tid }),
+      metadata('thread_name', tid, { name: track }),
+      metadata('thread_sort_index', tid, { sort_index: tid }),
     ]),
   ];
 }
 
-function eventsOf(
+function spanEvents(
   { track, name, beginMs, endMs, overlaps }: Span,
   { rank, clock }: TimedWorker,
   tracks: readonly string[],
@@ -80,6 +81,7 @@ function eventsOf(
   const begin = microseconds(clock.toCoordinatorMs(beginMs));
   const end = microseconds(clock.toCoordinatorMs(endMs));
   const shared = { pid: rank, tid: tracks.indexOf(track), cat: track, name };
+  // The duration goes back to milliseconds only to be rounded again.
   if (!overlaps) return [{ ph: 'X', ...shared, ts: begin, dur: microseconds((end - begin) / 1000) }];
   // Spans on one thread must nest, so overlapping ones become async events with a row for each name.
   const id = `${rank}/${name}`;
