@@ -76,7 +76,7 @@ export interface BuiltWorker extends AsyncDisposable {
   readonly metricsServer: Page;
   /** @throws PlanTooLargeError if the run should use more gradient accumulation or activation checkpointing */
   assertFitsGpu(): void;
-  /** Returns the trainer. A sharded head depends on the rank and world size, so a change of them builds a new one. */
+  /** Returns the trainer. If the class weights (the head) are sharded, another rank or world size builds a new one. */
   trainerAt(place: Place): Promise<Trainer>;
   /** Builds the network of another recipe, only to embed with it. The caller disposes of it. */
   readonly createEmbedder: (recipe: Recipe) => Trainer;
@@ -127,7 +127,7 @@ export async function buildWorker(
   const openRunFolder = (): RunFolder =>
     runFolderClient(
       welcome.runDirectory,
-      fileRequests(link, () => undefined),
+      fileRequests(link, /* onWaiting */ () => undefined),
     );
   const findFaces = (photos: ImageDataset, items?: Int32Array) => {
     reportPhase('finding the faces');
@@ -208,6 +208,7 @@ export async function buildWorker(
         trainer = undefined;
       }
       lastPlace = place;
+      // The trainer gets its process group later, through `regroup`.
       trainer ??= createTrainer({ ...trainerOptions, group: null, place, numShards: welcome.numShards });
       return trainer;
     },

@@ -49,7 +49,7 @@ export async function joinRun(options: JoinOptions): Promise<number> {
   let builtFor = '';
   /** The ID of the run that this worker first joined. */
   let job: string | null = null;
-  let hasJoined = false;
+  let isRejoining = false;
   let { token } = options;
   const instance = randomUUID();
   const rejections = rejectionLog();
@@ -57,7 +57,7 @@ export async function joinRun(options: JoinOptions): Promise<number> {
   try {
     for (;;) {
       options.print(`joining ${options.coordinator}`);
-      const joined = await join(options, instance, token, hasJoined);
+      const joined = await join(options, instance, token, isRejoining);
       if (joined === null) return 0;
       const { link, welcome } = joined;
       // The join token may have expired by the time that this worker must join again.
@@ -91,10 +91,11 @@ export async function joinRun(options: JoinOptions): Promise<number> {
         const host = options.host ?? (await hostForPeers(options.coordinator));
         await participate(worker, link, welcome, startTimeline(welcome.trace), { ...options, host, mode, rejections });
       });
+      // The outcome is an exit code, or the reason to join again.
       if (typeof outcome === 'number') return outcome;
       // The others have continued without this worker, which wanted to leave anyway.
       if (options.leave.aborted) return 0;
-      hasJoined = true;
+      isRejoining = true;
       options.print(`${outcome}; joining again`);
     }
   } finally {
@@ -111,7 +112,9 @@ function tellParent(message: Joined): void {
 function relayMetrics({ metrics }: BuiltWorker, link: ControlLink): void {
   link.onMetricsWanted(() => {
     registryText(metrics.registry)
-      .then((text) => text.length < MAX_CONTROL_BYTES / 2 && link.send('metricsText', { text }))
+      .then((text) => {
+        if (text.length < MAX_CONTROL_BYTES / 2) link.send('metricsText', { text });
+      })
       .catch(() => undefined);
   });
 }
@@ -128,12 +131,12 @@ async function hostForPeers(coordinator: string): Promise<string | undefined> {
   return isLoopback(host) ? undefined : hostForOthers('*');
 }
 
-/** Returns null when the user asks the worker to leave before the coordinator has answered. */
+/** Connects to the coordinator. Returns null if the user asks the worker to leave before the answer arrives. */
 async function join(
   { coordinator, slot, patienceMs, peerTimeoutMs, circletVersion, leave }: JoinOptions,
   instance: string,
   token: JoinToken | null,
-  hasJoined: boolean,
+  isRejoining: boolean,
 ): Promise<Awaited<ReturnType<typeof joinCoordinator>> | null> {
   // A worker that the coordinator started must tell it that it leaves, or it would be started again.
   const cancel = slot < 0 ? leave : undefined;
@@ -145,7 +148,7 @@ async function join(
   } catch (error) {
     if (cancel?.aborted === true) return null;
     // The coordinator has answered before, so it is gone and the address is right.
-    if (!hasJoined || !(error instanceof CoordinatorUnreachableError)) throw error;
+    if (!isRejoining || !(error instanceof CoordinatorUnreachableError)) throw error;
     throw new CoordinatorGoneError(patienceMs / 1000);
   }
 }
@@ -170,7 +173,7 @@ async function runSession(
   try {
     await work((isTraced) => {
       if (!isTraced) return null;
-      clock.readings = clockOf(link);
+      clock.readings = startClockReadings(link);
       timeline = stepTimeline((trace) => link.send('trace', trace), clock.readings);
       return timeline;
     });
@@ -198,7 +201,7 @@ async function runSession(
   return failure.userError ? 2 : 1;
 }
 
-function clockOf(link: ControlLink): ClockReadings {
+function startClockReadings(link: ControlLink): ClockReadings {
   const clock = readClocks({
     ask: (question) => link.send('clockQuestion', question),
     nowMs: () => performance.now(),

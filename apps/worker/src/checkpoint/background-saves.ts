@@ -52,12 +52,12 @@ export function backgroundSaves(dependencies: BackgroundSavesDependencies): Back
   let notBeforeMs = -Infinity;
   let failure: Error | null = null;
 
-  const failed = (step: number, isLast: boolean, error: unknown): void => {
+  const recordFailure = (step: number, isLast: boolean, error: unknown): void => {
     failure = error instanceof Error ? error : new Error(String(error));
     const retryMs = Math.min(LONGEST_RETRY_MS, FIRST_RETRY_MS * 2 ** failuresInRow++);
     notBeforeMs = nowMs() + retryMs;
     const next = `. Training continues, and the first checkpoint that is due after ${retryMs / 1000} s is attempted`;
-    onMissed(step, true, `${failure.message}${isLast ? '' : next}`);
+    onMissed(step, /* hasFailed */ true, `${failure.message}${isLast ? '' : next}`);
   };
   return {
     async mayBegin(step, isRequired) {
@@ -69,7 +69,7 @@ export function backgroundSaves(dependencies: BackgroundSavesDependencies): Back
           `the checkpoint of step ${step} was skipped, ` +
           `because that of step ${current.step} is still being written after ${seconds} s. ` +
           'Save less often (checkpoints.everySteps) or to a faster disk.';
-        onMissed(step, false, reason);
+        onMissed(step, /* hasFailed */ false, reason);
         return false;
       }
       return isRequired || nowMs() >= notBeforeMs;
@@ -88,10 +88,10 @@ export function backgroundSaves(dependencies: BackgroundSavesDependencies): Back
           failure = null;
           await onSaved(saved, (nowMs() - beganMs) / 1000);
         },
-        (error: unknown) => failed(step, isLast, error),
+        (error: unknown) => recordFailure(step, isLast, error),
       );
       const clear = (): void => {
-        // The last checkpoint of a run may already have replaced this one as `current`.
+        // The last checkpoint of a run may already have replaced this one as `current`. `onDisk` tells them apart.
         if (current?.onDisk === onDisk) current = null;
       };
       current = { step, beganMs, onDisk, ended: ended.finally(clear) };

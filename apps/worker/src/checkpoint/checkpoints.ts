@@ -25,10 +25,10 @@ export interface Checkpoints {
   isDue(step: number): boolean;
   /**
    * Starts a checkpoint of the current state. Every rank must call it, and rank 0 writes in the background. A periodic
-   * checkpoint may be skipped unless it is permanent, and the last one of a run is awaited.
+   * checkpoint may be skipped unless the recipe keeps it forever, and the last one of a run is awaited.
    *
    * @throws CheckpointWriteError on rank 0 if the last checkpoint of a stopped run fails, or the abort reason as soon
-   * as the generation ends.
+   * as the process group is dissolved.
    */
   save(saveReason: SaveReason): Promise<void>;
   /** Waits until no checkpoint is being written. */
@@ -150,6 +150,7 @@ export function generationCheckpoints(dependencies: CheckpointDependencies): Che
       if (!(await broadcastFlag(group, 'checkpoint', startsHere))) return;
       // Every rank records the path, because all of them restore the best checkpoint together.
       if (progress.best?.step === step) progress.best.path = join(folder, checkpointName(step));
+      // Rank 0 writes into `upload.directory`, and `upload.finish` delivers that to the run's folder.
       const upload = group.rank === 0 ? await unlessAborted(runFolder.beginCheckpoint(step), ended) : null;
       // The ledger is flushed first, so that it covers the saved weights even after a kill between the two writes.
       const flushLedger = (): Promise<void> => dependencies.flushLedger(progress.position);
@@ -164,6 +165,7 @@ export function generationCheckpoints(dependencies: CheckpointDependencies): Che
       saves.begin(step, upload.finish(written as Promise<CheckpointReference>, reachedDisk), isLast, onDisk);
       if (!isLast) return;
       const failure = await unlessAborted(saves.settled(), ended);
+      // A stopped run needs this checkpoint to resume, whereas a complete one goes on to save its model.
       if (failure !== null && saveReason === 'stopped') throw failure;
     },
     finish: async () => void (await unlessAborted(saves.settled(), ended)),

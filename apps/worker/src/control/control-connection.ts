@@ -45,8 +45,9 @@ export function connectToCoordinator(
   let isOpen = false;
   let isClosed = false;
   let connectedMs = Infinity;
-  let tail: Promise<void> = Promise.resolve();
-  const close = (): void => {
+  /** ZeroMQ allows one send at a time, so each is chained to the previous one. */
+  let lastSend: Promise<void> = Promise.resolve();
+  const closeSocket = (): void => {
     isClosed = true;
     socket.close();
   };
@@ -73,7 +74,7 @@ export function connectToCoordinator(
   try {
     connect(socket, address);
   } catch (error) {
-    close();
+    closeSocket();
     throw error;
   }
   listen().catch((error: unknown) => {
@@ -81,15 +82,17 @@ export function connectToCoordinator(
   });
   return {
     // A send fails only when the coordinator is gone, which `closed` already reports.
-    send: (bytes) => void (tail = tail.then(() => socket.send(bytes)).catch(() => undefined)),
+    send(bytes) {
+      lastSend = lastSend.then(() => socket.send(bytes)).catch(() => undefined);
+    },
     close() {
       if (isClosed) return;
       socket.linger = 0;
-      close();
+      closeSocket();
     },
     async [Symbol.asyncDispose]() {
-      await tail;
-      if (!isClosed) close();
+      await lastSend;
+      if (!isClosed) closeSocket();
     },
   };
 }

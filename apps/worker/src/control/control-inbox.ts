@@ -2,7 +2,7 @@ import type { ControlBodies, ControlKind, ControlMessage } from '@circlet/protoc
 import { JoinRefusedError, LeftBehindError, RunAbortedError } from '../errors.ts';
 import { pendingReplies } from './pending-replies.ts';
 
-/** These announce, start, cancel or end (`drain`) a process group after its step. `goodbye` lets this worker exit. */
+/** In order, these announce a process group, start it, cancel it, end it after its step, and dismiss the worker. */
 export type MembershipMessage = Extract<
   ControlMessage,
   { kind: 'prepare' | 'commit' | 'abandon' | 'drain' | 'goodbye' }

@@ -91,7 +91,7 @@ export async function joinCoordinator(
   /** This number grows each time a new coordinator takes the run over. */
   let incarnation = 0;
   let peerTimeoutMs = expectedPeerTimeoutMs;
-  /** `welcome` sets the run's ID, the token for reconnecting, and how long to wait for a lost coordinator. */
+  /** This is null until `welcome` gives the run's ID, the reconnection token and the wait for a lost coordinator. */
   let membership: { readonly job: string; readonly token: JoinToken | null; readonly waitMs: number } | null = null;
   /** These messages are sent in order after `welcomeBack`. One with sequence number 0 needs no acknowledgement. */
   let backlog: PendingMessage[] = [];
@@ -101,6 +101,11 @@ export async function joinCoordinator(
   let trainingPosition = (): Omit<ControlBodies['comeBack'], 'job'> => ({ generation: 0, batches: 0, refused: [] });
   let phaseOverride = (): string | null => null;
   let reconnected = (): void => undefined;
+  /** This timer ends the link if the coordinator does not answer in time. */
+  let deadline: NodeJS.Timeout | undefined;
+  let reconnectTimer: NodeJS.Timeout | undefined;
+  let connection: ControlConnection | null = null;
+  let oldConnection: ControlConnection | null = null;
   ended.addEventListener('abort', () => clearTimeout(deadline), { once: true });
   inbox.onAcknowledged((sequence) => unacknowledged.acknowledge(sequence));
   inbox.onWelcomeBack(({ sequence, peerTimeoutMs: runTimeoutMs }) => {
@@ -108,7 +113,8 @@ export async function joinCoordinator(
     clearTimeout(deadline);
     stage = 'open';
     unacknowledged.acknowledge(sequence);
-    if (adoptPeerTimeout(runTimeoutMs)) return;
+    const isReconnecting = adoptPeerTimeout(runTimeoutMs);
+    if (isReconnecting) return;
     backlog
       .filter((message) => message.sequence === 0 || message.sequence > sequence)
       .forEach(({ bytes }) => connection?.send(bytes));
@@ -194,7 +200,7 @@ export async function joinCoordinator(
     oldConnection = null;
   };
   // These handlers form the reconnection loop: `open` connects, `opened` sends `join` or `comeBack`, and `closed`
-  // schedules `open` again. The `deadline` timer ends the link if the coordinator does not answer in time.
+  // schedules `open` again.
   const opened = (): void => {
     closeOldConnection();
     hasBeenOpen = true;
@@ -232,7 +238,7 @@ export async function joinCoordinator(
     if (forMs === 0) giveUp();
     else deadline = setTimeout(giveUp, forMs);
   };
-  const message = (bytes: Buffer): void => {
+  const receive = (bytes: Buffer): void => {
     const { message, head } = decodeEnvelope(bytes);
     // A coordinator that was replaced may still send messages, which are ignored.
     if (head.incarnation < incarnation) return;
@@ -241,13 +247,9 @@ export async function joinCoordinator(
   };
   const failed = (error: unknown): void => inbox.end(error as Error);
   const open = (): void => {
-    const handlers = { opened, rejected, message, closed, failed };
+    const handlers = { opened, rejected, message: receive, closed, failed };
     connection = connectToCoordinator(address, id, membership?.token ?? token, peerTimeoutMs, handlers);
   };
-  let deadline: NodeJS.Timeout | undefined;
-  let reconnectTimer: NodeJS.Timeout | undefined;
-  let connection: ControlConnection | null = null;
-  let oldConnection: ControlConnection | null = null;
   const heartbeatTimer = setInterval(() => link.sendHeartbeat(), HEARTBEAT_MS);
   try {
     open();

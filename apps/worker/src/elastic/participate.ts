@@ -69,6 +69,7 @@ export async function participate(
 ): Promise<void> {
   const { metrics, data, recipe } = worker;
   const security = { mode, onStranger: rejections.onStranger };
+  // `rankState` (this rank's progress) and `memory` (the features cached for evaluation) outlive a generation.
   const rankState = initialRankState();
   const memory: EvaluationMemory = { features: new Map() };
   const nowMs = (): number => performance.now();
@@ -88,12 +89,13 @@ export async function participate(
     events: checkpointEvents(link, metrics),
   });
   const log: RunLogger = (level, text) => link.send('note', { level, text });
-  const sampled = timeline === null ? sampledTimeline(link) : null;
+  const dashboardTimeline = timeline === null ? sampledTimeline(link) : null;
   /** The sockets that are bound for the next generation's process group. */
-  let lanes: BoundLanes | null = null;
+  let nextSockets: BoundLanes | null = null;
   let isOver = false;
-  using selfCheck = allReduceCheck(worker.engine);
+  using allReduceTest = allReduceCheck(worker.engine);
 
+  // The functions below share `trainer`, which is built after them and replaced when the head is re-sharded.
   /** Binds new sockets, and returns the message that tells the coordinator that this worker can join a generation. */
   async function prepareAvailable(): Promise<Omit<ControlBodies['available'], 'generation'> | null> {
     // After this worker has left, another rank writes checkpoints into the same folder.
@@ -104,7 +106,7 @@ export async function participate(
       bound[Symbol.dispose]();
       return null;
     }
-    lanes = bound;
+    nextSockets = bound;
     link.setPhase(trainer.step, 'waiting for the next generation');
     return {
       ...trainingPosition(rankState, trainer),
@@ -123,8 +125,8 @@ export async function participate(
   function begin(record: ControlBodies['prepare'], signal: AbortSignal): GenerationWork {
     const { rank, members, generation } = record;
     flight.begin(generation, members.length);
-    const bound = lanes as BoundLanes;
-    lanes = null;
+    const bound = nextSockets as BoundLanes;
+    nextSockets = null;
     let group: Group | null = null;
     let replicas: ReplicaCheck | null = null;
     return {
@@ -133,7 +135,7 @@ export async function participate(
         metrics.setRank(rank, generation);
         const formed = await formGroup(bound, record, welcome.job, recipe, { metrics, timeline, flight }, signal);
         group = formed;
-        await selfCheck.run(formed, signal);
+        await allReduceTest.run(formed, signal);
         await data.hashContent({
           group: formed,
           checksCopies: record.resumePath !== '',
@@ -191,7 +193,7 @@ export async function participate(
             await initializeHead(rankTrainer, formed, data, recipe, {
               signal,
               onBegin(numImages) {
-                link.setPhase(0, 'initializing the class weights');
+                link.setPhase(/* step */ 0, 'initializing the class weights');
                 if (rank === 0)
                   log('note', `The class weights are initialized from the embeddings of ${numImages} images.`);
               },
@@ -234,7 +236,7 @@ export async function participate(
           trainer,
           welcome,
           link,
-          observers: { metrics, timeline: timeline ?? sampled, flight, stepTiming },
+          observers: { metrics, timeline: timeline ?? dashboardTimeline, flight, stepTiming },
           rankState,
           memory,
           saves,
@@ -263,7 +265,7 @@ export async function participate(
   };
   link.ended.addEventListener('abort', onEnded, { once: true });
 
-  link.setPhase(0, 'building');
+  link.setPhase(/* step */ 0, 'building');
   let trainer = await worker.trainerAt({ rank: welcome.rank, size: welcome.worldSize });
   // Each call compiles one graph. Yielding to the event loop between them lets heartbeats go out.
   while (trainer.compileAhead(welcome.worldSize)) await new Promise((resolve) => setImmediate(resolve));
@@ -279,7 +281,7 @@ export async function participate(
     });
   } finally {
     isOver = true;
-    (lanes as BoundLanes | null)?.[Symbol.dispose]();
+    (nextSockets as BoundLanes | null)?.[Symbol.dispose]();
     await saves.settled();
   }
 }

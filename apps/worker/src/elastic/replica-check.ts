@@ -93,6 +93,7 @@ export function replicaCheck(dependencies: ReplicaCheckDependencies): ReplicaChe
     { step, hashes }: ReplicaComparison,
     devices: readonly string[],
   ): ReplicaEvidence {
+    // `hashes` is indexed by [rank][slice], and a newcomer's row is empty.
     const { numSlices, tensorsOf } = trainer.replica;
     const differing = Array.from({ length: numSlices }, (_, slice) => slice).filter(
       (slice) => new Set(hashes.flatMap((rankHashes) => rankHashes[slice] ?? [])).size > 1,
@@ -119,28 +120,28 @@ export function replicaCheck(dependencies: ReplicaCheckDependencies): ReplicaChe
       const compare = (): Promise<ReplicaComparison> =>
         compareReplicas(trainer, group, ended, (rank) => !newcomers.includes(rank));
       const comparison = await compare();
-      if (judge(comparison).kind === 'equal') return;
+      if (judgeComparison(comparison).kind === 'equal') return;
 
       const reports = await gatherReports();
       const devices = reports.map(({ device }) => device);
-      const verdict = judge(comparison, reports);
+      const verdict = judgeComparison(comparison, reports);
       const evidence = evidenceOf(verdict, comparison, devices);
-      if (group.rank === 0) onDifference(differenceOf(evidence, await keepEvidence(evidence)));
+      if (group.rank === 0) onDifference(divergenceMessage(evidence, await keepEvidence(evidence)));
       const giveUp = ({ hashes }: ReplicaComparison): void => {
         // A newcomer has nothing to report. It stops when the others leave.
         if (newcomers.includes(group.rank)) return;
-        throw new ReplicasUndecidedError(trainer.step, hashes.map(fingerprint), unlikeDevices(hashes, devices));
+        throw new ReplicasUndecidedError(trainer.step, hashes.map(shortHash), devicesToBlame(hashes, devices));
       };
       if (verdict.kind === 'set aside' && verdict.ranks.includes(group.rank)) {
-        const unlike = unlikeDevices(comparison.hashes, devices);
-        throw new ReplicaUnsoundError(group.rank, trainer.step, WINDOW_STEPS, unlike);
+        const blamed = devicesToBlame(comparison.hashes, devices);
+        throw new ReplicaUnsoundError(group.rank, trainer.step, WINDOW_STEPS, blamed);
       }
       if (verdict.kind === 'undecided') return giveUp(comparison);
       if (verdict.kind !== 'heal') return;
       await copyState(trainer, group, verdict.source, verdict.ranks);
       if (verdict.ranks.includes(group.rank)) rankState.healedAt = trainer.step;
       const healed = await compare();
-      if (judge(healed).kind !== 'equal') giveUp(healed);
+      if (judgeComparison(healed).kind !== 'equal') giveUp(healed);
     },
   };
 }
@@ -155,7 +156,7 @@ export function replicaEvidence(runFolder: RunFolder): (evidence: ReplicaEvidenc
   };
 }
 
-function judge({ hashes }: ReplicaComparison, reports: readonly RankReport[] = []): ReplicaVerdict {
+function judgeComparison({ hashes }: ReplicaComparison, reports: readonly RankReport[] = []): ReplicaVerdict {
   return judgeReplicas(
     hashes.flatMap((rankHashes, rank) =>
       rankHashes.length === 0
@@ -169,7 +170,7 @@ function judge({ hashes }: ReplicaComparison, reports: readonly RankReport[] = [
  * Returns the workers' device models if they explain a divergence, and otherwise none. They explain it if all ranks with the same model
  * agree: the optimizer's elementwise arithmetic (square roots, divisions, fused multiply-adds) may round differently on another model.
  */
-function unlikeDevices(hashes: ReplicaComparison['hashes'], devices: readonly string[]): string[] {
+function devicesToBlame(hashes: ReplicaComparison['hashes'], devices: readonly string[]): string[] {
   const replicaByDevice = new Map<string, string>();
   for (const [rank, device] of devices.entries()) {
     const replica = hashes[rank]?.join() ?? '';
@@ -182,7 +183,7 @@ function unlikeDevices(hashes: ReplicaComparison['hashes'], devices: readonly st
 }
 
 /** Returns the XOR of a rank's hashes, which is short enough for a message. */
-function fingerprint(hashes: readonly string[]): string {
+function shortHash(hashes: readonly string[]): string {
   if (hashes.length === 0) return 'none yet';
   const combined = hashes.reduce((sum, hash) => sum ^ BigInt(`0x${hash}`), 0n);
   return combined.toString(16).padStart(16, '0');
@@ -191,9 +192,9 @@ function fingerprint(hashes: readonly string[]): string {
 /** A message names at most this many tensors. The evidence file lists them all. */
 const MAX_TENSORS_IN_MESSAGE = 8;
 
-function differenceOf(
+function divergenceMessage(
   { step, verdict, ranks, numSlices, slices }: ReplicaEvidence,
-  evidence: string,
+  evidencePath: string,
 ): ControlBodies['replicasDiffered'] {
   const tensors = [...new Set(slices.flatMap((slice) => slice.tensors.map(({ name }) => name)))];
   return {
@@ -203,7 +204,7 @@ function differenceOf(
     slices: slices.map(({ slice }) => slice),
     numSlices,
     tensors: tensors.slice(0, MAX_TENSORS_IN_MESSAGE),
-    evidence,
+    evidence: evidencePath,
   };
 }
 

@@ -37,7 +37,7 @@ interface ActiveGeneration {
   readonly controller: AbortController;
   readonly work: GenerationWork;
   /** This promise resolves when the generation's running task ends. It never rejects. */
-  activity: Promise<void>;
+  runningTask: Promise<void>;
 }
 
 /**
@@ -54,9 +54,9 @@ export async function runMembership(dependencies: MembershipDependencies): Promi
   let current: ActiveGeneration | null = null;
   let wantsToRegroup = false;
   let isOver = false;
-  let end: (error?: unknown) => void = () => undefined;
-  const ended = new Promise<void>((resolve, reject) => {
-    end = (error) => (error === undefined ? resolve() : reject(error as Error));
+  let endWorker: (error?: unknown) => void = () => undefined;
+  const workerEnded = new Promise<void>((resolve, reject) => {
+    endWorker = (error) => (error === undefined ? resolve() : reject(error as Error));
   });
 
   const dispatch = (event: MembershipEvent): void => {
@@ -69,7 +69,7 @@ export async function runMembership(dependencies: MembershipDependencies): Promi
       case 'send':
         return link.send(effect.message, effect.body);
       case 'reportAvailable':
-        return void reportAvailable(effect.generation).catch(end);
+        return void reportAvailable(effect.generation).catch(endWorker);
       case 'form':
         return form(effect.record);
       case 'train':
@@ -84,7 +84,7 @@ export async function runMembership(dependencies: MembershipDependencies): Promi
         wantsToRegroup = true;
         return;
       case 'exit':
-        return end();
+        return endWorker();
     }
   };
 
@@ -96,7 +96,7 @@ export async function runMembership(dependencies: MembershipDependencies): Promi
 
   function form(record: ControlBodies['prepare']): void {
     const controller = new AbortController();
-    current = { controller, work: begin(record, controller.signal), activity: Promise.resolve() };
+    current = { controller, work: begin(record, controller.signal), runningTask: Promise.resolve() };
     wantsToRegroup = false;
     startTask(async (work) => dispatch({ kind: 'formed', ready: await work.form() }));
   }
@@ -114,27 +114,27 @@ export async function runMembership(dependencies: MembershipDependencies): Promi
   function startTask(task: (work: GenerationWork) => Promise<void>): void {
     const generation = current as ActiveGeneration;
     const { signal } = generation.controller;
-    generation.activity = task(generation.work).catch((error: unknown) => {
+    generation.runningTask = task(generation.work).catch((error: unknown) => {
       if (signal.aborted || link.ended.aborted) return;
       const { code = '', message, peer = -1 } = error as Error & { code?: string; peer?: number };
       if (code.startsWith('CIRCLET_COLLECTIVE_')) dispatch({ kind: 'broken', rank: peer, reason: message });
-      else end(error);
+      else endWorker(error);
     });
   }
 
   async function closeGroup(): Promise<void> {
     const generation = current as ActiveGeneration;
-    await generation.activity;
-    await generation.work.end(false);
+    await generation.runningTask;
+    await generation.work.end(/* keepsGroup */ false);
     current = null;
     dispatch({ kind: 'groupClosed' });
   }
 
   const askToLeave = (): void => dispatch({ kind: 'leave', reason: String(leave.reason) });
-  const onEnded = (): void => {
+  const onLinkEnded = (): void => {
     current?.controller.abort(link.ended.reason);
     current?.work.abort((link.ended.reason as Error).message);
-    end(link.ended.reason);
+    endWorker(link.ended.reason);
   };
   try {
     link.onMembership((message) => {
@@ -142,26 +142,26 @@ export async function runMembership(dependencies: MembershipDependencies): Promi
       dispatch(kind === 'prepare' ? { kind, record: body } : ({ kind, ...body } as MembershipEvent));
     });
     link.onComeBack(() => ({ generation: state.generation, ...dataPosition() }));
-    link.ended.addEventListener('abort', onEnded, { once: true });
+    link.ended.addEventListener('abort', onLinkEnded, { once: true });
     leave.addEventListener('abort', askToLeave, { once: true });
     link.ended.throwIfAborted();
     dispatch({ kind: 'built' });
     if (leave.aborted) askToLeave();
-    await ended;
+    await workerEnded;
   } catch (error) {
     if (current !== null && !link.ended.aborted) onFailure();
     throw error;
   } finally {
     isOver = true;
     leave.removeEventListener('abort', askToLeave);
-    link.ended.removeEventListener('abort', onEnded);
+    link.ended.removeEventListener('abort', onLinkEnded);
     if (current !== null) {
-      const { controller, activity, work } = current as ActiveGeneration;
+      const { controller, runningTask, work } = current as ActiveGeneration;
       controller.abort(new AbandonedError(state.generation, 'this worker is exiting'));
-      await activity;
+      await runningTask;
       // A failing worker keeps its sockets until it exits, so that the coordinator learns the cause before the peers
       // report a lost rank.
-      await work.end(!link.ended.aborted);
+      await work.end(/* keepsGroup */ !link.ended.aborted);
     }
   }
 }

@@ -43,7 +43,7 @@ export type MembershipEvent =
 
 type SentKind = 'ready' | 'suspect' | 'leaving' | 'finished';
 
-/** Sends a message to the coordinator. */
+/** Sends a message to the coordinator. This is a union that pairs each kind of message with its body. */
 type SendEffect = {
   [K in SentKind]: { readonly kind: 'send'; readonly message: K; readonly body: ControlBodies[K] };
 }[SentKind];

@@ -1,5 +1,6 @@
 // Scores a model in three stages: the backbone turns images into features, which are cached; a linear layer (a whitening
-// or a probe) turns those into embeddings; and those are scored. Several linear layers can thus share one backbone pass.
+// or a linear probe) turns those into embeddings; and those are scored. Several layers thus share one backbone pass.
+// Shapes: N = images, D = embedding dimension. An item is the index of an image in its data set.
 import type { RunFolder } from '@circlet/checkpoint';
 import type { Group } from '@circlet/collective';
 import { countTrainedClasses, DataError, type DatasetSplit } from '@circlet/data';
@@ -80,22 +81,23 @@ export async function evaluateStep(context: EvaluationContext, images: HeldOut |
  * Returns the backbone's outputs for a split, which the ranks compute together unless rank 0 has them already. Every
  * rank must call it. The result is null on other ranks than 0, and if images could not be embedded.
  *
- * @param backbone - The key of the weights that `embedder` holds.
+ * @param backboneKey - The key of the weights that `embedder` holds.
  */
 export async function featuresOf(
   context: EvaluationContext,
   images: HeldOut,
-  backbone: string,
+  backboneKey: string,
   embedder: Trainer = context.trainer,
 ): Promise<Embedded | null> {
   const { group, memory } = context;
-  const cached = memory.features.get(backbone) ?? {};
-  if (!(await broadcastFlag(group, 'features', images.name in cached))) {
+  const cached = memory.features.get(backboneKey) ?? {};
+  const isCachedOnRankZero = await broadcastFlag(group, 'features', images.name in cached);
+  if (!isCachedOnRankZero) {
     const embed: Trainer['features'] = (input, count) => embedder.features(input, count);
     cached[images.name] = await embedOnAllRanks(context, images.items, (items, options) =>
       embedItems({ embed }, (wanted) => images.load(wanted), items, context.recipe.model.embeddingDimension, options),
     );
-    if (group.rank === 0) memory.features.set(backbone, cached);
+    if (group.rank === 0) memory.features.set(backboneKey, cached);
   }
   return group.rank === 0 ? (cached[images.name] ?? null) : null;
 }
@@ -109,7 +111,7 @@ export async function embedOnAllRanks(
   const { trainer, recipe, group, link, signal, onProgress } = context;
   link.setPhase(trainer.step, 'evaluation');
   const dimension = recipe.model.embeddingDimension;
-  // In a deterministic run the ranks divide whole batches, so that no batch depends on the world size.
+  // In a deterministic run the ranks divide batches of `BLOCK` images, so that no batch depends on the world size.
   const unit = recipe.deterministic ? BLOCK : 1;
   const numUnits = Math.ceil(items.length / unit);
   const firstItemOf = (rank: number): number => unit * Math.floor((rank * numUnits) / group.size);
@@ -117,8 +119,8 @@ export async function embedOnAllRanks(
   const embedding = embed(localItems, { signal, onShare: onProgress });
   const local = await embedding.catch(skipEvaluation((error) => warnOfSkip(context, error.message)));
   const options = { name: 'evaluation', signal };
-  const ones = Array.from({ length: group.size }, () => 1);
-  const counts = [...(await group.allGather(Int32Array.of(local?.items_N.length ?? FAILED), ones, options))];
+  const oneValuePerRank = Array.from({ length: group.size }, () => 1);
+  const counts = [...(await group.allGather(Int32Array.of(local?.items_N.length ?? FAILED), oneValuePerRank, options))];
   if (local === null || counts.includes(FAILED)) return null;
   // A gather would make a copy even for one rank.
   if (group.size === 1) return local;
@@ -212,6 +214,7 @@ export function scoresMessage(
     scores: scoreList(scores),
     conventions: Object.entries(conventions).map(([name, text]) => `${name}: ${text}`),
     numImages: scores.numQueries,
+    // If only a sample of the images was scored, only the classes with a query in it count.
     numClasses: SAMPLE in scores.conventions ? scores.perClass.mapAtR.counts.filter(Boolean).length : numClasses,
   };
 }

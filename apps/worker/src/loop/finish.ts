@@ -38,50 +38,51 @@ export interface FinishContext extends EvaluationContext {
  * @returns The path of the model, which rank 0 has written.
  * @throws CheckpointWriteError on rank 0, if the run is stopped before the model could be written.
  */
-export async function finishTraining(finish: FinishContext): Promise<string> {
-  const { trainer, data, group, recipe, progress, memory, runFolder, log } = finish;
+export async function finishTraining(context: FinishContext): Promise<string> {
+  const { trainer, data, group, recipe, progress, memory, runFolder, log } = context;
   const hasCandidates = recipe.model.whitening === true || recipe.validation.keepPretrained === true;
   // A model that was saved before the first step stays unless a validation has beaten it. Only rank 0 knows of it.
   const isUnbeaten = memory.firstModelScore !== undefined && progress.best === null;
   const keepsFirstModel = hasCandidates && (await broadcastFlag(group, 'first model', isUnbeaten));
-  const model = keepsFirstModel ? join(runFolder.path, MODEL_FILE) : await writeModel(finish);
-  if (keepsFirstModel && !finish.complete && group.rank === 0)
+  const modelPath = keepsFirstModel ? join(runFolder.path, MODEL_FILE) : await writeModel(context);
+  if (keepsFirstModel && !context.complete && group.rank === 0)
     log('note', 'No validation has beaten the first model yet, so it is kept. The checkpoint has the steps so far.');
-  if (!finish.complete || validationImages(finish) === null) return model;
-  if (await restoreBest(finish)) await writeModel(finish);
-  if (hasCandidates) finish.onRestore();
+  if (!context.complete || validationImages(context) === null) return modelPath;
+  if (await restoreBest(context)) await writeModel(context);
+  // `chooseModel` loads other weights into the trainer.
+  if (hasCandidates) context.onRestore();
   const choice: Choice = hasCandidates
-    ? await chooseModel(finish)
-    : { step: trainer.step, candidates: [], chosen: await evaluateStep(finish, data.test) };
-  await reportChoice(finish, choice);
-  return model;
+    ? await chooseModel(context)
+    : { step: trainer.step, candidates: [], chosen: await evaluateStep(context, data.test) };
+  await reportChoice(context, choice);
+  return modelPath;
 }
 
 /** Restores the weights of the best validation if they beat the last ones, and returns whether it did. */
-async function restoreBest(finish: FinishContext): Promise<boolean> {
-  const { trainer, group, progress, recipe } = finish;
+async function restoreBest(context: FinishContext): Promise<boolean> {
+  const { trainer, group, progress, recipe } = context;
   const best = recipe.validation.bestCheckpoint ? progress.best : null;
   if (best === null || best.step === trainer.step) return false;
-  const last = await evaluateStep(finish, validationImages(finish));
+  const last = await evaluateStep(context, validationImages(context));
   // The best score was broadcast in float32, so the last one is rounded likewise.
-  const isBetter = last !== null && best.score > Math.fround(last[metricOf(recipe.validation)]);
-  await using checkpoint = isBetter ? await openBest(finish, best) : null;
+  const bestBeatsLast = last !== null && best.score > Math.fround(last[metricOf(recipe.validation)]);
+  await using checkpoint = bestBeatsLast ? await openBest(context, best) : null;
   if (!(await broadcastFlag(group, 'best', checkpoint !== null))) return false;
-  finish.onRestore();
+  context.onRestore();
   await restoreAll(trainer, group, checkpoint);
   return true;
 }
 
 /** Sends the metrics and the threshold to the coordinator. Only rank 0 has them. */
-async function reportChoice(finish: FinishContext, choice: Choice): Promise<void> {
-  const { data, link, recipe, runFolder, log } = finish;
+async function reportChoice(context: FinishContext, choice: Choice): Promise<void> {
+  const { data, link, recipe, runFolder, log } = context;
   const { step, chosen, pretrained = null, trained = null } = choice;
   const { test, split } = data;
   if (chosen === null || test === null) return;
-  await finish.onEvaluated(chosen);
+  await context.onEvaluated(chosen);
   if (pretrained !== null) link.send('evaluation', scoresMessage('pretrained', 0, pretrained, split));
   if (trained !== null) link.send('evaluation', scoresMessage('trained', trained.step, trained, split));
-  const selection = selectionOf(finish, choice.candidates.length);
+  const selection = selectionNote(context, choice.candidates.length);
   const conventions = { ...chosen.conventions, ...(selection !== null && { [SELECTION]: selection }) };
   // This picks the similarity above which two images count as a match.
   const { embeddingDimension } = recipe.model;
@@ -115,7 +116,7 @@ function choiceMessage({ candidates, winner }: Choice): NonNullable<ControlBodie
 }
 
 /** Says whether the test images also served to select the model, which makes their metrics a little optimistic. */
-function selectionOf({ data, progress, recipe }: FinishContext, numCandidates: number): string | null {
+function selectionNote({ data, progress, recipe }: FinishContext, numCandidates: number): string | null {
   const metric = METRIC_NAMES[metricOf(recipe.validation)];
   const hasBest = recipe.validation.bestCheckpoint && progress.best !== null;
   if (data.validation !== null) return numCandidates > 1 ? `Other images chose the model, by ${metric}` : null;

@@ -67,18 +67,18 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
   // `deal` tells the data loader which micro-batches of the global batch this rank loads.
   const localMicroBatches = assignMicroBatches(welcome.numShards, size)[rank] ?? { first: 0, count: 0 };
   data.deal(localMicroBatches);
-  const begin = performance.now();
+  const beginMs = performance.now();
   const images = localMicroBatches.count * (recipe.batch.global / welcome.numShards);
   const reporting = stepReporting(link, observers, data, recipe, { images, rank, flops: trainer.flopsPerStep ?? 0 });
   const warn = (text: string): void => link.send('note', { level: 'warn', text });
-  // `density` sends similarity histograms to the dashboard, and `record` collects step timings for profile.json.
+  // `density` sends similarity histograms to the dashboard, and `profile` collects step timings for profile.json.
   const density = densityReporter({
     send: (message) => link.send('density', message),
     nowMs: () => performance.now(),
     isRankZero: rank === 0,
     betweenImages: recipe.losses.some(isPairLevel),
   });
-  const record = recordSteps({
+  const profile = recordSteps({
     recipe,
     worldSize: size,
     runFolder,
@@ -96,7 +96,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
   const log: RunLogger = (level, text) => link.send('note', { level, text });
   const { createEmbedder } = worker;
   const evaluation = { trainer, createEmbedder, data, recipe, group, link, runFolder, memory, log, onProgress, signal };
-  // The weights of a step may differ from those that an earlier generation had at that step.
+  // An earlier generation may have had other weights at the same step, so cached features are dropped.
   forgetSteps(memory);
   const validate = async (): Promise<HeldOutScores | null> => {
     forgetSteps(memory, progress.best?.step);
@@ -133,7 +133,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
   });
   if (rank === 0) await saveTrainingRecord(data, runFolder, { step: trainer.step, signal, warn });
   if (trainer.stem !== undefined) {
-    // The output of the frozen layers is computed once. `position` is the index of the next batch.
+    // `stem` is the frozen first layers, whose output is computed once. `position` is the index of the next batch.
     link.setPhase(trainer.step, COMPUTING_FEATURES);
     observers.flight.phase(trainer.step, COMPUTING_FEATURES);
     await data.cacheFeatures(trainer.stem, {
@@ -160,7 +160,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
     onLoaded: reporting.onLoaded,
     onStep(result) {
       reporting.onStep(result);
-      record.add(result);
+      profile.add(result);
       density.step(result.step, result.pending);
     },
     onSkipped(batch) {
@@ -193,10 +193,10 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
   });
   // `drained` means that the ranks stopped after a step, to form the next generation.
   if (ending === 'drained') return null;
-  const trainSeconds = (performance.now() - begin) / 1000;
+  const trainSeconds = (performance.now() - beginMs) / 1000;
   const { step } = trainer;
   observers.flight.phase(step, 'evaluation');
-  if (rank === 0) await record.write(warn);
+  if (rank === 0) await profile.write(warn);
   const complete = ending === 'complete';
   const modelPath = await finishTraining({
     ...evaluation,
@@ -233,7 +233,9 @@ async function saveTrainingRecord(
       warn(`the doubtful photos cannot be listed: ${error.message}`);
     });
   }
-  if (step > 0 && (!existsSync(runFolder.path) || existsSync(join(runFolder.path, TRAINING_RECORD_FILE)))) return;
+  const isSeenMissing = (): boolean =>
+    existsSync(runFolder.path) && !existsSync(join(runFolder.path, TRAINING_RECORD_FILE));
+  if (step > 0 && !isSeenMissing()) return;
   try {
     await save(TRAINING_RECORD_FILE, JSON.stringify(await data.trainingRecord()));
   } catch (error) {

@@ -75,6 +75,7 @@ export async function train(loop: TrainingLoop): Promise<LoopExit> {
     const batch = progress.position;
     const microBatches = await phases.run('waiting for data', step, () => unlessAborted(data.batches(batch), signal));
     loop.onLoaded();
+    // `pending` holds the gradients until they are applied or discarded, and `agreed` the combined flags of all ranks.
     const { pending, agreed } = await phases.run('gradients', step, async () => {
       const commitFlags = await nextCommitFlags();
       const computing = trainer.gradients(microBatches, signal, commitFlags);
@@ -118,14 +119,15 @@ async function validateAndSave(
   // `step` counts the applied steps, so the phases below belong to the step numbered `step - 1`.
   const { step } = trainer;
   // `lastFollowedUpStep` is the last step whose validation and checkpoint are done.
-  const isNew = progress.lastFollowedUpStep < step;
-  if (isNew && validation.isDue(step) && progress.lastValidatedStep < step) {
+  const needsFollowUp = progress.lastFollowedUpStep < step;
+  if (needsFollowUp && validation.isDue(step) && progress.lastValidatedStep < step) {
     await phases.run('validation', step - 1, () => validation.run());
     progress.lastValidatedStep = step;
   }
+  // A stalled validation score stops training early.
   const isDone = validation.hasStalled || step === data.totalSteps;
   const isBest = validation.isBestAt(step);
-  if (stop || (isNew && (isDone || isBest || save || checkpoints.isDue(step)))) {
+  if (stop || (needsFollowUp && (isDone || isBest || save || checkpoints.isDue(step)))) {
     // The replicas are compared first, so that diverged weights are never saved.
     await phases.run('replica audit', step - 1, () => replicas.settle());
     let reason: SaveReason = 'due';

@@ -30,7 +30,7 @@ export interface TrainingProbe extends RuntimeInfo {
 }
 
 const NUM_STEPS = 3;
-const MICRO_BATCH = 16;
+const MICRO_BATCH_SIZE = 16;
 const IMAGES_PER_CLASS = 4;
 const SIDE = 16;
 
@@ -40,7 +40,7 @@ name: doctor
 model: { backbone: iresnet, depth: 10, width: 0.125, inputShape: [${SIDE}, ${SIDE}, 3], embeddingDimension: 16 }
 losses: [{ kind: class-circle, gamma: 16, margin: 0.25 }]
 head: { sharded: false }
-batch: { global: ${MICRO_BATCH} }
+batch: { global: ${MICRO_BATCH_SIZE} }
 optimizer: { kind: sgd, learningRate: 0.01, momentum: 0.9, weightDecay: 5.0e-4, clipNorm: 5 }
 collective: { firstBucketMegabytes: 0.05, bucketMegabytes: 0.1 }
 precision: fp32
@@ -90,23 +90,26 @@ export async function probeTraining(settings: TrialSettings, rendezvous: Rendezv
   await check.run(group);
   const trials: TrialResult[] = [];
   for (const [name, overrides] of Object.entries(trialsOf(settings))) {
-    const global = MICRO_BATCH * settings.numMicroBatches;
+    const global = MICRO_BATCH_SIZE * settings.numMicroBatches;
     const recipe = applyOverrides(parseRecipe(RECIPE), { ...overrides, 'batch.global': global });
     trials.push({ name, ...(await train(engine, group, recipe)) });
   }
   // TF32's rounding error is too small to show in the trainings above, so a special matrix product tests for it. Its
   // result is 1 in float32 and 0 in TF32, and is reported as both the loss and the update of one more trial.
-  const bits = [await float32BitInProduct(engine, false), await float32BitInProduct(engine, !settings.isReference)];
+  const bits = [
+    await float32BitInProduct(engine, /* xla */ false),
+    await float32BitInProduct(engine, /* xla */ !settings.isReference),
+  ];
   trials.push({ name: 'matrix products without TF32', precision: 'fp32', losses: bits, update: bits, weightsHash: '' });
   await group.barrier({ name: 'end' });
   return { ...runtimeInfo(runtime), trials };
 }
 
 async function train(engine: Engine, group: Group, recipe: Recipe): Promise<Omit<TrialResult, 'name'>> {
-  const numMicroBatches = recipe.batch.global / MICRO_BATCH;
+  const numMicroBatches = recipe.batch.global / MICRO_BATCH_SIZE;
   const numClasses = recipe.batch.global / IMAGES_PER_CLASS;
-  const length = { totalSteps: 100, stepsPerEpoch: 100 };
-  await using trainer = createTrainer({ engine, group, recipe, numClasses, numShards: numMicroBatches, ...length });
+  const schedule = { totalSteps: 100, stepsPerEpoch: 100 };
+  await using trainer = createTrainer({ engine, group, recipe, numClasses, numShards: numMicroBatches, ...schedule });
   const { first = 0, count = 0 } = assignMicroBatches(numMicroBatches, group.size)[group.rank] ?? {};
   const before = await backboneWeights(trainer, recipe);
   const losses: number[] = [];
@@ -130,12 +133,13 @@ async function backboneWeights(trainer: Trainer, recipe: Recipe): Promise<number
 /** Returns noisy images whose brightness tells their class. They depend only on the step and the micro-batch's index. */
 function microBatch(step: number, index: number, numClasses: number): ImageBatch {
   const random = keyedRandom(0, 0, step, index);
-  const items = Int32Array.from({ length: MICRO_BATCH }, (_, sample) => index * MICRO_BATCH + sample);
+  const items = Int32Array.from({ length: MICRO_BATCH_SIZE }, (_, sample) => index * MICRO_BATCH_SIZE + sample);
   const labels = items.map((item) => item % numClasses);
-  const bytes = SIDE * SIDE * 3;
+  const bytesPerImage = SIDE * SIDE * 3;
+  // The shape is [MICRO_BATCH_SIZE, SIDE, SIDE, 3]. The class and the noise each add less than 128 to a pixel.
   const images = Uint8Array.from(
-    { length: MICRO_BATCH * bytes },
-    (_, at) => 128 * ((labels[Math.floor(at / bytes)] as number) / numClasses + random.unit()),
+    { length: MICRO_BATCH_SIZE * bytesPerImage },
+    (_, at) => 128 * ((labels[Math.floor(at / bytesPerImage)] as number) / numClasses + random.unit()),
   );
   return { images, labels, items };
 }

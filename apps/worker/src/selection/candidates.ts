@@ -22,7 +22,7 @@ export interface Candidate {
 
 export const PRETRAINED = 'pretrained';
 
-/** Whitening is tried with each of these weights of the identity in the covariance. */
+/** Whitening shrinks the covariance towards the identity, and each of these strengths is tried. */
 const SHRINKAGES = [0.9, 0.5, 0.15];
 
 /** Returns the images that choose among the candidates. Without a validation split, they are the test images. */
@@ -30,7 +30,7 @@ export function validationImages({ data }: Pick<EvaluationContext, 'data'>): Hel
   return data.validation ?? data.test;
 }
 
-/** Returns the untouched model, and the same with whitening. The trainer must hold the pretrained weights. */
+/** Returns the pretrained model, both untouched and with whitening. The trainer must hold its weights. */
 export async function pretrainedCandidates(context: EvaluationContext): Promise<readonly Candidate[]> {
   const { trainer, recipe } = context;
   const loaded = await readWeightsOf(trainer, 'projection');
@@ -38,8 +38,10 @@ export async function pretrainedCandidates(context: EvaluationContext): Promise<
   const isIdentity =
     loaded.size > 0 && [...loaded.values()].every(({ values }) => values.every((value) => value === 0));
   // The untouched model's embedding is the class token alone, which is the first half of this pooling.
-  const untouched = isIdentity && recipe.model.vit?.pooling === 'class-and-middle' ? firstHalf(context) : loaded;
-  return await candidatesOf(context, PRETRAINED, PRETRAINED, untouched, await backboneFeatures(context, PRETRAINED));
+  const untouched =
+    isIdentity && recipe.model.vit?.pooling === 'class-and-middle' ? firstHalfProjection(context) : loaded;
+  const features = await backboneFeatures(context, PRETRAINED);
+  return await candidatesOf(context, /* name */ PRETRAINED, /* backbone */ PRETRAINED, untouched, features);
 }
 
 export interface BackboneFeatures {
@@ -90,7 +92,7 @@ export async function candidatesOf(
     };
     whitened.push(...(await score({ name: `${name}, whitened`, backbone, projection: weights, refit })));
   }
-  const best = highest(context, whitened);
+  const best = highestScoring(context, whitened);
   return best === undefined ? plain : [...plain, best];
 }
 
@@ -99,7 +101,7 @@ export function bestCandidate(context: EvaluationContext, candidates: readonly C
   const untouched = candidates.find(({ name }) => name === PRETRAINED)?.scores;
   const isEligible = ({ scores }: Candidate): boolean =>
     untouched === undefined || !isWorseThan(scores, untouched, context.recipe.validation);
-  return highest(context, candidates.filter(isEligible));
+  return highestScoring(context, candidates.filter(isEligible));
 }
 
 /** Returns the projection that a chosen candidate is saved with. */
@@ -113,7 +115,7 @@ export function describeCandidate({ recipe }: EvaluationContext, { name, scores 
   return `${name} (${METRIC_NAMES[metric]} ${formatScore(scores[metric], scores.margins[metric])})`;
 }
 
-function highest({ recipe }: EvaluationContext, candidates: readonly Candidate[]): Candidate | undefined {
+function highestScoring({ recipe }: EvaluationContext, candidates: readonly Candidate[]): Candidate | undefined {
   const metric = metricOf(recipe.validation);
   return candidates.toSorted((a, b) => b.scores[metric] - a.scores[metric])[0];
 }
@@ -140,7 +142,7 @@ async function whitener(
 }
 
 /** Returns the projection that keeps the first half of an embedding and zeroes the rest. */
-function firstHalf({ recipe }: EvaluationContext): Weights {
+function firstHalfProjection({ recipe }: EvaluationContext): Weights {
   const dimension = recipe.model.embeddingDimension;
   const matrix_DD = new Float32Array(dimension * dimension);
   for (let row = 0; row < dimension / 2; row++) matrix_DD[row * dimension + row] = 1;

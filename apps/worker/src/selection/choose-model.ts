@@ -52,19 +52,21 @@ const TRAINED = 'trained';
 export async function chooseModel(context: EvaluationContext): Promise<Choice> {
   const { trainer, group, data, recipe } = context;
   const { step } = trainer;
-  const trained = stepKey(step);
-  const backbones = new Map([[trained, await readWeightsOf(trainer, 'backbone')]]);
-  // A linear probe trains the projection itself, so no whitening may replace it.
+  const trainedKey = stepKey(step);
+  const backbones = new Map([[trainedKey, await readWeightsOf(trainer, 'backbone')]]);
+  // A linear probe trains the projection itself, so no whitening may replace it. With `keepPretrained`,
+  // `whitensAgain` decides if a refit is worth its pass over the images. `stem` is the cached frozen layers.
   const refitsWhitening =
     recipe.model.whitening === true &&
     recipe.model.linearProbe !== true &&
     (recipe.validation.keepPretrained !== true ||
       whitensAgain(step * recipe.batch.global, data.trainSample.items.length, trainer.stem !== undefined));
   const projection = await readWeightsOf(trainer, 'projection');
-  const trainedFeatures = await backboneFeatures(context, trained, refitsWhitening);
-  const candidates = await candidatesOf(context, TRAINED, trained, projection, trainedFeatures);
+  const trainedFeatures = await backboneFeatures(context, trainedKey, refitsWhitening);
+  const candidates = await candidatesOf(context, TRAINED, trainedKey, projection, trainedFeatures);
 
-  const pretrained = await loadPretrained(context, backbones.get(trained) as Weights);
+  const pretrained = await loadPretrained(context, backbones.get(trainedKey) as Weights);
+  // `nativeRecipe` has the input size and crop of the pretrained model. It is null if that candidate is not tried.
   const nativeRecipe = pretrained && withPretrainedInput(recipe);
   await using nativeEmbedder = nativeRecipe && context.createEmbedder(nativeRecipe);
   const embed = (images: HeldOut, backbone: string): Promise<Embedded | null> => {
@@ -88,7 +90,7 @@ export async function chooseModel(context: EvaluationContext): Promise<Choice> {
       );
     }
     if (recipe.validation.interpolate === true) {
-      backbones.set(INTERPOLATED, meanWeights(pretrained, backbones.get(trained) as Weights));
+      backbones.set(INTERPOLATED, meanWeights(pretrained, backbones.get(trainedKey) as Weights));
       // The mean of two nearby networks gives about the mean of their features, which saves a pass for the whitening.
       const train = meanFeatures((await backboneFeatures(context, PRETRAINED)).train, trainedFeatures.train);
       const features = { validation: await embed(images, INTERPOLATED), train };
@@ -99,11 +101,12 @@ export async function chooseModel(context: EvaluationContext): Promise<Choice> {
   }
 
   const winner = bestCandidate(context, candidates);
-  const chosen = await broadcastJson(group, 0, winner?.backbone ?? trained, 'chosen model');
-  const isUntrained = chosen === PRETRAINED || chosen === PRETRAINED_INPUT;
+  const chosenKey = await broadcastJson(group, 0, winner?.backbone ?? trainedKey, 'chosen model');
+  const hasPretrainedWon = chosenKey === PRETRAINED || chosenKey === PRETRAINED_INPUT;
   const chosenProjection = winner === undefined ? projection : await finalProjection(winner);
-  if (isUntrained) trainer.startOver();
-  trainer.loadWeights(new Map([...(backbones.get(chosen) as Weights), ...chosenProjection]));
+  // `startOver` resets the step to 0, and all variables to their initial values.
+  if (hasPretrainedWon) trainer.startOver();
+  trainer.loadWeights(new Map([...(backbones.get(chosenKey) as Weights), ...chosenProjection]));
   await writeModel(context);
 
   const evaluate = async (backbone: string, weights: Weights | undefined): Promise<HeldOutScores | null> => {
@@ -115,15 +118,15 @@ export async function chooseModel(context: EvaluationContext): Promise<Choice> {
     return await scoreFeatures(context, data.test, features);
   };
   const projectionOf = (name: string): Weights | undefined => candidates.find((each) => each.name === name)?.projection;
-  const rejected = isUntrained ? await evaluate(trained, projectionOf(TRAINED)) : null;
+  const trainedScores = hasPretrainedWon ? await evaluate(trainedKey, projectionOf(TRAINED)) : null;
   return {
     candidates,
     winner,
-    step: isUntrained ? 0 : step,
-    trained: rejected && { ...rejected, step },
-    chosen: await evaluate(chosen, chosenProjection),
+    step: hasPretrainedWon ? 0 : step,
+    trained: trainedScores && { ...trainedScores, step },
+    chosen: await evaluate(chosenKey, chosenProjection),
     pretrained:
-      pretrained && (await evaluate(chosen === PRETRAINED_INPUT ? chosen : PRETRAINED, projectionOf(PRETRAINED))),
+      pretrained && (await evaluate(chosenKey === PRETRAINED_INPUT ? chosenKey : PRETRAINED, projectionOf(PRETRAINED))),
   };
 }
 
