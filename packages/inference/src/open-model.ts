@@ -42,23 +42,23 @@ export interface PrecisionFlag {
 export type EmbeddingTensors = SafetensorsFile['tensors'];
 
 /** Finds a model file, or the one in a run's folder, and reads its recipe. @throws WorkerUsageError, PluginError */
-export function findModel(given: string, { precision = 'fp32' }: PrecisionFlag = {}): FoundModel {
-  const path = modelFile(given);
+export function findModel(fileOrFolder: string, { precision = 'fp32' }: PrecisionFlag = {}): FoundModel {
+  const path = modelFile(fileOrFolder);
   const recipeFile = recipeFileOf(path);
   const recipe = recipeOf(recipeFile, precision === 'auto' ? fastestPrecision() : precision);
   mustBeDefined(recipe, activePlugins(), 'backbone', recipe.model.backbone);
   const { files, hash } = activePlugins();
   // `pluginsHash` covers all plugin files of the run, so it can be compared only if as many files are loaded.
   const isEdited =
-    backbonePlugin(recipe) !== undefined && files.length === recipe.plugins?.length && hash !== recipe.pluginsHash;
-  const edited =
+    backboneSourceHash(recipe) !== undefined && files.length === recipe.plugins?.length && hash !== recipe.pluginsHash;
+  const editedWarning =
     'The plugins have changed since the model was trained. If its backbone now computes anything else, its stored scores, threshold and embeddings do not hold; restore the plugins, or train again.';
   const { faces, detectorSha256 } = recipe.data;
   const detectorPath = join(dirname(recipeFile), DETECTOR_FILE);
   const remedy = "Copy it there from the run's folder.";
   const detectorFile =
     faces === true ? readDetector(detectorPath, detectorSha256 ?? 'missing hash', remedy) : undefined;
-  return { path, recipe, detectorFile, caveats: isEdited ? [edited] : [] };
+  return { path, recipe, detectorFile, caveats: isEdited ? [editedWarning] : [] };
 }
 
 function fastestPrecision(): Recipe['precision'] {
@@ -95,6 +95,7 @@ export function divideThreads(
   const numWeights = [...tensors.values()].reduce((sum, { values }) => sum + values.length, 0);
   const isSmall = numWeights <= MAX_SMALL_WEIGHTS && height * width <= MAX_SMALL_PIXELS;
   const device = selectedDevice();
+  // `gpu` is null on a CPU, and `device` may be missing, which counts like a GPU here.
   if (!isSmall || recipe.precision !== 'fp32' || device?.gpu !== null) return { threads };
   return { threads: 1, concurrency: threads || device.cores };
 }
@@ -151,11 +152,11 @@ export async function loadWeights(trainer: Trainer, path: string, tensors: Embed
 
 /**
  * Returns a SHA-256 of everything that determines an embedding, apart from rounding: the names, shapes and bits of the
- * weights, the architecture, the source of a plugin's backbone and the preprocessing, with the face detector. Embeddings are comparable if their
- * models have the same hash.
+ * weights, the architecture, the source of a plugin's backbone and the preprocessing, with the face detector.
+ * Embeddings are comparable if their models have the same hash.
  */
 export function modelHash(recipe: Recipe, tensors: EmbeddingTensors): string {
-  return hashWith(backbonePlugin(recipe), recipe, tensors);
+  return hashWith(backboneSourceHash(recipe), recipe, tensors);
 }
 
 /** Returns the hash that older embeddings files hold. It differs from {@link modelHash} only for a plugin's backbone. */
@@ -164,7 +165,7 @@ export function hashWithoutPlugin(recipe: Recipe, tensors: EmbeddingTensors): st
 }
 
 /** Returns the hash of the source that defines the recipe's backbone, or undefined if that is built in. */
-function backbonePlugin({ model }: Recipe): string | undefined {
+function backboneSourceHash({ model }: Recipe): string | undefined {
   const { definitions } = activePlugins();
   return definitions.find(({ defines, name }) => defines === 'backbone' && name === model.backbone)?.sourceHash;
 }

@@ -124,17 +124,18 @@ export async function openResidentModel(options: ResidentModelOptions): Promise<
   const trainer = { ...(await loadFrozen(found, tensors, engine)), detector: detectorOf(found, engine) };
   const processes = options.decoders ?? decodersThatFit({ cores: usableCores(), memoryBytes: usableMemoryBytes() });
   const decoder = bytesDecoder({ shape, resize: recipe.data.resize, processes });
-  const warmUp = (size: number): Promise<unknown> =>
+  const embedBlankBatch = (size: number): Promise<unknown> =>
     trainer.embed(new Uint8Array(size * shape.height * shape.width * shape.channels), size, size);
   // TensorFlow packs the weights in its first run, on threads of its own, while the main thread hashes them.
-  const [, sha256] = await Promise.all([warmUp(1), setImmediate().then(() => modelHash(recipe, tensors))]);
+  const [, sha256] = await Promise.all([embedBlankBatch(1), setImmediate().then(() => modelHash(recipe, tensors))]);
 
-  // Each batch size is a compiled graph, unless the images run side by side.
+  // Each batch size is a compiled graph, except with `concurrency`, where threads each run the graph for one image.
   // No batch is padded, so a single image costs only its own forward pass.
   const batchSizes =
     engine.concurrency === undefined
       ? [maxBatch, ...[SMALL_BATCH, 1].filter((size) => size < maxBatch)]
       : sizesUpTo(maxBatch);
+  // `forward` takes one image, and `batcher` joins concurrent calls into batches of these sizes.
   const forward = batcher(batchSizes, async (images: readonly Uint8Array[]) => {
     const startMs = performance.now();
     const rows_BD = await trainer.embed(Buffer.concat(images), images.length, images.length);
@@ -142,7 +143,7 @@ export async function openResidentModel(options: ResidentModelOptions): Promise<
     return images.map((_, row) => rows_BD.slice(row * dimension, (row + 1) * dimension));
   });
 
-  const alignedFaces =
+  const detectAndAlign =
     trainer.detector && photoFaces(trainer.detector, decoder, shape, recipe.data.resize, options.minFaceSize);
 
   async function facesOf(
@@ -150,18 +151,18 @@ export async function openResidentModel(options: ResidentModelOptions): Promise<
     name: string,
     scope: 'main' | 'all',
     settings: EmbedOptions,
-    skipsSharpness = false,
+    { skipsSharpness = false } = {},
   ) {
-    if (alignedFaces === undefined) {
+    if (detectAndAlign === undefined) {
       throw new WorkerUsageError('This model does not look for faces. Train or import it with --faces.');
     }
     const decoding = decodingOf(settings);
-    return await alignedFaces({ bytes, name, decoding, scope, face: settings.face, skipsSharpness }, settings.signal);
+    return await detectAndAlign({ bytes, name, decoding, scope, face: settings.face, skipsSharpness }, settings.signal);
   }
 
   async function inputOf(bytes: Buffer, name: string, settings: EmbedOptions): Promise<Uint8Array> {
-    if (alignedFaces === undefined) return await decoder.decode(bytes, name, decodingOf(settings));
-    const [main, ...others] = await facesOf(bytes, name, 'main', settings, true);
+    if (detectAndAlign === undefined) return await decoder.decode(bytes, name, decodingOf(settings));
+    const [main, ...others] = await facesOf(bytes, name, 'main', settings, { skipsSharpness: true });
     if (main === undefined) throw new NoFaceError(name);
     if (others.length > 0) settings.onWarning?.(severalFacesWarning(name));
     return main.pixels;
@@ -198,11 +199,11 @@ export async function openResidentModel(options: ResidentModelOptions): Promise<
       ),
     embedFaces: (images, scope, settings = {}) =>
       forEachImage(images, settings, async (bytes, name) => {
-        const found = await facesOf(bytes, name, scope, settings);
+        const waiting = await facesOf(bytes, name, scope, settings);
         const embedded: EmbeddedFace[] = [];
         // The faces of a crowd join the queue a few at a time, so that other photos get their turns.
-        while (found.length > 0) {
-          const next = found
+        while (waiting.length > 0) {
+          const next = waiting
             .splice(0, SMALL_BATCH)
             .map(async ({ pixels, ...face }) => ({ ...face, embedding: await embedPixels(pixels, settings) }));
           embedded.push(...(await Promise.all(next)));
@@ -211,7 +212,7 @@ export async function openResidentModel(options: ResidentModelOptions): Promise<
       }),
     async warmUp(largest) {
       if (engine.concurrency !== undefined) return;
-      for (const size of batchSizes.filter((size) => size > 1 && size <= largest)) await warmUp(size);
+      for (const size of batchSizes.filter((size) => size > 1 && size <= largest)) await embedBlankBatch(size);
     },
     async [Symbol.asyncDispose]() {
       await decoder[Symbol.asyncDispose]();

@@ -23,7 +23,7 @@ const k = z.int().min(1).max(MAX_NEIGHBOURS).default(10).describe('The most neig
 const threshold = z.number().min(-1).max(1).optional().describe('The lowest cosine similarity that counts as a match.');
 const box = z.array(z.number()).length(4).describe('Left, top, right and bottom, in pixels of the upright photo.');
 
-/** Parsing an item with this drops its other fields, so that clients do not learn where the server's files lie. */
+/** An item is one enrolled image or vector. Parsing drops its other fields, which would reveal the server's paths. */
 const Item = z.object({ id, label, metadata, box: box.optional() });
 const Matches = z.array(Item.extend({ similarity: z.number() }));
 const FileMatch = z
@@ -99,16 +99,17 @@ export function indexEndpoints(
   const { dimension, faces } = model.info;
   // Only an embeddings file or a folder has `like`, which says how to prepare queries as its own images were.
   const like = isEditable(served) ? undefined : served?.like;
-  let suspects: Promise<unknown> | undefined;
+  let runningCheck: Promise<unknown> | undefined;
   const vectorsOf = async ({ images, vectors }: ApiRequest<unknown>, signal: AbortSignal): Promise<Float32Array[]> =>
     vectors.length > 0 ? [...vectors] : model.embed(images, { signal, ...(like && { like }) });
-  /** The index crops in this process. A decoder process tries the file first, which keeps out one that crashes decoders. */
+  /** Returns the image of a request with boxes. The index crops it in this process, where a crash would be fatal. */
   async function imageToCrop({ images }: ApiRequest<unknown>, signal: AbortSignal): Promise<Buffer> {
     if (images.length !== 1) throw new ApiError(400, 'A box belongs to one image. Send a request for each image.');
+    // The embedding is discarded. This call only proves in a decoder process that the file is safe to decode.
     if (!faces) await model.embed(images, { signal });
     return images[0] as Buffer;
   }
-  function editable(): ImageIndex {
+  function requireEditableIndex(): ImageIndex {
     if (isEditable(served)) return served;
     throw new ApiError(
       404,
@@ -158,7 +159,7 @@ export function indexEndpoints(
       }),
       response: z.object({ results: z.array(faces ? FaceIdentification : Identification) }),
       async answer(request, signal) {
-        const index = editable();
+        const index = requireEditableIndex();
         const {
           images,
           options: { boxes, ...options },
@@ -171,13 +172,14 @@ export function indexEndpoints(
         } else {
           found = (await vectorsOf(request, signal)).map((vector) => index.identify(vector, options));
         }
+        // This schema fits every model's answers, because its `faces` is optional.
         const results = (await Promise.all(found)).map((answer) => FaceIdentification.parse(answer));
         for (const answer of results) {
           const parts = answer.boxes ?? answer.faces ?? [answer];
           if (parts.length === 0) metrics.identifications.inc({ result: 'no_face' });
           for (const part of parts) metrics.identifications.inc({ result: part.label === null ? 'unknown' : 'named' });
-          if ((options.threshold ?? options.falseIdentificationRate) === undefined)
-            metrics.indexThreshold.set(answer.threshold);
+          const usesIndexThreshold = options.threshold === undefined && options.falseIdentificationRate === undefined;
+          if (usesIndexThreshold) metrics.indexThreshold.set(answer.threshold);
         }
         return { results };
       },
@@ -205,7 +207,7 @@ export function indexEndpoints(
         doubts,
       }),
       async answer(request, signal) {
-        const index = editable();
+        const index = requireEditableIndex();
         const { images, options } = request;
         let inputs: Pick<NewItem, 'image' | 'faces' | 'vector'>[];
         if (options.box !== undefined) {
@@ -237,7 +239,8 @@ export function indexEndpoints(
       }),
       response: z.object({ items: z.array(Item), next: id.nullable().describe('It is null on the last page.') }),
       async answer({ options }) {
-        const found = await editable().list({ ...options, limit: options.limit + 1 });
+        // One more item than the limit shows whether another page follows.
+        const found = await requireEditableIndex().list({ ...options, limit: options.limit + 1 });
         const items = found.slice(0, options.limit).map((item) => Item.parse(item));
         return { items, next: found.length > items.length ? items.at(-1)?.id : null };
       },
@@ -250,7 +253,7 @@ export function indexEndpoints(
       isWrite: true,
       options: z.object({ label }),
       response: Removed,
-      answer: async ({ options }) => ({ removed: await editable().remove(options) }),
+      answer: async ({ options }) => ({ removed: await requireEditableIndex().remove(options) }),
     }),
     endpoint({
       method: 'delete',
@@ -261,7 +264,7 @@ export function indexEndpoints(
       options: z.object({ id }),
       response: Removed,
       async answer({ options }) {
-        if ((await editable().remove(options.id)) > 0) return { removed: 1 };
+        if ((await requireEditableIndex().remove(options.id)) > 0) return { removed: 1 };
         throw new ApiError(404, `There is no item ${options.id}. GET /items lists them.`);
       },
     }),
@@ -275,7 +278,7 @@ export function indexEndpoints(
       options: z.object({ id, label }),
       response: Moved,
       async answer({ options }) {
-        if ((await editable().move(options.id, options.label)) > 0) return { moved: 1 };
+        if ((await requireEditableIndex().move(options.id, options.label)) > 0) return { moved: 1 };
         throw new ApiError(404, `There is no item ${options.id}. GET /items lists them.`);
       },
     }),
@@ -288,7 +291,7 @@ export function indexEndpoints(
       hasNoImages: true,
       options: z.object({ ids, label }),
       response: Moved,
-      answer: async ({ options }) => ({ moved: await editable().move(options.ids, options.label) }),
+      answer: async ({ options }) => ({ moved: await requireEditableIndex().move(options.ids, options.label) }),
     }),
     endpoint({
       method: 'post',
@@ -299,7 +302,7 @@ export function indexEndpoints(
       hasNoImages: true,
       options: z.object({ ids }),
       response: z.object({ label }),
-      answer: async ({ options }) => ({ label: await editable().split(options.ids) }),
+      answer: async ({ options }) => ({ label: await requireEditableIndex().split(options.ids) }),
     }),
     endpoint({
       method: 'post',
@@ -310,7 +313,7 @@ export function indexEndpoints(
       hasNoImages: true,
       options: z.object({ ids }),
       response: Removed,
-      answer: async ({ options }) => ({ removed: await editable().remove(options.ids) }),
+      answer: async ({ options }) => ({ removed: await requireEditableIndex().remove(options.ids) }),
     }),
     endpoint({
       method: 'get',
@@ -319,7 +322,7 @@ export function indexEndpoints(
       summary: 'Returns all labels with their numbers of items.',
       options: z.object({}),
       response: z.object({ labels: z.array(z.object({ label, count: z.int() })) }),
-      answer: async () => ({ labels: await editable().labels() }),
+      answer: async () => ({ labels: await requireEditableIndex().labels() }),
     }),
     endpoint({
       method: 'get',
@@ -330,11 +333,11 @@ export function indexEndpoints(
       response: Suspects,
       async answer() {
         // Requests that arrive during a check share it.
-        suspects ??= editable()
+        runningCheck ??= requireEditableIndex()
           .suspects()
-          .finally(() => (suspects = undefined));
-        const found = await suspects;
-        const unchecked = (await editable().count()) - MAX_CHECKED_ITEMS;
+          .finally(() => (runningCheck = undefined));
+        const found = await runningCheck;
+        const unchecked = (await requireEditableIndex().count()) - MAX_CHECKED_ITEMS;
         return Suspects.parse({ suspects: found, ...(unchecked > 0 && { unchecked }) });
       },
     }),
@@ -349,7 +352,7 @@ export function indexEndpoints(
         hasNoImages: true,
         options: z.object({ from: label, to: label }),
         response: Moved,
-        answer: async ({ options }) => ({ moved: await editable()[action](options.from, options.to) }),
+        answer: async ({ options }) => ({ moved: await requireEditableIndex()[action](options.from, options.to) }),
       }),
     ),
     endpoint({
@@ -360,7 +363,7 @@ export function indexEndpoints(
       options: z.object({ id }),
       response: 'image/jpeg',
       async answer({ options }) {
-        const bytes = await editable().image(options.id);
+        const bytes = await requireEditableIndex().image(options.id);
         if (bytes === null) throw new ApiError(404, `The index has no image of an item ${options.id}.`);
         return await thumbnails.of(bytes, `Item ${options.id}`);
       },

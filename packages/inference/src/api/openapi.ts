@@ -68,7 +68,7 @@ function responses(content: object, errors: Readonly<Record<number, string>>): o
   };
 }
 
-/** A POST of images takes its options in the query string, where a raw image leaves no other place, or in the body. */
+/** Describes one endpoint. A POST of images takes options in the body too, so none is required in its query string. */
 function operationOf(endpoint: Endpoint, maxImages: number): object {
   const { method, path, name, summary, options, response } = endpoint;
   const { properties = {}, required = [] } = jsonSchema(options, 'input');
@@ -87,10 +87,10 @@ function operationOf(endpoint: Endpoint, maxImages: number): object {
   const file = { type: 'string', format: 'binary' };
   const inputs = inputSchemas({ ...endpoint, maxImages });
   const fields = z.strictObject({ ...inputs, ...options.shape }).partial();
-  const needed = required.map((key) => ` Give ${key} here or in the query string.`).join('');
+  const requiredNote = required.map((key) => ` Give ${key} here or in the query string.`).join('');
   const requestBody = {
     required: true,
-    description: `Send ${Object.keys(inputs).join(', ')} in JSON, or files in a form, or one image file as the body.${needed}`,
+    description: `Send ${Object.keys(inputs).join(', ')} in JSON, or files in a form, or one image file as the body.${requiredNote}`,
     content: {
       'application/json': {
         schema: { ...jsonSchema(fields, 'input'), oneOf: Object.keys(inputs).map((key) => ({ required: [key] })) },
@@ -120,8 +120,8 @@ export function openApiDocument(
   endpoints: readonly Endpoint[],
   { maxImages, hasToken }: { readonly maxImages: number; readonly hasToken: boolean },
 ): object {
-  const get = (operationId: string, summary: string, content: object, more = {}) => ({
-    get: { operationId, summary, responses: responses(content, ACCESS_ERRORS), ...more },
+  const get = (operationId: string, summary: string, content: object, overrides = {}) => ({
+    get: { operationId, summary, responses: responses(content, ACCESS_ERRORS), ...overrides },
   });
   const health = json(z.object({ status: z.enum(['ok', 'stopping', 'index-unavailable']) }));
   const paths: Record<string, object> = {

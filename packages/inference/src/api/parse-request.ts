@@ -20,7 +20,7 @@ export interface RequestRules<Options extends z.ZodObject = z.ZodObject> {
   readonly hasNoImages?: true;
 }
 
-const SINGLE_OPTIONS = ['label', 'id', 'ids', 'from', 'to', 'box', 'boxes'];
+const UNREPEATABLE_OPTIONS = ['label', 'id', 'ids', 'from', 'to', 'box', 'boxes'];
 
 type Rules = RequestRules & { readonly maxImages: number };
 
@@ -57,17 +57,18 @@ export function parseRequest(
     throw new ApiError(400, 'This route takes no image. Send its options in the query string, or as a JSON object.');
   }
   const [, path = '', query] = /^([^?]*)\??(.*)/.exec(url) ?? [];
+  // A number in the path, as in `/items/17/move`, is the option `id`.
   const id = /\/(\d+)/.exec(path)?.[1];
-  const given = new Map<string, unknown>(id === undefined ? [] : [['id', id]]);
+  const valuesByName = new Map<string, unknown>(id === undefined ? [] : [['id', id]]);
   for (const [name, value] of [...new URLSearchParams(query), ...fields]) {
     // Keeping the last of two labels would enrol or erase the wrong images.
-    if (given.has(name) && given.get(name) !== value && SINGLE_OPTIONS.includes(name)) {
+    if (valuesByName.has(name) && valuesByName.get(name) !== value && UNREPEATABLE_OPTIONS.includes(name)) {
       throw new ApiError(400, `'${name}' is given twice. Send a request for each.`);
     }
-    given.set(name, value);
+    valuesByName.set(name, value);
   }
-  const vectors = rules.dimension === undefined ? [] : takeVectors(given, rules);
-  const options = checked(rules.options, given, takesImages);
+  const vectors = rules.dimension === undefined ? [] : takeVectors(valuesByName, rules);
+  const options = parseFields(rules.options, valuesByName, takesImages);
   if (images.length > rules.maxImages) throw tooManyImages(rules);
   if (images.length > 0 && vectors.length > 0) throw new ApiError(400, 'Send images or vectors, but not both.');
   if (takesImages && images.length + vectors.length === 0) throw new ApiError(400, 'The request has no image.');
@@ -75,7 +76,7 @@ export function parseRequest(
 }
 
 /** Parses the fields by a schema. A query string or a form has only text, which is read as the type that is expected. */
-function checked(
+function parseFields(
   schema: z.ZodObject,
   fields: ReadonlyMap<string, unknown>,
   takesImages = true,
@@ -107,10 +108,13 @@ function checked(
 
 /** Removes `vector` and `vectors` from the fields, and returns them. */
 function takeVectors(fields: Map<string, unknown>, rules: Rules): Float32Array[] {
-  const given = new Map([...fields].filter(([name]) => name === 'vector' || name === 'vectors'));
-  if (given.size === 0) return [];
-  given.forEach((_, name) => fields.delete(name));
-  const parsed = checked(z.object(inputSchemas(rules)).partial(), given) as { vector?: number[]; vectors?: number[][] };
+  const valuesByName = new Map([...fields].filter(([name]) => name === 'vector' || name === 'vectors'));
+  if (valuesByName.size === 0) return [];
+  valuesByName.forEach((_, name) => fields.delete(name));
+  const parsed = parseFields(z.object(inputSchemas(rules)).partial(), valuesByName) as {
+    vector?: number[];
+    vectors?: number[][];
+  };
   const vectors = [...(parsed.vector ? [parsed.vector] : []), ...(parsed.vectors ?? [])];
   if (vectors.length > rules.maxImages) throw tooManyImages(rules);
   return vectors.map((values) => {
@@ -148,10 +152,10 @@ function parseJson(body: Buffer, rules: Rules): Content {
   const hasNestedOptions = ['metadata', 'boxes', 'ids'].some((name) => name in options.shape);
   const forInputs = (2 + (dimension ?? 0)) * maxImages;
   const forOptions = 16 + (hasNestedOptions ? MAX_METADATA_VALUES : 0);
-  let numLeft = forInputs + forOptions;
+  let numSeparatorsLeft = forInputs + forOptions;
   for (const character of '[{,') {
     for (let at = body.indexOf(character); at >= 0; at = body.indexOf(character, at + 1)) {
-      if (--numLeft < 0) throw tooManyImages(rules);
+      if (--numSeparatorsLeft < 0) throw tooManyImages(rules);
     }
   }
   const value = parsedJson(body.toString('utf8'));
@@ -180,7 +184,7 @@ function parseMultipart(contentType: string, body: Buffer, rules: Rules): Conten
   const first = body.indexOf(`--${boundary}`);
   if (first < 0) throw malformed();
   // `at` lies just after a boundary. Two more hyphens there end the body.
-  for (let at = first + boundary.length + 2; body.toString('latin1', at, at + 2) !== '--';) {
+  for (let at = first + '--'.length + boundary.length; body.toString('latin1', at, at + 2) !== '--';) {
     if (content.images.length + content.fields.length > rules.maxImages + Object.keys(rules.options.shape).length) {
       throw tooManyImages(rules);
     }
@@ -189,7 +193,7 @@ function parseMultipart(contentType: string, body: Buffer, rules: Rules): Conten
     if (end < 0 || headerLength < 0) throw malformed();
     const disposition = /^content-disposition:(.*)/im.exec(body.toString('latin1', at, at + headerLength))?.[1] ?? '';
     const name = /;\s*name="?([^";]*)/i.exec(disposition)?.[1] ?? '';
-    const part = body.subarray(at + headerLength + 4, end);
+    const part = body.subarray(at + headerLength + '\r\n\r\n'.length, end);
     if (/;\s*filename\*?=/i.test(disposition) || name === 'image' || name === 'images') content.images.push(part);
     else if (part.length <= MAX_FIELD_BYTES) content.fields.push([name, part.toString('utf8')]);
     else
@@ -197,7 +201,7 @@ function parseMultipart(contentType: string, body: Buffer, rules: Rules): Conten
         413,
         `The field '${readable(name, 40)}' has more than ${MAX_FIELD_BYTES} bytes. Send an image as a file.`,
       );
-    at = end + boundary.length + 4;
+    at = end + '\r\n--'.length + boundary.length;
   }
   return content;
 }

@@ -62,6 +62,7 @@ export async function serveApi(options: ApiOptions, { print, stream }: EmbedDepe
     );
   }
 
+  // `index` is opened below, before any scrape can call this function.
   const metrics = apiMetrics(async (): Promise<number> => (await index?.count()) ?? 0);
   const onBatch = (numImages: number, seconds: number): void => {
     metrics.batchImages.observe(numImages);
@@ -76,8 +77,10 @@ export async function serveApi(options: ApiOptions, { print, stream }: EmbedDepe
   // All graphs are compiled now, so that no request waits for that.
   await model.warmUp(maxBatch);
   // The first identification loads the index's vectors and calibrates it, which no request should wait for either.
-  const first = isEditable(index) ? await index.identify(new Float32Array(dimension).fill(1), { k: 1 }) : undefined;
-  if (first !== undefined) metrics.indexThreshold.set(first.threshold);
+  const warmUpAnswer = isEditable(index)
+    ? await index.identify(new Float32Array(dimension).fill(1), { k: 1 })
+    : undefined;
+  if (warmUpAnswer !== undefined) metrics.indexThreshold.set(warmUpAnswer.threshold);
   collectDefaultMetrics({ register: metrics.registry });
   await using pictures = thumbnails();
   const endpoints = [...modelEndpoints(model), ...indexEndpoints(model, index, pictures, metrics)];

@@ -70,19 +70,22 @@ export async function startApiServer(endpoints: readonly Endpoint[], options: Ap
   const { access, maxQueue, maxBodyBytes, bodyTimeoutMs, metrics, origins, homePage } = options;
   const maxImages = Math.min(MAX_REQUEST_IMAGES, maxQueue);
   const maxBytes = Math.max(MAX_BUFFERED_BYTES, maxBodyBytes);
-  const total = { images: 0, bytes: 0 };
+  const reservedByAll = { images: 0, bytes: 0 };
   const inFlight = new Set<Promise<unknown>>();
   let isStopping = false;
 
-  /** Raises one request's share of the queue and the memory. @throws ApiError if the server has no room for it */
-  function reserve(held: typeof total, wanted: Partial<typeof total>): void {
-    const images = Math.max(0, (wanted.images ?? 0) - held.images);
-    const bytes = Math.max(0, (wanted.bytes ?? 0) - held.bytes);
-    if (total.images + images > maxQueue || total.bytes + bytes > maxBytes) {
+  /** Grows a request's reservation to `wanted`, and never shrinks it. @throws ApiError if the server has no room */
+  function reserve(reserved: typeof reservedByAll, wanted: Partial<typeof reservedByAll>): void {
+    const images = Math.max(0, (wanted.images ?? 0) - reserved.images);
+    const bytes = Math.max(0, (wanted.bytes ?? 0) - reserved.bytes);
+    if (reservedByAll.images + images > maxQueue || reservedByAll.bytes + bytes > maxBytes) {
       throw new ApiError(503, 'The server is at its capacity. Try again in a moment.');
     }
-    for (const sum of [held, total]) Object.assign(sum, { images: sum.images + images, bytes: sum.bytes + bytes });
-    metrics.queuedImages.set(total.images);
+    for (const sum of [reserved, reservedByAll]) {
+      sum.images += images;
+      sum.bytes += bytes;
+    }
+    metrics.queuedImages.set(reservedByAll.images);
   }
 
   async function compute(
@@ -92,27 +95,27 @@ export async function startApiServer(endpoints: readonly Endpoint[], options: Ap
     signal: AbortSignal,
   ): Promise<object> {
     const { headers, url = '' } = request;
-    const announced = Number(headers['content-length'] ?? 0);
+    const contentLength = Number(headers['content-length'] ?? 0);
     if (isStopping) throw new ApiError(503, 'The server is stopping.');
-    if (announced > maxBodyBytes) throw bodyTooLarge(options);
+    if (contentLength > maxBodyBytes) throw bodyTooLarge(options);
     if ((headers['content-encoding'] ?? 'identity') !== 'identity') {
       throw new ApiError(415, 'Compressed bodies are not accepted. Send it without Content-Encoding.');
     }
-    const held = { images: 0, bytes: 0 };
+    const reserved = { images: 0, bytes: 0 };
     try {
-      reserve(held, { images: 1, bytes: announced });
+      reserve(reserved, { images: 1, bytes: contentLength });
       if (headers.expect !== undefined) response.writeContinue();
       const body =
-        endpoint.method === 'post' ? await readBody(request, options, (bytes) => reserve(held, { bytes })) : null;
+        endpoint.method === 'post' ? await readBody(request, options, (bytes) => reserve(reserved, { bytes })) : null;
       const parsed = parseRequest(url, headers['content-type'] ?? '', body, { ...endpoint, maxImages });
-      reserve(held, { images: parsed.images.length + parsed.vectors.length });
+      reserve(reserved, { images: parsed.images.length + parsed.vectors.length });
       // The connection is silent while the request waits for the model, and that is not the client's fault.
       request.socket.setTimeout(0);
       return await endpoint.answer(parsed, signal);
     } finally {
-      total.images -= held.images;
-      total.bytes -= held.bytes;
-      metrics.queuedImages.set(total.images);
+      reservedByAll.images -= reserved.images;
+      reservedByAll.bytes -= reserved.bytes;
+      metrics.queuedImages.set(reservedByAll.images);
       request.socket.setTimeout(RESPONSE_MS);
     }
   }
@@ -171,6 +174,7 @@ export async function startApiServer(endpoints: readonly Endpoint[], options: Ap
   const page = await servePage(
     {
       '/': about,
+      // An `open` route needs no token.
       '/health': { open: health },
       '/metrics': registryPage(metrics.registry),
       '/openapi.json': { open: (_request, response) => sendAnswer(response, 200, openApi) },

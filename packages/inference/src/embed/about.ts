@@ -101,19 +101,20 @@ export function metadataOf({ model, data, unitLength, mirrored }: EmbeddingSetti
 }
 
 /**
- * Returns why the stored embeddings cannot be updated to the wanted ones, such as `another model`, or null if they can.
+ * Says why the stored embeddings belong to another job and must not be overwritten (`another model`), or returns null.
  * @param formerHash The hash that older files hold for the wanted model.
  */
 export function differenceOf(stored: EmbeddingSettings, wanted: EmbeddingSettings, formerHash?: string): string | null {
   if (![wanted.model.sha256, formerHash].includes(stored.model.sha256)) return 'another model';
+  // Changed data can be updated only if content hashes tell which images have changed.
   if (wanted.data.content === undefined && stored.data.fingerprint !== wanted.data.fingerprint) return 'other data';
   const keys = ['layout', 'dimension', 'unitLength', 'mirrored'] as const;
   const options = keys.filter((key) => stored[key] !== wanted[key]);
   return options.length === 0 ? null : `other options (${options.join(', ')})`;
 }
 
-/** Says why no stored row may be reused even for an image that has not changed, or returns null. */
-export function whyNoRowFits(stored: EmbeddingSettings, wanted: EmbeddingSettings): string | null {
+/** Says why an update must compute every row again, even those of unchanged images, or returns null. */
+export function whyRowsAreStale(stored: EmbeddingSettings, wanted: EmbeddingSettings): string | null {
   if (stored.precision !== wanted.precision) {
     return `it was computed in ${stored.precision}, not ${wanted.precision} (--precision=${stored.precision} keeps that)`;
   }
@@ -123,15 +124,15 @@ export function whyNoRowFits(stored: EmbeddingSettings, wanted: EmbeddingSetting
   return stored.data.decoding === wanted.data.decoding ? null : 'its images were decoded by other rules';
 }
 
-/** Whether stored embeddings of the wanted model and options have just the wanted rows. */
-export function isCurrent(stored: EmbeddingSettings, wanted: EmbeddingSettings): boolean {
+/** Whether the rows are not stale and no image has changed. The caller has already checked `differenceOf`. */
+export function isUpToDate(stored: EmbeddingSettings, wanted: EmbeddingSettings): boolean {
   const keys = ['fingerprint', 'content'] as const;
-  return whyNoRowFits(stored, wanted) === null && keys.every((key) => stored.data[key] === wanted.data[key]);
+  return whyRowsAreStale(stored, wanted) === null && keys.every((key) => stored.data[key] === wanted.data[key]);
 }
 
-/** Whether a finished file needs no work. Unreadable images are tried again, because a decoder may have been installed. */
-export function isComplete(about: EmbeddingsAbout, wanted: EmbeddingSettings): boolean {
-  return isCurrent(about, wanted) && (about.broken === 0 || wanted.data.content === undefined);
+/** Whether a finished file is up to date, and has no unreadable images to retry with a newly installed decoder. */
+export function needsNoWork(about: EmbeddingsAbout, wanted: EmbeddingSettings): boolean {
+  return isUpToDate(about, wanted) && (about.broken === 0 || wanted.data.content === undefined);
 }
 
 export function isSettings(value: unknown): value is EmbeddingSettings {

@@ -12,9 +12,9 @@ import {
   type EmbeddingsAbout,
   type EmbeddingSettings,
   fieldsOf,
-  isComplete,
-  isCurrent,
-  whyNoRowFits,
+  needsNoWork,
+  isUpToDate,
+  whyRowsAreStale,
 } from './about.ts';
 import { embeddedItem } from './embed-images.ts';
 import { alreadyHolds, checksumsOf, PARTS, SET_ASIDE, settleOutput } from './finished.ts';
@@ -57,17 +57,18 @@ export async function earlierRows(
   const about = await settleOutput(files, settings, formerHash);
   if (about?.checksums !== undefined && String(about.checksums) !== String(await checksumsOf(files))) {
     throw new WorkerUsageError(
-      `--output: ${[files.embeddings, files.items ?? []].flat().join(' or ')} was changed by another program; choose another path, or remove ${files.embeddings}`,
+      `--output: ${[files.embeddings, files.items].filter((path) => path !== null).join(' or ')} was changed by another program; choose another path, or remove ${files.embeddings}`,
     );
   }
-  const outdated = about === null || isComplete(about, settings) ? null : about;
-  const whyNotReused = outdated && whyNoRowFits(outdated, settings);
+  const outdated = about === null || needsNoWork(about, settings) ? null : about;
+  const whyNotReused = outdated && whyRowsAreStale(outdated, settings);
   const sources = setAsideRows(files, settings);
   if (outdated !== null && whyNotReused === null) sources.push({ ...files, rows: outdated.rows });
   const needsLookups = outdated !== null || sources.length > 0;
   const numIndexed = needsLookups ? images.dataset.items.length : 0;
   const firstWithDigest = indexBy(numIndexed, images.digestAt);
-  const isChanged = outdated?.checksums !== undefined && !isCurrent(outdated, settings);
+  // A file without checksums is from an older version, and lists no digests to compare.
+  const isChanged = outdated?.checksums !== undefined && !isUpToDate(outdated, settings);
   const changes = isChanged ? await changesSince(files, images, firstWithDigest) : null;
   if (outdated !== null) assertSameImages(files, outdated, settings, changes);
   const rows = await locateRows(sources, settings, numIndexed, firstWithDigest);
@@ -112,7 +113,7 @@ function setAsideRows({ unfinished, items }: EmbeddingFiles, settings: Embedding
     const [progress, embeddings] = [readProgress({ unfinished: folder }), join(folder, PARTS.embeddings)];
     if (progress === null || !existsSync(embeddings)) return [];
     const stored = progress.settings;
-    const fits = (differenceOf(stored, settings) ?? whyNoRowFits(stored, settings)) === null;
+    const fits = differenceOf(stored, settings) === null && whyRowsAreStale(stored, settings) === null;
     return fits ? [{ embeddings, items: items && join(folder, PARTS.items), rows: progress.rows }] : [];
   });
 }
@@ -129,6 +130,7 @@ async function locateRows(
     new Float64Array(numImages),
     new Int32Array(numImages),
   ];
+  const rowBytes = Float32Array.BYTES_PER_ELEMENT * dimension;
   for (const [source, { embeddings, items, rows }] of sources.entries()) {
     let row = 0;
     // A partial output may end in half a line, after its saved rows.
@@ -137,8 +139,8 @@ async function locateRows(
       if (item >= 0) {
         sourceOf[item] = source;
         // Without a separate list of `items`, the line itself holds the embedding. Otherwise rows are raw float32.
-        offsets[item] = items === null ? offset : LAYOUTS[layout].headerBytes + 4 * dimension * row;
-        sizes[item] = items === null ? bytes : 4 * dimension;
+        offsets[item] = items === null ? offset : LAYOUTS[layout].headerBytes + rowBytes * row;
+        sizes[item] = items === null ? bytes : rowBytes;
       }
       if (++row === rows) break;
     }
@@ -154,6 +156,7 @@ async function locateRows(
       if (layout !== 'jsonl') return new Float32Array(bytes.buffer);
       return (JSON.parse(Buffer.from(bytes.buffer).toString()) as { embedding: number[] }).embedding;
     },
+    // Emptying the list makes a second disposal harmless.
     [Symbol.dispose]: () => descriptors.splice(0).forEach((descriptor) => closeSync(descriptor)),
   };
 }
@@ -165,7 +168,7 @@ async function changesSince(
   firstWithDigest: (digest: unknown) => number,
 ): Promise<Changes> {
   const numImages = dataset.items.length;
-  const withId = indexBy(numImages, (item) => dataset.items.at(item)?.id);
+  const itemWithId = indexBy(numImages, (item) => dataset.items.at(item)?.id);
   const changes = { added: 0, removed: 0, replaced: 0, renamed: 0, relabelled: 0 };
   const isListed = new Uint8Array(numImages);
   // This counts the removed files by content. A new file with the content of a removed one counts as renamed.
@@ -173,7 +176,7 @@ async function changesSince(
   for (const list of [files.items ?? files.embeddings, files.broken].filter((path) => existsSync(path))) {
     for await (const line of jsonLines(list)) {
       const { id, digest, class: className } = fieldsOf(line);
-      const item = withId(id);
+      const item = itemWithId(id);
       if (item < 0) {
         changes.removed++;
         const copy = firstWithDigest(digest);
@@ -206,6 +209,7 @@ function indexBy(length: number, keyAt: (index: number) => string | undefined): 
     while (slots[slot] !== -1 && keyAt(slots[slot] as number) !== key) slot = (slot + 1) % slots.length;
     return slot;
   };
+  // The loop runs backwards, so that the first index of a repeated key is written last.
   for (let index = length - 1; index >= 0; index--) {
     const key = keyAt(index);
     if (key !== undefined) slots[slotOf(key)] = index;

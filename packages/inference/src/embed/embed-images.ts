@@ -95,8 +95,8 @@ export function skippedImages({ data }: Recipe): string {
 
 /** Returns the images per block. It depends only on the shape, so a resumed run keeps the same block boundaries. */
 export function blockImagesOf({ height, width, channels }: ImageShape): number {
-  const fitting = Math.floor(MAX_BLOCK_BYTES / (height * width * channels * FORWARD_BATCH));
-  return FORWARD_BATCH * Math.max(1, Math.min(MAX_BLOCK_IMAGES / FORWARD_BATCH, fitting));
+  const numBatchesThatFit = Math.floor(MAX_BLOCK_BYTES / (height * width * channels * FORWARD_BATCH));
+  return FORWARD_BATCH * Math.max(1, Math.min(MAX_BLOCK_IMAGES / FORWARD_BATCH, numBatchesThatFit));
 }
 
 /**
@@ -108,19 +108,21 @@ export async function* embeddedBlocks(options: EmbedImagesOptions): AsyncGenerat
   const { items = Int32Array.from(dataset.items.keys()) } = options;
   const numImages = items.length;
   const request = (begin: number) => ({ items: items.slice(begin, begin + blockImages), augment: null });
-  let prefetched = 0;
+  let prefetchedEnd = 0;
   for (let begin = 0; begin < numImages; begin += blockImages) {
-    for (; prefetched < Math.min(numImages, begin + (1 + PREFETCH_BLOCKS) * blockImages); prefetched += blockImages) {
-      loader.prefetch(request(prefetched));
+    const prefetchLimit = Math.min(numImages, begin + (1 + PREFETCH_BLOCKS) * blockImages);
+    for (; prefetchedEnd < prefetchLimit; prefetchedEnd += blockImages) {
+      loader.prefetch(request(prefetchedEnd));
     }
     const wanted = request(begin);
     const batch = await loader.load(wanted);
     const count = wanted.items.length;
-    const all = await trainer.embed(batch.images, count, Math.min(count, FORWARD_BATCH));
+    const withSubstitutes_BD = await trainer.embed(batch.images, count, Math.min(count, FORWARD_BATCH));
     // The loader replaces a corrupt image with another one, whose embedding is dropped.
     const isIntact = (index: number): boolean => batch.items[index] === wanted.items[index];
     const kept = [...wanted.items.keys()].filter(isIntact);
-    const rows_BD = rowsAt(all, dimension, kept);
+    const rows_BD = rowsAt(withSubstitutes_BD, dimension, kept);
+    // This also runs for raw output, because it counts zero rows and rejects NaN. The last arguments label errors.
     const unit = unitEmbeddings(rows_BD, dimension, 'embedding of image', wanted.items[0]);
     const corruptImage = (item: number): CorruptImage => {
       const { id } = embeddedItem(dataset, item);

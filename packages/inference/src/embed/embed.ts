@@ -21,7 +21,7 @@ import { jsonLines } from './json-lines.ts';
 import { layoutOf } from './layout.ts';
 import { dataKind, type LinkFlags, openImages, absoluteSource } from './open-images.ts';
 import { type EmbedProgress, rateText, withProgress } from './progress-line.ts';
-import { guarded, openEmbeddings, readerVersionOfOutput } from './unfinished.ts';
+import { withWriteErrors, openEmbeddings, readerVersionOfOutput } from './unfinished.ts';
 import { readDigests, updatedBlocks } from './updated-blocks.ts';
 
 export type { EmbedProgress };
@@ -112,20 +112,21 @@ export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependen
     model: { sha256: modelHash(recipe, tensors), path: resolve(model.path) },
     data: { name, path: absoluteSource(flags.images), kind, ...contents, readerVersion, labels, images: numImages },
   };
+  // Older files identify the model by a hash that leaves out its plugin's source.
   const formerHash = recipe.plugins === undefined ? undefined : hashWithoutPlugin(recipe, tensors);
   const files = embeddingFiles(flags.output);
-  using earlier = await guarded(flags.output, () => earlierRows(files, settings, images, formerHash));
+  using earlier = await withWriteErrors(flags.output, () => earlierRows(files, settings, images, formerHash));
   await using output = await openEmbeddings(flags.output, settings, { formerHash });
   const { changes, whyNotReused } = earlier;
   if (changes !== null) print(`updating ${flags.output}: ${changesText(changes)}`);
   if (whyNotReused !== null) print(`every row of ${flags.output} is computed again, because ${whyNotReused}`);
   // An earlier call has processed this many images. `output.finished` is null unless it completed the file.
-  const before = output.next;
-  const items = Int32Array.from(dataset.items.keys()).filter((item) => item >= before && !earlier.has(item));
+  const numDoneBefore = output.next;
+  const items = Int32Array.from(dataset.items.keys()).filter((item) => item >= numDoneBefore && !earlier.has(item));
   const brokenBefore = output.broken;
   let [seconds, numZero] = [0, 0];
   if (output.finished === null) {
-    if (before > 0) print(`resuming after ${formatCount(before)} images`);
+    if (numDoneBefore > 0) print(`resuming after ${formatCount(numDoneBefore)} images`);
     await using trainer = items.length === 0 ? null : await loadModel(model, tensors, { directory, threads });
     const maxBroken = Math.max(0, (brokenLimit ?? recipe.data.maxBroken) - output.broken);
     const { mirrored, unitLength } = settings;
@@ -133,9 +134,9 @@ export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependen
       trainer === null
         ? []
         : embedDataset(dataset, { recipe, trainer, items, mirrored, unitLength, maxBroken, print, stream });
-    const blocks = updatedBlocks({ images, earlier, computed, first: before, dimension: settings.dimension });
+    const blocks = updatedBlocks({ images, earlier, computed, first: numDoneBefore, dimension: settings.dimension });
     const startMs = performance.now();
-    const initial = { numImages, numBefore: before, numBroken: output.broken };
+    const initial = { numImages, numBefore: numDoneBefore, numBroken: output.broken };
     for await (const block of withProgress(blocks, stream, initial, onProgress)) {
       await output.append(block);
       numZero += block.numZero;
@@ -145,12 +146,12 @@ export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependen
   // Windows cannot replace a file that is open.
   earlier[Symbol.dispose]();
   const about = await output.finish();
-  const reusesRows = items.length < numImages - before;
+  const reusesRows = items.length < numImages - numDoneBefore;
   // An update tries the unreadable images again, which is no work worth reporting.
   const numComputed = items.length - (reusesRows ? about.broken - brokenBefore : 0);
   const rate = numComputed === 0 ? null : numComputed / Math.max(1e-3, seconds);
-  const computed = reusesRows ? `, ${formatCount(numComputed)} computed and the others reused` : '';
-  const speed = rate === null ? ', all from an earlier run' : `${computed}, ${rateText(rate)} images/s`;
+  const reuseNote = reusesRows ? `, ${formatCount(numComputed)} computed and the others reused` : '';
+  const speed = rate === null ? ', all from an earlier run' : `${reuseNote}, ${rateText(rate)} images/s`;
   print(`${formatCount(about.rows)} embeddings of ${about.dimension} dimensions in ${flags.output}${speed}`);
   (await unreadableImageLines(about.broken, files.broken, recipe)).forEach((line) => print(line));
   if (numZero > 0) print(`${formatCount(numZero)} embeddings are zero: they have no direction`);

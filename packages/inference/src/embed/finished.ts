@@ -11,7 +11,7 @@ import {
   type EmbeddingsAbout,
   type EmbeddingSettings,
   fieldsOf,
-  isCurrent,
+  isUpToDate,
   readAbout,
 } from './about.ts';
 import { jsonLines } from './json-lines.ts';
@@ -46,7 +46,7 @@ export async function settleOutput(
   // The metadata is written last, so a folder that still holds it has complete files that were not all moved out.
   const unpublishedAbout = join(files.unfinished, PARTS.about);
   if (existsSync(unpublishedAbout)) await publish(files, readAbout(unpublishedAbout));
-  const about = await ownOutput(files);
+  const about = await readFinishedAbout(files);
   const difference = about && differenceOf(about, settings, formerHash);
   if (difference !== null) throw alreadyHolds(files, difference);
   await setAsideOutdated(files, settings, formerHash);
@@ -60,7 +60,7 @@ export function alreadyHolds({ embeddings }: EmbeddingFiles, what: string): Work
 }
 
 /** Reads the metadata of a finished output. @throws WorkerUsageError if one of its paths holds something else */
-async function ownOutput(files: EmbeddingFiles): Promise<EmbeddingsAbout | null> {
+async function readFinishedAbout(files: EmbeddingFiles): Promise<EmbeddingsAbout | null> {
   const foreign = (path: string): WorkerUsageError =>
     new WorkerUsageError(
       `--output: ${path} already exists and was not written by this command; choose another path, or remove that file`,
@@ -90,22 +90,24 @@ async function ownOutput(files: EmbeddingFiles): Promise<EmbeddingsAbout | null>
   );
 }
 
+/** Judges by its first line alone whether a file lists images. An empty file passes. */
 async function listsImages(path: string): Promise<boolean> {
   for await (const line of jsonLines(path)) return isCount(fieldsOf(line)['item']) && 'id' in fieldsOf(line);
   return true;
 }
 
+/** Leaves a resumable partial output in place, moves an outdated one aside, and rejects that of another job. */
 async function setAsideOutdated(files: EmbeddingFiles, wanted: EmbeddingSettings, formerHash?: string): Promise<void> {
   const begun = readProgress(files)?.settings;
   if (begun === undefined) return;
-  const isElsewhere = begun.data.path !== wanted.data.path && begun.data.fingerprint !== wanted.data.fingerprint;
-  const difference = differenceOf(begun, wanted, formerHash) ?? (isElsewhere ? 'other data' : null);
+  const isOtherData = begun.data.path !== wanted.data.path && begun.data.fingerprint !== wanted.data.fingerprint;
+  const difference = differenceOf(begun, wanted, formerHash) ?? (isOtherData ? 'other data' : null);
   if (difference !== null) {
     throw new WorkerUsageError(
       `--output: the unfinished embeddings in ${files.unfinished} were started with ${difference}; run the original command to resume, choose another path, or remove that folder`,
     );
   }
-  if (isCurrent(begun, wanted)) return;
+  if (isUpToDate(begun, wanted)) return;
   const folder = await mkdtemp(join(files.unfinished, SET_ASIDE));
   // The progress file moves first, so that a call after a crash here does not try to resume from the other files.
   for (const name of [PROGRESS, PARTS.items, PARTS.embeddings]) {

@@ -9,7 +9,7 @@ import {
   type EmbeddingFiles,
   type EmbeddingsAbout,
   type EmbeddingSettings,
-  isComplete,
+  needsNoWork,
   metadataOf,
   readAbout,
 } from './about.ts';
@@ -56,9 +56,9 @@ export async function openEmbeddings(
   { saveEveryMs = 5_000, formerHash }: UnfinishedOptions = {},
 ): Promise<UnfinishedEmbeddings> {
   const files = embeddingFiles(output);
-  return await guarded(output, async () => {
+  return await withWriteErrors(output, async () => {
     const finished = await settleOutput(files, settings, formerHash);
-    if (finished !== null && isComplete(finished, settings)) {
+    if (finished !== null && needsNoWork(finished, settings)) {
       await rm(files.unfinished, { recursive: true, force: true }); // A call that was killed at its very end leaves it.
       return finishedEmbeddings(finished);
     }
@@ -72,7 +72,7 @@ export async function openEmbeddings(
 /** Returns the version of the image decoding rules that an output was begun with, or the newest for a new output. */
 export function readerVersionOfOutput(output: string): Promise<ReaderVersion> {
   const files = embeddingFiles(output);
-  return guarded(output, () => {
+  return withWriteErrors(output, () => {
     const isFinished = existsSync(files.embeddings) && existsSync(files.about);
     const settings = readProgress(files)?.settings ?? (isFinished ? readAbout(files.about) : null);
     return Promise.resolve(settings === null ? READER_VERSION : (settings.data.readerVersion ?? 1));
@@ -101,15 +101,15 @@ async function openWriter(
   const handles = await openParts(files, begun);
   let { next, rows, broken } = begun;
   const bytes = { ...begun.bytes };
-  let savedMs = -Infinity;
-  const append = async (part: keyof Bytes, piece: Uint8Array): Promise<void> => {
+  let lastSaveMs = -Infinity;
+  const appendTo = async (part: keyof Bytes, piece: Uint8Array): Promise<void> => {
     await writeAt(handles[part], piece, bytes[part]);
     bytes[part] += piece.length;
   };
   const save = async (): Promise<void> => {
     await Promise.all(Object.values(handles).map((handle) => handle.sync()));
     await writeProgress(files, { settings, next, rows, broken, bytes, owner });
-    savedMs = performance.now();
+    lastSaveMs = performance.now();
   };
   return {
     finished: null,
@@ -123,27 +123,28 @@ async function openWriter(
       return broken;
     },
     append: (block) =>
-      guarded(files.embeddings, async () => {
-        await append('embeddings', layout.encode(block.items, block.rows_BD));
-        if (files.items !== null) await append('items', linesOf(block.items));
-        await append('broken', linesOf(block.broken));
+      withWriteErrors(files.embeddings, async () => {
+        await appendTo('embeddings', layout.encode(block.items, block.rows_BD));
+        if (files.items !== null) await appendTo('items', linesOf(block.items));
+        await appendTo('broken', linesOf(block.broken));
         next = block.next;
         rows += block.items.length;
         broken += block.broken.length;
-        if (performance.now() - savedMs >= saveEveryMs) await save();
+        if (performance.now() - lastSaveMs >= saveEveryMs) await save();
       }),
     finish: () =>
-      guarded(files.embeddings, async () => {
+      withWriteErrors(files.embeddings, async () => {
         await writeAt(handles.embeddings, layout.header(rows, settings.dimension, metadataOf(settings)), 0);
         for (const part of ['embeddings', 'items', 'broken'] as const) {
+          // A killed call may have left bytes beyond the end.
           await handles[part].truncate(bytes[part]);
           await handles[part].sync();
           await handles[part].close();
         }
-        const partOf = (name: string): string => join(files.unfinished, name);
+        const pathOf = (name: string): string => join(files.unfinished, name);
         const checksums = await checksumsOf({
-          embeddings: partOf(PARTS.embeddings),
-          items: files.items && partOf(PARTS.items),
+          embeddings: pathOf(PARTS.embeddings),
+          items: files.items && pathOf(PARTS.items),
         });
         const size = { rows, broken, bytes: bytes.embeddings };
         const about: EmbeddingsAbout = { format: ABOUT_FORMAT, ...size, checksums, ...settings };
@@ -195,7 +196,7 @@ function linesOf(values: readonly object[]): Uint8Array {
 }
 
 /** Turns an error of the file system into an EmbeddingsWriteError. */
-export async function guarded<T>(output: string, work: () => Promise<T>): Promise<T> {
+export async function withWriteErrors<T>(output: string, work: () => Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (error) {

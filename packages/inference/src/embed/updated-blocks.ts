@@ -44,7 +44,7 @@ export interface UpdateOptions {
   readonly dimension: number;
 }
 
-/** A block holds about this many reused rows at most. */
+/** A block is a range of consecutive images, with rows [B, D]. Long stretches of reused rows are cut to this size. */
 const MAX_BLOCK_IMAGES = 4_096;
 
 /** Merges reused and computed rows into the data set's order, and gives each its image's digest. */
@@ -54,18 +54,18 @@ export async function* updatedBlocks(options: UpdateOptions): AsyncGenerator<Emb
   let next = options.first;
   /** Yields the images from `next` to the end of a computed block. The rows that it lacks come from `earlier`. */
   async function* mergeUpTo(block: EmbeddedBlock): AsyncGenerator<EmbeddedBlock> {
-    const rowOf = new Map(block.items.map(({ item }, row) => [item, row]));
-    const changed = await changedSinceRead(images, [...rowOf.keys()]);
+    const computedRowOf = new Map(block.items.map(({ item }, row) => [item, row]));
+    const changed = await changedSinceRead(images, [...computedRowOf.keys()]);
     while (next < block.next) {
       const [begin, end] = [next, Math.min(block.next, next + MAX_BLOCK_IMAGES)];
       const broken = block.broken.filter(({ item }) => item >= begin && item < end);
-      const isBroken = new Set(broken.map(({ item }) => item));
+      const brokenItems = new Set(broken.map(({ item }) => item));
       const kept = Array.from({ length: end - begin }, (_, index) => begin + index).filter(
-        (item) => !isBroken.has(item),
+        (item) => !brokenItems.has(item),
       );
       const rows_BD = new Float32Array(kept.length * dimension);
       kept.forEach((item, index) => {
-        const row = rowOf.get(item);
+        const row = computedRowOf.get(item);
         const row_D =
           row === undefined ? earlier.read(item) : block.rows_BD.subarray(row * dimension, (row + 1) * dimension);
         rows_BD.set(row_D, index * dimension);
@@ -79,6 +79,7 @@ export async function* updatedBlocks(options: UpdateOptions): AsyncGenerator<Emb
         })),
         rows_BD,
         broken: broken.map((image) => ({ ...image, digest: digestAt(image.item) })),
+        // If a computed block is cut into pieces, only the last one reports its count.
         numZero: end === block.next ? block.numZero : 0,
       };
     }

@@ -68,6 +68,7 @@ export function assertCalibratable(
       '--save-threshold needs labelled images or a list of image pairs, and this protocol scores templates, videos or distractors. Use --protocol=retrieval, verification or re-identification.',
     );
   }
+  // Only a checkpoint's folder has a state.json.
   if (existsSync(join(dirname(model), 'state.json'))) {
     throw new WorkerUsageError(
       `--save-threshold would break the checksum of the checkpoint ${dirname(model)}. Copy its model.safetensors and the run's recipe.yaml to a new folder, and name that with --model.`,
@@ -96,6 +97,7 @@ interface EvaluatedImages extends Embedded {
 /** Returns the pairs as rows of the embeddings, without those that lack an embedding because no face was found. */
 function embeddedPairs({ items, same }: DatasetPairs, { items_N }: Embedded): { pairs: number[]; same: number[] } {
   const rowOf = new Map(Array.from(items_N, (item, row) => [item, row]));
+  // `items` is [pairs, 2], flattened.
   const rowsOf = (pair: number): number[] =>
     [...items.subarray(2 * pair, 2 * pair + 2)].flatMap((item) => rowOf.get(item) ?? []);
   const kept = [...same.keys()].filter((pair) => rowsOf(pair).length === 2);
@@ -105,6 +107,7 @@ function embeddedPairs({ items, same }: DatasetPairs, { items_N }: Embedded): { 
 /** Calibrates a threshold and stores it in the model file. @throws WorkerUsageError, CheckpointWriteError */
 export async function saveThreshold(model: string, evaluated: EvaluatedImages): Promise<Threshold> {
   const { dataset, embeddings_ND: embeddings, dimension, pairs, status } = evaluated;
+  // `hasTrainedClasses` is passed as false, because the warnings for both kinds of pairs are added below.
   const calibrated =
     pairs === undefined
       ? calibrateOnImages(dataset, evaluated, dimension, false)

@@ -69,8 +69,8 @@ export async function checkLabels(options: LabelCheckOptions, terminal: Progress
   await using loader = imageLoader(input, settings);
   const progress = progressLine(terminal);
   const numImages = items.length;
-  const onShare = (share: number): void =>
-    progress.update({ numDone: Math.round(share * numImages), numImages, numBefore: 0, numBroken: 0 });
+  const onShare = (fraction: number): void =>
+    progress.update({ numDone: Math.round(fraction * numImages), numImages, numBefore: 0, numBroken: 0 });
   const load = (part: Int32Array) => loader.load({ items: part, augment: null });
   const embedded = await embedItems(trainer, load, items, dimension, { onShare });
   progress.end();
@@ -96,6 +96,7 @@ async function pageOf(
   const allRows = [...embedded.items_N.keys()];
   const nearestOfClass = async (query: number, label: number): Promise<Neighbour[]> => {
     const rows = allRows.filter((row) => labels[row] === label && row !== query);
+    // Shapes: Q = 1 query, K = neighbours. `rows_QK` holds indices into `rows`.
     const { rows_QK, similarities_QK } = await searchGallery({
       queries: rowsAt(embeddings, dimension, [query]),
       blocks: [rowsAt(embeddings, dimension, rows)],
@@ -110,11 +111,11 @@ async function pageOf(
   const results = await Promise.all(
     doubtful.slice(0, MAX_SHOWN).map(async ({ row, suggestedLabel }) => {
       const image = imageAt(dataset, embedded, row);
-      const id = `${image.id} is labelled ${image.class}, but looks like ${dataset.classes[suggestedLabel]}`;
+      const caption = `${image.id} is labelled ${image.class}, but looks like ${dataset.classes[suggestedLabel]}`;
       const neighbours = await Promise.all(
         [suggestedLabel, labels[row] as number].map((label) => nearestOfClass(row, label)),
       );
-      return { query: { ...image, id }, neighbours: neighbours.flat() };
+      return { query: { ...image, id: caption }, neighbours: neighbours.flat() };
     }),
   );
   const shown = results.flatMap(({ query, neighbours }) => [query, ...neighbours].map(({ item }) => item));

@@ -40,18 +40,18 @@ export function writeCounts(path: string, origin: CountsOrigin, counts: Distract
 /** Reads what {@link writeCounts} wrote. @throws WorkerUsageError if the file is damaged or of another kind */
 export function readCounts(path: string): { readonly origin: CountsOrigin; readonly counts: DistractorCounts } {
   const bytes = unpacked(path);
-  const end = bytes.indexOf('\n');
-  const header = headerOf(bytes.toString('utf8', 0, Math.max(0, end)));
+  const headerEnd = bytes.indexOf('\n');
+  const header = headerOf(bytes.toString('utf8', 0, Math.max(0, headerEnd)));
   if (header === null) throw notCounts(path, 'it holds something else');
   const { model, data, sizes, ranges, numZero, numAhead } = header;
-  const begin = end + 1 + 4 * numAhead;
-  if (begin > bytes.length || (bytes.length - begin) % 8 !== 0) {
-    const numBytes = bytes.length - end - 1;
+  const impostorsBegin = headerEnd + 1 + Uint32Array.BYTES_PER_ELEMENT * numAhead;
+  if (impostorsBegin > bytes.length || (bytes.length - impostorsBegin) % Float64Array.BYTES_PER_ELEMENT !== 0) {
+    const numBytes = bytes.length - headerEnd - 1;
     throw notCounts(path, `it has ${numBytes} bytes of numbers, which are not ${numAhead} and cells of scores`);
   }
   // The arrays are copied, because they are not aligned in the file.
-  const ahead_MS = new Uint32Array(Uint8Array.from(bytes.subarray(end + 1, begin)).buffer);
-  const impostors = new Float64Array(Uint8Array.from(bytes.subarray(begin)).buffer);
+  const ahead_MS = new Uint32Array(Uint8Array.from(bytes.subarray(headerEnd + 1, impostorsBegin)).buffer);
+  const impostors = new Float64Array(Uint8Array.from(bytes.subarray(impostorsBegin)).buffer);
   return { origin: { model, data }, counts: { sizes, ranges, numZero, ahead_MS, impostors } };
 }
 

@@ -22,15 +22,15 @@ import { engineSimilarity } from './similarity.ts';
 const MAX_DISTRACTORS = 1_000_000;
 
 /** This many distractors are embedded and compared at a time, which is 8 MiB at 512 dimensions. */
-const BLOCK = 4096;
+const BLOCK_IMAGES = 4096;
 
 /**
  * This note is printed if images on the benchmark's lists of mislabeled (noisy) images were left out. InsightFace's
  * remove_noises.py replaces noisy probes instead. Noisy distractors are too far from all probes to matter.
  */
-const NOISY = 'left out; the reference program puts the clean centre of the person in the place of a noisy probe';
+const NOISY_NOTE = 'left out; the reference program puts the clean centre of the person in the place of a noisy probe';
 
-const UNCHECKED =
+const LEGACY_COUNTS_WARNING =
   'an earlier version wrote some of the counts, without recording the contents of their images; count those parts again if a picture was replaced since';
 
 /**
@@ -109,7 +109,7 @@ function mergeCounts(
 ): Score<DistractorScores> {
   const numDistractors = distractors.length;
   const origins = new Map<string, CountsOrigin & Pick<DistractorCounts, 'ranges'>>();
-  const otherData = (file: string): WorkerUsageError =>
+  const otherDataError = (file: string): WorkerUsageError =>
     new WorkerUsageError(
       `--merge: the counts in ${file} come from other data than ${dataset.name}; count that part again`,
     );
@@ -117,7 +117,7 @@ function mergeCounts(
   for (const file of files) {
     const read = readCounts(file);
     const [fingerprint] = read.origin.data.split(' ');
-    if (fingerprint !== dataset.fingerprint) throw otherData(file);
+    if (fingerprint !== dataset.fingerprint) throw otherDataError(file);
     origins.set(file, { ...read.origin, ranges: read.counts.ranges });
     // The parts are merged one at a time, so that only two are in memory.
     counts = mergeDistractorCounts(counts === undefined ? [read.counts] : [counts, read.counts]);
@@ -128,7 +128,8 @@ function mergeCounts(
     // An older file identifies its data only by the data set's fingerprint, without the images' contents.
     const isLegacyDigest = (data: string): boolean => data === dataset.fingerprint;
     for (const [file, { model, data, ranges }] of origins) {
-      if (!isLegacyDigest(data) && data !== (await imagesDigest(dataset, distractors, ranges))) throw otherData(file);
+      if (!isLegacyDigest(data) && data !== (await imagesDigest(dataset, distractors, ranges)))
+        throw otherDataError(file);
       const isSameModel = model === input.model || (isLegacyDigest(data) && model === input.legacyModelHash);
       if (!isSameModel) {
         throw new WorkerUsageError(
@@ -138,7 +139,7 @@ function mergeCounts(
     }
     const scores = scoresOf(input, all);
     const isUnchecked = [...origins.values()].some(({ data }) => isLegacyDigest(data));
-    const conventions = { ...scores.conventions, ...(isUnchecked && { warning: UNCHECKED }) };
+    const conventions = { ...scores.conventions, ...(isUnchecked && { warning: LEGACY_COUNTS_WARNING }) };
     return { ...scores, conventions, numBrokenElsewhere: numDistractors - scores.numDistractors };
   };
 }
@@ -151,8 +152,10 @@ async function countRange(
 ): Promise<DistractorCounts> {
   const end = range.first + range.count;
   async function* blocks(): AsyncGenerator<DistractorBlock> {
-    for (let begin = range.first; begin < end; begin += BLOCK) {
-      const { embeddings_ND, items_N } = await input.embed(distractors.subarray(begin, Math.min(end, begin + BLOCK)));
+    for (let begin = range.first; begin < end; begin += BLOCK_IMAGES) {
+      const { embeddings_ND, items_N } = await input.embed(
+        distractors.subarray(begin, Math.min(end, begin + BLOCK_IMAGES)),
+      );
       // Corrupt images are missing from `items_N`, so each embedding's index among the distractors is looked up.
       let searchFrom = begin;
       const positions = items_N.map((item) => {
@@ -174,14 +177,15 @@ function scoresOf(input: ProtocolInput, counts: DistractorCounts): Printable<Dis
   const scores = evaluateDistractors({ probes: labelled(input.dataset, input, input.dimension), counts });
   // This data set's reader counts only the images on the lists of mislabeled ones as `notAnImage`.
   const hasNoisy = input.dataset.ignored.notAnImage > 0;
-  return { ...scores, conventions: { ...scores.conventions, ...(hasNoisy && { noisy: NOISY }) } };
+  return { ...scores, conventions: { ...scores.conventions, ...(hasNoisy && { noisy: NOISY_NOTE }) } };
 }
 
 /** Returns this part's range of whole blocks, so that the scores equal those of a single process bit for bit. */
 function rangeOf({ part, numParts }: CountedPartOptions, numDistractors: number): DistractorRange {
-  const numBlocks = Math.ceil(numDistractors / BLOCK);
-  const endOf = (parts: number): number => Math.min(numDistractors, BLOCK * Math.floor((parts * numBlocks) / numParts));
-  const first = endOf(part - 1);
+  const numBlocks = Math.ceil(numDistractors / BLOCK_IMAGES);
+  const endOf = (parts: number): number =>
+    Math.min(numDistractors, BLOCK_IMAGES * Math.floor((parts * numBlocks) / numParts));
+  const first = endOf(part - 1); // Parts count from 1.
   return { first, count: endOf(part) - first };
 }
 

@@ -109,7 +109,7 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
     (onProgress) => selectImages(fullDataset, source, model, options, onProgress),
   );
   // The protocol lists the images to embed first, and `score` may embed more. `calibration` has the pairs that a
-  // threshold can be calibrated on. Shapes: N = images, D = embedding dimension.
+  // threshold can be calibrated on: a list, or 'labels' to pair images by class. Shapes: N = images, D = dimension.
   const { items: listed, numEmbeddedLater = 0, calibration, score } = protocol(dataset);
   const hasListedPairs = typeof calibration === 'object';
   if (sphereface && !hasListedPairs) {
@@ -137,6 +137,7 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
     : null;
   if (distinct?.note != null) print(`${distinct.note}.`);
   const copies = distinct?.copies ?? null;
+  // Copies of training images show that the classes were not held out after all.
   const heldOut = distinct?.hasTrainedImages === true ? false : status.heldOut;
   if (calibrates && heldOut !== status.heldOut) {
     const warning = 'the images are copies of training images';
@@ -147,9 +148,9 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
   await using trainer = await loadModel(model, tensors, { directory, threads });
   const shape = shapeOf(recipe);
   const { resize, maxBroken } = recipe.data;
-  // A protocol that embeds further images by itself may take any of them.
-  const searched = { items: numEmbeddedLater === 0 ? items : undefined, print, stream: options.terminal };
-  const input = await asModelInput(dataset, { ...searched, recipe, detector: trainer.detector });
+  // A face model first detects the faces: in all images (undefined) if the protocol embeds further ones by itself.
+  const faceSearch = { items: numEmbeddedLater === 0 ? items : undefined, print, stream: options.terminal };
+  const input = await asModelInput(dataset, { ...faceSearch, recipe, detector: trainer.detector });
   await using loader = imageLoader(input, { shape, seed: recipe.seed, resize, prefetch: 0, maxBroken });
   const network = mirroring === 'none' ? trainer : withMirrorImages(trainer, shape, mirroring);
   const dimension = recipe.model.embeddingDimension * (mirroring === 'append' ? 2 : 1);
@@ -194,7 +195,7 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
   const { curve, perClass: _perClass, numBrokenElsewhere = 0, ...scores } = scored;
   const embedding = EMBEDDING_CONVENTIONS[mirroring];
   const copyRule = copies === null ? 'not looked for, and scored like other images' : 'left out';
-  const named = { ...scores, conventions: { ...scores.conventions, embedding, copies: copyRule } };
+  const scoresWithConventions = { ...scores, conventions: { ...scores.conventions, embedding, copies: copyRule } };
   if (options.curve !== undefined) writeCurve(options.curve, curve as RocCurve | undefined);
   const subject = {
     model: resolve(model.path),
@@ -215,7 +216,7 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
     print(caveat),
   );
   if (subject.skipped > 0) print(`${subject.skipped} ${skippedImages(recipe)} were skipped`);
-  scoreLines({ ...scored, conventions: named.conventions }).forEach((line) => print(line));
+  scoreLines({ ...scored, conventions: scoresWithConventions.conventions }).forEach((line) => print(line));
   const pairs = calibration === 'labels' ? undefined : calibration;
   const evaluated = { dataset, embeddings_ND, items_N, dimension, pairs, status: { ...status, heldOut } };
   const savedThreshold = calibrates ? await saveThreshold(model.path, evaluated) : undefined;
@@ -226,7 +227,7 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
   const rate = savedThreshold === undefined && 'equalErrorRate' in scored ? (scored.equalErrorRate as number) : 0;
   const warning = unfitWarning({ falseAcceptRate: rate, falseRejectRate: rate });
   if (warning !== null) print(warning);
-  const evaluation = { ...subject, ...named, savedThreshold, ...(warning !== null && { warning }) };
+  const evaluation = { ...subject, ...scoresWithConventions, savedThreshold, ...(warning !== null && { warning }) };
   if (options.json === true) print(JSON.stringify(evaluation));
   return evaluation;
 }

@@ -27,7 +27,7 @@ import { trainedImagesAtHand } from './trained-images.ts';
 
 /** The flags that decide which images are evaluated, and with which labels. */
 export interface DataSelection {
-  /** The data's format. The default is the recipe's (training configuration's) for training data, else detected. */
+  /** The data's format. The default is that of the model's recipe for its training data, and else detected. */
   readonly kind?: string | undefined;
   /** Whether links in a folder of images may lead out of it, also where the recipe does not say so. */
   readonly outsideLinks?: boolean;
@@ -96,6 +96,7 @@ export async function selectImages(
   const isTrainingSource = isSameSource(source, data.source);
   // Other label flags would give another split than the one that the model was trained with.
   const canRepeatSplit = isTrainingSource && !changesLabels(data, selection.labels);
+  // `unseen` is the held-out split, or null if the recipe holds nothing out.
   const heldOutByRecipe = (): ImageDataset => (canRepeatSplit ? splitDataset(whole, data).unseen : null) ?? whole;
   // `overlap.trained` names the classes of this data that the model was trained on.
   const overlap = await findOverlap(record, whole, { onShare: onProgress });
@@ -116,7 +117,8 @@ export async function selectImages(
   const isBenchmark = hasPairs || whole.lists.length > 0 || selection.protocol === 'megaface';
   if (isBenchmark || selection.includeTrained === true) return selected(whole);
 
-  if (record.runs.length === 0) return selected(heldOutByRecipe());
+  const hasRecord = record.runs.length > 0;
+  if (!hasRecord) return selected(heldOutByRecipe());
   if (overlap.trained.size === 0) return selected(whole);
   const isUntrained = ({ classIndex }: Item): boolean => !overlap.trained.has(whole.classes[classIndex] as string);
   const untrainedClasses = imagesWhere(whole, `${whole.name} (unseen)`, isUntrained);
@@ -188,7 +190,8 @@ function changesLabels(data: Recipe['data'], labels: LabelFlags): boolean {
 
 /** Returns whether label flags need newer data loading rules than version 1, which an old recipe may pin. */
 function needsNewReader(data: Recipe['data'], { layout, namePattern, columns, imageRoot }: LabelFlags): boolean {
-  return data.readerVersion === 1 && (layout ?? namePattern ?? columns ?? imageRoot) !== undefined;
+  const anyNewerFlag = layout ?? namePattern ?? columns ?? imageRoot;
+  return data.readerVersion === 1 && anyNewerFlag !== undefined;
 }
 
 /** `emoji` names a built-in data set, and any other source is a path. */

@@ -43,7 +43,7 @@ const protocols: Readonly<Record<string, (options: ProtocolOptions) => Protocol>
     })),
   verification: () => (dataset) =>
     dataset.pairs === undefined
-      ? onAllImages(async (input) => ({ ...(await evaluateVerification(metricInput(input, input))) }))(dataset)
+      ? onAllImages(async (input) => ({ ...(await evaluateVerification(metricInput(input))) }))(dataset)
       : builtInPairs(dataset, dataset.pairs),
   're-identification': (options) => onAllImages((input) => reIdentification(input, options)),
   templates: ({ data }) => templatesProtocol(data),
@@ -51,7 +51,7 @@ const protocols: Readonly<Record<string, (options: ProtocolOptions) => Protocol>
   megaface: ({ share }) => distractorsProtocol(share),
 };
 
-const WITH_CURVE: readonly string[] = ['verification', 'templates', 'megaface'];
+const PROTOCOLS_WITH_CURVE: readonly string[] = ['verification', 'templates', 'megaface'];
 
 /** Returns the protocol that the flags select, or else the data's default. @throws WorkerUsageError, PairListError */
 export function protocolOf(options: ProtocolOptions): Protocol {
@@ -99,7 +99,7 @@ export function protocolOf(options: ProtocolOptions): Protocol {
 
 /** @throws WorkerUsageError */
 function assertHasCurve(protocol: string): void {
-  if (WITH_CURVE.includes(protocol)) return;
+  if (PROTOCOLS_WITH_CURVE.includes(protocol)) return;
   throw new WorkerUsageError(
     `--curve needs --protocol=verification, templates or megaface, got ${protocol}; pass one of them, or leave the flag out`,
   );
@@ -143,7 +143,8 @@ async function reIdentification(
 }
 
 /** Returns labelled embeddings for a metric, with the function that computes their cosines on TensorFlow. */
-function metricInput({ dimension, dataset, onShare }: ProtocolInput, embedded: Embedded) {
+function metricInput(input: ProtocolInput, embedded: Embedded = input) {
+  const { dimension, dataset, onShare } = input;
   return { ...labelled(dataset, embedded, dimension), similarityBlock: engineSimilarity(), onShare };
 }
 
@@ -151,9 +152,9 @@ function metricInput({ dimension, dataset, onShare }: ProtocolInput, embedded: E
 function requireCameras(dataset: ImageDataset, { items_N }: Embedded): Int32Array {
   const cameras = maybeCamerasOf(dataset, items_N);
   if (cameras !== null) return cameras;
-  const unknown = items_N.find((item) => dataset.items.at(item)?.sourceIndex === undefined) as number;
+  const withoutCamera = items_N.find((item) => dataset.items.at(item)?.sourceIndex === undefined) as number;
   throw new WorkerUsageError(
-    `re-identification needs the camera of every image, ${dataset.items.at(unknown)?.id} has none; ` +
+    `re-identification needs the camera of every image, ${dataset.items.at(withoutCamera)?.id} has none; ` +
       `extract it from the file names with --camera-pattern, for example _c(\\d) for Market-1501`,
   );
 }

@@ -3,6 +3,7 @@ import type { TarAtFar } from '@circlet/evaluation';
 import type { AnyScores } from './scoring.ts';
 
 type Row = readonly [title: string, value: string, remark?: string];
+/** The margin of error of each metric, which is printed after a ±. */
 type Margins = Readonly<Record<string, number>>;
 
 /** A convention is a sentence that says how a metric was computed. These are the titles of those with cryptic keys. */
@@ -99,7 +100,7 @@ function tableOf(scores: AnyScores): { metrics: Row[]; counts: Record<string, nu
     case 'identification':
       return {
         metrics: [
-          ...byK('Rank-', scores.rank),
+          ...rowsByRank('Rank-', scores.rank),
           ...scores.tpirAtFpir.map(({ fpir, tpir }): Row => [`TPIR@FPIR=${fpir}`, fixed(tpir)]),
         ],
         counts: { Probes: scores.numProbes, Subjects: scores.numSubjects },
@@ -109,7 +110,7 @@ function tableOf(scores: AnyScores): { metrics: Row[]; counts: Record<string, nu
         metrics: [
           ...Object.entries(scores.rates)
             .reverse()
-            .flatMap(([size, rates]) => byK('Rank-', rates, ` among ${formatCount(Number(size))} distractors`)),
+            .flatMap(([size, rates]) => rowsByRank('Rank-', rates, ` among ${formatCount(Number(size))} distractors`)),
           ...scores.tarAtFar.map((point) => tarRow(point)),
         ],
         counts: { Probes: scores.numProbes, Distractors: scores.numDistractors, Searches: scores.numSearches },
@@ -136,7 +137,7 @@ function tarRow({ far, tar, threshold, resolvable }: TarAtFar, margin?: number):
   return [title, scoreText(tar, margin), resolvable ? at : 'too few different pairs to measure this FAR'];
 }
 
-function byK(prefix: string, rates: Readonly<Record<number, number>>, suffix = ''): Row[] {
+function rowsByRank(prefix: string, rates: Readonly<Record<number, number>>, suffix = ''): Row[] {
   return Object.entries(rates).map(([k, rate]) => [`${prefix}${k}${suffix}`, fixed(rate)]);
 }
 

@@ -22,9 +22,9 @@ import { engineSimilarity } from './similarity.ts';
  * it.
  */
 export function templatesProtocol(data: string): Protocol<TemplateVerificationScores> {
-  return templateProtocol('templates', data, async (options) => {
+  return ijbProtocol('templates', data, async (options) => {
     const { first, second, same, notes } = await readTemplatePairs(data);
-    const pairs = new Int32Array(2 * same.length);
+    const pairs = new Int32Array(2 * same.length); // The shape is [pairs, 2].
     first.forEach((template, pair) => (pairs[2 * pair] = template));
     second.forEach((template, pair) => (pairs[2 * pair + 1] = template));
     const scores = evaluateTemplatePairs({ ...options, pairs, same });
@@ -35,12 +35,12 @@ export function templatesProtocol(data: string): Protocol<TemplateVerificationSc
 
 /** Returns IJB's 1:N identification: each probe (query) template is searched among one template of every subject. */
 export function identificationProtocol(data: string): Protocol<IdentificationScores> {
-  return templateProtocol('identification', data, async (options) => {
+  return ijbProtocol('identification', data, async (options) => {
     const { gallery, probes } = await readIdentification(data);
     const templates = templateEmbeddings(options);
     const scores = await evaluateIdentification({
-      probes: rowsOf(templates, probes, options.dimension),
-      gallery: rowsOf(templates, gallery, options.dimension),
+      probes: selectTemplates(templates, probes, options.dimension),
+      gallery: selectTemplates(templates, gallery, options.dimension),
       similarityBlock: engineSimilarity(),
     });
     return { ...scores };
@@ -48,7 +48,7 @@ export function identificationProtocol(data: string): Protocol<IdentificationSco
 }
 
 /** Checks that the data set is IJB, asks for all its images to be embedded, and scores them with `evaluate`. */
-function templateProtocol<S>(
+function ijbProtocol<S>(
   protocol: string,
   data: string,
   evaluate: (options: TemplateOptions) => Promise<Printable<S>>,
@@ -66,12 +66,12 @@ function templateProtocol<S>(
       );
     }
     const items = Int32Array.from(dataset.items.keys());
-    return { items, score: async (input) => evaluate(await imagesOf(input, data)) };
+    return { items, score: async (input) => evaluate(await withTemplateLabels(input, data)) };
   };
 }
 
 /** Looks up each embedded image's template, medium and face detector score in the benchmark's list of images. */
-async function imagesOf(input: ProtocolInput, data: string): Promise<TemplateOptions> {
+async function withTemplateLabels(input: ProtocolInput, data: string): Promise<TemplateOptions> {
   const { embeddings_ND, items_N, dimension, dataset } = input;
   const images = await readIjbImages(data);
   // The data set and the list order the images differently. An image's id ends with its line number in the list.
@@ -91,7 +91,7 @@ function lineOf(id: string): number {
 }
 
 /** Returns the embeddings of the listed templates, labeled with their subjects. */
-function rowsOf(
+function selectTemplates(
   { embeddings, templates }: TemplateEmbeddings,
   listed: TemplateSubjects,
   dimension: number,

@@ -59,8 +59,8 @@ export function openEmbeddingsFile(path: string, blockValues: number = BLOCK_VAL
       if (about.rows === 0) return;
       try {
         yield* about.layout === 'jsonl'
-          ? listedBlocks(path, about, rowsPerBlock)
-          : storedBlocks(path, about, rowsPerBlock);
+          ? jsonLinesBlocks(path, about, rowsPerBlock)
+          : binaryBlocks(path, about, rowsPerBlock);
       } catch (error) {
         throw asIndexError(path, error);
       }
@@ -92,39 +92,43 @@ function asIndexError(path: string, error: unknown): Error {
 }
 
 /** Reads .npy and .safetensors, which hold float32 values after a header. */
-async function* storedBlocks(path: string, about: EmbeddingsAbout, rowsPerBlock: number): AsyncGenerator<Float32Array> {
+async function* binaryBlocks(path: string, about: EmbeddingsAbout, rowsPerBlock: number): AsyncGenerator<Float32Array> {
   const { layout, rows, dimension } = about;
-  const expected = LAYOUTS[layout].header(rows, dimension, metadataOf(about));
+  const expectedHeader = LAYOUTS[layout].header(rows, dimension, metadataOf(about));
   await using file = await open(path, 'r');
-  const header = new Uint8Array(expected.length);
+  const header = new Uint8Array(expectedHeader.length);
   await readFully(file, path, header, 0);
-  if (!expected.equals(header))
+  if (!expectedHeader.equals(header))
     throw new EmbeddingsDamagedError(path, `its header is not that of ${rows} rows of ${dimension}`);
+  const rowBytes = Float32Array.BYTES_PER_ELEMENT * dimension;
   for (let first = 0; first < rows; first += rowsPerBlock) {
     const block = new Float32Array(Math.min(rowsPerBlock, rows - first) * dimension);
-    await readFully(file, path, new Uint8Array(block.buffer), expected.length + 4 * first * dimension);
+    await readFully(file, path, new Uint8Array(block.buffer), expectedHeader.length + first * rowBytes);
     yield block;
   }
 }
 
-/** Reads JSON lines. */
-async function* listedBlocks(path: string, about: EmbeddingsAbout, rowsPerBlock: number): AsyncGenerator<Float32Array> {
+async function* jsonLinesBlocks(
+  path: string,
+  about: EmbeddingsAbout,
+  rowsPerBlock: number,
+): AsyncGenerator<Float32Array> {
   const { dimension, rows } = about;
-  let [block, numRows, total] = [new Float32Array(rowsPerBlock * dimension), 0, 0];
+  let [block, numInBlock, total] = [new Float32Array(rowsPerBlock * dimension), 0, 0];
   for await (const line of jsonLines(path)) {
     const { embedding } = fieldsOf(line);
     const isComplete = Array.isArray(embedding) && embedding.length === dimension;
     if (!isComplete || !embedding.every((value) => typeof value === 'number')) {
       throw new EmbeddingsDamagedError(path, `line ${total + 1} has no embedding of ${dimension} numbers`);
     }
-    block.set(embedding as number[], numRows * dimension);
+    block.set(embedding as number[], numInBlock * dimension);
     total++;
-    if (++numRows < rowsPerBlock) continue;
+    if (++numInBlock < rowsPerBlock) continue;
     yield block;
     block = new Float32Array(rowsPerBlock * dimension);
-    numRows = 0;
+    numInBlock = 0;
   }
-  if (numRows > 0) yield block.slice(0, numRows * dimension);
+  if (numInBlock > 0) yield block.slice(0, numInBlock * dimension);
   if (total !== rows) throw new EmbeddingsDamagedError(path, `it should have ${rows} lines, it has ${total}`);
 }
 

@@ -76,7 +76,8 @@ interface Search extends EmbedDependencies {
 export async function search(flags: SearchFlags, dependencies: EmbedDependencies): Promise<SearchResults> {
   const k = whole('--k', flags.k, 1);
   const threads = optionalInteger('--threads', flags.threads, 1);
-  const index = maybeLayoutOf(flags.index) === null ? null : openEmbeddingsFile(flags.index);
+  const hasEmbeddingsExtension = maybeLayoutOf(flags.index) !== null;
+  const index = hasEmbeddingsExtension ? openEmbeddingsFile(flags.index) : null;
   const { directory } = locateTensorflow();
   // Queries are read by the same version of the data-loading rules as the index. `about` is the index's metadata.
   const readerVersion = index === null ? undefined : (index.about.data.readerVersion ?? 1);
@@ -88,10 +89,10 @@ export async function search(flags: SearchFlags, dependencies: EmbedDependencies
     );
   }
   const request: Search = { ...dependencies, flags, k, queries, runtime: { directory, threads } };
-  return await (index === null ? searchImages(request) : searchIndex(index, request));
+  return await (index === null ? embedAndSearchImages(request) : searchEmbeddingsFile(index, request));
 }
 
-async function searchIndex(index: EmbeddingsFile, request: Search): Promise<SearchResults> {
+async function searchEmbeddingsFile(index: EmbeddingsFile, request: Search): Promise<SearchResults> {
   const { flags } = request;
   const model = findModel(flags.model ?? index.about.model.path, flags);
   model.caveats.forEach((caveat) => request.print(caveat));
@@ -102,7 +103,7 @@ async function searchIndex(index: EmbeddingsFile, request: Search): Promise<Sear
   return await runQueries(index, images, { recipe: model.recipe, trainer }, request);
 }
 
-async function searchImages(request: Search): Promise<SearchResults> {
+async function embedAndSearchImages(request: Search): Promise<SearchResults> {
   const { flags, print, stream } = request;
   if (flags.model === undefined) {
     throw new WorkerUsageError(
@@ -159,6 +160,7 @@ async function runQueries(
 export function mustHaveMade({ about, path }: EmbeddingsFile, model: FoundModel, tensors: EmbeddingTensors): void {
   const hash = modelHash(model.recipe, tensors);
   if (hash === about.model.sha256) return;
+  // Older files hold a hash that leaves out a plugin's source.
   if (hashWithoutPlugin(model.recipe, tensors) === about.model.sha256) return;
   const short = (sha256: string): string => sha256.slice(0, 12);
   throw new WorkerUsageError(

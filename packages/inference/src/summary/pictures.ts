@@ -68,13 +68,13 @@ const GALLERY_PIXELS = 64;
 export async function imageMap({ embedded, dimension, dataset, data, seed }: PictureSource): Promise<ImageMap> {
   const items = itemsOfWholeClasses(dataset, embedded.items_N, MAP_IMAGES);
   const points_SD = subset(embedded, items).embeddings_ND;
-  const { points_N2, shares } = principalComponents(points_SD, dimension);
-  const map_N2 = await neighbourMap(points_SD, dimension, seed);
+  const { points_N2: pca_S2, shares } = principalComponents(points_SD, dimension);
+  const umap_S2 = await neighbourMap(points_SD, dimension, seed);
   return {
-    classes: [...items].map((item) => nameOf(dataset, item)),
+    classes: [...items].map((item) => classNameOf(dataset, item)),
     sheet: await sheetOf(data, [...items], MAP_COLUMNS, MAP_PIXELS),
-    pca: { ...coordinates(points_N2), shares },
-    umap: coordinates(map_N2),
+    pca: { ...coordinates(pca_S2), shares },
+    umap: coordinates(umap_S2),
   };
 }
 
@@ -91,25 +91,28 @@ export async function gallery(
     ...{ numQueries: QUERIES, numNeighbours: NEIGHBOURS },
   });
   const itemOf = (row: number): number => items_N[row] as number;
-  const rows = [...best, ...worst].flatMap(({ query, neighbours }) => [query, ...neighbours.map(({ index }) => index)]);
-  if (rows.length === 0) return null;
-  const toRow = ({ query, margin, neighbours }: FoundNeighbours): GalleryRow => ({
-    name: nameOf(dataset, itemOf(query)),
+  const embeddingRows = [...best, ...worst].flatMap(({ query, neighbours }) => [
+    query,
+    ...neighbours.map(({ index }) => index),
+  ]);
+  if (embeddingRows.length === 0) return null;
+  const toGalleryRow = ({ query, margin, neighbours }: FoundNeighbours): GalleryRow => ({
+    name: classNameOf(dataset, itemOf(query)),
     margin,
     neighbours: neighbours.map(({ index, cosine }) => ({
-      name: nameOf(dataset, itemOf(index)),
+      name: classNameOf(dataset, itemOf(index)),
       isRight: labels[index] === labels[query],
       cosine,
     })),
   });
   return {
-    sheet: await sheetOf(data, rows.map(itemOf), 1 + NEIGHBOURS, GALLERY_PIXELS),
-    best: best.map(toRow),
-    worst: worst.map(toRow),
+    sheet: await sheetOf(data, embeddingRows.map(itemOf), 1 + NEIGHBOURS, GALLERY_PIXELS),
+    best: best.map(toGalleryRow),
+    worst: worst.map(toGalleryRow),
   };
 }
 
-function nameOf({ classes, items }: ImageDataset, item: number): string {
+function classNameOf({ classes, items }: ImageDataset, item: number): string {
   return classes[items.at(item)?.classIndex ?? -1] ?? '';
 }
 
@@ -119,9 +122,9 @@ async function sheetOf(
   columns: number,
   mostPixels: number,
 ): Promise<Sheet> {
-  const wanted = [...new Set(items)];
-  const { images } = await evaluation(Int32Array.from(wanted));
-  const indexOf = new Map(wanted.map((item, index) => [item, index]));
+  const distinctItems = [...new Set(items)];
+  const { images } = await evaluation(Int32Array.from(distinctItems));
+  const indexOf = new Map(distinctItems.map((item, index) => [item, index]));
   const pictures = items.map((item) => indexOf.get(item) as number);
   const { jpeg, tile } = await pictureSheet(images, shape, { pictures, columns, mostPixels });
   return { jpeg: jpeg.toString('base64'), tile, columns };
@@ -129,9 +132,9 @@ async function sheetOf(
 
 /** Rounds the points to four digits, which is more than a plot shows. */
 function coordinates(points_N2: Float64Array): { readonly x: readonly number[]; readonly y: readonly number[] } {
-  const column = (first: 0 | 1): number[] =>
+  const column = (axis: 0 | 1): number[] =>
     Array.from({ length: points_N2.length / 2 }, (_, row) =>
-      Number((points_N2[2 * row + first] as number).toPrecision(4)),
+      Number((points_N2[2 * row + axis] as number).toPrecision(4)),
     );
   return { x: column(0), y: column(1) };
 }

@@ -76,7 +76,7 @@ export async function summarise({
   const model = findModel(modelPath);
   const { recipe } = model;
   const { seed, data } = recipe;
-  const isProbe = recipe.model.linearProbe === true;
+  const isLinearProbe = recipe.model.linearProbe === true;
   const tensors = await readEmbeddingTensors(model.path);
   const { directory } = locateTensorflow();
   await using fullDataset = await openDataset(data.source ?? '', datasetOptionsOf(data));
@@ -99,35 +99,37 @@ export async function summarise({
     Math.max(MIN_IMAGES, Math.floor(MAX_PIXELS / (shape.height * shape.width))),
   );
   // A linear probe trains on cached outputs of a frozen backbone, so its epochs cost next to nothing.
-  const numTrained = isProbe ? 0 : recipe.epochs * train.items.length;
+  const numTrained = isLinearProbe ? 0 : recipe.epochs * train.items.length;
   const affordable = Math.max(MIN_IMAGES_IF_SHORT, Math.floor(FRACTION_OF_TRAINING * numTrained));
-  const all = await distinctItems(dataset, (await selected?.trainedImages()) ?? [train], measured, kept);
-  const items = itemsOfWholeClasses(dataset, all, Math.min(maxImages, affordable));
+  const candidates = await distinctItems(dataset, (await selected?.trainedImages()) ?? [train], measured, kept);
+  const items = itemsOfWholeClasses(dataset, candidates, Math.min(maxImages, affordable));
   const { resize, maxBroken } = data;
   const input = await asModelInput(dataset, { recipe, detector: detectorOf(model, { directory, threads }), items });
   await using loader = imageLoader(input, { shape, seed, resize, prefetch: 0, maxBroken });
   const dimension = recipe.model.embeddingDimension;
   const load = (wanted: Int32Array) => loader.load({ items: wanted, augment: null });
-  const numPixels = shape.height * shape.width * shape.channels;
-  const pixels = pixelKeeper(load, items.length, numPixels);
+  const valuesPerImage = shape.height * shape.width * shape.channels;
+  // This keeps the pixels that it loads, for the raw-pixel baseline. It is null if they would not fit into memory.
+  const pixels = pixelKeeper(load, items.length, valuesPerImage);
   // The similarities need the engine's tfjs backend, even if no image is embedded.
   tensorflowEngine(startTensorflow({ directory, threads }));
   using similarityBlock = engineSimilarity();
   const scoresOf = ({ embeddings_ND, items_N }: Embedded, length = dimension): Promise<PairScores> =>
     pairScores(embeddings_ND, length, labelsOf(dataset, items_N), similarityBlock);
 
-  // No network is needed if the run kept the embeddings from both before and after training.
+  // No network is needed if the run kept the embeddings from both before (`pretrained`) and after (`final`) training.
   await using trainer = kept?.pretrained === undefined ? untrainedModel(recipe, { directory, threads }) : null;
+  // A linear probe's backbone is the same before and after training, so both passes share its outputs.
   const features =
-    isProbe && trainer !== null ? featureCache(loader, (images, count) => trainer.features(images, count)) : null;
+    isLinearProbe && trainer !== null ? featureCache(loader, (images, count) => trainer.features(images, count)) : null;
   const embed = (from: Trainer, when: string): Promise<Embedded> =>
     embedItems(from, (wanted) => features?.load(wanted) ?? load(wanted), items, dimension, {
       onShare: progressPrinter(items.length, when, print),
     });
-  let before = kept?.pretrained && subset(kept.pretrained, items);
+  let initialEmbeddings = kept?.pretrained && subset(kept.pretrained, items);
   if (trainer !== null && (await loadInitialWeights(trainer, recipe, print)))
-    before = await embed(trainer, 'before training');
-  const untrained = before === undefined ? null : await scoresOf(before);
+    initialEmbeddings = await embed(trainer, 'before training');
+  const untrained = initialEmbeddings === undefined ? null : await scoresOf(initialEmbeddings);
   if (kept === null) await loadWeights(trainer as Trainer, model.path, tensors);
   const embedded = kept === null ? await embed(trainer as Trainer, 'after training') : subset(kept.final, items);
   await pixels?.load(items);
@@ -146,7 +148,7 @@ export async function summarise({
       conventions: [...(warning === null ? [] : [`trainedClasses: ${warning}`]), ...scores.conventions],
     },
     untrained,
-    rawPixels: pixels === null ? null : await scoresOf(pixels.embedded(), numPixels),
+    rawPixels: pixels === null ? null : await scoresOf(pixels.embedded(), valuesPerImage),
     map: await imageMap(source),
     gallery: await gallery(source, labels, similarityBlock),
     seconds: (performance.now() - begun) / 1000,
