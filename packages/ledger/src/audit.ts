@@ -47,6 +47,7 @@ interface ExpectedCoverage {
  */
 export function auditLedger(recipe: Recipe, { records, damage, tornBytes }: StoredLedger): Audit {
   const history = replay(records);
+  // Each surviving span is a stretch of consecutive batches, whose `steps` and `positions` are ranges [begin, end).
   const { generations, surviving } = history;
   const damageFindings: Finding[] =
     damage === null ? [] : [{ kind: 'damaged', text: `record ${damage.record}: ${damage.problem}` }];
@@ -70,8 +71,8 @@ export function auditLedger(recipe: Recipe, { records, damage, tornBytes }: Stor
     steps: surviving.reduce((sum, { steps }) => sum + steps[1] - steps[0], 0),
     trainedPositions: sizeOf(surviving.filter(({ kind }) => kind === 'trained').map(({ positions }) => positions)),
     abandonedPositions: sizeOf(generations.flatMap(({ abandoned }) => (abandoned === null ? [] : [abandoned]))),
-    refused: history.refused.filter((batch) => isSurviving(surviving, batch)),
-    replaced: history.replaced.filter((image) => spanOf(surviving, image) !== undefined),
+    refused: history.refused.filter((batch) => isStillSkipped(surviving, batch)),
+    replaced: history.replaced.filter((image) => survivingSpanOf(surviving, image) !== undefined),
     tornBytes,
   };
 }
@@ -79,11 +80,11 @@ export function auditLedger(recipe: Recipe, { records, damage, tornBytes }: Stor
 /**
  * Checks that all runs used the same order of the same data. The number of steps may change from run to run.
  *
- * @param hasLast - Whether the job's last generation is in the list, which damage to the file could prevent.
+ * @param isIntact - Whether the file is undamaged. Only then does the list surely end with the job's last generation.
  */
-function planFindings(plan: PositionPlan, generations: readonly GenerationHistory[], hasLast: boolean): Finding[] {
+function planFindings(plan: PositionPlan, generations: readonly GenerationHistory[], isIntact: boolean): Finding[] {
   const findings = generations.flatMap(({ run, generation, plan: entry }, index): Finding[] => {
-    const isLast = hasLast && index === generations.length - 1;
+    const isLast = isIntact && index === generations.length - 1;
     return Object.entries(plan).flatMap(([name, expected]): Finding[] => {
       const got = entry[name as keyof PositionPlan];
       if (isDeepStrictEqual(got, expected) || (name === 'totalSteps' && !isLast)) return [];
@@ -121,9 +122,9 @@ function expectedCoverage(
   recipe: Recipe,
   plan: PositionPlan,
   last: GenerationHistory,
-  numSkipped: number,
+  numSkippedPositions: number,
 ): ExpectedCoverage {
-  const end = plan.totalSteps * plan.globalBatch + numSkipped;
+  const end = plan.totalSteps * plan.globalBatch + numSkippedPositions;
   const { ended, endStep, endPosition } = last;
   if (ended === 'complete' && endStep >= plan.totalSteps) return { end, findings: [] };
   if (ended === 'complete' && recipe.validation.earlyStop !== null) return { end: endPosition, findings: [] };
@@ -162,7 +163,7 @@ function replacementFindings(plan: PositionPlan, { replaced, generations, surviv
     seen.add(key);
     const began = generations.find((entry) => entry.run === run && entry.generation === generation);
     // A replacement in a batch that was rolled back cannot be checked against a surviving step.
-    const wasTrainedThere = spanOf(surviving, image) !== undefined || wasRolledBack(image, began, generations);
+    const wasTrainedThere = survivingSpanOf(surviving, image) !== undefined || wasRolledBack(image, began, generations);
     if (wasTrainedThere && !isTwice) return [];
     const text = `${describePositions(plan, [position, position + 1])}: ${image.image} was replaced there ${isTwice ? 'twice' : 'by a generation that did not train it'}`;
     return [{ kind: isTwice ? 'duplicate' : 'foreign', text, positions: [position, position + 1] }];
@@ -170,7 +171,7 @@ function replacementFindings(plan: PositionPlan, { replaced, generations, surviv
 }
 
 /** Whether a skipped batch still counts, which it does unless a later generation tried it again. */
-function isSurviving(
+function isStillSkipped(
   surviving: readonly BatchSpan[],
   { run, generation, positions: [begin, end] }: RecordOf<'refused'>,
 ): boolean {
@@ -185,11 +186,14 @@ function isSurviving(
 }
 
 /** Returns the surviving span that contains a replaced image. */
-function spanOf(surviving: readonly BatchSpan[], image: RecordOf<'replaced'>): BatchSpan | undefined {
+function survivingSpanOf(surviving: readonly BatchSpan[], image: RecordOf<'replaced'>): BatchSpan | undefined {
   const { run, generation, position } = image;
   return surviving.find(
-    ({ run: r, generation: g, positions }) =>
-      r === run && g === generation && positions[0] <= position && position < positions[1],
+    (span) =>
+      span.run === run &&
+      span.generation === generation &&
+      span.positions[0] <= position &&
+      position < span.positions[1],
   );
 }
 

@@ -20,7 +20,7 @@ export interface StoredLedger {
 export const NO_CHAIN = '';
 
 const NEWLINE = 0x0a;
-const CHECKSUM = /^\{"chain":"([0-9a-f]{16})",/;
+const CHECKSUM_PREFIX = /^\{"chain":"([0-9a-f]{16})",/;
 const PREFIX_BYTES = '{"chain":"0123456789abcdef",'.length;
 
 /**
@@ -32,6 +32,7 @@ const PREFIX_BYTES = '{"chain":"0123456789abcdef",'.length;
 export function encodeRecord(chain: string, record: LedgerRecord): { readonly line: string; readonly chain: string } {
   const body = JSON.stringify(record);
   const next = checksum(chain, Buffer.from(body));
+  // The checksum becomes the object's first field, so the body loses its opening brace. `decodeLine` puts it back.
   return { line: `{"chain":"${next}",${body.slice(1)}\n`, chain: next };
 }
 
@@ -68,7 +69,7 @@ function decodeLine(
   if (line.length > MAX_RECORD_BYTES) {
     return { problem: `expected at most ${MAX_RECORD_BYTES} bytes, got ${line.length}` };
   }
-  const [, chain] = CHECKSUM.exec(line.toString('latin1', 0, PREFIX_BYTES)) ?? [];
+  const [, chain] = CHECKSUM_PREFIX.exec(line.toString('latin1', 0, PREFIX_BYTES)) ?? [];
   if (chain === undefined) return { problem: 'expected a line of JSON that begins with its checksum' };
   const body = Buffer.concat([Buffer.from('{'), line.subarray(PREFIX_BYTES)]);
   const expected = checksum(previousChain, body);

@@ -116,8 +116,8 @@ export function keepLedger(dependencies: LedgerKeeperDependencies): LedgerKeeper
         surviving.splice(0, surviving.length, ...withoutPositions(surviving, abandoned.positions).remaining);
       }
       current = { generation, globalBatch: plan.globalBatch, step, position, replaced: new Set() };
-      const [first, end] = abandoned?.steps ?? [0, 0];
-      onProgress(position, end - first);
+      const [firstLostStep, endOfLostSteps] = abandoned?.steps ?? [0, 0];
+      onProgress(position, endOfLostSteps - firstLostStep);
     },
     trained({ step, batch }) {
       if (current === null) return;
@@ -127,6 +127,7 @@ export function keepLedger(dependencies: LedgerKeeperDependencies): LedgerKeeper
       const steps: Range = [step, step + 1];
       const positions: Range = [begin, begin + current.globalBatch];
       const next: BatchSpan = { kind: 'trained', run, generation: current.generation, steps, positions };
+      // A step that directly follows the buffered ones extends their span. Any other starts a new record.
       const merged = buffered === null ? null : mergeSpans(buffered.span, next);
       if (merged === null) flushSteps();
       buffered = { span: merged ?? next, sinceMs: buffered?.sinceMs ?? nowMs() };
@@ -141,6 +142,7 @@ export function keepLedger(dependencies: LedgerKeeperDependencies): LedgerKeeper
       const { generation, globalBatch } = current;
       const positions: Range = [batch * globalBatch, (batch + 1) * globalBatch];
       write({ kind: 'refused', run, generation, step, positions, notFinite: notFiniteOf(refused) });
+      // A skipped batch uses up positions but no step, so its range of steps is empty.
       appendSpan(surviving, { kind: 'refused', run, generation, steps: [step, step], positions });
       current.position = positions[1];
       onProgress(current.position, 0);

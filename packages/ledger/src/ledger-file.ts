@@ -34,10 +34,10 @@ export function ledgerFile(
   /** The size of the complete records in the file. A write that a full disk cut short is overwritten from here. */
   let length = fileExists ? history.length : 0;
   let isFailing = false;
-  let isDirty = false;
+  let needsFsync = false;
   let isFolderSynced = false;
 
-  const attempt = (write: () => void): void => {
+  const tryOrWarn = (write: () => void): void => {
     try {
       write();
       isFailing = false;
@@ -52,7 +52,7 @@ export function ledgerFile(
   };
   const flush = (): void => {
     if (pending.length === 0) return;
-    isDirty = true;
+    needsFsync = true;
     file ??= openLedger(path, fileExists ? length : null);
     for (let written = 0; written < pending.length;) {
       written += writeSync(file, pending, written, pending.length - written, length + written);
@@ -63,14 +63,14 @@ export function ledgerFile(
   return {
     append(text) {
       pending = Buffer.concat([pending, Buffer.from(text)]);
-      attempt(flush);
+      tryOrWarn(flush);
     },
     sync() {
-      attempt(() => {
+      tryOrWarn(() => {
         flush();
-        if (!isDirty || file === null) return;
+        if (!needsFsync || file === null) return;
         fsyncSync(file);
-        isDirty = false;
+        needsFsync = false;
         if (!isFolderSynced) syncFolder(folder);
         isFolderSynced = true;
       });
@@ -78,7 +78,7 @@ export function ledgerFile(
     [Symbol.dispose]() {
       if (file === null) return;
       // This removes the remains of a write that was cut short.
-      attempt(() => ftruncateSync(file as number, length));
+      tryOrWarn(() => ftruncateSync(file as number, length));
       closeSync(file);
       file = null;
     },

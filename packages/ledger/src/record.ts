@@ -105,10 +105,10 @@ export function checkRecord(value: unknown): LedgerRecord | { readonly problem: 
 
 const nonNegative = z.int().min(0);
 const positive = z.int().min(1);
-const range = z
+const nonEmptyRange = z
   .tuple([nonNegative, nonNegative])
   .refine(([begin, end]) => begin < end, 'expected its begin before its end');
-const steps = z
+const possiblyEmptyRange = z
   .tuple([nonNegative, nonNegative])
   .refine(([begin, end]) => begin <= end, 'expected its end not before its begin');
 const origin = { run: positive, generation: positive };
@@ -136,15 +136,15 @@ const notFinite = z
   .max(2);
 
 const where = { step: nonNegative, position: nonNegative };
-const names = { image: z.string(), replacement: z.string(), reason: z.string() };
+const replacementFields = { image: z.string(), replacement: z.string(), reason: z.string() };
 
 const record: z.ZodType<LedgerRecord> = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('ledger'), format: z.literal(LEDGER_FORMAT) }),
   z.strictObject({ kind: z.literal('began'), ...origin, folder: z.string(), workers: positive, ...where, plan }),
-  z.strictObject({ kind: z.literal('abandoned'), ...origin, steps, positions: range }),
-  z.strictObject({ kind: z.literal('trained'), ...origin, steps: range, positions: range }),
-  z.strictObject({ kind: z.literal('refused'), ...origin, step: nonNegative, positions: range, notFinite }),
-  z.strictObject({ kind: z.literal('replaced'), ...origin, position: nonNegative, ...names }),
+  z.strictObject({ kind: z.literal('abandoned'), ...origin, steps: possiblyEmptyRange, positions: nonEmptyRange }),
+  z.strictObject({ kind: z.literal('trained'), ...origin, steps: nonEmptyRange, positions: nonEmptyRange }),
+  z.strictObject({ kind: z.literal('refused'), ...origin, step: nonNegative, positions: nonEmptyRange, notFinite }),
+  z.strictObject({ kind: z.literal('replaced'), ...origin, position: nonNegative, ...replacementFields }),
   z.strictObject({
     kind: z.literal('ended'),
     ...origin,

@@ -60,10 +60,11 @@ export function replay(records: readonly LedgerRecord[]): History {
 /** A record is out of `order`, or `foreign` if its samples do not belong to the generation that it names. */
 type Problem = Pick<Finding, 'kind' | 'text'> | null;
 
+/** Adds a record to `history`, and returns how it contradicts the earlier ones. So do the other `apply…` functions. */
 function applyRecord(history: MutableHistory, record: LedgerRecord): Problem {
   if (record.kind === 'ledger') return null;
   const current = history.generations.at(-1);
-  if (record.kind === 'began') return begin(history, current, record);
+  if (record.kind === 'began') return applyBegan(history, current, record);
   if (current === undefined) return orderProblem('expected a generation to begin first');
   if (record.run !== current.run || record.generation !== current.generation) {
     return { kind: 'foreign', text: `expected ${nameOf(current)}, got ${nameOf(record)}` };
@@ -76,12 +77,12 @@ function applyRecord(history: MutableHistory, record: LedgerRecord): Problem {
     case 'trained':
       return applyBatches(history, current, record);
     case 'abandoned':
-      return abandon(history, current, record);
+      return applyAbandoned(history, current, record);
     case 'replaced':
       history.replaced.push(record);
       return null;
     case 'ended':
-      return end(history, current, record);
+      return applyEnded(history, current, record);
   }
 }
 
@@ -94,7 +95,11 @@ function checkResumePosition({ generations, surviving }: MutableHistory): Proble
   return orderProblem(`${nameOf(latest)} resumed from position ${latest.position}, where the ledger reaches ${end}`);
 }
 
-function begin(history: MutableHistory, current: GenerationHistory | undefined, record: RecordOf<'began'>): Problem {
+function applyBegan(
+  history: MutableHistory,
+  current: GenerationHistory | undefined,
+  record: RecordOf<'began'>,
+): Problem {
   const { kind: _, ...began } = record;
   const { step: endStep, position: endPosition } = record;
   history.generations.push({ ...began, endStep, endPosition, abandoned: null, ended: null });
@@ -129,7 +134,7 @@ function applyBatches(
 }
 
 /** Applies a rollback. It must precede its generation's first batch, and name the steps that its positions had. */
-function abandon(history: MutableHistory, current: GenerationHistory, record: RecordOf<'abandoned'>): Problem {
+function applyAbandoned(history: MutableHistory, current: GenerationHistory, record: RecordOf<'abandoned'>): Problem {
   const { positions, steps } = record;
   const { remaining, removed } = withoutPositions(history.surviving, positions);
   const hasJustBegun = current.abandoned === null && current.endPosition === current.position;
@@ -144,13 +149,13 @@ function abandon(history: MutableHistory, current: GenerationHistory, record: Re
   }
   // A spread would overflow the stack for a file with very many spans.
   const firstStep = removed.reduce((first, span) => Math.min(first, span.steps[0]), Infinity);
-  const lastStep = removed.reduce((last, span) => Math.max(last, span.steps[1]), 0);
-  return steps[0] === firstStep && steps[1] === lastStep
+  const endStep = removed.reduce((last, span) => Math.max(last, span.steps[1]), 0);
+  return steps[0] === firstStep && steps[1] === endStep
     ? null
-    : orderProblem(`expected steps ${firstStep} to ${lastStep} at these positions, got ${steps[0]} to ${steps[1]}`);
+    : orderProblem(`expected steps ${firstStep} to ${endStep} at these positions, got ${steps[0]} to ${steps[1]}`);
 }
 
-function end({ replaced }: MutableHistory, current: GenerationHistory, record: RecordOf<'ended'>): Problem {
+function applyEnded({ replaced }: MutableHistory, current: GenerationHistory, record: RecordOf<'ended'>): Problem {
   current.ended = record.how;
   const numReplaced = replaced.filter(({ run }) => run === record.run).length;
   if (record.step !== current.endStep || record.position !== current.endPosition) {
