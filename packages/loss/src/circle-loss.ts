@@ -121,6 +121,7 @@ function circleExponents(parameters: CircleFive, detach: boolean): Exponents {
 /** `scale` is −γ for positives and γ for negatives. With `detach`, α is a constant in the gradient, as in Eq. 9 and 10. */
 function circleLogits<S extends tf.Tensor>(s: S, scale: number, optimum: number, delta: number, detach: boolean): S {
   return withGradient<S>([s], () => {
+    // relu(scale · (s − O)) is γα for either sign of `scale`, and the logit is γα · violation.
     const gammaAlpha = tf.relu(tf.sub(tf.mul(s, scale), scale * optimum));
     const violation = scale < 0 ? tf.sub(delta, s) : tf.sub(s, delta);
     return {
@@ -148,22 +149,28 @@ export function pairLevel(
     const { cosines_BR, nonzero_B } = batchCosines(embeddings_BD, stored);
     const masks = pairMasks(labels_B, nonzero_B, stored);
     const mined = minePairs(masks, cosines_BR, mining);
-    const positive_BR = exponents.positive(cosines_BR);
-    const negative_BR = exponents.negative(cosines_BR);
+    const positiveLogits_BR = exponents.positive(cosines_BR);
+    const negativeLogits_BR = exponents.negative(cosines_BR);
 
     const once_BR = reduction === 'pooled-triangle' ? upperTriangle(...cosines_BR.shape) : undefined;
     const kept = (mask_BR: tf.Tensor2D): tf.Tensor2D => (once_BR === undefined ? mask_BR : tf.mul(mask_BR, once_BR));
-    const positive_B = logSumExp(positive_BR, tf.sub(1, kept(mined.positive_BR)));
-    const negative_B = logSumExp(negative_BR, tf.sub(1, kept(mined.negative_BR)));
+    // The second argument of `logSumExp` marks the entries to leave out.
+    const positiveLogSum_B = logSumExp(positiveLogits_BR, tf.sub(1, kept(mined.positive_BR)));
+    const negativeLogSum_B = logSumExp(negativeLogits_BR, tf.sub(1, kept(mined.negative_BR)));
     const losses_B =
       reduction === 'anchor-mean'
-        ? softplus(tf.add(positive_B, negative_B))
+        ? softplus(tf.add(positiveLogSum_B, negativeLogSum_B))
         : // Every valid anchor gets the pooled loss, so that their mean equals it.
-          softplus(tf.add(overAnchors(positive_B), overAnchors(negative_B)));
+          softplus(tf.add(overAnchors(positiveLogSum_B), overAnchors(negativeLogSum_B)));
 
-    // The rest is a statistic: which negatives are separated from their anchor's hardest positive.
-    const hardest_B1 = tf.max(tf.sub(detached(positive_BR), tf.mul(tf.sub(1, masks.positive_BR), EXCLUDED)), 1, true);
-    const separated_BR = tf.less<tf.Tensor2D>(detached(negative_BR), tf.neg(hardest_B1));
+    // The rest is a statistic. A negative is separated if its logit plus that of the anchor's hardest positive is below
+    // 0. Subtracting the huge `EXCLUDED` keeps all but the positives out of the maximum.
+    const hardest_B1 = tf.max(
+      tf.sub(detached(positiveLogits_BR), tf.mul(tf.sub(1, masks.positive_BR), EXCLUDED)),
+      1,
+      true,
+    );
+    const separated_BR = tf.less<tf.Tensor2D>(detached(negativeLogits_BR), tf.neg(hardest_B1));
     return lossResult(
       tf.mul(losses_B, masks.valid_B),
       masks.valid_B,

@@ -57,7 +57,7 @@ function isTensor(value: unknown): value is Tensor {
   return typeof value === 'object' && value !== null && 'dataId' in value;
 }
 
-/** Checks the mask of nonzero (`directed`) embeddings. @throws LossInputError unless it has one float32 per label */
+/** Errors call this mask of nonzero embeddings `directed`. @throws LossInputError unless it has a float32 per label */
 export function checkNonzeroMask(loss: string, nonzero_B: Tensor1D, labels_B: Tensor1D): void {
   if (nonzero_B.rank !== 1 || nonzero_B.size !== labels_B.size || nonzero_B.dtype !== 'float32') {
     throw new LossInputError(

@@ -15,7 +15,7 @@ import { maxOverRanks, shardableLoss, sumOverRanks } from './shardable-loss.ts';
 export interface MarginSoftmaxDefinition {
   readonly name: string;
   readonly logits: 'cosine' | 'inner';
-  /** The functions `positive` and `negative` apply scale and margin to the target's logit and to the others. */
+  /** `positive` applies scale and margin to the target's logit and negates it. `negative` applies them to the rest. */
   readonly exponents: Exponents;
   /** Label smoothing, as in CrossEntropyLoss. It is valid only for plain softmax, without scale or margin. */
   readonly labelSmoothing?: number;
@@ -29,7 +29,7 @@ export interface MarginSoftmaxDefinition {
 export function marginSoftmax(definition: MarginSoftmaxDefinition): ShardableLoss {
   const { name, logits, weightsPerClass = 1 } = definition;
   return shardableLoss({ name, logits, weightsPerClass }, (logits_BM, labels_B, nonzero_B, shard) =>
-    evaluate(definition, mostSimilar(name, logits_BM, weightsPerClass), labels_B, nonzero_B, shard),
+    evaluate(definition, maxOverSubCenters(name, logits_BM, weightsPerClass), labels_B, nonzero_B, shard),
   );
 }
 
@@ -53,6 +53,7 @@ function evaluate(
 
   const localTarget_B = tf.sum<tf.Tensor1D>(tf.mul(logits_BC, oneHot_BC), 1);
   const negative_BC = exponents.negative(logits_BC);
+  // `logSumExp` leaves out the entries that its mask marks, which here are the targets.
   const local: Terms = { target_B: localTarget_B, negative_B: logSumExp(negative_BC, oneHot_BC) };
   const ranks = shard === undefined ? oneRank(local) : allRanks(local, tf.sum(oneHot_BC, 1), inRange_B, shard);
   const { target_B } = ranks;
@@ -78,13 +79,13 @@ function evaluate(
   const losses_B =
     labelSmoothing === 0
       ? unsmoothed_B
-      : // log Σ exp z − (1 − ε) z_y − ε mean z
+      : // log Σ exp z − (1 − ε) z_y − ε mean z = unsmoothed + ε (z_y − mean z)
         tf.add<tf.Tensor1D>(unsmoothed_B, tf.mul(tf.sub(target_B, tf.div(logitSum_B, numClasses)), labelSmoothing));
-  const others_B = tf.mul(tf.sub(detached(logitSum_B), detached(target_B)), used_B);
+  const nonTargetSum_B = tf.mul(tf.sub(detached(logitSum_B), detached(target_B)), used_B);
   const numPairs = tf.mul<tf.Scalar>(tf.sum(valid_B), numClasses - 1);
   return lossResult(tf.mul(losses_B, valid_B), valid_B, {
     positive: { sum: tf.sum(tf.mul(detached(target_B), used_B)), count: tf.sum(used_B) },
-    negative: { sum: tf.sum(others_B), count: numPairs },
+    negative: { sum: tf.sum(nonTargetSum_B), count: numPairs },
     pastBoundary: { sum: tf.sum(tf.mul(numSeparated_B, valid_B)), count: numPairs },
     zeroVectors: tf.sub(labels_B.shape[0], tf.sum(nonzero_B)),
     sample: sampleOfClasses(detached(logits_BC), detached(target_B), oneHot_BC, used_B),
@@ -92,7 +93,7 @@ function evaluate(
 }
 
 /** Reduces [B, C · K] to [B, C] by the maximum over each class's K sub-centers. Ties share the gradient. */
-function mostSimilar(loss: string, logits_BM: tf.Tensor2D, weightsPerClass: number): tf.Tensor2D {
+function maxOverSubCenters(loss: string, logits_BM: tf.Tensor2D, weightsPerClass: number): tf.Tensor2D {
   if (weightsPerClass === 1) return logits_BM;
   const [numSamples, numColumns] = logits_BM.shape;
   if (numColumns % weightsPerClass !== 0) {

@@ -64,7 +64,7 @@ const MIN_ANCHORS = 8;
 /**
  * Sums up a batch's statistics for the logs. `separated_BR` is true for negatives that already satisfy the loss's
  * margin, which `pastBoundary` counts. `sample` is for plots: the first rows of the cosines, and whether each pair is
- * positive (1), negative (−1) or neither (0). In its suffix `_RK`, R counts those rows and K the partners.
+ * positive (1), negative (−1) or neither (0). Only in its suffix `_RK` does R mean rows, and K partners.
  */
 export function pairTallies(
   masks: PairMasks,
@@ -74,12 +74,12 @@ export function pairTallies(
 ): Tallies {
   const { positive_BR, negative_BR, valid_B, numPositive_B, numNegative_B } = masks;
   const cosines = detached(cosines_BR);
-  const counted_BR = tf.mul(negative_BR, tf.expandDims(valid_B, 1));
+  const validNegative_BR = tf.mul(negative_BR, tf.expandDims(valid_B, 1));
   return {
     positive: { sum: tf.sum(tf.mul(cosines, positive_BR)), count: tf.sum(numPositive_B) },
     negative: { sum: tf.sum(tf.mul(cosines, negative_BR)), count: tf.sum(numNegative_B) },
     pastBoundary: {
-      sum: tf.sum(tf.mul(asFloat(separated_BR), counted_BR)),
+      sum: tf.sum(tf.mul(asFloat(separated_BR), validNegative_BR)),
       count: tf.sum(tf.mul(numNegative_B, valid_B)),
     },
     zeroVectors: tf.sub(nonzero_B.shape[0], tf.sum(nonzero_B)),

@@ -46,9 +46,9 @@ export function classHeadOfParts(head: ClassHead, parts: EmbeddingParts): ClassH
 export function pairLossOfParts(loss: PairLevelLoss, parts: EmbeddingParts): MemoryLoss {
   assertParts(parts);
   return pairLoss(loss.name, (embeddings_BD, labels_B, memory) => {
-    const stored = memory === undefined ? [] : splitEqually('memory', memory.embeddings_MD, parts);
+    const memoryParts = memory === undefined ? [] : splitEqually('memory', memory.embeddings_MD, parts);
     const results = splitEqually('embeddings', embeddings_BD, parts).map((part, index) => {
-      const embeddings_MD = stored[index];
+      const embeddings_MD = memoryParts[index];
       if (memory === undefined || embeddings_MD === undefined) return loss(part, labels_B);
       return (loss as MemoryLoss)(part, labels_B, { embeddings_MD, labels_M: memory.labels_M });
     });
@@ -70,11 +70,13 @@ export function splitEqually(argument: string, x_ND: tf.Tensor2D, { of, first = 
 export function splitBySizes(argument: string, x_ND: tf.Tensor2D, sizes: readonly number[]): tf.Tensor2D[] {
   const [numRows, dimension] = x_ND.shape;
   const sumOf = (some: readonly number[]): number => some.reduce((sum, size) => sum + size, 0);
-  const unit = dimension / sumOf(sizes);
-  if (!Number.isInteger(unit)) {
+  const columnsPerUnit = dimension / sumOf(sizes);
+  if (!Number.isInteger(columnsPerUnit)) {
     throw new LossInputError('parts', argument, `must have a multiple of ${sumOf(sizes)} dimensions, got ${dimension}`);
   }
-  return sizes.map((size, part) => tf.slice2d(x_ND, [0, unit * sumOf(sizes.slice(0, part))], [numRows, unit * size]));
+  return sizes.map((size, part) =>
+    tf.slice2d(x_ND, [0, columnsPerUnit * sumOf(sizes.slice(0, part))], [numRows, columnsPerUnit * size]),
+  );
 }
 
 /**

@@ -32,6 +32,7 @@ export function proxyNcaLoss(options: ProxyNcaOptions = {}): ShardableLoss {
   const { scale = 1 } = options;
   const name = 'proxy-nca';
   throwIfAny(name, positiveProblems({ scale }));
+  // −d² = 2 cos θ − 2, and the constant cancels, so the logits are the cosines times 2 · scale, with a margin of 0.
   return marginSoftmax({ name, logits: 'cosine', exponents: linearExponents(2 * scale, 0), includesTarget: false });
 }
 
@@ -81,6 +82,7 @@ function proxyAnchor(
   const positive_BC = tf.mul<tf.Tensor2D>(oneHot_BC, used_B1);
   const negative_BC = tf.mul<tf.Tensor2D>(tf.sub(1, oneHot_BC), used_B1);
 
+  // This is each proxy's log(1 + Σ exp) over the samples in the mask. `logSumExp` takes the mask of those to leave out.
   const overSamples = (exponents_BC: tf.Tensor2D, mask_BC: tf.Tensor2D): tf.Tensor1D =>
     softplus(logSumExp(tf.transpose(exponents_BC), tf.transpose(tf.sub<tf.Tensor2D>(1, mask_BC))));
   const positive_C = overSamples(tf.mul(tf.sub(logits_BC, margin), -alpha), positive_BC);
@@ -112,6 +114,7 @@ function proxyAnchor(
       tf.sum<tf.Tensor1D>(tf.mul(detached_BC, oneHot_BC), 1),
       oneHot_BC,
       used_B,
+      // Only the rank that holds a sample's class knows its target logit.
       tf.mul<tf.Tensor1D>(used_B, tf.sum(oneHot_BC, 1)),
     ),
   });

@@ -19,6 +19,7 @@ export function softmaxLoss(options: SoftmaxOptions = {}): ShardableLoss {
   const { labelSmoothing = 0 } = options;
   const fits = labelSmoothing >= 0 && labelSmoothing < 1;
   throwIfAny('softmax', fits ? [] : [`labelSmoothing must be from 0 to below 1, got ${String(labelSmoothing)}`]);
+  // `linearExponents` takes the scale γ and the margin m.
   return marginSoftmax({ name: 'softmax', logits: 'inner', exponents: linearExponents(1, 0), labelSmoothing });
 }
 
@@ -36,7 +37,7 @@ export interface NormFaceOptions {
  */
 export function normFaceLoss(options: NormFaceOptions = {}): ShardableLoss {
   const { gamma = 64 } = options;
-  checkMargin('norm-face', gamma, 0);
+  checkScaleAndMargin('norm-face', gamma, 0);
   return marginSoftmax({ name: 'norm-face', logits: 'cosine', exponents: linearExponents(gamma, 0) });
 }
 
@@ -56,7 +57,7 @@ export interface MarginOptions {
  */
 export function amSoftmaxLoss(options: MarginOptions = {}): ShardableLoss {
   const { gamma = 64, margin = 0.35 } = options;
-  checkMargin('am-softmax', gamma, margin);
+  checkScaleAndMargin('am-softmax', gamma, margin);
   return marginSoftmax({ name: 'am-softmax', logits: 'cosine', exponents: linearExponents(gamma, margin) });
 }
 
@@ -96,10 +97,10 @@ export function subCenterArcFaceLoss(options: SubCenterOptions = {}): ShardableL
 }
 
 function checkAngular(loss: string, gamma: number, margin: number): void {
-  checkMargin(loss, gamma, margin);
+  checkScaleAndMargin(loss, gamma, margin);
   throwIfAny(loss, margin < 0 || margin > Math.PI / 2 ? [`margin must be from 0 to π/2 radians, got ${margin}`] : []);
 }
 
-function checkMargin(loss: string, gamma: number, margin: number): void {
+function checkScaleAndMargin(loss: string, gamma: number, margin: number): void {
   throwIfAny(loss, [...positiveProblems({ gamma }), ...numberProblems({ margin })]);
 }
