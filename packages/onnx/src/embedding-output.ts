@@ -4,7 +4,7 @@ import { numElements } from '@circlet/common/values';
 import { dependentsOf, nodesFor, type OnnxGraph, type OnnxNode, producersOf } from './graph.ts';
 import type { Plan } from './plan.ts';
 
-/** These ops may follow a classifier's last product. */
+/** These ops may lie between a classifier's linear layer and the graph's output. */
 const PASSING_OPS = /^(Add|Cast|Dropout|Flatten|Identity|LogSoftmax|Reshape|Sigmoid|Softmax|Squeeze)$/;
 const CLASSIFIER_NAME = /classif|logits|predictions/i;
 const EMBEDDING_NAME = /embed|feat|pooler/i;
@@ -18,14 +18,22 @@ const FEATURE_MULTIPLE = 16;
 export function defaultOutput(graph: OnnxGraph, { types }: Plan): string {
   // An output with one number for each image is a norm or a quality score, as AdaFace and MagFace return.
   const widthOf = (name: string): number => numElements(types.get(name)?.shape.slice(1) ?? []);
-  const wide = graph.outputs.filter((name) => widthOf(name) > 1 && types.get(name)?.dtype === 'float32');
+  const candidates = graph.outputs.filter((name) => widthOf(name) > 1 && types.get(name)?.dtype === 'float32');
   // An output with only a few numbers more likely holds attributes or visibility scores, so it is sorted last.
   const isNarrow = (name: string): number => Number(widthOf(name) < FEATURE_MULTIPLE);
-  const matrices = wide.filter((name) => types.get(name)?.shape.length === 2).sort((a, b) => isNarrow(a) - isNarrow(b));
+  const matrices = candidates
+    .filter((name) => types.get(name)?.shape.length === 2)
+    .sort((a, b) => isNarrow(a) - isNarrow(b));
   const named = (pattern: RegExp): string | undefined => matrices.find((name) => pattern.test(name));
   const unlikeScores = matrices.find((name) => !CLASSIFIER_NAME.test(name));
   const output =
-    named(/image_embed/i) ?? named(EMBEDDING_NAME) ?? unlikeScores ?? matrices[0] ?? wide[0] ?? graph.outputs[0] ?? '';
+    named(/image_embed/i) ??
+    named(EMBEDDING_NAME) ??
+    unlikeScores ??
+    matrices[0] ??
+    candidates[0] ??
+    graph.outputs[0] ??
+    '';
   if (types.get(output)?.shape.length !== 2 || EMBEDDING_NAME.test(output)) return output;
   return beforeClassifier(graph, output, types.get(output)?.shape[1] ?? 0);
 }
@@ -100,7 +108,8 @@ export function poolingNodes(
   if (shape.length === 2) return [];
   if (shape.length === 4) {
     const [height = 1, width = 1] = imageSize;
-    // Of the axes [N, a, b, c], the spatial pair is the one whose aspect ratio is closer to the image's.
+    // Of the axes [N, a, b, c], the spatial pair is the one whose aspect ratio is closer to the image's. In NHWC,
+    // the channels c must also outnumber the columns b.
     const distortion = (rows: number, columns: number): number =>
       Math.abs(Math.log((rows * width) / (columns * height)));
     const isChannelsLast = b * c > 1 && distortion(a, b) < distortion(b, c) && c > b;
@@ -111,6 +120,7 @@ export function poolingNodes(
       `the tensor ${readable(output, 200)} has the shape [${shape.join(', ')}]. Choose features [N, D], tokens [N, T, D] or maps [N, C, H, W]`,
     ]);
   }
+  // The tensor is [N, a, b]: features [N, D, 1] if b is 1, and otherwise tokens [N, T, D].
   if (b === 1) return chain(output, [['Flatten']]);
   const activations = dependentsOf(steps, [input]);
   // A class token does not depend on the image, and is concatenated in front of tokens that do.

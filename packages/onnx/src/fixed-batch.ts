@@ -45,7 +45,7 @@ export function withBatchSize(plan: Plan, input: string, output: string, batch: 
    */
   function rewritings(step: Step, source: string, from: BatchAxis): { step: Step; to?: BatchAxis }[] {
     const [result = ''] = step.outputs;
-    if (RESHAPES.includes(step.opType) || gathersAll(plan, step)) {
+    if (RESHAPES.includes(step.opType) || isGatherThatOnlyReshapes(plan, step)) {
       const numBefore = numElements(shapeOf(source).slice(0, from.axis)) * from.numBefore;
       return placesOfBatch(shapeOf(result), numBefore, fileBatch).map((to) => {
         const op: Op = { run: ([x]) => reshape(x, rebatchedShape(result, to.axis)) };
@@ -53,27 +53,28 @@ export function withBatchSize(plan: Plan, input: string, output: string, batch: 
       });
     }
     const op = opOf(step) as Op;
-    const fromEnd = from.axis - shapeOf(source).length;
+    const batchFromEnd = from.axis - shapeOf(source).length;
     if (step.opType === 'Expand') {
-      const shape = integers(rebatchedShape(result, shapeOf(result).length + fromEnd));
+      const shape = integers(rebatchedShape(result, shapeOf(result).length + batchFromEnd));
       return [{ step: { ...step, op: { run: ([x], node) => op.run([x, shape], node) } } }];
     }
-    // An operand that no image affects, such as a class token, was expanded to the file's batch.
+    // An operand that no image affects, such as a class token, may have been expanded to the file's batch, and is then
+    // repeated for the new one. A size of 1 broadcasts anyway, except in Concat. MatMul broadcasts only leading axes.
     const size = shapeOf(source)[from.axis];
     const canBroadcast =
-      step.opType === 'MatMul' ? fromEnd < -2 : op.constantInputs === undefined && !BATCH_FIRST.test(step.opType);
+      step.opType === 'MatMul' ? batchFromEnd < -2 : op.constantInputs === undefined && !BATCH_FIRST.test(step.opType);
     const isExpanded = (name = ''): boolean =>
-      !batchAxes.has(name) && shapeOf(name).at(fromEnd) === size && (size !== 1 || step.opType === 'Concat');
+      !batchAxes.has(name) && shapeOf(name).at(batchFromEnd) === size && (size !== 1 || step.opType === 'Concat');
     if (!canBroadcast || from.numBefore > 1 || !step.inputs.some(isExpanded)) return [{ step }];
     const repeat = (x: Value | undefined, index: number): Value | undefined =>
-      x && isExpanded(step.inputs[index]) ? repeated(x, fromEnd, fileBatch, batch) : x;
+      x && isExpanded(step.inputs[index]) ? repeated(x, batchFromEnd, fileBatch, batch) : x;
     return [
       { step: { ...step, op: { run: (inputs, node) => op.run(inputs.map(repeat) as unknown as Inputs, node) } } },
     ];
   }
 
   /** Runs a step on shapes, and records its outputs if each has the batch on exactly one axis. */
-  function fits(step: Step, source: string, from: BatchAxis, to?: BatchAxis): boolean {
+  function recordIfFits(step: Step, source: string, from: BatchAxis, to?: BatchAxis): boolean {
     const rank = shapeOf(source).length;
     if (BATCH_FIRST.test(step.opType) && from.axis !== 0) return false;
     if (ALONG_AXIS.test(step.opType) && (attribute(step, 'axis', -1) + rank) % rank === from.axis) return false;
@@ -101,23 +102,26 @@ export function withBatchSize(plan: Plan, input: string, output: string, batch: 
   // step. When a step has no candidate left, the step before it is undone and tries its next one.
   const steps: Step[] = [];
   const numTried: number[] = [];
-  for (let budget = MAX_PASSES * plan.steps.length; steps.length < plan.steps.length; budget -= 1) {
+  for (let numVisitsLeft = MAX_PASSES * plan.steps.length; steps.length < plan.steps.length; numVisitsLeft -= 1) {
     const index = steps.length;
     const step = plan.steps[index] as Step;
     const source = step.inputs.find((name) => batchAxes.has(name)) ?? '';
     const from = batchAxes.get(source);
     const tried = numTried[index] ?? 0;
     const next = (from === undefined ? [{ step }] : rewritings(step, source, from))[tried];
-    if (budget === 0 || (next === undefined && index === 0)) return null;
+    if (numVisitsLeft === 0 || (next === undefined && index === 0)) return null;
     numTried[index] = next === undefined ? 0 : tried + 1;
     if (next === undefined) steps.pop();
-    else if (from === undefined || fits(next.step, source, from, next.to)) steps.push(next.step);
+    else if (from === undefined || recordIfFits(next.step, source, from, next.to)) steps.push(next.step);
   }
   return { ...plan, steps, types };
 }
 
 /** PyTorch exports `as_strided`, which follows some poolings, as a Gather of all values in their order. */
-function gathersAll({ constants, types }: Plan, { opType, inputs: [x = '', indicesName = ''] }: Step): boolean {
+function isGatherThatOnlyReshapes(
+  { constants, types }: Plan,
+  { opType, inputs: [x = '', indicesName = ''] }: Step,
+): boolean {
   const indices = opType === 'Gather' ? constants.get(indicesName) : undefined;
   if (indices === undefined || types.get(x)?.shape.join() !== String(numElements(indices.shape))) return false;
   return numbersOf(indices).every((index, position) => index === position);

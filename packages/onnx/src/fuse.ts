@@ -23,6 +23,7 @@ export function fuse(plan: Plan, input: string, output: string): Plan {
     rewrite(keepResidualInFp32),
     keepOnlyClassToken,
   ];
+  // After each pass, `nodesFor` drops the steps that the output no longer needs.
   return passes.reduce((last, pass) => ({ ...last, steps: nodesFor(pass(last, input), [output]) }), plan);
 }
 
@@ -45,7 +46,7 @@ type Rule = (step: Step, match: Match) => readonly Step[] | undefined;
 
 function rewrite(...rules: readonly Rule[]): (plan: Plan, input: string) => Step[] {
   return ({ steps, types, constants }, input) => {
-    const current = new Map(steps.map((step) => [step.outputs[0], step]));
+    const stepByOutput = new Map(steps.map((step) => [step.outputs[0], step]));
     const consumers = consumersOf(steps);
     const activations = dependentsOf(steps, [input]);
     const match: Match = {
@@ -58,7 +59,7 @@ function rewrite(...rules: readonly Rule[]): (plan: Plan, input: string) => Step
       isActivation: (name = '') => activations.has(name),
       readers: (name = '') => consumers.get(name) ?? [],
       producer(name, ...opTypes) {
-        const step = current.get(name);
+        const step = stepByOutput.get(name);
         return opTypes.includes(step?.opType ?? '') ? step : undefined;
       },
       soleProducer: (name, ...opTypes) =>
@@ -66,14 +67,14 @@ function rewrite(...rules: readonly Rule[]): (plan: Plan, input: string) => Step
     };
     for (const step of steps) {
       for (const rule of rules)
-        rule(step, match)?.forEach((replacement) => current.set(replacement.outputs[0], replacement));
+        rule(step, match)?.forEach((replacement) => stepByOutput.set(replacement.outputs[0], replacement));
     }
-    return [...current.values()];
+    return [...stepByOutput.values()];
   };
 }
 
 /** Returns both orders of the operands of an `Add` or a `Mul`, or none for another op. */
-function operandsOf(step: Step | undefined, opType: string): [string, string][] {
+function operandOrders(step: Step | undefined, opType: string): [string, string][] {
   const [a = '', b = ''] = step?.inputs ?? [];
   return step?.opType === opType ? [[a, b], [b, a]] : []; // prettier-ignore
 }
@@ -134,20 +135,22 @@ const fuseLayerNorm: Rule = (step, match) => {
     return mean?.x === x ? mean : undefined;
   };
   // The formula is matched from its last op backwards. A part that does not match leaves its variables undefined.
-  for (const [scaled, offset] of operandsOf(step, 'Add')) {
-    for (const [normalised, scale] of operandsOf(match.soleProducer(scaled, 'Mul'), 'Mul')) {
+  for (const [scaled, offset] of operandOrders(step, 'Add')) {
+    for (const [normalised, scale] of operandOrders(match.soleProducer(scaled, 'Mul'), 'Mul')) {
       const [numerator, std] = match.soleProducer(normalised, 'Div')?.inputs ?? [];
       const [variance, epsilonName] = match.producer(match.producer(std, 'Sqrt')?.inputs[0], 'Add')?.inputs ?? [];
       const centering = centeringOf(numerator);
-      const squares = meanOf(variance);
+      const meanSquare = meanOf(variance);
       const epsilon = match.scalar(epsilonName);
-      const square = match.producer(squares?.x, 'Pow', 'Mul');
+      const square = match.producer(meanSquare?.x, 'Pow', 'Mul');
       const [base, other] = square?.inputs ?? [];
       const isSquare = square?.opType === 'Pow' ? match.scalar(other) === 2 : base === other;
-      if (centering === undefined || epsilon === undefined || !isSquare || squares?.axis !== centering.axis) continue;
+      if (centering === undefined || epsilon === undefined || !isSquare || meanSquare?.axis !== centering.axis)
+        continue;
       const { x, axis } = centering;
       if (centeringOf(base)?.x !== x || centeringOf(base)?.axis !== axis) continue;
       if (!liesAlong(match, scale, x, axis) || !liesAlong(match, offset, x, axis)) continue;
+      // `mapRows` views the input as a matrix [M, D], with the normalized axis as its D columns.
       const run: Op['run'] = ([input, gain, bias]) =>
         mapRows(input, (x_MD) => layerNorm(x_MD, vectorOf(gain), vectorOf(bias), epsilon), input.shape.length + axis);
       return [{ ...step, opType: 'LayerNormalization', inputs: [x, scale, offset], attributes: { axis }, op: { run } }];
@@ -163,7 +166,7 @@ const LINEAR: Op = {
 };
 
 const fuseLinear: Rule = (step, match) => {
-  for (const [product, bias] of operandsOf(step, 'Add')) {
+  for (const [product, bias] of operandOrders(step, 'Add')) {
     const inputs = match.soleProducer(product, 'MatMul')?.inputs ?? [];
     if (match.shapeOf(inputs[1]).length !== 2 || !liesAlong(match, bias, product, -1)) continue;
     return [{ ...step, opType: 'Linear', inputs: [...inputs, bias], op: LINEAR }];
@@ -173,7 +176,7 @@ const fuseLinear: Rule = (step, match) => {
 
 /** Moves LayerScale, and the scale of attention, to the weights of a linear layer, which are smaller than its result. */
 const scaleLinear: Rule = (step, match) => {
-  for (const [x, scale] of operandsOf(step, 'Mul')) {
+  for (const [x, scale] of operandOrders(step, 'Mul')) {
     if (match.shapeOf(x).length < match.shapeOf(scale).length) continue;
     // A scalar factor commutes with these ops, so the search for the linear layer continues through them.
     const isScalar = match.scalar(scale) !== undefined;
@@ -184,6 +187,7 @@ const scaleLinear: Rule = (step, match) => {
     // A layer with a fourth input has a scale already.
     if (source?.inputs.length !== 3) continue;
     const inputs = [...source.inputs, scale];
+    // The linear layer takes the scale. The Mul then becomes an identity, or for a vector the layer takes its place.
     if (isScalar) return [{ ...source, inputs }, identity(step, x)];
     if (liesAlong(match, scale, x, -1)) return [{ ...source, inputs, outputs: step.outputs }];
   }
@@ -203,15 +207,15 @@ const dropNanGuard: Rule = (step, match) => {
 const fuseConvBatchNorm: Rule = (norm, match) => {
   const conv = norm.opType === 'BatchNormalization' ? match.soleProducer(norm.inputs[0], 'Conv') : undefined;
   if (conv === undefined || conv.op !== undefined) return undefined;
-  const run: Op['run'] = ([x, filter, bias, ...statistics], call) => {
+  const run: Op['run'] = ([x, filter, bias, ...normTensors], call) => {
     const convolve = (...inputs: Inputs): Value => opOf(conv)?.run(inputs, { ...call, ...conv }) as Value;
     if (call.mode.training) {
-      return opOf(norm)?.run([convolve(x, filter, bias), ...statistics] as unknown as Inputs, {
+      return opOf(norm)?.run([convolve(x, filter, bias), ...normTensors] as unknown as Inputs, {
         ...call,
         ...norm,
       }) as Value;
     }
-    const [scale_O, offset_O, mean_O, variance_O] = statistics.map(vectorOf) as [
+    const [scale_O, offset_O, mean_O, variance_O] = normTensors.map(vectorOf) as [
       tf.Tensor,
       tf.Tensor,
       tf.Tensor,
@@ -240,7 +244,7 @@ function keepOnlyClassToken({ steps, types, constants }: Plan): Step[] {
   const consumers = consumersOf(steps);
   const firstTokenOnly = new Set<Step>();
   const tokenInputs = (step: Step): readonly string[] => step.inputs.slice(0, step.opType === 'Add' ? 2 : 1);
-  const readsFirstToken = (step: Step): boolean => {
+  const gathersFirstToken = (step: Step): boolean => {
     const index = step.opType === 'Gather' ? constants.get(step.inputs[1] ?? '') : undefined;
     return index !== undefined && attribute(step, 'axis', 0) === 1 && numbersOf(index).join() === '0';
   };
@@ -251,9 +255,9 @@ function keepOnlyClassToken({ steps, types, constants }: Plan): Step[] {
       /^(Add|Gelu|Identity|Linear|LayerNormalization|Swish)$/.test(step.opType) &&
       [-1, 2].includes(attribute(step, 'axis', -1)) &&
       tokenInputs(step).every((name) => shapeOf(name).length === 3 && shapeOf(name)[1] === shapeOf(output)[1]);
-    const readsOneToken = (reader: Step): boolean =>
-      readsFirstToken(reader) || (firstTokenOnly.has(reader) && tokenInputs(reader).includes(output));
-    if (isTokenWise && consumers.get(output)?.every(readsOneToken)) firstTokenOnly.add(step);
+    const needsOnlyFirstToken = (reader: Step): boolean =>
+      gathersFirstToken(reader) || (firstTokenOnly.has(reader) && tokenInputs(reader).includes(output));
+    if (isTokenWise && consumers.get(output)?.every(needsOnlyFirstToken)) firstTokenOnly.add(step);
   }
   return steps.map((step) => {
     if (!firstTokenOnly.has(step)) return step;

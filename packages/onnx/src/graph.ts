@@ -1,6 +1,6 @@
 // An ONNX graph as plain data. `format/` decodes it from a file.
 
-/** A constant of more values becomes a frozen parameter. */
+/** A constant with more values than this is stored with the weights, as a frozen parameter, and not in the graph. */
 export const MAX_GRAPH_CONSTANT_VALUES = 4096;
 
 /** Every floating-point type is read as float32. Every integer type is read as int32, and saturates at its limits. */
@@ -30,6 +30,7 @@ export interface OnnxGraph {
   readonly opset: number;
   /** Each node comes after the nodes whose outputs it reads. */
   readonly nodes: readonly OnnxNode[];
+  /** The stored tensors: weights, buffers and constants. */
   readonly initializers: ReadonlyMap<string, OnnxTensor>;
   /** The inputs that are not initializers. A dynamic axis has the size null. */
   readonly inputs: readonly {
@@ -50,14 +51,13 @@ export function subgraphsOf({ attributes }: OnnxNode): OnnxGraph[] {
 /** Returns the nodes that the given tensors depend on, in order. */
 export function nodesFor(nodes: readonly OnnxNode[], outputs: readonly string[]): OnnxNode[] {
   const needed = new Set(outputs);
-  return nodes
-    .toReversed()
-    .filter((node) => {
-      const isNeeded = node.outputs.some((name) => name !== '' && needed.has(name));
-      if (isNeeded) readsOf(node).forEach((name) => needed.add(name));
-      return isNeeded;
-    })
-    .reverse();
+  const kept: OnnxNode[] = [];
+  for (const node of nodes.toReversed()) {
+    if (!node.outputs.some((name) => name !== '' && needed.has(name))) continue;
+    readsOf(node).forEach((name) => needed.add(name));
+    kept.push(node);
+  }
+  return kept.reverse();
 }
 
 /** Returns the nodes that read each tensor. */

@@ -83,15 +83,19 @@ function whiteOf([mean, std]: Scaling): InputRange['white'] | null {
 function scalingsOfFirstLayers(graph: OnnxGraph): { scalings: Scaling[]; constants: string[] } {
   const producers = producersOf(graph.nodes);
   const constants: string[] = [];
-  /** Returns the mean of a constant with one value for all channels or one for each, and NaN for any other tensor. */
-  const numberOf = (name = '', usedConstants = constants, depth = 0): number => {
+  /**
+   * Returns the mean of a constant with one value for all channels or one for each, and NaN for any other tensor.
+   * It appends the names of the tensors that it reads to `usedConstants`.
+   */
+  const constantMean = (name = '', usedConstants = constants, depth = 0): number => {
     const node = depth < MAX_CONSTANT_DEPTH ? producers.get(name) : undefined;
     const compute = CONSTANT_OPS.get(node?.opType ?? '');
     if (node !== undefined && compute !== undefined) {
-      const [a = NaN, b = NaN] = node.inputs.slice(0, 2).map((input) => numberOf(input, usedConstants, depth + 1));
+      const [a = NaN, b = NaN] = node.inputs.slice(0, 2).map((input) => constantMean(input, usedConstants, depth + 1));
       return compute(a, b);
     }
-    if (node !== undefined && KEEPS_RANGE.test(node.opType)) return numberOf(node.inputs[0], usedConstants, depth + 1);
+    if (node !== undefined && KEEPS_RANGE.test(node.opType))
+      return constantMean(node.inputs[0], usedConstants, depth + 1);
     const { value, value_float: single } =
       node?.opType === 'Constant' ? node.attributes : ({} as OnnxNode['attributes']);
     const values = (graph.initializers.get(name) ?? (value as OnnxTensor | undefined))?.values ?? [Number(single)];
@@ -107,14 +111,15 @@ function scalingsOfFirstLayers(graph: OnnxGraph): { scalings: Scaling[]; constan
   // These tensors still hold scaled pixels. The graph's input starts with mean 0 and std 1.
   const pixels = new Map<string, Scaling>([[graph.inputs[0]?.name ?? '', [0, 1]]]);
   /** Returns the scaling of a node's outputs, or null if they are no longer pixels. */
-  const follow = ({ opType, inputs }: OnnxNode, inputScalings: readonly Scaling[]): Scaling | null => {
+  const scalingAfter = ({ opType, inputs }: OnnxNode, inputScalings: readonly Scaling[]): Scaling | null => {
     const arePixelsFirst = pixels.has(inputs[0] ?? '');
     if (KEEPS_RANGE.test(opType) && arePixelsFirst) return inputScalings[0] as Scaling;
     if (opType === 'Concat' && inputScalings.length === inputs.length) return averageOf(inputScalings);
     const isArithmetic = /^(Add|Mul)$/.test(opType) || (/^(Sub|Div)$/.test(opType) && arePixelsFirst);
-    const operand = isArithmetic && inputScalings.length === 1 ? numberOf(inputs[arePixelsFirst ? 1 : 0]) : NaN;
+    const operand = isArithmetic && inputScalings.length === 1 ? constantMean(inputs[arePixelsFirst ? 1 : 0]) : NaN;
     if (!Number.isFinite(operand)) return null;
     const [mean, std] = inputScalings[0] as Scaling;
+    // (x − mean) / std − c = (x − (mean + c · std)) / std.
     if (opType === 'Add' || opType === 'Sub') return [mean + (opType === 'Sub' ? operand : -operand) * std, std];
     return [mean, opType === 'Div' ? std * operand : std / operand];
   };
@@ -123,13 +128,14 @@ function scalingsOfFirstLayers(graph: OnnxGraph): { scalings: Scaling[]; constan
   for (const node of graph.nodes) {
     const inputScalings = node.inputs.map((name) => pixels.get(name)).filter((scaling) => scaling !== undefined);
     if (inputScalings.length === 0 || node.opType === 'Shape') continue;
-    const next = follow(node, inputScalings);
+    const next = scalingAfter(node, inputScalings);
     if (next !== null) node.outputs.forEach((name) => pixels.set(name, next));
     else if (node.opType !== 'BatchNormalization') scalings.push(...inputScalings);
     else {
       // MXNet's networks begin with a batch norm. Its running statistics (inputs 3 and 4) are those of the pixels.
       const [mean, std] = inputScalings[0] as Scaling;
-      const [shift, variance] = [numberOf(node.inputs[3], []), numberOf(node.inputs[4], [])];
+      // They belong to the layer, so a throwaway list keeps them out of `constants`.
+      const [shift, variance] = [constantMean(node.inputs[3], []), constantMean(node.inputs[4], [])];
       scalings.push(Number.isFinite(shift + variance) ? [mean + shift * std, std * Math.sqrt(variance)] : [mean, std]);
     }
   }

@@ -45,7 +45,7 @@ export function planGraph(
   const steps: Step[] = [];
   const constants = new Map<string, Value>();
   const types = new Map(variables);
-  let numFolded = 0;
+  let numFoldedValues = 0;
   const addConstant = (name: string, value: Value): void => {
     constants.set(name, value);
     types.set(name, value);
@@ -81,10 +81,12 @@ export function planGraph(
     onShapeBackend(isFolded, () => {
       runStep(node, opset, EVALUATION, 0, (name) => standIn({ constants, types }, name)).forEach((value, index) => {
         const name = node.outputs[index] ?? '';
-        if (isFolded) numFolded += numElements(value.shape);
-        if (numFolded > MAX_FOLDED_VALUES) throw nodeError(node, 'the constants that the graph computes are too large');
+        if (isFolded) numFoldedValues += numElements(value.shape);
+        if (numFoldedValues > MAX_FOLDED_VALUES)
+          throw nodeError(node, 'the constants that the graph computes are too large');
+        // An op such as Shape returns a constant even for an input that is not constant.
         if (isConstant(value)) addConstant(name, value);
-        else if (isFolded) addConstant(name, valueOf(read(value)));
+        else if (isFolded) addConstant(name, valueOf(toConstant(value)));
         else types.set(name, { shape: value.shape, dtype: value.dtype });
       });
     });
@@ -111,7 +113,7 @@ export function standIn({ constants, types }: Pick<Plan, 'constants' | 'types'>,
   return constants.get(name) ?? (type && valueOf(placeholder(type.shape, type.dtype)));
 }
 
-function read(value: Value): OnnxTensor {
+function toConstant(value: Value): OnnxTensor {
   return { dtype: value.dtype, shape: value.shape, values: tensorOf(value).dataSync() };
 }
 
@@ -119,7 +121,7 @@ export function opOf({ op, opType }: Step): Op | undefined {
   return op ?? (Object.hasOwn(OPS, opType) ? OPS[opType] : undefined);
 }
 
-/** Runs one node, and returns its outputs. */
+/** Runs one node, and returns its outputs. `index` is its position in the plan, which only seeds dropout. */
 export function runStep(
   step: Step,
   opset: number,

@@ -95,6 +95,7 @@ function withShapeRule(kernel: tf.KernelFunc, name: string, rule: ShapeRule): tf
     const shapes = inputs.map(({ shape }) => shape) as [number[], number[]];
     const shape = [...rule(shapes, (call.attrs ?? {}) as Attributes)];
     const size = numElements(shape);
+    // Each output value takes about as many multiplications as the second operand has values for each output channel.
     const products = /Conv2|MatMul/i.test(name) ? (size * numElements(shapes[1])) / (shapes[1].at(-1) ?? 1) : 0;
     const isTooLarge = size > MAX_CONSTANT_VALUES || products > MAX_FOLDED_PRODUCTS;
     // A kernel without inputs, such as Fill, always runs, because no input tells its result's type.
@@ -111,7 +112,8 @@ function withShapeRule(kernel: tf.KernelFunc, name: string, rule: ShapeRule): tf
 export function placeholder(shape: readonly number[], dtype: tf.DataType): tf.Tensor {
   const size = numElements(shape);
   if (size > MAX_ACTIVATION_VALUES) throw new Error(`a tensor of shape [${shape.join(', ')}] is too large`);
-  if (zeros.byteLength < 4 * size) zeros = new ArrayBuffer(4 * size);
+  const numBytes = Float32Array.BYTES_PER_ELEMENT * size;
+  if (zeros.byteLength < numBytes) zeros = new ArrayBuffer(numBytes);
   const Values = dtype === 'float32' ? Float32Array : dtype === 'int32' ? Int32Array : Uint8Array;
   return tf.engine().makeTensor(new Values(zeros, 0, size), [...shape], dtype);
 }
@@ -159,7 +161,7 @@ const split: tf.KernelFunc = ({ inputs, attrs }) => {
 };
 
 function register(): void {
-  // On its first use, the backend would advise installing tfjs-node.
+  // On its first use, the backend would advise installing tfjs-node. The priority −1 ranks it below all others.
   tf.registerBackend(BACKEND, () => Object.assign(new MathBackendCPU(), { firstUse: false }), -1);
   for (const { kernelName, kernelFunc } of tf.getKernelsForBackend('cpu')) {
     const rule = SHAPE_RULES[kernelName];

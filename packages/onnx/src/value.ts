@@ -45,6 +45,7 @@ export function numbersOf({ stored, order }: Value): number[] {
   if (stored instanceof tf.Tensor) {
     throw new Error('an input that must be a constant depends on the image or on a trained weight');
   }
+  // The inverse permutation restores ONNX's order.
   const axes = order.map((_, axis) => order.indexOf(axis));
   return Array.from(transposed(stored, axes).values);
 }
@@ -57,6 +58,7 @@ export function tensorOf(value: Value, order: AxisOrder = identityOrder(value.sh
   const { stored } = value;
   const numAdded = order.length - value.shape.length;
   const shape = order.map((axis) => value.shape[axis - numAdded] ?? 1);
+  // This permutation takes the stored axes to the wanted order. The added axes, of size 1, come from the reshape.
   const axes = order.filter((axis) => axis >= numAdded).map((axis) => value.order.indexOf(axis - numAdded));
   if (!(stored instanceof tf.Tensor)) return constantTensor({ ...transposed(stored, axes), shape });
   const moved = movesValues(stored.shape, axes) ? tf.transpose(stored, axes) : stored;
@@ -66,14 +68,17 @@ export function tensorOf(value: Value, order: AxisOrder = identityOrder(value.sh
 /** Returns the operands of an elementwise op or a concatenation as tensors in one order, which is that of the largest. */
 export function aligned(values: readonly Value[]): { readonly tensors: tf.Tensor[]; readonly order: AxisOrder } {
   const rank = Math.max(...values.map(({ shape }) => shape.length));
-  const weight = (value: Value): number => (isConstant(value) ? 0 : numElements(value.shape));
+  const transposeCost = (value: Value): number => (isConstant(value) ? 0 : numElements(value.shape));
   const { order } = values
     .filter(({ shape }) => shape.length === rank)
-    .reduce((largest, value) => (weight(value) > weight(largest) ? value : largest));
+    .reduce((largest, value) => (transposeCost(value) > transposeCost(largest) ? value : largest));
   // A scalar, or a vector along the last stored axis, broadcasts as it is.
-  const broadcasts = ({ shape }: Value): boolean =>
+  const needsNoReordering = ({ shape }: Value): boolean =>
     shape.length === 0 || (shape.length === 1 && order.at(-1) === rank - 1);
-  return { tensors: values.map((value) => (broadcasts(value) ? tensorOf(value) : tensorOf(value, order))), order };
+  return {
+    tensors: values.map((value) => (needsNoReordering(value) ? tensorOf(value) : tensorOf(value, order))),
+    order,
+  };
 }
 
 /** Returns the axis of the stored tensor for one of ONNX's axes, which may be negative. */

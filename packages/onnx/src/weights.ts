@@ -4,12 +4,13 @@ import { FILTER_ORDER } from './ops/windows.ts';
 import { opOf } from './plan.ts';
 import { type AxisOrder, identityOrder } from './value.ts';
 
-/** An initializer that is a parameter or a running statistic. */
+/** An initializer (a tensor stored in the file) that is a parameter or a running statistic. */
 export interface OnnxWeight {
   /** The shape in the file. */
   readonly shape: readonly number[];
   /** The order of its axes in Circlet, which is the one that its op computes with. */
   readonly order: AxisOrder;
+  /** `bias` is also the fallback for a parameter of no known role, such as a class token. */
   readonly role: 'weight' | 'bias' | 'norm-scale' | 'norm-offset' | 'prelu' | 'buffer';
   /** A large constant, such as a table of positions, is a frozen parameter, so that it is not stored in the graph. */
   readonly isFrozen?: boolean;
@@ -69,12 +70,12 @@ function requiredConstants(nodes: readonly OnnxNode[]): Set<string> {
   const names = new Set<string>();
   for (const node of nodes.toReversed()) {
     if (node.opType === 'Shape' || node.opType === 'Size') continue;
-    const isNeeded = node.opType === 'If' || node.outputs.some((name) => names.has(name));
+    const needsAllInputs = node.opType === 'If' || node.outputs.some((name) => names.has(name));
     // CastLike reads only the type of its second input.
     const read = node.opType === 'CastLike' ? node.inputs.slice(0, 1) : node.inputs;
     const positions = opOf(node)?.constantInputs ?? [];
     read.forEach((name, position) => {
-      if (name !== '' && (isNeeded || positions.includes(position))) names.add(name);
+      if (name !== '' && (needsAllInputs || positions.includes(position))) names.add(name);
     });
   }
   return names;
@@ -94,19 +95,19 @@ function roleIn(
   const role = INPUT_ROLES.get(opType)?.[inputs.indexOf(name) - 1];
   if (role === 'buffer') return role;
   if (!isDeclared && BUFFER_NAME.test(name)) return undefined;
-  const numLongAxes = shape.filter((size) => size > 1).length;
+  const numNonUnitAxes = shape.filter((size) => size > 1).length;
   if (isDeclared || !GENERATED_NAME.test(name)) {
     if (role !== undefined) return role;
     const isScalarLiteral = !isDeclared && shape.length === 0 && !name.includes('.');
     if (isScalarLiteral) return undefined;
-    return numLongAxes > 1 && /weight$/.test(name) ? 'weight' : 'bias';
+    return numNonUnitAxes > 1 && /weight$/.test(name) ? 'weight' : 'bias';
   }
   // An exporter may give a constant bias to a layer that has none. But if the weight's name is generated too, a batch
   // norm was folded into the layer, and the bias is real.
   if (role === 'bias') return GENERATED_NAME.test(inputs[1] ?? '') ? role : undefined;
   if (role === 'weight' || role === 'prelu' || opType === 'BatchNormalization') return role;
   // A vector that was reshaped to broadcast is a layer's scale or bias. A larger table may be a mask.
-  if (numLongAxes !== 1) return undefined;
+  if (numNonUnitAxes !== 1) return undefined;
   if (opType === 'Mul') return 'norm-scale';
   return opType === 'Add' ? 'bias' : undefined;
 }

@@ -56,7 +56,7 @@ export function decodeOnnxTensor(bytes: Uint8Array): OnnxTensor {
   return typedTensor(onnx.TensorProto.decode(bytes));
 }
 
-/** @param weightless The initializers that get only their shape, because their values come from elsewhere. */
+/** @param weightless The initializers (stored tensors) that get only a shape. Their values come from elsewhere. */
 export function graphOf(model: ModelProto, weightless: ReadonlySet<string> = new Set()): OnnxGraph {
   const opset = Number(model.opsetImport?.find(({ domain }) => isDefaultDomain(domain))?.version ?? 1);
   return { ...convertGraph(model.graph), parameters: declaredParameters(model.graph) };
@@ -91,6 +91,7 @@ export function graphOf(model: ModelProto, weightless: ReadonlySet<string> = new
     };
   }
 
+  /** ONNX names an attribute's fields by their types: float, integer, string, tensor and graph. */
   function convertAttribute({ name, type, f, i, s, t, g, ...lists }: onnx.AttributeProto.$Properties): OnnxAttribute {
     if (t != null) return typedTensor(t);
     if (g != null) return convertGraph(g);

@@ -1,4 +1,5 @@
-// Rewrites a decoded graph in place, without changing what it computes.
+// Rewrites a decoded graph in place, without changing what it computes. An initializer is a stored tensor, such as a
+// weight. A node's attribute holds a subgraph in `g`, a tensor in `t` or an integer in `i`.
 import { numElements } from '@circlet/common';
 import type { onnx } from '../../generated/onnx.js';
 import { MAX_GRAPH_CONSTANT_VALUES } from '../graph.ts';
@@ -72,6 +73,7 @@ function untieBatchNorms(graph: GraphProto): void {
     const inputs = node.input ?? [];
     node.input = inputs.map((name, position) => {
       const original = initializers.get(name);
+      // The names of its four tensors identify a layer, and `position` says which of them this is.
       const owner = `${position} ${inputs.slice(1).join()}`;
       if (!owners.has(name)) owners.set(name, owner);
       if (original === undefined || owners.get(name) === owner) return name;

@@ -28,7 +28,7 @@ export function combine(values: readonly (Value | undefined)[], compute: Binary)
 function binary(compute: Binary): Op {
   return {
     run: (inputs) => combine(inputs, compute),
-    // Before op set 7, this attribute replaced NumPy's rule of broadcasting.
+    // Before op set 7, `axis` replaced NumPy's rule of broadcasting. `refuses` names such an unsupported form.
     refuses: ({ attributes }) => ('axis' in attributes ? 'axis' : undefined),
   };
 }
@@ -63,14 +63,15 @@ const POWERS: ReadonlyMap<number | undefined, (x: tf.Tensor) => tf.Tensor> = new
 
 function power(x: Value, exponent: Value): Value {
   const base = cast(x, 'float32');
-  const simple = isConstant(exponent) && exponent.shape.length === 0 ? POWERS.get(numbersOf(exponent)[0]) : undefined;
-  return cast(simple ? mapValue(base, simple) : combine([base, cast(exponent, 'float32')], tf.pow), x.dtype);
+  const fastPower =
+    isConstant(exponent) && exponent.shape.length === 0 ? POWERS.get(numbersOf(exponent)[0]) : undefined;
+  return cast(fastPower ? mapValue(base, fastPower) : combine([base, cast(exponent, 'float32')], tf.pow), x.dtype);
 }
 
 /** Maps the supported values of TensorProto.DataType to the types that stand for them. */
 export const TYPES: ReadonlyMap<number, OnnxType> = new Map([
-  ...[1, 10, 11, 16].map((type) => [type, 'float32'] as const),
-  ...[2, 3, 4, 5, 6, 7, 12, 13].map((type) => [type, 'int32'] as const),
+  ...[1, 10, 11, 16].map((type) => [type, 'float32'] as const), // float32, float16, float64 and bfloat16
+  ...[2, 3, 4, 5, 6, 7, 12, 13].map((type) => [type, 'int32'] as const), // signed and unsigned, of 8 to 64 bits
   [9, 'bool'] as const,
 ]);
 

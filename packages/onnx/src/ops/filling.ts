@@ -19,8 +19,8 @@ function range(start: number, limit: number, delta: number): Value {
 
 function tile(x: Value, repeats: readonly number[]): Value {
   if (repeats.every((count) => count === 1)) return x;
-  const stored = x.order.map((axis) => repeats[axis] as number);
-  return mapValue(x, (tensor) => tf.tile(tensor, stored));
+  const repeatsInMemoryOrder = x.order.map((axis) => repeats[axis] as number);
+  return mapValue(x, (tensor) => tf.tile(tensor, repeatsInMemoryOrder));
 }
 
 /** The ops that make a tensor of a given shape, from nothing or from copies of their input's values. */
@@ -73,10 +73,10 @@ export const FILLING_OPS: OpTable = {
     constantInputs: [1],
     run([x, targetShape]) {
       const shape = tf.backend_util.assertAndGetBroadcastShape([...x.shape], numbersOf(targetShape));
-      const padded = shape.map((_, axis) => x.shape[axis - shape.length + x.shape.length] ?? 1);
+      const withLeadingOnes = shape.map((_, axis) => x.shape[axis - shape.length + x.shape.length] ?? 1);
       return tile(
-        reshape(x, padded),
-        shape.map((size, axis) => (padded[axis] === size ? 1 : size)),
+        reshape(x, withLeadingOnes),
+        shape.map((size, axis) => (withLeadingOnes[axis] === size ? 1 : size)),
       );
     },
   },
@@ -87,6 +87,7 @@ export const FILLING_OPS: OpTable = {
       const [batch = 0, depth = 0, height = 0, width = 0] = x.shape;
       const side = attribute(node, 'blocksize', 1);
       const channels = depth / side ** 2;
+      // Either way, this is [batch, height, side, width, side, channels].
       const blocks =
         attribute(node, 'mode', 'DCR') === 'DCR'
           ? permute(reshape(x, [batch, side, side, channels, height, width]), [0, 4, 1, 5, 2, 3])
@@ -99,6 +100,7 @@ export const FILLING_OPS: OpTable = {
       const [batch = 0, channels = 0, height = 0, width = 0] = x.shape;
       const side = attribute(node, 'blocksize', 1);
       const [rows, columns] = [height / side, width / side];
+      // The blocks are [batch, rows, columns], followed by the three parts of the depth axis.
       const axes = attribute(node, 'mode', 'DCR') === 'DCR' ? [0, 2, 4, 3, 5, 1] : [0, 2, 4, 1, 3, 5];
       const blocks = permute(reshape(x, [batch, channels, rows, side, columns, side]), axes);
       return permute(reshape(blocks, [batch, rows, columns, channels * side ** 2]), [0, 3, 1, 2]);

@@ -25,25 +25,25 @@ export function positiveAxis(x: Value, axis: number): number {
 /** Takes `start:end:step` of one axis, with Python's rules for negative and excessive limits. */
 export function sliceAxis(x: Value, axis: number, start: number, end: number, step = 1): Value {
   if (step === 0) throw new Error('its step is 0');
-  const [tensor, stored] = [tensorOf(x, x.order), storedAxis(x, axis)];
-  const size = tensor.shape[stored] as number;
-  const limit = (index: number, min: number): number =>
+  const [tensor, storedIndex] = [tensorOf(x, x.order), storedAxis(x, axis)];
+  const size = tensor.shape[storedIndex] as number;
+  const resolveIndex = (index: number, min: number): number =>
     tf.util.clamp(min, index < 0 ? index + size : index, step > 0 ? size : size - 1);
-  const first = limit(start, 0);
-  const count = Math.max(0, Math.ceil((limit(end, step > 0 ? 0 : -1) - first) / step));
+  const first = resolveIndex(start, 0);
+  const count = Math.max(0, Math.ceil((resolveIndex(end, step > 0 ? 0 : -1) - first) / step));
   if (count === size && step === 1) return x;
-  const shape = tensor.shape.with(stored, count);
+  const shape = tensor.shape.with(storedIndex, count);
   if (numElements(shape) === 0) return valueOf(tf.zeros(shape, x.dtype), x.order);
   // A negative step takes the same elements in ascending order, and reverses them afterwards.
   const span = (count - 1) * Math.abs(step);
   const lowest = step > 0 ? first : first - span;
-  const begin = shape.map(() => 0).with(stored, lowest);
-  const strides = shape.map(() => 1).with(stored, Math.abs(step));
-  const isContiguous = span < count;
+  const begin = shape.map(() => 0).with(storedIndex, lowest);
+  const strides = shape.map(() => 1).with(storedIndex, Math.abs(step));
+  const isContiguous = count === 1 || Math.abs(step) === 1;
   const sliced = isContiguous
     ? tf.slice(tensor, begin, shape)
-    : tf.stridedSlice(tensor, begin, shape.with(stored, lowest + span + 1), strides);
-  return valueOf(step > 0 ? sliced : tf.reverse(sliced, stored), x.order);
+    : tf.stridedSlice(tensor, begin, shape.with(storedIndex, lowest + span + 1), strides);
+  return valueOf(step > 0 ? sliced : tf.reverse(sliced, storedIndex), x.order);
 }
 
 /** Adds the size of their axis to negative indices. */
@@ -68,7 +68,7 @@ function gather(x: Value, indices: Value, axis: number): Value {
 
 // The other gathers and scatters see their data as a list of rows, and compute the row that each index means.
 
-/** Returns the rows for indices [..., K] into the first K axes of `shape`. */
+/** Returns the rows for indices [..., n] into the first n axes of `shape`. */
 function rowsOfTuples(indices: Value, shape: readonly number[]): tf.Tensor {
   const sizes = shape.slice(0, indices.shape.at(-1));
   const strides = tf.tensor1d([...tf.util.computeStrides(sizes), 1], 'int32');
@@ -77,12 +77,13 @@ function rowsOfTuples(indices: Value, shape: readonly number[]): tf.Tensor {
 
 /** Returns the rows, each of one value, for indices along one axis as in `torch.gather`. */
 function rowsOfElements(indices: Value, shape: readonly number[], axis: number): tf.Tensor {
-  const offsets = indices.shape.map((count, other) => {
+  // A flat index is Σ position · stride. The position is the given index along `axis`, and the element's own elsewhere.
+  const offsets = indices.shape.map((count, eachAxis) => {
     const positions =
-      other === axis
+      eachAxis === axis
         ? wrapNegative(tensorOf(indices), shape[axis] as number)
-        : tf.reshape(tf.range(0, count, 1, 'int32'), shape.map(() => 1).with(other, count));
-    return tf.mul(positions, tf.scalar(numElements(shape.slice(other + 1)), 'int32'));
+        : tf.reshape(tf.range(0, count, 1, 'int32'), shape.map(() => 1).with(eachAxis, count));
+    return tf.mul(positions, tf.scalar(numElements(shape.slice(eachAxis + 1)), 'int32'));
   });
   return tf.reshape(
     offsets.reduce((a, b) => tf.add(a, b)),
@@ -109,7 +110,8 @@ function scatterOp(rowsOf: (indices: Value, x: Value, node: OpCall) => tf.Tensor
       if (attribute(node, 'reduction', 'none') === 'add') {
         return reshape(valueOf(tf.add(x_RD, tf.scatterND(rows_K1, updates_KD, x_RD.shape))), x.shape);
       }
-      // Each row is gathered from the data or from the updates, which gives both their gradients.
+      // Each row is gathered from the data or from the updates, which gives both their gradients. Once the two are
+      // concatenated, update k is row R + k.
       const [numRows] = x_RD.shape;
       const updated_K = tf.range(numRows, numRows + rows_K1.size, 1, 'int32');
       const sources_R = tf.tensorScatterUpdate(tf.range(0, numRows, 1, 'int32'), rows_K1, updated_K);

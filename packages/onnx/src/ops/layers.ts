@@ -29,6 +29,7 @@ export const LAYER_OPS: OpTable = {
         const hasSupportedRank = stored.rank === 2 || stored.rank === 4;
         const input = hasSupportedRank ? stored : tf.reshape(stored, [-1, scale_C.size]);
         const runningMean = others[2] as Value;
+        // Running statistics that are constants of the graph cannot be updated, so such a layer stays frozen.
         if (!mode.training || mode.batchNorm === 'frozen' || isConstant(runningMean)) {
           return batchNormInference(input, scale_C, offset_C, mean_C, variance_C, { epsilon });
         }
@@ -50,16 +51,17 @@ export const LAYER_OPS: OpTable = {
   LayerNormalization: {
     run([x, scale, offset], node) {
       const axis = attribute(node, 'axis', -1);
-      const sides = x.shape.slice(axis);
-      const size = numElements(sides);
+      const normalizedShape = x.shape.slice(axis);
+      const size = numElements(normalizedShape);
       const vector = (value: Value): tf.Tensor1D =>
-        tf.reshape(numElements(value.shape) === size ? tensorOf(value) : tf.broadcastTo(tensorOf(value), sides), [
-          size,
-        ]);
+        tf.reshape(
+          numElements(value.shape) === size ? tensorOf(value) : tf.broadcastTo(tensorOf(value), normalizedShape),
+          [size],
+        );
       const offset_D = offset === undefined ? tf.zeros<tf.Rank.R1>([size]) : vector(offset);
       const normalise = (x_MD: tf.Tensor2D): tf.Tensor2D =>
         layerNorm(x_MD, vector(scale), offset_D, attribute(node, 'epsilon', 1e-5));
-      if (sides.length === 1) return mapRows(x, normalise);
+      if (normalizedShape.length === 1) return mapRows(x, normalise);
       return reshape(mapRows(reshape(x, [...x.shape.slice(0, axis), size]), normalise), x.shape);
     },
   },

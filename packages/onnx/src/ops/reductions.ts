@@ -25,7 +25,7 @@ export function reduce(x: Value, axes: readonly number[], keepDims: boolean, com
 }
 
 /** Integers and booleans are reduced as floats, because tfjs's kernels differ in the types that they take. */
-function reduction(compute: Reduce): Op {
+function reductionOp(compute: Reduce): Op {
   return {
     constantInputs: [1],
     run([x, axesInput], node) {
@@ -33,9 +33,9 @@ function reduction(compute: Reduce): Op {
       const reducesAll = listed.length === 0 && attribute(node, 'noop_with_empty_axes', 0) === 0;
       const axes = reducesAll ? identityOrder(x.shape.length) : listed;
       // Sums and products of integers are the exception, because float32 would round large ones.
-      const isExact = x.dtype === 'int32' && [tf.sum, tf.prod].some((exact) => exact === compute);
+      const staysInteger = x.dtype === 'int32' && [tf.sum, tf.prod].some((exact) => exact === compute);
       const keepDims = attribute(node, 'keepdims', 1) !== 0;
-      return cast(reduce(isExact ? x : cast(x, 'float32'), axes, keepDims, compute), x.dtype);
+      return cast(reduce(staysInteger ? x : cast(x, 'float32'), axes, keepDims, compute), x.dtype);
     },
   };
 }
@@ -51,14 +51,14 @@ const sumOfSquares: Reduce = (x, axes, keepDims) => tf.sum(tf.square(x), axes, k
 /** As in PyTorch, the gradient of a norm of 0 is 0. That of the square root would be infinite. */
 const l2Norm: Reduce = (x, axes, keepDims) => {
   const squares = sumOfSquares(x, axes, keepDims);
-  return tf.where(tf.equal(squares, 0), squares, tf.sqrt(oneForZero(squares)));
+  return tf.where(tf.equal(squares, 0), squares, tf.sqrt(replaceZerosByOne(squares)));
 };
 
-function oneForZero(x: tf.Tensor): tf.Tensor {
+function replaceZerosByOne(x: tf.Tensor): tf.Tensor {
   return tf.add(x, tf.cast(tf.equal(x, 0), 'float32'));
 }
 
-function argReduction(find: (x: tf.Tensor, axis: number) => tf.Tensor): Op {
+function argReductionOp(find: (x: tf.Tensor, axis: number) => tf.Tensor): Op {
   return {
     run: ([x], node) =>
       reduce(x, [attribute(node, 'axis', 0)], attribute(node, 'keepdims', 1) !== 0, (tensor, [axis = 0], keepDims) => {
@@ -72,18 +72,18 @@ function argReduction(find: (x: tf.Tensor, axis: number) => tf.Tensor): Op {
 
 /** The ops that combine the values along some axes. */
 export const REDUCTION_OPS: OpTable = {
-  ReduceSum: reduction(tf.sum),
-  ReduceMean: reduction(mean),
-  ReduceProd: reduction(tf.prod),
-  ReduceMax: reduction(tf.max),
-  ReduceMin: reduction(tf.min),
-  ReduceL1: reduction(l1Norm),
-  ReduceL2: reduction(l2Norm),
-  ReduceSumSquare: reduction(sumOfSquares),
-  ReduceLogSum: reduction((x, axes, keepDims) => tf.log(tf.sum(x, axes, keepDims))),
-  ReduceLogSumExp: reduction(tf.logSumExp),
-  ArgMax: argReduction(tf.argMax),
-  ArgMin: argReduction(tf.argMin),
+  ReduceSum: reductionOp(tf.sum),
+  ReduceMean: reductionOp(mean),
+  ReduceProd: reductionOp(tf.prod),
+  ReduceMax: reductionOp(tf.max),
+  ReduceMin: reductionOp(tf.min),
+  ReduceL1: reductionOp(l1Norm),
+  ReduceL2: reductionOp(l2Norm),
+  ReduceSumSquare: reductionOp(sumOfSquares),
+  ReduceLogSum: reductionOp((x, axes, keepDims) => tf.log(tf.sum(x, axes, keepDims))),
+  ReduceLogSumExp: reductionOp(tf.logSumExp),
+  ArgMax: argReductionOp(tf.argMax),
+  ArgMin: argReductionOp(tf.argMin),
   CumSum: {
     constantInputs: [1],
     // tfjs's gradient is right only for the last axis.
@@ -107,7 +107,7 @@ export const REDUCTION_OPS: OpTable = {
   LpNormalization: {
     run([x], node) {
       const norm = reduce(x, [attribute(node, 'axis', -1)], true, attribute(node, 'p', 2) === 1 ? l1Norm : l2Norm);
-      return combine([x, mapValue(norm, oneForZero)], tf.div);
+      return combine([x, mapValue(norm, replaceZerosByOne)], tf.div);
     },
   },
   RMSNormalization: {

@@ -38,6 +38,7 @@ const ROUNDINGS: Readonly<Record<string, (position: number) => number>> = {
 /** These map a position outside an axis to one inside it. */
 const PAD_MODES: Readonly<Record<string, (at: number, size: number) => number>> = {
   edge: (at, size) => tf.util.clamp(0, at, size - 1),
+  // This is a triangle wave of period 2 · (size − 1).
   reflect: (at, size) => size - 1 - Math.abs((Math.abs(at) % Math.max(2 * size - 2, 1)) - (size - 1)),
   wrap: (at, size) => ((at % size) + size) % size,
 };
@@ -52,16 +53,16 @@ const resize: Op = {
   run([x, ...others], node) {
     // The inputs are a region of interest, which is ignored, the scales and the sizes. Before op set 11, there is no
     // region and the coordinates are asymmetric.
-    const isOld = node.opset < 11;
-    const [scales = [], sizes = []] = others.slice(isOld ? 0 : 1).map((input) => input && numbersOf(input));
+    const isBeforeOpset11 = node.opset < 11;
+    const [scales = [], sizes = []] = others.slice(isBeforeOpset11 ? 0 : 1).map((input) => input && numbersOf(input));
     const axes = node.attributes['axes'] === undefined ? [...x.shape.keys()] : axesOf(undefined, node, x.shape.length);
     const ratios = sizes.map((size, index) => size / (x.shape[axes[index] as number] as number));
     const policy = attribute(node, 'keep_aspect_ratio_policy', 'stretch');
     const pickRatio = policy === 'not_larger' ? Math.min : Math.max;
     const uniformScale = policy === 'stretch' ? undefined : pickRatio(...ratios);
     const coordinate =
-      COORDINATES[attribute(node, 'coordinate_transformation_mode', isOld ? 'asymmetric' : 'half_pixel')];
-    const round = ROUNDINGS[attribute(node, 'nearest_mode', isOld ? 'floor' : 'round_prefer_floor')];
+      COORDINATES[attribute(node, 'coordinate_transformation_mode', isBeforeOpset11 ? 'asymmetric' : 'half_pixel')];
+    const round = ROUNDINGS[attribute(node, 'nearest_mode', isBeforeOpset11 ? 'floor' : 'round_prefer_floor')];
     return axes.reduce((y, axis, index) => {
       const size = x.shape[axis] as number;
       const scaleFromInputs = sizes.length > 0 ? (uniformScale ?? ratios[index]) : scales[index];
@@ -70,7 +71,7 @@ const resize: Op = {
       const isBatchAxis = axis === 0 && x.shape.length > 2;
       if (scale === 1 || isBatchAxis) return y;
       const outSize = sizes.length > 0 ? Math.round(size * scale) : Math.floor(Math.fround(size * scale));
-      const positions = positionsOf(outSize, size).map((at) => coordinate!(at, { size, outSize, scale }));
+      const positions = checkedOutputPositions(outSize, size).map((at) => coordinate!(at, { size, outSize, scale }));
       if (attribute(node, 'mode', 'nearest') === 'nearest') {
         return gather(
           y,
@@ -78,7 +79,10 @@ const resize: Op = {
           positions.map((position) => tf.util.clamp(0, round!(position), size - 1)),
         );
       }
-      const values = Float32Array.from(positions.flatMap((position) => interpolation(node, position, size, scale)));
+      const values = Float32Array.from(
+        positions.flatMap((position) => interpolationWeights(node, position, size, scale)),
+      );
+      // Shapes: I = `size`, O = `outSize`, M = all other axes. The order [1, 0] transposes the weights.
       const weights_IO = tensorOf(valueOf({ dtype: 'float32', shape: [outSize, size], values }), [1, 0]);
       return mapRows(y, (y_MI) => fp32(() => matrixProduct(y_MI, weights_IO as tf.Tensor2D)), axis);
     }, x);
@@ -97,8 +101,9 @@ export const RESAMPLING_OPS: OpTable = {
       // `pads` lists the amounts before all axes, and then the amounts after them.
       const amountsOf = (axis: number): [number, number] =>
         axes.includes(axis) ? [pads[axes.indexOf(axis)] ?? 0, pads[axes.length + axes.indexOf(axis)] ?? 0] : [0, 0];
-      const inside = PAD_MODES[attribute(node, 'mode', 'constant')];
-      if (inside === undefined) {
+      const mapInside = PAD_MODES[attribute(node, 'mode', 'constant')];
+      // Only the mode `constant` has no such function.
+      if (mapInside === undefined) {
         const [value] = constant === undefined ? [attribute(node, 'value', 0)] : numbersOf(constant);
         return valueOf(padOrCrop(tensorOf(x, x.order), x.order.map(amountsOf), value), x.order);
       }
@@ -108,8 +113,8 @@ export const RESAMPLING_OPS: OpTable = {
         if (before === 0 && after === 0) return y;
         // A negative amount crops before the other end is padded.
         const [first, numKept] = [Math.max(-before, 0), size + Math.min(before, 0) + Math.min(after, 0)];
-        const source = (at: number): number => first + inside(at - Math.max(before, 0), numKept);
-        return gather(y, axis, positionsOf(before + size + after, size).map(source));
+        const source = (at: number): number => first + mapInside(at - Math.max(before, 0), numKept);
+        return gather(y, axis, checkedOutputPositions(before + size + after, size).map(source));
       }, x);
     },
   },
@@ -120,7 +125,7 @@ function unknownChoice(node: OnnxNode, name: string, choices: readonly string[])
   return choices.includes(choice) ? undefined : `${name}=${choice}`;
 }
 
-function positionsOf(outSize: number, size: number): number[] {
+function checkedOutputPositions(outSize: number, size: number): number[] {
   if (Math.max(outSize, size) > MAX_SIDE)
     throw new Error(`an axis of ${size} or ${outSize} values exceeds ${MAX_SIDE}`);
   return identityOrder(outSize);
@@ -131,7 +136,7 @@ function gather(x: Value, axis: number, indices: number[]): Value {
 }
 
 /** Returns the weight of each of an axis's cells in the linear or cubic interpolation at one position. */
-function interpolation(node: OnnxNode, position: number, size: number, scale: number): number[] {
+function interpolationWeights(node: OnnxNode, position: number, size: number, scale: number): number[] {
   const isCubic = attribute(node, 'mode', '') === 'cubic';
   const a = attribute(node, 'cubic_coeff_a', -0.75);
   const excludesOutside = attribute(node, 'exclude_outside', 0) === 1;

@@ -43,8 +43,8 @@ export const SHAPE_OPS: OpTable = {
   Reshape: {
     constantInputs: [1],
     run([x, shape], node) {
-      const copiesZeros = attribute(node, 'allowzero', 0) === 0;
-      const sizes = numbersOf(shape).map((size, axis) => (size === 0 && copiesZeros ? (x.shape[axis] ?? 0) : size));
+      const zeroKeepsSize = attribute(node, 'allowzero', 0) === 0;
+      const sizes = numbersOf(shape).map((size, axis) => (size === 0 && zeroKeepsSize ? (x.shape[axis] ?? 0) : size));
       return reshape(x, tf.util.inferFromImplicitShape(sizes, numElements(x.shape)));
     },
   },
@@ -67,6 +67,7 @@ export const SHAPE_OPS: OpTable = {
   Unsqueeze: {
     constantInputs: [1],
     run([x, axesInput], node) {
+      // Negative axes refer to the result's rank, so the first call only counts the axes.
       const rank = x.shape.length + axesOf(axesInput, node, 0).length;
       const axes = axesOf(axesInput, node, rank);
       const sizes = [...x.shape];
@@ -87,6 +88,7 @@ export function axesOf(input: Value | undefined, node: OnnxNode, rank: number): 
 /** Reorders a value's axes without moving anything, like `torch.permute`. */
 export function permute(x: Value, axes: AxisOrder): Value {
   if (new Set(axes).size !== x.shape.length) throw new Error(`[${axes.join(', ')}] does not permute its input's axes`);
+  // This maps each new axis to its stored axis, and the result's order is the inverse of that.
   const stored = axes.map((axis) => storedAxis(x, axis));
   return valueOf(
     x.stored,
@@ -113,6 +115,7 @@ export function reshape(x: Value, shape: readonly number[]): Value {
 function viewOrder(x: Value, shape: readonly number[]): AxisOrder | null {
   if (numElements(shape) === 0) return identityOrder(shape.length);
   // A run is a sequence of axes that follow each other both in ONNX and in memory, so it can be divided in any way.
+  // It has `size` values, and takes the places from `position` to before `end` among the stored axes.
   const nonUnitAxes = x.order.filter((axis) => x.shape[axis] !== 1);
   const runs: { size: number; readonly position: number; end: number }[] = [];
   for (const axis of nonUnitAxes.toSorted((a, b) => a - b)) {

@@ -28,38 +28,42 @@ interface Sliding {
   readonly pads: Pair;
 }
 
-const hasThreeAxes: Op['refuses'] = (node) =>
+const refuseThreeAxes: Op['refuses'] = (node) =>
   ['kernel_shape', 'strides'].some((name) => attribute(node, name, []).length > 2) ? 'three spatial axes' : undefined;
 
 const poolRefuses: Op['refuses'] = (node, opset) => {
   if (attribute(node, 'dilations', []).some((rate) => rate !== 1)) return 'dilations';
-  return node.outputs[1] ? 'the output Indices' : hasThreeAxes(node, opset);
+  return node.outputs[1] ? 'the output Indices' : refuseThreeAxes(node, opset);
 };
 
 export const WINDOW_OPS: OpTable = {
   Conv: {
-    refuses: hasThreeAxes,
+    refuses: refuseThreeAxes,
     run([x, filter, bias], node) {
       const axes = slidings(node, x, filter.shape.slice(2));
       const [rows, columns] = axes;
       // `conv2d` takes one stride for both axes. With unequal ones it runs with 1, and its result is subsampled.
       const hasEqualStrides = rows.stride === columns.stride;
       const x_BHWC = asImages(x, CHANNELS_LAST);
-      const isSame = hasEqualStrides && padsLikeSame(axes);
-      const y_BHWC = conv2d(isSame ? x_BHWC : pad(x_BHWC, rows.pads, columns.pads), asImages(filter, FILTER_ORDER), {
-        stride: hasEqualStrides ? rows.stride : 1,
-        padding: isSame ? 'same' : 'valid',
-        groups: attribute(node, 'group', 1),
-        dilation: [rows.dilation, columns.dilation],
-      });
-      if (hasEqualStrides) return likeInput(x, y_BHWC, bias);
+      const usesSamePadding = hasEqualStrides && padsLikeSame(axes);
+      const y_BHWC = conv2d(
+        usesSamePadding ? x_BHWC : pad(x_BHWC, rows.pads, columns.pads),
+        asImages(filter, FILTER_ORDER),
+        {
+          stride: hasEqualStrides ? rows.stride : 1,
+          padding: usesSamePadding ? 'same' : 'valid',
+          groups: attribute(node, 'group', 1),
+          dilation: [rows.dilation, columns.dilation],
+        },
+      );
+      if (hasEqualStrides) return toOutput(x, y_BHWC, bias);
       const strides = [1, rows.stride, columns.stride, 1];
-      return likeInput(x, tf.stridedSlice(y_BHWC, [0, 0, 0, 0], y_BHWC.shape, strides), bias);
+      return toOutput(x, tf.stridedSlice(y_BHWC, [0, 0, 0, 0], y_BHWC.shape, strides), bias);
     },
   },
   ConvTranspose: {
     refuses: (node, opset) =>
-      attribute(node, 'dilations', []).some((rate) => rate !== 1) ? 'dilations' : hasThreeAxes(node, opset),
+      attribute(node, 'dilations', []).some((rate) => rate !== 1) ? 'dilations' : refuseThreeAxes(node, opset),
     run([x, filter, bias], node) {
       const [rows, columns] = slidings(node, x, filter.shape.slice(2));
       const groups = attribute(node, 'group', 1);
@@ -84,47 +88,52 @@ export const WINDOW_OPS: OpTable = {
         // A size of 0 means that the node prescribes none, so its explicit pads apply.
         const size = outputShape[index] || (autoPad.startsWith('SAME') ? axis.size * axis.stride : 0);
         const [before, after] =
-          size === 0 ? axis.pads : halves(fullSize(axis) + added - size, autoPad === 'SAME_UPPER');
+          size === 0 ? axis.pads : splitPadding(fullSize(axis) + added - size, autoPad === 'SAME_UPPER');
         // A result that is smaller than the prescribed size is padded only at its end.
         return before < 0 ? [0, added - after - before] : [-before, added - after];
       }) as [Pair, Pair];
-      return likeInput(x, padOrCrop(tf.concat(parts, 3), [[0, 0], ...margins, [0, 0]]), bias);
+      return toOutput(x, padOrCrop(tf.concat(parts, 3), [[0, 0], ...margins, [0, 0]]), bias);
     },
   },
   MaxPool: {
     refuses: poolRefuses,
     run([x], node) {
-      const { axes, kernel, strides, pads } = pooling(node, x);
-      const isSame = padsLikeSame(axes) && attribute(node, 'ceil_mode', 0) === 0;
+      const { axes, kernel, strides, pads } = poolingGeometry(node, x);
+      const usesSamePadding = padsLikeSame(axes) && attribute(node, 'ceil_mode', 0) === 0;
       const x_BHWC = asImages(x, CHANNELS_LAST);
-      const padded_BHWC = isSame ? x_BHWC : pad(x_BHWC, ...pads, MAX_POOL_PADDING);
-      return likeInput(x, tf.maxPool(padded_BHWC, kernel, strides, isSame ? 'same' : 'valid'));
+      const padded_BHWC = usesSamePadding ? x_BHWC : pad(x_BHWC, ...pads, MAX_POOL_PADDING);
+      return toOutput(x, tf.maxPool(padded_BHWC, kernel, strides, usesSamePadding ? 'same' : 'valid'));
     },
   },
   AveragePool: {
     refuses: poolRefuses,
     run([x], node) {
-      const { axes, kernel, strides, pads } = pooling(node, x);
+      const { axes, kernel, strides, pads } = poolingGeometry(node, x);
       const y_BHWC = tf.avgPool(pad(asImages(x, CHANNELS_LAST), ...pads), kernel, strides, 'valid');
       // TensorFlow divides by the whole window. These factors take the cells that do not count out of the divisor.
       const countsPads = attribute(node, 'count_include_pad', 0) === 1;
-      const [rows = [], columns = []] = axes.map(({ size, kernel: cells, stride, pads: [before, after] }, index) => {
-        const [first, end] = countsPads ? [-before, size + after] : [0, size];
-        return Array.from({ length: y_BHWC.shape[index + 1] as number }, (_, at) => {
-          const start = at * stride - before;
-          return cells / (Math.min(start + cells, end) - Math.max(start, first));
-        });
-      });
-      if ([...rows, ...columns].every((factor) => factor === 1)) return likeInput(x, y_BHWC);
-      const factors_HW1 = tf.mul(tf.tensor(rows, [rows.length, 1, 1]), tf.tensor(columns, [columns.length, 1]));
-      return likeInput(x, tf.mul(y_BHWC, factors_HW1));
+      const [factors_H = [], factors_W = []] = axes.map(
+        ({ size, kernel: cells, stride, pads: [before, after] }, index) => {
+          const [first, end] = countsPads ? [-before, size + after] : [0, size];
+          return Array.from({ length: y_BHWC.shape[index + 1] as number }, (_, at) => {
+            const start = at * stride - before;
+            return cells / (Math.min(start + cells, end) - Math.max(start, first));
+          });
+        },
+      );
+      if ([...factors_H, ...factors_W].every((factor) => factor === 1)) return toOutput(x, y_BHWC);
+      const factors_HW1 = tf.mul(
+        tf.tensor(factors_H, [factors_H.length, 1, 1]),
+        tf.tensor(factors_W, [factors_W.length, 1]),
+      );
+      return toOutput(x, tf.mul(y_BHWC, factors_HW1));
     },
   },
   GlobalAveragePool: { run: ([x]) => reduce(x, identityOrder(x.shape.length).slice(2), true, mean) },
   GlobalMaxPool: {
     run([x]) {
       const x_BHWC = asImages(x, CHANNELS_LAST);
-      return likeInput(x, tf.maxPool(x_BHWC, [x_BHWC.shape[1], x_BHWC.shape[2]], 1, 'valid'));
+      return toOutput(x, tf.maxPool(x_BHWC, [x_BHWC.shape[1], x_BHWC.shape[2]], 1, 'valid'));
     },
   },
 };
@@ -151,7 +160,7 @@ function asImages(x: Value, order: AxisOrder): tf.Tensor4D {
 }
 
 /** Adds the bias, and returns a result of the input's rank. */
-function likeInput(x: Value, y_BHWC: tf.Tensor, bias?: Value): Value {
+function toOutput(x: Value, y_BHWC: tf.Tensor, bias?: Value): Value {
   const y = valueOf(bias === undefined ? y_BHWC : biasAdd(y_BHWC, tensorOf(bias) as tf.Tensor1D), CHANNELS_LAST);
   return x.shape.length === 3 ? reshape(y, y.shape.toSpliced(2, 1)) : y;
 }
@@ -160,7 +169,7 @@ function forTwoAxes(values: readonly number[], fallback: number): Pair {
   return [values.at(-2) ?? fallback, values.at(-1) ?? fallback];
 }
 
-function halves(total: number, isLargerLast: boolean): Pair {
+function splitPadding(total: number, isLargerLast: boolean): Pair {
   const smaller = Math.floor(total / 2);
   return isLargerLast ? [smaller, total - smaller] : [total - smaller, smaller];
 }
@@ -173,9 +182,13 @@ function slidings(node: OnnxNode, x: Value, kernelShape: readonly number[]): [Sl
     const [size, kernel] = [pick(x.shape.slice(2), 1), pick(kernelShape, 1)];
     const [stride, dilation] = [pick(attribute(node, 'strides', []), 1), pick(attribute(node, 'dilations', []), 1)];
     const axis = { size, kernel, stride, dilation, extent: (kernel - 1) * dilation + 1 };
+    // ONNX lists the pads before all axes, and then the pads after them.
     const numAxes = allPads.length / 2;
     const pads: Pair = [pick(allPads.slice(0, numAxes), 0), pick(allPads.slice(numAxes), 0)];
-    return { ...axis, pads: autoPad.startsWith('SAME') ? halves(samePadding(axis), autoPad === 'SAME_UPPER') : pads };
+    return {
+      ...axis,
+      pads: autoPad.startsWith('SAME') ? splitPadding(samePadding(axis), autoPad === 'SAME_UPPER') : pads,
+    };
   };
   return [along(0), along(1)];
 }
@@ -187,12 +200,15 @@ function samePadding({ size, stride, extent }: Omit<Sliding, 'pads'>): number {
 
 /** TensorFlow's SAME rule spares a padded copy of the input, where it gives the same pads. */
 function padsLikeSame(axes: readonly Sliding[]): boolean {
-  const isSame = axes.every((axis) => tf.util.arraysEqual(axis.pads, halves(samePadding(axis), true)));
-  return isSame && axes.some(({ pads }) => pads[1] > 0);
+  const usesSamePadding = axes.every((axis) => tf.util.arraysEqual(axis.pads, splitPadding(samePadding(axis), true)));
+  return usesSamePadding && axes.some(({ pads }) => pads[1] > 0);
 }
 
 /** Returns a pooling's geometry. `pads` includes the cells that `ceil_mode` needs for a last, incomplete window. */
-function pooling(node: OnnxNode, x: Value): { axes: Sliding[]; kernel: Pair; strides: Pair; pads: [Pair, Pair] } {
+function poolingGeometry(
+  node: OnnxNode,
+  x: Value,
+): { axes: Sliding[]; kernel: Pair; strides: Pair; pads: [Pair, Pair] } {
   const axes = slidings(node, x, attribute(node, 'kernel_shape', []));
   const pads = axes.map(({ size, kernel, stride, pads: [before, after] }): Pair => {
     if (attribute(node, 'ceil_mode', 0) === 0) return [before, after];
