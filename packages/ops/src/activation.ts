@@ -3,7 +3,8 @@ import { compiledLayer, fusedLayer, fusible } from './fusible.ts';
 import { firstGradient, type KernelDefinition, runKernel } from './kernel.ts';
 
 // Each `KernelDefinition` is like a `torch.autograd.Function`. `composed` is its forward pass from tfjs ops, unless the
-// backend has a faster kernel of that name. `fusible` marks ops that the XLA compiler may fuse.
+// backend has a faster kernel of that name. `fusible` marks ops that the XLA compiler may fuse. `compiledLayer` runs
+// `body` as one CPU kernel or returns null. `feedsProducts` allows a 16-bit result, because matrix products read it.
 
 /**
  * PReLU: max(x, 0) + α · min(x, 0), with one α for each channel (He et al. 2015).
@@ -120,6 +121,7 @@ function gatedDerivative(u: tf.Tensor, scaledSlope: tf.Tensor): tf.Tensor {
 export const geluTanh: Activation = activation(
   'GeluTanh',
   (x) => tf.mul(x, tf.sigmoid(geluCubic(x, 0.044715))),
+  // For u = k · (x + c · x³), x · du/dx = k · (x + 3c · x³).
   (x) => gatedDerivative(geluCubic(x, 0.044715), geluCubic(x, 3 * 0.044715)),
 );
 
@@ -135,6 +137,7 @@ export const hardSwish: Activation = activation(
   'HardSwish',
   (x) => tf.mul(x, tf.mul(tf.relu6(tf.add(x, 3)), 1 / 6)),
   (x) => {
+    // The derivative is 0 up to −3, then x / 3 + 1 / 2, and 1 from 3 on.
     const mask = (condition: tf.Tensor): tf.Tensor => tf.cast(condition, 'float32');
     return tf.add(tf.mul(mask(tf.less(tf.abs(x), 3)), tf.add(tf.mul(x, 1 / 3), 0.5)), mask(tf.greaterEqual(x, 3)));
   },

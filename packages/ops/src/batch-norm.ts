@@ -63,9 +63,10 @@ export function asImages(x: tf.Tensor): tf.Tensor4D {
   return x.rank === 4 ? (x as tf.Tensor4D) : tf.reshape(x, [x.shape[0] ?? 0, 1, 1, x.shape[1] ?? 0]);
 }
 
-const AXES = [0, 1, 2];
+const NON_CHANNEL_AXES = [0, 1, 2];
 
 /**
+ * This is like a `torch.autograd.Function`, and `composed` is its forward pass on backends without such a kernel.
  * The outputs are y, the mean, the unbiased variance, and three reserve tensors that are passed on to the gradient.
  * Each backend defines the reserves, and TensorFlow's differ between CPU and GPU. Here they are the mean, the biased
  * variance and a dummy.
@@ -74,12 +75,12 @@ const BATCH_NORM_TRAINING: KernelDefinition<'x' | 'scale' | 'offset'> = {
   name: 'CircletBatchNormTraining',
   composed: ({ x, scale, offset }, attributes) => {
     const count = x.size / (x.shape[3] ?? 1);
-    const mean = tf.mean(x, AXES);
+    const mean = tf.mean(x, NON_CHANNEL_AXES);
     const centred = tf.sub(x, mean);
-    const biased = tf.mean(tf.square(centred), AXES);
-    const inverse = tf.rsqrt(tf.add(biased, attributes['epsilon'] as number));
-    const y = tf.add(tf.mul(centred, tf.mul(inverse, scale)), offset);
-    return [y, mean, tf.mul(biased, count / (count - 1)), tf.clone(mean), biased, tf.zeros([1])];
+    const biasedVariance = tf.mean(tf.square(centred), NON_CHANNEL_AXES);
+    const inverseStd = tf.rsqrt(tf.add(biasedVariance, attributes['epsilon'] as number));
+    const y = tf.add(tf.mul(centred, tf.mul(inverseStd, scale)), offset);
+    return [y, mean, tf.mul(biasedVariance, count / (count - 1)), tf.clone(mean), biasedVariance, tf.zeros([1])];
   },
   gradient: {
     inputsToSave: ['x', 'scale'],
@@ -98,13 +99,13 @@ const BATCH_NORM_TRAINING: KernelDefinition<'x' | 'scale' | 'offset'> = {
 /** dx = scale/√(v+ε) · (dy − mean(dy) − x̂ · mean(dy · x̂)), x̂ = (x − mean)/√(v+ε). */
 const BATCH_NORM_TRAINING_GRADIENT: KernelDefinition<'dy' | 'x' | 'scale' | 'reserve1' | 'reserve2' | 'reserve3'> = {
   name: 'CircletBatchNormTrainingGradient',
-  composed: ({ dy, x, scale, reserve1: mean, reserve2: biased }, attributes) => {
-    const inverse = tf.rsqrt(tf.add(biased, attributes['epsilon'] as number));
-    const normalised = tf.mul(tf.sub(x, mean), inverse);
-    const dScale = tf.sum(tf.mul(dy, normalised), AXES);
-    const dOffset = tf.sum(dy, AXES);
+  composed: ({ dy, x, scale, reserve1: mean, reserve2: biasedVariance }, attributes) => {
+    const inverseStd = tf.rsqrt(tf.add(biasedVariance, attributes['epsilon'] as number));
+    const normalised = tf.mul(tf.sub(x, mean), inverseStd);
+    const dScale = tf.sum(tf.mul(dy, normalised), NON_CHANNEL_AXES);
+    const dOffset = tf.sum(dy, NON_CHANNEL_AXES);
     const count = x.size / (x.shape[3] ?? 1);
-    const centred = tf.sub(tf.sub(dy, tf.div(dOffset, count)), tf.mul(normalised, tf.div(dScale, count)));
-    return [tf.mul(centred, tf.mul(inverse, scale)), dScale, dOffset];
+    const projectedDy = tf.sub(tf.sub(dy, tf.div(dOffset, count)), tf.mul(normalised, tf.div(dScale, count)));
+    return [tf.mul(projectedDy, tf.mul(inverseStd, scale)), dScale, dOffset];
   },
 };

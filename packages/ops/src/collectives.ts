@@ -99,7 +99,7 @@ export interface AllGatherOptions {
  */
 export function allGather<X extends tf.Tensor>(x: X, options: AllGatherOptions): X {
   const { name = 'allGather', lane = 'urgent', counts, rank } = options;
-  if (x.rank < 1 || x.shape[0] !== counts[rank]) {
+  if (x.shape.length === 0 || x.shape[0] !== counts[rank]) {
     throw new OpInputError(
       'allGather',
       `expected the ${counts[rank]} rows that counts names for rank ${rank}, got shape [${x.shape.join(', ')}]`,
@@ -112,7 +112,8 @@ export function allGather<X extends tf.Tensor>(x: X, options: AllGatherOptions):
 
 /**
  * Returns all-gathered rows unchanged, and reduce-scatters their gradient: this rank's rows get the sum over all ranks,
- * and the others get zeros. That is all that `allGather` passes back, for half the traffic of `withSummedGradient`.
+ * and the others get zeros. The gradient of `allGather` reads only this rank's rows, so the effect is that of
+ * `withSummedGradient`, for half the traffic.
  */
 export function withScatteredGradient<X extends tf.Tensor>(gathered: X, options: AllGatherOptions): X {
   const { name = 'gradient', lane = 'urgent', counts, rank } = options;
@@ -135,11 +136,11 @@ const WITH_SCATTERED_GRADIENT: KernelDefinition<'x'> = {
         const all = firstGradient(dy);
         const own = runKernel(REDUCE_SCATTER, { x: all }, attributes)[0] as tf.Tensor;
         const counts = attributes['counts'] as number[];
-        const before = counts.slice(0, attributes['rank'] as number).reduce((sum, count) => sum + count, 0);
-        const after = (all.shape[0] as number) - before - (own.shape[0] as number);
+        const numRowsBefore = counts.slice(0, attributes['rank'] as number).reduce((sum, count) => sum + count, 0);
+        const numRowsAfter = (all.shape[0] as number) - numRowsBefore - (own.shape[0] as number);
         return tf.pad(
           own,
-          all.shape.map((_, axis) => (axis === 0 ? [before, after] : [0, 0])),
+          all.shape.map((_, axis) => (axis === 0 ? [numRowsBefore, numRowsAfter] : [0, 0])),
         );
       },
     }),

@@ -75,7 +75,8 @@ function convolveDense(x: tf.Tensor4D, filter: tf.Tensor4D, stride: number, padd
 }
 
 function assertGroupsFit(x_BHWC: tf.Tensor4D, { shape }: tf.Tensor4D, groups: number): void {
-  if (Number.isInteger(groups) && shape[2] * groups === x_BHWC.shape[3] && shape[3] % groups === 0) return;
+  const [, , inputsPerGroup, numOut] = shape;
+  if (Number.isInteger(groups) && inputsPerGroup * groups === x_BHWC.shape[3] && numOut % groups === 0) return;
   throw new OpInputError(
     'conv2d',
     `${groups} groups do not fit ${x_BHWC.shape[3]} channels and a filter of [${shape.join(', ')}]`,
@@ -96,6 +97,7 @@ function convolveGroups(x: tf.Tensor4D, filter: tf.Tensor4D, stride: number, pad
   const [height, width, inputsPerGroup, numOut] = filter.shape;
   const groups = x.shape[3] / inputsPerGroup;
   const outputsPerGroup = numOut / groups;
+  // With G groups of I inputs and O outputs each, the filter goes from [H, W, I, G · O] to [H, W, G · I, O].
   const byInput =
     inputsPerGroup === 1
       ? filter
@@ -103,6 +105,7 @@ function convolveGroups(x: tf.Tensor4D, filter: tf.Tensor4D, stride: number, pad
   const depthwise = tf.reshape<tf.Rank.R4>(byInput, [height, width, x.shape[3], outputsPerGroup]);
   const terms = tf.depthwiseConv2d(x, depthwise, stride, padding);
   if (inputsPerGroup === 1) return terms;
+  // The terms are [B, H, W, G · I · O], and the sum is over I.
   const sums = tf.sum(tf.reshape(terms, [-1, inputsPerGroup, outputsPerGroup]), 1);
   return tf.reshape(sums, [terms.shape[0], terms.shape[1], terms.shape[2], numOut]);
 }

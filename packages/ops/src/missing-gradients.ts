@@ -78,12 +78,12 @@ function withDilation(undilated: tf.GradConfig): Gradient {
       const { block, paddings, crops } = dilationBlocks(
         tf.backend_util.computeConv2DInfo(x.shape, filter.shape, 1, dilations ?? 1, pad ?? 'valid', dimRoundingMode),
       );
-      const ofGrids = undilated.gradFunc(
+      const gridGradients = undilated.gradFunc(
         tf.spaceToBatchND(dy as tf.Tensor, block, crops),
         [tf.spaceToBatchND(x, block, paddings), filter],
         { strides: 1, dilations: 1, pad: 'valid', dataFormat: 'NHWC' },
       ) as Record<'x' | 'filter', () => tf.Tensor>;
-      return { x: () => tf.batchToSpaceND(ofGrids.x(), block, paddings), filter: ofGrids.filter };
+      return { x: () => tf.batchToSpaceND(gridGradients.x(), block, paddings), filter: gridGradients.filter };
     },
   };
 }
@@ -120,8 +120,8 @@ function stridedSliceGradient(dy: tf.Tensor, shape: number[], attributes: tf.Str
   );
   let dx = dy;
   shape.forEach((size, axis) => {
-    const [first, last, stride] = [begin[axis], end[axis], strides[axis]] as [number, number, number];
-    const [count, step] = [Math.ceil((last - first) / stride), Math.abs(stride)];
+    const [first, stop, stride] = [begin[axis], end[axis], strides[axis]] as [number, number, number];
+    const [count, step] = [Math.ceil((stop - first) / stride), Math.abs(stride)];
     if (count === size && stride === 1) return;
     // The earlier axes already have their full size. Along this one, each value gets step − 1 zeros after it, the zeros
     // after the last value are cut off, and both ends are padded to the input's size.
@@ -139,6 +139,7 @@ function stridedSliceGradient(dy: tf.Tensor, shape: number[], attributes: tf.Str
 
 function spaceToDepth(x_BHWC: tf.Tensor, blockSize: number): tf.Tensor {
   const [batch, height, width, channels] = x_BHWC.shape as [number, number, number, number];
+  // With s = blockSize, this is [B · H / s, s, W / s, s · C]. Swapping the middle axes makes each block contiguous.
   const blocks = tf.reshape(x_BHWC, [-1, blockSize, width / blockSize, blockSize * channels]);
   return tf.reshape(tf.transpose(blocks, [0, 2, 1, 3]), [batch, height / blockSize, width / blockSize, -1]);
 }
@@ -152,6 +153,7 @@ const GRADIENTS: Readonly<Record<string, Gradient>> = {
       const [condition] = saved as [tf.Tensor];
       return {
         condition: () => tf.zeros(condition.shape),
+        // tfjs calls the two branches `t` (then) and `e` (else).
         t: () => tf.where(condition, dy, tf.zerosLike(dy)),
         e: () => tf.where(condition, tf.zerosLike(dy), dy),
       };
@@ -162,6 +164,7 @@ const GRADIENTS: Readonly<Record<string, Gradient>> = {
     inputsToSave: ['x'],
     gradFunc: (dy, saved, attributes) => {
       const [{ shape }] = saved as [tf.Tensor];
+      // One axis at a time, the gradient is viewed as [earlier axes, copies, rest] and summed over the copies.
       const sumCopies = (sum: tf.Tensor, copies: number, axis: number): tf.Tensor =>
         copies === 1 ? sum : tf.sum(tf.reshape(sum, [tf.util.sizeFromShape(shape.slice(0, axis)), copies, -1]), 1);
       return { x: () => tf.reshape((attributes['reps'] as number[]).reduce(sumCopies, dy as tf.Tensor), shape) };

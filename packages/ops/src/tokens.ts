@@ -26,6 +26,7 @@ export function embedTokens(patches_BHWD: tf.Tensor4D, tables: TokenTables): tf.
   // `composite` just runs the function below, except in a model export, which records it as one named op.
   return composite('CircletEmbedTokens', { ...inputs, ...(registers_1RD && { registers: registers_1RD }) }, {}, () =>
     fp32(() => {
+      // The grid is [G, G · D]. One product resizes its height, and a second one, batched over H, its width.
       const grid = tf.reshape(tf.slice(positions, [0, 1, 0], [1, side * side, dimension]), [side, side * dimension]);
       const resizedRows_HGD = tf.reshape(tf.matMul(rows_HG, grid), [height, side, dimension]);
       const resized_HWD = tf.matMul(tf.tile(tf.expandDims(columns_WG, 0), [height, 1, 1]), resizedRows_HGD);
@@ -38,8 +39,8 @@ export function embedTokens(patches_BHWD: tf.Tensor4D, tables: TokenTables): tf.
         1,
       );
       // The patches get zeros in the places of the class token and the registers, so that one sum inserts those too.
-      const numBefore = 1 + (registers_1RD?.shape[1] ?? 0);
-      const padded_BTD = tf.pad(tf.reshape(patches_BHWD, [batch, height * width, dimension]), [[0, 0], [numBefore, 0], [0, 0]]); // prettier-ignore
+      const numPrefixTokens = 1 + (registers_1RD?.shape[1] ?? 0);
+      const padded_BTD = tf.pad(tf.reshape(patches_BHWD, [batch, height * width, dimension]), [[0, 0], [numPrefixTokens, 0], [0, 0]]); // prettier-ignore
       return tf.reshape<tf.Rank.R2>(tf.add(padded_BTD, table_1TD), [-1, dimension]);
     }),
   );
@@ -64,6 +65,7 @@ export function attention(
   { batch, numHeads }: { readonly batch: number; readonly numHeads: number },
 ): tf.Tensor2D {
   const dimension = queries.shape[1];
+  // This turns [B · T, D] into [B, heads, T, D / heads].
   const byHead = (x: tf.Tensor): tf.Tensor =>
     tf.transpose(tf.reshape(x, [batch, -1, numHeads, dimension / numHeads]), [0, 2, 1, 3]);
   const scores = tf.matMul(byHead(queries), byHead(keys_MD), false, true);
@@ -94,6 +96,7 @@ const SOFTMAX: KernelDefinition<'x'> = {
     outputsToSave: [true],
     gradFunc: (dys, saved) => {
       const [dy, x, y] = [firstGradient(dys), ...saved] as [tf.Tensor, tf.Tensor, tf.Tensor];
+      // `compiledLayer` returns null except in a CPU graph, where it reads the saved y.
       const gradient = (): tf.Tensor[] =>
         compiledLayer({ name: 'softmax_gradient', inputs: [dy, y], feedsProducts: true, body: softmaxGradient }) ??
         fp32(() => fusible(() => softmaxGradient(dy, tf.softmax(x))));
