@@ -49,6 +49,7 @@ function resize(image: Pixels, { height, width }: Size, { fit, kernel }: FitOpti
     const [shrinkX, shrinkY] = [image.width / width, image.height / height];
     if (fit === 'fill')
       return vipsResize(image, Math.min(shrinkX, image.width), Math.min(shrinkY, image.height), kernel);
+    // The smaller factor covers the target, and no side shrinks below one pixel.
     const shrink = Math.min(shrinkX, shrinkY, image.width, image.height);
     // sharp rounds half a pixel up (src/common.cc, CalculateCrop).
     const offsetOf = (excess: number): number => Math.floor((excess + 1) / 2);
@@ -68,6 +69,7 @@ export function pilResizedSize(image: Size, { height, width }: Size, fit: FitOpt
   if (fit === 'fill') return { height, width };
   // As in torchvision, the short side gets the target size, and the long side is scaled alike and truncated.
   const scale = Math.max(height / image.height, width / image.width);
+  // The 1e-9 keeps a product that should be an integer from being truncated to the one below.
   const covered = (side: number, min: number): number => Math.max(min, Math.trunc(side * scale + 1e-9));
   return { height: covered(image.height, height), width: covered(image.width, width) };
 }
@@ -96,20 +98,20 @@ interface Corner {
  * box filter for the integer factor and the kernel for the rest. It upscales by interpolation. Weights have 12
  * fractional bits, and coordinates are rounded to 1/64 pixel.
  *
- * @param hshrink, vshrink Each side is divided by its factor and rounded.
+ * @param shrinkX, shrinkY Each side is divided by its factor and rounded.
  */
 function vipsResize(
   image: Pixels,
-  hshrink: number,
-  vshrink: number,
+  shrinkX: number,
+  shrinkY: number,
   kernel: VipsKernel,
   { top, left }: Corner = { top: 0, left: 0 },
 ): Pixels {
   // libvips inverts the scale twice. Simplifying that would change the rounding.
-  const [hscale, vscale] = [Math.max(1 / hshrink, 1 / image.width), Math.max(1 / vshrink, 1 / image.height)];
+  const [scaleX, scaleY] = [Math.max(1 / shrinkX, 1 / image.width), Math.max(1 / shrinkY, 1 / image.height)];
   let result = image;
-  if (vscale < 1) result = shrinkHeight(result, 1 / vscale, kernel, top);
-  if (hscale < 1) result = shrinkWidth(result, 1 / hscale, kernel, left);
-  if (hscale <= 1 && vscale <= 1) return result;
-  return enlarge(result, Math.max(1, hscale), Math.max(1, vscale), kernel, left);
+  if (scaleY < 1) result = shrinkHeight(result, 1 / scaleY, kernel, top);
+  if (scaleX < 1) result = shrinkWidth(result, 1 / scaleX, kernel, left);
+  if (scaleX <= 1 && scaleY <= 1) return result;
+  return enlarge(result, Math.max(1, scaleX), Math.max(1, scaleY), kernel, left);
 }

@@ -10,6 +10,7 @@ export type ResampleFilter = 'bilinear' | 'bicubic' | 'lanczos';
 
 const FILTERS: Readonly<Record<ResampleFilter, Filter>> = {
   bilinear: { support: 1, weight: (x) => Math.max(0, 1 - Math.abs(x)) },
+  // This is Keys' cubic with a = −0.5.
   bicubic: {
     support: 2,
     weight(distance) {
@@ -54,7 +55,7 @@ function weightsFor(inSize: number, outSize: number, { support: filterSupport, w
   const first = new Int32Array(outSize);
   const count = new Int32Array(outSize);
   const weights = new Int32Array(outSize * numWeights);
-  const exact = new Float64Array(numWeights);
+  const floatWeights = new Float64Array(numWeights);
   for (let outIndex = 0; outIndex < outSize; outIndex++) {
     const centre = (outIndex + 0.5) * scale;
     const begin = Math.max(0, Math.trunc(centre - support + 0.5));
@@ -62,11 +63,12 @@ function weightsFor(inSize: number, outSize: number, { support: filterSupport, w
     let sum = 0;
     for (let i = 0; i < end - begin; i++) {
       const tap = weight((i + begin - centre + 0.5) * (1 / filterScale));
-      exact[i] = tap;
+      floatWeights[i] = tap;
       sum += tap;
     }
     for (let i = 0; i < end - begin; i++) {
-      const normalized = (exact[i] as number) / (sum === 0 ? 1 : sum);
+      const normalized = (floatWeights[i] as number) / (sum === 0 ? 1 : sum);
+      // This rounds halves away from zero.
       weights[outIndex * numWeights + i] = Math.trunc(normalized * 2 ** PRECISION_BITS + (normalized < 0 ? -0.5 : 0.5));
     }
     first[outIndex] = begin;
@@ -85,7 +87,7 @@ function resizeWidth({ height, width, channels, values }: Pixels, outSize: numbe
   for (let row = 0, to = 0; row < height; row++) {
     for (let col = 0; col < outSize; col++) {
       let from = (row * width + (first[col] as number)) * channels;
-      let red = HALF;
+      let red = HALF; // A grey image uses only this sum.
       let green = HALF;
       let blue = HALF;
       for (let i = col * numWeights, end = i + (count[col] as number); i < end; i++, from += channels) {

@@ -18,8 +18,8 @@ export function shrunkSide(length: number, shrink: number): number {
  */
 export function shrinkWidth(image: Pixels, shrink: number, kernel: VipsKernel, left: number): Pixels {
   const { height, width, channels, values } = image;
-  const lines = { count: height, stride: width * channels, length: width, step: channels, width: channels };
-  const { length, values: result } = reduce(lines, values, shrink, kernel, (position) => position === left);
+  const lines = { count: height, stride: width * channels, length: width, step: channels, numValues: channels };
+  const { length, values: result } = shrinkAxis(lines, values, shrink, kernel, (position) => position === left);
   return { height, width: length, channels, values: result };
 }
 
@@ -29,22 +29,22 @@ export function shrinkWidth(image: Pixels, shrink: number, kernel: VipsKernel, l
  */
 export function shrinkHeight(image: Pixels, shrink: number, kernel: VipsKernel, top: number): Pixels {
   const { height, width, channels, values } = image;
-  const lines = { count: 1, stride: 0, length: height, step: width * channels, width: width * channels };
+  const lines = { count: 1, stride: 0, length: height, step: width * channels, numValues: width * channels };
   const isTileStart: IsTileStart = (position) => (position - top) % STRIP_ROWS === 0;
-  const { length, values: result } = reduce(lines, values, shrink, kernel, isTileStart);
+  const { length, values: result } = shrinkAxis(lines, values, shrink, kernel, isTileStart);
   return { height: length, width, channels, values: result };
 }
 
 /**
  * This is a strided view for filtering along one axis. It has `count` lines that are `stride` values apart. Each line
- * has `length` positions that are `step` values apart, and each position has `width` values that get the same weights.
+ * has `length` positions that are `step` values apart, and each position has `numValues` values with the same weights.
  */
 interface Lines {
   readonly count: number;
   readonly stride: number;
   readonly length: number;
   readonly step: number;
-  readonly width: number;
+  readonly numValues: number;
 }
 
 interface Reduced {
@@ -56,7 +56,7 @@ interface Reduced {
 type IsTileStart = (position: number) => boolean;
 
 /** Shrinks one axis bit for bit as the image library libvips does: by a box filter first, and then by the kernel. */
-function reduce(
+function shrinkAxis(
   lines: Lines,
   values: Uint8Array,
   shrink: number,
@@ -70,26 +70,26 @@ function reduce(
   const boxed = boxSize === 1 ? { length: lines.length, values } : boxShrink(lines, values, boxSize);
   const residualShrink = shrink / boxSize;
   if (residualShrink === 1) return boxed;
-  const { count, step, width } = lines;
-  const boxedLines = { count, stride: boxed.length * step, length: boxed.length, step, width };
+  const { count, step, numValues } = lines;
+  const boxedLines = { count, stride: boxed.length * step, length: boxed.length, step, numValues };
   return kernelShrink(boxedLines, boxed.values, outLength, residualShrink, extraPixels / boxSize, kernel, isTileStart);
 }
 
 /** Averages groups of `boxSize` positions. The last position is repeated to fill its group (libvips/resample/shrinkv.c). */
-function boxShrink({ count, stride, length, step, width }: Lines, values: Uint8Array, boxSize: number): Reduced {
+function boxShrink({ count, stride, length, step, numValues }: Lines, values: Uint8Array, boxSize: number): Reduced {
   const outLength = Math.ceil(length / boxSize);
   const result = new Uint8Array(count * outLength * step);
-  const multiplier = Math.floor(2 ** 32 / (256 * boxSize));
+  const multiplier = Math.floor(2 ** 32 / (256 * boxSize)); // This is 1 / boxSize, with 24 fractional bits.
   const rounding = boxSize >> 1;
   for (let line = 0; line < count; line++) {
     for (let position = 0; position < outLength; position++) {
-      for (let offsetInPixel = 0; offsetInPixel < width; offsetInPixel++) {
+      for (let valueIndex = 0; valueIndex < numValues; valueIndex++) {
         let sum = rounding;
         for (let i = 0; i < boxSize; i++) {
-          sum += values[line * stride + Math.min(length - 1, position * boxSize + i) * step + offsetInPixel] as number;
+          sum += values[line * stride + Math.min(length - 1, position * boxSize + i) * step + valueIndex] as number;
         }
         // The multiplication and shift divide by `boxSize` in fixed point.
-        result[(line * outLength + position) * step + offsetInPixel] = Math.imul(sum, multiplier) >>> 24;
+        result[(line * outLength + position) * step + valueIndex] = Math.imul(sum, multiplier) >>> 24;
       }
     }
   }
@@ -98,7 +98,7 @@ function boxShrink({ count, stride, length, step, width }: Lines, values: Uint8A
 
 /** Shrinks along one axis with an interpolation kernel, rounding exactly as libvips does. */
 function kernelShrink(
-  { count, stride, length, step, width }: Lines,
+  { count, stride, length, step, numValues }: Lines,
   values: Uint8Array,
   outLength: number,
   shrink: number,
@@ -107,26 +107,28 @@ function kernelShrink(
   isTileStart: IsTileStart,
 ): Reduced {
   const { weights, numPoints } = vipsWeights(kernel, shrink);
-  const margin = Math.ceil(numPoints / 2) - 1;
+  const numTapsBefore = Math.ceil(numPoints / 2) - 1;
   const result = new Uint8Array(count * outLength * step);
-  const sources = new Int32Array(numPoints);
+  const tapOffsets = new Int32Array(numPoints);
+  // This is libvips's offset, which spreads the extra pixels evenly over both ends.
   const offset = (1 + extraPixels) / 2 - 1;
   let sourceCoordinate = 0;
   for (let position = 0; position < outLength; position++, sourceCoordinate += shrink) {
     if (position === 0 || isTileStart(position)) sourceCoordinate = (position + 0.5) * shrink - 0.5 - offset;
-    const first = Math.trunc(sourceCoordinate) - margin;
+    const first = Math.trunc(sourceCoordinate) - numTapsBefore;
     const taps = weights[nearestSubpixel(sourceCoordinate)] as Int32Array;
     // Clamping for every value in the inner loop would take most of the time.
-    for (let i = 0; i < numPoints; i++) sources[i] = Math.min(length - 1, Math.max(0, first + i)) * step;
+    for (let i = 0; i < numPoints; i++) tapOffsets[i] = Math.min(length - 1, Math.max(0, first + i)) * step;
     for (let line = 0; line < count; line++) {
-      for (let offsetInPixel = 0; offsetInPixel < width; offsetInPixel++) {
-        const begin = line * stride + offsetInPixel;
+      for (let valueIndex = 0; valueIndex < numValues; valueIndex++) {
+        const begin = line * stride + valueIndex;
+        // The taps have SHIFT fractional bits. The sum starts at one half, so that the shift below rounds it.
         let sum = 1 << (SHIFT - 1);
         for (let i = 0; i < numPoints; i++) {
-          sum += Math.imul(taps[i] as number, values[begin + (sources[i] as number)] as number);
+          sum += Math.imul(taps[i] as number, values[begin + (tapOffsets[i] as number)] as number);
         }
         const value = sum >> SHIFT;
-        result[(line * outLength + position) * step + offsetInPixel] = value < 0 ? 0 : value > 255 ? 255 : value;
+        result[(line * outLength + position) * step + valueIndex] = value < 0 ? 0 : value > 255 ? 255 : value;
       }
     }
   }
