@@ -47,6 +47,7 @@ export function keyedRandom(...key: readonly number[]): RandomStream {
   };
 }
 
+/** Hashes a key to four 32-bit words (lanes). Each integer enters as its low and then its high 32 bits. */
 function keyState(key: readonly number[]): number[] {
   const lanes = Int32Array.of(0x239b961b, 0xab0e9789 | 0, 0x38b34ae5, 0xa1e38b93 | 0);
   for (const word of key) {
@@ -54,7 +55,7 @@ function keyState(key: readonly number[]): number[] {
     absorb(lanes, Math.floor(word / 2 ** 32));
   }
   absorb(lanes, key.length); // (1) and (1, 0) are different keys
-  // Two rounds of mixing carry the last word into every lane.
+  // Two rounds of mixing each lane with the cyclically previous one carry the last word into every lane.
   for (let round = 0; round < 2; round++) {
     for (let lane = 0; lane < 4; lane++) {
       lanes[lane] = mix((lanes[lane] as number) ^ (lanes[(lane + 3) & 3] as number));

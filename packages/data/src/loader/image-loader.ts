@@ -73,8 +73,8 @@ export function imageLoader(
   const cachesImages = options.cache !== false && fitsInCache(dataset, shape);
   const { files, hash } = activePlugins();
   const custom = { transforms: options.transforms ?? [], plugins: { files, hash } };
-  const common = { shape, seed, resize, augment, ...custom, processes, threads, cachesImages, decodeTimeoutMs };
-  const pool = decoderPool(entry === undefined ? common : { ...common, entry });
+  const poolOptions = { shape, seed, resize, augment, ...custom, processes, threads, cachesImages, decodeTimeoutMs };
+  const pool = decoderPool(entry === undefined ? poolOptions : { ...poolOptions, entry });
   const imageBytes = shape.height * shape.width * shape.channels;
   const corrupt = new Set<number>();
   const skipped: { readonly id: string; readonly reason: string }[] = [];
@@ -96,13 +96,17 @@ export function imageLoader(
       const jobs: PoolJob[] = [];
       for (const slot of slots) {
         while (corrupt.has(items[slot] as number)) {
-          items[slot] = replace(requested[slot] as number, position, slot, numDraws);
+          items[slot] = drawReplacement(requested[slot] as number, position, slot, numDraws);
         }
         const key = position === null ? null : ([position.epoch, position.step, position.shard, slot] as const);
         const itemIndex = items[slot] as number;
         jobs.push({ slot, position: key, item: itemAt(itemIndex), location: dataset.locate(itemIndex) });
       }
-      const failed = await pool.decode(jobs.some(isRemote) ? await Promise.all(jobs.map(withRecord)) : jobs, images);
+      // The pool writes each image into its slot of `images`.
+      const failed = await pool.decode(
+        jobs.some(isRemote) ? await Promise.all(jobs.map(withDownloadedRecord)) : jobs,
+        images,
+      );
       for (const { slot, reason } of failed) markCorrupt(items[slot] as number, reason);
       slots = failed.map(({ slot }) => slot);
     }
@@ -110,10 +114,15 @@ export function imageLoader(
   }
 
   /**
-   * Draws a candidate to replace a corrupt image. The first intact one is taken, so the replacement depends on the
-   * seed, the epoch, the step and the files, and not on which corrupt images were found earlier.
+   * Draws a candidate to replace a corrupt image, and increments `numDraws[slot]`. The caller takes the first intact
+   * one, so the result depends on the seed, the position and the files, not on which corrupt images were found earlier.
    */
-  function replace(itemIndex: number, position: LoadRequest['augment'], slot: number, numDraws: Int32Array): number {
+  function drawReplacement(
+    itemIndex: number,
+    position: LoadRequest['augment'],
+    slot: number,
+    numDraws: Int32Array,
+  ): number {
     const attempt = numDraws[slot] as number;
     if (attempt >= MAX_REPLACEMENT_DRAWS) throw new TooManyBrokenImagesError(maxBroken, skipped);
     numDraws[slot] = attempt + 1;
@@ -122,11 +131,11 @@ export function imageLoader(
     const sameClass = itemsOfClass(byClass, itemAt(itemIndex).classIndex);
     const candidates = attempt < DRAWS_FROM_SAME_CLASS && sameClass.length > 1 ? sameClass : byClass.items;
     const drawn = keyedRandom(seed, randomUse.replacement, ...key, attempt).below(candidates.length);
-    const at = (step: number): number => candidates[(drawn + step) % candidates.length] as number;
+    const candidateAt = (offset: number): number => candidates[(drawn + offset) % candidates.length] as number;
     // Most photos of a collection may show no face, so those are passed over without using up the draws.
-    let step = 0;
-    while (step < candidates.length && dataset.locate(at(step)).face === null) step++;
-    return at(step);
+    let offset = 0;
+    while (offset < candidates.length && dataset.locate(candidateAt(offset)).face === null) offset++;
+    return candidateAt(offset);
   }
 
   function markCorrupt(itemIndex: number, reason: string): void {
@@ -162,7 +171,7 @@ function isRemote({ location }: PoolJob): boolean {
 }
 
 /** Downloads an image from object storage here, not in a decoder, so a failed download never counts as corruption. */
-async function withRecord(job: PoolJob): Promise<PoolJob> {
+async function withDownloadedRecord(job: PoolJob): Promise<PoolJob> {
   if (job.location.kind !== 'prepared') return job;
   const { fetch, ...location } = job.location;
   return fetch === undefined ? job : { ...job, location: { ...location, record: await fetch() } };

@@ -31,7 +31,7 @@ export interface Sighting {
   readonly digest?: string | null | undefined;
 }
 
-/** At most this many images are decoded in search of resized copies. */
+/** At most this many images are decoded in search of resized copies. Beyond it, the class names must match too. */
 const MAX_DECODED = 10_000;
 
 /**
@@ -61,9 +61,9 @@ export async function findOverlap(
   const itemsWhere = (isWanted: (index: number) => boolean, begin = 0, end?: number): number[] =>
     classes.flatMap((_, index) => (isWanted(index) ? [...itemsOfClass(byClass, index).subarray(begin, end)] : []));
 
-  const names = nameKeys(classes).map(hashOfName);
-  const hashOfLabel = new Map(classes.map((label, index) => [label, names[index] as string]));
-  const trainedImages = new Set(
+  const nameHashes = nameKeys(classes).map(hashOfName);
+  const hashOfLabel = new Map(classes.map((label, index) => [label, nameHashes[index] as string]));
+  const trainedNameDigestPairs = new Set(
     record.runs.flatMap(({ trained }) =>
       trained.flatMap((each) => digestsOf(each).map((digest) => each.name + digest)),
     ),
@@ -72,10 +72,10 @@ export async function findOverlap(
     itemsWhere(() => true, 0, 1),
     progressBetween(0, 0.1),
   );
-  // A class is settled if its first image was trained under the same class name.
+  // A class is settled if its first image was trained under the same class name. The others have all images hashed.
   const settled = new Set(
     firstImageMatches
-      .filter(({ label, digest }) => trainedImages.has(`${hashOfLabel.get(label)}${digest}`))
+      .filter(({ label, digest }) => trainedNameDigestPairs.has(`${hashOfLabel.get(label)}${digest}`))
       .map(({ label }) => label),
   );
   const sightings = firstImageMatches.concat(
@@ -88,32 +88,35 @@ export async function findOverlap(
   // Classes without a known file may have been resized or re-encoded.
   const matchedLabels = new Set(sightings.map(({ label }) => label));
   const matchedDigests = new Set(sightings.map(({ digest }) => digest));
-  const missing = recorded.filter(
+  const unmatchedRecorded = recorded.filter(
     (each) => each.thumbnail !== undefined && !digestsOf(each).some((digest) => matchedDigests.has(digest)),
   );
   const isUnmatched = (index: number): boolean => !matchedLabels.has(classes[index] as string);
-  let candidates = missing.length === 0 ? [] : itemsWhere(isUnmatched);
+  let candidates = unmatchedRecorded.length === 0 ? [] : itemsWhere(isUnmatched);
   if (candidates.length > MAX_DECODED) {
-    const missingNames = new Set(missing.map(({ name }) => name));
-    candidates = itemsWhere((index) => isUnmatched(index) && missingNames.has(names[index] as string)).slice(
+    const missingNames = new Set(unmatchedRecorded.map(({ name }) => name));
+    candidates = itemsWhere((index) => isUnmatched(index) && missingNames.has(nameHashes[index] as string)).slice(
       0,
       MAX_DECODED,
     );
   }
   if (candidates.length === 0) return overlapOf(record, classes, sightings);
+  // The input is [recorded thumbnails…, candidates…]. Each entry gets the index of its first copy, or else its own.
   const originals = await matchFingerprints(
     Buffer.concat([
-      ...missing.map(({ thumbnail }) => Buffer.concat([Buffer.from(thumbnail as string, 'base64')], FINGERPRINT_BYTES)),
+      ...unmatchedRecorded.map(({ thumbnail }) =>
+        Buffer.concat([Buffer.from(thumbnail as string, 'base64')], FINGERPRINT_BYTES),
+      ),
       await thumbnailsOf(
         gatherImages(candidates.length, (at) => [dataset, candidates[at] as number]),
         progressBetween(0.6, 1),
       ),
     ]),
   );
-  // A match with a recorded thumbnail counts as that class's first digest. Any other match lies beyond `missing`.
+  // A copy of a recorded thumbnail takes that class's digests, of which only the first is read. Others get undefined.
   const copies = candidates.map((item, at) => ({
     label: labelOf(item),
-    digest: missing[originals[missing.length + at] as number]?.images,
+    digest: unmatchedRecorded[originals[unmatchedRecorded.length + at] as number]?.images,
   }));
   return overlapOf(record, classes, sightings.concat(copies));
 }

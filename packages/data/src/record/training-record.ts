@@ -1,5 +1,5 @@
-// A training record says what a model and its ancestors were trained on. It holds hashes, so it names no class, and it
-// depends on no path or position (docs/file-formats.md).
+// A training record says what a model, and those that it started from (its ancestors), were trained on. It holds
+// hashes, so it names no class, and it depends on no path or position (docs/file-formats.md).
 import { createHash } from 'node:crypto';
 import { isRecord } from '@circlet/common';
 import { type DecodingOptions, FINGERPRINT_BYTES, gatherImages, imageFingerprints } from '../copies/fingerprints.ts';
@@ -53,15 +53,15 @@ export async function recordTraining(
   const trained = await recordClasses(train, new Set(), options);
   const heldOut = unseen === null ? [] : await recordClasses(unseen, new Set(sharedClasses(train, unseen)), options);
   const withThumbnail = [...pickEvenly(trained, MAX_THUMBNAILS), ...pickEvenly(heldOut, MAX_THUMBNAILS)];
-  const images = gatherImages(withThumbnail.length, (at) => (withThumbnail[at] as SampledClass).first);
+  const images = gatherImages(withThumbnail.length, (at) => (withThumbnail[at] as SampledClass).firstImage);
   const fingerprints = await thumbnailsOf(images, options);
   withThumbnail.forEach((sampled, at) => {
     sampled.thumbnail = fingerprints.toString('base64', at * FINGERPRINT_BYTES, (at + 1) * FINGERPRINT_BYTES);
   });
-  const stored = ({ first: _, ...recorded }: SampledClass): RecordedClass => recorded;
+  const withoutFirstImage = ({ firstImage: _, ...recorded }: SampledClass): RecordedClass => recorded;
   const run = {
-    trained: trained.map(stored),
-    heldOut: heldOut.map(stored),
+    trained: trained.map(withoutFirstImage),
+    heldOut: heldOut.map(withoutFirstImage),
     hasAllImages: train.items.length <= MAX_DIGESTS,
   };
   return { format: 1, runs: [run], isComplete: true };
@@ -79,20 +79,20 @@ export async function thumbnailsOf(images: Images, options: DecodingOptions): Pr
 
 interface SampledClass extends RecordedClass {
   /** This is the data set and the index of the class's first readable image. */
-  readonly first: readonly [ImageDataset, number];
+  readonly firstImage: readonly [ImageDataset, number];
   thumbnail?: string;
 }
 
 async function recordClasses(
   dataset: ImageDataset,
-  skipped: ReadonlySet<string>,
+  skippedClasses: ReadonlySet<string>,
   options: DigestOptions,
 ): Promise<SampledClass[]> {
   const { classes, items } = dataset;
   const byClass = indexByClass(dataset);
   const perClass = items.length <= MAX_DIGESTS ? Infinity : Math.max(1, Math.floor(MAX_DIGESTS / classes.length));
   const samples = classes.map((name, index) =>
-    skipped.has(name) ? [] : pickEvenly(itemsOfClass(byClass, index), perClass),
+    skippedClasses.has(name) ? [] : pickEvenly(itemsOfClass(byClass, index), perClass),
   );
   const digests = await imageDigests(dataset, { ...options, items: samples.flat() });
   const names = nameKeys(classes).map(hashOfName);
@@ -104,19 +104,20 @@ async function recordClasses(
     });
     if (readable[0] === undefined) return [];
     const images = readable.map(({ digest }) => digest).join('');
-    return [{ name: names[index] as string, images, first: [dataset, readable[0].item] as const }];
+    return [{ name: names[index] as string, images, firstImage: [dataset, readable[0].item] as const }];
   });
 }
 
 /** Returns class names without what differs between copies of a data set: outer and split folders, case and leading zeros. */
 export function nameKeys(classes: readonly string[]): string[] {
-  const wrappers = classes.length > 1 ? wrapperDepth(classes) : 0;
+  const numOuterFolders = classes.length > 1 ? wrapperDepth(classes) : 0;
   const withoutZeros = (name: string): string => looseClassKey(name).replace(/^0+(?=\d+$)/, '');
   return classes.map((name) => {
     if (!name.includes('/')) return withoutZeros(name);
+    // `partOfName` recognizes split folders such as `train`. The innermost folder names the class, so it always stays.
     const folders = name
       .split('/')
-      .slice(wrappers)
+      .slice(numOuterFolders)
       .filter((folder, at, all) => at === all.length - 1 || partOfName(folder) === undefined);
     return withoutZeros(folders.join('/'));
   });

@@ -84,7 +84,7 @@ export function plannedSampler(
   };
 }
 
-/** @throws DataOptionsError, BatchNotDivisibleError */
+/** Checks the seed and the batch. `sizes` holds options by name. @throws DataOptionsError, BatchNotDivisibleError */
 export function checkBatch(
   sizes: Record<string, number>,
   seed: number,
@@ -98,7 +98,7 @@ export function checkBatch(
   if (globalBatch % microBatchSize !== 0) throw new BatchNotDivisibleError(globalBatch, microBatchSize);
 }
 
-/** Returns the weight of a class. */
+/** Returns how many times an epoch visits a class. */
 export function weightOfClass({ weights = [] }: WeightedPlan, classIndex: number): number {
   let end = 0;
   for (const { numClasses, weight } of weights) {

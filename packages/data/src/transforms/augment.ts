@@ -164,12 +164,12 @@ function randomWarp(
   random: RandomStream,
 ): void {
   const angle = (random.between(-degrees, degrees) * Math.PI) / 180;
-  const size = random.between(1 - scale, 1 + scale);
-  const [a, b] = [size * Math.cos(angle), size * Math.sin(angle)];
-  const [x, y] = [(shape.width - 1) / 2, (shape.height - 1) / 2];
-  // The translation keeps the centre fixed.
-  const moved = { a, b, tx: x - a * x + b * y, ty: y - b * x - a * y };
-  values.set(warp({ ...shape, values }, moved, shape, fill).values);
+  const zoom = random.between(1 - scale, 1 + scale);
+  const [a, b] = [zoom * Math.cos(angle), zoom * Math.sin(angle)];
+  const [centreX, centreY] = [(shape.width - 1) / 2, (shape.height - 1) / 2];
+  // The warp is p ↦ M·p + t with M = (a, −b; b, a), so t = centre − M·centre keeps the centre fixed.
+  const transform = { a, b, tx: centreX - a * centreX + b * centreY, ty: centreY - b * centreX - a * centreY };
+  values.set(warp({ ...shape, values }, transform, shape, fill).values);
 }
 
 /** Padding and cropping back is a shift: out[y, x] = in[y + dy, x + dx], `fill` where that lies outside. */
@@ -182,17 +182,19 @@ function shift({ data: values, height, width, channels }: RawImage, dy: number, 
   // The flat copy has wrapped pixels from neighbouring rows around the left or right edge, so they are filled too.
   const from = dx > 0 ? (width - dx) * channels : 0;
   const to = from + Math.abs(dx) * channels;
-  for (let row = 0; row < values.length; row += rowBytes) values.fill(fill, row + from, row + to);
+  for (let rowStart = 0; rowStart < values.length; rowStart += rowBytes)
+    values.fill(fill, rowStart + from, rowStart + to);
 }
 
-/** This holds a copy of the image that is being flipped, and one more byte. */
+/** `mirror` reuses this copy of its input. One spare byte lets it read the last RGB pixel as an int32. */
 let unflipped = new Uint8Array(0);
 
 /** Flips an image horizontally, in place. */
 export function mirror(values: Uint8Array, { width, channels }: ImageShape): void {
   const rowBytes = width * channels;
   if (channels === 1) {
-    for (let row = 0; row < values.length; row += rowBytes) values.subarray(row, row + rowBytes).reverse();
+    for (let rowStart = 0; rowStart < values.length; rowStart += rowBytes)
+      values.subarray(rowStart, rowStart + rowBytes).reverse();
     return;
   }
   if (unflipped.length <= values.length) unflipped = new Uint8Array(values.length + 1);
@@ -201,14 +203,14 @@ export function mirror(values: Uint8Array, { width, channels }: ImageShape): voi
   const target = new DataView(values.buffer, values.byteOffset, values.length);
   // For speed, each 3-byte pixel is copied as 4 bytes, and the next pixel overwrites the extra byte. The image's last
   // pixel has no room for that byte, so it is copied separately.
-  const last = values.length - 3;
-  for (let row = 0; row < values.length; row += rowBytes) {
-    const end = Math.min(row + rowBytes, last);
-    for (let to = row, from = row + rowBytes - 3; to < end; to += 3, from -= 3) {
+  const lastPixel = values.length - 3;
+  for (let rowStart = 0; rowStart < values.length; rowStart += rowBytes) {
+    const end = Math.min(rowStart + rowBytes, lastPixel);
+    for (let to = rowStart, from = rowStart + rowBytes - 3; to < end; to += 3, from -= 3) {
       target.setInt32(to, source.getInt32(from, true), true);
     }
   }
-  values.set(unflipped.subarray(values.length - rowBytes, values.length - rowBytes + 3), last);
+  values.set(unflipped.subarray(values.length - rowBytes, values.length - rowBytes + 3), lastPixel);
 }
 
 function toGrey(values: Uint8Array): void {

@@ -39,10 +39,11 @@ export function jitterColors(
 
 /** Computes torchvision's `adjust_brightness`, `adjust_contrast`, `adjust_saturation` or `adjust_hue` of a PIL image, in place. */
 export function adjustColors(values: Uint8Array, channels: 1 | 3, adjustment: ColorAdjustment, factor: number): void {
-  if (adjustment === 'brightness') blendWithGrey(values, 0, factor);
-  else if (adjustment === 'contrast') blendWithGrey(values, meanLuma(values, channels), factor);
-  else if (channels === 1) return;
-  else if (adjustment === 'saturation') blendWithLuma(values, factor);
+  if (adjustment === 'brightness') blendWithConstant(values, 0, factor);
+  else if (adjustment === 'contrast') blendWithConstant(values, meanLuma(values, channels), factor);
+  else if (channels === 1)
+    return; // A grey image has no saturation or hue.
+  else if (adjustment === 'saturation') blendWithPixelLuma(values, factor);
   else shiftHue(values, Math.trunc(factor * 255));
 }
 
@@ -53,12 +54,12 @@ function blend(from: number, to: number, factor: number): number {
   return Math.min(255, Math.max(0, Math.trunc(fround(from + fround(fround(factor) * (to - from))))));
 }
 
-function blendWithGrey(values: Uint8Array, grey: number, factor: number): void {
+function blendWithConstant(values: Uint8Array, grey: number, factor: number): void {
   const table = Uint8Array.from({ length: 256 }, (_, value) => blend(grey, value, factor));
   for (let offset = 0; offset < values.length; offset++) values[offset] = table[values[offset] as number] as number;
 }
 
-function blendWithLuma(values: Uint8Array, factor: number): void {
+function blendWithPixelLuma(values: Uint8Array, factor: number): void {
   for (let offset = 0; offset < values.length; offset += 3) {
     const grey = lumaAt(values, offset);
     for (let c = offset; c < offset + 3; c++) values[c] = blend(grey, values[c] as number, factor);
@@ -85,17 +86,21 @@ function shiftHue(values: Uint8Array, shift: number): void {
     const value = Math.max(red, green, blue);
     const chroma = value - Math.min(red, green, blue);
     if (chroma === 0) continue;
-    const r = fround((value - red) / chroma);
-    const g = fround((value - green) / chroma);
-    const b = fround((value - blue) / chroma);
-    const sixths = fround(red === value ? b - g : green === value ? 2 + r - b : 4 + g - r);
+    const redGap = fround((value - red) / chroma);
+    const greenGap = fround((value - green) / chroma);
+    const blueGap = fround((value - blue) / chroma);
+    // The hue is first measured in sixths of the colour circle, with red at 0, green at 2 and blue at 4.
+    const sixths = fround(
+      red === value ? blueGap - greenGap : green === value ? 2 + redGap - blueGap : 4 + greenGap - redGap,
+    );
     const turns = sixths / 6 + 1;
     const hue = (Math.trunc(fround(turns - Math.floor(turns)) * 255) + shift) & 255;
     const saturation = fround(Math.trunc(fround(chroma / value) * 255) / 255);
 
-    const sextant = Math.floor((hue * 6) / 255);
-    const fraction = fround((hue * 6) / 255 - sextant);
-    const sector = sextant % 6;
+    // Back in RGB, the sixth of the circle (sector) decides which channel is highest (`value`), `middle` and `low`.
+    const unwrappedSector = Math.floor((hue * 6) / 255);
+    const fraction = fround((hue * 6) / 255 - unwrappedSector);
+    const sector = unwrappedSector % 6;
     const low = Math.round(value * (1 - saturation));
     // The middle channel rises in even sectors and falls in odd ones.
     const middle = Math.round(

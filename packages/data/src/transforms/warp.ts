@@ -10,8 +10,8 @@ export interface SimilarityTransform {
 }
 
 /**
- * Warps an image by a similarity transform, like `warpAffine` of OpenCV 5. It samples bilinearly with pixel centres at
- * integers, and uses `fill` outside the image. OpenCV 4 rounds coordinates to 1/32 pixel, so it differs by one grey
+ * Warps an HWC image by a similarity transform, like `warpAffine` of OpenCV 5. It samples bilinearly with pixel centres
+ * at integers, and uses `fill` outside the image. OpenCV 4 rounds coordinates to 1/32 pixel, so it differs by one grey
  * level, and by three at the image's edge.
  */
 export function warp(
@@ -27,10 +27,13 @@ export function warp(
   const [c, s] = [a / squaredScale, b / squaredScale];
   const isWholePixelShift = a === 1 && b === 0 && Number.isInteger(tx) && Number.isInteger(ty);
   if (isWholePixelShift) {
-    const [first, end] = [Math.max(0, tx), Math.min(width, image.width + tx)];
-    for (let row = Math.max(0, ty); row < Math.min(height, image.height + ty) && first < end; row++) {
-      const from = ((row - ty) * image.width + first - tx) * channels;
-      values.set(image.values.subarray(from, from + (end - first) * channels), (row * width + first) * channels);
+    const [firstCol, endCol] = [Math.max(0, tx), Math.min(width, image.width + tx)];
+    for (let row = Math.max(0, ty); row < Math.min(height, image.height + ty) && firstCol < endCol; row++) {
+      const from = ((row - ty) * image.width + firstCol - tx) * channels;
+      values.set(
+        image.values.subarray(from, from + (endCol - firstCol) * channels),
+        (row * width + firstCol) * channels,
+      );
     }
   } else {
     for (let row = 0; row < height; row++) {
@@ -48,19 +51,26 @@ function warpRow(image: Pixels, target: Uint8Array, c: number, s: number, tx: nu
     const x = c * (col - tx) + s * dy;
     const y = -s * (col - tx) + c * dy;
     if (channels !== 3 || !(x >= 0 && y >= 0 && x < width - 1 && y < height - 1)) {
-      if (x > -1 && y > -1 && x < width && y < height) bilinear(image, x, y, target, to, fill);
+      if (x > -1 && y > -1 && x < width && y < height) writePixelWithFill(image, x, y, target, to, fill);
       continue;
     }
     const fractionX = x - (x | 0);
     const fractionY = y - (y | 0);
-    const above = (y | 0) * rowLength + 3 * (x | 0);
-    target[to] = blend(values, above, rowLength, fractionX, fractionY);
-    target[to + 1] = blend(values, above + 1, rowLength, fractionX, fractionY);
-    target[to + 2] = blend(values, above + 2, rowLength, fractionX, fractionY);
+    const upperLeftAt = (y | 0) * rowLength + 3 * (x | 0);
+    target[to] = interpolateInterior(values, upperLeftAt, rowLength, fractionX, fractionY);
+    target[to + 1] = interpolateInterior(values, upperLeftAt + 1, rowLength, fractionX, fractionY);
+    target[to + 2] = interpolateInterior(values, upperLeftAt + 2, rowLength, fractionX, fractionY);
   }
 }
 
-function blend(rgb: Uint8Array, at: number, rowLength: number, fractionX: number, fractionY: number): number {
+/** Interpolates one channel bilinearly in the 2×2 RGB pixels whose upper left value is `rgb[at]`. */
+function interpolateInterior(
+  rgb: Uint8Array,
+  at: number,
+  rowLength: number,
+  fractionX: number,
+  fractionY: number,
+): number {
   const upper = (rgb[at] as number) * (1 - fractionX) + (rgb[at + 3] as number) * fractionX;
   const lower = (rgb[at + rowLength] as number) * (1 - fractionX) + (rgb[at + rowLength + 3] as number) * fractionX;
   // This rounds as Math.round does, but without its branch.
@@ -75,7 +85,7 @@ export function smoothWarp(
 ): Pixels {
   const { a, b, tx, ty } = transform;
   if (!needsHalving(image, Math.hypot(a, b))) return warp(image, transform, size);
-  // A pixel x of the halved image lies at 2x + 0.5.
+  // A pixel x of the halved image lies at 2x + 0.5 in the original. Substituting that gives the new transform.
   return smoothWarp(halved(image), { a: 2 * a, b: 2 * b, tx: tx + (a - b) / 2, ty: ty + (a + b) / 2 }, size);
 }
 
@@ -123,13 +133,20 @@ function halveRows(image: Pixels, { width, values }: Pixels, firstRow: number, e
       for (let from = 2 * (row * rowLength + col * channels), end = from + channels; from < end; from++) {
         const upper = (source[from] as number) + (source[from + channels] as number);
         const lower = (source[from + rowLength] as number) + (source[from + rowLength + channels] as number);
-        values[to++] = (upper + lower + 2) >> 2;
+        values[to++] = (upper + lower + 2) >> 2; // This is the rounded mean of the four.
       }
     }
   }
 }
 
-function bilinear(image: Pixels, x: number, y: number, target: Uint8Array, offset: number, fill: number): void {
+function writePixelWithFill(
+  image: Pixels,
+  x: number,
+  y: number,
+  target: Uint8Array,
+  offset: number,
+  fill: number,
+): void {
   const { height, width, channels, values } = image;
   // This runs for every pixel, so it creates no arrays and no closures.
   const left = Math.floor(x);
@@ -139,12 +156,12 @@ function bilinear(image: Pixels, x: number, y: number, target: Uint8Array, offse
   const hasRight = left + 1 < width;
   const hasBottom = top + 1 < height;
   for (let channel = 0; channel < channels; channel++) {
-    const above = (top * width + left) * channels + channel;
-    const below = above + width * channels;
-    const upperLeft = top >= 0 && left >= 0 ? (values[above] as number) : fill;
-    const upperRight = top >= 0 && hasRight ? (values[above + channels] as number) : fill;
-    const lowerLeft = hasBottom && left >= 0 ? (values[below] as number) : fill;
-    const lowerRight = hasBottom && hasRight ? (values[below + channels] as number) : fill;
+    const upperLeftAt = (top * width + left) * channels + channel;
+    const lowerLeftAt = upperLeftAt + width * channels;
+    const upperLeft = top >= 0 && left >= 0 ? (values[upperLeftAt] as number) : fill;
+    const upperRight = top >= 0 && hasRight ? (values[upperLeftAt + channels] as number) : fill;
+    const lowerLeft = hasBottom && left >= 0 ? (values[lowerLeftAt] as number) : fill;
+    const lowerRight = hasBottom && hasRight ? (values[lowerLeftAt + channels] as number) : fill;
     const upper = upperLeft * (1 - fractionX) + upperRight * fractionX;
     const lower = lowerLeft * (1 - fractionX) + lowerRight * fractionX;
     target[offset + channel] = Math.round(upper * (1 - fractionY) + lower * fractionY);
