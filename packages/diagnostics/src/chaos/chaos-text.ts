@@ -40,18 +40,21 @@ export function formatTrial(result: TrialResult, broken: readonly string[], styl
   return [
     style.bold(
       broken.length === 0
-        ? `Passed: the run recovered from ${faults(recovered.length)}, and the result is as if there had been none.`
+        ? `Passed: the run recovered from ${formatFaultCount(recovered.length)}, and the result is as if there had been none.`
         : `Failed: the run broke ${broken.length} of its guarantees.`,
     ),
     ...broken.map((text) => `  ${style.warning(text)}`),
     '',
-    row('faults', countsOf(recovered)),
+    row('faults', formatCountsByKind(recovered)),
     ...(impossible.length === 0
       ? []
-      : [row('impossible', `${faults(impossible.length)} not possible here: ${impossible[0]}`)]),
-    row('noticed', spreadOf(recovered.map(({ noticedMs }) => noticedMs))),
-    row('next step', spreadOf(recovered.map(({ resumedMs }) => resumedMs))),
-    row('together', `${spreadOf(recovered.map(({ wholeMs }) => wholeMs))}; a killed worker is restarted after 2 s`),
+      : [row('impossible', `${formatFaultCount(impossible.length)} not possible here: ${impossible[0]}`)]),
+    row('noticed', formatMedianAndMax(recovered.map(({ noticedMs }) => noticedMs))),
+    row('next step', formatMedianAndMax(recovered.map(({ resumedMs }) => resumedMs))),
+    row(
+      'together',
+      `${formatMedianAndMax(recovered.map(({ wholeMs }) => wholeMs))}; a killed worker is restarted after 2 s`,
+    ),
     row(
       'steps',
       `${result.steps} in ${duration(result.seconds)}, ${result.generations} generations; ` +
@@ -79,13 +82,13 @@ function growthLine({ name, early, late, unit, isGrown }: Growth): string {
   return `${name} ${formatValue(early)} → ${formatValue(late)} ${unit}${isGrown ? ': grown' : ''}`.trimEnd();
 }
 
-function countsOf(outcomes: readonly FaultOutcome[]): string {
+function formatCountsByKind(outcomes: readonly FaultOutcome[]): string {
   const kinds = outcomes.map(({ planned }) => planned.fault.kind);
   const counts = [...new Set(kinds)].map((kind) => `${kind} ${kinds.filter((other) => other === kind).length}`);
   return `${outcomes.length}${counts.length === 0 ? '' : `: ${counts.join(', ')}`}`;
 }
 
-function spreadOf(all: readonly (number | null)[]): string {
+function formatMedianAndMax(all: readonly (number | null)[]): string {
   const values = all.filter((value) => value !== null);
   if (values.length === 0) return 'nothing to measure';
   return `median ${milliseconds(median(values))}, slowest ${milliseconds(Math.max(...values))}, of ${values.length}`;
@@ -95,7 +98,7 @@ function milliseconds(ms: number): string {
   return ms < 1_000 ? `${ms.toFixed(0)} ms` : `${(ms / 1000).toFixed(1)} s`;
 }
 
-function faults(count: number): string {
+function formatFaultCount(count: number): string {
   return `${count} fault${count === 1 ? '' : 's'}`;
 }
 

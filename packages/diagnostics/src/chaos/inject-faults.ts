@@ -33,13 +33,13 @@ export interface InjectionOptions {
 }
 
 /** The times until the fault was noticed, the remaining workers trained again, and all did (`wholeMs`). */
-const NO_RECOVERY: Recovery = { noticedMs: null, resumedMs: null, wholeMs: null };
+const NO_RECOVERY_TIMES: Recovery = { noticedMs: null, resumedMs: null, wholeMs: null };
 
 /** Injects each planned fault into a training run at its step. Returns the outcomes, at the latest when it ends. */
 export async function injectFaults(options: InjectionOptions): Promise<FaultOutcome[]> {
   const { run, plan, target, workers, report } = options;
   const outcomes: Promise<FaultOutcome>[] = [];
-  const groupFaults: Promise<FaultOutcome>[] = [];
+  const groupBreakingFaults: Promise<FaultOutcome>[] = [];
   const coordinatorFaults: Promise<FaultOutcome>[] = [];
   const reported = async (outcome: FaultOutcome): Promise<FaultOutcome> => {
     await report(outcome);
@@ -51,28 +51,28 @@ export async function injectFaults(options: InjectionOptions): Promise<FaultOutc
     if (waitsForAll) await Promise.all(outcomes);
     // Corrupting a message or dropping a link needs connected ranks, so a broken group (generation) must form again.
     const needsLinks = fault.kind === 'corrupt' || fault.kind === 'drop';
-    if (needsLinks) await Promise.all(groupFaults);
+    if (needsLinks) await Promise.all(groupBreakingFaults);
     if (fault.kind === 'coordinator') await Promise.all(coordinatorFaults);
-    const victim = 'victim' in fault ? (fault.victim as number) : null;
+    const victimWorker = 'victim' in fault ? (fault.victim as number) : null;
     // `until` returns false if the run ends before the condition holds.
     const isDue = await run.until(
       (view) =>
         view.steps >= step &&
         (!waitsForAll || view.workers === workers) &&
         (!needsLinks || view.workers >= Math.min(2, workers)) &&
-        (victim === null || target.processOf(victim) !== null),
+        (victimWorker === null || target.processOf(victimWorker) !== null),
     );
     if (!isDue) {
-      outcomes.push(reported({ planned, step: run.view.steps, ...NO_RECOVERY, result: { kind: 'not reached' } }));
+      outcomes.push(reported({ planned, step: run.view.steps, ...NO_RECOVERY_TIMES, result: { kind: 'not reached' } }));
       continue;
     }
     let onInjected: () => void = () => undefined;
     const injected = new Promise<void>((resolve) => (onInjected = resolve));
     const outcome = injectAndWatch(options, planned, onInjected);
-    if (breaksGeneration(fault)) groupFaults.push(outcome);
+    if (breaksGeneration(fault)) groupBreakingFaults.push(outcome);
     if (fault.kind === 'coordinator') coordinatorFaults.push(outcome);
     outcomes.push(outcome.then(reported));
-    // The next fault waits for this one. For example, a corrupt message must be sent before its worker is killed.
+    // The next fault waits until this one is injected, so that, say, a message is corrupted before its sender dies.
     await injected;
   }
   return Promise.all(outcomes);
@@ -95,7 +95,7 @@ async function injectAndWatch(
   });
   try {
     const injection = await performFault(planned, target).finally(onInjected);
-    if (injection.kind !== 'done') return { planned, step, ...NO_RECOVERY, result: injection };
+    if (injection.kind !== 'done') return { planned, step, ...NO_RECOVERY_TIMES, result: injection };
     // `over` resolves when the fault's duration has passed, and `what` describes the fault.
     void injection.over.then(() => watch.over());
     const timeout = new AbortController();

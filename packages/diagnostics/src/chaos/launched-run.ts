@@ -54,7 +54,7 @@ export interface RunEnd {
 }
 
 /** Node preloads this script in every process of the run, where it listens for requests to inject faults. */
-const INSIDE = join(import.meta.dirname, 'inside.js');
+const FAULT_LISTENER_SCRIPT = join(import.meta.dirname, 'inside.js');
 
 export function launchRun({ args, runFolder, inside, temporary, environment }: LaunchOptions): LaunchedRun {
   const listeners = new Set<(event: RunEvent, view: RunView) => void>();
@@ -72,16 +72,16 @@ export function launchRun({ args, runFolder, inside, temporary, environment }: L
     if (condition(view)) return Promise.resolve(true);
     if (isOver) return Promise.resolve(false);
     return new Promise((resolve) => {
-      const stop = onEvent((_event, next) => {
+      const removeListener = onEvent((_event, next) => {
         if (!condition(next)) return;
-        stop();
+        removeListener();
         resolve(true);
       });
       void ended.then(() => resolve(false));
     });
   };
   const flags = ['--log-format=json', '--skip-embeddings'];
-  let coordinator = start(['launch', '--standalone', ...flags, `--run-dir=${runFolder}`, ...args]);
+  let coordinator = startCoordinator(['launch', '--standalone', ...flags, `--run-dir=${runFolder}`, ...args]);
   return {
     get pid() {
       return coordinator.pid ?? -1;
@@ -92,19 +92,19 @@ export function launchRun({ args, runFolder, inside, temporary, environment }: L
     onEvent,
     until,
     replaceCoordinator() {
-      const before = coordinator;
-      if (isOver || before.exitCode !== null) return null;
-      const exited = new Promise((resolve) => before.once('close', resolve));
+      const predecessor = coordinator;
+      if (isOver || predecessor.exitCode !== null) return null;
+      const exited = new Promise((resolve) => predecessor.once('close', resolve));
       // This kill is deliberate, so its exit must not count as the end of the run.
-      before.removeListener('close', onClose);
-      before.kill('SIGKILL');
+      predecessor.removeListener('close', onClose);
+      predecessor.kill('SIGKILL');
       const replaced = exited.then(() => {
-        coordinator = start(['take-over', ...flags, runFolder]);
-        let stop: () => void = () => undefined;
-        const firstEvent = new Promise<void>((resolve) => (stop = onEvent(() => resolve())));
-        return Promise.race([firstEvent, ended.then(() => undefined)]).finally(stop);
+        coordinator = startCoordinator(['take-over', ...flags, runFolder]);
+        let removeListener: () => void = () => undefined;
+        const firstEvent = new Promise<void>((resolve) => (removeListener = onEvent(() => resolve())));
+        return Promise.race([firstEvent, ended.then(() => undefined)]).finally(removeListener);
       });
-      return { killed: before.pid ?? -1, replaced };
+      return { killed: predecessor.pid ?? -1, replaced };
     },
     ended,
     async [Symbol.asyncDispose]() {
@@ -116,7 +116,7 @@ export function launchRun({ args, runFolder, inside, temporary, environment }: L
     },
   };
 
-  function start(commandArgs: readonly string[]): ChildProcess {
+  function startCoordinator(commandArgs: readonly string[]): ChildProcess {
     const child = spawn(process.execPath, [programPath('coordinator'), ...commandArgs], {
       // The IPC channel lets the child notice when this process ends for any reason.
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
@@ -125,7 +125,8 @@ export function launchRun({ args, runFolder, inside, temporary, environment }: L
       env: {
         ...process.env,
         ...environment,
-        NODE_OPTIONS: `${process.env['NODE_OPTIONS'] ?? ''} --import=${pathToFileURL(INSIDE).href}`.trim(),
+        NODE_OPTIONS:
+          `${process.env['NODE_OPTIONS'] ?? ''} --import=${pathToFileURL(FAULT_LISTENER_SCRIPT).href}`.trim(),
         [INSIDE_FOLDER]: inside,
         TMPDIR: temporary,
       },

@@ -74,28 +74,31 @@ function normalizeLine(line: string): string {
 function parseEntry(line: number, words: string, limits: ScheduleLimits, refuse: Refuse): Entry {
   const at = WHEN.at.exec(words);
   if (at !== null) {
-    const step = parseStep(at[1], limits, refuse);
-    return { line, when: 'at', step, fault: parseFault(at[2] ?? '', limits, refuse) };
+    const [, stepText, faultText = ''] = at;
+    const step = parseStep(stepText, limits, refuse);
+    return { line, when: 'at', step, fault: parseFault(faultText, limits, refuse) };
   }
   const every = WHEN.every.exec(words);
   if (every !== null) {
-    const steps = parseStep(every[1], limits, refuse);
-    const from = every[2] === undefined ? steps : parseStep(every[2], limits, refuse);
-    return { line, when: 'every', steps, from, fault: parseFault(every[3] ?? '', limits, refuse) };
+    const [, periodText, fromText, faultText = ''] = every;
+    const steps = parseStep(periodText, limits, refuse);
+    const from = fromText === undefined ? steps : parseStep(fromText, limits, refuse);
+    return { line, when: 'every', steps, from, fault: parseFault(faultText, limits, refuse) };
   }
   const random = WHEN.random.exec(words);
   if (random !== null) {
-    const count = Number(random[1]);
+    const [, countText, fromText, toText, kindsText] = random;
+    const count = Number(countText);
     if (count < 1 || count > MAX_RANDOM_FAULTS)
-      refuse(`expected 1 to ${MAX_RANDOM_FAULTS} random faults, got ${random[1]}`);
-    const from = random[2] === undefined ? 1 : parseStep(random[2], limits, refuse);
+      refuse(`expected 1 to ${MAX_RANDOM_FAULTS} random faults, got ${countText}`);
+    const from = fromText === undefined ? 1 : parseStep(fromText, limits, refuse);
     // By default the last fault gets as many steps to recover as each of the others.
     const to =
-      random[3] === undefined
+      toText === undefined
         ? Math.ceil(from + ((limits.steps - from) * count) / (count + 1))
-        : parseStep(random[3], limits, refuse);
+        : parseStep(toText, limits, refuse);
     if (to <= from) refuse(`expected random faults to a step after ${from}, got ${to}`);
-    return { line, when: 'random', count, from, to, kinds: parseKinds(random[4], refuse) };
+    return { line, when: 'random', count, from, to, kinds: parseKinds(kindsText, refuse) };
   }
   return refuse(
     `expected 'at step N FAULT', 'every N steps FAULT' or 'N random faults', got '${words}'; FAULT is one of ${forms()}`,

@@ -41,6 +41,7 @@ export interface TrialProgress {
   say(text: string): void;
   step(run: 'undisturbed' | 'disturbed', steps: number): void;
   fault(outcome: FaultOutcome): void;
+  /** Receives a sample of each process's resource usage. */
   vitals(vitals: readonly Vitals[]): void;
 }
 
@@ -76,7 +77,7 @@ export interface TrialResult {
  */
 export async function holdTrial(options: TrialOptions): Promise<TrialResult | null> {
   const { folder, ownDisk, compares, progress, stop } = options;
-  const undisturbed = compares ? await trainUndisturbed(options) : null;
+  const referenceFolder = compares ? await trainUndisturbed(options) : null;
   if (stop.aborted) return null;
   const before = snapshotHost();
   // Each process of the run takes fault requests on a socket in this folder.
@@ -125,6 +126,7 @@ export async function holdTrial(options: TrialOptions): Promise<TrialResult | nu
   const { code, signal, errors } = await run.ended;
   if (stop.aborted) return null;
   const seconds = (performance.now() - beginMs) / 1000;
+  // The run's processes are recognized by the path `inside` in their environment (`mark`).
   const leftovers = await leftoversOf({ mark: inside, temporary, before, pids });
   const seriesCounts = series.filter((count) => !Number.isNaN(count));
   return {
@@ -136,7 +138,7 @@ export async function holdTrial(options: TrialOptions): Promise<TrialResult | nu
     seconds,
     failure: code === 0 ? null : errors || (signal === null ? `exit code ${code}` : `killed by ${signal}`),
     audit: auditOf(runFolder),
-    bits: undisturbed === null ? null : compareBits(undisturbed, runFolder),
+    bits: referenceFolder === null ? null : compareBits(referenceFolder, runFolder),
     growth: growthOf(vitals),
     series: { first: seriesCounts[0] ?? NaN, last: seriesCounts.at(-1) ?? NaN },
     leftovers,
@@ -170,8 +172,8 @@ function killOnAbort(stop: AbortSignal, run: LaunchedRun): Disposable {
   return { [Symbol.dispose]: () => stop.removeEventListener('abort', end) };
 }
 
-function auditOf(run: string): Audit | null {
-  const found = ledgerOf(run);
-  if (found === null) return null;
-  return auditLedger(parseStoredRecipe(readFileSync(join(run, 'recipe.yaml'), 'utf8')), found.stored);
+function auditOf(runFolder: string): Audit | null {
+  const ledger = ledgerOf(runFolder);
+  if (ledger === null) return null;
+  return auditLedger(parseStoredRecipe(readFileSync(join(runFolder, 'recipe.yaml'), 'utf8')), ledger.stored);
 }

@@ -35,7 +35,7 @@ export interface GpuTrial {
 }
 
 /** On the newest GPUs the driver first compiles every kernel from PTX. */
-const PATIENCE_MS = 30 * 60_000;
+const TIMEOUT_MS = 30 * 60_000;
 
 /**
  * These bound the relative errors. The order of sums alone stays far below them, and one of two ranks contributing a wrong
@@ -49,7 +49,7 @@ const TOLERANCES = {
 } as const;
 
 /** fp16 has tensor cores from Volta on. Older GPUs train in fp32. */
-const VOLTA = 7;
+const VOLTA_COMPUTE_CAPABILITY = 7;
 
 /**
  * Trains a tiny network with one worker on each device, and again with one worker on the CPU, and compares the results.
@@ -58,27 +58,31 @@ const VOLTA = 7;
  */
 export async function runGpuTrial(devices: readonly (Gpu | null)[]): Promise<GpuTrial> {
   const gpus = devices.filter((device) => device !== null);
-  const hasFp16 = gpus.every(({ capability }) => (capability ?? 0) >= VOLTA);
+  const hasFp16 = gpus.every(({ capability }) => (capability ?? 0) >= VOLTA_COMPUTE_CAPABILITY);
   const fallbackPrecision = hasFp16 ? 'fp16' : null;
   const mixedPrecision = gpus.length === 0 || hasNativeBf16(gpus) ? 'bf16' : fallbackPrecision;
+  // This starts a worker for each target, and gives their results by rank (`found`) or the first error (`failed`).
   const train = (
     targets: readonly (Gpu | null)[],
-    isReference: boolean,
+    { isReference }: { isReference: boolean },
   ): ReturnType<typeof probeInGroup<TrainingProbe>> =>
     probeInGroup(
       ['training', JSON.stringify({ numMicroBatches: devices.length, mixedPrecision, isReference })],
       targets.map((device) => gpuEnvironment(device?.id)),
-      PATIENCE_MS,
+      TIMEOUT_MS,
     );
   const failed = (device: Gpu | null | undefined, message: string): GpuTrial => {
     const failure = `${device ? `GPU ${device.id}` : 'The CPU'} could not train: ${message}`;
     return { passed: false, runtime: null, comparisons: [], failure };
   };
-  const [ranks, reference] = await Promise.all([train(devices, false), train([null], true)]);
+  const [ranks, reference] = await Promise.all([
+    train(devices, { isReference: false }),
+    train([null], { isReference: true }),
+  ]);
   if ('failed' in ranks) return failed(devices[ranks.rank ?? 0], ranks.failed.message);
   if ('failed' in reference) return failed(null, reference.failed.message);
-  const unused = devices.find((device, rank) => device !== null && ranks.found[rank]?.gpus === 0);
-  if (unused !== undefined) return failed(unused, 'TensorFlow does not see it');
+  const invisibleGpu = devices.find((device, rank) => device !== null && ranks.found[rank]?.gpus === 0);
+  if (invisibleGpu !== undefined) return failed(invisibleGpu, 'TensorFlow does not see it');
   const comparisons = compareTrials(ranks.found, reference.found[0] as TrainingProbe);
   const { trials: _trials, ...runtime } = ranks.found[0] as TrainingProbe;
   return { passed: comparisons.every(({ passed }) => passed), runtime, comparisons, failure: null };

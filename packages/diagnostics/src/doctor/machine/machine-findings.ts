@@ -5,9 +5,10 @@ import type { ClockDrift } from './clock-watch.ts';
 import type { MachineInfo } from './machine-info.ts';
 import type { FolderInfo } from './folder.ts';
 
+// Less than a MIN_ amount is an error, and less than an ENOUGH_ amount is a warning.
 /** A worker of the quick start needs up to 0.87 GB, and one with IResNet50 at batch 16 needs 2.5 GB. */
-const MIN_MEMORY = 1e9;
-const ENOUGH_MEMORY = 3e9;
+const MIN_MEMORY_BYTES = 1e9;
+const ENOUGH_MEMORY_BYTES = 3e9;
 /** In the quick start, a worker has 65 open files and sockets, and the coordinator 38. Both grow with the cluster. */
 const MIN_FILES = 256;
 const ENOUGH_FILES = 1_024;
@@ -30,9 +31,9 @@ export function machineFindings(info: MachineInfo, isTensorflowInstalled: boolea
     coresFinding(info),
     loadFinding(info),
     memoryFinding(info),
-    filesFinding(info),
+    openFilesFinding(info),
     cacheFinding(info.cache, isTensorflowInstalled),
-    runsFinding(info.runs),
+    runsFolderFinding(info.runs),
     clockFinding(info.clock),
     zeromqFinding(info),
   ];
@@ -40,8 +41,8 @@ export function machineFindings(info: MachineInfo, isTensorflowInstalled: boolea
 
 function nodeFinding({ node }: MachineInfo): Finding {
   const [major = 0, minor = 0] = node.slice(1).split('.').map(Number);
-  const isKnown = (major === 20 && minor >= 19) || (major === 22 && minor >= 13) || major === 24;
-  return isKnown
+  const isTested = (major === 20 && minor >= 19) || (major === 22 && minor >= 13) || major === 24;
+  return isTested
     ? check('node').ok(`Node ${node}`)
     : check('node').warning(`Circlet is not tested with Node ${node}; use 20 (from 20.19), 22 (from 22.13) or 24`);
 }
@@ -53,15 +54,15 @@ function processorFinding({ processor, processorFlags, arch, platform }: Machine
   }
   // The checks below concern x86's instruction sets.
   if (arch !== 'x64') return finding.ok(`${processor}: ${arch}`);
-  const can = (flag: string): boolean => new RegExp(`\\b${flag}\\b`).test(processorFlags);
-  if (!can('avx')) {
+  const hasFlag = (flag: string): boolean => new RegExp(`\\b${flag}\\b`).test(processorFlags);
+  if (!hasFlag('avx')) {
     return finding.error(
       `${processor} has no AVX, which TensorFlow needs; use another host, ` +
         "or a virtual machine that passes the host's CPU through",
     );
   }
   const level = levelOf(processorFlags);
-  return !can('avx2')
+  return !hasFlag('avx2')
     ? finding.warning(`${processor} has AVX but not AVX2, so training is slow here; use another host if there is one`)
     : finding.ok(
         `${processor}: ${level}, bf16 ${x86HasBf16(new Set(processorFlags.split(/\s+/))) ? 'native' : 'not native, fp32 is faster'}`,
@@ -100,17 +101,17 @@ function memoryFinding({ memoryBytes, availableBytes, limits }: MachineInfo): Fi
   const total = Math.min(memoryBytes, limits.memoryBytes ?? Infinity);
   const limit = total < memoryBytes ? " (this container's limit)" : '';
   const text = `${formatBytes(availableBytes)} of ${formatBytes(total)}${limit} available`;
-  if (availableBytes < MIN_MEMORY) {
+  if (availableBytes < MIN_MEMORY_BYTES) {
     return finding.error(
-      `${text}, but a worker needs at least ${formatBytes(MIN_MEMORY)}; stop other programs or raise the limit`,
+      `${text}, but a worker needs at least ${formatBytes(MIN_MEMORY_BYTES)}; stop other programs or raise the limit`,
     );
   }
-  return availableBytes < ENOUGH_MEMORY
+  return availableBytes < ENOUGH_MEMORY_BYTES
     ? finding.warning(`${text}: enough for the quick start; for larger networks stop other programs or raise the limit`)
     : finding.ok(text);
 }
 
-function filesFinding({ openFiles }: MachineInfo): Finding {
+function openFilesFinding({ openFiles }: MachineInfo): Finding {
   const finding = check('files');
   if (openFiles === null) return finding.ok('the limit of open files is not known on this platform');
   const text = `a process may open ${openFiles === Infinity ? 'any number of' : openFiles} files and sockets`;
@@ -138,7 +139,7 @@ function cacheFinding({ path, freeBytes, writeError }: FolderInfo, isTensorflowI
     : finding.ok(text);
 }
 
-function runsFinding({ path, freeBytes, writeError }: FolderInfo): Finding {
+function runsFolderFinding({ path, freeBytes, writeError }: FolderInfo): Finding {
   const finding = check('runs');
   const remedy = 'or name another folder with --runs';
   if (writeError !== null)

@@ -62,7 +62,7 @@ export async function probeInGroup<T>(
 ): Promise<Probed<T[]> & { readonly rank?: number }> {
   const probes = environments.map((environment) => startProbe(args, environment, patienceMs));
   // The first failure ends the wait, because the other ranks would wait for that one until their timeout.
-  const nextOfAll = <M extends object>(): Promise<M[]> =>
+  const nextMessageOfEachRank = <M extends object>(): Promise<M[]> =>
     Promise.all(
       probes.map(async (probe, rank) => {
         const message = await probe.next<M | Probed<never>>().catch((error: Error) => {
@@ -73,8 +73,10 @@ export async function probeInGroup<T>(
       }),
     );
   try {
-    const endpoints = (await nextOfAll<{ endpoints: string[] }>()).map((greeting) => greeting.endpoints);
-    const answers = nextOfAll<{ found: T }>();
+    // Each worker first sends its addresses. It then gets its rank and everyone's addresses, and sends its result.
+    const endpoints = (await nextMessageOfEachRank<{ endpoints: string[] }>()).map((greeting) => greeting.endpoints);
+    const answers = nextMessageOfEachRank<{ found: T }>();
+    // The empty callback ignores a failed send, because `answers` reports a worker that has exited.
     probes.forEach(({ child }, rank) => child.send({ rank, endpoints }, () => undefined));
     return { found: (await answers).map(({ found }) => found) };
   } catch (error) {
@@ -113,16 +115,16 @@ function startProbe(args: readonly string[], environment: NodeJS.ProcessEnv, pat
   const ended = new Promise<Error>((resolve) => {
     child.once('error', (cause) => resolve(new Error(`the probe cannot be started: ${cause.message}`, { cause })));
     child.once('close', (code, signal) => {
-      const last = stderr.trim().split('\n').at(-1) ?? '';
-      resolve(new Error(`the probe ended (${signal ?? `exit code ${code}`})${last === '' ? '' : `: ${last}`}`));
+      const lastLine = stderr.trim().split('\n').at(-1) ?? '';
+      resolve(new Error(`the probe ended (${signal ?? `exit code ${code}`})${lastLine === '' ? '' : `: ${lastLine}`}`));
     });
   });
   return {
     child,
     next: <T>() =>
       new Promise<T>((resolve, reject) => {
-        const silent = (): void => reject(new Error(`the probe printed nothing for ${patienceMs / 1000} s`));
-        const timer = setTimeout(silent, patienceMs);
+        const onTimeout = (): void => reject(new Error(`the probe printed nothing for ${patienceMs / 1000} s`));
+        const timer = setTimeout(onTimeout, patienceMs);
         child.once('message', (message) => {
           clearTimeout(timer);
           resolve(message as T);

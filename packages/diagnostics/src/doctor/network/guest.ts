@@ -33,29 +33,29 @@ const RESOLVE_AGAIN_MS = 1_000;
  * @throws PeerUnreachableError, or PortInUseError if `host` is not an address of this host.
  */
 export async function beGuest({ peer, host, patienceMs, card }: GuestOptions): Promise<readonly Finding[]> {
-  const end = performance.now() + patienceMs;
+  const deadlineMs = performance.now() + patienceMs;
   const { host: dialled, port } = hostAndPort(peer);
-  const address = host ?? (await retryLookup(() => routeTo(dialled, port), peer, end));
+  const address = host ?? (await retryLookup(() => routeTo(dialled, port), peer, deadlineMs));
   using echo = await startEcho(address, () => Date.now());
   // ZeroMQ's I/O threads answer heartbeats, so a lost leader is noticed while this host waits for its turn.
-  const alive = heartbeat(1_000, 5_000);
+  const heartbeatOptions = heartbeat(1_000, 5_000);
   const limits = { linger: 1_000, immediate: true, maxMessageSize: MAX_VERDICT_BYTES };
-  const socket = new Dealer({ ipv6: isIPv6Address(peer), ...limits, ...alive });
+  const socket = new Dealer({ ipv6: isIPv6Address(peer), ...limits, ...heartbeatOptions });
   try {
-    await waitForHandshake(socket, peer, end);
-    const gone = new Promise<never>((_, reject) => {
+    await waitForHandshake(socket, peer, deadlineMs);
+    const leaderLost = new Promise<never>((_, reject) => {
       const remedy = 'read its output, and restart the doctor on all hosts';
       socket.events.on('disconnect', () =>
         reject(new PeerUnreachableError(peer, 'it exited before the checks were done', remedy)),
       );
     });
-    gone.catch(() => undefined);
+    leaderLost.catch(() => undefined); // A disconnect outside the race below must not be an unhandled rejection.
     const send = (message: DoctorMessage): Promise<void> => socket.send(encodeMessage(message));
     // `isGiven` says whether the user chose the address. `dialled` is the name by which this host reached the leader.
     const hostCard = { ...card, ...ownAddress(address), isGiven: host !== undefined };
     await send({ kind: 'hello', card: hostCard, echoPort: echo.port, dialled });
     for (;;) {
-      const [bytes] = await Promise.race([socket.receive(), gone]);
+      const [bytes] = await Promise.race([socket.receive(), leaderLost]);
       const message = decodeMessage(bytes as Buffer);
       if (message?.kind === 'verdict') {
         await send({ kind: 'heard' });
@@ -68,29 +68,29 @@ export async function beGuest({ peer, host, patienceMs, card }: GuestOptions): P
   }
 }
 
-async function waitForHandshake(socket: Dealer, peer: string, end: number): Promise<void> {
+async function waitForHandshake(socket: Dealer, peer: string, deadlineMs: number): Promise<void> {
   const handshake = new Promise<true>((resolve) => socket.events.on('handshake', () => resolve(true)));
   socket.connect(peer);
-  const isConnected = await within(handshake, end - performance.now(), false);
+  const isConnected = await within(handshake, deadlineMs - performance.now(), false);
   if (!isConnected) throw unreachable(peer, await reasonOf(peer));
 }
 
-async function retryLookup<T>(attempt: () => Promise<T>, peer: string, end: number): Promise<T> {
+async function retryLookup<T>(attempt: () => Promise<T>, peer: string, deadlineMs: number): Promise<T> {
   for (;;) {
     try {
       return await attempt();
     } catch (error) {
-      const isName = /^(ENOTFOUND|EAI_AGAIN)$/.test((error as NodeJS.ErrnoException).code ?? '');
-      if (!isName || performance.now() + RESOLVE_AGAIN_MS > end)
-        throw unreachable(peer, isName ? 'no name' : 'no route');
+      const isDnsFailure = /^(ENOTFOUND|EAI_AGAIN)$/.test((error as NodeJS.ErrnoException).code ?? '');
+      if (!isDnsFailure || performance.now() + RESOLVE_AGAIN_MS > deadlineMs)
+        throw unreachable(peer, isDnsFailure ? 'no name' : 'no route');
       await sleep(RESOLVE_AGAIN_MS);
     }
   }
 }
 
 function unreachable(peer: string, why: Obstacle): PeerUnreachableError {
-  const [seen, remedy] = REASONS[why];
-  return new PeerUnreachableError(peer, seen, remedy);
+  const [symptom, remedy] = REASONS[why];
+  return new PeerUnreachableError(peer, symptom, remedy);
 }
 
 /** The symptom and the remedy for each reason why the leader is unreachable. */

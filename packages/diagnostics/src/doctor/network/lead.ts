@@ -48,6 +48,7 @@ export async function leadExamination(options: LeadOptions): Promise<readonly Fi
   const { host, port } = hostAndPort(socket.lastEndpoint ?? bind);
   using echo = await startEcho(host, () => Date.now());
   const advertisedHost = hostForOthers(host);
+  // The leader is tested like any guest. It dialled nobody, and its address counts as chosen by the user (`isGiven`).
   const self: Host = {
     card: { ...card, ...ownAddress(advertisedHost), isGiven: true },
     // If this host listens on all addresses, a guest reaches its echo server by the name that the guest has `dialled`.
@@ -81,7 +82,7 @@ export async function leadExamination(options: LeadOptions): Promise<readonly Fi
       } else if (message.kind === 'tried') {
         guests.get(id)?.tried(message.attempt);
       } else if (message.kind === 'heard') {
-        guests.get(id)?.leave();
+        guests.get(id)?.leave(); // This resolves the guest's promise `heard`.
       }
     }
   };
@@ -100,7 +101,7 @@ export async function leadExamination(options: LeadOptions): Promise<readonly Fi
     const inOrder = [...guests.values()].toSorted((one, other) => (one.card.address < other.card.address ? -1 : 1));
     const hosts: Host[] = [self, ...inOrder];
     const cards = hosts.map((member) => member.card);
-    const findings = networkFindings(cards, await tryAll(hosts), numHosts);
+    const findings = networkFindings(cards, await testAllPairs(hosts), numHosts);
     for (const id of guests.keys()) void send(id, { kind: 'verdict', findings });
     const allAcknowledged = Promise.all([...guests.values()].map((guest) => guest.heard));
     await within(allAcknowledged, ACKNOWLEDGE_MS, undefined);
@@ -112,17 +113,17 @@ export async function leadExamination(options: LeadOptions): Promise<readonly Fi
 }
 
 /** Tests both directions of every pair of hosts. Pairs without a common host run at the same time. */
-async function tryAll(hosts: readonly Host[]): Promise<Edge[]> {
+async function testAllPairs(hosts: readonly Host[]): Promise<Edge[]> {
   const edges: Edge[] = [];
-  const tryOne = async (from: number, to: number): Promise<void> => {
+  const testDirection = async (from: number, to: number): Promise<void> => {
     const [source, target] = [hosts[from] as Host, hosts[to] as Host];
     edges.push({ from, to, attempt: await source.try(target.echoFor(source)) });
   };
   for (const pairs of roundsOf(hosts.length)) {
     await Promise.all(
       pairs.map(async ([a, b]) => {
-        await tryOne(a, b);
-        await tryOne(b, a);
+        await testDirection(a, b);
+        await testDirection(b, a);
       }),
     );
   }

@@ -14,6 +14,7 @@ export interface HostCard extends OwnAddress {
   readonly name: string;
   /** Whether the user chose the address. */
   readonly isGiven: boolean;
+  /** The versions of Circlet and Node. */
   readonly circlet: string;
   readonly node: string;
   /** TensorFlow's version, or null if it does not work on that host. */

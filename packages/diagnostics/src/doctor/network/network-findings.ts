@@ -39,7 +39,7 @@ function attendanceFinding(names: readonly string[], numExpected: number): Findi
 function addressFinding({ address, interfaceName, virtual, isGiven }: HostCard, name: string): Finding {
   const addresses = check('address');
   const how = isGiven ? 'as given on the command line' : 'following its route to the first host';
-  const others = virtual.length === 0 ? '' : `, not ${listSome(virtual)}`;
+  const unusedInterfaces = virtual.length === 0 ? '' : `, not ${listSome(virtual)}`;
   return isVirtual(interfaceName)
     ? addresses.warning(
         `${name} uses ${interfaceName}, ` +
@@ -47,22 +47,24 @@ function addressFinding({ address, interfaceName, virtual, isGiven }: HostCard, 
           'give its real address with --host',
       )
     : addresses.ok(
-        `${name} uses ${address} on ${interfaceName === '' ? 'all interfaces' : interfaceName}, ${how}${others}`,
+        `${name} uses ${address} on ${interfaceName === '' ? 'all interfaces' : interfaceName}, ${how}${unusedInterfaces}`,
       );
 }
 
 /** Reports where the hosts differ in their versions of Circlet, TensorFlow, cuDNN or Node, or in their processors. */
 function versionFindings(cards: readonly HostCard[], names: readonly string[]): Finding[] {
   const versions = check('versions');
+  const majorVersion = (version: string): string => version.replace(/\..*/, '');
+  // This returns null if all hosts agree.
   const describeDifference = (what: string, value: (card: HostCard) => string | null): string | null => {
-    const groups = groupsOf(cards, names, value);
+    const groups = hostNamesBy(cards, names, value);
     if (groups.size < 2) return null;
     return [...groups].map(([version, hosts]) => `${what}${version} on ${listSome(hosts)}`).join('; ');
   };
   const circlet = describeDifference('circlet ', (card) => card.circlet);
   const tensorflow = describeDifference('TensorFlow ', (card) => card.tensorflow);
   const cudnn = describeDifference('cuDNN ', (card) => card.cudnn ?? null);
-  const node = describeDifference('Node ', (card) => card.node.replace(/\..*/, ''));
+  const node = describeDifference('Node ', (card) => majorVersion(card.node));
   const processors = describeDifference('', (card) => card.processor);
   const findings: Finding[] = [];
   if (circlet !== null) findings.push(versions.error(`${circlet}: install the same release on all hosts`));
@@ -85,14 +87,14 @@ function versionFindings(cards: readonly HostCard[], names: readonly string[]): 
   }
   if (circlet === null && tensorflow === null && cudnn === null && node === null) {
     const [first] = cards;
-    const text = `circlet ${first?.circlet}, TensorFlow ${first?.tensorflow ?? 'nowhere'}, Node ${first?.node.replace(/\..*/, '')} on all hosts`;
+    const text = `circlet ${first?.circlet}, TensorFlow ${first?.tensorflow ?? 'nowhere'}, Node ${first && majorVersion(first.node)} on all hosts`;
     findings.push(versions.ok(text));
   }
   return findings;
 }
 
 /** Groups the host names by a property, and skips the hosts for which it is null. */
-function groupsOf(
+function hostNamesBy(
   cards: readonly HostCard[],
   names: readonly string[],
   value: (card: HostCard) => string | null,
@@ -122,7 +124,7 @@ function sharedGpuFindings(cards: readonly HostCard[], names: readonly string[])
 }
 
 function mtuFindings(cards: readonly HostCard[], names: readonly string[]): Finding[] {
-  const groups = groupsOf(cards, names, ({ mtu }) => (mtu === null ? null : String(mtu)));
+  const groups = hostNamesBy(cards, names, ({ mtu }) => (mtu === null ? null : String(mtu)));
   if (groups.size < 2) return [];
   const text = [...groups].map(([mtu, hostNames]) => `${mtu} on ${listSome(hostNames)}`).join('; ');
   return [

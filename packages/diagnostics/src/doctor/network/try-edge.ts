@@ -27,15 +27,15 @@ export interface Measured {
 
 const CONNECT_MS = 5_000;
 const ANSWER_MS = 5_000;
-const NUM_QUESTIONS = 20;
+const NUM_CLOCK_QUERIES = 20;
 /** The clock queries end after this time, even if a distant host has answered only a few. */
-const ASK_MS = 3_000;
+const CLOCK_QUERIES_MS = 3_000;
 /** This size exceeds every MTU, and takes half a second at 1 Mbit/s. */
 const LARGE_BYTES = 65_536;
 const MAX_FRAME_BYTES = MAX_ECHO_BYTES / 2;
 /** Messages are sized to take this long, so that the test also ends in time on a slow link. */
 const FRAME_SECONDS = 0.05;
-const MEASURE_MS = 500;
+const KEEP_SENDING_MS = 500;
 /** The messages in flight must arrive within this time. */
 const MAX_MEASURE_MS = 5_000;
 /** The test keeps as many messages in flight as the gradient all-reduce does. */
@@ -68,6 +68,7 @@ export async function tryEdge(address: string): Promise<Attempt> {
  * message then tests the path's MTU, and its speed sets the message size of the bandwidth test.
  */
 async function measure(socket: Dealer): Promise<Attempt> {
+  // A request is [kind, tag, payload], and its reply is [tag, the server's time]. The tag is unused here.
   const ask = async (kind: string, payload: Uint8Array): Promise<number | null> => {
     await socket.send([kind, '', payload]);
     return receiveTime(socket);
@@ -75,11 +76,11 @@ async function measure(socket: Dealer): Promise<Attempt> {
   // In a clock reading, `workerMs` is this host's time, and `coordinatorMs` the other host's at the same moment.
   let best = { uncertaintyMs: Infinity, workerMs: 0, coordinatorMs: 0 };
   const queriesBeginMs = performance.now();
-  for (let question = 0; question < NUM_QUESTIONS && performance.now() - queriesBeginMs < ASK_MS; question++) {
+  for (let query = 0; query < NUM_CLOCK_QUERIES && performance.now() - queriesBeginMs < CLOCK_QUERIES_MS; query++) {
     const [askedMs, begin] = [Date.now(), performance.now()];
-    const wallMs = await ask(ASK, new Uint8Array(0));
-    if (wallMs === null) return { outcome: 'lost', what: 'small frames' };
-    const reading = clockReading(askedMs, wallMs, askedMs + performance.now() - begin);
+    const remoteMs = await ask(ASK, new Uint8Array(0));
+    if (remoteMs === null) return { outcome: 'lost', what: 'small frames' };
+    const reading = clockReading(askedMs, remoteMs, askedMs + performance.now() - begin);
     if (reading.uncertaintyMs < best.uncertaintyMs) best = reading;
   }
   const begin = performance.now();
@@ -90,7 +91,7 @@ async function measure(socket: Dealer): Promise<Attempt> {
   if (bytesPerSecond === null) return { outcome: 'lost', what: 'large frames' };
   return {
     outcome: 'measured',
-    roundTripMs: 2 * best.uncertaintyMs,
+    roundTripMs: 2 * best.uncertaintyMs, // A reading's uncertainty is half its round trip.
     aheadMs: best.coordinatorMs - best.workerMs,
     uncertaintyMs: best.uncertaintyMs,
     bytesPerSecond,
@@ -108,7 +109,7 @@ async function measureBandwidth(socket: Dealer, frame: Uint8Array): Promise<numb
     if ((await receiveTime(socket)) === null) return null;
     numArrived++;
     numInFlight--;
-    if (performance.now() - begin < MEASURE_MS) {
+    if (performance.now() - begin < KEEP_SENDING_MS) {
       await send();
       numInFlight++;
     }
