@@ -1,4 +1,4 @@
-import { flatten, type Pixels } from '@circlet/pixels';
+import { flatten as flattenOntoWhite, type Pixels } from '@circlet/pixels';
 import { EmbedderImageError } from './errors.ts';
 import { applyOrientation, takeWebpOrientation } from './webp-orientation.ts';
 
@@ -18,7 +18,7 @@ export type EmbedderImage =
 
 /**
  * Decodes an image onto a white background. As in training, the EXIF orientation is applied and color profiles are
- * ignored. @throws EmbedderImageError
+ * ignored. `index` is the image's position, for error messages. @throws EmbedderImageError
  */
 export async function imagePixels(image: EmbedderImage, index: number): Promise<Pixels> {
   if (typeof image === 'object' && image !== null && 'data' in image) return fromRawPixels(image, index);
@@ -42,11 +42,12 @@ function fromRawPixels(image: Extract<EmbedderImage, { data: unknown }>, index: 
     const problem = `expected 1, 3 or 4 values for each of ${width}×${height} pixels, got ${data.length} in all`;
     throw new EmbedderImageError(index, problem);
   }
-  if (channels === 4) return flatten(height, width, data);
+  if (channels === 4) return flattenOntoWhite(height, width, data);
   return { height, width, channels, values: new Uint8Array(data.buffer, data.byteOffset, data.length) };
 }
 
 async function decodeInBrowser(image: Exclude<EmbedderImage, { data: unknown }>): Promise<Pixels> {
+  // A WebP file's EXIF orientation is applied below, and any other by the browser. Orientation 1 means upright.
   const { file, orientation } =
     image instanceof Blob ? await takeWebpOrientation(image) : { file: image, orientation: 1 };
   const bitmap = await createImageBitmap(file, {
@@ -58,7 +59,7 @@ async function decodeInBrowser(image: Exclude<EmbedderImage, { data: unknown }>)
     const { width, height } = bitmap;
     const isMaybeTransparent = image instanceof Blob && image.type !== 'image/jpeg';
     const rgba = (isMaybeTransparent ? rgbaByTexture(bitmap) : null) ?? rgbaByCanvas(bitmap);
-    return applyOrientation(flatten(height, width, rgba), orientation);
+    return applyOrientation(flattenOntoWhite(height, width, rgba), orientation);
   } finally {
     bitmap.close();
   }

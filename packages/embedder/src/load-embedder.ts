@@ -15,7 +15,7 @@ import {
 } from './network-input.ts';
 import { type ShownPixels, shownPixels } from './shown-pixels.ts';
 
-// Shapes: B = images of a batch, D = dimension.
+// Shapes: B = images of a batch, H = height, W = width, C = channels, D = dimension.
 
 export interface EmbedderOptions {
   /** The number of images per forward pass. Default: 16. */
@@ -80,22 +80,29 @@ export async function loadEmbedder(source: ModelSource, { batchSize = 16 }: Embe
     if (isDisposed) throw new EmbedderDisposedError();
   };
 
-  async function embedBatch(images: readonly EmbedderImage[], first: number): Promise<Float32Array[]> {
-    const size = height * width * channels;
-    const batch = new Float32Array(images.length * size);
+  async function embedBatch(images: readonly EmbedderImage[], firstIndex: number): Promise<Float32Array[]> {
+    const valuesPerImage = height * width * channels;
+    const batch_BHWC = new Float32Array(images.length * valuesPerImage);
     for (const [index, image] of images.entries()) {
-      normalizeInto(batch, index * size, inputPixels(await imagePixels(image, first + index), input), input);
+      normalizeInto(
+        batch_BHWC,
+        index * valuesPerImage,
+        inputPixels(await imagePixels(image, firstIndex + index), input),
+        input,
+      );
     }
     assertNotDisposed();
-    const rows_BD = await predict(model, batch, [images.length, height, width, channels]).catch((cause: unknown) => {
-      throw new EmbedderModelError(location, (cause as Error).message, 'export it again', { cause });
-    });
+    const rows_BD = await predict(model, batch_BHWC, [images.length, height, width, channels]).catch(
+      (cause: unknown) => {
+        throw new EmbedderModelError(location, (cause as Error).message, 'export it again', { cause });
+      },
+    );
     if (rows_BD.length !== images.length * dimension) {
       const problem = `${rows_BD.length} values for ${images.length} embeddings of ${dimension}`;
       throw new EmbedderModelError(location, problem, 'export it again');
     }
     return images.map((_, index) =>
-      normalize(rows_BD.slice(index * dimension, (index + 1) * dimension), first + index),
+      normalize(rows_BD.slice(index * dimension, (index + 1) * dimension), firstIndex + index),
     );
   }
 
@@ -108,8 +115,8 @@ export async function loadEmbedder(source: ModelSource, { batchSize = 16 }: Embe
     async embed(images) {
       assertNotDisposed();
       const rows: Float32Array[] = [];
-      for (let first = 0; first < images.length; first += batchSize) {
-        rows.push(...(await embedBatch(images.slice(first, first + batchSize), first)));
+      for (let firstIndex = 0; firstIndex < images.length; firstIndex += batchSize) {
+        rows.push(...(await embedBatch(images.slice(firstIndex, firstIndex + batchSize), firstIndex)));
       }
       return rows;
     },
@@ -143,7 +150,7 @@ function assertWeightsComplete({ location, artifacts: { weightSpecs = [], weight
   if (!weightSpecs.every(isWeightSpec)) {
     throw new EmbedderModelError(location, 'weights without a name, a type and a shape', 'export it again');
   }
-  const expected = weightSpecs.reduce((sum, { shape }) => sum + 4 * numElements(shape), 0);
+  const expected = weightSpecs.reduce((sum, { shape }) => sum + Float32Array.BYTES_PER_ELEMENT * numElements(shape), 0);
   const parts = weightData === undefined ? [] : Array.isArray(weightData) ? weightData : [weightData];
   const found = parts.reduce((sum, { byteLength }) => sum + byteLength, 0);
   if (found === expected) return;
@@ -185,10 +192,10 @@ async function graphModel({ location, artifacts }: FoundModel): Promise<GraphMod
 
 async function predict(
   model: GraphModel,
-  batch: Float32Array,
+  batch_BHWC: Float32Array,
   shape: [number, number, number, number],
 ): Promise<Float32Array> {
-  const images = tensor4d(batch, shape);
+  const images = tensor4d(batch_BHWC, shape);
   let embeddings_BD: Tensor | null = null;
   try {
     embeddings_BD = model.predict(images) as Tensor;
@@ -199,7 +206,7 @@ async function predict(
   }
 }
 
-/** L2-normalizes a row in place. */
+/** L2-normalizes an embedding in place. `index` is its image's position, for the error message. */
 function normalize(row: Float32Array, index: number): Float32Array {
   const length = Math.sqrt(row.reduce((sum, value) => sum + value * value, 0));
   if (!(length > 0 && length < Infinity)) {

@@ -6,8 +6,8 @@ import { escapeHtml } from '@circlet/common/format';
 import type { io } from '@tensorflow/tfjs-core';
 import { PageNotBuiltError, PageWriteError } from './errors.ts';
 
-/** Weights are inlined in parts, because browsers limit a string's length. A multiple of 3 needs no base64 padding. */
-const PART_BYTES = 3 * 2 ** 20;
+/** Weights are inlined in chunks, because browsers limit a string's length. A multiple of 3 needs no base64 padding. */
+const WEIGHT_CHUNK_BYTES = 3 * 2 ** 20;
 
 export interface PageOptions {
   /** The folder that `circlet export --format=tfjs` has written. */
@@ -21,7 +21,7 @@ export interface PageOptions {
 }
 
 /** Checks that the page is built, so that an export fails before it writes anything. @throws PageNotBuiltError */
-export function mustHavePage(parts: URL = PARTS): void {
+export function mustHavePage(parts: URL = BUILT_PAGE_FOLDER): void {
   if (!existsSync(new URL('page.js', parts))) throw new PageNotBuiltError(parts);
 }
 
@@ -30,7 +30,7 @@ export function mustHavePage(parts: URL = PARTS): void {
  * content security policy forbids all network requests.
  * @throws PageNotBuiltError, PageWriteError
  */
-export async function writePage(path: string, { parts = PARTS, ...options }: PageOptions): Promise<void> {
+export async function writePage(path: string, { parts = BUILT_PAGE_FOLDER, ...options }: PageOptions): Promise<void> {
   mustHavePage(parts);
   try {
     await write(path, { parts, ...options });
@@ -42,10 +42,11 @@ export async function writePage(path: string, { parts = PARTS, ...options }: Pag
 
 /** Writes the page that compares two images as one HTML file, with its script, styles and model inlined. */
 async function write(path: string, { folder, name, colours, parts }: Required<PageOptions>): Promise<void> {
-  const read = (part: string): string => readFileSync(new URL(part, parts), 'utf8');
+  const read = (fileName: string): string => readFileSync(new URL(fileName, parts), 'utf8');
   const [program, style] = [read('page.js'), `${colours}\n${read('page.css')}`];
   const side = (id: string, title: string): string =>
     read('side.html').replaceAll('{side}', id).replaceAll('{title}', title);
+  // A replacer function keeps `$` in the inserted text from being read as a pattern.
   const body = read('body.html')
     .replace('{name}', () => escapeHtml(name))
     .replace('{sides}', () => side('first', 'First image') + side('second', 'Second image'));
@@ -57,11 +58,13 @@ async function write(path: string, { folder, name, colours, parts }: Required<Pa
     await file.write(head(`Compare two images: ${name}`, style, program));
     await file.write(body);
     const json = JSON.stringify({ modelTopology, signature, userDefinedMetadata, weightSpecs });
-    await file.write(data('id="model" type="application/json"', json));
+    await file.write(dataElement('id="model" type="application/json"', json));
     for (const shard of weightsManifest.flatMap(({ paths }) => paths)) {
       const bytes = readFileSync(join(folder, shard));
-      for (let at = 0; at < bytes.length; at += PART_BYTES) {
-        await file.write(data('class="weights" type="text/plain"', bytes.toString('base64', at, at + PART_BYTES)));
+      for (let at = 0; at < bytes.length; at += WEIGHT_CHUNK_BYTES) {
+        await file.write(
+          dataElement('class="weights" type="text/plain"', bytes.toString('base64', at, at + WEIGHT_CHUNK_BYTES)),
+        );
       }
     }
     await file.write(`<script>${program}</script>\n</body>\n</html>\n`);
@@ -70,7 +73,7 @@ async function write(path: string, { folder, name, colours, parts }: Required<Pa
   }
 }
 
-const PARTS = new URL('../dist/page/', import.meta.url);
+const BUILT_PAGE_FOLDER = new URL('../dist/page/', import.meta.url);
 
 /**
  * Returns the page of `circlet api`, which identifies and enrols photos. It may call only the server that it came from.
@@ -78,7 +81,7 @@ const PARTS = new URL('../dist/page/', import.meta.url);
  */
 export function recognitionPage(colours: string): string {
   mustHavePage();
-  const read = (part: string): string => readFileSync(new URL(part, PARTS), 'utf8');
+  const read = (fileName: string): string => readFileSync(new URL(fileName, BUILT_PAGE_FOLDER), 'utf8');
   const [program, style] = [read('recognise.js'), [colours, read('page.css'), read('recognise.css')].join('\n')];
   const start = head('Circlet: identify and enrol', style, program, ["connect-src 'self'"]);
   return `${start}${read('recognise.html')}<script>${program}</script>\n</body>\n</html>\n`;
@@ -112,7 +115,7 @@ function head(title: string, style: string, program: string, permissions: readon
 }
 
 /** Returns a script element that holds data. Escaping `<` keeps the text from closing the element. */
-function data(attributes: string, text: string): string {
+function dataElement(attributes: string, text: string): string {
   return `<script ${attributes}>${text.replaceAll('<', '\\u003c')}</script>\n`;
 }
 

@@ -21,23 +21,23 @@ export interface ImageSide {
 
 /** Controls one image panel of a page that compares two images. `side` is the prefix of its elements' ids. */
 export function imageSide(side: string, { aspect, embed, changed }: ImageSideOptions): ImageSide {
-  const cutting = element(`${side}-cut`, HTMLFieldSetElement);
+  const cropControls = element(`${side}-cut`, HTMLFieldSetElement);
   const sliders = (['zoom', 'x', 'y'] as const).map(
     (name) => [name, element(`${side}-${name}`, HTMLInputElement)] as const,
   );
   const problem = element(`${side}-problem`, HTMLParagraphElement);
   let pixels: Pixels | null = null;
-  let cut: Crop = NO_CROP;
+  let crop: Crop = NO_CROP;
   let embedding: Float32Array | null = null;
   /** Numbers the embedding requests, so that the result of an outdated one is dropped. */
-  let latest = 0;
+  let latestRequest = 0;
 
-  async function show(): Promise<void> {
+  async function embedAndDraw(): Promise<void> {
     if (pixels === null) return;
-    const request = ++latest;
-    const { width, height, values: data } = cropPixels(pixels, cut);
+    const request = ++latestRequest;
+    const { width, height, values: data } = cropPixels(pixels, crop);
     const result = await embed({ width, height, data });
-    if (request !== latest) return;
+    if (request !== latestRequest) return;
     draw(element(`${side}-seen`, HTMLCanvasElement), result.seen);
     draw(element(`${side}-picture`, HTMLCanvasElement), shownPixels({ width, height, channels: 3, values: data }));
     embedding = result.embedding;
@@ -49,12 +49,12 @@ export function imageSide(side: string, { aspect, embed, changed }: ImageSideOpt
     imagePixels(image, 0)
       .then(async (decoded) => {
         pixels = prepare(decoded);
-        cut = NO_CROP;
+        crop = NO_CROP;
         for (const [key, slider] of sliders) slider.value = String(NO_CROP[key]);
         element(`${side}-picture`, HTMLCanvasElement).setAttribute('aria-label', name);
         element(`${side}-shown`, HTMLElement).hidden = false;
-        cutting.hidden = false;
-        await show();
+        cropControls.hidden = false;
+        await embedAndDraw();
       })
       .catch((error: Error) => failed(error instanceof EmbedderImageError ? error.problem : error.message));
   }
@@ -63,9 +63,9 @@ export function imageSide(side: string, { aspect, embed, changed }: ImageSideOpt
     problem.textContent = reason;
   }
 
-  function update(next: Partial<Crop>): void {
-    cut = { ...cut, ...next };
-    show().catch((error: unknown) => failed((error as Error).message));
+  function updateCrop(next: Partial<Crop>): void {
+    crop = { ...crop, ...next };
+    embedAndDraw().catch((error: unknown) => failed((error as Error).message));
   }
 
   const file = element(`${side}-file`, HTMLInputElement);
@@ -85,8 +85,11 @@ export function imageSide(side: string, { aspect, embed, changed }: ImageSideOpt
     failed,
   });
   element(`${side}-video`, HTMLVideoElement).style.setProperty('aspect-ratio', String(aspect));
-  for (const [key, slider] of sliders) slider.addEventListener('input', () => update({ [key]: Number(slider.value) }));
-  element(`${side}-turn`, HTMLButtonElement).addEventListener('click', () => update({ turns: (cut.turns + 1) % 4 }));
+  for (const [key, slider] of sliders)
+    slider.addEventListener('input', () => updateCrop({ [key]: Number(slider.value) }));
+  element(`${side}-turn`, HTMLButtonElement).addEventListener('click', () =>
+    updateCrop({ turns: (crop.turns + 1) % 4 }),
+  );
   return { embedding: () => embedding };
 }
 

@@ -1,4 +1,5 @@
 // The views that manage the index: its labels, one label's items, the unnamed groups and the suspects.
+// An item is an enrolled picture, a group is an unnamed cluster such as `group-3`, and a suspect is a likely mistake.
 import { button, byId, type Child, counted, labelForm, pagedList, tag } from './dom.ts';
 import {
   countOf,
@@ -32,12 +33,12 @@ export function labelsView(): Child[] {
   if (namedLabels().length === 0) return [note('Nothing has a name yet. Enrol a photo, or name a group.')];
   const rowOf = ({ label, count }: LabelCount): HTMLLIElement =>
     tag('li', {}, tile(label, picturesOf(label, 1), counted(count, 'picture')));
-  const found = (): HTMLElement => {
+  const matchingLabels = (): HTMLElement => {
     const labels = namedLabels(search.value);
     return labels.length === 0 ? note('No label matches.') : pagedList('tiles', labels, TILES_PER_PAGE, rowOf);
   };
-  const results = tag('div', {}, found());
-  search.oninput = () => results.replaceChildren(found());
+  const results = tag('div', {}, matchingLabels());
+  search.oninput = () => results.replaceChildren(matchingLabels());
   return [tag('div', { class: 'sources' }, search), results];
 }
 
@@ -66,8 +67,10 @@ export function groupsView(): Child[] {
 
 export async function suspectsView(): Promise<Child[]> {
   const { suspects, unchecked } = await call<{ suspects: Suspect[]; unchecked?: number }>('GET', 'suspects');
-  const limits = unchecked ? [note(`The index is large, so the check left out ${counted(unchecked, 'picture')}.`)] : [];
-  if (suspects.length === 0) return [note('No likely mistake was found.'), ...limits];
+  const uncheckedNote = unchecked
+    ? [note(`The index is large, so the check left out ${counted(unchecked, 'picture')}.`)]
+    : [];
+  if (suspects.length === 0) return [note('No likely mistake was found.'), ...uncheckedNote];
   function rowOf({ kind, item, other }: Suspect): HTMLLIElement {
     const action = (text: string, change: () => Promise<boolean>): HTMLElement =>
       button(text, async () => {
@@ -81,7 +84,7 @@ export async function suspectsView(): Promise<Child[]> {
       });
     const remove = ({ id, label }: Item): HTMLElement =>
       action(`Remove from “${label}”`, () => removeItems(label, [id]));
-    // A name is never given up for a group's number.
+    // No button offers to merge a named label into an unnamed group, which would lose the name.
     const merge = ({ label: from }: Item, { label: to }: Item): HTMLElement[] =>
       isGroup(to) && !isGroup(from) ? [] : [action(`Merge into “${to}”`, () => renameOrMerge(from, to))];
     const [text = '', ...actions] = {
@@ -97,13 +100,13 @@ export async function suspectsView(): Promise<Child[]> {
     const row = tag('li', {}, pair, tag('div', {}, tag('p', {}, text), tag('div', { class: 'sources' }, ...actions)));
     return row;
   }
-  return [...limits, pagedList('rows suspects', suspects, ROWS_PER_PAGE, rowOf)];
+  return [...uncheckedNote, pagedList('rows suspects', suspects, ROWS_PER_PAGE, rowOf)];
 }
 
 /** Takes away a row that is done, and passes the focus to the next one's control. */
-function dismiss(row: HTMLElement, control: string): void {
+function dismiss(row: HTMLElement, controlSelector: string): void {
   const next = row.nextElementSibling ?? row.previousElementSibling;
-  (next?.querySelector<HTMLElement>(control) ?? byId('view-title')).focus();
+  (next?.querySelector<HTMLElement>(controlSelector) ?? byId('view-title')).focus();
   row.remove();
 }
 
@@ -117,7 +120,7 @@ export async function labelView(label: string, reload: () => Promise<void>): Pro
   }
   if (items.length === 0) return [note('This label has no pictures. It may have been renamed or removed.')];
   const selected = new Set<number>();
-  async function change(isChanged: Promise<boolean>): Promise<void> {
+  async function refreshIfChanged(isChanged: Promise<boolean>): Promise<void> {
     if (!(await isChanged)) return;
     if (countOf(label) > 0) await reload();
     else location.replace(isGroup(label) ? '#groups' : '#labels');
@@ -126,25 +129,25 @@ export async function labelView(label: string, reload: () => Promise<void>): Pro
     if (await renameOrMerge(label, name)) location.replace(linkTo(name));
   });
   const count = tag('strong', { role: 'status' });
-  const bar = tag(
+  const selectionBar = tag(
     'div',
     { class: 'sources selection', hidden: '' },
     count,
-    button('Split off', () => change(splitItems([...selected]))),
-    button('Remove', () => change(removeItems(label, [...selected])), 'danger'),
-    labelForm('Another label', 'Move', (name) => change(moveItems([...selected], name))),
+    button('Split off', () => refreshIfChanged(splitItems([...selected]))),
+    button('Remove', () => refreshIfChanged(removeItems(label, [...selected])), 'danger'),
+    labelForm('Another label', 'Move', (name) => refreshIfChanged(moveItems([...selected], name))),
   );
   function rowOf({ id }: Item): HTMLLIElement {
     const box = tag('input', { type: 'checkbox', 'aria-label': `Picture ${id}` });
     box.onchange = () => {
       selected[box.checked ? 'add' : 'delete'](id);
-      bar.hidden = selected.size === 0;
+      selectionBar.hidden = selected.size === 0;
       count.textContent = `${selected.size} selected`;
     };
     box.onkeydown = (event) => {
       if (event.key !== 'Enter') return;
       event.preventDefault();
-      bar.querySelector('button')?.focus();
+      selectionBar.querySelector('button')?.focus();
     };
     return tag('li', {}, tag('label', { class: 'choice' }, box, thumbnail(id)));
   }
@@ -153,13 +156,13 @@ export async function labelView(label: string, reload: () => Promise<void>): Pro
       'div',
       { class: 'sources' },
       rename,
-      button('Remove all', () => change(removeItems(label)), 'danger'),
+      button('Remove all', () => refreshIfChanged(removeItems(label)), 'danger'),
     ),
     note(
       `${counted(items.length, 'picture')}. Select those that do not belong.`,
       tag('span', { class: 'keys' }, ' Space selects, and Enter goes to the actions.'),
     ),
     pagedList('tiles', items, TILES_PER_PAGE, rowOf),
-    bar,
+    selectionBar,
   ];
 }

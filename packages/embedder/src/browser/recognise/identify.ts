@@ -1,4 +1,6 @@
 // The view that names what a photo shows, and enrols it or one of its faces.
+// To enrol is to add a labelled picture (an item) to the index. A stranger is someone or something not enrolled.
+// `fill(id, ...children)` replaces an element's content, so `fill(id)` empties it.
 import { element } from '../element.ts';
 import { announce, button, byId, counted, fill, show, tag } from './dom.ts';
 import { isGroup, refreshLabels, removeItems, suggest } from './labels.ts';
@@ -52,25 +54,26 @@ const labelInput = element('label', HTMLInputElement);
 
 let photo: Blob | null = null;
 let faces: readonly Face[] = [];
-let chosen = 0;
+let chosenFace = 0;
 /** Numbers the requests for an answer, so that an outdated one is dropped. */
-let latest = 0;
+let latestRequest = 0;
 
-export async function usePhoto(given: Blob, isEditable: boolean): Promise<void> {
-  [photo, chosen, labelInput.value] = [given, 0, ''];
-  latest++;
+/** Shows a photo and its answer. An index that is not editable can only list the nearest images. */
+export async function usePhoto(newPhoto: Blob, isEditable: boolean): Promise<void> {
+  [photo, chosenFace, labelInput.value] = [newPhoto, 0, ''];
+  latestRequest++;
   for (const id of ['answer', 'warnings', 'faces', 'photo-faces']) fill(id);
   for (const id of ['enrol', 'nearest', 'details']) show(id, false);
   fill('reason', 'Looking …');
   // The server reads more formats than a browser does.
-  const isVisible = await setSource(preview, given).then(
+  const isVisible = await setSource(preview, newPhoto).then(
     () => true,
     () => false,
   );
-  if (photo !== given) return;
+  if (photo !== newPhoto) return; // The user has chosen another photo meanwhile.
   show('photo-frame', isVisible);
   await (isEditable ? identify() : search()).catch((error: unknown) => {
-    if (photo !== given) return;
+    if (photo !== newPhoto) return;
     fill('reason');
     throw error;
   });
@@ -83,13 +86,13 @@ export async function refreshAnswer(): Promise<void> {
 }
 
 export async function enrol(): Promise<void> {
-  const [label, box] = [labelInput.value.trim(), faces[chosen]?.box.join()];
+  const [label, box] = [labelInput.value.trim(), faces[chosenFace]?.box.join()];
   const options = { label, ...(box && { box }) };
   const {
     ids: [id],
     doubts,
   } = await call<{ ids: [number]; doubts: Doubt[] }>('POST', 'items', options, photo);
-  // A picture that was enrolled before keeps a corrected label.
+  // The item is read back, because a picture that was enrolled before keeps its corrected label.
   const [item] = (await listItems({ after: id - 1, limit: 1 })).items;
   labelInput.value = '';
   announce(`Enrolled as “${item?.label ?? label}”.`);
@@ -97,15 +100,15 @@ export async function enrol(): Promise<void> {
 }
 
 /** Returns a route's result for the photo, unless another has been asked for meanwhile. */
-async function ask<Result>(path: string): Promise<Result | undefined> {
-  const request = ++latest;
+async function postPhoto<Result>(path: string): Promise<Result | undefined> {
+  const request = ++latestRequest;
   const { results } = await call<{ results: Result[] }>('POST', path, { k: NUM_NEIGHBOURS }, photo);
-  return request === latest ? results[0] : undefined;
+  return request === latestRequest ? results[0] : undefined;
 }
 
-/** An image of an embeddings file or a folder has a name and a class, and no picture. */
+/** Lists the nearest images as text, because an embeddings file or a folder serves no thumbnails. */
 async function search(): Promise<void> {
-  const result = await ask<{ neighbours: { id: string; class: string; similarity: number }[] }>('search');
+  const result = await postPhoto<{ neighbours: { id: string; class: string; similarity: number }[] }>('search');
   if (result === undefined) return;
   fill('reason', 'These are the nearest images. This index cannot tell a stranger.');
   fill(
@@ -118,7 +121,7 @@ async function search(): Promise<void> {
 }
 
 async function identify(enrolmentDoubts: readonly Doubt[] = []): Promise<void> {
-  const result = await ask<Identification>('identify');
+  const result = await postPhoto<Identification>('identify');
   if (result === undefined) return;
   faces = result.faces ?? [];
   const numNamed = (result.faces ?? [result]).filter(({ label }) => label !== null && !isGroup(label)).length;
@@ -135,7 +138,7 @@ async function identify(enrolmentDoubts: readonly Doubt[] = []): Promise<void> {
     faces.length > 1 ? `${counted(faces.length, 'face')}, ${numNamed} named${inGroups}` : (result.label ?? 'Unknown'),
   );
   const choose = (at: number): void => {
-    chosen = at;
+    chosenFace = at;
     for (const [other, box] of [...byId('photo-faces').children].entries())
       box.classList.toggle('chosen', other === at);
     byId('faces')
@@ -143,9 +146,9 @@ async function identify(enrolmentDoubts: readonly Doubt[] = []): Promise<void> {
       .forEach((radio, other) => (radio.checked = other === at));
     showAnswer(faces[at] ?? result, result, enrolmentDoubts);
   };
-  fill('photo-faces', ...faces.map((face, at) => boxOf(face, () => choose(at))));
-  fill('faces', ...(faces.length > 1 ? faces.map((face, at) => choiceOf(face, () => choose(at))) : []));
-  choose(chosen);
+  fill('photo-faces', ...faces.map((face, at) => faceOutline(face, () => choose(at))));
+  fill('faces', ...(faces.length > 1 ? faces.map((face, at) => faceRadioButton(face, () => choose(at))) : []));
+  choose(chosenFace);
   const faceName = faces.length === 1 ? 'this face' : 'the chosen face';
   fill('enrol-title', `Enrol ${faces.length === 0 ? 'this photo' : faceName} as`);
   show('enrol', true);
@@ -203,12 +206,12 @@ function reasonFor({ label, similarity }: Answer, threshold: number): string {
 function warningOf({ kind, items, label, box }: Doubt): HTMLElement {
   const pictures = tag('div', { class: 'evidence' }, ...items.map(tileById));
   if (label !== undefined) pictures.append(tile(label, picturesOf(label, 1)));
-  if (box !== undefined) pictures.append(cropOf(box));
+  if (box !== undefined) pictures.append(faceThumbnail(box));
   return tag('li', {}, pictures, tag('p', {}, DOUBTS[kind]));
 }
 
-/** A box is for pointers. The keyboard and screen readers choose in the list of faces. */
-function boxOf({ label, box: [left, top, right, bottom] }: Face, choose: () => void): HTMLElement {
+/** The outline is for mouse and touch. The keyboard and screen readers choose in the list of faces. */
+function faceOutline({ label, box: [left, top, right, bottom] }: Face, choose: () => void): HTMLElement {
   const box = tag(
     'div',
     { class: label === null ? '' : 'known', title: label ?? 'Unknown' },
@@ -224,14 +227,14 @@ function boxOf({ label, box: [left, top, right, bottom] }: Face, choose: () => v
   return box;
 }
 
-function choiceOf({ label, box }: Face, choose: () => void): HTMLElement {
+function faceRadioButton({ label, box }: Face, choose: () => void): HTMLElement {
   const radio = tag('input', { type: 'radio', name: 'face', class: 'unseen' });
   radio.onchange = choose;
   const name = label === null ? tag('span', { class: 'about' }, 'Unknown') : tag('strong', { dir: 'auto' }, label);
-  return tag('label', { class: 'choice tile' }, radio, cropOf(box), name);
+  return tag('label', { class: 'choice tile' }, radio, faceThumbnail(box), name);
 }
 
-function cropOf([left, top, right, bottom]: Face['box']): HTMLElement {
+function faceThumbnail([left, top, right, bottom]: Face['box']): HTMLElement {
   if (byId('photo-frame').hidden) return tag('span', { class: 'thumbnail missing' });
   const canvas = tag('canvas', { width: String(CROP_PIXELS), height: String(CROP_PIXELS) });
   const side = 1.1 * Math.max(right - left, bottom - top);

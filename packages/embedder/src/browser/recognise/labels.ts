@@ -1,4 +1,4 @@
-// The index's labels, which all views share.
+// The index's labels, which all views share. A group is a cluster that nobody has named, such as `group-3`.
 import { groupNumber } from '@circlet/common/group-label';
 import { announce, counted, fill } from './dom.ts';
 import { call } from './server.ts';
@@ -11,13 +11,13 @@ export interface LabelCount {
 const MAX_SUGGESTIONS = 20;
 const { compare } = new Intl.Collator(undefined, { numeric: true });
 /** A search ignores case, accents and what separates words. */
-const plain = (text: string): string =>
+const searchKeyOf = (text: string): string =>
   text
     .normalize('NFKD')
     .replace(/[\p{M}\p{P}\p{Z}]/gu, '')
     .toLowerCase();
 
-let labels: (LabelCount & { readonly key: string })[] = [];
+let labels: (LabelCount & { readonly searchKey: string })[] = [];
 
 export const linkTo = (label: string): string => `#${new URLSearchParams({ label })}`;
 export const isGroup = (label: string): boolean => groupNumber(label) !== null;
@@ -26,7 +26,9 @@ export const countOf = (name: string): number => labels.find(({ label }) => labe
 /** Fetches the labels again, and shows their numbers. */
 export async function refreshLabels(): Promise<void> {
   const answer = await call<{ labels: LabelCount[] }>('GET', 'labels');
-  labels = answer.labels.map((one) => ({ ...one, key: plain(one.label) })).sort((a, b) => compare(a.label, b.label));
+  labels = answer.labels
+    .map((one) => ({ ...one, searchKey: searchKeyOf(one.label) }))
+    .sort((a, b) => compare(a.label, b.label));
   fill(
     'status',
     counted(
@@ -39,8 +41,8 @@ export async function refreshLabels(): Promise<void> {
 }
 
 export function namedLabels(search = ''): LabelCount[] {
-  const sought = plain(search);
-  return labels.filter(({ label, key }) => key.includes(sought) && !isGroup(label));
+  const sought = searchKeyOf(search);
+  return labels.filter(({ label, searchKey }) => searchKey.includes(sought) && !isGroup(label));
 }
 
 /** Returns the groups, the largest first. */
@@ -58,8 +60,8 @@ export function suggest(offered: readonly { readonly label: string }[]): void {
 export async function renameOrMerge(from: string, to: string): Promise<boolean> {
   await refreshLabels();
   const merges = countOf(to) > 0;
-  const sized = (label: string): string => `“${label}” (${counted(countOf(label), 'picture')})`;
-  if (from === to || (merges && !confirm(`Merge ${sized(from)} into ${sized(to)}?`))) return false;
+  const withCount = (label: string): string => `“${label}” (${counted(countOf(label), 'picture')})`;
+  if (from === to || (merges && !confirm(`Merge ${withCount(from)} into ${withCount(to)}?`))) return false;
   await call('POST', merges ? 'labels/merge' : 'labels/rename', { from, to });
   await refreshLabels();
   announce(merges ? `Merged “${from}” into “${to}”.` : `Renamed “${from}” to “${to}”.`);
@@ -69,6 +71,7 @@ export async function renameOrMerge(from: string, to: string): Promise<boolean> 
 /** Many ids would not fit into a URL. */
 const idsBody = (ids: readonly number[]): Blob => new Blob([JSON.stringify({ ids })], { type: 'application/json' });
 
+/** Relabels items. Like the other edits it returns whether it took place, but the user cannot cancel it. */
 export async function moveItems(ids: readonly number[], label: string): Promise<true> {
   const { moved } = await call<{ moved: number }>('POST', 'items/move', { label }, idsBody(ids));
   await refreshLabels();

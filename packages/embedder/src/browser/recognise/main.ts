@@ -10,7 +10,7 @@ import { call, TOKEN_KEY } from './server.ts';
 interface View {
   readonly tab: string;
   readonly title: string;
-  readonly waiting?: string;
+  readonly loadingText?: string;
   content(): Child[] | Promise<Child[]>;
 }
 
@@ -22,14 +22,14 @@ const VIEWS: readonly View[] = [
   {
     tab: '#suspects',
     title: 'Likely mistakes',
-    waiting: 'Checking the pictures. A large index takes minutes …',
+    loadingText: 'Checking the pictures. A large index takes minutes …',
     content: suspectsView,
   },
 ];
 
 let isEditable = false;
 /** Numbers the changes of view, so that a slow one does not replace a later one. */
-let latest = 0;
+let latestRequest = 0;
 
 /** Returns the view of the collection that the URL names. Without one, the page identifies photos. */
 function currentView(): View | undefined {
@@ -40,14 +40,14 @@ function currentView(): View | undefined {
 
 async function showView(): Promise<void> {
   if (!isEditable) return;
-  const [view, turn] = [currentView(), ++latest];
+  const [view, request] = [currentView(), ++latestRequest];
   for (const link of byId('tabs').querySelectorAll('a')) {
     link.setAttribute('aria-current', String(link.hash === (view?.tab ?? '#identify')));
   }
   show('photo-view', view === undefined);
   show('view', view !== undefined);
   fill('view-title', view?.title ?? '');
-  fill('view-content', note(view?.waiting ?? 'Loading …'));
+  fill('view-content', note(view?.loadingText ?? 'Loading …'));
   byId('view-title').focus();
   let content: Child[] = [];
   try {
@@ -55,7 +55,7 @@ async function showView(): Promise<void> {
     if (view === undefined) await refreshAnswer();
     else content = await view.content();
   } finally {
-    if (turn === latest) fill('view-content', ...content);
+    if (request === latestRequest) fill('view-content', ...content);
   }
 }
 
@@ -69,7 +69,7 @@ async function connect(): Promise<void> {
   await showView();
 }
 
-function take(photo: Blob | undefined): void {
+function submitPhoto(photo: Blob | undefined): void {
   if (photo === undefined) return;
   if (currentView() !== undefined) location.hash = '#identify';
   void attempt(() => usePhoto(photo, isEditable));
@@ -89,27 +89,28 @@ onUse(byId('login'), async () => {
 });
 onUse(byId('enrol'), enrol);
 file.addEventListener('change', () => {
-  take(file.files?.[0]);
-  file.value = '';
+  submitPhoto(file.files?.[0]);
+  file.value = ''; // Choosing the same file again then fires another change.
 });
 for (const type of ['dragover', 'dragleave', 'drop'] as const) {
   addEventListener(type, (event) => {
     event.preventDefault();
     document.body.classList.toggle('dragging', type === 'dragover');
-    if (type === 'drop') take(event.dataTransfer?.files[0]);
+    if (type === 'drop') submitPhoto(event.dataTransfer?.files[0]);
   });
 }
-document.addEventListener('paste', (event) => take(event.clipboardData?.files[0]));
+document.addEventListener('paste', (event) => submitPhoto(event.clipboardData?.files[0]));
 document.addEventListener('input', ({ target }) => {
   if (target instanceof HTMLInputElement && target.list !== null) suggest(namedLabels(target.value));
 });
 addEventListener('hashchange', () => {
+  // A change of view closes the camera.
   if (!byId('photo-live').hidden) byId('photo-close').click();
   void attempt(showView);
 });
 camera('photo', {
   facingMode: 'environment',
-  taken: (frame) => void attempt(async () => take(await jpegOf(frame))),
+  taken: (frame) => void attempt(async () => submitPhoto(await jpegOf(frame))),
   failed: (reason) => fill('problem', reason),
 });
 
