@@ -65,7 +65,7 @@ export interface CountDistractorsOptions extends BlockOptions {
  * const counts = await countDistractors({ probes, distractors: [{ embeddings: Float32Array.of(0, -1) }], sizes: [1] });
  */
 export async function countDistractors(options: CountDistractorsOptions): Promise<DistractorCounts> {
-  const { first = 0, distractors, ...blocks } = options;
+  const { first = 0, distractors, ...blockOptions } = options;
   const sizes = sizesOf(options.sizes);
   const probes = probesOf(options.probes);
   const ahead_MS = new Uint32Array(probes.numPairs * sizes.length);
@@ -78,15 +78,15 @@ export async function countDistractors(options: CountDistractorsOptions): Promis
     const begin = position;
     const positionOf = (row: number): number => positions?.[row] ?? begin + row;
     // The distractors act as the queries, so that a GPU can keep the probes while the blocks stream through.
-    await forEachQuery(unit, probes.unit, blocks, (row, similarities) => {
-      const smallest = sizes.findIndex((size) => positionOf(row) < size);
-      if (smallest < 0) {
+    await forEachQuery(unit, probes.unit, blockOptions, (row, similarities) => {
+      const firstSizeIndex = sizes.findIndex((size) => positionOf(row) < size);
+      if (firstSizeIndex < 0) {
         throw new EvaluationInputError(
           `distractor ${positionOf(row)} is beyond the largest gallery of ${sizes.at(-1)}; name all sizes`,
         );
       }
       impostors.countAll(similarities);
-      countAhead(probes, similarities, { ahead_MS, smallest, numSizes: sizes.length });
+      countAhead(probes, similarities, { ahead_MS, firstSizeIndex, numSizes: sizes.length });
     });
     if (unit.count > 0) position = positionOf(unit.count - 1) + 1;
   }
@@ -186,7 +186,7 @@ export function probesOf(probes: LabelledEmbeddings): ProbePairs {
 interface Counting {
   readonly ahead_MS: Uint32Array;
   /** The index of the smallest gallery size that includes this distractor. */
-  readonly smallest: number;
+  readonly firstSizeIndex: number;
   readonly numSizes: number;
 }
 
@@ -194,25 +194,26 @@ interface Counting {
  * Counts one distractor against all probes. For each probe, only the best mate that it outranks is incremented;
  * `accumulateCounts` adds the rest.
  */
-function countAhead({ starts, similarities, lowest }: ProbePairs, row_P: Float32Array, counting: Counting): void {
-  const { ahead_MS, smallest, numSizes } = counting;
-  for (let probe = 0; probe < row_P.length; probe += 1) {
-    const score = row_P[probe] as number;
+function countAhead({ starts, similarities, lowest }: ProbePairs, scores_P: Float32Array, counting: Counting): void {
+  const { ahead_MS, firstSizeIndex, numSizes } = counting;
+  for (let probe = 0; probe < scores_P.length; probe += 1) {
+    const score = scores_P[probe] as number;
     // This is the common case, because few distractors outrank any mate.
     if (score < (lowest[probe] as number)) continue;
     const first = starts[probe] as number;
     let pair = (starts[probe + 1] as number) - 1;
     while (pair > first && score >= (similarities[pair - 1] as number)) pair -= 1;
-    const offset = pair * numSizes + smallest;
+    const offset = pair * numSizes + firstSizeIndex;
     ahead_MS[offset] = (ahead_MS[offset] as number) + 1;
   }
 }
 
 /** Makes the counts cumulative: a distractor also outranks less similar mates, and is in every larger gallery. */
 function accumulateCounts(ahead_MS: Uint32Array, { starts }: ProbePairs, numSizes: number): void {
-  const isFirst = new Set(starts);
+  const firstPairsOfProbes = new Set(starts);
+  // With offset = pair · S + size, the first loop is a cumsum over each probe's pairs, and the second over the sizes.
   for (let offset = numSizes; offset < ahead_MS.length; offset += 1) {
-    if (isFirst.has(Math.floor(offset / numSizes))) continue;
+    if (firstPairsOfProbes.has(Math.floor(offset / numSizes))) continue;
     ahead_MS[offset] = (ahead_MS[offset] as number) + (ahead_MS[offset - numSizes] as number);
   }
   for (let offset = 0; offset < ahead_MS.length; offset += 1) {

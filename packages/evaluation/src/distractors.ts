@@ -60,7 +60,7 @@ export function evaluateDistractors(options: DistractorOptions): DistractorScore
     );
   }
   mustCountAll(ranges, sizes.at(-1) as number);
-  const rateOf = (sizeIndex: number, k: number): number => {
+  const rankKRate = (sizeIndex: number, k: number): number => {
     let found = 0;
     for (let pair = 0; pair < probes.numPairs; pair += 1) {
       if ((ahead_MS[pair * sizes.length + sizeIndex] as number) < k) found += 1;
@@ -68,23 +68,24 @@ export function evaluateDistractors(options: DistractorOptions): DistractorScore
     return found / probes.numPairs;
   };
   const rates = Object.fromEntries(
-    sizes.map((size, index) => [size, Object.fromEntries(ks.map((k) => [k, rateOf(index, k)]))]),
+    sizes.map((size, index) => [size, Object.fromEntries(ks.map((k) => [k, rankKRate(index, k)]))]),
   );
-  const genuine = emptyHistogram();
+  const mateHistogram = emptyHistogram();
+  // The M pairs are grouped by probe, and `starts` holds each probe's first. `unit` holds the normalized probes.
   for (let probe = 0; probe < probes.unit.count; probe += 1) {
     for (let pair = probes.starts[probe] as number; pair < (probes.starts[probe + 1] as number); pair += 1) {
       // Each pair is listed in both orders, and verification counts it once.
-      if ((probes.mates[pair] as number) > probe) countScore(genuine, probes.similarities[pair] as number);
+      if ((probes.mates[pair] as number) > probe) countScore(mateHistogram, probes.similarities[pair] as number);
     }
   }
-  const curve = rocOfHistograms(genuine, counts.impostors.slice());
+  const curve = rocOfHistograms(mateHistogram, counts.impostors.slice());
   return {
     protocol: 'megaface',
-    rank1: rateOf(sizes.length - 1, 1),
+    rank1: rankKRate(sizes.length - 1, 1),
     rates,
     tarAtFar: fars.map((far) => tarAtFar(curve, far, rule)),
     numProbes: probes.unit.count,
-    // Corrupt distractors are part of a range, but were not compared.
+    // Corrupt distractors are part of a range, but were not compared, so the number comes from the compared pairs.
     numDistractors: curve.numImpostor / probes.unit.count,
     numSearches: probes.numPairs,
     numImpostor: curve.numImpostor,

@@ -52,6 +52,7 @@ export function evaluateFoldVerification(options: FoldVerificationOptions): Fold
   const { distances, same, numFolds = 10, far = 1e-3, sphereface = false } = options;
   assertValidFolds(options, numFolds, far);
   const grid = sphereface ? SPHEREFACE_GRID : ACCURACY_GRID;
+  // `counts.same[fold][k]` and `counts.different[fold][k]` count the pairs that the threshold k · step accepts.
   const counts = countByFold(distances, same, { numFolds, ...grid });
   const folds = Array.from({ length: numFolds }, (_, fold) => fold);
   folds.forEach((fold) => {
@@ -69,10 +70,10 @@ export function evaluateFoldVerification(options: FoldVerificationOptions): Fold
     return (sphereface ? mean(best) : (best[0] as number)) * grid.step;
   });
   const foldAccuracies = foldThresholds.map(
-    (threshold, fold) => validate(options, foldOfPair, fold, threshold).accuracy,
+    (threshold, fold) => scoreFold(options, foldOfPair, fold, threshold).accuracy,
   );
-  const fine = countByFold(distances, same, { numFolds, ...VALIDATION_GRID });
-  const validation = folds.map((fold) => validate(options, foldOfPair, fold, thresholdAtFar(fine, fold, far)));
+  const fineCounts = countByFold(distances, same, { numFolds, ...VALIDATION_GRID });
+  const validation = folds.map((fold) => scoreFold(options, foldOfPair, fold, thresholdAtFar(fineCounts, fold, far)));
   const rates = validation.map(({ validationRate }) => validationRate);
   return {
     protocol: 'fold-verification',
@@ -137,10 +138,15 @@ function thresholdAtFar(counts: FoldCounts, fold: number, far: number): number {
   return step * (k + (far - farAt(k)) / (farAt(k + 1) - farAt(k)));
 }
 
-function validate({ distances, same }: FoldVerificationOptions, folds: Int32Array, fold: number, threshold: number) {
+function scoreFold(
+  { distances, same }: FoldVerificationOptions,
+  foldOfPair: Int32Array,
+  fold: number,
+  threshold: number,
+) {
   let [numSame, numDifferent, acceptedSame, acceptedDifferent] = [0, 0, 0, 0];
   for (let pair = 0; pair < distances.length; pair += 1) {
-    if (folds[pair] !== fold) continue;
+    if (foldOfPair[pair] !== fold) continue;
     const isAccepted = (distances[pair] as number) < threshold;
     if (same[pair]) [numSame, acceptedSame] = [numSame + 1, acceptedSame + Number(isAccepted)];
     else [numDifferent, acceptedDifferent] = [numDifferent + 1, acceptedDifferent + Number(isAccepted)];

@@ -56,26 +56,27 @@ export async function evaluateIdentification(options: IdentificationOptions): Pr
   if (wrong !== undefined) throw new EvaluationInputError(`fpirs must be above 0 and at most 1, got ${wrong}`);
   const mates = matesOf(options.probes.labels, options.gallery.labels);
   const numHighest = fpirs.map((fpir) => Math.ceil(fpir * probes.count));
-  const others = topK(Math.max(1, ...numHighest));
+  const topNonMates = topK(Math.max(1, ...numHighest));
   const mateSimilarities = new Float64Array(probes.count);
   const ranks = new Float64Array(probes.count);
   const scratch = new Uint8Array(gallery.count);
-  await forEachQuery(probes, gallery, options, (probe, row) => {
+  await forEachQuery(probes, gallery, options, (probe, similarities) => {
     const mate = mates[probe] as number;
-    mateSimilarities[probe] = row[mate] as number;
-    ranks[probe] = positiveRanks(row, [mate], [], scratch)[0] as number;
-    row.forEach((similarity, index) => {
-      if (index !== mate) others.add(similarity);
+    mateSimilarities[probe] = similarities[mate] as number;
+    // Ranks count from 1. The empty list says that no gallery entry is ignored.
+    ranks[probe] = positiveRanks(similarities, [mate], [], scratch)[0] as number;
+    similarities.forEach((similarity, index) => {
+      if (index !== mate) topNonMates.add(similarity);
     });
   });
-  const sorted = others.values();
+  const nonMateScores = topNonMates.values();
   const fraction = (values: Float64Array, isCounted: (value: number) => boolean): number =>
     values.reduce((count, value) => count + Number(isCounted(value)), 0) / probes.count;
   return {
     protocol: 'identification',
     rank: Object.fromEntries(ks.map((k) => [k, fraction(ranks, (rank) => rank <= k)])),
     tpirAtFpir: fpirs.map((fpir, index) => {
-      const threshold = sorted[(numHighest[index] as number) - 1] as number;
+      const threshold = nonMateScores[(numHighest[index] as number) - 1] as number;
       return { fpir, tpir: fraction(mateSimilarities, (similarity) => similarity > threshold), threshold };
     }),
     numProbes: probes.count,
@@ -115,7 +116,7 @@ function matesOf(probes: ArrayLike<number>, gallery: ArrayLike<number>): Int32Ar
 function topK(count: number): { add(value: number): void; values(): Float32Array } {
   const kept = new Float32Array(2 * count);
   let [length, lowest] = [0, -Infinity];
-  const sort = (): void => {
+  const sortAndTruncate = (): void => {
     kept.subarray(0, length).sort().reverse();
     length = Math.min(length, count);
   };
@@ -125,11 +126,11 @@ function topK(count: number): { add(value: number): void; values(): Float32Array
       kept[length] = value;
       length += 1;
       if (length < kept.length) return;
-      sort();
+      sortAndTruncate();
       lowest = kept[count - 1] as number;
     },
     values() {
-      sort();
+      sortAndTruncate();
       return kept.subarray(0, length);
     },
   };

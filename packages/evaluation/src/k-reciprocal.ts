@@ -4,6 +4,7 @@ import { type Neighbours, nearestNeighbours } from './nearest-neighbours.ts';
 import { assertSameDimension, type BlockOptions, forEachQuery } from './similarity.ts';
 
 // Shapes: N = queries and gallery together, queries first; Q = queries, G = gallery.
+// An image's encoding is a sparse vector [N] of weights on its neighbors, so a position in it is an image's index.
 // The squared Euclidean distance of unit vectors is 2 − 2 · cosine. `smallest_N` holds each image's lowest cosine.
 
 /** The options of k-reciprocal re-ranking (Zhong et al., CVPR 2017, section 3). The defaults are the paper's for Market-1501. */
@@ -46,11 +47,12 @@ export async function forEachReRankedQuery(
     k2 === 1 ? encodings : encodings.map((_, index) => meanOf(nearestOf(neighbours, index, k2), encodings));
   const imagesByPosition = invertedIndex(averaged);
   await forEachQuery(queries, all, options, (query, similarities_N) => {
-    const shared = sharedWeights(averaged[query] as SparseVector, averaged, imagesByPosition);
+    const sumsOfMinima_N = sharedWeights(averaged[query] as SparseVector, averaged, imagesByPosition);
     const maxDistance = 2 - 2 * (neighbours.smallest_N[query] as number);
     const row = similarities_N.subarray(queries.count).map((similarity, index) => {
-      const common = shared[queries.count + index] as number;
-      const jaccard = 1 - common / (2 - common);
+      const sumOfMinima = sumsOfMinima_N[queries.count + index] as number;
+      // The Jaccard distance is 1 − Σmin / Σmax. Both encodings sum to 1, so Σmax = 2 − Σmin.
+      const jaccard = 1 - sumOfMinima / (2 - sumOfMinima);
       // If all embeddings equal the query's, the largest distance is 0.
       const original = maxDistance > 0 ? Math.max(0, 2 - 2 * similarity) / maxDistance : 0;
       return -((1 - lambda) * jaccard + lambda * original);
@@ -90,9 +92,9 @@ function concatenate(queries: UnitEmbeddings, gallery: UnitEmbeddings): UnitEmbe
  * neighbor that shares two thirds of them. The weights sum to 1.
  */
 function encode(all: UnitEmbeddings, neighbours: Neighbours, k1: number): SparseVector[] {
-  const numHalf = roundHalfToEven(k1 / 2);
+  const halfK1 = roundHalfToEven(k1 / 2);
   const reciprocal = Array.from({ length: all.count }, (_, index) => reciprocalOf(neighbours, index, k1));
-  const halfReciprocal = Array.from({ length: all.count }, (_, index) => reciprocalOf(neighbours, index, numHalf));
+  const halfReciprocal = Array.from({ length: all.count }, (_, index) => reciprocalOf(neighbours, index, halfK1));
   return reciprocal.map((members, index) => {
     const memberSet = new Set(members);
     const expanded = new Set(members);
@@ -154,17 +156,18 @@ function sharedWeights(
   encodings: readonly SparseVector[],
   imagesByPosition: ReadonlyMap<number, readonly number[]>,
 ): Float64Array {
-  const shared = new Float64Array(encodings.length);
+  const sumsOfMinima_N = new Float64Array(encodings.length);
   query.positions.forEach((position, k) => {
     const weight = query.weights[k] as number;
     for (const image of imagesByPosition.get(position) ?? []) {
-      shared[image] =
-        (shared[image] as number) + Math.min(weight, weightAt(encodings[image] as SparseVector, position));
+      sumsOfMinima_N[image] =
+        (sumsOfMinima_N[image] as number) + Math.min(weight, weightAt(encodings[image] as SparseVector, position));
     }
   });
-  return shared;
+  return sumsOfMinima_N;
 }
 
+/** Finds a weight by binary search. The vector must be nonzero at `position`. */
 function weightAt({ positions, weights }: SparseVector, position: number): number {
   let [low, high] = [0, positions.length];
   while (low < high) {

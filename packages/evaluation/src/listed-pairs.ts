@@ -67,11 +67,11 @@ export function evaluateListedPairs(options: ListedPairsOptions): ListedPairsSco
   }
   const distances = sphereface ? centredDistances(options) : pairDistances(embeddings, dimension, pairs);
   for (const pair of rejected) distances[pair] = MAX_DISTANCE;
-  const folds = evaluateFoldVerification({ distances, same, numFolds, sphereface });
-  const cosines = distances.map((distance) => 1 - distance / 2);
+  const foldScores = evaluateFoldVerification({ distances, same, numFolds, sphereface });
+  const cosines = distances.map((distance) => 1 - distance / 2); // For unit vectors, ‖a − b‖² = 2 − 2 · cosine.
   const curve = rocOfScores(cosines, same);
   return {
-    ...folds,
+    ...foldScores,
     protocol: 'listed-pairs',
     rocAuc: rocAuc(curve),
     equalErrorRate: equalErrorRate(curve).rate,
@@ -81,7 +81,7 @@ export function evaluateListedPairs(options: ListedPairsOptions): ListedPairsSco
     numDifferent: curve.numImpostor,
     numRejected: rejected.size,
     conventions: {
-      ...folds.conventions,
+      ...foldScores.conventions,
       ...(sphereface && { mean: 'that of the other folds is subtracted before normalizing' }),
       tarAtFar: 'over all pairs of the list, rule at-most; threshold: cosine, accepted when at least that',
     },
@@ -103,6 +103,7 @@ function centredDistances({ embeddings, dimension, pairs, same, numFolds }: List
     );
     const centred = embeddings.map((value, at) => value - (mean_D[at % dimension] as number));
     const ownRows = rows.filter((_, position) => foldAt(position) === fold);
+    // Folds are contiguous, so a fold's distances are written from its first pair on.
     if (ownRows.length > 0) distances.set(pairDistances(centred, dimension, ownRows), foldOfPair.indexOf(fold));
   }
   return distances;

@@ -54,8 +54,8 @@ export function parsePairList(text: string): PairList {
     throw new PairListError(1, `expected '${HEADER}', as the first line of LFW's pairs.txt, the list is empty`);
   }
   if (/^split/i.test(header.content)) return readVideoPairs(header, rest);
-  const [, folds, inFold] = /^(\d+)\s+(\d+)$/.exec(header.content) ?? [];
-  const [numFolds, numSame] = [Number(folds), Number(inFold)];
+  const [, folds, samePerFold] = /^(\d+)\s+(\d+)$/.exec(header.content) ?? [];
+  const [numFolds, numSame] = [Number(folds), Number(samePerFold)];
   if (!(numFolds >= 2 && numSame >= 1)) {
     throw new PairListError(
       header.line,
@@ -85,9 +85,9 @@ function parsePair(line: number, content: string): ListedPair {
         .map((column) => column.trim())
         .filter((column) => column !== '')
     : content.split(/\s+/);
-  const [firstName = '', firstNumber = '', ...last] = columns;
+  const [firstName = '', firstNumber = '', ...otherColumns] = columns;
   const isSame = columns.length === 3;
-  const [secondName = '', secondNumber = ''] = isSame ? [firstName, ...last] : last;
+  const [secondName = '', secondNumber = ''] = isSame ? [firstName, ...otherColumns] : otherColumns;
   const hasNumbers = [firstNumber, secondNumber].every((number) => /^\d{1,15}$/.test(number));
   if ((!isSame && columns.length !== 4) || !hasNumbers) {
     throw new PairListError(line, `expected 'NAME N1 N2' or 'NAME1 N1 NAME2 N2', got '${content}'`);
@@ -128,19 +128,19 @@ interface ListLine {
 function readVideoPairs(header: ListLine, rest: readonly ListLine[]): PairList {
   const rows = rest.map(parseVideoRow);
   const numFolds = rows.at(-1)?.split ?? 0;
-  const inFold = rows.length / numFolds;
-  if (numFolds < 2 || !Number.isInteger(inFold)) {
+  const pairsPerFold = rows.length / numFolds;
+  if (numFolds < 2 || !Number.isInteger(pairsPerFold)) {
     throw new PairListError(
       header.line,
       `expected at least 2 splits with as many pairs each, got ${rows.length} pairs up to split ${numFolds}; copy the list again`,
     );
   }
   rows.forEach(({ split, pair }, index) => {
-    const expected = 1 + Math.floor(index / inFold);
+    const expected = 1 + Math.floor(index / pairsPerFold);
     if (split === expected) return;
     throw new PairListError(
       pair.line,
-      `expected ${numFolds} splits of ${inFold} pairs one after the other, here of split ${expected}, got split ${split}`,
+      `expected ${numFolds} splits of ${pairsPerFold} pairs one after the other, here of split ${expected}, got split ${split}`,
     );
   });
   return { of: 'videos', numFolds, pairs: rows.map(({ pair }) => pair) };
@@ -149,12 +149,12 @@ function readVideoPairs(header: ListLine, rest: readonly ListLine[]): PairList {
 function parseVideoRow({ line, content }: ListLine): { readonly split: number; readonly pair: ListedPair } {
   const columns = content.split(',').map((column) => column.trim());
   const [split = '', , firstName = '', secondName = ''] = columns;
-  const [first, second, answer] = [parseVideoName(firstName), parseVideoName(secondName), columns.at(-1) ?? ''];
-  const isValid = /^\d{1,9}$/.test(split) && /^[01]$/.test(answer) && (columns.length === 5 || columns.length === 6);
+  const [first, second, sameFlag] = [parseVideoName(firstName), parseVideoName(secondName), columns.at(-1) ?? ''];
+  const isValid = /^\d{1,9}$/.test(split) && /^[01]$/.test(sameFlag) && (columns.length === 5 || columns.length === 6);
   if (!isValid || first === null || second === null) {
     throw new PairListError(line, `expected 'SPLIT, PAIR, NAME1/N1, NAME2/N2, 0 or 1', got '${content}'`);
   }
-  return { split: Number(split), pair: { line, first, second, same: answer === '1' } };
+  return { split: Number(split), pair: { line, first, second, same: sameFlag === '1' } };
 }
 
 function parseVideoName(text: string): ListedImage | null {

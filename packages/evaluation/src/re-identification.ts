@@ -62,27 +62,28 @@ export interface ReIdentificationScores {
  */
 export async function evaluateReIdentification(options: ReIdentificationOptions): Promise<ReIdentificationScores> {
   const { junkLabel = -1, ks = [1, 5, 10, 20], reRanking, singleShot = false } = options;
-  const queries = unitOf(options.queries, 'query');
-  const gallery = unitOf(options.gallery, 'gallery');
+  const queries = checkedUnitEmbeddings(options.queries, 'query');
+  const gallery = checkedUnitEmbeddings(options.gallery, 'gallery');
   const byLabel = positionsByLabel(options.gallery.labels);
   const junk = byLabel.get(junkLabel) ?? [];
   const scratch = new Uint8Array(gallery.count);
   const tally = queryTally<string>();
   const highestK = Math.max(1, ...ks);
-  const others = (label: number): number[][] =>
+  const imagesOfOtherPeople = (label: number): number[][] =>
     [...byLabel].filter(([other]) => other !== label && other !== junkLabel).map(([, images]) => images);
   let numValid = 0;
-  const visit = (query: number, row: Float32Array): void => {
+  const scoreQuery = (query: number, similarities: Float32Array): void => {
     const label = options.queries.labels[query] ?? NaN;
     const camera = options.queries.cameras[query];
-    const mates = label === junkLabel ? [] : (byLabel.get(label) ?? []);
-    const positives = mates.filter((index) => options.gallery.cameras[index] !== camera);
+    const samePerson = label === junkLabel ? [] : (byLabel.get(label) ?? []);
+    const positives = samePerson.filter((index) => options.gallery.cameras[index] !== camera);
     if (positives.length === 0) return;
-    const sameCamera = mates.filter((index) => options.gallery.cameras[index] === camera);
-    const ranks = positiveRanks(row, positives, [...junk, ...sameCamera], scratch);
+    const sameCamera = samePerson.filter((index) => options.gallery.cameras[index] === camera);
+    // These are the positives' ascending ranks, from 1, in a gallery without the junk and the same camera's matches.
+    const ranks = positiveRanks(similarities, positives, [...junk, ...sameCamera], scratch);
     numValid += 1;
     // In a single-shot gallery the rank is random, and `chances[r]` is the probability of rank r + 1.
-    const chances = singleShot ? rankChances(row, positives, others(label), highestK) : null;
+    const chances = singleShot ? rankChances(similarities, positives, imagesOfOtherPeople(label), highestK) : null;
     const hitWithin = (k: number): number =>
       chances?.subarray(0, k).reduce((sum, chance) => sum + chance) ?? Number((ranks[0] as number) <= k);
     const { plain, trapezoid } = averagePrecision(ranks);
@@ -93,8 +94,8 @@ export async function evaluateReIdentification(options: ReIdentificationOptions)
       minp: ranks.length / (ranks.at(-1) as number),
     });
   };
-  if (reRanking === undefined) await forEachQuery(queries, gallery, options, visit);
-  else await forEachReRankedQuery(queries, gallery, { ...options, reRanking }, visit);
+  if (reRanking === undefined) await forEachQuery(queries, gallery, options, scoreQuery);
+  else await forEachReRankedQuery(queries, gallery, { ...options, reRanking }, scoreQuery);
   if (numValid === 0) {
     throw new EvaluationInputError(
       `re-identification needs a query whose person another camera saw in the gallery, none of ${queries.count} has one`,
@@ -130,7 +131,7 @@ function reRankingText(reRanking: ReRanking): string {
   return `k1 ${k1}, k2 ${k2}, λ ${lambda}, of squared Euclidean distances`;
 }
 
-function unitOf(set: CameraEmbeddings, what: string) {
+function checkedUnitEmbeddings(set: CameraEmbeddings, what: string) {
   const unit = unitEmbeddings(set.embeddings, set.dimension, `${what} embedding`);
   assertOnePerEmbedding(set.labels, unit.count, `${what} labels`);
   assertOnePerEmbedding(set.cameras, unit.count, `${what} cameras`);

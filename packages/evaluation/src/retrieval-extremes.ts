@@ -34,35 +34,35 @@ export async function retrievalExtremes(options: RetrievalExtremesOptions): Prom
   const unit = unitEmbeddings(options.embeddings, options.dimension);
   assertOnePerEmbedding(labels, unit.count, 'labels');
   const positions = positionsByLabel(labels);
-  const best = new Map<number, FoundNeighbours>();
-  const worst = new Map<number, FoundNeighbours>();
-  await forEachQuery(unit, unit, options, (query, row) => {
+  const bestByClass = new Map<number, FoundNeighbours>();
+  const worstByClass = new Map<number, FoundNeighbours>();
+  await forEachQuery(unit, unit, options, (query, cosines) => {
     const label = labels[query] ?? NaN;
     if ((positions.get(label)?.length ?? 0) < 2) return;
-    const margin = marginOf(query, row, labels);
-    if (margin > 0 && isCandidate(best, label, numQueries, (other) => margin > other)) {
-      keep(best, label, { query, margin, neighbours: nearest(query, row, numNeighbours) }, numQueries, 1);
+    const margin = marginOf(query, cosines, labels);
+    if (margin > 0 && isCandidate(bestByClass, label, numQueries, (other) => margin > other)) {
+      keep(bestByClass, label, { query, margin, neighbours: nearest(query, cosines, numNeighbours) }, numQueries, 1);
     }
-    if (margin < 0 && isCandidate(worst, label, numQueries, (other) => margin < other)) {
-      keep(worst, label, { query, margin, neighbours: nearest(query, row, numNeighbours) }, numQueries, -1);
+    if (margin < 0 && isCandidate(worstByClass, label, numQueries, (other) => margin < other)) {
+      keep(worstByClass, label, { query, margin, neighbours: nearest(query, cosines, numNeighbours) }, numQueries, -1);
     }
   });
   const sorted = (found: Map<number, FoundNeighbours>, sign: 1 | -1): FoundNeighbours[] =>
     [...found.values()].sort((a, b) => sign * (b.margin - a.margin) || a.query - b.query);
-  return { best: sorted(best, 1), worst: sorted(worst, -1) };
+  return { best: sorted(bestByClass, 1), worst: sorted(worstByClass, -1) };
 }
 
 /** Returns the cosine of the nearest match minus that of the nearest non-match, or 0 if there is only one class. */
-function marginOf(query: number, row: Float32Array, labels: ArrayLike<number>): number {
-  let [right, wrong] = [-Infinity, -Infinity];
+function marginOf(query: number, cosines: Float32Array, labels: ArrayLike<number>): number {
+  let [nearestMatch, nearestNonMatch] = [-Infinity, -Infinity];
   const label = labels[query];
-  for (let index = 0; index < row.length; index += 1) {
+  for (let index = 0; index < cosines.length; index += 1) {
     if (index === query) continue;
-    const value = row[index] as number;
-    if (labels[index] === label) right = Math.max(right, value);
-    else wrong = Math.max(wrong, value);
+    const value = cosines[index] as number;
+    if (labels[index] === label) nearestMatch = Math.max(nearestMatch, value);
+    else nearestNonMatch = Math.max(nearestNonMatch, value);
   }
-  return wrong === -Infinity ? 0 : right - wrong;
+  return nearestNonMatch === -Infinity ? 0 : nearestMatch - nearestNonMatch;
 }
 
 /** Tells whether a query belongs in `kept`, which holds the most extreme query of at most `limit` classes. */
@@ -70,11 +70,11 @@ function isCandidate(
   kept: ReadonlyMap<number, FoundNeighbours>,
   label: number,
   limit: number,
-  isBeyond: (margin: number) => boolean,
+  isMoreExtremeThan: (margin: number) => boolean,
 ): boolean {
   const ofClass = kept.get(label);
-  if (ofClass !== undefined) return isBeyond(ofClass.margin);
-  return kept.size < limit || [...kept.values()].some(({ margin }) => isBeyond(margin));
+  if (ofClass !== undefined) return isMoreExtremeThan(ofClass.margin);
+  return kept.size < limit || [...kept.values()].some(({ margin }) => isMoreExtremeThan(margin));
 }
 
 /** Stores a class's query, and drops the least extreme one if over `limit`. `sign` is 1 for best, −1 for worst. */
@@ -91,10 +91,10 @@ function keep(
   if (weakest !== undefined) kept.delete(weakest[0]);
 }
 
-function nearest(query: number, row: Float32Array, limit: number): FoundNeighbours['neighbours'] {
+function nearest(query: number, cosines: Float32Array, limit: number): FoundNeighbours['neighbours'] {
   let kept: { readonly index: number; readonly cosine: number }[] = [];
-  for (let index = 0; index < row.length; index += 1) {
-    const cosine = row[index] as number;
+  for (let index = 0; index < cosines.length; index += 1) {
+    const cosine = cosines[index] as number;
     if (index === query || (kept.length === limit && cosine <= (kept.at(-1)?.cosine ?? -Infinity))) continue;
     kept = [...kept, { index, cosine }].sort((a, b) => b.cosine - a.cosine || a.index - b.index).slice(0, limit);
   }

@@ -88,22 +88,23 @@ export async function evaluateRetrieval(options: RetrievalOptions): Promise<Retr
   const tally = queryTally<string>();
   const scratch = new Uint8Array(gallery.count);
   let numQueries = 0;
-  await forEachQuery(queries, gallery, options, (query, row) => {
-    const mates = byLabel.get(options.labels[query] ?? NaN) ?? [];
+  await forEachQuery(queries, gallery, options, (query, similarities) => {
+    const sameClass = byLabel.get(options.labels[query] ?? NaN) ?? [];
     const isLeftOut = (index: number): boolean =>
       (searchesItself && index === query) || (cameras !== undefined && galleryCameras?.[index] === cameras[query]);
-    const positives = mates.filter((index) => !isLeftOut(index));
+    const positives = sameClass.filter((index) => !isLeftOut(index));
     if (positives.length === 0) return;
-    const ranks = positiveRanks(row, positives, mates.filter(isLeftOut), scratch);
+    // These are the positives' ascending ranks, from 1, in a gallery without the entries that are left out.
+    const ranks = positiveRanks(similarities, positives, sameClass.filter(isLeftOut), scratch);
     numQueries += 1;
     const r = positives.length;
-    const inside = ranks.filter((rank) => rank <= r);
+    const ranksInTopR = ranks.filter((rank) => rank <= r);
     tally.add(options.labels[query] as number, {
       ...Object.fromEntries(ks.map((k) => [`recallAt${k}`, Number((ranks[0] as number) <= k)])),
       map: averagePrecision(ranks).plain,
       // The i-th match has rank ranks[i − 1], at which the precision is i / rank.
-      mapAtR: inside.reduce((total, rank, index) => total + (index + 1) / rank, 0) / r,
-      rPrecision: inside.length / r,
+      mapAtR: ranksInTopR.reduce((total, rank, index) => total + (index + 1) / rank, 0) / r,
+      rPrecision: ranksInTopR.length / r,
     });
   });
   if (numQueries === 0) {

@@ -23,32 +23,32 @@ export function rocOfScores(scores: ArrayLike<number>, same: ArrayLike<number | 
   if (scores.length !== same.length) {
     throw new EvaluationInputError(`every score needs its answer: ${scores.length} scores, ${same.length} answers`);
   }
-  const sorted = { genuine: new Float64Array(scores.length), impostor: new Float64Array(scores.length) };
+  const byKind = { genuine: new Float64Array(scores.length), impostor: new Float64Array(scores.length) };
   let [numGenuine, numImpostor] = [0, 0];
   for (let index = 0; index < scores.length; index += 1) {
     const score = scores[index] as number;
     if (!Number.isFinite(score)) throw new EvaluationInputError(`score ${index} must be finite, got ${score}`);
-    if (same[index]) sorted.genuine[numGenuine++] = score;
-    else sorted.impostor[numImpostor++] = score;
+    if (same[index]) byKind.genuine[numGenuine++] = score;
+    else byKind.impostor[numImpostor++] = score;
   }
   // A typed array's sort without a comparator is about ten times as fast, which matters for IJB-C's 15.7 million pairs.
-  const genuineScores = sorted.genuine.subarray(0, numGenuine).sort().reverse();
-  const impostorScores = sorted.impostor.subarray(0, numImpostor).sort().reverse();
+  const genuineScores = byKind.genuine.subarray(0, numGenuine).sort().reverse();
+  const impostorScores = byKind.impostor.subarray(0, numImpostor).sort().reverse();
   const thresholds = new Float64Array(scores.length);
   const genuine = new Float64Array(scores.length);
   const impostor = new Float64Array(scores.length);
   // The two sorted lists are merged, with `g` and `i` as their cursors. Equal scores share one threshold.
-  let [g, i, last] = [0, 0, -1];
+  let [g, i, lastThreshold] = [0, 0, -1];
   while (g < numGenuine || i < numImpostor) {
     const threshold = Math.max(genuineScores[g] ?? -Infinity, impostorScores[i] ?? -Infinity);
     const [firstGenuine, firstImpostor] = [g, i];
     while (genuineScores[g] === threshold) g += 1;
     while (impostorScores[i] === threshold) i += 1;
-    thresholds[++last] = threshold;
-    genuine[last] = g - firstGenuine;
-    impostor[last] = i - firstImpostor;
+    thresholds[++lastThreshold] = threshold;
+    genuine[lastThreshold] = g - firstGenuine;
+    impostor[lastThreshold] = i - firstImpostor;
   }
-  const cut = (values: Float64Array): Float64Array => values.subarray(0, last + 1);
+  const cut = (values: Float64Array): Float64Array => values.subarray(0, lastThreshold + 1);
   return rocOfCounts({ thresholds: cut(thresholds), genuine: cut(genuine), impostor: cut(impostor) });
 }
 
@@ -62,7 +62,7 @@ export interface ScoreCounts {
 
 /** Turns a histogram into a ROC curve in place, because a copy of millions of scores would double the memory. */
 export function rocOfCounts({ thresholds, genuine, impostor }: ScoreCounts): RocCurve {
-  const [numGenuine, numImpostor] = [accumulate(genuine), accumulate(impostor)];
+  const [numGenuine, numImpostor] = [cumsumInPlace(genuine), cumsumInPlace(impostor)];
   if (numGenuine === 0 || numImpostor === 0) {
     throw new EvaluationInputError(
       `verification needs pairs of the same and of different classes, got ${numGenuine} and ${numImpostor}`,
@@ -72,7 +72,7 @@ export function rocOfCounts({ thresholds, genuine, impostor }: ScoreCounts): Roc
 }
 
 /** Replaces the counts with their cumulative sums, and returns the total. */
-function accumulate(counts: Float64Array): number {
+function cumsumInPlace(counts: Float64Array): number {
   let sum = 0;
   for (let k = 0; k < counts.length; k += 1) {
     sum += counts[k] as number;
@@ -93,6 +93,7 @@ export function rocAuc({ genuineAccepted, impostorAccepted, numGenuine, numImpos
     const genuineBefore = k === 0 ? 0 : (genuineAccepted[k - 1] as number);
     const impostorBefore = k === 0 ? 0 : (impostorAccepted[k - 1] as number);
     const impostors = (impostorAccepted[k] as number) - impostorBefore;
+    // Each trapezoid is the step in the false accept rate times the mean true accept rate at its two ends.
     area += (impostors / numImpostor) * ((genuineBefore + (genuineAccepted[k] as number)) / 2 / numGenuine);
   }
   return area;

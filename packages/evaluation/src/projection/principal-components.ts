@@ -29,20 +29,20 @@ export function principalComponents(points_ND: Float32Array, dimension: number):
     throw new EvaluationInputError(`${points_ND.length} values cannot be split into points of ${dimension} dimensions`);
   }
   const centred_ND = centred(points_ND, numPoints, dimension);
-  const variance = centred_ND.reduce((sum, value) => sum + value * value, 0);
+  const totalSquares = centred_ND.reduce((sum, value) => sum + value * value, 0);
   const first = leadingAxis(centred_ND, numPoints, dimension, []);
   const second = leadingAxis(centred_ND, numPoints, dimension, [first]);
   const points_N2 = new Float64Array(2 * numPoints);
-  const sums: [number, number] = [0, 0];
+  const squaresByAxis: [number, number] = [0, 0];
   for (let row = 0; row < numPoints; row += 1) {
     [first, second].forEach((axis, index) => {
       const value = dot(centred_ND, row * dimension, axis);
       points_N2[2 * row + index] = value;
-      sums[index as 0 | 1] += value * value;
+      squaresByAxis[index as 0 | 1] += value * value;
     });
   }
-  const explained = (sum: number): number => (variance > 0 ? sum / variance : 0);
-  return { points_N2, shares: [explained(sums[0]), explained(sums[1])] };
+  const explained = (sum: number): number => (totalSquares > 0 ? sum / totalSquares : 0);
+  return { points_N2, shares: [explained(squaresByAxis[0]), explained(squaresByAxis[1])] };
 }
 
 function centred(points_ND: Float32Array, numPoints: number, dimension: number): Float64Array {
@@ -62,21 +62,22 @@ function leadingAxis(
 ): Float64Array {
   let axis = normalize(orthogonalize(seedAxis(dimension), previousAxes));
   for (let round = 0; round < MAX_ITERATIONS; round += 1) {
+    // This computes next = Xᵀ(X · axis) row by row, where X is `centred_ND`.
     const next = new Float64Array(dimension);
     for (let row = 0; row < numPoints; row += 1) {
-      const along = dot(centred_ND, row * dimension, axis);
+      const projection = dot(centred_ND, row * dimension, axis);
       for (let d = 0; d < dimension; d += 1) {
-        next[d] = (next[d] as number) + along * (centred_ND[row * dimension + d] as number);
+        next[d] = (next[d] as number) + projection * (centred_ND[row * dimension + d] as number);
       }
     }
     // A second pass removes the rounding error of the first, which would dominate if little variance is left.
-    const rest = orthogonalize(orthogonalize(next, previousAxes), previousAxes);
+    const residual = orthogonalize(orthogonalize(next, previousAxes), previousAxes);
     // No variance is left, as for points on a line, and the current axis is already orthogonal to the previous ones.
-    if (Math.hypot(...rest) <= ROUNDING * Math.hypot(...next)) break;
-    const nextAxis = normalize(rest);
-    const moved = nextAxis.reduce((sum, value, d) => sum + (value - (axis[d] as number)) ** 2, 0);
+    if (Math.hypot(...residual) <= ROUNDING * Math.hypot(...next)) break;
+    const nextAxis = normalize(residual);
+    const squaredChange = nextAxis.reduce((sum, value, d) => sum + (value - (axis[d] as number)) ** 2, 0);
     axis = nextAxis;
-    if (moved < TOLERANCE) break;
+    if (squaredChange < TOLERANCE) break;
   }
   const largest = axis.reduce((extreme, value) => (Math.abs(value) > Math.abs(extreme) ? value : extreme), 0);
   return largest < 0 ? axis.map((value) => -value) : axis;
@@ -88,9 +89,9 @@ function seedAxis(dimension: number): Float64Array {
 }
 
 function orthogonalize(vector: Float64Array, axes: readonly Float64Array[]): Float64Array {
-  return axes.reduce((rest, axis) => {
-    const along = dot(rest, 0, axis);
-    return rest.map((value, d) => value - along * (axis[d] as number));
+  return axes.reduce((residual, axis) => {
+    const projection = dot(residual, 0, axis);
+    return residual.map((value, d) => value - projection * (axis[d] as number));
   }, vector);
 }
 

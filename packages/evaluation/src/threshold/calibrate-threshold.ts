@@ -26,20 +26,20 @@ export function calibrateThreshold(options: CalibrationOptions): Threshold | nul
   const { labels, isSamePairValid = () => true } = options;
   const pairs: ScoredPair[] = [];
   const samePairsByClass = new Map<number, number>();
-  const foldByClass = new Map<number, number>();
-  // Returns a class's fold as one bit of a mask. Same pairs come first, so their classes spread evenly over the folds.
-  const foldOf = (label: number): number => {
-    if (!foldByClass.has(label)) foldByClass.set(label, 1 << (foldByClass.size % NUM_FOLDS));
-    return foldByClass.get(label) as number;
+  const foldBitByClass = new Map<number, number>();
+  // Classes get cross-validation folds round-robin. Same pairs are sampled first, so their classes spread evenly.
+  const foldBitOf = (label: number): number => {
+    if (!foldBitByClass.has(label)) foldBitByClass.set(label, 1 << (foldBitByClass.size % NUM_FOLDS));
+    return foldBitByClass.get(label) as number;
   };
   forEachSampledPair(labels, (first, second) => {
     const [label, other] = [labels[first] as number, labels[second] as number];
     const isSame = label === other;
     if (isSame && !isSamePairValid(first, second)) return;
     if (isSame) samePairsByClass.set(label, (samePairsByClass.get(label) ?? 0) + 1);
-    pairs.push({ similarity: cosine(options, first, second), isSame, folds: foldOf(label) | foldOf(other) });
+    pairs.push({ similarity: cosine(options, first, second), isSame, folds: foldBitOf(label) | foldBitOf(other) });
   });
-  const threshold = describe(chooseThreshold(pairs), 'the classes of its two images');
+  const threshold = withMethodAndWarnings(chooseThreshold(pairs), 'the classes of its two images');
   if (threshold === null) return null;
   const warnings = [...threshold.warnings];
   const { size } = samePairsByClass;
@@ -74,11 +74,11 @@ export function calibrateThresholdOnPairs(options: ListedCalibrationOptions): Th
     isSame: isSame === 1,
     folds: 1 << Math.floor((NUM_FOLDS * at) / same.length),
   }));
-  return describe(chooseThreshold(scored), 'its tenth of the list');
+  return withMethodAndWarnings(chooseThreshold(scored), 'its tenth of the list');
 }
 
 /** Adds the method and the warnings as sentences. `leftOut` names what cross-validation held out for each pair. */
-function describe(chosen: ReturnType<typeof chooseThreshold>, leftOut: string): Threshold | null {
+function withMethodAndWarnings(chosen: ReturnType<typeof chooseThreshold>, leftOut: string): Threshold | null {
   if (chosen === null) return null;
   const warnings: string[] = [];
   if (Math.min(chosen.samePairs, chosen.differentPairs) < MIN_PAIRS) {

@@ -22,17 +22,18 @@ export function chooseThreshold(scored: readonly ScoredPair[]): Omit<Threshold, 
   const samePairs = pairs.isSame.reduce((sum, isSame) => sum + isSame, 0);
   const differentPairs = scored.length - samePairs;
   const targets = TARGET_FALSE_ACCEPT_RATES.filter((rate) => rate * differentPairs >= MIN_FALSE_ACCEPTS);
-  const noFolds = 0;
-  const values = fitThresholds(pairs, noFolds, targets);
-  if (values === null) return null;
-  const valuesByExcludedFolds = new Map(
+  const excludeNoFolds = 0;
+  const thresholds = fitThresholds(pairs, excludeNoFolds, targets);
+  if (thresholds === null) return null;
+  const thresholdsByExcludedFolds = new Map(
     [...new Set(pairs.folds)].map((mask) => [mask, fitThresholds(pairs, mask, targets)]),
   );
-  const crossValidated = ![...valuesByExcludedFolds.values()].includes(null);
-  const [balanced, ...stricter] = values.map((value, point): OperatingPoint => {
+  const crossValidated = ![...thresholdsByExcludedFolds.values()].includes(null);
+  const [balanced, ...stricter] = thresholds.map((value, thresholdIndex): OperatingPoint => {
     let [falseAccepts, falseRejects] = [0, 0];
     for (const { similarity, isSame, folds } of scored) {
-      const isAccepted = similarity >= (crossValidated ? (valuesByExcludedFolds.get(folds)?.[point] as number) : value);
+      const isAccepted =
+        similarity >= (crossValidated ? (thresholdsByExcludedFolds.get(folds)?.[thresholdIndex] as number) : value);
       if (isAccepted && !isSame) falseAccepts++;
       if (!isAccepted && isSame) falseRejects++;
     }
@@ -84,11 +85,12 @@ function fitThresholds(
   // The sweep lowers the threshold pair by pair. Each candidate is the gap between the last accepted and the first
   // rejected similarity. `gaps[0]` is the best equal-error candidate so far, and `gaps[1 + t]` is that for target t.
   const gaps: (readonly [rejected: number, accepted: number])[] = [];
-  let [trueAccepts, falseAccepts, lastAccepted] = [0, 0, ABOVE_ALL];
+  let [trueAccepts, falseAccepts, lastAccepted] = [0, 0, ABOVE_ANY_COSINE];
   let [minError, minSum] = [Infinity, Infinity];
   for (let at = 0; at < folds.length; at++) {
     if (((folds[at] as number) & excluded) !== 0) continue;
     const similarity = similarities[at] as number;
+    // No threshold fits between tied similarities.
     if (similarity < lastAccepted) {
       const far = falseAccepts / numDifferent;
       const frr = 1 - trueAccepts / numSame;
@@ -101,7 +103,7 @@ function fitThresholds(
       for (let target = 0; target < targets.length; target++) {
         if (far <= (targets[target] as number)) gaps[target + 1] = [similarity, lastAccepted];
       }
-      // From here on false accepts only grow, so no lower threshold is better.
+      // From here on false accepts only grow, so no lower threshold is better or meets even the loosest target.
       if (far > Math.max(minError, targets[0] ?? 0)) break;
     }
     lastAccepted = similarity;
@@ -112,7 +114,7 @@ function fitThresholds(
 }
 
 /** No cosine reaches this. */
-const ABOVE_ALL = 1.001;
+const ABOVE_ANY_COSINE = 1.001;
 
 /** Returns a number near the middle with few decimals, so that the printed threshold is the exact one. */
 function shortNumberBetween(low: number, high: number): number {
