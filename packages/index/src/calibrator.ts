@@ -1,5 +1,7 @@
 // Keeps the scores behind an index's threshold up to date. They are measured again after a fixed fraction of the items
 // has changed, so their cost for each added item stays that of a few searches.
+// The scores are the similarities that sampled items (probes) get as queries. The target is the accepted rate of false
+// identifications. The store counts its changed items in `changes`, and its writes of scores in `calibrations`.
 import { calibrationAt, chooseThreshold, type Scores } from './choose-threshold.ts';
 import type { Calibration, IdentifyOptions, IndexModel } from './contract.ts';
 import { IndexError, IndexInputError } from './errors.ts';
@@ -31,6 +33,7 @@ export function calibrator(store: Store, model: IndexModel): Calibrator {
   let calibrationsSeen = 0;
   let refreshing: Promise<Scores> | null = null;
 
+  /** Measures, caches and stores the scores. A `newTarget` of null keeps the stored target. */
   async function measure({ target }: StoreState, newTarget: number | null): Promise<Scores> {
     const wanted = Math.ceil(20 / (newTarget ?? target ?? DEFAULT_TARGET));
     const numProbes = Math.min(MAX_PROBES, Math.max(MIN_PROBES, wanted));
@@ -52,9 +55,9 @@ export function calibrator(store: Store, model: IndexModel): Calibrator {
     // Another process may have measured the scores.
     if (state.calibrations !== calibrationsSeen) {
       const stored = JSON.parse((await store.readScores()) ?? '{}') as Partial<Scores>;
-      // Scores without tails come from a release that chose the threshold in another way.
+      // Scores without the field `tails` come from an earlier release, and are ignored.
       if (stored.tails !== undefined) scores = stored as Scores;
-      // A backup without scores has been restored.
+      // The counter has gone back, so a backup without scores has been restored.
       else if (state.calibrations < calibrationsSeen) scores = null;
       calibrationsSeen = state.calibrations;
     }

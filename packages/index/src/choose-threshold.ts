@@ -4,6 +4,8 @@
 // A stranger is one more label, so its score is distributed like the probes' impostor scores. Photos of one label are
 // alike, so labels count as the independent samples, and each weighs 1 (Lee, Barber and Willett, "Distribution-free
 // inference with hierarchical data", 2023).
+// Rates too low to count come from a power law fitted to the highest impostor scores, the tail:
+// rate ∝ distance ^ (1 / exponent), where distance = 1 − score. Look-alikes are labels closer than it explains.
 import { formatCount } from '@circlet/common';
 import { formatRate, type Threshold } from '@circlet/common/threshold';
 import type { Calibration, Doubt } from './contract.ts';
@@ -22,10 +24,10 @@ export interface Scores {
   /** The store's `count` and `changes` when the scores were measured. */
   readonly count: number;
   readonly changes: number;
-  /** The probes' scores by each label's photos together, and by its nearest item, which is how a given threshold is applied. */
+  /** `labelProbes` score a label by all its photos. `itemProbes`, for a caller's threshold, use its nearest item. */
   readonly labelProbes: readonly Probe[];
   readonly itemProbes: readonly Probe[];
-  /** The trend of the highest scores under other labels, by each label's photos together. */
+  /** The power laws that are fitted to the highest scores of other labels, scored as in `labelProbes`. */
   readonly tails: Tails;
   /** For each mistake that was set aside, the ids of two items that seem to be one thing under two labels. */
   readonly suspects: readonly (readonly number[])[];
@@ -66,41 +68,42 @@ export interface ThresholdGoal {
  * it comes from the fitted tail, raised above any look-alikes and capped where the fit has few scores.
  */
 export function chooseThreshold(scores: Scores, { count, target, pairs }: ThresholdGoal): Calibration {
-  const { values, numLabels, rateWith } = impostorsOf(scores, scores.labelProbes, count);
+  const { values, numLabels, rateAccepting } = impostorsOf(scores, scores.labelProbes, count);
   if (numLabels < MIN_LABELS) {
     const { threshold, origin } = fallback(scores, values[0]?.score, target, pairs);
-    return report(scores, { threshold, basis: 'fallback', falseIdentificationRate: null }, [
+    return completeCalibration(scores, { threshold, basis: 'fallback', falseIdentificationRate: null }, [
       `The threshold is ${origin}, because an index of fewer than ${MIN_LABELS} labels cannot be calibrated. Enrol more labels, or give a threshold.`,
     ]);
   }
   // Rejecting every score gives the lowest rate that this many labels can show.
-  const isMeasurable = rateWith(0) <= target;
+  const isMeasurable = rateAccepting(0) <= target;
   const empiricalQuantile = (): number => {
-    let accepted = 0;
+    let acceptedWeight = 0;
     for (const { score, weight } of values) {
-      accepted += weight;
-      if (rateWith(accepted) > target) return score;
+      acceptedWeight += weight;
+      if (rateAccepting(acceptedWeight) > target) return score;
     }
     throw new Error('Accepting all scores must give a rate above 1.');
   };
   if (isMeasurable && (target > MAX_FITTED_RATE || target * numLabels >= MIN_COUNTED)) {
     return calibrationAt(scores, count, Math.min(1, empiricalQuantile() + MARGIN), 'index');
   }
-  const { wide } = scores.tails;
+  const tail = scores.tails.wide;
   const highest = values[0]?.score as number;
   let fitted = scoreAt(scores.tails, target / growthOf(scores, count));
-  if (hasLookAlikes(values, wide, numLabels, fitted)) {
-    const beyondHighest = 1 - distanceOf(highest) * (target / rateWith(0)) ** wide.exponent;
+  if (hasLookAlikes(values, tail, numLabels, fitted)) {
+    // The power law is anchored at the highest score, whose rate is `rateAccepting(0)`, and solved for the target.
+    const beyondHighest = 1 - distanceOf(highest) * (target / rateAccepting(0)) ** tail.exponent;
     fitted = Math.max(fitted, isMeasurable ? empiricalQuantile() : beyondHighest);
   }
   // A fit to a handful of scores may demand a similarity that only a copy has.
   const capped = values.length < MIN_TAIL_SCORES ? Math.min(fitted, (1 + highest) / 2) : fitted;
   const threshold = Math.min(1, capped + MARGIN);
-  const rateOfCap = target * (distanceOf(capped) / distanceOf(fitted)) ** (1 / wide.exponent);
-  const falseIdentificationRate = Math.max(target, Math.min(rateWith(0), rateOfCap));
-  if (isMeasurable) return report(scores, { threshold, basis: 'index', falseIdentificationRate }, []);
-  return report(scores, { threshold, basis: 'extrapolated', falseIdentificationRate }, [
-    `The threshold is extrapolated${capped === fitted ? '' : ' and may miss the target'}, because ${formatCount(numLabels)} labels can only show false identification rates down to ${formatRate(rateWith(0))}.`,
+  const rateOfCap = target * (distanceOf(capped) / distanceOf(fitted)) ** (1 / tail.exponent);
+  const falseIdentificationRate = Math.max(target, Math.min(rateAccepting(0), rateOfCap));
+  if (isMeasurable) return completeCalibration(scores, { threshold, basis: 'index', falseIdentificationRate }, []);
+  return completeCalibration(scores, { threshold, basis: 'extrapolated', falseIdentificationRate }, [
+    `The threshold is extrapolated${capped === fitted ? '' : ' and may miss the target'}, because ${formatCount(numLabels)} labels can only show false identification rates down to ${formatRate(rateAccepting(0))}.`,
   ]);
 }
 
@@ -122,10 +125,10 @@ function growthOf(scores: Scores, count: number): number {
 
 /** Returns the error rates of a threshold. */
 export function calibrationAt(scores: Scores, count: number, threshold: number, basis: 'index' | 'given'): Calibration {
-  const { values, numLabels, rateWith } = impostorsOf(scores, probesOf(scores, basis), count);
-  const accepted = totalWeight(values.filter(({ score }) => score >= threshold));
-  const falseIdentificationRate = numLabels < MIN_LABELS ? null : Math.min(1, rateWith(accepted));
-  return report(scores, { threshold, basis, falseIdentificationRate }, []);
+  const { values, numLabels, rateAccepting } = impostorsOf(scores, probesOf(scores, basis), count);
+  const acceptedWeight = totalWeight(values.filter(({ score }) => score >= threshold));
+  const falseIdentificationRate = numLabels < MIN_LABELS ? null : Math.min(1, rateAccepting(acceptedWeight));
+  return completeCalibration(scores, { threshold, basis, falseIdentificationRate }, []);
 }
 
 function probesOf(scores: Scores, basis: Calibration['basis']): readonly Probe[] {
@@ -151,52 +154,57 @@ function totalWeight(values: readonly Weighted[]): number {
   return values.reduce((sum, { weight }) => sum + weight, 0);
 }
 
-/** `rateWith` gives the rate of false identifications at a threshold that accepts a given weight of the scores. */
+/** `rateAccepting` gives the rate of false identifications at a threshold that accepts a given weight of the scores. */
 function impostorsOf(
   scores: Scores,
   probes: readonly Probe[],
   count: number,
-): { values: Weighted[]; numLabels: number; rateWith: (accepted: number) => number } {
+): { values: Weighted[]; numLabels: number; rateAccepting: (acceptedWeight: number) => number } {
   const values = weighted(probes, 'impostor');
   const numLabels = Math.round(totalWeight(values));
-  // The stranger's own label may pass too, and it would raise the score of the probe that it comes close to.
+  // As in conformal prediction, the stranger counts as one more label that passes (weight 1). It would also raise the
+  // score of the probe that it comes close to, which adds a probe's mean weight.
   const unseen = 1 + numLabels / values.length;
   const growth = growthOf(scores, count);
-  return { values, numLabels, rateWith: (accepted) => (growth * (accepted + unseen)) / (numLabels + 1) };
+  return {
+    values,
+    numLabels,
+    rateAccepting: (acceptedWeight) => (growth * (acceptedWeight + unseen)) / (numLabels + 1),
+  };
 }
 
 /** Chooses a threshold for an index of very few labels, from what little is known. */
 function fallback(
   scores: Scores,
-  impostor: number | undefined,
+  highestImpostor: number | undefined,
   target: number,
   pairs: Threshold | null,
 ): { threshold: number; origin: string } {
   const points = pairs === null ? [] : [pairs, ...pairs.stricter].sort((a, b) => a.value - b.value);
   const point = points.find(({ falseAcceptRate }) => falseAcceptRate <= target) ?? points.at(-1);
-  if (point !== undefined && point.value > (impostor ?? -1)) {
+  if (point !== undefined && point.value > (highestImpostor ?? -1)) {
     return {
       threshold: point.value,
       origin: `the model's for pairs, with ${formatRate(point.falseAcceptRate)} false accepts`,
     };
   }
-  if (impostor === undefined) return { threshold: LAST_RESORT, origin: 'a guess' };
-  const genuine = weighted(scores.labelProbes, 'genuine').filter(({ score }) => score > impostor);
+  if (highestImpostor === undefined) return { threshold: LAST_RESORT, origin: 'a guess' };
+  const genuine = weighted(scores.labelProbes, 'genuine').filter(({ score }) => score > highestImpostor);
   const typical = genuine[Math.floor(genuine.length / 2)]?.score;
   return {
-    threshold: (impostor + (typical ?? 1)) / 2,
+    threshold: (highestImpostor + (typical ?? 1)) / 2,
     origin: `halfway from the similarity of the closest two labels to ${typical === undefined ? '1' : 'that within a label'}`,
   };
 }
 
 /** Adds the miss rate and the warnings. */
-function report(
+function completeCalibration(
   scores: Scores,
   point: Omit<Calibration, 'missRate' | 'warnings' | 'doubts'>,
   warnings: string[],
 ): Calibration {
   const doubts: Doubt[] = [];
-  const doubt = (kind: Doubt['kind'], items: readonly number[], message: string): void => {
+  const addDoubtAndWarning = (kind: Doubt['kind'], items: readonly number[], message: string): void => {
     doubts.push({ kind, message, items });
     warnings.push(message);
   };
@@ -204,7 +212,7 @@ function report(
   const missed = genuine.filter(({ score }) => score < point.threshold);
   const missRate = genuine.length === 0 ? null : totalWeight(missed) / totalWeight(genuine);
   if (missRate !== null && missRate >= HIGH_MISS_RATE && scores.closest !== null) {
-    doubt(
+    addDoubtAndWarning(
       'look-alike',
       scores.closest,
       `${formatRate(missRate)} of photos of enrolled labels are missed. Check that items ${scores.closest.join(' and ')}, the most similar under two labels, are two things. Then enrol more photos, allow more false identifications, or train the model on such images.`,
@@ -212,7 +220,7 @@ function report(
   }
   if (scores.suspects[0] !== undefined) {
     const more = scores.suspects.length > 1 ? `, and so do ${formatCount(scores.suspects.length - 1)} more pairs` : '';
-    doubt(
+    addDoubtAndWarning(
       'same-thing',
       scores.suspects[0],
       `Items ${scores.suspects[0].join(' and ')} look like one thing under two labels${more}. The threshold leaves them out. List them with: circlet index suspects`,
@@ -227,7 +235,7 @@ function report(
     );
   }
   if (scores.conflict !== null) {
-    doubt(
+    addDoubtAndWarning(
       'copy',
       scores.conflict,
       `Copies of one image have different labels, as items ${scores.conflict.join(' and ')} do. Remove the wrong ones, and calibrate again.`,

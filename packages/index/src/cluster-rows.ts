@@ -1,4 +1,5 @@
 // Clusters unit vectors at a given similarity: by average linkage on their neighbour graph, and then by their neighbours' votes.
+// A row is a vector's index. Rows share a photo if they are faces in it, and then they are different people.
 import { neighbourGraph, type Pause } from './neighbour-graph.ts';
 import { dot } from './score-labels.ts';
 
@@ -44,7 +45,8 @@ export async function clusterRows(graph: Graph, { merge, vote }: Thresholds, pau
   const clusterOf = Array<Cluster | undefined>(photos.length);
   for (const cluster of await averageLinkage(graph, merge, pause))
     for (const row of cluster.rows) clusterOf[row] = cluster;
-  // Average linkage leaves fragments at the edge of a large class, and lets strangers into small ones.
+  // Average linkage leaves fragments at the edge of a large class, and lets outsiders into small ones. So each row
+  // leaves its cluster and joins the one with the most votes. `Cluster.rows` and `sum` are not kept up to date.
   for (let round = 0; round < VOTING_ROUNDS; round++) {
     for (const [row, photo] of photos.entries()) {
       if (row % 1024 === 0) await pause();
@@ -71,7 +73,7 @@ export async function clusterRows(graph: Graph, { merge, vote }: Thresholds, pau
 
 /**
  * Runs the nearest-neighbour chain algorithm, as SciPy's `linkage` does, but compares only clusters that the graph links.
- * It follows nearest neighbours until the chain returns to one of its clusters, and merges the last step's two.
+ * Each round links the active clusters and merges them. A cluster that was merged into another is left without rows.
  */
 async function averageLinkage(graph: Graph, threshold: number, pause: Pause): Promise<Cluster[]> {
   const all = graph.vectors.map((vector, row): Cluster => {
@@ -79,28 +81,15 @@ async function averageLinkage(graph: Graph, threshold: number, pause: Pause): Pr
   });
   // If even a row's last neighbour exceeds the threshold, the graph may lack some of its links.
   const isCrowded = (row: number): boolean => (graph.similarities[row]?.[NEIGHBOURS - 1] ?? -1) > threshold;
-  let [active, { neighbours, similarities }] = [all, graph];
+  let active = all;
+  let { neighbours, similarities } = graph;
   while (active.length > 1) {
     for (const [at, cluster] of active.entries()) {
       for (const [rank, other] of (neighbours[at] as number[]).entries()) {
         if ((similarities[at]?.[rank] as number) > threshold) link(cluster, active[other] as Cluster);
       }
     }
-    for (const start of active) {
-      const chain: Cluster[] = [];
-      while (start.links.size > 0 || chain.length > 0) {
-        if (chain.length === 0) chain.push(start);
-        const last = chain.at(-1) as Cluster;
-        const next = nearestLinked(last, threshold);
-        if (next === undefined) chain.pop();
-        else if (!chain.includes(next)) chain.push(next);
-        else {
-          chain.length = chain.indexOf(next);
-          join(last, next);
-          await pause();
-        }
-      }
-    }
+    await mergeAlongChains(active, threshold, pause);
     const hasMerged = active.some(({ rows }) => rows.length === 0);
     if (!hasMerged) break;
     // A long burst of photos has no neighbour outside itself. The means of such clusters give them new links.
@@ -109,6 +98,25 @@ async function averageLinkage(graph: Graph, threshold: number, pause: Pause): Pr
     ({ neighbours, similarities } = await neighbourGraph(means, NEIGHBOURS, pause));
   }
   return all.filter(({ rows }) => rows.length > 0);
+}
+
+/** Follows nearest neighbours until the chain returns to one of its clusters, and merges the last step's two. */
+async function mergeAlongChains(active: readonly Cluster[], threshold: number, pause: Pause): Promise<void> {
+  for (const start of active) {
+    const chain: Cluster[] = [];
+    while (start.links.size > 0 || chain.length > 0) {
+      if (chain.length === 0) chain.push(start);
+      const last = chain.at(-1) as Cluster;
+      const next = nearestLinked(last, threshold);
+      if (next === undefined) chain.pop();
+      else if (!chain.includes(next)) chain.push(next);
+      else {
+        chain.length = chain.indexOf(next);
+        join(last, next);
+        await pause();
+      }
+    }
+  }
 }
 
 function link(a: Cluster, b: Cluster): void {
@@ -121,7 +129,7 @@ function nearestLinked(cluster: Cluster, threshold: number): Cluster | undefined
   let [best, highest]: [Cluster | undefined, number] = [undefined, threshold];
   for (const other of cluster.links) {
     const similarity = dot(cluster.sum, other.sum) / (cluster.rows.length * other.rows.length);
-    if (similarity > threshold && similarity <= highest) continue;
+    if (similarity > threshold && similarity <= highest) continue; // It is not the best, but its link stays.
     const [small, large] = bySize(cluster, other);
     if (similarity > threshold && ![...small.photos].some((photo) => large.photos.has(photo))) {
       [best, highest] = [other, similarity];

@@ -1,5 +1,8 @@
 import type { Threshold } from '@circlet/common/threshold';
 
+// An index holds labelled embeddings (items). To enrol is to add one, and a stranger is a query whose label is not
+// enrolled. An unnamed group is a cluster of items with a generated label, such as `group-3`.
+
 /** An image file, as its path or its bytes. */
 export type ImageSource = string | URL | Uint8Array | ArrayBuffer | Blob;
 

@@ -1,4 +1,5 @@
 // Adds items to a store, and says which of them disagree with what it holds.
+// A row is an embedded input that is not stored yet. An unnamed group is a cluster with a label such as `group-3`.
 import { isDeepStrictEqual } from 'node:util';
 import { groupNumber } from '@circlet/common/group-label';
 import type { EnrolledItem, EnrolmentWarning, Identification, IndexModel, Match, NewItem } from './contract.ts';
@@ -25,10 +26,10 @@ interface Identifier {
 }
 
 export function enroller(store: Store, model: IndexModel, identifier: Identifier): Enrol {
-  async function otherLabelWarning(row: CheckedRow, [nearest]: readonly Match[]): Promise<EnrolmentWarning[]> {
+  async function checkAgainstIndex(row: CheckedRow, [nearest]: readonly Match[]): Promise<EnrolmentWarning[]> {
     if (nearest === undefined || nearest.label === row.label) return [];
     const { label, similarity } = await identifier.identify(row.vector);
-    return label === null || label === row.label ? [] : [otherLabel(row.label, label, similarity as number)];
+    return label === null || label === row.label ? [] : [otherLabelWarning(row.label, label, similarity as number)];
   }
 
   /** Returns, by their ids, the warnings of just added items that match another label of the same call. */
@@ -43,11 +44,12 @@ export function enroller(store: Store, model: IndexModel, identifier: Identifier
     const probes = await runProbes(store, model, items, (await store.state()).count);
     let threshold: number | undefined;
     for (const { item, own, rivals, conflict } of probes) {
-      // A copy under another label always counts. Another label must outscore the item's own and reach the threshold.
+      // Each item has queried the index. A copy under another label (`conflict`) always counts. Another label (a rival)
+      // must beat the score of the item's `own` label and reach the threshold.
       const other = conflict ?? rivals.find(({ similarity }) => similarity > (own ?? -1));
       if (other === undefined || !labels.has(other.label)) continue;
       if (other === conflict || other.similarity >= (threshold ??= await identifier.threshold())) {
-        warnings.set(item.id, otherLabel(item.label, other.label, other.similarity));
+        warnings.set(item.id, otherLabelWarning(item.label, other.label, other.similarity));
       }
     }
     return warnings;
@@ -58,16 +60,17 @@ export function enroller(store: Store, model: IndexModel, identifier: Identifier
     const neighbours: Match[][] = [];
     // A search blocks the event loop, so other work gets a turn after each.
     for (const { vector } of rows) neighbours.push(...(await store.nearest(model, [{ vector }], NEIGHBOURS)));
-    const seen = new Set(neighbours.flat().map(({ label }) => label));
-    const unseen = rows.map(({ label }) => label).filter((label) => !seen.has(label));
-    const known = unseen.length === 0 ? [] : (await store.labels()).map(({ label }) => label);
-    const spellings = otherSpellings(unseen, known);
+    const neighbourLabels = new Set(neighbours.flat().map(({ label }) => label));
+    const possiblyNewLabels = rows.map(({ label }) => label).filter((label) => !neighbourLabels.has(label));
+    const known = possiblyNewLabels.length === 0 ? [] : (await store.labels()).map(({ label }) => label);
+    const spellingWarnings = otherSpellings(possiblyNewLabels, known);
 
     const added: CheckedRow[] = [];
     const relabelled = new Map<number, RowChange & { readonly label: string }>();
-    const positions = new Map<string, number>();
+    const positionByKey = new Map<string, number>();
     // A row that is yet to be stored has its position in `added` in place of an id.
     const results: (Omit<EnrolledItem, 'id'> & ({ id: number } | { position: number }))[] = [];
+    // Each row either repeats an item, or names an item of an unnamed group, or is added.
     for (const [at, row] of rows.entries()) {
       const { label, box, digest, metadata, vector, image } = row;
       const matches = neighbours[at] as Match[];
@@ -75,7 +78,7 @@ export function enroller(store: Store, model: IndexModel, identifier: Identifier
       const sameImages = skipsKnown ? matches.filter((match) => isSameImage(match, row)) : [];
       const existing = sameImages.find((item) => makesRedundant(item, row));
       if (existing !== undefined) {
-        if (existing.label !== label) warnings.push(keptLabel(existing.label));
+        if (existing.label !== label) warnings.push(keptLabelWarning(existing.label));
         results.push({ id: existing.id, isNew: false, box, warnings });
         continue;
       }
@@ -85,25 +88,25 @@ export function enroller(store: Store, model: IndexModel, identifier: Identifier
       if (grouped !== undefined) {
         const { id } = grouped;
         relabelled.set(id, { id, label, metadata: { ...grouped.metadata, ...metadata }, image });
-        warnings.push(...(spellings.get(label) ?? []));
+        warnings.push(...(spellingWarnings.get(label) ?? []));
         results.push({ id, isNew: false, isRelabelled: true, box, warnings });
         continue;
       }
       // Equal rows of one call share a key, and only the first of them is stored.
       const key = skipsKnown ? JSON.stringify([label, digest ?? vector.join(), box, metadata]) : String(at);
-      const isNew = !positions.has(key);
+      const isNew = !positionByKey.has(key);
       if (isNew) {
-        positions.set(key, added.length);
+        positionByKey.set(key, added.length);
         added.push(row);
-        warnings.push(...(spellings.get(label) ?? []), ...(await otherLabelWarning(row, matches)));
+        warnings.push(...(spellingWarnings.get(label) ?? []), ...(await checkAgainstIndex(row, matches)));
       }
-      results.push({ position: positions.get(key) as number, isNew, box, warnings });
+      results.push({ position: positionByKey.get(key) as number, isNew, box, warnings });
     }
     const ids = await store.add(model, added);
     for (const { label, ...change } of relabelled.values()) {
       await store.update([change]);
       // Unlike `update`, this keeps the item's former labels.
-      await store.relabel([change.id], label, false);
+      await store.relabel([change.id], label, /* mustBeNew */ false);
     }
     const conflicts = await conflictsAmong(added, ids).catch((error: unknown) => {
       if (!(error instanceof IndexError)) throw error;
@@ -149,12 +152,12 @@ export function enroller(store: Store, model: IndexModel, identifier: Identifier
   };
 }
 
-function otherLabel(own: string, label: string, similarity: number): EnrolmentWarning {
+function otherLabelWarning(own: string, label: string, similarity: number): EnrolmentWarning {
   const message = `It is enrolled as '${own}', but matches '${label}' with a similarity of ${similarity.toFixed(2)}. If they are one, move the item or merge the labels.`;
   return { kind: 'other-label', message, label };
 }
 
-function keptLabel(label: string): EnrolmentWarning {
+function keptLabelWarning(label: string): EnrolmentWarning {
   const message = `It is enrolled already, and keeps its corrected label '${label}'. To change that, move the item.`;
   return { kind: 'other-label', message, label };
 }
@@ -177,8 +180,8 @@ function makesRedundant(item: Match, row: CheckedRow): boolean {
 function otherSpellings(labels: readonly string[], known: readonly string[]): Map<string, EnrolmentWarning[]> {
   const byKey = new Map(known.flatMap((label) => spellingKeys(label).map((key) => [key, label])));
   const warnings = new Map<string, EnrolmentWarning[]>();
-  const isKnown = new Set(known);
-  for (const label of new Set(labels.filter((label) => !isKnown.has(label)))) {
+  const knownLabels = new Set(known);
+  for (const label of new Set(labels.filter((label) => !knownLabels.has(label)))) {
     const keys = spellingKeys(label);
     const other = keys.map((key) => byKey.get(key)).find((found) => found !== undefined);
     const message = `The new label '${label}' looks like another spelling of '${other}'. If they are one, merge the labels.`;
@@ -196,7 +199,7 @@ function spellingKeys(label: string): string[] {
     .toLowerCase();
   const words = plain.split(/[\p{P}\p{Z}]+/u).filter((word) => word !== '');
   if (words.length === 0) return [];
-  // The codes 1-12, 11-2 and 12-1 are three things.
+  // Spaces between digits stay, and words with digits keep their order, because 1-12, 11-2 and 12-1 are three things.
   const joined = words.join(' ').replace(/(?<!\d) | (?!\d)/g, '');
   return words.length === 1 || /\d/.test(plain) ? [joined] : [joined, words.sort().join(' ')];
 }

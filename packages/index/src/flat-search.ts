@@ -19,10 +19,12 @@ import { IndexUnavailableError } from './errors.ts';
 
 /** Memory grows by blocks of this size. The system commits a block's pages only as rows fill them. */
 const BLOCK_BYTES = 2 ** 26;
-/** All queries visit this much of a block before any goes on, so that it stays in the L2 cache. */
+/** A block is searched in tiles of this size. All queries visit a tile while it is in the L2 cache. */
 const TILE_BYTES = 2 ** 17;
 /** The kernel multiplies this many floats at a time, and rows are padded with zeros to a multiple of it. */
 const STEP = 16;
+const FLOAT_BYTES = 4;
+const V128_BYTES = 16;
 
 export interface Hit {
   readonly id: number;
@@ -56,15 +58,16 @@ export function advance(local: number, bytes: number): Code {
 export function flatSearch(dimension: number, blockBytes: number = BLOCK_BYTES): FlatSearch {
   const { Module, Instance } = requireWasm();
   const width = STEP * Math.ceil(dimension / STEP);
-  const rowsPerBlock = Math.ceil(blockBytes / (4 * width));
-  const rowsPerTile = Math.ceil(TILE_BYTES / (4 * width));
+  const rowsPerBlock = Math.ceil(blockBytes / (FLOAT_BYTES * width));
+  const rowsPerTile = Math.ceil(TILE_BYTES / (FLOAT_BYTES * width));
   const queryAt = rowsPerBlock * width;
   const outputAt = queryAt + width;
-  const numPages = Math.ceil((4 * (outputAt + rowsPerTile)) / WASM_PAGE_BYTES);
-  const kernel = new Module(assemble(numPages, { dots: dotsKernel(4 * queryAt, 4 * width) }));
+  const numPages = Math.ceil((FLOAT_BYTES * (outputAt + rowsPerTile)) / WASM_PAGE_BYTES);
+  const kernel = new Module(assemble(numPages, { dots: dotsKernel(FLOAT_BYTES * queryAt, FLOAT_BYTES * width) }));
   const blocks: Block[] = [];
   let numRows = 0;
 
+  /** Returns a row's block, and allocates it if the row is the first beyond the existing blocks. */
   function blockOf(row: number): Block {
     if (row === blocks.length * rowsPerBlock) {
       const { dots, mem } = new Instance(kernel).exports as Pick<Block, 'dots'> & { mem: { buffer: ArrayBuffer } };
@@ -85,7 +88,8 @@ export function flatSearch(dimension: number, blockBytes: number = BLOCK_BYTES):
       for (let row = numRows - 1; row >= 0 && ids.size > 0; row--) {
         if (!ids.has(idAt(row))) continue;
         // The last row fills the gap.
-        const begin = (--numRows % rowsPerBlock) * width;
+        numRows--;
+        const begin = (numRows % rowsPerBlock) * width;
         const last = blockOf(numRows).floats.subarray(begin, begin + width);
         write(row, idAt(numRows), last);
         last.fill(0);
@@ -101,7 +105,7 @@ export function flatSearch(dimension: number, blockBytes: number = BLOCK_BYTES):
           const [products, tileIds] = [floats.subarray(outputAt, outputAt + end - begin), ids.subarray(begin, end)];
           for (const search of searches) {
             floats.set(search.vector, queryAt);
-            dots(4 * width * end, 4 * width * begin, 4 * outputAt);
+            dots(FLOAT_BYTES * width * end, FLOAT_BYTES * width * begin, FLOAT_BYTES * outputAt);
             collect(search, products, tileIds, k);
           }
         }
@@ -139,22 +143,26 @@ function keepBest(hits: Hit[], k: number): Hit[] {
  * The loop over a row is not unrolled further, because V8 would then spill its registers.
  */
 function dotsKernel(queryByte: number, rowBytes: number): Code {
+  // These are indices of locals. OUTPUT, QUERY and AT (in the rows) are byte cursors, and the rest are SIMD registers.
   const [OUTPUT, QUERY, SUMS] = [2, 3, [4, 5, 6, 7]] as const;
   const [f32x4Mul, v128Zero] = [simd(0xe6), simd(0x0c, ...new Uint8Array(16))];
   const [f32Add, i32LtU, f32Store] = [0x92, 0x49, [0x38, 2, 0]];
   const f32x4ExtractLane = (lane: number): Code => simd(0x1f, lane);
+  const beginLoop = [0x03, 0x40];
+  const repeatIfTrue = [0x0d, 0, 0x0b]; // br_if 0, end
   const step = SUMS.flatMap((sum, at) => [
-    ...[...localGet(AT), ...v128Load(16 * at), ...localGet(QUERY), ...v128Load(16 * at), ...f32x4Mul],
+    ...[...localGet(AT), ...v128Load(V128_BYTES * at), ...localGet(QUERY), ...v128Load(V128_BYTES * at), ...f32x4Mul],
     ...[...localGet(sum), ...f32x4Add, ...localSet(sum)],
   ]);
   const total = SUMS.flatMap((sum, at) => [...localGet(sum), ...(at === 0 ? [] : f32x4Add)]);
   const otherLanes = [1, 2, 3].flatMap((lane) => [...localGet(SUMS[0]), ...f32x4ExtractLane(lane), f32Add]);
+  // The outer loop takes one row at a time. Its own stride is 0, because the inner loop advances AT.
   return loop(0, [
     ...[...SUMS.flatMap((sum) => [...v128Zero, ...localSet(sum)]), ...i32Const(queryByte), ...localSet(QUERY)],
     // do { step } while (QUERY < the query's end)
-    ...[0x03, 0x40, ...step, ...advance(AT, 4 * STEP), ...advance(QUERY, 4 * STEP)],
-    ...[...localGet(QUERY), ...i32Const(queryByte + rowBytes), i32LtU, 0x0d, 0, 0x0b],
+    ...[...beginLoop, ...step, ...advance(AT, FLOAT_BYTES * STEP), ...advance(QUERY, FLOAT_BYTES * STEP)],
+    ...[...localGet(QUERY), ...i32Const(queryByte + rowBytes), i32LtU, ...repeatIfTrue],
     ...[...localGet(OUTPUT), ...total, ...localTee(SUMS[0]), ...f32x4ExtractLane(0), ...otherLanes, ...f32Store],
-    ...advance(OUTPUT, 4),
+    ...advance(OUTPUT, FLOAT_BYTES),
   ]);
 }

@@ -1,8 +1,8 @@
 // Groups the images or faces of some files. With a store, the groups become labels, and no item changes its label.
 //
 // A photo's parts are its faces, or else the whole image. Each photo has a record, under the digest of its file, of the
-// parts that have been `enrolled` as items and of those that are still `alone`. A run embeds the photos that lack a
-// record, follows moved files, chooses labels for the parts that are alone, and enrols those that got one.
+// parts that have been `enrolled` as items and of those that are still unlabelled (`alone`). A call embeds the photos
+// that lack a record, follows moved files, chooses labels for the parts that are alone, and enrols those that got one.
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { imageDigest } from '@circlet/data';
@@ -20,7 +20,7 @@ import type { NewRow, Store } from './store.ts';
 type Item = IndexItem & Part & Pick<Photo, 'fingerprint'>;
 type Entry = readonly [digest: string, PhotoRecord];
 
-interface Target {
+interface TargetIndex {
   readonly store: Store;
   identify(vector: Float32Array): Promise<string | null>;
 }
@@ -33,7 +33,7 @@ export async function groupPhotos(
   paths: readonly string[],
   model: IndexModel,
   options: GroupPhotosOptions = {},
-  target?: Target,
+  target?: TargetIndex,
 ): Promise<GroupedPhotos> {
   const { signal } = checkedKeys(options, 'signal', 'onProgress');
   if (!Array.isArray(paths as unknown) || paths.some((path) => typeof path !== 'string')) {
@@ -68,9 +68,11 @@ export async function groupPhotos(
   for (const [digest, { alone, fingerprint, isNew }] of waiting) {
     photos.set(digest, { parts: [...(items.get(digest) ?? []), ...alone], fingerprint, isNew });
   }
+  // A record `isNew` until its photo has been through one grouping.
   const chosen = waiting.some(([, { isNew }]) => isNew)
     ? await labelParts([...photos.values()], { identify: items.size > 0 ? target?.identify : undefined, signal })
     : new Map<Part, string>();
+  // `live` applies to the chosen labels any renames, merges and removals that the user makes in the meantime.
   const live = store && liveLabels(store, [...items.values()].flat(), changesAtRead, chosen);
   const added = store && live ? await enrol(store, model, waiting, live, signal) : 0;
   const labels = live ?? chosen;
@@ -113,6 +115,7 @@ async function itemsByPhoto(store: Store | undefined, model: IndexModel): Promis
   for (let after: number | undefined = 0; store !== undefined && after !== undefined;) {
     const page = await store.list({ after, limit: ITEMS_PER_PAGE });
     const [ids, labels] = [page.map(({ id }) => id), [...new Set(page.map(({ label }) => label))]];
+    // With a limit of 0 for each label, `ofLabels` returns only the items among `ids`.
     const vectors = new Map((await store.ofLabels(model, labels, 0, ids)).map(({ id, vector }) => [id, vector]));
     // Another process has removed or relabelled an item, so the page is read again.
     if (vectors.size < page.length && (await store.list({ after, limit: page.length })).some(differsFrom(page)))
@@ -121,7 +124,10 @@ async function itemsByPhoto(store: Store | undefined, model: IndexModel): Promis
     for (const row of page) {
       const [key, vector] = [row.digest ?? row.id, vectors.get(row.id)];
       const item = vector && { ...row, vector, fingerprint: fingerprints.get(row.id) ?? null };
-      if (item && !items.get(key)?.push(item)) items.set(key, [item]);
+      if (item === undefined) continue;
+      const ofPhoto = items.get(key);
+      if (ofPhoto === undefined) items.set(key, [item]);
+      else ofPhoto.push(item);
     }
     after = ids.at(-1);
   }
@@ -141,6 +147,7 @@ function outdatedRecords(
   return [...records].flatMap(([digest, record]): Entry[] => {
     if (record.alone.length === 0) return [];
     const path = pathOf.get(digest) ?? (record.path as string);
+    // A deleted photo loses its embeddings, which `model: null` records.
     if (!pathOf.has(digest) && !existsSync(path)) return [[digest, { ...record, model: null, alone: [] }]];
     const enrolled = record.alone.filter((part) => items.get(digest)?.some((item) => isSamePart(part, item)));
     return path === record.path && enrolled.length === 0 ? [] : [[digest, { ...withEnrolled(record, enrolled), path }]];
@@ -169,7 +176,8 @@ async function enrol(
       signal?.throwIfAborted();
       const [path, parts] = [record.path as string, labelledParts(record)];
       // A face keeps its crop, so that showing it needs no decoding of its photo.
-      const crops = parts[0]?.box === undefined ? [] : await cropsOf(await sameBytes(path, digest), parts, model);
+      const crops =
+        parts[0]?.box === undefined ? [] : await cropsOf(await readUnchangedFile(path, digest), parts, model);
       // One of several faces counts as chosen, so that it does not take the label of a folder that its photo moves to.
       const isChosen = record.alone.length + record.enrolled.length > 1;
       for (const [at, part] of parts.entries()) {
@@ -193,7 +201,7 @@ async function enrol(
   return numAdded;
 }
 
-async function sameBytes(path: string, digest: string): Promise<Uint8Array> {
+async function readUnchangedFile(path: string, digest: string): Promise<Uint8Array> {
   const bytes = await imageBytes(path).catch(() => null);
   if (bytes !== null && imageDigest(bytes) === digest) return bytes;
   throw new IndexImagesError(

@@ -1,5 +1,8 @@
 // Groups embeddings without a given threshold. A rough clustering of a sample shows what different things have in common,
 // which is whitened away, and how similar they get by chance, which sets the threshold of the final clustering.
+// A thing is a true class. A match is a pair of one thing, and strangers are a pair of two. A clustering has two
+// thresholds: clusters join above `merge`, and a neighbour draws a vector (row) into its cluster above `vote`.
+// Shapes: C = rough clusters, D = dimensions.
 import { setImmediate } from 'node:timers/promises';
 import { keyedRandom } from '@circlet/data';
 import { addTo, clusterRows, type Graph, graphOf } from './cluster-rows.ts';
@@ -40,12 +43,12 @@ export async function groupVectors(
 ): Promise<number[][]> {
   // A group needs a pair, and something to tell it from.
   if (vectors.length < 3) return [];
-  let turnMs = performance.now();
+  let lastYieldMs = performance.now();
   const pause: Pause = async () => {
     signal?.throwIfAborted();
-    if (performance.now() - turnMs < MS_PER_TURN) return;
+    if (performance.now() - lastYieldMs < MS_PER_TURN) return;
     await setImmediate();
-    turnMs = performance.now();
+    lastYieldMs = performance.now();
   };
   const random = keyedRandom(0);
   const sampled = [...vectors.keys()].filter(() => random.unit() * vectors.length < SAMPLE_ROWS);
@@ -75,10 +78,11 @@ export async function groupVectors(
   // The largest of n normal values lies about √(2 ln n) deviations above their median.
   const numDeviations = Math.sqrt(2 * Math.log(Math.max(MIN_THINGS, rough.length + numUnseen)));
   const median = quantile(whitenedScores, 0.5);
+  // The floor of the deviation comes from random unit vectors, whose cosines deviate by 1 / √D.
   const byChance = median + numDeviations * Math.max(deviation(whitenedScores), (1 - median) / Math.sqrt(dimension));
   // Things that come in families, such as one brand's cartons, spread widely before whitening and keep a long tail after it.
-  const byKinship = Math.min(median + numDeviations * deviation(rawScores), between(median, typicalMatch(graph), 0.5));
-  const merge = Math.min(between(median, 1, MAX_THRESHOLD), Math.max(byChance, byKinship));
+  const byFamilies = Math.min(median + numDeviations * deviation(rawScores), between(median, typicalMatch(graph), 0.5));
+  const merge = Math.min(between(median, 1, MAX_THRESHOLD), Math.max(byChance, byFamilies));
 
   const clusters = await clusterRows(graph, { merge, vote: between(merge, 1, VOTE_MARGIN) }, pause);
   return clusters.filter(({ length }) => length > 1).sort((a, b) => b.length - a.length);
@@ -105,21 +109,24 @@ async function whitened(
   centres: readonly Float32Array[],
   pause: Pause,
 ): Promise<Float32Array[]> {
-  const axes = Array.from(vectors[0] as Float32Array, (_, axis) =>
+  const centres_DC = Array.from(vectors[0] as Float32Array, (_, axis) =>
     Float32Array.from(centres, (centre) => centre[axis] as number),
   );
-  const weight = 1 / Math.max(HALVED_VARIANCE / axes.length, MIN_HALVED_SHARE) / (centres.length + PRIOR_CLUSTERS);
-  // These hold the Cholesky factor L of I + weight · CᵀC, where C has the centres as rows. `solve` multiplies by L⁻¹ in place.
+  // A direction with the share s of the variance has it divided by about 1 + s / h, where h is the share to halve.
+  const weight =
+    1 / Math.max(HALVED_VARIANCE / centres_DC.length, MIN_HALVED_SHARE) / (centres.length + PRIOR_CLUSTERS);
+  // These hold the Cholesky factor L of I + weight · XᵀX, for the centres X [C, D]. `solve` multiplies by L⁻¹ in place.
   const [lower, diagonal]: [Float32Array[], number[]] = [[], []];
   function solve(values: Float32Array): Float32Array {
     for (let at = 0; at < values.length; at++) {
+      // This is forward substitution: `lower[at]` has `at` entries, so `dot` reads only the values already solved.
       values[at] = ((values[at] as number) - dot(lower[at] as Float32Array, values)) / (diagonal[at] as number);
     }
     return values;
   }
-  for (const [at, axis] of axes.entries()) {
+  for (const [at, axis] of centres_DC.entries()) {
     await pause();
-    const row = solve(Float32Array.from(axes.slice(0, at), (other) => weight * dot(axis, other)));
+    const row = solve(Float32Array.from(centres_DC.slice(0, at), (other) => weight * dot(axis, other)));
     lower.push(row);
     diagonal.push(Math.sqrt(1 + weight * dot(axis, axis) - dot(row, row)));
   }

@@ -23,7 +23,7 @@ export function isVector(query: Query): query is Float32Array | readonly number[
   return query instanceof Float32Array || query instanceof Float64Array || Array.isArray(query);
 }
 
-/** Returns a copy of length 1. @throws IndexError unless the model could have made the vector */
+/** Returns an L2-normalized copy. @throws IndexError unless the model could have made the vector */
 export function unitVector(vector: Float32Array | readonly number[], { sha256, dimension }: StoredModel): Float32Array {
   if (!isVector(vector)) throw invalid('a vector of numbers', vector);
   if (vector.length > 0 && typeof vector[0] !== 'number') {
@@ -31,10 +31,11 @@ export function unitVector(vector: Float32Array | readonly number[], { sha256, d
       'Expected one image or one vector of numbers, got a list of other things. Pass each by itself, or add many with addAll.',
     );
   }
-  const maker = modelOfEmbedding.get(vector) ?? sha256;
-  if (maker !== sha256 || vector.length !== dimension) {
-    const given = maker === sha256 ? `of ${vector.length} numbers` : `of model ${maker.slice(0, 12)}`;
-    throw new (maker === sha256 ? IndexInputError : IndexModelError)(
+  // A vector that `markEmbedding` has not seen is taken to come from the index's model.
+  const makerSha256 = modelOfEmbedding.get(vector) ?? sha256;
+  if (makerSha256 !== sha256 || vector.length !== dimension) {
+    const given = makerSha256 === sha256 ? `of ${vector.length} numbers` : `of model ${makerSha256.slice(0, 12)}`;
+    throw new (makerSha256 === sha256 ? IndexInputError : IndexModelError)(
       `Expected an embedding of ${dimension} numbers by model ${sha256.slice(0, 12)}, got one ${given}. Embed the image with the index's model.`,
     );
   }
@@ -95,7 +96,7 @@ export function checkedMetadata(metadata: unknown = {}): Record<string, unknown>
   throw invalid(expected, metadata);
 }
 
-/** Refuses other keys, since ignoring one would lose a field, or pass a misspelt threshold over. @throws IndexError */
+/** Refuses unknown keys, so that a misspelt option is not silently ignored. @throws IndexError */
 export function checkedKeys<Options extends object>(options: Options, ...keys: (keyof Options & string)[]): Options {
   const expected = `an object with only ${keys.join(', ')}`;
   if (!isRecord(options)) throw invalid(expected, options);

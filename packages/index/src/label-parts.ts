@@ -37,13 +37,13 @@ interface Point extends PhotoPart {
 }
 
 /** In two photos that look alike, a face or image is a copy of one that it is this similar to. */
-const SAME_PICTURE = 0.9;
-/** A cluster takes the label that `identify` gives to most of this many of its points. */
+const MIN_COPY_SIMILARITY = 0.9;
+/** A cluster takes the label that `identify` gives to the majority of up to this many evenly spaced points. */
 const MAX_VOTERS = 5;
 /** Where a cluster has several labels, each is represented by this many of its nearest points. */
 const MAX_COMPARED = 8;
 
-/** Returns a known label, or that of a new group, for each part that has none and does not stay alone. */
+/** Returns labels for unlabelled parts: known ones, or new ones like `group-3`. A part that fits none is left out. */
 export async function labelParts(
   photos: readonly Photo[],
   { identify, signal }: LabelOptions,
@@ -63,7 +63,7 @@ export async function labelParts(
     photoLabelPairs.add(`${photoId} ${label}`);
     for (const copy of copies) if (copy.label === undefined) labels.set(copy, label);
   }
-  /** Two faces of one photo are never the same person, so the second stays alone. */
+  /** Two faces of one photo are never the same person, so the second gets no label. */
   function labelOncePerPhoto(point: Point, label: string): void {
     if (!photoLabelPairs.has(`${point.photoId} ${label}`)) labelCopies(point, label);
   }
@@ -136,7 +136,7 @@ async function mergeCopies(photos: readonly Photo[]): Promise<Point[]> {
       const similarity = ({ vector }: Point): number => dot(vector, part.vector);
       const labelAgrees = ({ label }: Point): boolean => part.label === undefined || part.label === label;
       const [original] = [...unmatched]
-        .filter((point) => similarity(point) >= SAME_PICTURE && labelAgrees(point))
+        .filter((point) => similarity(point) >= MIN_COPY_SIMILARITY && labelAgrees(point))
         .sort((a, b) => similarity(b) - similarity(a));
       if (original === undefined) points.push({ ...part, copies: [part], photoId, isNew });
       else {

@@ -1,5 +1,6 @@
 // Finds the nearest neighbours of all vectors among themselves. It compares each pair once, in 16-bit integers, which are
 // accurate to about 1e-4 and of which a SIMD instruction multiplies twice as many as floats.
+// Shapes: N = vectors (rows), K = neighbours, Q = NUM_QUERIES, R = ROWS_PER_CALL, W = 32-bit words of a vector.
 import {
   assemble,
   AT,
@@ -18,8 +19,10 @@ import { advance, requireWasm } from './flat-search.ts';
 const NUM_QUERIES = 24;
 /** The products of this many rows stay in the cache until they are read. */
 const ROWS_PER_CALL = 256;
-/** The product of two unit vectors then stays below 2³¹. */
+/** Values are multiplied by this to become int16. The product of two unit vectors stays below 2³¹. */
 const SCALE = 2 ** 15 - 1;
+const WORD_BYTES = 4;
+const V128_BYTES = 16;
 
 /** Each row's best neighbours so far, in descending order, and the product that a further one must exceed. */
 interface Best {
@@ -39,11 +42,13 @@ export async function neighbourGraph(
   pause: Pause,
 ): Promise<{ neighbours: number[][]; similarities: number[][] }> {
   const { Module, Instance } = requireWasm();
-  // A word holds two dimensions. The memory has the queries, interleaved by word, then the products, then all rows.
+  // A word holds two dimensions. The memory has the queries [W, Q], then the products [R, Q], then all rows [N, W].
   const [count, numWords] = [vectors.length, Math.ceil((vectors[0]?.length ?? 1) / 2)];
   const productsAt = NUM_QUERIES * numWords;
   const rowAt = (row: number): number => productsAt + NUM_QUERIES * ROWS_PER_CALL + row * numWords;
-  const code = assemble(Math.ceil((4 * rowAt(count)) / WASM_PAGE_BYTES), { dots: dotsKernel(4 * productsAt) });
+  const code = assemble(Math.ceil((WORD_BYTES * rowAt(count)) / WASM_PAGE_BYTES), {
+    dots: dotsKernel(WORD_BYTES * productsAt),
+  });
   const { dots, mem } = new Instance(new Module(code)).exports as {
     dots: (endByte: number, beginByte: number, outputByte: number) => void;
     mem: { buffer: ArrayBuffer };
@@ -59,16 +64,16 @@ export async function neighbourGraph(
   const lowest = (length: number): Int32Array => new Int32Array(length).fill(-(2 ** 31));
   const best: Best = { k, rows_NK: lowest(count * k), products_NK: lowest(count * k), floors_N: lowest(count) };
   const products_RQ = words.subarray(productsAt, rowAt(0));
-  for (let first = 0; first < count; first += NUM_QUERIES) {
+  for (let firstQuery = 0; firstQuery < count; firstQuery += NUM_QUERIES) {
     await pause();
-    for (let query = 0; query < Math.min(NUM_QUERIES, count - first); query++) {
-      const from = rowAt(first + query);
+    for (let query = 0; query < Math.min(NUM_QUERIES, count - firstQuery); query++) {
+      const from = rowAt(firstQuery + query);
       for (let at = 0; at < numWords; at++) words[at * NUM_QUERIES + query] = words[from + at] as number;
     }
-    for (let begin = first + 1; begin < count; begin += ROWS_PER_CALL) {
+    for (let begin = firstQuery + 1; begin < count; begin += ROWS_PER_CALL) {
       const end = Math.min(count, begin + ROWS_PER_CALL);
-      dots(4 * rowAt(end), 4 * rowAt(begin), 4 * productsAt);
-      collect(best, products_RQ, first, begin, end);
+      dots(WORD_BYTES * rowAt(end), WORD_BYTES * rowAt(begin), WORD_BYTES * productsAt);
+      collect(best, products_RQ, firstQuery, begin, end);
     }
   }
   const listsOf = (values_NK: Int32Array, divisor: number): number[][] =>
@@ -78,6 +83,7 @@ export async function neighbourGraph(
   return { neighbours: listsOf(best.rows_NK, 1), similarities: listsOf(best.products_NK, SCALE ** 2) };
 }
 
+/** Offers each product to both of its vectors. Only queries before the row count, so that each pair counts once. */
 function collect(best: Best, products_RQ: Int32Array, firstQuery: number, begin: number, end: number): void {
   const { floors_N } = best;
   for (let row = begin; row < end; row++) {
@@ -105,22 +111,26 @@ function insert({ k, rows_NK, products_NK, floors_N }: Best, row: number, neighb
 
 /** Returns the code of `dots`, which stores the products of each row and all queries. */
 function dotsKernel(queriesBytes: number): Code {
+  // These are indices of locals. OUTPUT, QUERY and AT (in the rows) are byte cursors, and the rest are SIMD registers.
   const [OUTPUT, QUERY, WORD] = [2, 3, 4];
   const sums = Array.from({ length: NUM_QUERIES / 4 }, (_, at) => WORD + 1 + at);
   const [i32x4Dot, i32x4Add, load32Splat, i32LtU] = [simd(0xba), simd(0xae), simd(0x09, 2, 0), 0x49];
   const v128Zero = simd(0x0c, ...new Uint8Array(16));
   const v128Store = (offset: number): Code => simd(0x0b, 4, offset);
+  const beginLoop = [0x03, 0x40];
+  const repeatIfTrue = [0x0d, 0, 0x0b]; // br_if 0, end
   const step = sums.flatMap((sum, at) => [
-    ...[...localGet(WORD), ...localGet(QUERY), ...v128Load(16 * at), ...i32x4Dot],
+    ...[...localGet(WORD), ...localGet(QUERY), ...v128Load(V128_BYTES * at), ...i32x4Dot],
     ...[...localGet(sum), ...i32x4Add, ...localSet(sum)],
   ]);
+  // The outer loop takes one row at a time. Its own stride is 0, because the inner loop advances AT.
   return loop(0, [
     ...[...sums.flatMap((sum) => [...v128Zero, ...localSet(sum)]), ...i32Const(0), ...localSet(QUERY)],
     // do { step } while (QUERY < the queries' end)
-    ...[0x03, 0x40, ...localGet(AT), ...load32Splat, ...localSet(WORD), ...step],
-    ...[...advance(AT, 4), ...advance(QUERY, 4 * NUM_QUERIES)],
-    ...[...localGet(QUERY), ...i32Const(queriesBytes), i32LtU, 0x0d, 0, 0x0b],
-    ...sums.flatMap((sum, at) => [...localGet(OUTPUT), ...localGet(sum), ...v128Store(16 * at)]),
-    ...advance(OUTPUT, 4 * NUM_QUERIES),
+    ...[...beginLoop, ...localGet(AT), ...load32Splat, ...localSet(WORD), ...step],
+    ...[...advance(AT, WORD_BYTES), ...advance(QUERY, WORD_BYTES * NUM_QUERIES)],
+    ...[...localGet(QUERY), ...i32Const(queriesBytes), i32LtU, ...repeatIfTrue],
+    ...sums.flatMap((sum, at) => [...localGet(OUTPUT), ...localGet(sum), ...v128Store(V128_BYTES * at)]),
+    ...advance(OUTPUT, WORD_BYTES * NUM_QUERIES),
   ]);
 }

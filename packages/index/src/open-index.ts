@@ -39,7 +39,7 @@ import { openStore } from './open-store.ts';
 import { isPostgresUrl } from './postgres-store.ts';
 import { reembed } from './reembed.ts';
 import { boxText, cropsOf, embed, faceFault, imageOf, isFaceModel, seekFacesIn } from './regions.ts';
-import { MIN_DISTANCE, NEIGHBOURS, scoreLabels } from './score-labels.ts';
+import { MIN_DISTANCE, NEIGHBOURS as SCORED_NEIGHBOURS, scoreLabels } from './score-labels.ts';
 import { SQLITE_FILE } from './sqlite-folder.ts';
 import { assertSameModel, type RowChange, type Store } from './store.ts';
 
@@ -87,11 +87,12 @@ export async function openIndex(location: string, options: OpenIndexOptions = {}
     if (model === undefined) return indexOn(store, { ...stored, embed: refuseImages }, onWarning);
     if (options.reembed === true && model.sha256 !== stored.sha256) await reembed(store, model, options.onProgress);
     else assertSameModel(store.location, stored, model);
-    const isLost = stored.source !== undefined && isAbsolute(stored.source) && !existsSync(stored.source);
+    // The index records the model's path (`source`). A new path replaces it on request, or if the old one is gone.
+    const isModelPathGone = stored.source !== undefined && isAbsolute(stored.source) && !existsSync(stored.source);
     if (model.sha256 === stored.sha256 && model.source !== undefined && model.source !== stored.source) {
       if (options.reembed === true) await store.writeSource(model);
       // An index on a read-only disk still opens.
-      else if (isLost) await store.writeSource(model).catch(() => undefined);
+      else if (isModelPathGone) await store.writeSource(model).catch(() => undefined);
     }
     return indexOn(store, model, onWarning);
   } catch (error) {
@@ -117,6 +118,7 @@ function indexOn(store: Store, model: IndexModel, onWarning: NonNullable<OpenInd
     },
     () => new IndexInputError(`${store.location} is closed. Open it again with openIndex.`),
   );
+  // `close` waits for the running calls of a tracked method, and later calls are refused.
   const tracked =
     <Args extends unknown[], Result>(method: (...args: Args) => Promise<Result>) =>
     (...args: Args): Promise<Result> =>
@@ -159,12 +161,12 @@ function indexOn(store: Store, model: IndexModel, onWarning: NonNullable<OpenInd
   }
   async function answerFor(query: Query, calibration: Calibration, k = DEFAULT_NEIGHBOURS): Promise<Answer> {
     const vector = await vectorOf(query);
-    const matches = await nearest(vector, Math.max(NEIGHBOURS, checkedInteger('k', k, 1)));
+    const matches = await nearest(vector, Math.max(SCORED_NEIGHBOURS, checkedInteger('k', k, 1)));
     // A caller's threshold is one for pairs of images, so it applies to the nearest item.
     const [[best] = []] =
       calibration.basis === 'given'
         ? [matches]
-        : await scoreLabels(store, model, [{ vector, neighbours: matches.slice(0, NEIGHBOURS) }]);
+        : await scoreLabels(store, model, [{ vector, neighbours: matches.slice(0, SCORED_NEIGHBOURS) }]);
     const label = best !== undefined && best.similarity >= calibration.threshold ? best.label : null;
     return { label, similarity: best?.similarity ?? null, neighbours: matches.slice(0, k) };
   }
@@ -177,7 +179,10 @@ function indexOn(store: Store, model: IndexModel, onWarning: NonNullable<OpenInd
     const calibration = await thresholds.current(options);
     return { ...(await answerFor(query, calibration, k)), ...calibration };
   }
-  async function identifyFaces(found: readonly EmbeddedFace[], options: IdentifyOptions = {}): Promise<Identification> {
+  async function answerForEachFace(
+    found: readonly EmbeddedFace[],
+    options: IdentifyOptions = {},
+  ): Promise<Identification> {
     const { k } = checkedKeys(options, 'k', 'threshold', 'falseIdentificationRate');
     const calibration = await thresholds.current(options);
     const faces = await Promise.all(
@@ -190,12 +195,12 @@ function indexOn(store: Store, model: IndexModel, onWarning: NonNullable<OpenInd
     return { label, similarity, neighbours, ...calibration, faces };
   }
 
-  /** Answers as `identifyFaces`, but tiny faces match each other, so no calibrated threshold holds for them. */
+  /** Identifies faces, and warns of poor ones. Tiny faces match each other, so a calibrated threshold names none. */
   async function identifyUsableFaces(
     found: readonly EmbeddedFace[],
     options?: IdentifyOptions,
   ): Promise<Identification> {
-    const answer = await identifyFaces(found, options);
+    const answer = await answerForEachFace(found, options);
     const faults = found.map(faceFault);
     const isNameless = (at: number): boolean => faults[at]?.kind === 'small-face' && answer.basis !== 'given';
     return {
@@ -220,13 +225,13 @@ function indexOn(store: Store, model: IndexModel, onWarning: NonNullable<OpenInd
     let answers: Identification[];
     if (isFaceModel(model)) {
       const found = await model.embedFaces(bytes);
-      const answerFor = async (box: number[]): Promise<Identification> => {
+      const answerForBox = async (box: number[]): Promise<Identification> => {
         const faces = (await seekFacesIn(model, bytes, found, box)).slice(0, 1);
         const answer = await identifyUsableFaces(faces, options);
         const missing = faces.length > 0 ? [] : [`No face was found in the box ${boxText(box)}.`];
         return { ...answer, warnings: [...answer.warnings, ...missing] };
       };
-      answers = await Promise.all(boxes.map(answerFor));
+      answers = await Promise.all(boxes.map(answerForBox));
     } else {
       const crops = await cropsOf(
         bytes,
@@ -260,15 +265,15 @@ function indexOn(store: Store, model: IndexModel, onWarning: NonNullable<OpenInd
     }),
     enrol: tracked((items) => enrol(items, { skipsKnown: true })),
     group: tracked((paths, options) => {
-      if (model.embed === refuseImages) refuseImages();
+      if (model.embed === refuseImages) refuseImages(); // The index was opened without a model.
       return groupPhotos(paths, model, options, { store, identify: async (vector) => (await identify(vector)).label });
     }),
-    rename: tracked((from, to) => relabelAll(from, to, true)),
-    merge: tracked((from, into) => relabelAll(from, into, false)),
-    move: tracked((ids, label) => store.relabel(checkedIds(ids), checkedLabel(label), false)),
+    rename: tracked((from, to) => relabelAll(from, to, /* mustBeNew */ true)),
+    merge: tracked((from, into) => relabelAll(from, into, /* mustBeNew */ false)),
+    move: tracked((ids, label) => store.relabel(checkedIds(ids), checkedLabel(label), /* mustBeNew */ false)),
     split: tracked(async (ids) => {
       const label = groupLabel(nextGroupNumber(await store.groupLabels()));
-      if ((await store.relabel(checkedIds(ids), label, true)) > 0) return label;
+      if ((await store.relabel(checkedIds(ids), label, /* mustBeNew */ true)) > 0) return label;
       throw new IndexInputError('The index has none of these items. List its items to see their ids.');
     }),
     update: tracked(update),

@@ -51,6 +51,7 @@ export function isPostgresUrl(location: string): boolean {
 
 /** Opens the index that a URL names with `?index=NAME`. If there is none, it makes one for `createFor`. @throws IndexError */
 export async function openPostgresStore(url: string, createFor: StoredModel | null): Promise<Store> {
+  // The location appears in messages, so it hides a password in the query or before the @.
   const location = url.replace(/(?<=[?&]\w*password=)[^&]*/gi, '***').replace(/(?<=^\w+:\/\/[^:/]*):.*@/s, '@');
   const name = /[?&]index=([^&]*)/.exec(location)?.[1] ?? 'default';
   if (!/^[a-z0-9_]{1,32}$/.test(name)) {
@@ -63,7 +64,7 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
   const [items, stateTable, photos] = [`circlet_${name}_items`, `circlet_${name}_state`, `circlet_${name}_photos`];
   const tables = { location, items, stateTable };
   const { transaction, close } = await connectPostgres(url, location, timeoutMs);
-  const single = (text: string, ...values: unknown[]): Promise<Row[]> => transaction((sql) => sql(text, ...values));
+  const queryOnce = (text: string, ...values: unknown[]): Promise<Row[]> => transaction((sql) => sql(text, ...values));
   const state = (sql: Sql): Promise<StoreState> => readState(sql, tables);
   /** The lock keeps `replaceVectors` from changing the model until the transaction ends. */
   async function lockModel(sql: Sql, model: StoredModel): Promise<StoreState> {
@@ -75,8 +76,8 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
   const conditionOf = (which: Selection): [string, unknown] =>
     'label' in which ? ['label = $1', which.label] : ['id = ANY($1)', which];
   /** Additions share this lock. A removal takes it alone, so that no new item names a removed original. */
-  const lockItems = (sql: Sql, mode: '' | '_shared'): Promise<Row[]> =>
-    sql(`SELECT pg_advisory_xact_lock${mode}(hashtext($1))`, items);
+  const lockItems = (sql: Sql, mode: 'exclusive' | 'shared'): Promise<Row[]> =>
+    sql(`SELECT pg_advisory_xact_lock${mode === 'shared' ? '_shared' : ''}(hashtext($1))`, items);
 
   const { hasIterativeScan } = await prepareTables(transaction, tables, createFor).catch(async (error: unknown) => {
     await close();
@@ -90,7 +91,7 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
     add: (model, rows) =>
       transaction(async (sql) => {
         await lockModel(sql, model);
-        await lockItems(sql, '_shared');
+        await lockItems(sql, 'shared');
         const original = originalSql(items, '$1', '$5::vector');
         await sql(PREFER_INDEXES_SQL);
         const ids: number[] = [];
@@ -117,7 +118,7 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
     remove: (which) =>
       transaction(async (sql) => {
         const [condition, value] = conditionOf(which);
-        await lockItems(sql, '');
+        await lockItems(sql, 'exclusive');
         const ids = (await sql(`DELETE FROM ${items} WHERE ${condition} RETURNING id`, value)).map(({ id }) => id);
         // The first near-copy of a removed item takes its place in the graph.
         await sql(
@@ -132,20 +133,21 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
     relabel: (which, label, mustBeNew) =>
       transaction(async (sql) => {
         const [condition, value] = conditionOf(which);
-        await lockItems(sql, '');
+        await lockItems(sql, 'exclusive');
         const isInUse = mustBeNew && (await sql(`SELECT 1 FROM ${items} WHERE label = $1 LIMIT 1`, label)).length > 0;
         const { length } = await sql(
           `UPDATE ${items} SET former_label = ${formerLabelsSql('$2', which)}, label = $2 WHERE ${condition} RETURNING id`,
           ...[value, label],
         );
-        if (isInUse && length > 0) throw labelInUseError(label);
+        if (isInUse && length > 0) throw labelInUseError(label); // This rolls the update back.
         await sql(`UPDATE ${stateTable} SET changes = changes + $1`, length);
         return length;
       }),
     update: (changes) =>
       transaction(async (sql) => {
-        await lockItems(sql, '');
+        await lockItems(sql, 'exclusive');
         for (const { id, label = null, path = null, movedFrom, metadata, image } of changes) {
+          // A null keeps its column, except that a new label clears the former ones. MOVE_MARK tags a move by id.
           const formerLabel = movedFrom === undefined ? null : movedFrom + MOVE_MARK;
           await sql(
             `UPDATE ${items} SET label = coalesce($2, label), path = coalesce($3, path),
@@ -158,13 +160,13 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
         await sql(`UPDATE ${stateTable} SET changes = changes + $1`, numRelabelled);
       }),
     async labels() {
-      const rows = await single(`SELECT label, count(*) FROM ${items} GROUP BY label`);
+      const rows = await queryOnce(`SELECT label, count(*) FROM ${items} GROUP BY label`);
       return rows.map(({ label, count }) => ({ label: label as string, count: Number(count) }));
     },
-    groupLabels: async () => (await single(groupLabelsSql(items))).flatMap(labelsOf),
+    groupLabels: async () => (await queryOnce(groupLabelsSql(items))).flatMap(labelsOf),
     async list({ label = null, after = 0, limit = null }) {
       const text = `SELECT ${ITEM_COLUMNS} FROM ${items} WHERE id > $1 AND label = coalesce($2, label) ORDER BY id LIMIT $3`;
-      return (await single(text, after, label, limit)).map(parseItem);
+      return (await queryOnce(text, after, label, limit)).map(parseItem);
     },
     nearest: (model, queries, k) =>
       transaction(async (sql) => {
@@ -176,6 +178,8 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
         await sql(`SET LOCAL hnsw.ef_search = ${Math.min(1000, Math.max(EF_SEARCH, 2 * k))}`);
         if (hasIterativeScan) await sql('SET LOCAL hnsw.iterative_scan = relaxed_order');
         const type = `${graphType(model.dimension)}(${model.dimension})`;
+        // This selects the graph's nearest items and their near-copies. $1 is the query, $2 is a label to leave out,
+        // and <#> is the negative dot product.
         const isReached = `id = ANY(ARRAY(
           WITH reached AS MATERIALIZED (SELECT id FROM ${items} WHERE original IS NULL AND label <> $2
             ORDER BY vector::${type} <#> $1::vector::${type} LIMIT ${Math.max(k, MIN_ORIGINALS)})
@@ -207,16 +211,16 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
         return rows.map((row) => parseLabelledVector(row, parseVector(row)));
       }),
     image: async (id) =>
-      ((await single(`SELECT image FROM ${items} WHERE id = $1`, id))[0]?.['image'] ?? null) as Buffer | null,
+      ((await queryOnce(`SELECT image FROM ${items} WHERE id = $1`, id))[0]?.['image'] ?? null) as Buffer | null,
     async fingerprints(ids) {
-      const rows = await single(
+      const rows = await queryOnce(
         `SELECT id, fingerprint FROM ${items} WHERE id = ANY($1) AND fingerprint IS NOT NULL`,
         ids,
       );
       return new Map(rows.map(({ id, fingerprint }) => [Number(id), fingerprint as Buffer]));
     },
     async sample(size) {
-      const rows = await single(
+      const rows = await queryOnce(
         `SELECT ${ITEM_COLUMNS}, vector FROM (${sampleSql(items, size)}) AS sample JOIN ${items} USING (id) ORDER BY id`,
       );
       return rows.map((row) => ({
@@ -242,7 +246,7 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
         await sql(`UPDATE ${stateTable} SET model = $1, changes = changes + count, scores = NULL`, modelJson(model));
         return true;
       }, REBUILD_TIMEOUT_MS),
-    readScores: async () => (await single(`SELECT scores FROM ${stateTable}`))[0]?.['scores'] as string | null,
+    readScores: async () => (await queryOnce(`SELECT scores FROM ${stateTable}`))[0]?.['scores'] as string | null,
     writeScores: (model, json, target) =>
       transaction(async (sql) => {
         await lockModel(sql, model);

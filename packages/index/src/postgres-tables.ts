@@ -1,4 +1,5 @@
 // The tables of an index in PostgreSQL: their creation, their migration and their HNSW graph.
+// Near-copies, such as video frames, stay out of the graph. Their column `original` names their stand-in there.
 import { IndexUnavailableError } from './errors.ts';
 import type { Row, Sql, Transaction } from './postgres-connection.ts';
 import { FORMAT_VERSION, noIndexError, parseState, type StoredModel, type StoreState } from './store.ts';
@@ -18,6 +19,7 @@ export const REBUILD_TIMEOUT_MS: number = 24 * 3600 * 1000;
 const NEAR_COPY = { ofLabel: { similarity: 0.9, numLatest: 200 }, ofAll: { similarity: 0.97, numLatest: 50 } };
 /** Without statistics, as in a table that is being filled, the planner would sort the table for each `originalSql`. */
 export const PREFER_INDEXES_SQL = 'SET LOCAL enable_sort = off; SET LOCAL jit = off';
+const INSUFFICIENT_PRIVILEGE = '42501';
 
 /** Makes missing tables for the model `createFor`, migrates old ones, and returns what pgvector can do. @throws IndexError */
 export async function prepareTables(
@@ -37,10 +39,11 @@ export async function prepareTables(
       await sql(`CREATE TABLE ${items} (id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, label text NOT NULL,
         metadata text, path text, digest text, vector vector(${createFor.dimension}), fingerprint bytea, image bytea)`);
       await sql(`CREATE INDEX ON ${items} (label)`);
+      // New tables start at version 1, and are migrated like old ones.
       await sql(`INSERT INTO ${stateTable} VALUES (1, $1, 0, 0, 0)`, modelJson(createFor));
       await migrate(sql, tables);
     }
-    await readState(sql, tables);
+    await readState(sql, tables); // This throws if a newer release wrote the tables.
     const isRecent = `string_to_array(extversion, '.')::int[] >= '{0,8}'`;
     return {
       isOld: (await sql(`SELECT 1 FROM ${stateTable} WHERE version = 1`)).length > 0,
@@ -50,7 +53,7 @@ export async function prepareTables(
   if (isOld) {
     await transaction(async (sql) => {
       await migrate(sql, tables).catch((error: unknown) => {
-        if ((error as { code?: string }).code !== '42501') throw error;
+        if ((error as { code?: string }).code !== INSUFFICIENT_PRIVILEGE) throw error;
         throw new IndexUnavailableError(
           `${location} has the tables of an earlier release, and this role may not migrate them. Open it once as their owner, who also needs CREATE on the schema, with: circlet index labels --index=URL`,
         );
@@ -82,7 +85,8 @@ async function markNearCopies(sql: Sql, items: string): Promise<void> {
       original_id := (${originalSql(items, 'item.label', 'item.vector', 'id < item.id')});
       IF original_id IS NOT NULL THEN UPDATE ${items} SET original = original_id WHERE id = item.id; END IF;
     END LOOP; END $$`);
-  // A graph that this transaction builds would include the old versions of the updated rows. A rewrite drops them.
+  // A graph that this transaction builds would include the old versions of the updated rows.
+  // This statement changes no value, but forces a rewrite of the table, which drops them.
   await sql(`ALTER TABLE ${items} ALTER original TYPE bigint USING original + 0`);
 }
 

@@ -7,6 +7,7 @@ import { IndexInputError } from './errors.ts';
 import { imageBytes, unitVector } from './inputs.ts';
 import type { Store } from './store.ts';
 
+/** A box is left, top, right and bottom in pixels. Like landmarks, it alternates x and y. */
 type Box = readonly number[];
 type Region = Pick<IndexItem, 'box' | 'landmarks'>;
 type FaceModel = IndexModel & Required<Pick<IndexModel, 'embedFaces'>>;
@@ -19,7 +20,7 @@ export function isFaceModel(model: IndexModel): model is FaceModel {
   return model.faces === true && model.embedFaces !== undefined;
 }
 
-/** The model gathers concurrent calls into batches. */
+/** Embeds one image. The model gathers concurrent calls into batches. */
 export async function embed(model: IndexModel, image: Uint8Array | string): Promise<Float32Array> {
   return unitVector((await model.embed([image]))[0] as Float32Array, model);
 }
@@ -54,12 +55,17 @@ export async function seekFacesIn(
   const known = facesIn(found, box);
   if (known.length > 0) return known;
   const margin = Math.sqrt(areaOf(box)) / 2;
-  const around = box.map((edge, at) => Math.max(0, Math.round(at < 2 ? edge - margin : edge + margin)));
-  const [closeUp] = await cropsOf(bytes, [{ box: around }], model);
-  const inPhoto = (points: Box): number[] => points.map((value, at) => value + (around[at % 2] as number));
+  const paddedBox = box.map((edge, at) => Math.max(0, Math.round(at < 2 ? edge - margin : edge + margin)));
+  const [closeUp] = await cropsOf(bytes, [{ box: paddedBox }], model);
+  const toPhotoCoordinates = (points: Box): number[] =>
+    points.map((value, at) => value + (paddedBox[at % 2] as number));
   const faces = await model.embedFaces(closeUp as Buffer);
   return facesIn(
-    faces.map((face) => ({ ...face, box: inPhoto(face.box), landmarks: inPhoto(face.landmarks) })),
+    faces.map((face) => ({
+      ...face,
+      box: toPhotoCoordinates(face.box),
+      landmarks: toPhotoCoordinates(face.landmarks),
+    })),
     box,
   );
 }
@@ -80,7 +86,7 @@ export function faceFault({
   return sharpness < MIN_SHARPNESS ? { kind: 'blurred-face', message } : null;
 }
 
-/** Tiny faces match each other, so they neither speak for their labels nor count towards a threshold. */
+/** Tiny faces match each other, so scoring and calibration skip them. Without `sharpness`, only size is a fault. */
 export function isTinyFace({ box, landmarks }: Region): boolean {
   return box !== undefined && landmarks !== undefined && faceFault({ box }) !== null;
 }
@@ -113,6 +119,7 @@ export async function embedAgain(store: Store, item: IndexItem, model: IndexMode
   }
   const file = await fileOf(store, item);
   if (file === null) return null;
+  // The face is not detected again. In a stored crop it always lies at CROPPED_FACE.
   const face: NonNullable<FaceSearch['face']> = file.isCrop ? CROPPED_FACE : { box, landmarks };
   const [same] = facesIn(await model.embedFaces(file.bytes, { face }), face.box);
   return same === undefined ? null : unitVector(same.embedding, model);

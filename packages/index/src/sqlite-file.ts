@@ -20,7 +20,7 @@ export interface SqliteFile {
   /** Runs `work` as one transaction, which is on the disk when the promise resolves. */
   write<Result>(work: () => Result): Promise<Result>;
   /** Rewrites the file without its unused space, in another thread. Other calls wait. It fails if the file is locked. */
-  vacuum(waits: boolean): Promise<void>;
+  vacuum(waitsForLock: boolean): Promise<void>;
   /** Writes a consistent copy to a new file, in another thread. */
   copyTo(target: string): Promise<void>;
   /** Returns a text that changes whenever the file does. */
@@ -59,32 +59,32 @@ export async function openSqliteFile(path: string): Promise<SqliteFile> {
   const attachSql = `ATTACH ${quoted(path)} AS store`;
 
   let isAttached = false;
-  /** The file's state after the last transaction of this connection. */
-  let seen: FileStamp | null = null;
+  /** The file's inode, size and change time after this connection's last transaction. It is null before the first. */
+  let lastStamp: FileStamp | null = null;
   function attachIfChanged(): void {
-    const now = stampOf(path);
-    if (now === null && seen !== null) {
+    const currentStamp = stampOf(path);
+    if (currentStamp === null && lastStamp !== null) {
       throw new IndexFormatError(`${path} has been moved or deleted. Put it back, or open it at its new place.`);
     }
-    if (now !== null && now.text === seen?.text) return;
+    if (currentStamp !== null && currentStamp.text === lastStamp?.text) return;
     if (isAttached) database.exec('DETACH store');
     isAttached = false;
     database.exec(attachSql);
     isAttached = true;
     database.exec(SETTINGS);
-    seen = now ?? stampOf(path);
+    lastStamp = currentStamp ?? stampOf(path);
   }
 
-  let lastInLine: Promise<unknown> = Promise.resolve();
+  let queueTail: Promise<unknown> = Promise.resolve();
   /** Calls wait in line, so that they keep their order, and only the first blocks the event loop with its attempts. */
   function whenUnlocked<Result>(attempt: () => Result): Promise<Result> {
     const deadlineMs = performance.now() + LOCK_TIMEOUT_MS;
-    return inLine(() => repeatWhileLocked(attempt, deadlineMs));
+    return enqueue(() => repeatWhileLocked(attempt, deadlineMs));
   }
-  function inLine<Result>(call: () => Promise<Result>): Promise<Result> {
-    const result = lastInLine.then(call);
+  function enqueue<Result>(call: () => Promise<Result>): Promise<Result> {
+    const result = queueTail.then(call);
     // Other work gets a turn between two calls. So do libsql's finalisers, which free the memory of each query.
-    lastInLine = Promise.allSettled([result]).then(() => nextTurn());
+    queueTail = Promise.allSettled([result]).then(() => nextTurn());
     return result;
   }
   async function repeatWhileLocked<Result>(attempt: () => Result, deadlineMs: number): Promise<Result> {
@@ -132,29 +132,32 @@ export async function openSqliteFile(path: string): Promise<SqliteFile> {
       statement.run(parameters);
       return [];
     },
-    // Both take their lock first, so that no later statement has to wait.
+    // `read` and `write` take their lock first, so that no later statement waits. The PRAGMA takes the read lock.
     read: (work) =>
       whenUnlocked(() =>
         transaction('BEGIN; PRAGMA store.schema_version', () => {
           const result = work();
           // A copy over the file ignores the lock, and the result may then mix the old file with the new one.
-          if (stampOf(path)?.text === seen?.text) return result;
+          if (stampOf(path)?.text === lastStamp?.text) return result;
+          // SQLITE_BUSY makes `repeatWhileLocked` attach the file again and retry.
           throw Object.assign(new Error('the file has changed'), { rawCode: SQLITE_BUSY });
         }),
       ),
     write: (work) =>
       whenUnlocked(() => {
         const result = transaction('BEGIN EXCLUSIVE', work);
-        const now = stampOf(path);
-        if (now?.inode === seen?.inode) seen = now;
+        const currentStamp = stampOf(path);
+        // This connection's own write needs no new ATTACH, but a file that was replaced meanwhile does.
+        if (currentStamp?.inode === lastStamp?.inode) lastStamp = currentStamp;
         return result;
       }),
-    vacuum: (waits) => inLine(() => execInThread('VACUUM store', waits ? LOCK_TIMEOUT_MS : BLOCKING_WAIT_MS)),
+    vacuum: (waitsForLock) =>
+      enqueue(() => execInThread('VACUUM store', waitsForLock ? LOCK_TIMEOUT_MS : BLOCKING_WAIT_MS)),
     copyTo: (target) =>
       execInThread(`VACUUM store INTO ${quoted(target)}`, LOCK_TIMEOUT_MS).catch((cause: unknown) => {
         throw storageError(target, cause);
       }),
-    stamp: () => seen?.text ?? '',
+    stamp: () => lastStamp?.text ?? '',
     close() {
       if (isAttached) database.exec('DETACH store');
       isAttached = false;
@@ -178,6 +181,7 @@ function quoted(text: string): string {
   return `'${text.replaceAll("'", "''")}'`;
 }
 
+/** SQLite's extended result codes hold the primary code in their low byte. */
 function primaryCode(error: unknown): number {
   return ((error as { rawCode?: number }).rawCode ?? 0) & 0xff;
 }

@@ -3,7 +3,8 @@
 // A removed item must leave no trace. `secure_delete` zeroes a row where it lies, but not the stale copies that remain
 // when a B-tree moves rows between pages. So no row ever moves: rows are appended in the order of their ids, a removal
 // shrinks them to NULLs in place, and no column has an SQL index. VACUUM reclaims the space from time to time.
-// A change of an item or of the table `photos` may move rows, so the next removal runs VACUUM.
+// A change of an item or of the table `photos` may move rows. `state.edits` counts these, and the next removal then
+// runs VACUUM. A row whose label is NULL is a removed item.
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -67,8 +68,17 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
   }
   const file = await openSqliteFile(path);
   const { query } = file;
-  const { number, relativeOf, itemOf, modelJson, state, isCurrent, migrate, create } = sqliteTables(file, location);
-  const change = <Result>(work: () => Result): Promise<Result> =>
+  const {
+    number: queryNumber,
+    relativeOf,
+    itemOf,
+    modelJson,
+    state,
+    isCurrent: hasCurrentFormat,
+    migrate,
+    create,
+  } = sqliteTables(file, location);
+  const writeRevision = <Result>(work: () => Result): Promise<Result> =>
     file.write(() => {
       migrate();
       query('INSERT INTO history (token) VALUES (?)', randomUUID());
@@ -76,11 +86,11 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
     });
   /** Returns a row of the history, by default the last. Version 1 has none, so any change of its file is a new history. */
   function revisionAt(sequence: number | null = null): Revision | undefined {
-    if (!isCurrent()) return { sequence: 0, token: file.stamp() };
+    if (!hasCurrentFormat()) return { sequence: 0, token: file.stamp() };
     const sql = 'SELECT * FROM history WHERE sequence = coalesce(?, (SELECT max(sequence) FROM history))';
     return query(sql, sequence)[0] as Revision | undefined;
   }
-  const numRemovals = (): number => number('SELECT max(sequence) FROM removals');
+  const numRemovals = (): number => queryNumber('SELECT max(sequence) FROM removals');
   try {
     await create(createFor);
     await file.read(state);
@@ -90,7 +100,7 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
   }
   let resident: Resident | null = null;
 
-  /** Brings the vectors in memory a step closer to the file, and returns them once they are up to date. */
+  /** Applies removals and loads one page of new vectors. Returns null if more may remain, so the caller repeats it. */
   function catchUp({ sha256, dimension }: StoredModel): FlatSearch | null {
     const revision = revisionAt() as Revision;
     // Another model or a restored backup makes the vectors in memory useless.
@@ -128,7 +138,8 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
   }
 
   function idsOf(which: Selection): number[] {
-    return [...(('label' in which ? idsByLabel([which.label]).get(which.label) : itemsById(which).keys()) ?? [])];
+    if ('label' in which) return [...(idsByLabel([which.label]).get(which.label) ?? [])];
+    return [...itemsById(which).keys()];
   }
 
   function findNearest(search: FlatSearch, queries: readonly StoreQuery[], k: number): Match[][] {
@@ -141,11 +152,11 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
     return found.map((hits) => hits.map(({ id, similarity }) => ({ ...(items.get(id) as IndexItem), similarity })));
   }
 
-  /** No process can change the file while it is compacted, so this answers at once, as a health check needs. */
+  /** No process can change the file while it is compacted, so `state()` returns this snapshot without waiting. */
   let stateWhileCompacting: Promise<StoreState> | null = null;
   /** Runs VACUUM. It does not throw, because a full disk or a lock loses nothing, and the next removal tries again. */
   async function compact(mustErase = false): Promise<void> {
-    const before = file.read(() => ({ ...state(), edits: number('SELECT edits FROM state') }));
+    const before = file.read(() => ({ ...state(), edits: queryNumber('SELECT edits FROM state') }));
     stateWhileCompacting = before;
     try {
       const [{ edits }] = await Promise.all([
@@ -169,9 +180,9 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
     address: location,
     state: () => stateWhileCompacting ?? file.read(state),
     add: (model, rows) =>
-      change(() => {
+      writeRevision(() => {
         assertSameModel(location, state().model, model);
-        const firstId = number('SELECT max(id) FROM items') + 1;
+        const firstId = queryNumber('SELECT max(id) FROM items') + 1;
         query('UPDATE state SET count = count + ?1, changes = changes + ?1', rows.length);
         return rows.map((row, offset) => {
           const { label, metadata, path, digest, vector, fingerprint, image } = row;
@@ -186,7 +197,7 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
         });
       }),
     async remove(which) {
-      const { numRemoved, mayHaveMoved, isWasteful } = await change(() => {
+      const { numRemoved, mayHaveStaleCopies, isWasteful } = await writeRevision(() => {
         const ids = idsOf(which);
         const json = JSON.stringify(ids);
         query(
@@ -198,15 +209,15 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
         query(`UPDATE images SET fingerprint = NULL, image = NULL WHERE ${HAS_ID}`, json);
         query('INSERT INTO removals (id) SELECT value FROM json_each(?)', json);
         query('UPDATE state SET count = count - ?1, changes = changes + ?1', ids.length);
-        const waste = numRemovals() - number('SELECT last_vacuum FROM state');
-        const mayHaveMoved = ids.length > 0 && number('SELECT edits FROM state') > 0;
-        return { numRemoved: ids.length, mayHaveMoved, isWasteful: waste > MAX_WASTE * state().count };
+        const waste = numRemovals() - queryNumber('SELECT last_vacuum FROM state');
+        const mayHaveStaleCopies = ids.length > 0 && queryNumber('SELECT edits FROM state') > 0;
+        return { numRemoved: ids.length, mayHaveStaleCopies, isWasteful: waste > MAX_WASTE * state().count };
       });
-      if (mayHaveMoved || isWasteful) await compact(mayHaveMoved);
+      if (mayHaveStaleCopies || isWasteful) await compact(mayHaveStaleCopies);
       return numRemoved;
     },
     relabel: (which, label, mustBeNew) =>
-      change(() => {
+      writeRevision(() => {
         const ids = idsOf(which);
         if (mustBeNew && ids.length > 0 && idsOf({ label }).length > 0) throw labelInUseError(label);
         query(
@@ -217,7 +228,7 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
         return ids.length;
       }),
     update: (changes) =>
-      change(() => {
+      writeRevision(() => {
         const isItem = 'id = ? AND label IS NOT NULL';
         for (const { id, label, path, movedFrom, metadata, image } of changes) {
           if (label !== undefined) query(`UPDATE items SET label = ?, former_label = NULL WHERE ${isItem}`, label, id);
@@ -247,7 +258,7 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
       ),
     groupLabels: () =>
       file.read(() =>
-        (isCurrent()
+        (hasCurrentFormat()
           ? query(groupLabelsSql('items'))
           : query('SELECT DISTINCT label FROM items WHERE label IS NOT NULL')
         ).flatMap(labelsOf),
@@ -299,7 +310,7 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
         })),
       ),
     async replaceVectors(model, vectors) {
-      const isReplaced = await change(() => {
+      const isReplaced = await writeRevision(() => {
         const ids = query('SELECT id FROM items WHERE label IS NOT NULL ORDER BY id').map(({ id }) => id as number);
         if (!ids.every((id) => vectors.has(id))) return false;
         query('DROP TABLE vectors');
@@ -326,12 +337,12 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
       }),
     readPhotos: (after, limit) =>
       file.read(() => {
-        if (number("SELECT count(*) FROM store.sqlite_schema WHERE name = 'photos'") === 0) return [];
+        if (queryNumber("SELECT count(*) FROM store.sqlite_schema WHERE name = 'photos'") === 0) return [];
         return query('SELECT * FROM photos WHERE digest > ? ORDER BY digest LIMIT ?', after, limit) as (Row &
           PhotoRow)[];
       }),
     writePhotos: (rows) =>
-      change(() => {
+      writeRevision(() => {
         query('CREATE TABLE IF NOT EXISTS store.photos (digest TEXT PRIMARY KEY, json TEXT)');
         for (const { digest, json } of rows) query('REPLACE INTO photos VALUES (?, ?)', digest, json);
         query('UPDATE state SET edits = edits + ?', rows.length);

@@ -14,7 +14,7 @@ export interface StoreState {
   readonly count: number;
   /** The number of items ever added, removed, relabelled or embedded again. */
   readonly changes: number;
-  /** The number of times that scores were written. */
+  /** The number of times that the scores, from which the threshold is calibrated, were written. */
   readonly calibrations: number;
   /** The target rate of false identifications, if one was chosen. */
   readonly target: number | null;
@@ -29,7 +29,7 @@ export interface LabelledVector extends Pick<IndexItem, 'id' | 'label' | 'box' |
 }
 
 export interface NewRow extends Omit<IndexItem, 'id' | 'formerLabels' | 'movedFrom'> {
-  /** Its length is 1, as is that of every vector that a store sees. */
+  /** It is L2-normalized, like every vector that a store sees. */
   readonly vector: Float32Array;
   /** The file to keep. For an item with a box it is the crop. */
   readonly image: Uint8Array | null;
@@ -73,7 +73,7 @@ export interface Store {
   list(options: ListOptions): Promise<IndexItem[]>;
   /** Returns all labels, in any order. */
   labels(): Promise<LabelCount[]>;
-  /** Returns the labels that items have or had, of which at least all unnamed groups are included. */
+  /** Returns every label of an unnamed group, such as `group-3`, that an item has or had. It may return others too. */
   groupLabels(): Promise<string[]>;
   /** Returns the `k` nearest items of each query, nearest first. */
   nearest(model: StoredModel, queries: readonly StoreQuery[], k: number): Promise<Match[][]>;
@@ -109,6 +109,7 @@ export interface Store {
  * multiplicative hash of the ids stands in for a shuffle, so that every process draws the same sample.
  */
 export function sampleSql(table: string, size: number): string {
+  // This is Knuth's hash modulo 2³². The id is first taken modulo 2³¹, so that the product fits into an int64.
   const shuffled = (id: string): string => `(${id} % 2147483648) * 2654435761 % 4294967296`;
   return `SELECT id FROM (
       SELECT id, row_number() OVER (PARTITION BY label ORDER BY ${shuffled('id')}) AS turn,
@@ -120,7 +121,7 @@ export function sampleSql(table: string, size: number): string {
 /** The column `former_label` has a line for each former label. This ends the line if the item was moved by its id. */
 export const MOVE_MARK = '\t';
 
-/** Returns the column `former_label` of the selected items when they get the label in an SQL parameter. */
+/** Returns SQL for `former_label` with the item's label appended, unless that equals the new label in `parameter`. */
 export function formerLabelsSql(parameter: string, which: Selection): string {
   const line = 'label' in which ? 'label' : `label || '${MOVE_MARK}'`;
   return `CASE WHEN label = ${parameter} THEN former_label ELSE coalesce(former_label || '\n', '') || ${line} END`;

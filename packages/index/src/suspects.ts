@@ -12,7 +12,7 @@ import { distanceOf, fitWideTail, pairsByChance } from './stranger-tail.ts';
 
 /** A photo is misfiled if its distance to another label is less than this fraction of that to its own. */
 const MISFILED_RATIO = 0.6;
-/** Below this fraction, it may even fit its own label as well as the 80th percentile of strangers does. */
+/** Its own score must also be below the strangers' median, or, under this stricter ratio, their 80th percentile. */
 const CLEAR_RATIO = 0.5;
 /** The model tells two labels apart if their photos are typically this many times as far from the other as from their own. */
 const DISTINCT_RATIO = 1.5;
@@ -24,11 +24,11 @@ const ALIKE_RATIO = 1.1;
  */
 const [MAX_CHANCE, MAX_UNVERIFIED_CHANCE] = [0.6, 0.1];
 /** Mistakes are rare, so more close pairs than two, or than this fraction of the labels, are look-alikes. */
-const MAX_PAIRS = 0.03;
+const MAX_PAIRS_PER_LABEL = 0.03;
 
 type Rival = ProbeResult['rivals'][number];
 
-interface Finding {
+interface ProbeWithRival {
   readonly probe: ProbeResult;
   readonly rival: Rival;
 }
@@ -36,23 +36,23 @@ interface Finding {
 export interface Screening {
   /** The probes without the misfiled ones, and without the rivals that a mistake explains. */
   readonly probes: readonly ProbeResult[];
-  readonly misfiled: readonly Finding[];
+  readonly misfiled: readonly ProbeWithRival[];
   /** The median of the probes' best scores under another label. */
   readonly typicalStranger: number;
-  /** The closest photos of each pair of labels that seem to be one thing. */
-  readonly doubles: readonly (Finding & { readonly isVerified: boolean })[];
+  /** The closest photos of each pair of labels that seem to be one thing. `isVerified` means other photos agree. */
+  readonly doubles: readonly (ProbeWithRival & { readonly isVerified: boolean })[];
 }
 
 /** Sets aside what mistakes of enrolment explain. */
 export function screen(all: readonly ProbeResult[]): Screening {
   const findings = closestFirst(all);
   const typicalStranger = findings[Math.floor(findings.length / 2)]?.rival.similarity ?? -1;
-  const highStranger = findings[Math.floor(findings.length / 5)]?.rival.similarity ?? -1;
+  const strangerPercentile80 = findings[Math.floor(findings.length / 5)]?.rival.similarity ?? -1;
   // A look-alike's photo may be nearer to the other label too, but it still fits its own better than a stranger would.
   const misfiled = findings.filter(({ probe: { own }, rival }) => {
     if (own === null) return false;
     const ratio = distanceOf(rival.similarity) / distanceOf(own);
-    return (own < typicalStranger && ratio < MISFILED_RATIO) || (own < highStranger && ratio < CLEAR_RATIO);
+    return (own < typicalStranger && ratio < MISFILED_RATIO) || (own < strangerPercentile80 && ratio < CLEAR_RATIO);
   });
   const wrong = new Set(misfiled.map(({ probe }) => probe));
   let probes = withoutPairs(
@@ -61,11 +61,12 @@ export function screen(all: readonly ProbeResult[]): Screening {
   );
 
   // One outlier can mask another, so the closest pairs of labels are removed one by one, as in a generalised ESD test.
-  // If a pair is too close for the tail that is fitted to the rest, it and all closer pairs are doubles.
+  // If a pair is too close for a power law (tail) fitted to the rest's highest scores, it and all closer pairs are
+  // doubles. A `chance` is the expected number of pairs that reach a score under that fit.
   const numLabels = new Set(all.map(({ item }) => item.label)).size;
   const candidates: Screening['doubles'][number][] = [];
   let [rest, numDoubles] = [probes, 0];
-  while (numLabels > MIN_LABELS && candidates.length < Math.max(2, Math.floor(MAX_PAIRS * numLabels))) {
+  while (numLabels > MIN_LABELS && candidates.length < Math.max(2, Math.floor(MAX_PAIRS_PER_LABEL * numLabels))) {
     const [closest] = closestFirst(rest);
     if (closest === undefined) break;
     const ratio = pairRatio(rest, closest, typicalStranger);
@@ -104,12 +105,13 @@ export async function findSuspects(
     const ofPair = labels.flatMap((label) => byLabel.get(label) ?? []);
     return (pairRatio(ofPair, finding, typicalStranger) ?? Infinity) < ALIKE_RATIO;
   });
-  const describe = (kind: Suspect['kind'], { probe, rival }: Finding): Suspect => ({
+  const describe = (kind: Suspect['kind'], { probe, rival }: ProbeWithRival): Suspect => ({
     kind,
     item: probe.item,
     other: rival.nearest,
   });
   return [
+    // Two copies find each other, so only the later one is reported.
     ...all.flatMap(({ item, conflict: other }): Suspect[] =>
       other !== undefined && item.id > other.id ? [{ kind: 'copy', item, other }] : [],
     ),
@@ -119,17 +121,21 @@ export async function findSuspects(
 }
 
 /** Returns each probe with its best rival, in descending order of their scores. */
-export function closestFirst(probes: readonly ProbeResult[]): Finding[] {
+export function closestFirst(probes: readonly ProbeResult[]): ProbeWithRival[] {
   return probes
     .flatMap((probe) => (probe.rivals[0] === undefined ? [] : { probe, rival: probe.rivals[0] }))
     .sort((a, b) => b.rival.similarity - a.rival.similarity);
 }
 
 /**
- * Returns how many times as far the photos of a finding's two labels typically are from the other label as from their own. A photo
+ * Returns how many times as far the photos of two labels typically are from the other label as from their own. A photo
  * that scores below `minOwn` with its own label shows nothing, and the result is null if too few are left to tell.
  */
-function pairRatio(probes: readonly ProbeResult[], { probe: { item }, rival }: Finding, minOwn: number): number | null {
+function pairRatio(
+  probes: readonly ProbeResult[],
+  { probe: { item }, rival }: ProbeWithRival,
+  minOwn: number,
+): number | null {
   const sides = [item.label, rival.label].map((label, at, labels) => {
     const photos = probes.filter((probe) => probe.item.label === label);
     const toOther = photos.map(
@@ -160,7 +166,7 @@ function pairKey({ item }: ProbeResult, rival: Rival): string {
 }
 
 /** Returns the probes as if the two labels of each finding were no rivals. */
-function withoutPairs(probes: readonly ProbeResult[], findings: readonly Finding[]): ProbeResult[] {
+function withoutPairs(probes: readonly ProbeResult[], findings: readonly ProbeWithRival[]): ProbeResult[] {
   const pairs = new Set(findings.map(({ probe, rival }) => pairKey(probe, rival)));
   const labels = new Set(findings.flatMap(({ probe, rival }) => [probe.item.label, rival.label]));
   return probes.map((probe) =>
