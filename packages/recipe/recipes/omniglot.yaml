@@ -2,8 +2,8 @@
 name: omniglot
 description: Retrieval of handwritten characters of alphabets never seen in training; --data=images_background.zip as Omniglot comes.
 # Both forms of Circle loss, with the paper's gamma and margin for retrieval and its margin for class weights (section 4.1); batch and
-# optimiser are the quick start's, the rest was chosen by experiment: class weights beside the pair-level loss raised Recall@1
-# from 0.869 to 0.892 in a short run, and rotation and scaling from 0.852 to 0.869.
+# optimiser are the quick start's. The class weights beside the pair-level loss, the rotation and the scaling were
+# chosen in short runs.
 model:
   backbone: iresnet
   depth: 18
@@ -32,4 +32,4 @@ schedule:
   kind: cosine
   warmupEpochs: 1
 epochs: 4
-precision: fp32 # in which its score was measured
+precision: fp32 # in which the scores of docs/paper.md were measured
