@@ -38,27 +38,26 @@ export function isSameOp(op: GraphOp, { opType, attributes }: OnnxNode): boolean
   if (OP_TYPES[op.kind]?.includes(opType) !== true) return false;
   const integers = (key: string): number[] | undefined =>
     attributes[key] === undefined ? undefined : [attributes[key]].flat().filter((value) => typeof value === 'number');
-  const isAbsentOrAll = (key: string, wanted: number): boolean =>
-    (integers(key) ?? []).every((value) => value === wanted);
-  if (op.kind === 'linear')
-    return integers('transB')?.[0] === 1 && isAbsentOrAll('alpha', 1) && isAbsentOrAll('beta', 1);
+  const isAll = (key: string, wanted: number, onnxDefault = 1): boolean =>
+    (integers(key) ?? [onnxDefault]).every((value) => value === wanted);
+  if (op.kind === 'linear') return integers('transB')?.[0] === 1 && isAll('alpha', 1) && isAll('beta', 1);
   if (opType === 'AveragePool')
     return op.kind === 'mean' && integers('kernel_shape')?.join() === op.x.shape.slice(1, 3).join();
   if (op.kind === 'maxPool') {
     return (
       integers('kernel_shape')?.join() === op.size.join() &&
       (integers('strides') ?? [1, 1]).join() === op.stride.join() &&
-      (integers('pads') ?? [0]).every((pixels) => pixels === op.padding) &&
-      isAbsentOrAll('ceil_mode', 0)
+      isAll('pads', op.padding, 0) &&
+      isAll('ceil_mode', 0, 0)
     );
   }
   if (op.kind !== 'convolution') return true;
   const [top = 0, left = 0, bottom = 0, right = 0] = integers('pads') ?? [];
   const padding: Padding = [top, bottom, left, right];
   return (
-    isAbsentOrAll('strides', op.stride) &&
+    isAll('strides', op.stride) &&
     (integers('dilations') ?? [1, 1]).join() === (op.dilation ?? [1, 1]).join() &&
-    isAbsentOrAll('group', op.groups ?? 1) &&
+    isAll('group', op.groups ?? 1) &&
     op.padding.join() === padding.join()
   );
 }
