@@ -1,7 +1,9 @@
-// Groups embeddings without a given threshold. A rough clustering of a sample shows what different things have in common,
-// which is whitened away, and how similar they get by chance, which sets the threshold of the final clustering.
-// A thing is a true class. A match is a pair of one thing, and strangers are a pair of two. A clustering has two
-// thresholds: clusters join above `merge`, and a neighbour draws a vector (row) into its cluster above `vote`.
+// Clusters embeddings, and chooses the similarity threshold from the data:
+// 1. It clusters a sample roughly, and treats the clusters as pseudo-classes.
+// 2. It whitens all vectors by the clusters' centres, which damps the directions that many classes share.
+// 3. It estimates the highest similarity that a negative pair, one of two classes, reaches by chance.
+// 4. It clusters all vectors with that threshold.
+// A clustering has two thresholds: clusters join above `merge`, and a neighbour draws a row into its cluster above `vote`.
 // Shapes: C = rough clusters, D = dimensions.
 import { setImmediate } from 'node:timers/promises';
 import { keyedRandom } from '@circlet/data';
@@ -18,22 +20,24 @@ interface GroupVectorsOptions {
 type Pair = readonly [number, number];
 
 const [SAMPLE_ROWS, SAMPLE_PAIRS] = [5000, 50_000];
-/** The rough thresholds lie this far along the way from the least similar pairs to typical matches. */
-const [ROUGH_MERGE, ROUGH_VOTE] = [0.8, 0.65];
+/** The rough thresholds interpolate from the lowest similarities to that of a typical positive pair. */
+const [ROUGH_MERGE_FRACTION, ROUGH_VOTE_FRACTION] = [0.8, 0.65];
 /** A cluster with more than this share of the sample dominates it. */
 const HUGE_SHARE = 0.4;
-/** Where few things occur twice, nearest neighbours are no matches. A match lies at least this far along the way to 1. */
-const MIN_MATCH = 0.7;
-/** Whitening halves the variance of a direction that has this many times the mean, or this share of the total if that is more. */
-const [HALVED_VARIANCE, MIN_HALVED_SHARE] = [8, 1 / 48];
-/** With far fewer clusters than this, a direction belongs to one thing, and is hardly whitened. */
+/** If few classes occur twice, nearest neighbours are negatives. A positive is at least lerp(lowest similarity, 1, this). */
+const MIN_POSITIVE_FRACTION = 0.7;
+/** Whitening halves the variance of a direction that has this many times the mean variance. */
+const HALVED_VARIANCE = 8;
+/** It does not halve a direction with less than this share of the total variance. */
+const MIN_HALVED_SHARE = 1 / 48;
+/** With far fewer clusters than this, a direction belongs to one class, and is hardly whitened. */
 const PRIOR_CLUSTERS = 50;
-/** A smaller collection gets the threshold for this many things. */
-const MIN_THINGS = 10;
-/** The threshold lies at most this far along the way from strangers to 1. */
-const MAX_THRESHOLD = 0.9;
-/** One neighbour is less evidence than a cluster's mean, so it must be this much of the way from the threshold to 1. */
-const VOTE_MARGIN = 0.14;
+/** A smaller collection gets the threshold for this many classes. */
+const MIN_CLASSES = 10;
+/** `merge` is at most lerp(median negative similarity, 1, this). */
+const MAX_MERGE_FRACTION = 0.9;
+/** One neighbour is less evidence than a cluster's mean, so `vote` is lerp(merge, 1, this). */
+const VOTE_FRACTION = 0.14;
 const MS_PER_TURN = 100;
 
 /** Returns the groups of unit vectors as lists of rows, the largest first. A doubtful row is in none. */
@@ -66,34 +70,35 @@ export async function groupVectors(
   );
   const graph = await graphOf(await whitened(vectors, centres, pause), photos, pause);
 
-  // Pairs from two rough clusters stand for different things (strangers). The threshold must exceed their scores.
+  // Pairs from two rough clusters count as negative pairs. The threshold must exceed their scores.
   const clusterOf = new Map(rough.flatMap((rows, at) => rows.map((row) => [row, at])));
   const negativePairs = pairs.filter(([a, b]) => clusterOf.get(a) !== clusterOf.get(b));
   const [rawScores, whitenedScores] = [
     similaritiesOf(negativePairs, sample),
     similaritiesOf(negativePairs, sampleOf(graph.vectors)),
   ];
-  // The rows outside the sample show a new thing as often as those in it are alone (Good and Turing).
+  // This is the Good–Turing estimate of the classes that the sample missed, from its rate of singletons.
   const numUnseen = rough.filter(({ length }) => length === 1).length * (vectors.length / sample.length - 1);
   // The largest of n normal values lies about √(2 ln n) deviations above their median.
-  const numDeviations = Math.sqrt(2 * Math.log(Math.max(MIN_THINGS, rough.length + numUnseen)));
+  const numDeviations = Math.sqrt(2 * Math.log(Math.max(MIN_CLASSES, rough.length + numUnseen)));
   const median = quantile(whitenedScores, 0.5);
   // The floor of the deviation comes from random unit vectors, whose cosines deviate by 1 / √D.
   const byChance = median + numDeviations * Math.max(deviation(whitenedScores), (1 - median) / Math.sqrt(dimension));
-  // Things that come in families, such as one brand's cartons, spread widely before whitening and keep a long tail after it.
-  const byFamilies = Math.min(median + numDeviations * deviation(rawScores), between(median, typicalMatch(graph), 0.5));
-  const merge = Math.min(between(median, 1, MAX_THRESHOLD), Math.max(byChance, byFamilies));
+  // Families of classes, such as one brand's cartons, leave a tail that the whitened deviation underestimates.
+  // So the raw deviation gives a second estimate, which is capped halfway to a typical positive pair.
+  const byFamilies = Math.min(median + numDeviations * deviation(rawScores), lerp(median, typicalPositive(graph), 0.5));
+  const merge = Math.min(lerp(median, 1, MAX_MERGE_FRACTION), Math.max(byChance, byFamilies));
 
-  const clusters = await clusterRows(graph, { merge, vote: between(merge, 1, VOTE_MARGIN) }, pause);
+  const clusters = await clusterRows(graph, { merge, vote: lerp(merge, 1, VOTE_FRACTION) }, pause);
   return clusters.filter(({ length }) => length > 1).sort((a, b) => b.length - a.length);
 }
 
 async function roughClusters(graph: Graph, pairs: readonly Pair[], pause: Pause): Promise<number[][]> {
   const low = quantile(similaritiesOf(pairs, graph.vectors), 0.02);
-  const high = Math.max(typicalMatch(graph), between(low, 1, MIN_MATCH));
-  const vote = between(low, high, ROUGH_VOTE);
-  const fine = await clusterRows(graph, { merge: between(low, high, ROUGH_MERGE), vote }, pause);
-  // A class that dominates the sample stays whole, or the pairs between its pieces would pass for typical strangers.
+  const high = Math.max(typicalPositive(graph), lerp(low, 1, MIN_POSITIVE_FRACTION));
+  const vote = lerp(low, high, ROUGH_VOTE_FRACTION);
+  const fine = await clusterRows(graph, { merge: lerp(low, high, ROUGH_MERGE_FRACTION), vote }, pause);
+  // A class that dominates the sample stays whole, or the pairs between its pieces would pass for typical negatives.
   const coarse = await clusterRows(graph, { merge: vote, vote }, pause);
   const huge = coarse.filter(({ length }) => length > HUGE_SHARE * graph.vectors.length);
   const taken = new Set(huge.flat());
@@ -112,9 +117,9 @@ async function whitened(
   const centres_DC = Array.from(vectors[0] as Float32Array, (_, axis) =>
     Float32Array.from(centres, (centre) => centre[axis] as number),
   );
-  // A direction with the share s of the variance has it divided by about 1 + s / h, where h is the share to halve.
-  const weight =
-    1 / Math.max(HALVED_VARIANCE / centres_DC.length, MIN_HALVED_SHARE) / (centres.length + PRIOR_CLUSTERS);
+  // A direction with the share s of the variance has it divided by about 1 + s / halvedShare.
+  const halvedShare = Math.max(HALVED_VARIANCE / centres_DC.length, MIN_HALVED_SHARE);
+  const weight = 1 / halvedShare / (centres.length + PRIOR_CLUSTERS);
   // These hold the Cholesky factor L of I + weight · XᵀX, for the centres X [C, D]. `solve` multiplies by L⁻¹ in place.
   const [lower, diagonal]: [Float32Array[], number[]] = [[], []];
   function solve(values: Float32Array): Float32Array {
@@ -138,8 +143,8 @@ async function whitened(
   return result;
 }
 
-/** Returns the upper quartile of the similarities to the nearest neighbour. The lower ones may be those of strangers. */
-function typicalMatch({ similarities }: Graph): number {
+/** Returns the upper quartile of the similarities to the nearest neighbour. The lower ones may be those of negatives. */
+function typicalPositive({ similarities }: Graph): number {
   return quantile(
     similarities.map(([nearest = 0]) => nearest),
     0.75,
@@ -150,7 +155,7 @@ function similaritiesOf(pairs: readonly Pair[], vectors: readonly Float32Array[]
   return pairs.map(([a, b]) => dot(vectors[a] as Float32Array, vectors[b] as Float32Array));
 }
 
-function between(from: number, to: number, fraction: number): number {
+function lerp(from: number, to: number, fraction: number): number {
   return from + fraction * (to - from);
 }
 

@@ -24,10 +24,9 @@ type Size = Pick<Pixels, 'height' | 'width'>;
 export function fitPixels(image: Pixels, shape: Omit<Pixels, 'values'>, options: FitOptions): Pixels {
   const { height, width, channels } = shape;
   const { cropFraction } = options;
-  // Without a crop fraction, an odd number of excess pixels is split as libvips does, which trained models rely on.
   const fitted =
     cropFraction === undefined
-      ? cropWithOffset(resize(image, shape, options), height, width, (excess) => Math.round(excess / 2))
+      ? cropWithOffset(resize(image, shape, options), height, width, sharpCropOffset)
       : centerCrop(resize(image, sizeBeforeCrop(shape, cropFraction), options), shape);
   return { height, width, channels, values: toChannels(fitted, channels) };
 }
@@ -42,7 +41,12 @@ export function centerCrop(image: Pixels, { height, width }: Size): Pixels {
   return cropWithOffset(image, height, width, (excess) => roundHalfEven(excess / 2));
 }
 
-/** With `cover` and a PIL kernel, the longer side is left for the caller to crop. */
+/** An odd excess loses its extra pixel at the top or left, as in sharp's CalculateCrop. Trained models rely on this. */
+function sharpCropOffset(excess: number): number {
+  return Math.floor((excess + 1) / 2);
+}
+
+/** A libvips kernel returns exactly this size. A PIL kernel with `cover` may leave a longer side, which the caller crops. */
 function resize(image: Pixels, { height, width }: Size, { fit, kernel }: FitOptions): Pixels {
   if (image.height === height && image.width === width) return image;
   if (kernel === 'linear' || kernel === 'cubic' || kernel === 'lanczos3') {
@@ -51,13 +55,11 @@ function resize(image: Pixels, { height, width }: Size, { fit, kernel }: FitOpti
       return vipsResize(image, Math.min(shrinkX, image.width), Math.min(shrinkY, image.height), kernel);
     // The smaller factor covers the target, and no side shrinks below one pixel.
     const shrink = Math.min(shrinkX, shrinkY, image.width, image.height);
-    // sharp rounds half a pixel up (src/common.cc, CalculateCrop).
-    const offsetOf = (excess: number): number => Math.floor((excess + 1) / 2);
     const corner = {
-      top: offsetOf(shrunkSide(image.height, shrink) - height),
-      left: offsetOf(shrunkSide(image.width, shrink) - width),
+      top: sharpCropOffset(shrunkSide(image.height, shrink) - height),
+      left: sharpCropOffset(shrunkSide(image.width, shrink) - width),
     };
-    return cropWithOffset(vipsResize(image, shrink, shrink, kernel, corner), height, width, offsetOf);
+    return cropWithOffset(vipsResize(image, shrink, shrink, kernel, corner), height, width, sharpCropOffset);
   }
   const filter = kernel.slice('pil-'.length) as ResampleFilter;
   const size = pilResizedSize(image, { height, width }, fit);

@@ -26,8 +26,9 @@ export function gradientMatrices(shapes: readonly (readonly number[])[]): Gradie
 
 /**
  * Predicts the collective ops of the profile's step with PowerSGD, which approximates a gradient matrix by two factors
- * P and Q of the given `rank`. The gradient buckets lose their matrices, and two all-reduces follow the backward pass:
- * P, and then Q together with P. An `urgent` op blocks the computation. The time to compress is not modelled.
+ * P and Q of the given `rank`. The uncompressed gradients are modelled as one bucket after the backward pass. Two
+ * all-reduces follow for the factors. Unlike in PyTorch, the second also averages P, so that all ranks keep equal bits.
+ * An `urgent` op blocks the computation. The time to compress is not modelled.
  */
 export function compressedExchanges(profile: StepProfile, rank: number): readonly Exchange[] {
   const { exchanges, matrices = [], computeSeconds: readySeconds } = profile;
@@ -38,12 +39,12 @@ export function compressedExchanges(profile: StepProfile, rank: number): readonl
     compressed.reduce((sum, each) => sum + 4 * each.count * values(each), 0);
   const isBucket = ({ name }: Exchange): boolean => name.startsWith('bucket');
   const bucketBytes = exchanges.filter(isBucket).reduce((sum, { bytes }) => sum + bytes, 0);
-  const restBytes = Math.max(0, bucketBytes - bytesOf(({ rows, columns }) => rows * columns));
-  const last = { kind: 'allReduce', lane: 'bulk', readySeconds } as const;
+  const uncompressedBytes = Math.max(0, bucketBytes - bytesOf(({ rows, columns }) => rows * columns));
+  const afterBackward = { kind: 'allReduce', lane: 'bulk', readySeconds } as const;
   return [
     ...exchanges.filter((each) => !isBucket(each)),
-    { ...last, name: 'bucket0', bytes: restBytes },
-    { ...last, name: 'powersgd/p', lane: 'urgent', bytes: bytesOf(({ columns }) => rank * columns) },
-    { ...last, name: 'powersgd/q', bytes: bytesOf(({ rows, columns }) => rank * (rows + columns)) },
+    { ...afterBackward, name: 'bucket0', bytes: uncompressedBytes },
+    { ...afterBackward, name: 'powersgd/p', lane: 'urgent', bytes: bytesOf(({ columns }) => rank * columns) },
+    { ...afterBackward, name: 'powersgd/q', bytes: bytesOf(({ rows, columns }) => rank * (rows + columns)) },
   ];
 }

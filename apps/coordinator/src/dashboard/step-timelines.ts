@@ -60,7 +60,7 @@ export function stepTimelines(dependencies: StepTimelinesDependencies): StepTime
       requestTraces();
     },
     receive(rank, trace) {
-      // A worker outside the process group has rank −1.
+      // The rank is −1 if the latest generation did not include the sender.
       if (rank < 0) return;
       // A requested trace has all of its worker's clock readings. With `--trace`, each has only the new ones.
       const before = isTraced ? (readings.get(rank) ?? []) : [];

@@ -1,7 +1,7 @@
 import { isInGeneration, type Loss, type MembershipState, type MemberState } from './state.ts';
 import { pingIntervalMs } from './timeouts.ts';
 
-/** Connections that are cut together close within this time of each other, which is just over a heartbeat's interval. */
+/** Returns the time within which one outage ends all connections. It is just over a heartbeat's interval. */
 export function allCutMs(settings: Pick<MembershipState['settings'], 'pingIntervalMs'>): number {
   return (settings.pingIntervalMs ?? pingIntervalMs(1)) + 50;
 }
@@ -24,18 +24,19 @@ export function lossOfDisconnected(
   nowMs: number,
 ): Loss | null {
   const { silenceMs, buildingSilenceMs, coordinatorWaitMs } = settings;
-  const { connectionMs, rank, waitingReport } = member;
+  const { connectionMs: disconnectedAtMs, rank, waitingReport } = member;
   // A worker without current weights cannot continue in place of one that has them.
   const canReplaceMember = (other: MemberState): boolean => hasCurrentWeights(other) || !hasCurrentWeights(member);
   const connected = members.filter((other) => !other.isDisconnected && canReplaceMember(other));
   // `connectionMs` is when a worker connected or, if it is disconnected, when its connection ended.
   const firstConnectedMs = Math.min(...connected.map((other) => other.connectionMs));
-  const hasOtherStayed = firstConnectedMs < connectionMs;
-  if (hasOtherStayed) return nowMs - connectionMs >= allCutMs(settings) ? CUT_OFF : null;
-  // All were cut off. This worker gets `silenceMs` after the first has returned, and until then as long as it retries.
-  const isAlone = connected.length === 0;
-  const awayMs = nowMs - (isAlone ? connectionMs : firstConnectedMs);
-  const patienceMs = isAlone ? Math.max(silenceMs, coordinatorWaitMs) : silenceMs;
+  const hasOtherStayed = firstConnectedMs < disconnectedAtMs;
+  // The short wait shows whether the other connections are about to end too.
+  if (hasOtherStayed) return nowMs - disconnectedAtMs >= allCutMs(settings) ? CUT_OFF : null;
+  // All were cut off. While none is back, wait as long as workers retry. Once one is back, the rest get `silenceMs`.
+  const noneHasReturned = connected.length === 0;
+  const awayMs = nowMs - (noneHasReturned ? disconnectedAtMs : firstConnectedMs);
+  const patienceMs = noneHasReturned ? Math.max(silenceMs, coordinatorWaitMs) : silenceMs;
   // A worker that has no rank and has not reported its state is still compiling, during which it cannot reconnect.
   const isCompiling = rank < 0 && waitingReport === null;
   if (awayMs <= (isCompiling ? buildingSilenceMs : patienceMs)) return null;

@@ -20,20 +20,23 @@ type Standstill = Extract<MembershipEvent, { kind: 'standstill' }>;
 /**
  * Handles a permanent hang (standstill) of the generation, the current process group. Workers that are stuck are
  * dropped, and if none with weights remains, training restarts from the last checkpoint. If none is stuck, a message was
- * lost, so the group is formed again and repeats the step. `late` is the stuck rank, `all`, or null for a lost message.
+ * lost, so the group is formed again and repeats the step.
+ * `stuckRanks` is the stuck rank, `all`, or null for a lost message.
  */
 export function onStandstill(state: MembershipState, event: Standstill): Decision {
-  const { generation, late, reason, nowMs } = event;
-  if (generation !== state.generation || (!isTraining(state) && late !== 'all')) return { state, effects: [] };
-  const stuck = state.members.filter((member) => isStuck(state, member, late));
-  if (late !== null && stuck.length === 0) return { state, effects: [] };
-  const { step, standstill: last, lastCheckpoint, settings } = state;
-  // A hang repeats the last one if the run has got no further, or has saved nothing since that one rolled it back.
-  const isRepeat = last !== null && (step <= last.step || last.checkpoint === lastCheckpoint);
-  const times = isRepeat ? last.times + 1 : 1;
+  const { generation, late: stuckRanks, reason, nowMs } = event;
+  // Outside training, only a hang of all workers counts.
+  if (generation !== state.generation || (!isTraining(state) && stuckRanks !== 'all')) return { state, effects: [] };
+  const stuck = state.members.filter((member) => isStuck(state, member, stuckRanks));
+  if (stuckRanks !== null && stuck.length === 0) return { state, effects: [] };
+  const { step, standstill: previousHang, lastCheckpoint, settings } = state;
+  // A hang is a repeat if the run has got no further than at the previous one, or would roll back to the same checkpoint.
+  // `previousHang.checkpoint` is set only if that hang lost the weights.
+  const isRepeat = previousHang !== null && (step <= previousHang.step || previousHang.checkpoint === lastCheckpoint);
+  const times = isRepeat ? previousHang.times + 1 : 1;
   if (times >= MAX_ATTEMPTS) {
     const what =
-      step === last?.step
+      step === previousHang?.step
         ? `step ${step} has hung ${times} times`
         : `the run has hung ${times} times without lasting progress`;
     return fail(state, { code: 'CIRCLET_COORDINATOR_STANDSTILL', message: `${what}: ${reason}` });
@@ -44,32 +47,37 @@ export function onStandstill(state: MembershipState, event: Standstill): Decisio
     ? stuck.length === 0
     : state.members.some((member) => !dropped.has(member) && hasCurrentWeights(member));
   const standstill = {
-    step: Math.max(step, last?.step ?? 0),
+    step: Math.max(step, previousHang?.step ?? 0),
     times,
     ...(!keepsWeights && { checkpoint: lastCheckpoint }),
   };
   const counted = { ...state, standstill };
-  return late === null ? abandon(counted, nowMs, reason) : drop(counted, stuck, event);
+  return stuckRanks === null ? abandon(counted, nowMs, reason) : drop(counted, stuck, event);
 }
 
-function isStuck(state: MembershipState, member: MemberState, late: Standstill['late']): boolean {
-  if (late !== 'all') return isInGeneration(member) && member.rank === late && !member.isDisconnected;
+function isStuck(state: MembershipState, member: MemberState, stuckRanks: Standstill['late']): boolean {
+  if (stuckRanks !== 'all') return isInGeneration(member) && member.rank === stuckRanks && !member.isDisconnected;
   // Between generations, the workers that are still starting count too.
   return state.phase === 'forming' ? member.waitingReport === null && member.finished === null : isInGeneration(member);
 }
 
 /** Drops workers, and replaces local processes at once. Otherwise they would rejoin with the thread or decoder that is stuck. */
-function drop(state: MembershipState, stuck: readonly MemberState[], { late, reason, nowMs }: Standstill): Decision {
+function drop(
+  state: MembershipState,
+  stuck: readonly MemberState[],
+  { late: stuckRanks, reason, nowMs }: Standstill,
+): Decision {
   const loss = {
     code: 'CIRCLET_COORDINATOR_WORKER_LOST',
     how: `was dropped: ${reason}`,
     isGone: false,
-    isShared: late === 'all',
+    isShared: stuckRanks === 'all',
   };
   let decision: Decision = { state, effects: [] };
   for (const member of stuck) decision = andThen(decision, (next) => lose(next, member, nowMs, loss));
   const slots = new Set(stuck.map(({ join }) => join.slot));
   return andThen(decision, (next) => {
+    // `lose` has scheduled the restarts of local workers. This makes them due at once.
     const restarts = next.restarts.map((each) => (slots.has(each.slot) ? { ...each, atMs: nowMs } : each));
     return restart({ ...next, restarts }, nowMs);
   });

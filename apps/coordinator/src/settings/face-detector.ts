@@ -34,8 +34,11 @@ function faceKeysOf({ faces, detector }: FaceFlags): FaceKeys {
 }
 
 /**
- * Returns the face detector, or null if faces are not aligned. A file that is named without a hash wins. Next comes
- * the first detector of the `origins` that has the recipe's hash (if any), then the named file, then YuNet from the Hub.
+ * Returns the face detector, or null if faces are not aligned. It takes the first of these that applies:
+ * 1. `--detector`, or a recipe's `detector` that has no `detectorSha256`.
+ * 2. A copy that is stored with one of the `origins`. It must match `detectorSha256` if that is set.
+ * 3. The recipe's `detector`.
+ * 4. YuNet from the Hub.
  *
  * @param origins - The paths of the models, recipes and data sets that the command starts from. A detector in one of
  * them turns alignment on, unless `faces` is false.
@@ -50,8 +53,8 @@ export async function chooseDetector(
 ): Promise<ChosenDetector | null> {
   const { faces, detector, detectorSha256 } = { ...keys, ...faceKeysOf(flags) };
   if (faces === false) return null;
-  // A detector that is named without a hash replaces the stored ones.
-  const searched = detector === undefined || detectorSha256 != null ? origins : [];
+  const overridesStored = detector !== undefined && detectorSha256 == null;
+  const searched = overridesStored ? [] : origins;
   const stored = (await Promise.all(searched.map((origin) => storedDetector(origin, log)))).filter(
     (path) => path !== null,
   );
@@ -66,6 +69,7 @@ export async function chooseDetector(
     return { ...file, source };
   };
   for (const path of stored) {
+    // The stored copy is read, but the recipe keeps naming the original.
     const file = read(path, detector ?? resolve(path));
     if (detectorSha256 != null && file.sha256 !== detectorSha256) continue;
     if (faces === undefined) log('note', `Faces are found and aligned, as for ${dirname(path)}.`);

@@ -142,7 +142,7 @@ function stateLabelOf(member: MemberState, state: MembershipState): MemberStateL
   if (finished !== null) return 'finished';
   if (isLeaving) return 'leaving';
   if (waitingReport !== null) return 'waiting';
-  // A worker outside a generation has a negative rank.
+  // A new worker has rank −1 until a generation includes it.
   if (rank < 0 && !hasTrained) return 'building';
   return isTraining(state) ? 'training' : 'preparing';
 }

@@ -33,7 +33,7 @@ const binaryKernel =
   ({ value }) =>
     binary(kind, value('a'), value('b'));
 
-/** Compares the inputs named `first` and `second`. Passing ZERO, ONE negates the mask: a ≥ b is not b > a. */
+/** Compares the inputs named `first` and `second`. Passing ZERO, ONE negates the mask: a ≥ b is !(b > a). */
 const comparing =
   (comparison: Comparison, first: string, second: string, ifTrue = ONE, ifFalse = ZERO): Kernel =>
   ({ value }) =>
