@@ -103,10 +103,14 @@ export function enroller(store: Store, model: IndexModel, identifier: Identifier
       results.push({ position: positionByKey.get(key) as number, isNew, box, warnings });
     }
     const ids = await store.add(model, added);
+    // `update` with a label clears an item's former labels, so an item that the user has corrected goes through `relabel`.
+    const corrected = new Set(
+      neighbours.flat().flatMap(({ id, formerLabels }) => (formerLabels === undefined ? [] : id)),
+    );
     for (const { label, ...change } of relabelled.values()) {
-      await store.update([change]);
-      // Unlike `update`, this keeps the item's former labels.
-      await store.relabel([change.id], label, /* mustBeNew */ false);
+      const isCorrected = corrected.has(change.id);
+      await store.update([isCorrected ? change : { ...change, label }]);
+      if (isCorrected) await store.relabel([change.id], label, /* mustBeNew */ false);
     }
     const conflicts = await conflictsAmong(added, ids).catch((error: unknown) => {
       if (!(error instanceof IndexError)) throw error;
