@@ -157,8 +157,7 @@ export function checkedRate(value: unknown): number {
 }
 
 function invalid(expected: string, value: unknown): IndexError {
-  const isObject = typeof value === 'object' && value !== null;
-  const plain = isObject ? Object.prototype.toString.call(value) : String(value);
+  const plain = typeof value === 'object' && value !== null ? Object.prototype.toString.call(value) : String(value);
   const text = typeof value === 'string' ? `'${plain}'` : plain;
   return new IndexInputError(`Expected ${expected}, got ${readable(text, 60)}.`);
 }
