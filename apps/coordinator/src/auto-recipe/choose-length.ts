@@ -168,7 +168,7 @@ function divideTime(
       // So few epochs do not overfit, and a small validation split would only pick an earlier step by chance.
       bestCheckpoint: mode !== 'quick' || steps >= MIN_AUGMENTED_EPOCHS * stepsPerEpoch,
       // A length that the user has set is kept.
-      earlyStop: isLengthFixed || validateEvery === 0 ? null : { patience: Math.ceil(numValidations(steps) / 2) },
+      earlyStop: isLengthFixed || validateEvery === 0 ? null : { patience: usualValidations(steps) / 2 },
       ...(Object.keys(maxImages).length > 0 && { maxImages }),
     },
     seconds: overhead + secondsFor(stepsRun),
