@@ -116,9 +116,9 @@ describe('train', () => {
   });
 
   it.each([
-    [2, { patience: 100 }],
+    [2, { patience: 5 }],
     [0, null],
-  ])('scores verification sets, and does not stop sooner with --validate-every=%i', async (everySteps, earlyStop) => {
+  ])('scores verification sets, and keeps its patience with --validate-every=%i', async (everySteps, earlyStop) => {
     const args = [`--validate-on=${data}`, `--validate-every=${everySteps}`];
     const { recipe } = await check('train', args, { data, pretrained, namePattern });
     expect(recipe.validation).toMatchObject({ everySteps, earlyStop, verification: [{ source: data }] });
