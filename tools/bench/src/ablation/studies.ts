@@ -20,24 +20,15 @@ const SECOND_SETTINGS: Readonly<Record<string, Overrides>> = {
   'circle-random-head': MILDER_CIRCLE,
   softmax: { 'losses.0.labelSmoothing': 0.3 },
   'am-softmax': { 'losses.0.scale': 30 },
-  'softmax-and-circle': { 'losses.1.weight': 1 },
-  shipped: { 'losses.0.labelSmoothing': 0.2 },
+  shipped: { 'losses.1.weight': 1 },
 };
 
 export const STUDIES: Readonly<Record<string, Study>> = {
   // The scales and margins are those of the paper's Table 4.
   losses: {
     recipe: 'market-r18',
-    shared: {
-      // The tuning starts from this rate, with reid-strong-baseline's pooling.
-      'optimizer.learningRate': 5e-4,
-      'model.pooling': 'average',
-      // Images of half the height and width allow three times as many epochs.
-      epochs: 5,
-      'model.inputShape': [64, 32, 3],
-      'data.augmentation.cropPadding': 2,
-      'batch.shardSize': 60,
-    },
+    // Images of half the height and width allow three times as many epochs.
+    shared: { epochs: 5, 'model.inputShape': [64, 32, 3], 'data.augmentation.cropPadding': 2, 'batch.shardSize': 60 },
     trials: (variant) => ({
       'second-setting': SECOND_SETTINGS[variant] as Overrides,
       'double-rate': { 'optimizer.learningRate': 1e-3 },
@@ -48,12 +39,6 @@ export const STUDIES: Readonly<Record<string, Study>> = {
       'circle-random-head': { losses: [CIRCLE], 'head.init': 'random' },
       softmax: { losses: [{ kind: 'softmax', labelSmoothing: 0.1 }], 'head.init': 'mean-embeddings' },
       'am-softmax': { losses: [{ kind: 'am-softmax', scale: 64, margin: 0.35 }], 'head.init': 'mean-embeddings' },
-      'softmax-and-circle': {
-        losses: [
-          { kind: 'softmax', labelSmoothing: 0.1 },
-          { kind: 'pair-circle', gamma: 32, margin: 0.25, weight: 0.25 },
-        ],
-      },
       shipped: {},
     },
   },
