@@ -22,7 +22,8 @@ const mayImport = {
   prediction: [],
   checkpoint: [],
   storage: [],
-  embedder: ['pixels'],
+  'api-page': [],
+  embedder: ['pixels', 'api-page'],
   data: ['storage', 'pixels'],
   index: ['data'],
   ledger: ['protocol', 'recipe'],
@@ -34,7 +35,7 @@ const mayImport = {
   weights: ['checkpoint', 'backbone', 'onnx', 'data'],
   inference: [
     'dashboard',
-    'embedder',
+    'api-page',
     'checkpoint',
     'storage',
     'security',
@@ -119,8 +120,8 @@ export default tseslint.config(
     extends: [...tseslint.configs.recommendedTypeCheckedOnly],
     languageOptions: {
       parserOptions: {
-        // One program for all Node code, so that shared types are worked out once. The two browser packages have the DOM's types.
-        project: ['./tsconfig.lint.json', './packages/{dashboard,embedder}/tsconfig.spec.json'],
+        // One program for all Node code, so that shared types are worked out once. The browser packages have the DOM's types.
+        project: ['./tsconfig.lint.json', './packages/{api-page,dashboard,embedder}/tsconfig.spec.json'],
         tsconfigRootDir: import.meta.dirname,
       },
     },

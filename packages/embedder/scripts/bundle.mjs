@@ -1,13 +1,14 @@
-// Puts the parts of two pages into dist/page: the one that compares two images, and the one of `circlet api`.
+// Puts the parts of the page that compares two images into dist/page.
 import { cpSync, mkdirSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { baseStyleFile } from '@circlet/api-page';
 import { build } from 'esbuild';
 
 const here = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
 const out = here('dist/page');
 mkdirSync(out, { recursive: true });
 await build({
-  entryPoints: { page: here('src/browser/main.ts'), recognise: here('src/browser/recognise/main.ts') },
+  entryPoints: { page: here('src/browser/main.ts') },
   outdir: out,
   bundle: true,
   format: 'iife',
@@ -18,3 +19,4 @@ await build({
   logLevel: 'warning',
 });
 cpSync(here('static'), out, { recursive: true });
+cpSync(baseStyleFile, `${out}/page.css`);

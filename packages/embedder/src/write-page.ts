@@ -1,10 +1,13 @@
-import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { pageHead } from '@circlet/api-page';
 import { escapeHtml } from '@circlet/common/format';
 import type { io } from '@tensorflow/tfjs-core';
 import { PageNotBuiltError, PageWriteError } from './errors.ts';
+
+// Released programs import this function from here.
+export { recognitionPage } from '@circlet/api-page';
 
 /** Weights are inlined in chunks, because browsers limit a string's length. A multiple of 3 needs no base64 padding. */
 const WEIGHT_CHUNK_BYTES = 3 * 2 ** 20;
@@ -55,7 +58,7 @@ async function write(path: string, { folder, name, colours, parts }: Required<Pa
   const weightSpecs = weightsManifest.flatMap(({ weights }) => weights);
   const file = await open(path, 'w');
   try {
-    await file.write(head(`Compare two images: ${name}`, style, program));
+    await file.write(pageHead(`Compare two images: ${name}`, style, program));
     await file.write(body);
     const json = JSON.stringify({ modelTopology, signature, userDefinedMetadata, weightSpecs });
     await file.write(dataElement('id="model" type="application/json"', json));
@@ -75,50 +78,7 @@ async function write(path: string, { folder, name, colours, parts }: Required<Pa
 
 const BUILT_PAGE_FOLDER = new URL('../dist/page/', import.meta.url);
 
-/**
- * Returns the page of `circlet api`, which identifies and enrols photos. It may call only the server that it came from.
- * @throws PageNotBuiltError
- */
-export function recognitionPage(colours: string): string {
-  mustHavePage();
-  const read = (fileName: string): string => readFileSync(new URL(fileName, BUILT_PAGE_FOLDER), 'utf8');
-  const [program, style] = [read('recognise.js'), [colours, read('page.css'), read('recognise.css')].join('\n')];
-  const start = head('Circlet: identify and enrol', style, program, ["connect-src 'self'"]);
-  return `${start}${read('recognise.html')}<script>${program}</script>\n</body>\n</html>\n`;
-}
-
-/** Returns the start of a page. Its content security policy allows only this script and style, and `permissions`. */
-function head(title: string, style: string, program: string, permissions: readonly string[] = []): string {
-  const policy = [
-    "default-src 'none'",
-    `script-src ${hashOf(program)}`,
-    `style-src ${hashOf(style)}`,
-    'img-src blob: data:',
-    "base-uri 'none'",
-    "form-action 'none'",
-    ...permissions,
-  ].join('; ');
-  return `<!doctype html>
-<html lang="en">
-<head>
-<meta charset="utf-8">
-<meta http-equiv="Content-Security-Policy" content="${policy}">
-<meta name="viewport" content="width=device-width, initial-scale=1">
-<meta name="color-scheme" content="light dark">
-<meta name="referrer" content="no-referrer">
-<title>${escapeHtml(title)}</title>
-<link rel="icon" href="data:,">
-<style>${style}</style>
-</head>
-<body>
-`;
-}
-
 /** Returns a script element that holds data. Escaping `<` keeps the text from closing the element. */
 function dataElement(attributes: string, text: string): string {
   return `<script ${attributes}>${text.replaceAll('<', '\\u003c')}</script>\n`;
-}
-
-function hashOf(text: string): string {
-  return `'sha256-${createHash('sha256').update(text).digest('base64')}'`;
 }

@@ -30,13 +30,13 @@ export {
   type PageRoutes,
   type ResourceRoute,
   servePage,
-  textPage,
-} from './http/server.ts';
+} from './http/guard.ts';
 export { type AllowedOrigins, allowedOrigins } from './http/origins.ts';
 export { type PageAction } from './http/actions.ts';
 export { type PageAccess, pageAccess, type PageFlags, pageWarning, readOnlyToken } from './http/access.ts';
 export { type PrivateFile, readPrivateFile, writePrivateFile } from './private-file.ts';
-export { registryPage, registryText } from './http/metrics.ts';
+// Released programs import these handlers from here.
+export { registryPage, textPage } from '@circlet/common/http';
 export {
   countStrangers,
   type OnStranger,

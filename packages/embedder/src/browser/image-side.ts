@@ -2,9 +2,9 @@ import type { Pixels } from '@circlet/pixels';
 import { EmbedderImageError } from '../errors.ts';
 import { type EmbedderImage, imagePixels } from '../image-pixels.ts';
 import { type ShownPixels, shownPixels } from '../shown-pixels.ts';
-import { camera } from './camera.ts';
+import { camera } from '@circlet/api-page/camera';
 import { type Crop, cropPixels, centerCrop, NO_CROP } from './crop.ts';
-import { element } from './element.ts';
+import { element } from '@circlet/api-page/element';
 
 export interface ImageSideOptions {
   /** The width of the network's input divided by its height. */

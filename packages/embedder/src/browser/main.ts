@@ -4,7 +4,7 @@ import '@tensorflow/tfjs-backend-webgl';
 import { env, type io, setBackend } from '@tensorflow/tfjs-core';
 import { loadEmbedder } from '../load-embedder.ts';
 import { similarity } from '../similarity.ts';
-import { element } from './element.ts';
+import { element } from '@circlet/api-page/element';
 import { imageSide } from './image-side.ts';
 
 const status = element('status', HTMLParagraphElement);

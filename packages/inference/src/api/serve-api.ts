@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { STOP_SIGNALS } from '@circlet/common';
 import { colourFile } from '@circlet/dashboard';
 import { DecoderStartError } from '@circlet/data';
-import { recognitionPage } from '@circlet/embedder/page';
+import { recognitionPage } from '@circlet/api-page';
 import { allowedOrigins, isLoopback, pageAccess, readOnlyToken } from '@circlet/security';
 import { collectDefaultMetrics } from 'prom-client';
 import type { EmbedDependencies } from '../embed/embed.ts';

@@ -47,7 +47,7 @@ function isAllowed({ readers, writers }: AllowedOrigins, origin: string | undefi
 }
 
 /** Lets an allowed origin's page read the response, even if that is an error. */
-export function shareResponse(origins: AllowedOrigins, { headers }: IncomingMessage, response: ServerResponse): void {
+export function addCorsHeaders(origins: AllowedOrigins, { headers }: IncomingMessage, response: ServerResponse): void {
   if (!isAllowed(origins, headers.origin, false)) return;
   response.setHeader('access-control-allow-origin', headers.origin as string);
   response.setHeader('access-control-expose-headers', 'retry-after');

@@ -23,7 +23,8 @@ export const httpParser: FuzzedParser = {
   name: 'http',
   reads: 'HTTP requests to a run’s pages, and their buttons',
   sources: [
-    ...['server', 'actions', 'bearer-token'].map((file) => `/packages/security/dist/http/${file}.js`),
+    '/packages/common/dist/http/server.js',
+    ...['guard', 'actions', 'bearer-token'].map((file) => `/packages/security/dist/http/${file}.js`),
     '/apps/coordinator/dist/dashboard/actions.js',
   ],
   inputs: 5_000,

@@ -1,5 +1,5 @@
 // Builds and changes the page's elements. Labels are only ever set as text.
-import { element } from '../element.ts';
+import { element } from './element.ts';
 
 export type Child = Node | string;
 

@@ -1,6 +1,6 @@
 // This is the page of `circlet api`. It connects to the server, takes photos, and shows the view that the URL's fragment names.
-import { camera } from '../camera.ts';
-import { element } from '../element.ts';
+import { camera } from './camera.ts';
+import { element } from './element.ts';
 import { groupsView, labelsView, labelView, note, suspectsView } from './collection.ts';
 import { attempt, byId, type Child, counted, fill, onUse, show } from './dom.ts';
 import { enrol, refreshAnswer, usePhoto } from './identify.ts';

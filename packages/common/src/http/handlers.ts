@@ -1,5 +1,19 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { type PageHandler, textPage } from './server.ts';
+import { BASE_HEADERS, type RequestHandler } from './server.ts';
+
+/** Returns a handler that computes its text for each request. */
+export function textPage(contentType: string, text: () => Promise<string>): RequestHandler {
+  return ({ method }, response) => {
+    text().then(
+      (body) => {
+        response.writeHead(200, { ...BASE_HEADERS, 'content-type': contentType });
+        response.end(method === 'HEAD' ? undefined : body);
+      },
+      // The error is not sent, because it may reveal this host's paths and addresses.
+      () => response.writeHead(500, BASE_HEADERS).end('this page is unavailable at the moment\n'),
+    );
+  };
+}
 
 /** The part of prom-client's `Registry` that is used here. */
 export interface MetricsRegistry {
@@ -15,7 +29,7 @@ const METRICS_PER_TURN = 8;
 const MISNAMED = /^nodejs_active_(?:handles|requests|resources)_total$/;
 
 /** Serves all metrics to Prometheus. */
-export function registryPage(registry: MetricsRegistry): PageHandler {
+export function registryPage(registry: MetricsRegistry): RequestHandler {
   return textPage(registry.contentType, () => registryText(registry));
 }
 
