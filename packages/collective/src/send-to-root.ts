@@ -40,14 +40,17 @@ export async function sendToRoot(context: RingContext, buffer: Uint8Array, sourc
   await Promise.all([requestSender?.drained(), dataSender?.drained()]);
 }
 
-/** Returns the ranks from `source` to rank 0. Each passes on to its closest peer below it, which may share its host. */
+/**
+ * Returns the ranks from `source` to rank 0. Each passes on to its closest lower peer, which may share its host. With
+ * 8 ranks, peers differ in one bit, and the route from 7 is 7, 6, 4, 0.
+ */
 function routeToRoot(source: number, size: number): number[] {
   const route = [source];
   for (let rank = source; rank !== 0;) {
-    const { sendAllTo, receiveAllFrom, exchanges } = halvingDoublingSchedule(rank, size, 0);
+    const { sendAllTo, receiveAllFrom, exchanges } = halvingDoublingSchedule(rank, size, /* length */ 0);
     const lowerPeers = exchanges.map(({ peer }) => peer).filter((peer) => peer < rank);
-    // If the size is not a power of two, ranks 0, 2, … are extra: each has only the next rank as a peer (`sendAllTo`).
-    // Rank 1 then has no lower peer among its exchanges, and reaches rank 0 as its extra rank (`receiveAllFrom`).
+    // If the size is not a power of two, the first ranks form pairs, whose even rank is connected only to the odd one.
+    // With 6 ranks, 2 sends to its partner 3 (`sendAllTo`), 3 to its peer 1, and 1 to its partner 0 (`receiveAllFrom`).
     rank = sendAllTo ?? lowerPeers[0] ?? (receiveAllFrom as number);
     route.push(rank);
   }

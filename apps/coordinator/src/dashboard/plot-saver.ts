@@ -14,7 +14,7 @@ export interface PlotSaver {
 
 export interface PlotSaverOptions {
   readonly folder: string;
-  /** Returns the current plots. A field is a new object whenever it has changed. */
+  /** Returns the histograms (`densities`) and the gallery (`retrievals`). Each is a new object after a change. */
   readonly pictures: () => DashboardPlots;
   readonly nowMs: () => number;
   readonly warn: (text: string) => void;
@@ -46,11 +46,11 @@ export function plotSaver({ folder, pictures, nowMs, warn }: PlotSaverOptions): 
     }
   };
   const save = (): Promise<void> => {
-    const now = pictures();
-    if (now.densities !== saved.densities || now.retrievals !== saved.retrievals) {
-      saved = now;
+    const plots = pictures();
+    if (plots.densities !== saved.densities || plots.retrievals !== saved.retrievals) {
+      saved = plots;
       savedMs = nowMs();
-      written = written.then(() => write(formatPlots(now)));
+      written = written.then(() => write(formatPlots(plots)));
     }
     return written;
   };

@@ -55,10 +55,7 @@ export function workerList(nowMs: () => number): WorkerList {
         const row = rowOf(member, before, false);
         heartbeats.delete(member.id);
         devices.delete(member.id);
-        // A worker that was asked to leave is not lost. That includes a change of the recipe (training config) or of
-        // the memory plan (accumulation and activation checkpointing), after which all workers join again.
-        if (member.isLeaving || after.phase === 'ended' || after.settings.recipe !== before.settings.recipe) continue;
-        if (after.settings.memoryPlans?.[0] !== before.settings.memoryPlans?.[0]) continue;
+        if (member.isLeaving || after.phase === 'ended' || mustAllRejoin(before, after)) continue;
         lost = [...lost, { row: { ...row, state: 'lost' as const }, atMs: nowMs() }].slice(-MAX_LOST);
       }
     },
@@ -74,6 +71,11 @@ export function workerList(nowMs: () => number): WorkerList {
       );
     },
   };
+}
+
+/** All workers leave and join again when the recipe changes, or the memory plan in use, which is the list's first. */
+function mustAllRejoin({ settings: before }: MembershipState, { settings: after }: MembershipState): boolean {
+  return after.recipe !== before.recipe || after.memoryPlans?.[0] !== before.memoryPlans?.[0];
 }
 
 function stateOf(member: MemberState, { phase }: MembershipState): WorkerState {

@@ -1,3 +1,5 @@
+// The coordinator's two servers and their keys. They open before the job exists, so their callbacks look it up with
+// `jobOf`. They report unauthorized peers to `onStranger`.
 import { reportIntervalMs } from '@circlet/protocol';
 import { registryPage } from '@circlet/security';
 import { actionRoutes } from '../dashboard/actions.ts';
@@ -16,8 +18,9 @@ import type { Job, JobContext } from './job.ts';
 export function openSecurity(context: JobContext): Promise<JobSecurity> {
   const { options, predecessor, onStranger, warn } = context;
   const { mode, tokenMs } = options.access;
+  const inheritedKeys = predecessor?.kept;
   return jobSecurity({
-    ...{ mode, tokenMs, nowMs: Date.now, onStranger, ...predecessor?.kept },
+    ...{ mode, tokenMs, nowMs: Date.now, onStranger, ...inheritedKeys },
     onMint(keys, minted) {
       try {
         writeKeys(jobOf(context).directory.path, { keys, minted });
@@ -44,6 +47,7 @@ export function openDashboard(context: JobContext, { token }: PageToken): Return
     ...livePageRoutes(() => context.job?.live ?? null, actions),
     '/metrics': registryPage(metrics.registry),
     '/sd': targetsRoute((origin) => targets.list(context.job?.membership.state.members ?? [], origin)),
+    // This route fetches one worker's metrics over its control connection.
     [RELAY_PATH]: relayRoute(metrics.registry.contentType, async (id) => {
       if (context.job?.membership.state.members.some((member) => member.id === id) !== true) return null;
       context.job.control.send(id, 'metricsWanted', {});
@@ -56,25 +60,21 @@ export function openDashboard(context: JobContext, { token }: PageToken): Return
 }
 
 /**
- * Opens the socket for the workers' messages. `membership` is the state machine that decides which workers train,
- * `onStranger` counts unauthorized peers, and `incarnation` grows each time a new coordinator takes the run over.
+ * Opens the ZeroMQ socket for the workers' messages. A worker whose connection closes is found in three steps:
+ *
+ * 1. ZeroMQ calls `disconnected` without naming the peer, so every worker is sent a heartbeat as a probe.
+ * 2. The failed send calls `unreachable`, which tells `membership`, the state machine that decides which workers train.
+ * 3. A delayed `tick` lets `membership` decide who is lost, once all connections of one network failure have closed.
+ *
  * @throws PortInUseError while another coordinator holds the address
  */
 export function openControl(context: JobContext, { socketOptions }: JobSecurity): Promise<ControlServer> {
   const { options, incarnation, onStranger, timeMs } = context;
   const pingMs = pingIntervalMs(options.membership.maxWorkers);
-  // One network failure closes all its connections within this time. A tick then lets `membership` decide who is lost.
-  const allClosedMs = allCutMs({ pingIntervalMs: pingMs });
+  const tickDelayMs = allCutMs({ pingIntervalMs: pingMs });
   const scheduleTick = throttled(() => {
-    setTimeout(() => jobOf(context).membership.dispatch({ kind: 'tick', nowMs: timeMs() }), allClosedMs).unref();
+    setTimeout(() => jobOf(context).membership.dispatch({ kind: 'tick', nowMs: timeMs() }), tickDelayMs).unref();
   });
-  // A send may still succeed just after the connection has closed, so each round of heartbeats is repeated.
-  const findDisconnected = throttled(() => {
-    sendHeartbeats(jobOf(context));
-    clearTimeout(secondRound);
-    secondRound = setTimeout(() => sendHeartbeats(jobOf(context)), SECOND_ROUND_MS).unref();
-  });
-  let secondRound: NodeJS.Timeout | undefined;
   const handlers: ControlHandlers = {
     message: (...received) => jobOf(context).receive(...received),
     versionMismatch: (error) => jobOf(context).observer.versionMismatch(error),
@@ -83,7 +83,7 @@ export function openControl(context: JobContext, { socketOptions }: JobSecurity)
       jobOf(context).membership.dispatch({ kind: 'disconnected', id, nowMs: timeMs() });
       scheduleTick();
     },
-    disconnected: findDisconnected,
+    disconnected: workerProbe(context),
   };
   return controlServer(options.bind, socketOptions, handlers, incarnation, options.timeouts.heartbeatTimeoutMs, pingMs);
 }
@@ -91,6 +91,16 @@ export function openControl(context: JobContext, { socketOptions }: JobSecurity)
 /** Connections that close together are handled at this interval, since handling each would visit every worker. */
 const THROTTLE_MS = 50;
 const SECOND_ROUND_MS = 300;
+
+/** Returns a function that probes all workers twice, because a send may succeed just after its connection closed. */
+function workerProbe(context: JobContext): () => void {
+  let secondRound: NodeJS.Timeout | undefined;
+  return throttled(() => {
+    sendHeartbeats(jobOf(context));
+    clearTimeout(secondRound);
+    secondRound = setTimeout(() => sendHeartbeats(jobOf(context)), SECOND_ROUND_MS).unref();
+  });
+}
 
 /** Returns a function that calls `run` at once, and once more for all the calls of the next {@link THROTTLE_MS}. */
 function throttled(run: () => void): () => void {

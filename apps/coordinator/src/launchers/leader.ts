@@ -2,17 +2,16 @@ import { UsageError } from '@circlet/common';
 import { isLoopback } from '@circlet/security';
 import { exitCodeOf, NodeFaultError, RendezvousError } from '../errors.ts';
 import type { TaskGroup } from '../job/job-options.ts';
-import { startWorkers } from '../processes/worker-processes.ts';
 import { type Channel, listenForTasks, type TaskMessage } from './channel.ts';
 import type { Leader } from './follower.ts';
-import { type Offer, type Placement, placeWorkers } from './placement.ts';
+import type { Offer } from './placement.ts';
 import { LOOPBACK, type Task } from './task.ts';
+import { type ConnectedTasks, type Follower, taskGroup } from './task-group.ts';
 import type { TaskStop } from './task-stop.ts';
 
 /**
  * The leader's connections to the other tasks of a job, its followers. A task is a process that a launcher such as
- * Slurm started, and the leader is the one that coordinates training. Each task sends an `Offer` of its GPUs and cores,
- * and is assigned a range of slots. A slot is a worker's index, which stays the same across restarts.
+ * Slurm started, and the leader is the one that coordinates training. Each task sends an `Offer` of its GPUs and cores.
  */
 export interface Followers {
   /**
@@ -27,18 +26,6 @@ export interface Followers {
   group(totalWorkers: number | undefined): TaskGroup;
   /** Stops listening, sends a last message to every task and disconnects. */
   close(last: TaskMessage): Promise<void>;
-}
-
-interface Follower {
-  readonly offer: Offer;
-  readonly channel: Channel;
-}
-
-/** Handles the followers' events after their workers have started. */
-interface Listeners {
-  arrived(follower: Follower): void;
-  message(message: TaskMessage): void;
-  lost(follower: Follower): void;
 }
 
 /** An elastic job with its minimum of tasks waits this long for more, like torchrun's `last_call_timeout`. */
@@ -57,157 +44,119 @@ export async function acceptFollowers(
   stop: TaskStop,
   lastCallMs: number = LAST_CALL_MS,
 ): Promise<Followers> {
-  /** The connected followers, by rank. */
-  const present = new Map<number, Follower>();
-  /** The offers of all tasks, with the leader's first. It is empty until `gather` has succeeded. */
-  let offers: Offer[] = [];
-  let listeners: Listeners | null = null;
-  let recheckGathering = (): void => undefined;
-  let isClosed = false;
-  const readFromFollower = async (channel: Channel): Promise<void> => {
-    let follower: Follower | null = null;
-    for await (const message of channel) {
-      if (message.kind === 'stop') stop.request(message.reason);
-      else if (message.kind !== 'offer') listeners?.message(message);
-      // A task that a scheduler has restarted early must not join the job that is ending. It keeps trying, and finds the next one.
-      else if (isClosed || stop.signal.aborted) void channel.close();
-      else {
-        follower = { offer: message.offer, channel };
-        admit(follower);
-      }
-    }
-    // The connection has ended. Its follower is lost, unless it was never admitted or has been replaced.
-    if (follower === null || present.get(follower.offer.rank) !== follower) return;
-    present.delete(follower.offer.rank);
-    if (!isClosed) listeners?.lost(follower);
-  };
-  const admit = (follower: Follower): void => {
-    const { offer, channel } = follower;
-    const problem = problemOf(offer, leaderOffer, [leaderOffer]);
-    // While `offers` is empty, `gather` reports a problem instead, for the whole job.
-    if (problem !== null && offers.length > 0) return void dismiss(channel, problem);
-    const former = present.get(offer.rank);
-    present.set(offer.rank, follower);
-    if (former !== undefined) {
-      void dismiss(
-        former.channel,
-        new NodeFaultError(`Another task with rank ${offer.rank} has started on ${offer.host}.`),
-      );
-    }
-    listeners?.arrived(follower);
-    recheckGathering();
-  };
+  const rendezvous = new Rendezvous(leaderOffer, stop);
   const address = { host: task.host === LOOPBACK ? LOOPBACK : undefined, port: task.port };
-  const stopListening = await listenForTasks(address, secret, (channel) => void readFromFollower(channel));
-  // A node may resolve its own name to 127.0.1.1, so its address is learnt from the connection of another node.
-  const leaderAddress = (): string =>
-    [...present.values()].map(({ channel }) => channel.localHost).find((host) => !isLoopback(host)) ?? LOOPBACK;
+  const stopListening = await listenForTasks(address, secret, (channel) => void rendezvous.serve(channel));
+  const { present } = rendezvous;
   return {
-    gather: (timeoutMs) =>
-      new Promise<Offer[] | null>((resolve, reject) => {
-        const timer = setTimeout(() => reject(missingTasks(task, present, timeoutMs)), timeoutMs).unref();
-        let lastCall: NodeJS.Timeout | undefined;
-        const check = (isLastCallOver = false): void => {
-          if (offers.length > 0) return;
-          const others = [...present.values()].map(({ offer }) => offer).sort((a, b) => a.rank - b.rank);
-          const all = [leaderOffer, ...others];
-          const hasMinTasks = all.length >= (task.minSize ?? task.size);
-          // With the minimum of tasks present, each arrival restarts the wait for more (the last call).
-          clearTimeout(lastCall);
-          const waitMs = Math.min(lastCallMs, timeoutMs / 2);
-          if (hasMinTasks && !isLastCallOver) lastCall = setTimeout(() => check(true), waitMs).unref();
-          // A problem ends the job once all tasks have connected and can get the error. A wrong size ends it at once.
-          const hasWrongSize = others.some(({ size }) => size !== task.size);
-          const isWaitOver = all.length === task.size || (hasMinTasks && isLastCallOver) || hasWrongSize;
-          if (!isWaitOver && !stop.signal.aborted) return;
-          clearTimeout(timer);
-          if (stop.signal.aborted) return resolve(null);
-          const [problem] = all.flatMap((offer) => problemOf(offer, leaderOffer, all) ?? []);
-          if (problem !== undefined) return reject(problem);
-          offers = all;
-          resolve(offers);
-        };
-        recheckGathering = () => check();
-        stop.signal.addEventListener('abort', recheckGathering);
-        recheckGathering();
-      }),
+    gather: (timeoutMs) => rendezvous.gather(task, timeoutMs, Math.min(lastCallMs, timeoutMs / 2)),
     addressOf(rank) {
       const host = present.get(rank)?.channel.remoteHost ?? LOOPBACK;
-      return isLoopback(host) ? leaderAddress() : host;
+      return isLoopback(host) ? rendezvous.leaderAddress() : host;
     },
-    group: function group(totalWorkers, maxWorkers?: number): TaskGroup {
-      const placements = placeWorkers(offers, totalWorkers, maxWorkers);
-      return {
-        address: leaderAddress(),
-        numTasks: offers.length,
-        numNodes: new Set(offers.map(({ host }) => host)).size,
-        numWorkers: placements.reduce((sum, { numWorkers }) => sum + numWorkers, 0),
-        numGpus: placements.reduce((sum, { gpus }) => sum + gpus.length, 0),
-        own: placements[0] as Placement,
-        limitedTo: (limit) => group(totalWorkers, limit),
-        startWorkers(options, handlers, job) {
-          // The environment, the token function and the process tree are local to each task, and are not sent.
-          const { environment: _environment, joinToken: _joinToken, tree: _tree, ...common } = options;
-          const workerOptionsOf = ({ rank: _rank, ...placement }: Placement) => ({
-            ...{ ...common, ...placement, isSupervised: true },
-            threads: job.threads ?? placement.threads,
-          });
-          const taskOfSlot = (slot: number): number =>
-            placements.findLast(({ firstSlot }) => firstSlot <= slot)?.rank ?? 0;
-          // A lost task's worker is reported as killed by a signal (true), without any last lines of output.
-          const reportLost = (slot: number): void =>
-            handlers.exited(slot, `was lost with task ${taskOfSlot(slot)}`, true, []);
-          listeners = {
-            arrived({ offer, channel }) {
-              const index = placements.findIndex(({ rank }) => rank === offer.rank);
-              // A replacement keeps the slots of its predecessor, but its node may number the GPUs differently.
-              const currentGpuId = (formerId: string): string => {
-                const gpuIndex = offers[index]?.gpus.findIndex(({ id }) => id === formerId) ?? 0;
-                return offer.gpus[gpuIndex]?.id ?? formerId;
-              };
-              // If an elastic job has started without this task, the task has no placement and gets no workers.
-              const placement = placements[index] ?? { ...(placements[0] as Placement), numWorkers: 0, gpus: [] };
-              const workers = workerOptionsOf({ ...placement, gpus: placement.gpus.map(currentGpuId) });
-              channel.send({ kind: 'start', workers, token: job.token });
-            },
-            message(message) {
-              if (message.kind === 'line') handlers.line(message.slot, message.text);
-              if (message.kind === 'crashed') handlers.crashed?.(message.crash);
-              if (message.kind === 'exited')
-                handlers.exited(message.slot, message.how, message.bySignal, message.lastLines);
-            },
-            lost({ offer }) {
-              for (let slot = 0; slot < options.numWorkers; slot++)
-                if (taskOfSlot(slot) === offer.rank) reportLost(slot);
-            },
-          };
-          present.forEach(listeners.arrived);
-          for (let slot = 0; slot < options.numWorkers; slot++) {
-            if (taskOfSlot(slot) !== leaderOffer.rank && !present.has(taskOfSlot(slot))) reportLost(slot);
-          }
-          const local = startWorkers({ ...options, ...workerOptionsOf(placements[0] as Placement) }, handlers);
-          return {
-            ...local,
-            // These workers exit with their task (`isSupervised`), so a later coordinator has none to adopt.
-            started: [],
-            restart(slot) {
-              const follower = present.get(taskOfSlot(slot));
-              if (taskOfSlot(slot) === leaderOffer.rank) local.restart(slot);
-              else if (follower !== undefined) follower.channel.send({ kind: 'restart', slot });
-              // A run in progress waits for the scheduler to replace the task. One that has not begun would wait for ever.
-              else if (!job.hasTrained()) reportLost(slot);
-            },
-          };
-        },
-      };
-    },
+    group: (totalWorkers) => taskGroup(rendezvous, totalWorkers),
     async close(last) {
-      isClosed = true;
+      rendezvous.isClosed = true;
       stopListening();
       present.forEach(({ channel }) => channel.send(last));
       await Promise.all([...present.values()].map(({ channel }) => channel.close()));
     },
   };
+}
+
+class Rendezvous implements ConnectedTasks {
+  readonly leaderOffer: Offer;
+  /** The connected followers, by rank. */
+  readonly present = new Map<number, Follower>();
+  /** The result of `gather`. */
+  offers: readonly Offer[] = [];
+  /** The task group sets these callbacks when it starts the workers. */
+  listeners: ConnectedTasks['listeners'] = null;
+  isClosed = false;
+  #hasGathered = false;
+  /** `gather` sets this callback, to learn of each new follower. */
+  #onArrival: (() => void) | null = null;
+  readonly #stop: TaskStop;
+
+  constructor(leaderOffer: Offer, stop: TaskStop) {
+    this.leaderOffer = leaderOffer;
+    this.#stop = stop;
+  }
+
+  /** Handles the messages of one connection until it ends. */
+  async serve(channel: Channel): Promise<void> {
+    let follower: Follower | null = null;
+    for await (const message of channel) {
+      if (message.kind === 'stop') this.#stop.request(message.reason);
+      else if (message.kind !== 'offer') this.listeners?.message(message);
+      // An ending job refuses offers. A task that was restarted early then retries, and joins the next job.
+      else if (this.isClosed || this.#stop.signal.aborted) void channel.close();
+      else {
+        follower = { offer: message.offer, channel };
+        this.#admit(follower);
+      }
+    }
+    // The follower is lost, unless it was never admitted or has been replaced.
+    if (follower === null || this.present.get(follower.offer.rank) !== follower) return;
+    this.present.delete(follower.offer.rank);
+    if (!this.isClosed) this.listeners?.lost(follower);
+  }
+
+  #admit(follower: Follower): void {
+    const { offer, channel } = follower;
+    // `gather` checks the first tasks together. A latecomer is compared with the leader, and fails alone.
+    const problem = this.#hasGathered ? problemOf(offer, this.leaderOffer, [this.leaderOffer]) : null;
+    if (problem !== null) return void dismiss(channel, problem);
+    const former = this.present.get(offer.rank);
+    this.present.set(offer.rank, follower);
+    if (former !== undefined) {
+      const replaced = new NodeFaultError(`Another task with rank ${offer.rank} has started on ${offer.host}.`);
+      void dismiss(former.channel, replaced);
+    }
+    this.listeners?.arrived(follower);
+    this.#onArrival?.();
+  }
+
+  /** Waits until all tasks are present, or until the minimum is and no other has arrived for `lastCallMs`. */
+  gather(task: Task, timeoutMs: number, lastCallMs: number): Promise<Offer[] | null> {
+    const { leaderOffer, present } = this;
+    const { signal } = this.#stop;
+    return new Promise((resolve, reject) => {
+      const timer = setTimeout(() => reject(missingTasks(task, present, timeoutMs)), timeoutMs).unref();
+      let lastCall: NodeJS.Timeout | undefined;
+      const check = (isLastCallOver = false): void => {
+        if (this.#hasGathered) return;
+        const others = [...present.values()].map(({ offer }) => offer).sort((a, b) => a.rank - b.rank);
+        const all = [leaderOffer, ...others];
+        const hasMinTasks = all.length >= (task.minSize ?? task.size);
+        clearTimeout(lastCall);
+        if (hasMinTasks && !isLastCallOver)
+          lastCall = setTimeout(() => check(/* isLastCallOver */ true), lastCallMs).unref();
+
+        // A problem ends the job once all tasks have connected and can get the error. A wrong size ends it at once.
+        const hasWrongSize = others.some(({ size }) => size !== task.size);
+        const isWaitOver = all.length === task.size || (hasMinTasks && isLastCallOver) || hasWrongSize;
+        if (!isWaitOver && !signal.aborted) return;
+
+        clearTimeout(timer);
+        if (signal.aborted) return resolve(null);
+        const [problem] = all.flatMap((offer) => problemOf(offer, leaderOffer, all) ?? []);
+        if (problem !== undefined) return reject(problem);
+        this.offers = all;
+        this.#hasGathered = true;
+        resolve(all);
+      };
+      this.#onArrival = () => check();
+      signal.addEventListener('abort', this.#onArrival);
+      check();
+    });
+  }
+
+  /** A node may resolve its own name to 127.0.1.1, so its address is learnt from the connection of another node. */
+  leaderAddress(): string {
+    const ownAddresses = [...this.present.values()].map(({ channel }) => channel.localHost);
+    return ownAddresses.find((host) => !isLoopback(host)) ?? LOOPBACK;
+  }
 }
 
 /** Redirects every task that connects to this task's port to the leader. @throws PortInUseError */

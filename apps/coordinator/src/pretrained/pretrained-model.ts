@@ -1,34 +1,18 @@
 import { existsSync } from 'node:fs';
-import { basename, dirname, join, resolve } from 'node:path';
-import { commandLine, expandHome, isRecord, messageOf, readable, readTextFile, UsageError } from '@circlet/common';
+import { join, resolve } from 'node:path';
+import { commandLine, expandHome, UsageError } from '@circlet/common';
 import type { DataRecipe, ModelRecipe } from '@circlet/recipe';
 import { HubModel, type HubOptions, hubUrlOf, WEIGHTS_FILES } from '@circlet/storage';
 import { isOnnxFile, realWeightsPath } from '../settings/effective-recipe.ts';
 import { fetchSface, SFACE, SFACE_NOTICE } from '../settings/pinned-files.ts';
 import { type Architecture, architectureOf } from './architecture.ts';
 import { type Library, needsExport } from './export-lines.ts';
+import { libraryOf, ModelConfigs } from './model-configs.ts';
 import { describeOnnx, type OnnxChoices } from './onnx-backbone.ts';
-import {
-  imageNetPreprocessing,
-  openClipPreprocessing,
-  type OnProblem,
-  type Preprocessing,
-  timmPreprocessing,
-  transformersPreprocessing,
-  unnormalized,
-  warnOfProblem,
-} from './preprocessing.ts';
-
-/** The config.json of a classifier lists its labels, which takes 2 MB for ImageNet-21k. */
-const MAX_CONFIG_BYTES = 16 * 2 ** 20;
+import { imageNetPreprocessing, type Preprocessing, unnormalized } from './preprocessing.ts';
 
 /** A repository or folder without PyTorch's weights is searched for these files, in order. */
 const ONNX_FILES = ['onnx/vision_model.onnx', 'model.onnx', 'onnx/model.onnx'];
-
-const PROCESSOR_FILE = 'preprocessor_config.json';
-/** Since version 5 of transformers, a processor of images and text keeps the same keys in this file. */
-const JOINT_PROCESSOR_FILE = 'processor_config.json';
-const OPEN_CLIP_FILES = ['open_clip_config.json', 'preprocess_cfg.json'];
 
 /** A model on the Hugging Face Hub, in a folder with the same files, or in an ONNX file. */
 export interface PretrainedModel {
@@ -78,6 +62,7 @@ export async function pretrainedSections(
     const { resize, normalization } = onnx.preprocessing;
     return { model: { ...onnx.architecture, initialWeights: described.source }, data: { resize, normalization } };
   }
+  // A timm or transformers network that Circlet has not built in must be exported as ONNX first.
   if (described?.architecture === null && described.library != null)
     throw needsExport(described.library, described.source);
   if (described?.architecture == null || described.preprocessing === null) {
@@ -109,49 +94,17 @@ export async function openPretrained(source: string, options: PretrainedOptions)
   if (!isDescribed(source)) return null;
   const url = hubUrlOf(source);
   if (url !== null && url !== source) options.log('note', `There is no path ${source}, so it is read as ${url}.`);
-  if (url === SFACE.url) {
-    const pinned = await fetchSface(options);
-    options.log('note', SFACE_NOTICE);
-    // OpenCV's FaceRecognizerSF gives it RGB from 0 to 255.
-    const preprocessing = { ...unnormalized(imageNetPreprocessing(3), 255), inputShape: [112, 112, 3] } as const;
-    return { source: pinned, architecture: null, preprocessing };
-  }
+  if (url === SFACE.url) return await openSface(options);
+
+  // The model is in the repository `hub`, or at `path` if that is null.
   const hub = url === null ? null : new HubModel(url, options);
   const path = resolve(expandHome(source));
-  const folder = isOnnxFile(path) ? configFolder(dirname(path)) : path;
-  const warnerFor = (file: string) =>
-    warnOfProblem(hub === null ? join(folder, file) : `${file} of ${url}`, options.log);
-  // An invalid JSON file is an error, but beside an ONNX file, which works without it, only a warning.
-  const read = async (file: string, fetch = () => hub?.fetchFile(file)): Promise<Record<string, unknown> | null> => {
-    const found = hub === null ? join(folder, file) : await fetch();
-    return found != null && existsSync(found) ? readConfig(found, isOnnxFile(source) ? warnerFor(file) : null) : null;
-  };
-
-  const config = await read('config.json');
+  const configs = new ModelConfigs(source, hub, options.log);
+  const config = await configs.read('config.json');
   const library = libraryOf(config);
   const architecture = config === null ? null : architectureOf(config);
-  // A failure to fetch an uncommon file is ignored, because an offline cache may not record that it is absent.
-  const readOptional = (file: string) => read(file, () => hub?.fetchBeside(file).catch(() => null));
-  const readPreprocessing = async (): Promise<Preprocessing | null> => {
-    // Early versions of timm wrote the keys of pretrained_cfg at the top level, and so do users who save it themselves.
-    const timm = config?.['pretrained_cfg'] ?? config;
-    if (library === 'timm' || (library === null && isRecord(timm) && 'input_size' in timm && 'mean' in timm)) {
-      return timmPreprocessing(timm, warnerFor('config.json'));
-    }
-    const processorConfig = await read(PROCESSOR_FILE);
-    const keys = processorConfig ?? (await readOptional(JOINT_PROCESSOR_FILE))?.['image_processor'];
-    return transformersPreprocessing(
-      keys,
-      config?.['model_type'],
-      warnerFor(processorConfig ? PROCESSOR_FILE : JOINT_PROCESSOR_FILE),
-    );
-  };
   const asOnnx = async (file: string): Promise<PretrainedModel> => {
-    let preprocessing = await readPreprocessing();
-    for (const name of OPEN_CLIP_FILES) {
-      const keys = preprocessing === null ? await readOptional(name) : null;
-      if (keys !== null) preprocessing = openClipPreprocessing(keys, warnerFor(name));
-    }
+    const preprocessing = await configs.onnxPreprocessing(config);
     return { source: hub === null ? realWeightsPath(file) : file, architecture: null, preprocessing };
   };
   if (isOnnxFile(source)) {
@@ -160,44 +113,28 @@ export async function openPretrained(source: string, options: PretrainedOptions)
   }
 
   // PyTorch's weights are preferred, unless their network is known to be none of Circlet's.
-  const files = library !== null && architecture === null ? ONNX_FILES : [...WEIGHTS_FILES, ...ONNX_FILES];
+  const isUnsupported = library !== null && architecture === null;
+  const files = isUnsupported ? ONNX_FILES : [...WEIGHTS_FILES, ...ONNX_FILES];
   // If the hub does not answer, the download of the weights says so.
   const file = hub === null ? firstExisting(path, files) : await hub.findFile(files).catch(() => undefined);
   if (file !== undefined && isOnnxFile(file)) return asOnnx(`${hub?.url ?? path}/${file}`);
-  const preprocessing = config !== null || hub === null ? await readPreprocessing() : null;
+
+  const isHubWithoutConfig = hub !== null && config === null;
+  const preprocessing = isHubWithoutConfig ? null : await configs.preprocessing(config);
   // Without a config.json, only the weights show that the model exists.
   if (options.withWeights !== false || config === null) await hub?.fetchWeights();
   return { source: hub?.url ?? path, architecture, preprocessing, library };
 }
 
-function libraryOf(config: Record<string, unknown> | null): Library | null {
-  if (config?.['architecture'] !== undefined) return 'timm';
-  return config?.['model_type'] !== undefined ? 'transformers' : null;
-}
-
-/** An ONNX file's configuration lies beside it, or as on the hub beside the folder `onnx`. */
-function configFolder(folder: string): string {
-  return basename(folder) === 'onnx' &&
-    firstExisting(folder, ['config.json', PROCESSOR_FILE, JOINT_PROCESSOR_FILE, ...OPEN_CLIP_FILES]) === undefined
-    ? dirname(folder)
-    : folder;
+/** SFace is the default face model. */
+async function openSface(options: HubOptions): Promise<PretrainedModel> {
+  const pinned = await fetchSface(options);
+  options.log('note', SFACE_NOTICE);
+  // OpenCV's FaceRecognizerSF gives it RGB from 0 to 255.
+  const preprocessing = { ...unnormalized(imageNetPreprocessing(3), 255), inputShape: [112, 112, 3] } as const;
+  return { source: pinned, architecture: null, preprocessing };
 }
 
 function firstExisting(folder: string, files: readonly string[]): string | undefined {
   return files.find((file) => existsSync(join(folder, file)));
-}
-
-/** Reads a JSON object. An invalid file is reported to `onProblem`, or throws a UsageError if that is null. */
-function readConfig(path: string, onProblem: OnProblem | null): Record<string, unknown> | null {
-  const text = readTextFile("a model's configuration", path, MAX_CONFIG_BYTES);
-  let problem = 'it holds no JSON object';
-  try {
-    const value: unknown = JSON.parse(text.replace(/^\uFEFF/, ''));
-    if (isRecord(value)) return value;
-  } catch (error) {
-    problem = `it is not valid JSON (${readable(messageOf(error), 200)})`;
-  }
-  if (onProblem === null) throw new UsageError(`${path} cannot be used, because ${problem}. Download the file again.`);
-  onProblem(problem);
-  return null;
 }

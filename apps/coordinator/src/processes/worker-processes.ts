@@ -102,8 +102,7 @@ interface Worker {
  * coordinator dies, the workers notice the closed connection and wait a while for a successor.
  */
 export function startWorkers(options: WorkerProcessesOptions, handlers: WorkerProcessesHandlers): WorkerProcesses {
-  const { numWorkers, coordinatorAddress, threads, gpus, environment, joinToken, patienceMs, tree, adopted } = options;
-  const { firstSlot = 0, isSupervised = false } = options;
+  const { numWorkers, firstSlot = 0, tree, adopted } = options;
   // `running` also holds workers that a restart has replaced, until they exit. `workers` has the newest of each slot.
   const running = new Set<Worker>();
   let onAllExited: () => void = () => undefined;
@@ -113,62 +112,18 @@ export function startWorkers(options: WorkerProcessesOptions, handlers: WorkerPr
   };
   const workers = new Map<number, Worker>();
   const start = (slot: number): Worker => {
-    const gpu = gpus[(slot - firstSlot) % Math.max(1, gpus.length)];
-    const task = {
-      coordinator: coordinatorAddress,
-      slot,
-      threads,
-      device: gpu === undefined ? 'cpu' : 'gpu',
-      plugin: options.plugins,
-      patience: Math.max(1, Math.ceil(patienceMs / 1000)),
-      peerTimeoutMs: options.peerTimeoutMs,
-      supervised: isSupervised,
-      metricsHost: '127.0.0.1',
-      metricsPort: 0,
-    };
-    const child = startWorker('join', task, {
-      label: ['--coordinator', coordinatorAddress, '--slot', String(slot)],
-      ...OWN_GROUP,
-      stdio: ['ignore', ...WORKER_PIPES],
-      env: {
-        ...(gpu === undefined && { MALLOC_ARENA_MAX: String(Math.ceil(threads / THREADS_PER_ARENA)) }),
-        ...environment,
-        // The token is not an argument, because every user of this host can read those.
-        CIRCLET_TOKEN: joinToken() ?? undefined,
-        ...gpuEnvironment(gpu),
-        ...(options.verbose ? { TF_CPP_MIN_LOG_LEVEL: '0' } : {}),
-      },
-    });
-    const oomKillsBefore = tree.numOomKills();
-    const output = watchLines(child, (text) => handlers.line(slot, text));
-    const reportExit = (how: string, bySignal: boolean, lines: readonly string[]): void => {
-      // The exit of a worker that a restart has already replaced is not reported.
-      if (workers.get(slot) === worker) handlers.exited(slot, how, bySignal, lines);
-    };
+    const child = spawnWorker(slot, options);
     let isKilledHere = false;
-    // After a crash, `child.crash` holds the signal, the worker's phase and its last native calls.
-    const killedBy = (signal: NodeJS.Signals): string =>
-      child.crash === null ? `was killed by ${signal}` : describeCrash(child.crash);
-    // A worker that exited or aborted has printed why, so it is reported on 'close', when its output is complete. Any
-    // other signal is reported at once, on 'exit'.
-    child.on('exit', (_code, signal) => {
-      if (child.crash !== null && !isKilledHere) handlers.crashed?.({ host: hostname(), ...child.crash });
-      if (signal === null || ABORT_SIGNALS.includes(signal)) return;
-      const maybeOomKilled = signal === 'SIGKILL' && tree.numOomKills() > oomKillsBefore;
-      reportExit(killedBy(signal), /* bySignal */ true, maybeOomKilled ? [...output.last, OOM_KILL_HINT] : output.last);
-    });
-    child.on('close', (code, signal) => {
-      removeFromRunning(worker);
-      const { last, outOfMemory } = output;
-      if (signal === null)
-        reportExit(
-          child.crash === null ? `ended with exit code ${code}` : describeCrash(child.crash),
-          /* bySignal */ false,
-          last,
-        );
-      else if (!ABORT_SIGNALS.includes(signal)) return;
-      else if (outOfMemory === null) reportExit(killedBy(signal), /* bySignal */ true, last);
-      else reportExit('ran out of memory', /* bySignal */ true, [outOfMemory, LESS_MEMORY]);
+    child.on('close', () => removeFromRunning(worker));
+    watchWorker(child, slot, tree, {
+      line: (...line) => handlers.line(...line),
+      crashed(crash) {
+        if (!isKilledHere) handlers.crashed?.(crash);
+      },
+      exited(...exit) {
+        const isReplaced = workers.get(slot) !== worker;
+        if (!isReplaced) handlers.exited(...exit);
+      },
     });
     const pid = child.pid ?? 0;
     const worker: Worker = {
@@ -208,6 +163,67 @@ export function startWorkers(options: WorkerProcessesOptions, handlers: WorkerPr
     },
     kill: () => running.forEach((worker) => worker.kill()),
   };
+}
+
+type WorkerChild = ReturnType<typeof startWorker>;
+
+function spawnWorker(slot: number, options: WorkerProcessesOptions): WorkerChild {
+  const { coordinatorAddress, threads, gpus, environment, joinToken, patienceMs } = options;
+  const { firstSlot = 0, isSupervised = false } = options;
+  const gpu = gpus[(slot - firstSlot) % Math.max(1, gpus.length)];
+  const task = {
+    coordinator: coordinatorAddress,
+    slot,
+    threads,
+    device: gpu === undefined ? 'cpu' : 'gpu',
+    plugin: options.plugins,
+    patience: Math.max(1, Math.ceil(patienceMs / 1000)),
+    peerTimeoutMs: options.peerTimeoutMs,
+    supervised: isSupervised,
+    metricsHost: '127.0.0.1',
+    metricsPort: 0,
+  };
+  return startWorker('join', task, {
+    label: ['--coordinator', coordinatorAddress, '--slot', String(slot)],
+    ...OWN_GROUP,
+    stdio: ['ignore', ...WORKER_PIPES],
+    env: {
+      ...(gpu === undefined && { MALLOC_ARENA_MAX: String(Math.ceil(threads / THREADS_PER_ARENA)) }),
+      ...environment,
+      // The token is not an argument, because every user of this host can read those.
+      CIRCLET_TOKEN: joinToken() ?? undefined,
+      ...gpuEnvironment(gpu),
+      ...(options.verbose ? { TF_CPP_MIN_LOG_LEVEL: '0' } : {}),
+    },
+  });
+}
+
+/** Reports a worker's output, and how it has ended. */
+function watchWorker(child: WorkerChild, slot: number, tree: ProcessTree, handlers: WorkerProcessesHandlers): void {
+  const oomKillsBefore = tree.numOomKills();
+  const output = watchLines(child, (text) => handlers.line(slot, text));
+  // After a crash, `child.crash` holds the signal, the worker's phase and its last native calls.
+  const killedBy = (signal: NodeJS.Signals): string =>
+    child.crash === null ? `was killed by ${signal}` : describeCrash(child.crash);
+  // A worker that exited or aborted has printed why, so it is reported on 'close', when its output is complete. Any
+  // other signal is reported at once, on 'exit'.
+  child.on('exit', (_code, signal) => {
+    if (child.crash !== null) handlers.crashed?.({ host: hostname(), ...child.crash });
+    if (signal === null || ABORT_SIGNALS.includes(signal)) return;
+    const maybeOomKilled = signal === 'SIGKILL' && tree.numOomKills() > oomKillsBefore;
+    const lines = maybeOomKilled ? [...output.last, OOM_KILL_HINT] : output.last;
+    handlers.exited(slot, killedBy(signal), /* bySignal */ true, lines);
+  });
+  child.on('close', (code, signal) => {
+    const { last, outOfMemory } = output;
+    if (signal === null) {
+      const how = child.crash === null ? `ended with exit code ${code}` : describeCrash(child.crash);
+      handlers.exited(slot, how, /* bySignal */ false, last);
+    } else if (ABORT_SIGNALS.includes(signal)) {
+      if (outOfMemory === null) handlers.exited(slot, killedBy(signal), /* bySignal */ true, last);
+      else handlers.exited(slot, 'ran out of memory', /* bySignal */ true, [outOfMemory, LESS_MEMORY]);
+    }
+  });
 }
 
 /** Matches what V8 and C++ print before they abort for lack of memory. V8 follows it with a long stack trace. */

@@ -31,7 +31,7 @@ export function resumePoint(text: string, runs: string): ResumePoint {
     if (existsSync(join(folder, 'recipe.yaml')) && (isCheckpoint || holdsCheckpoints(join(folder, 'checkpoints')))) {
       const run = realpathSync(folder);
       const checkpoint = isCheckpoint ? realpathSync(path) : join(run, 'checkpoints');
-      return { checkpoint, run, recipe: join(run, 'recipe.yaml'), ...startOf(run) };
+      return { checkpoint, run, recipe: join(run, 'recipe.yaml'), ...readRunSize(run) };
     }
   }
   const latest = join(runs, 'latest');
@@ -41,12 +41,13 @@ export function resumePoint(text: string, runs: string): ResumePoint {
   throw new UsageError(`--resume: expected a run with a checkpoint, found none at ${text}; ${others}`);
 }
 
+/** A checkpoint's folder has a leading dot while it is written or replaced. */
 function holdsCheckpoints(folder: string): boolean {
   return existsSync(folder) && readdirSync(folder).some((name) => /^\.?step-\d+/.test(name));
 }
 
 /** Reads the run's run.json. It gives only defaults, so a damaged file is ignored. */
-function startOf(run: string): Pick<ResumePoint, 'workers' | 'shards'> {
+function readRunSize(run: string): Pick<ResumePoint, 'workers' | 'shards'> {
   const count = (value: unknown): number | null =>
     Number.isInteger(value) && Number(value) > 0 ? Number(value) : null;
   try {

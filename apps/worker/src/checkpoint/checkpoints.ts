@@ -1,3 +1,5 @@
+// Rank 0 saves a checkpoint while training continues. Its files are first `written` on rank 0's host. They are `onDisk`
+// once they are in the run's folder, which may be on another host. A run that is kept in S3 then copies them there.
 import { join } from 'node:path';
 import {
   checkpointFolder,
@@ -117,11 +119,69 @@ export function checkpointSaves(dependencies: SavesDependencies): BackgroundSave
 
 /** Creates the training loop's `Checkpoints` for one generation, which lasts until a worker joins or leaves. */
 export function generationCheckpoints(dependencies: CheckpointDependencies): Checkpoints {
-  const { trainer, recipe, train, content, sampler, arithmetic, progress, group, ended, runFolder, saves } =
-    dependencies;
-  const folder = checkpointFolder(runFolder.path);
+  const { recipe, sampler, ended, saves } = dependencies;
   const { isDue, isKept } = checkpointSchedule(recipe.checkpoints, sampler.stepsPerEpoch);
-  const checkpointInfo = () => ({
+  return {
+    isDue,
+    save: (saveReason) => saveCheckpoint(dependencies, saveReason, isKept),
+    finish: async () => void (await unlessAborted(saves.settled(), ended)),
+  };
+}
+
+async function saveCheckpoint(
+  dependencies: CheckpointDependencies,
+  saveReason: SaveReason,
+  isKept: (step: number) => boolean,
+): Promise<void> {
+  const { trainer, progress, group, ended, runFolder, saves } = dependencies;
+  const folder = checkpointFolder(runFolder.path);
+  const { step } = trainer;
+  const isLast = saveReason === 'complete' || saveReason === 'stopped';
+  const isRequired = saveReason !== 'due' || isKept(step);
+
+  // Rank 0 decides for all whether to save, because only it knows whether the previous checkpoint is done. The run's
+  // last checkpoint does not wait for the previous one's copy to S3, which could outlast a preemption's grace period.
+  let mayBegin = false;
+  if (group.rank === 0) {
+    const decision = isLast ? saves.untilOnDisk().then(() => true) : saves.mayBegin(step, isRequired);
+    mayBegin = await unlessAborted(decision, ended);
+  }
+  if (!(await broadcastFlag(group, 'checkpoint', mayBegin))) return;
+  // Every rank records the path, because all of them restore the best checkpoint together.
+  if (progress.best?.step === step) progress.best.path = join(folder, checkpointName(step));
+
+  // All ranks take a snapshot of the state, which rank 0 starts to write into `upload.directory`.
+  const upload = group.rank === 0 ? await unlessAborted(runFolder.beginCheckpoint(step), ended) : null;
+  // The ledger is flushed first, so that it covers the saved weights even after a kill between the two writes.
+  const flushLedger = (): Promise<void> => dependencies.flushLedger(progress.position);
+  const snapshot = beginCheckpoint(
+    trainer,
+    group,
+    upload?.directory ?? folder,
+    checkpointInfo(dependencies),
+    flushLedger,
+  );
+  const { written } = await snapshot.catch(async (error: unknown) => {
+    await upload?.discard();
+    throw error;
+  });
+  if (upload === null) return;
+
+  // Rank 0 delivers the files in the background, and `saves` tracks that.
+  let resolveOnDisk = (): void => undefined;
+  const onDisk = new Promise<void>((resolve) => (resolveOnDisk = resolve));
+  const delivered = upload.finish(written as Promise<CheckpointReference>, resolveOnDisk);
+  saves.begin(step, delivered, isLast, onDisk);
+  if (!isLast) return;
+  const failure = await unlessAborted(saves.settled(), ended);
+  // A stopped run needs this checkpoint to resume, whereas a complete one goes on to save its model.
+  if (failure !== null && saveReason === 'stopped') throw failure;
+}
+
+/** Returns what a checkpoint stores besides its tensors. */
+function checkpointInfo(dependencies: CheckpointDependencies): Parameters<typeof beginCheckpoint>[3] {
+  const { recipe, train, content, sampler, arithmetic, progress } = dependencies;
+  return {
     epoch: progress.position / sampler.stepsPerEpoch,
     recipe: formatRecipe(recipe),
     sampler: {
@@ -135,40 +195,6 @@ export function generationCheckpoints(dependencies: CheckpointDependencies): Che
       progress: encodeProgress(progress),
       ...(arithmetic.length === 0 ? {} : { arithmetic }),
     },
-  });
-
-  return {
-    isDue,
-    async save(saveReason) {
-      const { step } = trainer;
-      const isLast = saveReason === 'complete' || saveReason === 'stopped';
-      const isRequired = saveReason !== 'due' || isKept(step);
-      const mayBegin = (): Promise<boolean> =>
-        isLast ? saves.untilOnDisk().then(() => true) : saves.mayBegin(step, isRequired);
-      const startsHere = group.rank === 0 && (await unlessAborted(mayBegin(), ended));
-      // Only rank 0 knows whether the previous write has ended, so it decides for all.
-      if (!(await broadcastFlag(group, 'checkpoint', startsHere))) return;
-      // Every rank records the path, because all of them restore the best checkpoint together.
-      if (progress.best?.step === step) progress.best.path = join(folder, checkpointName(step));
-      // Rank 0 writes into `upload.directory`, and `upload.finish` delivers that to the run's folder.
-      const upload = group.rank === 0 ? await unlessAborted(runFolder.beginCheckpoint(step), ended) : null;
-      // The ledger is flushed first, so that it covers the saved weights even after a kill between the two writes.
-      const flushLedger = (): Promise<void> => dependencies.flushLedger(progress.position);
-      const begun = beginCheckpoint(trainer, group, upload?.directory ?? folder, checkpointInfo(), flushLedger);
-      const { written } = await begun.catch(async (error: unknown) => {
-        await upload?.discard();
-        throw error;
-      });
-      if (upload === null) return;
-      let reachedDisk = (): void => undefined;
-      const onDisk = new Promise<void>((resolve) => (reachedDisk = resolve));
-      saves.begin(step, upload.finish(written as Promise<CheckpointReference>, reachedDisk), isLast, onDisk);
-      if (!isLast) return;
-      const failure = await unlessAborted(saves.settled(), ended);
-      // A stopped run needs this checkpoint to resume, whereas a complete one goes on to save its model.
-      if (failure !== null && saveReason === 'stopped') throw failure;
-    },
-    finish: async () => void (await unlessAborted(saves.settled(), ended)),
   };
 }
 

@@ -120,7 +120,8 @@ export async function embedOnAllRanks(
   const local = await embedding.catch(skipEvaluation((error) => warnOfSkip(context, error.message)));
   const options = { name: 'evaluation', signal };
   const oneValuePerRank = Array.from({ length: group.size }, () => 1);
-  const counts = [...(await group.allGather(Int32Array.of(local?.items_N.length ?? FAILED), oneValuePerRank, options))];
+  const localCount = Int32Array.of(local?.items_N.length ?? FAILED);
+  const counts = [...(await group.allGather(localCount, oneValuePerRank, options))];
   if (local === null || counts.includes(FAILED)) return null;
   // A gather would make a copy even for one rank.
   if (group.size === 1) return local;
@@ -146,17 +147,17 @@ export async function scoreFeatures(
     .catch(skipEvaluation((error) => warnOfSkip(context, error.message)));
   if (distinct === null) return null;
   const { note } = distinct;
-  const { embeddings_ND, items_N } = withoutCopies(features, distinct);
-  const embedded = { items_N, embeddings_ND: await trainer.embed(embeddings_ND, items_N.length) };
+  const { embeddings_ND: features_ND, items_N } = withoutCopies(features, distinct);
+  const embedded = { items_N, embeddings_ND: await trainer.embed(features_ND, items_N.length) };
   const scores = await scoreUnseen(dataset, embedded, recipe.model.embeddingDimension, { onShare: onProgress }).catch(
     skipEvaluation(({ message }) => warnOfSkip(context, note === null ? message : `${message}. ${note}`)),
   );
   if (scores === null) return null;
-  const sample = `To save time, ${items.length} of the ${dataset.items.length} images were scored, and a sample with fewer classes scores higher. \`circlet evaluate\` scores all`;
+  const sampleNote = `To save time, ${items.length} of the ${dataset.items.length} images were scored, and a sample with fewer classes scores higher. \`circlet evaluate\` scores all`;
   const conventions = {
     ...scores.conventions,
     ...(note !== null && { [COPIES]: note }),
-    ...(items.length < dataset.items.length && { [SAMPLE]: sample }),
+    ...(items.length < dataset.items.length && { [SAMPLE]: sampleNote }),
   };
   return { ...scores, conventions, embedded };
 }

@@ -47,9 +47,11 @@ export function periodicValidation(dependencies: ValidationDependencies): Valida
       if (score > scoreToBeat) {
         progress.best = { step: step(), score, path: '' };
         progress.validationsSinceBest = 0;
-      } else if (progress.best !== null || score <= (await broadcastScalar(group, 'promising score', promisingScore))) {
-        progress.validationsSinceBest++;
+        return;
       }
+      const countsTowardsStop =
+        progress.best !== null || score <= (await broadcastScalar(group, 'promising score', promisingScore));
+      if (countsTowardsStop) progress.validationsSinceBest++;
     },
     isBestAt: (at) => settings.bestCheckpoint && progress.best?.step === at,
     get hasStalled() {

@@ -160,9 +160,9 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
             const local = await written;
             await begun;
             for (const file of CHECKPOINT_FILES)
-              await upload(join(local.path, file), { ...target, name: file }, request);
+              await uploadFile(join(local.path, file), { ...target, name: file }, request);
             // state.json holds the other files' checksums, so its hash identifies the whole checkpoint.
-            const { sha256 } = await fileDigest(join(local.path, 'state.json'), /* fromDisk */ false);
+            const sha256 = await sha256Of(join(local.path, 'state.json'));
             await request('commit', { ...target, sha256 });
           } catch (error) {
             await discard();
@@ -185,11 +185,8 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
       await write(local);
       const target = { upload: randomId(), name };
       try {
-        await upload(local, target, abortable(request, signal));
-        await abortable(request, signal)('commit', {
-          ...target,
-          sha256: (await fileDigest(local, /* fromDisk */ false)).sha256,
-        });
+        await uploadFile(local, target, abortable(request, signal));
+        await abortable(request, signal)('commit', { ...target, sha256: await sha256Of(local) });
       } catch (error) {
         request('discard', target).catch(() => undefined);
         signal?.throwIfAborted();
@@ -203,13 +200,13 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
       const read = (offset: number): Promise<FileAnswer> => request('teacher', { name: 'weights', offset });
       const { path: remotePath = '', sizes: [size = 0] = [] } = await read(0);
       const hasTeacherHash = async (file: string): Promise<boolean> =>
-        (await fileDigest(file, /* fromDisk */ false).catch(() => null))?.sha256 === sha256;
+        (await sha256Of(file).catch(() => undefined)) === sha256;
       if (await hasTeacherHash(remotePath))
         return { path: remotePath, recipe, [Symbol.asyncDispose]: () => Promise.resolve() };
       const staging = await stagingFolder();
       const copy = join(staging.path, 'teacher.safetensors');
       try {
-        await download(copy, size, read);
+        await downloadFile(copy, size, read);
         if (await hasTeacherHash(copy)) return { ...staging, path: copy, recipe };
         throw new CheckpointDamagedError(remotePath, 'the teacher has changed since the run began');
       } catch (error) {
@@ -221,7 +218,8 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
       const { isShared, url } = await storage();
       if (isShared && url === '') return void (await pruneCheckpoints(checkpoints, retention));
       const { steps = [] } = await request('list');
-      await request('prune', { keepLast: retention.keepLast, steps: steps.filter((step) => retention.isKept?.(step)) });
+      const keptSteps = steps.filter((step) => retention.isKept?.(step));
+      await request('prune', { keepLast: retention.keepLast, steps: keptSteps });
     },
     async checkpointToResume(log, options = {}) {
       const found = await abortable(request, options.signal)('resume').catch(throwUnreadable);
@@ -265,6 +263,11 @@ function abortable(request: RequestFunction, signal: AbortSignal | undefined): R
     });
 }
 
+/** Hashes a file, which may be read from the page cache. */
+async function sha256Of(path: string): Promise<string> {
+  return (await fileDigest(path, /* fromDisk */ false)).sha256;
+}
+
 function randomId(): number {
   return randomInt(1, 2 ** 32);
 }
@@ -276,7 +279,7 @@ async function stagingFolder(): Promise<LocalCheckpoint> {
   return { path, [Symbol.asyncDispose]: () => rm(path, { recursive: true, force: true }).catch(() => undefined) };
 }
 
-async function upload(path: string, target: RequestFields, request: RequestFunction): Promise<void> {
+async function uploadFile(path: string, target: RequestFields, request: RequestFunction): Promise<void> {
   await using file = await open(path, 'r');
   await forEachChunk((await file.stat()).size, async (offset) => {
     const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(CHUNK_BYTES), 0, CHUNK_BYTES, offset);
@@ -290,15 +293,14 @@ async function localCopy(
   request: RequestFunction,
   { signal, onProgress }: DownloadOptions,
 ): Promise<LocalCheckpoint> {
-  const localDigest = await fileDigest(join(path, 'state.json'), /* fromDisk */ false).catch(() => null);
-  if (localDigest !== null && localDigest.sha256 === sha256)
-    return { path, [Symbol.asyncDispose]: () => Promise.resolve() };
+  const localHash = await sha256Of(join(path, 'state.json')).catch(() => null);
+  if (localHash !== null && localHash === sha256) return { path, [Symbol.asyncDispose]: () => Promise.resolve() };
   const staging = await stagingFolder();
   const totalBytes = sizes.reduce((sum, size) => sum + size, 0);
   let doneBytes = 0;
   try {
     for (const [index, name] of CHECKPOINT_FILES.entries()) {
-      await download(join(staging.path, name), sizes[index] ?? 0, async (offset) => {
+      await downloadFile(join(staging.path, name), sizes[index] ?? 0, async (offset) => {
         const answer = await abortable(request, signal)('read', { step, name, offset });
         doneBytes += answer.data?.length ?? 0;
         onProgress?.(doneBytes / totalBytes);
@@ -312,7 +314,7 @@ async function localCopy(
   }
 }
 
-async function download(path: string, size: number, read: (offset: number) => Promise<FileAnswer>): Promise<void> {
+async function downloadFile(path: string, size: number, read: (offset: number) => Promise<FileAnswer>): Promise<void> {
   await using file = await open(path, 'wx');
   await forEachChunk(size, async (offset) => {
     const { data = new Uint8Array(0) } = await read(offset);

@@ -11,7 +11,8 @@ export const MIN_WINDOW_BYTES = 8_388_608;
 /**
  * The ring all-reduce: a reduce-scatter and then an all-gather. With N ranks it takes 2(N − 1) steps, in which each
  * rank sends 2(N − 1)/N of the buffer. It adds in the order of `ringReduceScatter`, and likewise sends from the
- * caller's memory. The tensors in `parts` end up as `factor` times their sum.
+ * caller's memory. The tensors in `parts` count as one buffer, and end up as `factor` times their sum.
+ * With 3 ranks, segment 0 travels 1 → 2 → 0 while each rank adds its values, and the sum then travels 0 → 1 → 2.
  *
  * The buffer is split into one segment for each rank, a segment into windows, and a window into chunks, each of which
  * is one message (frame). One window of each segment passes through all steps before the next, and a rank sends a chunk
@@ -43,7 +44,8 @@ export const ringAllReduce: AllReduce = async (context, parts, { codec, factor }
     const nextWindow = window + 1 < numWindows ? chunksAt(window + 1, 0) : [];
     for (let step = 0; step <= lastStep; step++) {
       context.setPhase(step <= lastSumStep ? 'reduce-scatter' : 'all-gather');
-      for (const chunk of chunksAt(window, step + 1)) {
+      const incoming = chunksAt(window, step + 1);
+      for (const chunk of incoming) {
         const frame = await expectFrame(context, step, chunk, codec.bytesPerElement);
         if (step < lastSumStep) {
           const payload = codec.addAndEncode(parts.at(chunk), frame.payload);
@@ -57,7 +59,8 @@ export const ringAllReduce: AllReduce = async (context, parts, { codec, factor }
         } else {
           // Each chunk of the last step starts one chunk of the next window, so that the link never idles.
           if (step === lastStep) nextWindow.splice(0, 1).forEach(start);
-          gather.receive(frame, chunk, step < lastStep ? step + 1 : null);
+          const forwardStep = step < lastStep ? step + 1 : null;
+          gather.receive(frame, chunk, forwardStep);
         }
       }
     }

@@ -65,7 +65,8 @@ export function isRingAcross(numHosts: number, bytes: number): boolean {
  * host, then all-reduces each segment with one rank from every host, and ends with an all-gather within each host. With
  * H hosts, the ranks of a host together send 2(H − 1)/H of the buffer, in 2(H − 1) steps on a ring or else in 2⌈log₂ H⌉.
  *
- * Hosts may differ in size. The smallest decides the number of segments, and surplus ranks own none.
+ * Hosts may differ in size. The smallest decides the number of segments, and surplus ranks own none. With the hosts
+ * [0, 1] and [2, 3, 4], ranks 0 and 2 all-reduce the first half, ranks 1 and 3 the second, and rank 4 is surplus.
  *
  * @param hosts - There must be at least two, because sums are scaled and rounded between them.
  */
@@ -89,7 +90,8 @@ export function twoLevelAllReduce(hosts: Hosts, phases: LocalPhases): readonly A
   const betweenHosts: AllReduce = async (context, parts, { codec, factor }) => {
     const { local, across } = ringsOf(hosts, context.self);
     if (across.length === 0) return; // A surplus rank owns no segment.
-    const owned = new TensorList(parts.slices(segmentsFor(local, parts)[local.indexOf(context.self)] as Segment));
+    const ownSegment = segmentsFor(local, parts)[local.indexOf(context.self)] as Segment;
+    const owned = new TensorList(parts.slices(ownSegment));
     const ring = subRing(context, across, stepsWithin);
     if (isRingAcross(hosts.length, owned.length * codec.bytesPerElement)) {
       return ringAllReduce(ring, owned, { codec, factor });

@@ -1,0 +1,116 @@
+// Runs workers on all tasks of a job. A task is a process that a launcher such as Slurm started. The leader is the task
+// that coordinates training: it starts its own workers, and tells the other tasks, its followers, to start theirs.
+// A slot is a worker's index, which survives restarts, and a placement is a task's range of slots with their GPUs.
+// With two tasks of four GPUs, the leader gets the slots 0 to 3, and the follower gets 4 to 7.
+import type { GroupRun, TaskGroup } from '../job/job-options.ts';
+import {
+  startWorkers,
+  type WorkerProcesses,
+  type WorkerProcessesHandlers,
+  type WorkerProcessesOptions,
+} from '../processes/worker-processes.ts';
+import type { Channel, RemoteWorkers, TaskMessage } from './channel.ts';
+import { type Offer, type Placement, placeWorkers } from './placement.ts';
+
+export interface Follower {
+  readonly offer: Offer;
+  readonly channel: Channel;
+}
+
+export interface ConnectedTasks {
+  readonly leaderOffer: Offer;
+  /** The GPUs and cores of the tasks that the job began with. The leader's come first. */
+  readonly offers: readonly Offer[];
+  /** The connected followers, by rank. */
+  readonly present: ReadonlyMap<number, Follower>;
+  /** The callbacks for the followers' events. They are null until the workers start. */
+  listeners: {
+    arrived(follower: Follower): void;
+    message(message: TaskMessage): void;
+    lost(follower: Follower): void;
+  } | null;
+  leaderAddress(): string;
+}
+
+/** Divides the workers among the tasks. @throws UsageError */
+export function taskGroup(tasks: ConnectedTasks, totalWorkers: number | undefined, maxWorkers?: number): TaskGroup {
+  const { offers } = tasks;
+  const placements = placeWorkers(offers, totalWorkers, maxWorkers);
+  return {
+    address: tasks.leaderAddress(),
+    numTasks: offers.length,
+    numNodes: new Set(offers.map(({ host }) => host)).size,
+    numWorkers: placements.reduce((sum, { numWorkers }) => sum + numWorkers, 0),
+    numGpus: placements.reduce((sum, { gpus }) => sum + gpus.length, 0),
+    own: placements[0] as Placement,
+    limitedTo: (limit) => taskGroup(tasks, totalWorkers, limit),
+    startWorkers: (options, handlers, run) => startOnAllTasks(tasks, placements, options, handlers, run),
+  };
+}
+
+function startOnAllTasks(
+  tasks: ConnectedTasks,
+  placements: readonly Placement[],
+  options: WorkerProcessesOptions,
+  handlers: WorkerProcessesHandlers,
+  run: GroupRun,
+): WorkerProcesses {
+  const { leaderOffer, offers, present } = tasks;
+  const slots = Array.from({ length: options.numWorkers }, (_, slot) => slot);
+  const taskOfSlot = (slot: number): number => placements.findLast(({ firstSlot }) => firstSlot <= slot)?.rank ?? 0;
+  const reportLost = (slot: number): void =>
+    handlers.exited(slot, `was lost with task ${taskOfSlot(slot)}`, /* bySignal */ true, /* lastLines */ []);
+  const startOnFollower = ({ offer, channel }: Follower): void => {
+    const workers = optionsForTask(options, placementOf(offer, offers, placements), run);
+    channel.send({ kind: 'start', workers, token: run.token });
+  };
+  tasks.listeners = {
+    arrived: startOnFollower,
+    message(message) {
+      if (message.kind === 'line') handlers.line(message.slot, message.text);
+      if (message.kind === 'crashed') handlers.crashed?.(message.crash);
+      if (message.kind === 'exited') handlers.exited(message.slot, message.how, message.bySignal, message.lastLines);
+    },
+    lost: ({ offer }) => slots.filter((slot) => taskOfSlot(slot) === offer.rank).forEach(reportLost),
+  };
+
+  present.forEach(startOnFollower);
+  for (const slot of slots) {
+    if (taskOfSlot(slot) !== leaderOffer.rank && !present.has(taskOfSlot(slot))) reportLost(slot);
+  }
+  const local = startWorkers({ ...options, ...optionsForTask(options, placements[0] as Placement, run) }, handlers);
+  return {
+    ...local,
+    // These workers exit with their task (`isSupervised`), so a later coordinator has none to adopt.
+    started: [],
+    restart(slot) {
+      const follower = present.get(taskOfSlot(slot));
+      if (taskOfSlot(slot) === leaderOffer.rank) local.restart(slot);
+      else if (follower !== undefined) follower.channel.send({ kind: 'restart', slot });
+      // A run in progress waits for the scheduler to replace the task. One that has not begun would wait for ever.
+      else if (!run.hasTrained()) reportLost(slot);
+    },
+  };
+}
+
+/** Returns the placement of a follower, which may have connected after the job began. */
+function placementOf(offer: Offer, offers: readonly Offer[], placements: readonly Placement[]): Placement {
+  const index = placements.findIndex(({ rank }) => rank === offer.rank);
+  // A replacement keeps the slots of its predecessor, but its node may number the GPUs differently.
+  const currentGpuId = (formerId: string): string => {
+    const gpuIndex = offers[index]?.gpus.findIndex(({ id }) => id === formerId) ?? 0;
+    return offer.gpus[gpuIndex]?.id ?? formerId;
+  };
+  // If an elastic job has started without this task, the task has no placement and gets no workers.
+  const placement = placements[index] ?? { ...(placements[0] as Placement), numWorkers: 0, gpus: [] };
+  return { ...placement, gpus: placement.gpus.map(currentGpuId) };
+}
+
+/** Returns the options of one task's workers, without the three that each task supplies itself. */
+function optionsForTask(
+  { environment: _environment, joinToken: _joinToken, tree: _tree, ...common }: WorkerProcessesOptions,
+  { rank: _rank, ...placement }: Placement,
+  run: GroupRun,
+): RemoteWorkers {
+  return { ...common, ...placement, isSupervised: true, threads: run.threads ?? placement.threads };
+}

@@ -1,0 +1,219 @@
+import type { RunFolder } from '@circlet/checkpoint';
+import type { BoundLanes, Group } from '@circlet/collective';
+import { type ControlBodies, reportIntervalMs } from '@circlet/protocol';
+import type { AllReduceCheck, StepRequests, Trainer } from '@circlet/training';
+import type { BuiltWorker } from '../build-worker.ts';
+import type { BackgroundSaves } from '../checkpoint/background-saves.ts';
+import { assertSameArithmetic, restoreAll, type RestoredState, type RunLogger } from '../checkpoint/restore.ts';
+import type { ControlLink } from '../control/control-link.ts';
+import { broadcastFlag } from '../loop/broadcast-scalar.ts';
+import type { EvaluationMemory } from '../loop/evaluation.ts';
+import { initializeHead } from '../loop/initial-head.ts';
+import { loadInitialWeights } from '../loop/pretrained-weights.ts';
+import { checkStepsRemain } from '../loop/progress.ts';
+import { trainGeneration } from '../loop/train-generation.ts';
+import { unlessAborted } from '../loop/unless-aborted.ts';
+import { saveFirstModel } from '../selection/first-model.ts';
+import { connectionNotes } from '../telemetry/connection-notes.ts';
+import type { FlightRecord } from '../telemetry/flight-record.ts';
+import type { StepTimeline } from '../telemetry/step-timeline.ts';
+import { hostLoad } from '../telemetry/step-timing/host-load.ts';
+import { watchSendQueues } from '../telemetry/step-timing/send-queues.ts';
+import { reportStepTiming } from '../telemetry/step-timing/report-step-timing.ts';
+import type { GenerationWork } from './run-membership.ts';
+import { formGroup } from './generation.ts';
+import { type RankState, syncRankState } from './rank-state.ts';
+import { type ReplicaCheck, replicaCheck, replicaEvidence } from './replica-check.ts';
+
+/** What a worker keeps from one generation to the next. A generation is one fixed set of workers. */
+export interface Participant {
+  readonly worker: BuiltWorker;
+  /** The connection to the coordinator, whose reply to this worker's join was `welcome`. */
+  readonly link: ControlLink;
+  readonly welcome: ControlBodies['welcome'];
+  /** The trainer is replaced when the head is re-sharded. */
+  trainer: Trainer;
+  readonly rankState: RankState;
+  readonly memory: EvaluationMemory;
+  readonly runFolder: RunFolder;
+  readonly saves: BackgroundSaves;
+  readonly allReduceTest: AllReduceCheck;
+  /** The log of the last operations, like PyTorch's NCCL flight recorder. */
+  readonly flight: FlightRecord;
+  readonly timeline: StepTimeline | null;
+  readonly dashboardTimeline: StepTimeline | null;
+  readonly log: RunLogger;
+}
+
+interface Generation {
+  /** The coordinator's message with the members and this worker's rank. */
+  readonly prepare: ControlBodies['prepare'];
+  readonly group: Group;
+  readonly signal: AbortSignal;
+}
+
+/**
+ * The TCP send queues are sampled this often, which tells busy from idle within seconds. A sample can take milliseconds,
+ * because the kernel walks its whole table of connections, so none is taken while the group forms.
+ */
+const QUEUE_SAMPLE_MS = 100;
+
+/** Returns a worker's tasks in one generation. The caller runs `form`, and then `train` when all ranks are ready. */
+export function generationWork(
+  self: Participant,
+  sockets: BoundLanes,
+  prepare: ControlBodies['prepare'],
+  signal: AbortSignal,
+): GenerationWork {
+  const { worker, link, welcome, timeline, flight } = self;
+  const { metrics, data, recipe } = worker;
+  flight.begin(prepare.generation, prepare.members.length);
+  let group: Group | null = null;
+  let replicas: ReplicaCheck | null = null;
+  return {
+    async form() {
+      link.setPhase(self.trainer.step, 'forming the group');
+      metrics.setRank(prepare.rank, prepare.generation);
+      group = await formGroup(sockets, prepare, welcome.job, recipe, { metrics, timeline, flight }, signal);
+      await self.allReduceTest.run(group, signal);
+      // A resumed run checks every disk's copy of the images.
+      await data.hashContent({ group, checksCopies: prepare.resumePath !== '', signal, onShare: link.setProgress });
+      const generation = { prepare, group, signal };
+      replicas = await synchronizeState(self, generation);
+      return readyMessage(self, generation);
+    },
+    train: (readRequests) =>
+      train(self, { prepare, group: group as Group, signal }, replicas as ReplicaCheck, readRequests),
+    abort: (reason) => group?.abort(reason),
+    async end(keepsGroup) {
+      if (!keepsGroup) await group?.[Symbol.asyncDispose]();
+    },
+  };
+}
+
+/**
+ * Gives all ranks one training state: a peer's, else a checkpoint's, else the initial one. Returns the check that
+ * compares the ranks' weights, whose `settle` repairs those that differ from the majority.
+ */
+async function synchronizeState(self: Participant, generation: Generation): Promise<ReplicaCheck> {
+  const { worker, link, rankState, saves, runFolder, log } = self;
+  const { prepare, group, signal } = generation;
+  const { rank, members } = prepare;
+  // `prepare.source` is the rank that passes its training state to `prepare.receivers`, or −1 if none has one.
+  const hasStateSource = prepare.source >= 0;
+  if (worker.recipe.head.sharded && !hasStateSource) {
+    // Re-sharding discards the trainer and its state, so a checkpoint that still reads them must finish first.
+    await unlessAborted(saves.settled(), signal);
+    rankState.hasState = false;
+  }
+  const trainer = await worker.trainerAt({ rank, size: members.length });
+  self.trainer = trainer;
+  trainer.regroup(group);
+
+  if (prepare.receivers.length > 0) {
+    const isReceiver = prepare.receivers.includes(rank);
+    link.setPhase(trainer.step, isReceiver ? 'receiving the state' : 'passing the state on');
+  }
+  const check = replicaCheck({
+    trainer,
+    group,
+    rankState,
+    gpuName: worker.compute.gpuName,
+    ended: signal,
+    onDifference: (difference) => link.send('replicasDiffered', difference),
+    keepEvidence: replicaEvidence(runFolder),
+  });
+  if (rank === 0 && !hasStateSource) worker.data.warnings.forEach((text) => log('warn', text));
+  await syncRankState(rankState, trainer, group, prepare, {
+    settle: check.settle,
+    restoreCheckpoint: () => restoreCheckpoint(self, generation),
+    initialize: () => initializeWeights(self, generation),
+    onProgress: link.setProgress,
+  });
+  return check;
+}
+
+/** Restores the newest checkpoint on all ranks. Returns null if there is none. */
+async function restoreCheckpoint(self: Participant, generation: Generation): Promise<RestoredState | null> {
+  const { worker, trainer, link, saves, runFolder, log } = self;
+  const { data, recipe } = worker;
+  const { prepare, group, signal } = generation;
+  // A checkpoint that this rank is still writing is the newest one.
+  await unlessAborted(saves.settled(), signal);
+  if (prepare.resumePath !== '') link.setPhase(trainer.step, 'restoring');
+  const download = { signal, onProgress: link.setProgress };
+  await using checkpoint = prepare.rank === 0 ? await runFolder.checkpointToResume(log, download) : null;
+  if (!(await broadcastFlag(group, 'resume', checkpoint !== null))) return null;
+  link.setPhase(trainer.step, 'restoring');
+  const restored = await restoreAll(trainer, group, checkpoint, link.setProgress);
+  data.mustBeThatOf(restored.sampler);
+  assertSameArithmetic(restored, worker.arithmetic, recipe.precision === 'bf16');
+  checkStepsRemain(trainer.step, data.totalSteps, (text) => prepare.rank === 0 && log('note', text));
+  return restored;
+}
+
+async function initializeWeights(self: Participant, { prepare, group, signal }: Generation): Promise<void> {
+  const { trainer, link, runFolder, memory, log } = self;
+  const { createEmbedder, data, recipe } = self.worker;
+  await loadInitialWeights(trainer, group, recipe, log);
+  const onProgress = link.setProgress;
+  const shared = { createEmbedder, data, recipe, link, runFolder, memory, log, onProgress, signal };
+  await saveFirstModel({ ...shared, trainer, group });
+  await initializeHead(trainer, group, data, recipe, {
+    signal,
+    onBegin(numImages) {
+      link.setPhase(/* step */ 0, 'initializing the class weights');
+      if (prepare.rank === 0)
+        log('note', `The class weights are initialized from the embeddings of ${numImages} images.`);
+    },
+    onProgress: link.setProgress,
+  });
+}
+
+function readyMessage(self: Participant, { prepare, group }: Generation): ControlBodies['ready'] {
+  const { worker, trainer, rankState } = self;
+  const { data } = worker;
+  const { generation, members } = prepare;
+  return {
+    generation,
+    planHash: trainer.planHash,
+    dataFingerprint: data.fingerprint,
+    engine: worker.engine.description,
+    compute: worker.compute,
+    metricsAddress: `${worker.metricsServer.origin}/metrics`,
+    stepsPerEpoch: data.sampler.stepsPerEpoch,
+    totalSteps: data.totalSteps,
+    firstStep: trainer.step,
+    numClasses: data.split.train.classes.length,
+    numImages: data.split.train.items.length,
+    numParameters: trainer.numParameters,
+    notes: [
+      ...worker.notes,
+      ...connectionNotes(group, members),
+      ...data.split.train.notes,
+      ...data.split.train.caveats,
+      ...data.sampler.notes,
+    ],
+    firstBatch: rankState.progress.position,
+  };
+}
+
+/** Runs the training loop and reports its speed. `readRequests` returns the requests to stop or save. */
+async function train(
+  self: Participant,
+  { prepare, group, signal }: Generation,
+  replicas: ReplicaCheck,
+  readRequests: () => StepRequests,
+): Promise<ControlBodies['finished'] | null> {
+  const { worker, trainer, welcome, link, rankState, memory, saves, runFolder, flight } = self;
+  const { rank, members } = prepare;
+  const nowMs = (): number => performance.now();
+  const endpoints = members.toSorted((a, b) => a.rank - b.rank).map((member) => member.endpoints);
+  using queues = watchSendQueues({ endpoints, rank, intervalMs: QUEUE_SAMPLE_MS });
+  const send = (timing: ControlBodies['pace']): void => link.send('pace', timing);
+  const intervalMs = reportIntervalMs(members.length);
+  const stepTiming = reportStepTiming({ send, load: hostLoad(), queues, nowMs, intervalMs });
+  const observers = { metrics: worker.metrics, timeline: self.timeline ?? self.dashboardTimeline, flight, stepTiming };
+  const parts = { worker, trainer, welcome, link, observers, rankState, memory, saves, runFolder };
+  return await trainGeneration({ ...parts, group, replicas, readRequests, signal });
+}
