@@ -36,7 +36,7 @@ export { type PageAction } from './http/actions.ts';
 export { type PageAccess, pageAccess, type PageFlags, pageWarning, readOnlyToken } from './http/access.ts';
 export { type PrivateFile, readPrivateFile, writePrivateFile } from './private-file.ts';
 // Released programs import these handlers from here.
-export { registryPage, textPage } from '@circlet/common/http';
+export { registryPage, registryText, textPage } from '@circlet/common/http';
 export {
   countStrangers,
   type OnStranger,
