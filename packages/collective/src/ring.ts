@@ -63,7 +63,10 @@ export async function ringReduceScatter(
   await outgoing.drained();
 }
 
-/** The ring all-gather. Rank r starts with segment r, and forwards the segments that it receives. */
+/**
+ * The ring all-gather. Rank r starts with segment r, and forwards the segments that it receives. Steps are numbered
+ * from `firstStep`, so that they can follow those of an earlier phase of the same op.
+ */
 export async function ringAllGather(
   context: RingContext,
   parts: TensorList,
@@ -96,9 +99,8 @@ interface AllGatherPhase {
 }
 
 /**
- * Returns the sender and receiver of an all-gather phase. The caller may overwrite the buffer as soon as the op ends,
- * but this rank cannot see when its successor has received the last frames. Small segments are therefore sent as
- * copies. For large ones, a closing barrier is cheaper.
+ * Sending is asynchronous, yet the caller may overwrite its buffer as soon as the op ends. An all-gather must therefore
+ * either send copies, or end with a barrier. This returns whichever is cheaper.
  */
 export function allGatherPhase(
   context: RingContext,
@@ -110,35 +112,56 @@ export function allGatherPhase(
   // A segment is large if copying it takes longer than a barrier's size − 1 hops. The mean size decides, because all
   // ranks agree on it.
   const isLarge = (parts.length * codec.bytesPerElement) / size > (size - 1) * BYTES_COPIED_IN_A_HOP;
-  const pooled: Uint8Array[] = [];
+  return isLarge ? gatherWithBarrier(context, outgoing, parts, codec) : gatherWithCopies(outgoing, parts, codec);
+}
+
+/** Sends copies of this rank's chunks and forwards received frames as they are, so no send reads the buffer late. */
+function gatherWithCopies(outgoing: Sender, parts: TensorList, codec: GatherCodec): AllGatherPhase {
+  return {
+    send(step, chunk) {
+      const values = parts.at(chunk);
+      outgoing.push({ step, chunk, payload: () => codec.roundAndEncodeCopy(values) });
+    },
+    receive({ payload, free }, chunk, nextStep) {
+      codec.decodeInto(parts.at(chunk), payload);
+      if (nextStep === null) free();
+      else outgoing.push({ step: nextStep, chunk, payload: () => payload });
+    },
+    finish: () => outgoing.drained(),
+  };
+}
+
+/** Sends from borrowed memory, which is the caller's buffer for float32 and the codec's pool for bfloat16. */
+function gatherWithBarrier(
+  context: RingContext,
+  outgoing: Sender,
+  parts: TensorList,
+  codec: GatherCodec,
+): AllGatherPhase {
+  const borrowed: Uint8Array[] = [];
   const holdUntilBarrier = (payload: Uint8Array): Uint8Array => {
-    pooled.push(payload);
+    borrowed.push(payload);
     return payload;
   };
   return {
     send(step, chunk) {
-      const finished = parts.at(chunk);
-      const payload = isLarge
-        ? () => holdUntilBarrier(codec.roundAndEncode(finished))
-        : () => codec.roundAndEncodeCopy(finished);
-      outgoing.push({ step, chunk, payload });
+      const values = parts.at(chunk);
+      outgoing.push({ step, chunk, payload: () => holdUntilBarrier(codec.roundAndEncode(values)) });
     },
     receive({ payload, free }, chunk, nextStep) {
       const values = parts.at(chunk);
       codec.decodeInto(values, payload);
       if (nextStep !== null) {
-        // Without a closing barrier the caller's buffer must not be read later, so the frame itself is forwarded.
-        const kept = isLarge ? holdUntilBarrier(codec.keep(values, payload)) : payload;
+        // `keep` returns the same bytes in borrowed memory, so the frame can be freed at once.
+        const kept = holdUntilBarrier(codec.keep(values, payload));
         outgoing.push({ step: nextStep, chunk, payload: () => kept });
       }
-      const isFrameForwarded = nextStep !== null && !isLarge;
-      if (!isFrameForwarded) free();
+      free();
     },
     async finish() {
       await outgoing.drained();
-      if (!isLarge) return;
       await ringBarrier(context);
-      codec.release(pooled);
+      codec.release(borrowed);
     },
   };
 }

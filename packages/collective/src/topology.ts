@@ -30,7 +30,7 @@ export function hasTwoLevels(hosts: Hosts): boolean {
   return hosts.length > 1 && hosts.some((ranks) => ranks.length > 1);
 }
 
-/** Between this many hosts, a ring takes as few hops as any algorithm. */
+/** With up to this many hosts, no algorithm takes fewer hops than a ring. */
 export const MAX_RING_HOSTS = 3;
 
 /** Whether an all-gather or a reduce-scatter in two levels takes fewer hops between hosts than one ring over all ranks. */
@@ -38,7 +38,10 @@ export function gathersInTwoLevels(hosts: Hosts): boolean {
   return hasTwoLevels(hosts) || hosts.length > MAX_RING_HOSTS;
 }
 
-/** Returns the two rings of a rank: the ranks of its host, and the ranks with the same local rank on every host. */
+/**
+ * Returns the two rings of a rank. With hosts [[0, 1], [2, 3]], rank 1 has the `local` ring [0, 1] of its host, and the
+ * ring [1, 3] `across` hosts, of the ranks with its local rank.
+ */
 export function ringsOf(
   hosts: Hosts,
   rank: number,
@@ -50,21 +53,26 @@ export function ringsOf(
   return { local, across: reachesAcross ? hosts.map((ranks) => ranks[localRank] as number) : [] };
 }
 
-/** Returns the ranks that halving-doubling and the two-level ops connect this one to. It is symmetric. */
+/** Lists the ranks that this one needs a connection to, for algorithms other than the ring. They list it in turn. */
 export function directPeers(hosts: Hosts, rank: number): number[] {
-  const size = hosts.reduce((sum, ranks) => sum + ranks.length, 0);
-  const { sendAllTo, receiveAllFrom, exchanges } = halvingDoublingSchedule(rank, size, 0);
-  const peers = new Set(
-    [sendAllTo, receiveAllFrom, ...exchanges.map(({ peer }) => peer)].filter((peer) => peer !== null),
-  );
+  const peers = halvingDoublingPeers(rank, hosts.flat().length);
   if (gathersInTwoLevels(hosts)) {
     const { local, across } = ringsOf(hosts, rank);
-    const connect = (ring: readonly number[], distance: number): void => {
-      for (const offset of [distance, -distance])
-        peers.add(ring[wrap(ring.indexOf(rank) + offset, ring.length)] as number);
-    };
-    if (local.length > 1) connect(local, 1);
-    if (across.length > 1) distancesOf(across.length).forEach((distance) => connect(across, distance));
+    if (local.length > 1) peers.push(...neighborsAt([1], local, rank));
+    // Between hosts, Bruck's algorithm exchanges data at the distances 1, 2, 4, and so on.
+    if (across.length > 1) peers.push(...neighborsAt(distancesOf(across.length), across, rank));
   }
-  return [...peers].sort((a, b) => a - b);
+  return [...new Set(peers)].sort((a, b) => a - b);
+}
+
+/** Lists a rank's partners in the halving-doubling all-reduce, which are the same for any length of buffer. */
+function halvingDoublingPeers(rank: number, size: number): number[] {
+  const { sendAllTo, receiveAllFrom, exchanges } = halvingDoublingSchedule(rank, size, /* length */ 0);
+  return [sendAllTo, receiveAllFrom, ...exchanges.map(({ peer }) => peer)].filter((peer) => peer !== null);
+}
+
+/** Lists the members of a ring at these distances from `rank`, in both directions. */
+function neighborsAt(distances: readonly number[], ring: readonly number[], rank: number): number[] {
+  const at = (offset: number): number => ring[wrap(ring.indexOf(rank) + offset, ring.length)] as number;
+  return distances.flatMap((distance) => [at(distance), at(-distance)]);
 }

@@ -26,6 +26,16 @@ export interface TwoLevelSetting<C extends GatherCodec> {
   readonly codec: C;
 }
 
+interface Column {
+  /** The column's blocks in the caller's buffer. */
+  readonly views: readonly Float32Array[];
+  /** The memory that the ops work on: one concatenated copy of the views if `isCopy`, or else the views. */
+  readonly tensors: readonly Float32Array[];
+  readonly isCopy: boolean;
+  /** Each host's range of the column. */
+  readonly cells: readonly Segment[];
+}
+
 /** Fills in the other ranks' blocks. An all-gather only copies, so `buffer` may be any typed array that `codec` fits. */
 export async function twoLevelAllGather(
   context: RingContext,
@@ -38,22 +48,15 @@ export async function twoLevelAllGather(
   const blockOf = (rank: number): Float32Array => buffer.subarray(blocks[rank]?.begin, blocks[rank]?.end);
   // A surplus rank exchanges no column, so it first shares its block within its host.
   if (local.length > numColumnsOf(hosts)) await gatherWithinHost(context, local, local.map(blockOf), codec);
-  const { columns, ownColumn, parts, segments } = columnsOf(context.self, blockOf, setting);
+  const { columns, ownColumn, allColumns, columnRanges } = columnsOf(context.self, blockOf, setting);
   // Each column is gathered across the hosts, and then all columns are gathered within each host.
   if (ownColumn !== undefined)
     await bruckAllGather(context, across, new TensorList(ownColumn.tensors), ownColumn.cells, codec);
-  if (local.length > 1) await phases.allGather(subRing(context, local, 0), parts, segments);
-  // The columns that `columnsOf` has concatenated are copied back into the buffer.
-  for (const { views, tensors } of columns.filter(({ views, tensors }) => tensors !== views)) {
-    let offset = 0;
-    for (const view of views) {
-      view.set((tensors[0] as Float32Array).subarray(offset, offset + view.length));
-      offset += view.length;
-    }
-  }
+  if (local.length > 1) await phases.allGather(hostRing(context, local), allColumns, columnRanges);
+  for (const column of columns) if (column.isCopy) copyBackToViews(column);
 }
 
-/** Returns the sum of this rank's block over all ranks, and leaves `buffer` as it is. */
+/** Returns the sum of this rank's block over all ranks, and writes only to copies of `buffer`. */
 export async function twoLevelReduceScatter(
   context: RingContext,
   buffer: Float32Array,
@@ -63,20 +66,22 @@ export async function twoLevelReduceScatter(
   const { hosts, phases, codec } = setting;
   const { local, across } = ringsOf(hosts, context.self);
   const blockOf = (rank: number): Float32Array => buffer.subarray(blocks[rank]?.begin, blocks[rank]?.end);
-  const { ownColumn, parts, segments } = columnsOf(context.self, blockOf, setting);
+  const { ownColumn, allColumns, columnRanges } = columnsOf(context.self, blockOf, setting);
   // Each column is summed within each host, and then across the hosts. Every host ends with its own cell of it.
-  if (local.length > 1) await phases.reduceScatter(subRing(context, local, 0), parts, segments);
+  if (local.length > 1) await phases.reduceScatter(hostRing(context, local), allColumns, columnRanges);
   const numColumns = numColumnsOf(hosts);
   const localRank = local.indexOf(context.self);
-  // `hostCells[c]` receives the sums of this host's cell of column c. The entries of surplus ranks are empty.
+  // Local rank c owns column c, so it puts the sums of this host's cell into `hostCells[c]`.
   const hostCells = local.map(
     (_, column) => new Float32Array(lengthOf(ranksInColumn(local, column, numColumns).map(blockOf))),
   );
   if (ownColumn !== undefined) {
     const column = new TensorList(ownColumn.tensors);
     await bruckReduceScatter(context, across, column, ownColumn.cells, codec);
-    hostCells[localRank]?.set(column.at(ownColumn.cells[across.indexOf(context.self)] as Segment));
+    const ownCell = ownColumn.cells[across.indexOf(context.self)] as Segment;
+    hostCells[localRank]?.set(column.at(ownCell));
   }
+  // Surplus ranks own no column, so they get their sums from the owners.
   if (local.length > numColumns) await gatherWithinHost(context, local, hostCells, codec);
   // A cell may also hold the blocks of surplus ranks, so this rank cuts out its own.
   const earlierRanksInCell = ranksInColumn(local.slice(0, localRank), localRank % numColumns, numColumns);
@@ -84,18 +89,9 @@ export async function twoLevelReduceScatter(
   return (hostCells[localRank % numColumns] as Float32Array).slice(begin, begin + blockOf(context.self).length);
 }
 
-interface Column {
-  /** The column's blocks in the caller's buffer. */
-  readonly views: readonly Float32Array[];
-  /** The views themselves, or one copy of them all. */
-  readonly tensors: readonly Float32Array[];
-  /** Each host's range of the column. */
-  readonly cells: readonly Segment[];
-}
-
 /**
- * Arranges the buffer in columns, with one of `segments` for each rank of this host. A column that travels over sockets
- * is concatenated, because each tensor would be a message of its own. A surplus rank has no `ownColumn`.
+ * Arranges the buffer in columns. Local rank c owns column c, which is `columnRanges[c]` of `allColumns`. A surplus
+ * rank owns none. A column that travels over sockets is concatenated, because each tensor is a message of its own.
  */
 function columnsOf(
   self: number,
@@ -109,13 +105,13 @@ function columnsOf(
     const views = byHost.flat();
     const usesSockets = !phases.isInMemory || owner === self;
     const tensors = usesSockets ? [concatenated(views)] : views;
-    return { views, tensors, cells: segmentsOf(byHost.map(lengthOf)) };
+    return { views, tensors, isCopy: usesSockets, cells: segmentsOf(byHost.map(lengthOf)) };
   });
   return {
     columns,
     ownColumn: columns[local.indexOf(self)],
-    parts: new TensorList(columns.flatMap(({ tensors }) => tensors)),
-    segments: segmentsOf(local.map((_, column) => lengthOf(columns[column]?.views ?? []))),
+    allColumns: new TensorList(columns.flatMap(({ tensors }) => tensors)),
+    columnRanges: segmentsOf(local.map((_, column) => lengthOf(columns[column]?.views ?? []))),
   };
 }
 
@@ -127,7 +123,11 @@ function gatherWithinHost(
   codec: GatherCodec,
 ): Promise<void> {
   const segments = segmentsOf(tensors.map(({ length }) => length));
-  return ringAllGather(subRing(context, local, 0), new TensorList(tensors), segments, codec, 0);
+  return ringAllGather(hostRing(context, local), new TensorList(tensors), segments, codec, /* firstStep */ 0);
+}
+
+function hostRing(context: RingContext, local: readonly number[]): RingContext {
+  return subRing(context, local, /* stepsBefore */ 0);
 }
 
 function numColumnsOf(hosts: Hosts): number {
@@ -151,4 +151,12 @@ function concatenated(views: readonly Float32Array[]): Float32Array {
     offset += view.length;
   }
   return all;
+}
+
+function copyBackToViews({ views, tensors: [copy] }: Column): void {
+  let offset = 0;
+  for (const view of views) {
+    view.set((copy as Float32Array).subarray(offset, offset + view.length));
+    offset += view.length;
+  }
 }

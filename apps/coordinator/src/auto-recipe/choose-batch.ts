@@ -29,20 +29,20 @@ export function chooseBatch(
   const minK = mode === 'quick' ? 2 : 4;
   const sizes = trainSizes.filter((size) => size >= 2).sort();
   const median = sizes[Math.floor(sizes.length / 2)] as number;
+  // Without labels, each image counts as a class of its own.
+  const numClasses = fixed.unlabeled === true ? countImages(trainSizes) : sizes.length;
   // A linear probe gets one worker, because each worker would run the frozen backbone over all images for itself.
-  const maxWorkers = fixed.unlabeled === true ? countImages(trainSizes) : sizes.length;
-  const numWorkers = fixed.workers ?? (isProbe ? 1 : Math.max(1, Math.min(numDevices, maxWorkers)));
+  const numWorkers = fixed.workers ?? (isProbe ? 1 : Math.max(1, Math.min(numDevices, numClasses)));
   // On a CPU, the activations of 32 images take about 3 GB.
   const fineTuningSize = numGpus === 0 ? 32 : 64 * numWorkers;
   const targetSize = isProbe ? PROBE_BATCH : fineTuningSize;
   if (fixed.unlabeled === true) {
-    const size = Math.min(targetSize, maxWorkers);
-    const usualSize = size < numWorkers ? size : size - (size % numWorkers);
+    const usualSize = roundDownToMultiple(Math.min(targetSize, numClasses), numWorkers);
     const P = fixed.batchSize ?? usualSize;
     return { P, K: 1, usualSize, numWorkers, reason: `Each batch has ${P} images, in shuffled order.` };
   }
-  const usual = batchOfAbout(targetSize, sizes.length, median, numWorkers, minK);
-  const { P, K } = fixed.batchSize === undefined ? usual : batchOfExactly(fixed.batchSize, sizes.length, median, minK);
+  const usual = batchOfAbout(targetSize, numClasses, median, numWorkers, minK);
+  const { P, K } = fixed.batchSize === undefined ? usual : batchOfExactly(fixed.batchSize, numClasses, median, minK);
   const numSingle = trainSizes.length - sizes.length;
   const singles =
     numSingle === 0 ? '' : ` Classes of one image (${numSingle}) have no positive pair, and are not trained.`;
@@ -59,7 +59,12 @@ function batchOfAbout(size: number, numClasses: number, classSize: number, numWo
   // With few classes, more images of each fill the batch.
   const K = Math.min(classSize, Math.max(minK, Math.floor(size / numClasses)));
   const maxClasses = Math.min(numClasses, Math.max(2, Math.floor(size / K)));
-  return { P: maxClasses < numWorkers ? maxClasses : maxClasses - (maxClasses % numWorkers), K };
+  return { P: roundDownToMultiple(maxClasses, numWorkers), K };
+}
+
+/** Makes a count divide evenly among the workers, unless it would become 0. */
+function roundDownToMultiple(count: number, numWorkers: number): number {
+  return count < numWorkers ? count : count - (count % numWorkers);
 }
 
 /** Returns the P×K = `size` whose K is nearest to the one that `batchOfAbout` chooses. @throws UsageError */

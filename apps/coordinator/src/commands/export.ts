@@ -2,10 +2,10 @@ import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { missingThresholdHint, readModelThreshold } from '@circlet/checkpoint';
 import { CIRCLET_VERSION, EXIT, UsageError } from '@circlet/common';
-import { thresholdMetadata, unfitWarning } from '@circlet/common/threshold';
+import { type Threshold, thresholdMetadata, unfitWarning } from '@circlet/common/threshold';
 import { colourFile } from '@circlet/dashboard';
 import { usePlugins } from '@circlet/plugins';
-import { formatRecipe, isBuiltIn, mustBeDefined, withoutGraph } from '@circlet/recipe';
+import { formatRecipe, isBuiltIn, mustBeDefined, type Recipe, withoutGraph } from '@circlet/recipe';
 import type { Command } from '../cli/command.ts';
 import { landmarkMetadata, preprocessingMetadata } from '../settings/model-metadata.ts';
 import { MODEL, PLUGIN } from '../cli/shared-flags.ts';
@@ -53,13 +53,12 @@ export const command: Command<ExportFlags> = {
 };
 
 /** Exports a model. @throws UsageError, RecipeInvalidError, WeightsError, CheckpointError, EmbedderError */
-export async function exportModel({ model, format, out, fold, page, names, plugin }: ExportFlags): Promise<number> {
+export async function exportModel(flags: ExportFlags): Promise<number> {
+  const { model, format, out, fold, page, names, plugin } = flags;
   if (format !== 'onnx' && format !== 'tfjs' && format !== 'savedmodel' && format !== 'safetensors') {
     throw new UsageError(`--format: expected onnx, tfjs, savedmodel or safetensors, got '${format}'`);
   }
-  if (format !== 'safetensors' && names !== undefined) throw new UsageError('--names needs --format=safetensors');
-  if (format === 'safetensors' && fold === true) throw new UsageError('--fold needs --format=onnx, tfjs or savedmodel');
-  if (page === true && format !== 'tfjs') throw new UsageError('--page needs --format=tfjs');
+  assertFlagsFitFormat(flags);
   const { file, recipe } = storedModel(await localModel(model));
   mustBeDefined(recipe, await usePlugins(plugin), 'backbone', recipe.model.backbone);
   if (recipe.model.onnx !== undefined) assertKeepsGraph({ format, fold, names });
@@ -83,7 +82,7 @@ export async function exportModel({ model, format, out, fold, page, names, plugi
     ...thresholdMetadata(threshold),
   };
   if (format !== 'safetensors') {
-    // The names of classes may be those of people, and do not leave with the model.
+    // `classSides` is left out because it lists class names, which may be those of people.
     const publishedRecipe = { ...recipe, data: { ...recipe.data, classSides: undefined, detector: undefined } };
     const metadata = { ...inferenceMetadata, 'circlet.recipe': formatRecipe(withoutGraph(publishedRecipe)) };
     await exportNetwork(path, network, tensors, { format, fold: fold === true, version: CIRCLET_VERSION, metadata });
@@ -102,20 +101,35 @@ export async function exportModel({ model, format, out, fold, page, names, plugi
       process.stdout.write(loadingAdvice);
     }
   }
+
+  printThreshold(threshold, model);
+  const isForOtherLibrary = scheme !== 'circlet' || onnxNetwork !== null;
+  const hasExtraLayer = format === 'safetensors' && isForOtherLibrary && network.projection !== undefined;
+  printUsageNotes(recipe, hasExtraLayer);
+  if (page === true) process.stdout.write(`Open ${join(path, 'index.html')} in a browser to try the model.\n`);
   const [height, width, channels] = network.inputShape;
-  const namingNote =
-    format !== 'safetensors'
-      ? ''
-      : `, with the tensor names and layouts of ${onnxNetwork === null ? scheme : 'the original model'}`;
+  const naming = onnxNetwork === null ? scheme : 'the original model';
+  const namingNote = format === 'safetensors' ? `, with the tensor names and layouts of ${naming}` : '';
+  process.stdout.write(
+    `${path} holds ${network.name}, ` +
+      `which maps images of ${height}×${width}×${channels} to ${network.embeddingDimension} dimensions${namingNote}\n`,
+  );
+  return EXIT.OK;
+}
+
+function printThreshold(threshold: Threshold | null, model: string): void {
   process.stdout.write(
     threshold === null
       ? `${missingThresholdHint(model)}\n`
       : `The threshold ${threshold.value} is in the export's metadata, as circlet.threshold\n`,
   );
-  const unfit = threshold === null ? null : unfitWarning(threshold);
-  if (unfit !== null) process.stdout.write(`${unfit}\n`);
-  const isForOtherLibrary = scheme !== 'circlet' || onnxNetwork !== null;
-  if (format === 'safetensors' && isForOtherLibrary && network.projection !== undefined) {
+  const errorRateWarning = threshold === null ? null : unfitWarning(threshold);
+  if (errorRateWarning !== null) process.stdout.write(`${errorRateWarning}\n`);
+}
+
+/** Prints what the user's code must do around the exported model to get the same embeddings. */
+function printUsageNotes(recipe: Recipe, hasExtraLayer: boolean): void {
+  if (hasExtraLayer) {
     process.stdout.write(
       'The last layer is in probe.weight and probe.bias, which other libraries do not load with the backbone. ' +
         'With x = F.normalize(backbone(images)), the embedding is x + F.linear(x, weight, bias).\n',
@@ -136,12 +150,12 @@ export async function exportModel({ model, format, out, fold, page, names, plugi
       'The export expects aligned faces, and has no detector. Align each face to the landmarks in its metadata, circlet.faceTemplate (docs/faces.md).\n',
     );
   }
-  if (page === true) process.stdout.write(`Open ${join(path, 'index.html')} in a browser to try the model.\n`);
-  process.stdout.write(
-    `${path} holds ${network.name}, ` +
-      `which maps images of ${height}×${width}×${channels} to ${network.embeddingDimension} dimensions${namingNote}\n`,
-  );
-  return EXIT.OK;
+}
+
+function assertFlagsFitFormat({ format, fold, page, names }: ExportFlags): void {
+  if (format !== 'safetensors' && names !== undefined) throw new UsageError('--names needs --format=safetensors');
+  if (format === 'safetensors' && fold === true) throw new UsageError('--fold needs --format=onnx, tfjs or savedmodel');
+  if (page === true && format !== 'tfjs') throw new UsageError('--page needs --format=tfjs');
 }
 
 /** A network from an ONNX file leaves with that file's graph and names. @throws UsageError */

@@ -55,11 +55,11 @@ function pidNamespace(): string {
  * Removes the tokens of killed coordinators. Those of other hosts, which may share this home folder, cannot be checked.
  */
 function removeAbandoned(folder: string, prefix: string): void {
-  const { info } = hostProcessTree();
+  const { info: runningProcess } = hostProcessTree();
   try {
     for (const name of readdirSync(folder)) {
       const [, pid] = name.startsWith(prefix) ? (/^(\d+)\.token$/.exec(name.slice(prefix.length)) ?? []) : [];
-      if (pid === undefined || info(Number(pid)) !== null) continue;
+      if (pid === undefined || runningProcess(Number(pid)) !== null) continue;
       const path = join(folder, name);
       if (lstatSync(path).uid === (process.getuid?.() ?? 0)) rmSync(path, { force: true });
     }

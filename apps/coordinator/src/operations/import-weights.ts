@@ -1,3 +1,6 @@
+// Importing turns another framework's weights into a Circlet model: a folder with model.safetensors and recipe.yaml.
+// A Hub model, an ONNX file or a folder with a config.json describes its own architecture (`isDescribed`). A bare file
+// of weights, such as resnet50.pth, takes its architecture from --recipe.
 import { createHash, type Hash, randomUUID } from 'node:crypto';
 import { createReadStream, existsSync, readdirSync, readFileSync } from 'node:fs';
 import { mkdir, rm, writeFile } from 'node:fs/promises';
@@ -54,9 +57,11 @@ export async function convertWeights(
   const out = resolve(flags.out);
   const model = join(out, 'model.safetensors');
   if (existsSync(model)) throw new UsageError(`--out: expected a folder without a model, found ${model}`);
-  const origins = [flags.weights, flags.recipe];
+  // A face model also needs a detector, which may be stored with the weights or the recipe. SFace implies --faces.
+  const detectorPaths = [flags.weights, flags.recipe];
   const faceFlags = flags.weights === SFACE.url ? { faces: true, ...flags } : flags;
-  const { recipe, detector } = await withDetector(await recipeOfWeights(flags, log), faceFlags, origins, log);
+  const { recipe, detector } = await withDetector(await recipeOfWeights(flags, log), faceFlags, detectorPaths, log);
+
   // For a Hub model or a folder, `initialWeights` is more exact than the flag: it names the commit or the ONNX file.
   const source = (isDescribed(flags.weights) && recipe.model.initialWeights) || resolve(flags.weights);
   // The weight readers are imported here, so that other commands start without them.
@@ -71,21 +76,28 @@ export async function convertWeights(
     );
   }
   const matched = await matchWeights(file, network, names, recipe.seed);
+
   await mkdir(out, { recursive: true }).catch((cause: Error) => {
     throw new UsageError(`--out: expected a folder or a place for one, got ${out} (${cause.message})`, { cause });
   });
-  const { threshold, note } = importedThreshold(file.metadata, recipe.data, matched.initial.length > 0);
+  const hasNewTensors = matched.initial.length > 0;
+  const { threshold, note: thresholdNote } = importedThreshold(file.metadata, recipe.data, hasNewTensors);
   const { recordMetadata, trainingRecordOf } = await import('@circlet/training/record');
   const metadata = { ...thresholdMetadata(threshold), ...recordMetadata(await trainingRecordOf(file.path)) };
   if (detector !== null) await writeFile(join(out, DETECTOR_FILE), detector.bytes);
   await writeWeights(model, network, matched.tensors, 'circlet', metadata);
   await writeFile(join(out, 'recipe.yaml'), formatRecipe(recipe));
-  const choices = flags.recipe === undefined ? '' : describeUnconfirmed(recipe.model);
-  const warning = newLayerWarning(recipe.model, matched.initial);
+
+  const settingsNote = flags.recipe === undefined ? '' : describeUnconfirmed(recipe.model);
+  const newLayerNote = newLayerWarning(recipe.model, matched.initial);
   // Weights that Circlet has trained need no test, because their run has validated them.
   const doubt = file.metadata['format'] === 'circlet' ? null : await tryModel(out, flags, log);
   if (doubt !== null) log('warn', doubt);
-  return { model, description: `${describeMatch(file, matched)}\n${choices}${warning}${note}`, doubt };
+  return {
+    model,
+    description: `${describeMatch(file, matched)}\n${settingsNote}${newLayerNote}${thresholdNote}`,
+    doubt,
+  };
 }
 
 /** Returns a warning if a model embeds different pictures alike. A host that cannot run it can still import it. */
@@ -113,15 +125,7 @@ export async function importedModel(source: string, log: HubOptions['log']): Pro
   if (source === SFACE.url)
     return convertOnce(source, createHash('sha256').update(CIRCLET_VERSION + SFACE.sha256 + YUNET.sha256), log);
   const hub = isHubUrl(source) ? new HubModel(source, { log }) : null;
-  // A repository without a config.json may hold the files of a Circlet model.
-  const circletRecipe =
-    hub !== null && !isOnnxFile(source) && (await hub.fetchFile('config.json')) === null
-      ? await hub.fetchFile('recipe.yaml')
-      : null;
-  if (hub !== null && circletRecipe !== null) {
-    if (readStoredRecipe(circletRecipe).data.faces === true) await hub.fetchFile(DETECTOR_FILE);
-    return hub.fetchWeights();
-  }
+  if (hub !== null && !isOnnxFile(source) && (await fetchCircletFiles(hub))) return hub.fetchWeights();
   const flags = { weights: hub?.url ?? resolve(source), names: 'auto' };
   // The conversion builds the recipe again, so its warnings are remembered in order to log each only once.
   const warned: string[] = [];
@@ -133,10 +137,20 @@ export async function importedModel(source: string, log: HubOptions['log']): Pro
   // The cache key covers the recipe, which has the Hub's commit, and the contents of local weights.
   const recipe = await recipeOfWeights(flags, warn);
   const key = createHash('sha256').update(CIRCLET_VERSION + formatRecipe(recipe));
-  for (const path of hub === null ? await filesOfWeights(recipe.model.initialWeights ?? source) : []) {
+  const localFiles = hub === null ? await filesOfWeights(recipe.model.initialWeights ?? source) : [];
+  for (const path of localFiles) {
     for await (const chunk of createReadStream(path)) key.update(chunk as Buffer);
   }
   return convertOnce(flags.weights, key, log, warned);
+}
+
+/** Returns whether a Hub repository holds a Circlet model, and if so downloads its recipe and any face detector. */
+async function fetchCircletFiles(hub: HubModel): Promise<boolean> {
+  if ((await hub.fetchFile('config.json')) !== null) return false;
+  const recipeFile = await hub.fetchFile('recipe.yaml');
+  if (recipeFile === null) return false;
+  if (readStoredRecipe(recipeFile).data.faces === true) await hub.fetchFile(DETECTOR_FILE);
+  return true;
 }
 
 /**
@@ -191,7 +205,7 @@ async function recipeOfWeights(flags: Omit<ImportFlags, 'out'>, log: HubOptions[
   const options = { log, withWeights: false };
   let written: WrittenRecipe;
   if (flags.recipe === undefined) {
-    // A recipe needs training settings too, which the preset for retrieval supplies.
+    // The weights describe the model, and the preset for retrieval supplies the training settings.
     const preset = readRecipe('retrieval');
     const { model, data } = await pretrainedSections(flags.weights, options, overridesOf(flags));
     const sections = {
@@ -204,10 +218,11 @@ async function recipeOfWeights(flags: Omit<ImportFlags, 'out'>, log: HubOptions[
     const crop = cropNote(written.data.resize, written.model.inputShape);
     if (crop !== null) log('note', crop);
   } else if (isDescribed(flags.weights)) {
+    // The weights' description fills in what the user's recipe leaves out.
     const set = [...(flags.set ?? []), `model.initialWeights=${flags.weights}`];
     written = await recipeWithPretrained(recipeText(flags.recipe), { ...flags, set }, options);
   } else written = writtenRecipe(flags.recipe, flags);
-  return overriddenRecipe(await withPlugins(written, flags), {}, 'fp32');
+  return overriddenRecipe(await withPlugins(written, flags), /* flags */ {}, /* auto precision */ 'fp32');
 }
 
 /** Lists the settings that the weights cannot confirm. A wrong one gives other embeddings without any error. */

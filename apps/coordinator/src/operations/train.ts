@@ -1,7 +1,7 @@
 import { commandLine, expandHome, UsageError } from '@circlet/common';
 import { chooseGpus } from '@circlet/tensorflow/hardware';
 import type { Caller } from '../caller.ts';
-import { chooseTraining, type TrainOptions, withRememberedLabels } from './choose-training.ts';
+import { chooseTraining, type TrainOptions } from './choose-training.ts';
 import { coordinate, LAUNCH_DEFAULTS, type LaunchFlags, type Planner } from './coordinate.ts';
 import { verificationSettings } from '../settings/data-flags.ts';
 import { readStoredRecipe, recipeText } from '../settings/effective-recipe.ts';
@@ -11,9 +11,11 @@ import type { EarlierAttempt } from '../launchers/restart.ts';
 import type { Reporter } from '../output/reporter.ts';
 import type { PretrainedOptions } from '../pretrained/pretrained-model.ts';
 import { launch, reporterOf, runOnNodes } from './launch.ts';
+import { withRememberedLabels } from './train-request.ts';
 
 export type { LaunchFlags };
-export { DEFAULT_MINUTES, DEFAULT_MODEL, type TrainOptions } from './choose-training.ts';
+export { DEFAULT_MINUTES, type TrainOptions } from './choose-training.ts';
+export { DEFAULT_MODEL } from './train-request.ts';
 export { launch };
 
 /** Implements `circlet train`: chooses a training config (recipe), trains with it, and returns the exit code. */
@@ -30,15 +32,11 @@ export async function train(options: TrainOptions, caller?: Caller): Promise<num
     data: expandHome(data),
     set: [...verificationSettings(options), ...(options.set ?? [])],
   };
-  const run = (scheduled?: ScheduledJob): Promise<number> =>
-    coordinate(
-      flags,
-      'launch',
-      reporter,
-      caller,
-      scheduled,
-      planner(expandHome(data), options, reporter, caller, scheduled),
-    );
+  // `scheduled` is the job of a launcher such as Slurm, if there is one.
+  const run = (scheduled?: ScheduledJob): Promise<number> => {
+    const plan = planner(expandHome(data), options, reporter, caller, scheduled);
+    return coordinate(flags, 'launch', reporter, caller, scheduled, plan);
+  };
   if (options.check === true) return await run();
   return await runOnNodes('train', { rendezvousTimeout: flags.rendezvousTimeout, ...options }, reporter, run, caller);
 }
@@ -63,6 +61,7 @@ function planner(
   // With --check, the standard output holds nothing but the recipe.
   const log: PretrainedOptions['log'] = (level, text) =>
     options.check === true ? void process.stderr.write(`${text}\n`) : reporter[level](text);
+  // A restarted job must repeat these flags, such as `--mode=quick --minutes=4`.
   const chosenWith = (['pretrained', 'mode', 'minutes'] as const)
     .flatMap((flag) => (options[flag] === undefined ? [] : `--${flag}=${options[flag]}`))
     .join(' ');

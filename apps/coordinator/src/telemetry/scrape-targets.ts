@@ -38,9 +38,9 @@ export function scrapeTargets(): ScrapeTargets {
         const address = addresses.get(id) ?? '';
         const url = URL.canParse(address) ? new URL(address) : null;
         if (url === null || !['http:', 'https:'].includes(url.protocol)) return [];
-        const isRelayed =
-          origin !== undefined && isLoopback(url.hostname) && (host !== hostname() || !isLoopback(origin.hostname));
-        if (!isRelayed) return targetOf(url, host);
+        if (origin === undefined || !isLoopback(url.hostname)) return targetOf(url, host);
+        const isOnPrometheusHost = host === hostname() && isLoopback(origin.hostname);
+        if (isOnPrometheusHost) return targetOf(url, host);
         return targetOf(new URL(RELAY_PATH, origin), host, { __param_id: id, instance: `${host}:${url.port}` });
       });
     },

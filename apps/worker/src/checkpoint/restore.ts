@@ -47,13 +47,10 @@ export function assertSameArithmetic(
   if (!Array.isArray(arithmetic)) return;
   const written = local.map((localLine, index) => {
     const line: unknown = arithmetic[index];
-    // Not every checkpoint names its cuDNN or its CPU's instructions.
-    // How bf16 is computed changes no bit of a run in another precision.
-    const isIgnored =
-      line === 'instructions: not known' ||
-      (localLine.startsWith('cuDNN:') && line === undefined) ||
-      (localLine.startsWith('bf16:') && !usesBf16);
-    if (isIgnored) return localLine;
+    const isUnrecorded = line === 'instructions: not known' || (localLine.startsWith('cuDNN:') && line === undefined);
+    const isIrrelevant = localLine.startsWith('bf16:') && !usesBf16;
+    // Such a property counts as equal to this host's.
+    if (isUnrecorded || isIrrelevant) return localLine;
     return typeof line === 'string' ? line : 'not known';
   });
   const differing = differingArithmetic(local, written, ['here', 'there']);

@@ -31,22 +31,19 @@ export interface FinishContext extends EvaluationContext {
 }
 
 /**
- * Saves the model, then evaluates it on the held-out (`unseen`) classes beside a raw-pixel baseline. Saving comes
- * first, so that a failed evaluation cannot lose the model. The best checkpoint replaces the saved model if it scores
- * higher, and so does the best of the recipe's other candidates, such as the pretrained weights.
+ * Saves and evaluates the run's final model. Every rank must call it, but scores are null on all ranks except rank 0.
+ * 1. It saves the last weights at once, so that a failed evaluation cannot lose them.
+ * 2. It replaces them with the best checkpoint, if that has a higher validation score.
+ * 3. If the recipe has other candidates, such as the pretrained or whitened model, it keeps the best of them all.
+ * 4. It reports that model's scores on the held-out (`unseen`) classes, beside a raw-pixel baseline.
  *
  * @returns The path of the model, which rank 0 has written.
  * @throws CheckpointWriteError on rank 0, if the run is stopped before the model could be written.
  */
 export async function finishTraining(context: FinishContext): Promise<string> {
-  const { trainer, data, group, recipe, progress, memory, runFolder, log } = context;
+  const { trainer, data, recipe } = context;
   const hasCandidates = recipe.model.whitening === true || recipe.validation.keepPretrained === true;
-  // A model that was saved before the first step stays unless a validation has beaten it. Only rank 0 knows of it.
-  const isUnbeaten = memory.firstModelScore !== undefined && progress.best === null;
-  const keepsFirstModel = hasCandidates && (await broadcastFlag(group, 'first model', isUnbeaten));
-  const modelPath = keepsFirstModel ? join(runFolder.path, MODEL_FILE) : await writeModel(context);
-  if (keepsFirstModel && !context.complete && group.rank === 0)
-    log('note', 'No validation has beaten the first model yet, so it is kept. The checkpoint has the steps so far.');
+  const modelPath = hasCandidates ? await writeUnlessFirstModelWins(context) : await writeModel(context);
   if (!context.complete || validationImages(context) === null) return modelPath;
   if (await restoreBest(context)) await writeModel(context);
   // `chooseModel` loads other weights into the trainer.
@@ -56,6 +53,17 @@ export async function finishTraining(context: FinishContext): Promise<string> {
     : { step: trainer.step, candidates: [], chosen: await evaluateStep(context, data.test) };
   await reportChoice(context, choice);
   return modelPath;
+}
+
+/** A run with candidates may save a "first model" before step 1. That file stays until a validation beats its score. */
+async function writeUnlessFirstModelWins(context: FinishContext): Promise<string> {
+  const { group, progress, memory, runFolder, log } = context;
+  // `progress.best` records only validations that beat the first model.
+  const isUnbeaten = memory.firstModelScore !== undefined && progress.best === null;
+  if (!(await broadcastFlag(group, 'first model', isUnbeaten))) return await writeModel(context);
+  if (!context.complete && group.rank === 0)
+    log('note', 'No validation has beaten the first model yet, so it is kept. The checkpoint has the steps so far.');
+  return join(runFolder.path, MODEL_FILE);
 }
 
 /** Restores the weights of the best validation if they beat the last ones, and returns whether it did. */
@@ -76,22 +84,20 @@ async function restoreBest(context: FinishContext): Promise<boolean> {
 /** Sends the metrics and the threshold to the coordinator. Only rank 0 has them. */
 async function reportChoice(context: FinishContext, choice: Choice): Promise<void> {
   const { data, link, recipe, runFolder, log } = context;
+  // These are the test scores of the chosen model, and of the two that it is compared with.
   const { step, chosen, pretrained = null, trained = null } = choice;
   const { test, split } = data;
   if (chosen === null || test === null) return;
   await context.onEvaluated(chosen);
   if (pretrained !== null) link.send('evaluation', scoresMessage('pretrained', 0, pretrained, split));
   if (trained !== null) link.send('evaluation', scoresMessage('trained', trained.step, trained, split));
+  // `conventions` are the footnotes that are printed with the scores.
   const selection = selectionNote(context, choice.candidates.length);
   const conventions = { ...chosen.conventions, ...(selection !== null && { [SELECTION]: selection }) };
-  // This picks the similarity above which two images count as a match.
+  const hasTrainedClasses = countTrainedClasses(split) > 0;
   const { embeddingDimension } = recipe.model;
-  const threshold = calibrateOnImages(
-    test.dataset,
-    chosen.embedded,
-    embeddingDimension,
-    countTrainedClasses(split) > 0,
-  );
+  // The threshold is the similarity above which two images count as a match.
+  const threshold = calibrateOnImages(test.dataset, chosen.embedded, embeddingDimension, hasTrainedClasses);
   link.send('evaluation', {
     ...scoresMessage('unseen', step, { ...chosen, conventions }, split),
     ...(threshold !== null && { threshold: { json: JSON.stringify(threshold) } }),
@@ -111,6 +117,7 @@ function choiceMessage({ candidates, winner }: Choice): NonNullable<ControlBodie
       scores: scoreList(each.scores),
       isChosen: each === winner,
     })),
+    // This is true if the pretrained backbone won at its native input size and crop.
     hasPretrainedInput: winner?.backbone === PRETRAINED_INPUT,
   };
 }

@@ -17,6 +17,8 @@ export interface CalibrationDependencies {
   readonly nowMs: () => number;
 }
 
+const OPTIONS: CollectiveOptions = { name: 'calibration' };
+
 /** A measurement takes the fastest of this many trials, because a busy CPU only adds time. */
 const NUM_LATENCY_TRIALS = 12;
 const NUM_TRIALS = 5;
@@ -44,40 +46,49 @@ const SUMMED_LENGTH = 262_144;
  * measurement takes the slowest rank's time, so all ranks return the same result.
  */
 export async function calibrate(dependencies: CalibrationDependencies): Promise<Calibration> {
-  const { group, hosts, reducer, usePlan, useStreams, nowMs } = dependencies;
+  const { group, hosts, reducer, usePlan } = dependencies;
   const { size } = group;
-  const options: CollectiveOptions = { name: 'calibration' };
-  const secondsOf = async (action: () => Promise<unknown>): Promise<number> => {
-    const beginMs = nowMs();
-    await action();
-    return (nowMs() - beginMs) / 1000;
-  };
-  const fastestOf = async (numTrials: number, action: () => Promise<unknown>): Promise<number> => {
-    let fastest = Infinity;
-    for (let trial = 0; trial < numTrials; trial++) fastest = Math.min(fastest, await secondsOf(action));
-    return maxOverRanks(group, fastest);
-  };
-  const maxSegmentBytes = 2 ** Math.floor(Math.log2(MAX_BUFFER_BYTES / size));
-  const gatherPartBytes = Math.min(GATHER_PART_BYTES, maxSegmentBytes);
-  const gather = (): Promise<unknown> =>
-    group.allGather(new Uint8Array(gatherPartBytes), new Array<number>(size).fill(gatherPartBytes), options);
-
   // A barrier takes size − 1 hops around the ring. `bulk` is the queue (lane) that also carries the gradients.
-  const latencySeconds =
-    (await fastestOf(NUM_LATENCY_TRIALS, () => group.barrier({ ...options, lane: 'bulk' }))) / (size - 1);
+  const barrier = (): Promise<unknown> => group.barrier({ ...OPTIONS, lane: 'bulk' });
+  const latencySeconds = (await fastestOf(dependencies, NUM_LATENCY_TRIALS, barrier)) / (size - 1);
 
+  const maxSegmentBytes = 2 ** Math.floor(Math.log2(MAX_BUFFER_BYTES / size));
+  const { seconds, segmentBytes, streams } = await timeLargeAllReduce(dependencies, maxSegmentBytes);
+  // The ring takes 2(size − 1) steps, and each lasts latencySeconds + segmentBytes · secondsPerByte.
+  const secondsPerByte = Math.max(0, seconds / (2 * (size - 1)) - latencySeconds) / segmentBytes;
+  const secondsPerFrame = await measureFrameCost(dependencies, Math.min(GATHER_PART_BYTES, maxSegmentBytes));
+
+  const [target, source] = [new Float32Array(SUMMED_LENGTH), new Float32Array(SUMMED_LENGTH)];
+  const sum = (): Promise<void> => Promise.resolve(reducer.add(target, source));
+  const secondsPerSummedByte = (await fastestOf(dependencies, NUM_TRIALS + 1, sum)) / target.byteLength;
+
+  const rates = { secondsPerByte, secondsPerFrame, secondsPerSummedByte, localSecondsPerByte: 0 };
+  const measured: Calibration = { latencySeconds, ...rates, streams };
+  // A two-level all-reduce sums within hosts, then between them. The time beyond the network's is the local cost.
+  if (!hasTwoLevels(hosts)) return measured;
+  usePlan(fixedPlan(hosts, { algorithm: 'two-level' }));
+  // The buffer has a segment for every four ranks, because with many ranks fixed costs would dominate a single one.
+  const buffer = new Float32Array((segmentBytes / Float32Array.BYTES_PER_ELEMENT) * Math.ceil(size / 4));
+  const twoLevelSeconds = await fastestOf(dependencies, NUM_TRIALS, () => group.allReduce(buffer, OPTIONS));
+  const crossHostSeconds = predictSeconds('two-level', buffer.byteLength, DEFAULT_CHUNK_BYTES, measured, hosts);
+  return { ...measured, localSecondsPerByte: Math.max(0, twoLevelSeconds - crossHostSeconds) / buffer.byteLength };
+}
+
+/** Doubles a ring all-reduce until it lasts long enough, and then selects the best number of connections for it. */
+async function timeLargeAllReduce(
+  dependencies: CalibrationDependencies,
+  maxSegmentBytes: number,
+): Promise<{ seconds: number; segmentBytes: number; streams: number }> {
+  const { group, hosts, usePlan, useStreams } = dependencies;
   const [fewestStreams = 1, ...otherStreamCounts] = dependencies.streams;
   useStreams(fewestStreams);
   // Bandwidth is measured with an all-reduce, because an all-gather would allocate its result while the link is idle.
   const timeAllReduce = (numTrials: number, segmentBytes: number): Promise<number> => {
-    const buffer = new Float32Array((size * segmentBytes) / Float32Array.BYTES_PER_ELEMENT).fill(0);
+    const buffer = new Float32Array((group.size * segmentBytes) / Float32Array.BYTES_PER_ELEMENT).fill(0);
     // As in a large all-reduce, several frames are in flight, so that the link does not wait for a CPU.
-    usePlan(
-      fixedPlan(hosts, {
-        chunkBytes: Math.min(DEFAULT_CHUNK_BYTES, Math.max(MIN_TRIAL_CHUNK_BYTES, segmentBytes / 4)),
-      }),
-    );
-    return fastestOf(numTrials, () => group.allReduce(buffer, options));
+    const chunkBytes = Math.min(DEFAULT_CHUNK_BYTES, Math.max(MIN_TRIAL_CHUNK_BYTES, segmentBytes / 4));
+    usePlan(fixedPlan(hosts, { chunkBytes }));
+    return fastestOf(dependencies, numTrials, () => group.allReduce(buffer, OPTIONS));
   };
   let segmentBytes = Math.min(FIRST_SEGMENT_BYTES, maxSegmentBytes);
   let seconds = await timeAllReduce(1, segmentBytes);
@@ -94,30 +105,34 @@ export async function calibrate(dependencies: CalibrationDependencies): Promise<
     if (trialSeconds < CLEARLY_FASTER * seconds) [streams, seconds] = [count, trialSeconds];
   }
   useStreams(streams);
-  // The ring takes 2(size − 1) steps, and each lasts latencySeconds + segmentBytes · secondsPerByte.
-  const secondsPerByte = Math.max(0, seconds / (2 * (size - 1)) - latencySeconds) / segmentBytes;
+  return { seconds, segmentBytes, streams };
+}
 
-  usePlan(fixedPlan(hosts, { chunkBytes: gatherPartBytes / NUM_SMALL_FRAMES }));
-  const smallFramesSeconds = await fastestOf(NUM_TRIALS, gather);
+async function measureFrameCost(dependencies: CalibrationDependencies, partBytes: number): Promise<number> {
+  const { group, hosts, usePlan } = dependencies;
+  const gather = (): Promise<unknown> =>
+    group.allGather(new Uint8Array(partBytes), new Array<number>(group.size).fill(partBytes), OPTIONS);
+  usePlan(fixedPlan(hosts, { chunkBytes: partBytes / NUM_SMALL_FRAMES }));
+  const smallFramesSeconds = await fastestOf(dependencies, NUM_TRIALS, gather);
   usePlan(fixedPlan(hosts, { chunkBytes: DEFAULT_CHUNK_BYTES }));
-  const oneFrameSeconds = await fastestOf(NUM_TRIALS, gather);
-  const numExtraFrames = (size - 1) * (NUM_SMALL_FRAMES - 1);
-  const secondsPerFrame = Math.max(0, smallFramesSeconds - oneFrameSeconds) / numExtraFrames;
+  const oneFrameSeconds = await fastestOf(dependencies, NUM_TRIALS, gather);
+  const numExtraFrames = (group.size - 1) * (NUM_SMALL_FRAMES - 1);
+  return Math.max(0, smallFramesSeconds - oneFrameSeconds) / numExtraFrames;
+}
 
-  const [target, source] = [new Float32Array(SUMMED_LENGTH), new Float32Array(SUMMED_LENGTH)];
-  const sum = (): Promise<void> => Promise.resolve(reducer.add(target, source));
-  const secondsPerSummedByte = (await fastestOf(NUM_TRIALS + 1, sum)) / target.byteLength;
-
-  const rates = { secondsPerByte, secondsPerFrame, secondsPerSummedByte, localSecondsPerByte: 0 };
-  const measured: Calibration = { latencySeconds, ...rates, streams };
-  // A two-level all-reduce sums within hosts, then between them. The time beyond the network's is the local cost.
-  if (!hasTwoLevels(hosts)) return measured;
-  usePlan(fixedPlan(hosts, { algorithm: 'two-level' }));
-  // The buffer has a segment for every four ranks, because with many ranks fixed costs would dominate a single one.
-  const buffer = new Float32Array((segmentBytes / Float32Array.BYTES_PER_ELEMENT) * Math.ceil(size / 4));
-  const twoLevelSeconds = await fastestOf(NUM_TRIALS, () => group.allReduce(buffer, options));
-  const crossHostSeconds = predictSeconds('two-level', buffer.byteLength, DEFAULT_CHUNK_BYTES, measured, hosts);
-  return { ...measured, localSecondsPerByte: Math.max(0, twoLevelSeconds - crossHostSeconds) / buffer.byteLength };
+/** Returns the seconds of the fastest trial on the slowest rank. */
+async function fastestOf(
+  { group, nowMs }: CalibrationDependencies,
+  numTrials: number,
+  action: () => Promise<unknown>,
+): Promise<number> {
+  let fastest = Infinity;
+  for (let trial = 0; trial < numTrials; trial++) {
+    const beginMs = nowMs();
+    await action();
+    fastest = Math.min(fastest, (nowMs() - beginMs) / 1000);
+  }
+  return maxOverRanks(group, fastest);
 }
 
 /** Returns the largest of all ranks' times. */

@@ -9,6 +9,11 @@ import type { ChannelReply, ChannelRequest } from './channel-thread.ts';
 import { type ChannelJob, maxSlotLength } from './channel.ts';
 import { MAX_THREADS } from './region.ts';
 
+// The ranks of one host run collective ops through shared memory. The tensors are cut into one segment for each rank,
+// and the segments into pieces. Every rank copies a piece into a fixed-size buffer in shared memory (a slot). After a
+// barrier, the segment's rank sums the slots, and the others copy the sum out. Worker threads, called channels as in
+// NCCL, take the pieces round-robin and do all of this (channel.ts). This file starts them and gives them their jobs.
+
 /** Ops move pieces of 512 KiB, which take longer to copy than a barrier, and stay cached until another rank reads. */
 const PIECE_LENGTH = 131_072;
 
@@ -19,17 +24,14 @@ const PIECE_LENGTH = 131_072;
  */
 export type Queue = 'bulk' | 'gather' | 'urgent';
 
+/** Thread i of a queue synchronizes with the same thread of the other ranks at barrier `FIRST_BARRIER[queue] + i`. */
 const FIRST_BARRIER: Readonly<Record<Queue, number>> = { bulk: 0, gather: MAX_THREADS, urgent: 2 * MAX_THREADS };
 
 /** Threads of closed groups wait here for the next group, because starting one takes tens of milliseconds. */
 const idleThreads: ChannelThread[] = [];
 
 /**
- * Runs collective ops between the ranks of one host through shared memory. Worker threads (channels) do all copying,
- * adding and waiting, so the event loop stays free. The tensors are cut into one segment for each rank. Rank r sums
- * segment r over the ranks in the order r + 1, r + 2, …, r, as a ring all-reduce does.
- *
- * The threads use the caller's tensors by address. An op therefore settles only after all threads have stopped, even if it fails.
+ * Owns one rank's threads. They use the caller's tensors by address, so even a failed op waits until all have stopped.
  * Each thread has its own mappings and releases them itself, so no other thread can unmap what it is reading.
  */
 export class SharedMemory implements AsyncDisposable {
@@ -96,38 +98,51 @@ export class SharedMemory implements AsyncDisposable {
       ...op
     }: Pick<ChannelJob, 'reduceScatter' | 'allGather' | 'bf16Pairs' | 'factor'> & { readonly queue: Queue },
   ): Promise<void> {
-    const { size, chunkLength, signal } = context;
+    const { signal } = context;
     // Each rank checks that its predecessor is in the same op. On a mismatch it throws before it adds anything.
     // An op that reaches `gather` has passed that check in its first stage.
     if (queue !== 'gather') await ringBarrier(context, /* numSteps */ 1);
-    const queues = [...this.#threads.keys()];
-    const countChannels = (some: readonly Queue[]): number =>
-      some.reduce((sum, each) => sum + this.#numThreadsOf(each), 0);
-    const channelsBefore = countChannels(queues.slice(0, queues.indexOf(queue)));
-    // A slot is the space in shared memory through which one piece passes.
-    const slotLength = Math.min(PIECE_LENGTH, maxSlotLength(size, countChannels(queues)));
-    const pieceLength = Math.min(chunkLength, slotLength);
-    const numPieces = Math.ceil(Math.max(...segments.map(({ begin, end }) => end - begin)) / pieceLength);
-    const numChannels = Math.max(1, Math.min(this.#numThreadsOf(queue), numPieces));
     const tensors = parts.tensors
       .filter(({ begin, end }) => begin < end)
       .map(({ begin, end, values }) => ({ begin, end, address: addressOf(values) }));
-    const job: ChannelJob = { ...op, tensors, segments, slotLength, pieceLength, numChannels, channelsBefore };
+    const job: ChannelJob = { ...op, tensors, segments, ...this.#divideWork(context, segments, queue) };
     signal.throwIfAborted();
-    const threads = this.#threads.get(queue)?.slice(0, numChannels) ?? [];
+    const threads = this.#threads.get(queue)?.slice(0, job.numChannels) ?? [];
     // A signal registers the same function only once, so each of several overlapping ops needs its own wrapper.
     const cancel = (): void => this.#cancel();
     signal.addEventListener('abort', cancel);
     // The threads hold only addresses, so this reference keeps the tensors from being collected.
     tensorsInUse.add(parts);
     try {
-      await context.trackLocalWait(async () =>
-        Math.max(0, ...(await this.#awaitThreads(threads.map((thread) => thread.request({ run: job }))))),
-      );
+      // The longest wait of any thread goes into the metrics.
+      await context.trackLocalWait(async () => {
+        const waitedMs = await this.#awaitThreads(threads.map((thread) => thread.request({ run: job })));
+        return Math.max(0, ...waitedMs);
+      });
     } finally {
       tensorsInUse.delete(parts);
       signal.removeEventListener('abort', cancel);
     }
+  }
+
+  /** Chooses the size of an op's pieces, and how many of the queue's threads share them. */
+  #divideWork(
+    { size, chunkLength }: RingContext,
+    segments: readonly Segment[],
+    queue: Queue,
+  ): Pick<ChannelJob, 'slotLength' | 'pieceLength' | 'numChannels' | 'channelsBefore'> {
+    // The channels of all queues get equal slots, queue after queue. This queue's follow those of `channelsBefore`.
+    const queues = [...this.#threads.keys()];
+    const countChannels = (some: readonly Queue[]): number =>
+      some.reduce((sum, each) => sum + this.#numThreadsOf(each), 0);
+    const channelsBefore = countChannels(queues.slice(0, queues.indexOf(queue)));
+    const slotLength = Math.min(PIECE_LENGTH, maxSlotLength(size, countChannels(queues)));
+
+    const pieceLength = Math.min(chunkLength, slotLength);
+    const longestSegment = Math.max(...segments.map(({ begin, end }) => end - begin));
+    const numPieces = Math.ceil(longestSegment / pieceLength);
+    const numChannels = Math.max(1, Math.min(this.#numThreadsOf(queue), numPieces));
+    return { slotLength, pieceLength, numChannels, channelsBefore };
   }
 
   /** Returns the ms that each thread waited for peers. If one fails, it stops the others, then rejects. */
