@@ -1,22 +1,19 @@
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
-import { errorText, hostForOthers } from '@circlet/common';
-import { type ControlBodies, hostAndPort, MAX_CONTROL_BYTES, routeTo } from '@circlet/protocol';
+import { hostForOthers } from '@circlet/common';
+import { hostAndPort, MAX_CONTROL_BYTES, routeTo } from '@circlet/protocol';
 import { decodeJoinToken, isLoopback, type JoinToken, registryText } from '@circlet/security';
 import { hasNativeBf16, selectedDevice } from '@circlet/tensorflow/hardware';
 import { type BuildOptions, buildWorker, type BuiltWorker } from './build-worker.ts';
 import { type ControlLink, joinCoordinator } from './control/control-link.ts';
-import { failureOf, gpuFailureOf } from './control/failure.ts';
 import { rejectionLog } from './control/unauthorized-peers.ts';
 import { participate, type ParticipateOptions } from './elastic/participate.ts';
-import { killSelf } from './kill-self.ts';
-import { CoordinatorGoneError, CoordinatorUnreachableError, LeftBehindError, RunAbortedError } from './errors.ts';
+import { CoordinatorGoneError, CoordinatorUnreachableError, RunAbortedError } from './errors.ts';
+import { Session } from './session.ts';
 import type { Joined } from './tasks/supervise-worker.ts';
-import { type ClockReadings, readClocks } from './telemetry/clock-readings.ts';
 import { sendTotals } from './telemetry/send-totals.ts';
-import { type StepTimeline, stepTimeline } from './telemetry/step-timeline.ts';
 
-export interface JoinOptions extends Omit<ParticipateOptions, 'rejections' | 'mode'>, BuildOptions {
+export interface JoinOptions extends Omit<ParticipateOptions, keyof PeerSecurity>, BuildOptions {
   readonly coordinator: string;
   /** The index of this worker among those that its coordinator started, or −1 if a user started it. */
   readonly slot: number;
@@ -31,29 +28,32 @@ export interface JoinOptions extends Omit<ParticipateOptions, 'rejections' | 'mo
   readonly print: (text: string) => void;
 }
 
-/** A worker that is still busy this long after its run has ended kills itself. */
-const LEAVE_MS = 5_000;
-/** Traces need the coordinator's clock. It is read this often, to get a low-latency sample before the clocks drift. */
-const CLOCK_SAMPLE_MS = 200;
+/** How connections between workers are secured, and the log of those that were rejected. */
+type PeerSecurity = Pick<ParticipateOptions, 'rejections' | 'mode'>;
+
+/** Keeps the opened data and the compiled graphs from one connection to the next. */
+interface WorkerCache {
+  worker: BuiltWorker | null;
+  /** The cache key, which is the recipe and the memory settings as JSON. */
+  builtFor: string;
+}
 
 /**
  * Runs a worker: it joins a run through the coordinator, whose `welcome` holds the run's settings, trains and leaves.
- * If the coordinator drops it (`LeftBehindError`), it joins again and keeps its data and compiled graphs.
+ * If the coordinator drops it, it joins again and keeps its data and compiled graphs.
  *
  * @returns The exit code.
  * @throws the error that prevents it from joining
  */
 export async function joinRun(options: JoinOptions): Promise<number> {
-  let worker: BuiltWorker | null = null;
-  /** The recipe and memory settings for which `worker` was built. */
-  let builtFor = '';
+  const cache: WorkerCache = { worker: null, builtFor: '' };
   /** The ID of the run that this worker first joined. */
   let job: string | null = null;
   let isRejoining = false;
   let { token } = options;
+  /** This identifies the process, because containers may share both the host name and the pid. */
   const instance = randomUUID();
-  const rejections = rejectionLog();
-  const mode = token?.mode ?? 'plain';
+  const security: PeerSecurity = { rejections: rejectionLog(), mode: token?.mode ?? 'plain' };
   try {
     for (;;) {
       options.print(`joining ${options.coordinator}`);
@@ -67,40 +67,52 @@ export async function joinRun(options: JoinOptions): Promise<number> {
         tellParent({ kind: 'joined', coordinator: options.coordinator, memberToken: welcome.memberToken });
       job ??= welcome.job;
       if (job !== welcome.job) throw new RunAbortedError(`another run now uses ${options.coordinator}`);
-      const outcome = await runSession(options, link, welcome, async (startTimeline) => {
-        // Before the first step, `precision: auto` and the gradient accumulation may change with the workers that join.
-        const configuration = JSON.stringify([welcome.recipe, welcome.memoryPlans?.[0]]);
-        if (configuration !== builtFor) {
-          await worker?.[Symbol.asyncDispose]();
-          worker = null;
-          builtFor = configuration;
-        }
-        worker ??= await buildWorker(options, welcome, link);
-        worker.assertFitsGpu();
-        const { metrics } = worker;
-        rejections.reportTo({
-          count: metrics.countRejection,
-          log: (text) => link.send('note', { level: 'warn', text: `rank ${metrics.rank}: ${text}` }),
-        });
-        relayMetrics(worker, link);
-        using _totals = sendTotals(metrics, welcome.worldSize, (totals) => link.send('totals', totals));
-        options.print('joined');
-        const { gpuId, gpuName } = worker.compute;
-        if (gpuName !== '') options.print(`computing on GPU ${gpuId} (${gpuName})`);
-        // A route to the coordinator is now known to exist.
-        const host = options.host ?? (await hostForPeers(options.coordinator));
-        await participate(worker, link, welcome, startTimeline(welcome.trace), { ...options, host, mode, rejections });
-      });
-      // The outcome is an exit code, or the reason to join again.
-      if (typeof outcome === 'number') return outcome;
+
+      const session = new Session(link, welcome, options.printWarning);
+      const outcome = await session.run(() => buildAndTrain(options, session, cache, security));
+      if (outcome.kind === 'exit') return outcome.code;
       // The others have continued without this worker, which wanted to leave anyway.
       if (options.leave.aborted) return 0;
       isRejoining = true;
-      options.print(`${outcome}; joining again`);
+      options.print(`${outcome.reason}; joining again`);
     }
   } finally {
-    await (worker as BuiltWorker | null)?.[Symbol.asyncDispose]();
+    await cache.worker?.[Symbol.asyncDispose]();
   }
+}
+
+async function buildAndTrain(
+  options: JoinOptions,
+  session: Session,
+  cache: WorkerCache,
+  { rejections, mode }: PeerSecurity,
+): Promise<void> {
+  const { link, welcome } = session;
+  // Before the first step, `precision: auto` and the gradient accumulation may change with the workers that join.
+  const configuration = JSON.stringify([welcome.recipe, welcome.memoryPlans?.[0]]);
+  if (configuration !== cache.builtFor) {
+    await cache.worker?.[Symbol.asyncDispose]();
+    cache.worker = null;
+    cache.builtFor = configuration;
+  }
+  cache.worker ??= await buildWorker(options, welcome, link);
+  const { worker } = cache;
+  worker.assertFitsGpu();
+
+  const { metrics } = worker;
+  rejections.reportTo({
+    count: metrics.countRejection,
+    log: (text) => link.send('note', { level: 'warn', text: `rank ${metrics.rank}: ${text}` }),
+  });
+  relayMetrics(worker, link);
+  using _totals = sendTotals(metrics, welcome.worldSize, (totals) => link.send('totals', totals));
+
+  options.print('joined');
+  const { gpuId, gpuName } = worker.compute;
+  if (gpuName !== '') options.print(`computing on GPU ${gpuId} (${gpuName})`);
+  const host = options.host ?? (await hostForPeers(options.coordinator));
+  const timeline = welcome.trace ? session.startTimeline() : null;
+  await participate(worker, link, welcome, timeline, { ...options, host, mode, rejections });
 }
 
 /** Lets the parent process report a crash of this worker to the coordinator. */
@@ -151,62 +163,4 @@ async function join(
     if (!isRejoining || !(error instanceof CoordinatorUnreachableError)) throw error;
     throw new CoordinatorGoneError(patienceMs / 1000);
   }
-}
-
-/**
- * Runs `work` for the life of one connection. Returns the exit code, or the reason to join again. That reason is text, because an
- * error's stack would keep the connection's memory alive.
- */
-async function runSession(
-  { printWarning }: JoinOptions,
-  link: ControlLink,
-  welcome: ControlBodies['welcome'],
-  work: (startTimeline: (isTraced: boolean) => StepTimeline | null) => Promise<void>,
-): Promise<number | string> {
-  // A traced run polls the coordinator's clock. This holder stops the readings when the connection ends.
-  using clock = { readings: null as ClockReadings | null, [Symbol.dispose]: () => clock.readings?.[Symbol.dispose]() };
-  let timeline: StepTimeline | null = null;
-  link.ended.addEventListener('abort', () => {
-    if (!(link.ended.reason instanceof LeftBehindError)) setTimeout(() => killSelf('SIGKILL'), LEAVE_MS).unref();
-  });
-  let failure: ReturnType<typeof failureOf>;
-  try {
-    await work((isTraced) => {
-      if (!isTraced) return null;
-      clock.readings = startClockReadings(link);
-      timeline = stepTimeline((trace) => link.send('trace', trace), clock.readings);
-      return timeline;
-    });
-    return 0;
-  } catch (error) {
-    if (link.ended.aborted) {
-      const reason = link.ended.reason as Error;
-      if (reason instanceof LeftBehindError) return reason.message;
-      printWarning(errorText(reason));
-      return 1;
-    }
-    failure = selectedDevice()?.gpu == null ? failureOf(error) : gpuFailureOf(error, welcome);
-    (timeline as StepTimeline | null)?.flush();
-    link.send('failed', { ...failure, step: 0 });
-    if (failure.nextMemoryPlan === undefined) printWarning(errorText(failure));
-  } finally {
-    await link[Symbol.asyncDispose]();
-  }
-  if (failure.nextMemoryPlan !== undefined) {
-    // This worker ran out of GPU memory and proposed settings that need less. If the coordinator adopts them, it drops
-    // all workers, which then join again.
-    if (link.ended.reason instanceof LeftBehindError) return link.ended.reason.message;
-    printWarning(errorText(failure));
-  }
-  return failure.userError ? 2 : 1;
-}
-
-function startClockReadings(link: ControlLink): ClockReadings {
-  const clock = readClocks({
-    ask: (question) => link.send('clockQuestion', question),
-    nowMs: () => performance.now(),
-    intervalMs: CLOCK_SAMPLE_MS,
-  });
-  link.onClockAnswer((answer) => clock.answered(answer));
-  return clock;
 }

@@ -1,16 +1,13 @@
 import type { ModelRecipe, ValidationRecipe } from '@circlet/recipe';
 import { inputShapes } from './choose-resolution.ts';
-import { imageCosts, type LowerLayers } from './image-costs.ts';
-import { phaseSeconds } from './run-phases.ts';
-import type { Mode, Situation } from './situation.ts';
+import type { LowerLayers } from './image-costs.ts';
+import type { Situation } from './situation.ts';
+import { defaultNumValidations, estimateTime, type TimeEstimate, type Workload } from './time-estimate.ts';
 
-// The modes are `probe` (a linear probe), `fine-tune`, and `quick` (fine-tuning in few steps). The trial is a short
-// benchmark on this machine. Whitening decorrelates the embeddings, and is fitted on training images.
+// `circlet train` must end within a time budget. This file chooses the input size and the number of steps to fit it.
+// The modes are `probe` (a linear probe), `fine-tune`, and `quick` (fine-tuning in few steps). The backbone's lower
+// layers are `trained`, `frozen` (faster), or `cached` (frozen and run once for each image, so without augmentation).
 
-/** A run validates this many times, and stops when half as many validations in a row bring no improvement. */
-const NUM_VALIDATIONS = { probe: 10, quick: 4, 'fine-tune': 10 };
-/** A shorter quick run validates only twice. */
-const MIN_STEPS_TO_VALIDATE_OFTEN = 40;
 /** A linear probe trains for this many steps, unless there is no time to embed the images that they draw. */
 const PROBE_STEPS = 400;
 const FINE_TUNING_EPOCHS = 10;
@@ -19,28 +16,8 @@ const MIN_FINE_TUNING_STEPS = 200;
 const WANTED_IMAGES = 640;
 /** In fewer epochs, the further steps that a cache of the frozen layers allows gain more than augmentation does. */
 const MIN_AUGMENTED_EPOCHS = 4;
-/** One pass over a split gets at most this fraction of the time. A linear probe needs fewer passes. */
-const TIME_FRACTIONS = {
-  probe: { train: 0.5, validation: 0.08, test: 0.2 },
-  cached: { train: 0.25, validation: 0.05, test: 0.1 },
-  trained: { train: 0.15, validation: 0.025, test: 0.16 },
-};
-/** Fewer images of a split would say too little, so these are embedded however short the time is. */
-const MIN_IMAGES = 120;
-/** Starting processes and saving take about this many times as long as the trial took to start. */
-const STARTS_PER_RUN = 3;
-/** All whitenings of a run together take this many seconds times the cube of the dimension. */
-const WHITENING_SECONDS = 7e-9;
-
-interface Workload {
-  readonly mode: Mode;
-  readonly numImages: number;
-  readonly batchSize: number;
-  readonly numWorkers: number;
-  readonly dimension: number;
-  /** The number of training images that are set aside for validation. With 0, validation uses the held-out images. */
-  readonly numSpared: number;
-}
+/** Fewer epochs do not overfit, so a small validation split would only prefer an earlier step by chance. */
+const MIN_EPOCHS_TO_OVERFIT = 4;
 
 export interface Length {
   readonly inputShape: ModelRecipe['inputShape'];
@@ -55,10 +32,13 @@ export interface Length {
   readonly seconds: number;
 }
 
-/**
- * Divides the time budget, at the speed that the trial measured, among the input size, the images that are embedded and
- * the training steps. `situation.fixed` holds the values that the user set with flags, which the budget cannot change.
- */
+interface Plan extends Length {
+  /** Whether the budget allows enough steps at this input size. */
+  readonly fits: boolean;
+  readonly affordableEpochs: number;
+}
+
+/** Returns the plan of the largest input size that fits. The user's flags (`situation.fixed`) override the budget. */
 export function chooseLength(situation: Situation, workload: Workload): Length {
   const { pretrained, imageSize, fixed } = situation;
   const shapes = fixed.inputShape === undefined ? inputShapes(pretrained.model, imageSize) : [fixed.inputShape];
@@ -67,18 +47,85 @@ export function chooseLength(situation: Situation, workload: Workload): Length {
   return plans.find(({ fits }) => fits) ?? (plans.at(-1) as Length);
 }
 
-/** `fits` tells whether the budget allows enough steps at this input size. */
-type Plan = Length & { readonly fits: boolean; readonly affordableEpochs: number };
-
 /** A quick run trains all layers only if the time is ample, and gives up augmentation if it is short. */
 function planAt(situation: Situation, workload: Workload, inputShape: ModelRecipe['inputShape']): Plan {
-  const planWith = (lower: LowerLayers): Plan => divideTime(situation, workload, inputShape, lower);
+  const planWith = (lower: LowerLayers): Plan => planRun(situation, workload, inputShape, lower);
   if (workload.mode !== 'quick') return planWith(workload.mode === 'probe' ? 'cached' : 'trained');
   const unfrozen = planWith('trained');
-  if (unfrozen.affordableEpochs >= stepsWithAmpleTime(workload) / stepsPerEpochOf(workload)) return unfrozen;
+  const epochsWithAmpleTime = stepsWithAmpleTime(workload) / stepsPerEpochOf(workload);
+  if (unfrozen.affordableEpochs >= epochsWithAmpleTime) return unfrozen;
   const frozen = planWith('frozen');
   const epochs = situation.fixed.epochs ?? frozen.affordableEpochs;
   return canCache(situation) && epochs < MIN_AUGMENTED_EPOCHS ? planWith('cached') : frozen;
+}
+
+function planRun(
+  situation: Situation,
+  workload: Workload,
+  inputShape: ModelRecipe['inputShape'],
+  lower: LowerLayers,
+): Plan {
+  const time = estimateTime(situation, workload, inputShape, lower);
+  const affordableSteps = mostStepsWithin(time, workload);
+  const steps = scheduleLength(situation, workload, affordableSteps);
+  // --steps may stop the run before its schedule ends.
+  const lastStep = Math.min(steps, situation.fixed.steps ?? Infinity);
+  const stepsPerEpoch = stepsPerEpochOf(workload);
+  const isProbe = workload.mode === 'probe';
+  return {
+    inputShape,
+    steps,
+    epochs: Number((steps / stepsPerEpoch).toPrecision(6)),
+    freezes: !isProbe && lower !== 'trained',
+    caches: !isProbe && lower === 'cached',
+    validation: validationSettings(situation, workload, steps, time),
+    seconds: time.overheadSeconds + time.secondsFor(lastStep),
+    fits: affordableSteps >= requiredSteps(situation, workload, lastStep),
+    affordableEpochs: affordableSteps / stepsPerEpoch,
+  };
+}
+
+function mostStepsWithin(time: TimeEstimate, workload: Workload): number {
+  let steps = stepsWithAmpleTime(workload);
+  while (steps > 0 && time.secondsFor(steps) > time.availableSeconds) steps--;
+  return steps;
+}
+
+/** Returns the steps of the learning-rate schedule. --epochs sets them, whereas --steps can only raise them. */
+function scheduleLength({ fixed }: Situation, workload: Workload, affordableSteps: number): number {
+  if (fixed.epochs !== undefined) return Math.max(1, Math.round(fixed.epochs * stepsPerEpochOf(workload)));
+  // The last validation should fall on the last step, so 207 steps with 10 validations become 200.
+  const numValidations = defaultNumValidations(workload.mode, affordableSteps);
+  const remainder = affordableSteps < numValidations ? 0 : affordableSteps % numValidations;
+  return Math.max(1, affordableSteps - remainder, fixed.steps ?? 0);
+}
+
+/** Returns the steps that the budget must allow for an input size to fit. */
+function requiredSteps(situation: Situation, workload: Workload, lastStep: number): number {
+  if (workload.mode === 'probe') return 1;
+  const wanted = isLengthFixed(situation) ? lastStep : WANTED_IMAGES / workload.batchSize;
+  return Math.min(stepsWithAmpleTime(workload), wanted);
+}
+
+function validationSettings(
+  situation: Situation,
+  workload: Workload,
+  steps: number,
+  { embedded }: TimeEstimate,
+): Length['validation'] {
+  const numValidations = defaultNumValidations(workload.mode, steps);
+  const mayStopEarly = !isLengthFixed(situation) && situation.fixed.validateEvery !== 0;
+  const maxImages: { train?: number; validation?: number; test?: number } = {};
+  if (embedded.train < workload.numImages) maxImages.train = embedded.train;
+  if (embedded.validation < workload.numSpared) maxImages.validation = embedded.validation;
+  if (embedded.test < situation.split.numHeldOut) maxImages.test = embedded.test;
+  return {
+    // This also spaces the checkpoints. The flags are applied later, so --validate-every replaces it for validation.
+    everySteps: Math.max(1, Math.round(steps / numValidations)),
+    bestCheckpoint: workload.mode !== 'quick' || steps >= MIN_EPOCHS_TO_OVERFIT * stepsPerEpochOf(workload),
+    earlyStop: mayStopEarly ? { patience: numValidations / 2 } : null,
+    ...(Object.keys(maxImages).length > 0 && { maxImages }),
+  };
 }
 
 /** Tells whether the output of the frozen layers (the stem) can be cached. That needs a ViT or an ONNX graph. */
@@ -96,83 +143,6 @@ function stepsWithAmpleTime(workload: Workload): number {
   return Math.max(MIN_FINE_TUNING_STEPS, FINE_TUNING_EPOCHS * stepsPerEpochOf(workload));
 }
 
-/**
- * Divides the time budget for one input size. It first limits the images that are embedded for whitening, validation and
- * testing, and then takes the largest number of steps with which all phases (`phaseSeconds`) still fit.
- */
-function divideTime(
-  situation: Situation,
-  workload: Workload,
-  inputShape: ModelRecipe['inputShape'],
-  lower: LowerLayers,
-): Plan {
-  const { split, speed, budgetSeconds, fixed } = situation;
-  const { mode, numImages, batchSize, dimension, numSpared } = workload;
-  const isProbe = mode === 'probe';
-  const cost = imageCosts(situation, workload, inputShape, lower);
-  const overhead = STARTS_PER_RUN * speed.startSeconds + WHITENING_SECONDS * dimension ** 3;
-  const available = budgetSeconds - overhead;
-
-  // This counts how many of a split's `size` images can be embedded in a share of the time. An image takes `cost.once`
-  // seconds in the cached layers, and `cost.pass` in the others.
-  const numImagesWithin = (share: number, size: number, seconds = cost.once + cost.pass): number =>
-    Math.min(size, Math.max(MIN_IMAGES, Math.floor((share * available) / seconds)));
-  const fineTuningShares = lower === 'cached' ? TIME_FRACTIONS.cached : TIME_FRACTIONS.trained;
-  const shares = isProbe ? TIME_FRACTIONS.probe : fineTuningShares;
-  // The probe's batches come from all training images, so they need passes of their own if the whitening takes a sample.
-  const isSampled = numImagesWithin(shares.train, numImages) < numImages;
-  const train = numImagesWithin(isProbe && isSampled ? shares.train / 2 : shares.train, numImages);
-  const validation = numImagesWithin(shares.validation, numSpared);
-  const test = numImagesWithin(shares.test, split.numHeldOut, cost.heldOut);
-  const usualValidations = (steps: number): number =>
-    mode === 'quick' && steps < MIN_STEPS_TO_VALIDATE_OFTEN ? 2 : NUM_VALIDATIONS[mode];
-  const { validateEvery } = fixed;
-  const numValidations = (steps: number): number => {
-    if (validateEvery === undefined) return usualValidations(steps);
-    return validateEvery > 0 ? Math.ceil(steps / validateEvery) : 1;
-  };
-  const secondsFor = (steps: number): number => {
-    const embedded = { train, validation, test };
-    const run = { ...workload, isProbe, lower, embedded, steps, numValidations: numValidations(steps) };
-    return Object.values(phaseSeconds(run, cost, speed)).reduce((sum, seconds) => sum + seconds);
-  };
-
-  const [stepsPerEpoch, fullSteps] = [stepsPerEpochOf(workload), stepsWithAmpleTime(workload)];
-  let affordableSteps = fullSteps;
-  while (affordableSteps > 0 && secondsFor(affordableSteps) > available) affordableSteps--;
-  // The steps are rounded down so that the last validation falls on the last step, and shares its evaluation.
-  const numIntervals = usualValidations(affordableSteps);
-  const rounded = Math.max(1, affordableSteps - (affordableSteps < numIntervals ? 0 : affordableSteps % numIntervals));
-  // `steps` is the schedule's length. --steps lengthens it unless --epochs is set, and stops the run at `stepsRun`.
-  const steps =
-    fixed.epochs === undefined
-      ? Math.max(rounded, fixed.steps ?? 0)
-      : Math.max(1, Math.round(fixed.epochs * stepsPerEpoch));
-  const stepsRun = Math.min(steps, fixed.steps ?? Infinity);
-  const isLengthFixed = fixed.epochs !== undefined || fixed.steps !== undefined;
-  const wantedSteps = isProbe ? 1 : Math.min(fullSteps, isLengthFixed ? stepsRun : WANTED_IMAGES / batchSize);
-  const maxImages = {
-    ...(train < numImages && { train }),
-    ...(validation < numSpared && { validation }),
-    ...(test < split.numHeldOut && { test }),
-  };
-  return {
-    inputShape,
-    steps,
-    epochs: Number((steps / stepsPerEpoch).toPrecision(6)),
-    freezes: !isProbe && lower !== 'trained',
-    caches: !isProbe && lower === 'cached',
-    validation: {
-      // This also spaces the checkpoints. The flags are applied later, so --validate-every replaces it for validation.
-      everySteps: Math.max(1, Math.round(steps / usualValidations(steps))),
-      // So few epochs do not overfit, and a small validation split would only pick an earlier step by chance.
-      bestCheckpoint: mode !== 'quick' || steps >= MIN_AUGMENTED_EPOCHS * stepsPerEpoch,
-      // A length that the user has set is kept.
-      earlyStop: isLengthFixed || validateEvery === 0 ? null : { patience: usualValidations(steps) / 2 },
-      ...(Object.keys(maxImages).length > 0 && { maxImages }),
-    },
-    seconds: overhead + secondsFor(stepsRun),
-    fits: affordableSteps >= wantedSteps,
-    affordableEpochs: affordableSteps / stepsPerEpoch,
-  };
+function isLengthFixed({ fixed }: Situation): boolean {
+  return fixed.epochs !== undefined || fixed.steps !== undefined;
 }

@@ -5,8 +5,8 @@ import type { Caller } from '../caller.ts';
 import { flagName, normalizeArguments } from './flag-spellings.ts';
 
 /**
- * A command of `circlet`. Each file in `commands/` exports one as `command`, and the file's name is the name of the command and of its
- * Nx target.
+ * A command of `circlet`. Each file in `commands/` exports one as `command`, and the file's name is the name of the
+ * command and of its Nx target.
  */
 export interface Command<Flags = never> {
   /** The heading under which the overview lists the command. */
@@ -59,30 +59,7 @@ export function parseOptions<Options>(
   args: readonly string[],
   libraryOptions: object = {},
 ): Options {
-  const names = flags.map((flag) => flag.name);
-  for (const [key, value] of Object.entries(libraryOptions) as [string, unknown][]) {
-    const flag = flags.find(({ name }) => name === flagName(key, names));
-    // `false` counts as absent, except for a flag where it turns off an inherited setting.
-    if (value === undefined || (value === false && flag?.keepsFalse !== true)) continue;
-    if (flag === undefined) {
-      const meant = flags.find((candidate) => optionKey(candidate) === nearest(key, flags.map(optionKey)));
-      const hint = meant === undefined ? '' : ` Did you mean '${optionKey(meant)}' (--${meant.name})?`;
-      throw new UsageError(`${parser.name()}: unknown option '${key}'.${hint}`);
-    }
-    const isSwitch = flag.value === undefined;
-    const isBoolean = typeof value === 'boolean';
-    if (isSwitch !== isBoolean && flag.isValueOptional !== true) {
-      const expected = isSwitch ? 'true or false' : `a value (${flag.value})`;
-      throw new UsageError(`${parser.name()}: option '${key}' expects ${expected}, got ${JSON.stringify(value)}`);
-    }
-    if (typeof value === 'object' && value !== null && !flag.isRepeatable && /^(PATH|FILE)$/.test(flag.value ?? '')) {
-      const got = Array.isArray(value) ? `a list of ${value.length}` : 'an object';
-      const remedy = flag.value === 'PATH' ? ' Name a folder of the images, or a table that lists them.' : '';
-      throw new UsageError(`${parser.name()}: option '${key}' expects one path as a string, got ${got}.${remedy}`);
-    }
-    // A null becomes text, so that it is validated instead of replaced by the default.
-    parser.setOptionValue(optionKey(flag), flag.isRepeatable === true ? [value].flat() : (value ?? 'null'));
-  }
+  setLibraryOptions(parser, flags, libraryOptions);
   // Commander keeps only the last --data, so all are collected here. Those after the first become --more-data.
   const dataSets = new Set<string>();
   parser.on('option:data', (value: string) => dataSets.add(value));
@@ -94,13 +71,49 @@ export function parseOptions<Options>(
   const values = parser.opts<Record<string, unknown>>();
   const [data, ...moreData] = dataSets;
   if (moreData.length > 0) {
-    if (!names.includes('more-data')) {
+    if (!flags.some(({ name }) => name === 'more-data')) {
       throw new UsageError(
         `${parser.name()}: expected one --data, got ${[...dataSets].join(' and ')}. Pass one of them; only launch and serve take several data sets.`,
       );
     }
     Object.assign(values, { data, moreData: [...moreData, ...((values['moreData'] ?? []) as string[])] });
   }
+  assertLocalOutput(values);
+  return typedOptions(flags, values);
+}
+
+function setLibraryOptions(parser: Parser, flags: readonly Flag[], libraryOptions: object): void {
+  const names = flags.map((flag) => flag.name);
+  for (const [key, value] of Object.entries(libraryOptions) as [string, unknown][]) {
+    const flag = flags.find(({ name }) => name === flagName(key, names));
+    // `false` counts as absent, except for a flag where it turns off an inherited setting.
+    if (value === undefined || (value === false && flag?.keepsFalse !== true)) continue;
+    if (flag === undefined) {
+      const meant = flags.find((candidate) => optionKey(candidate) === nearest(key, flags.map(optionKey)));
+      const hint = meant === undefined ? '' : ` Did you mean '${optionKey(meant)}' (--${meant.name})?`;
+      throw new UsageError(`${parser.name()}: unknown option '${key}'.${hint}`);
+    }
+    assertOptionType(parser, flag, key, value);
+    // A null becomes text, so that it is validated instead of replaced by the default.
+    parser.setOptionValue(optionKey(flag), flag.isRepeatable === true ? [value].flat() : (value ?? 'null'));
+  }
+}
+
+function assertOptionType(parser: Parser, flag: Flag, key: string, value: unknown): void {
+  const isSwitch = flag.value === undefined;
+  const isBoolean = typeof value === 'boolean';
+  if (isSwitch !== isBoolean && flag.isValueOptional !== true) {
+    const expected = isSwitch ? 'true or false' : `a value (${flag.value})`;
+    throw new UsageError(`${parser.name()}: option '${key}' expects ${expected}, got ${JSON.stringify(value)}`);
+  }
+  if (typeof value === 'object' && value !== null && !flag.isRepeatable && /^(PATH|FILE)$/.test(flag.value ?? '')) {
+    const got = Array.isArray(value) ? `a list of ${value.length}` : 'an object';
+    const remedy = flag.value === 'PATH' ? ' Name a folder of the images, or a table that lists them.' : '';
+    throw new UsageError(`${parser.name()}: option '${key}' expects one path as a string, got ${got}.${remedy}`);
+  }
+}
+
+function assertLocalOutput(values: Readonly<Record<string, unknown>>): void {
   for (const key of ['out', 'output']) {
     const path = String(values[key]);
     // An s3:// URL would become a local folder named `s3:`.
@@ -109,5 +122,4 @@ export function parseOptions<Options>(
       `--${key}: expected a local path, got ${path}; write it locally, then upload it with aws s3 cp or sync`,
     );
   }
-  return typedOptions(flags, values);
 }

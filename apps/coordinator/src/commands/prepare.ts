@@ -70,6 +70,8 @@ export const command: Command<PrepareFlags> = {
   run: prepare,
 };
 
+const print = (line: string): void => void process.stdout.write(`${line}\n`);
+
 /** Packs a data set into shards. Ctrl-C stops it after the current images. @throws UsageError, DataError */
 export async function prepare(flags: PrepareFlags): Promise<number> {
   const options = optionsOf(flags, await usePlugins(flags.plugin));
@@ -84,10 +86,8 @@ export async function prepare(flags: PrepareFlags): Promise<number> {
     kind: options.kind,
     outsideLinks: flags.outsideLinks === true,
   });
-  [...dataset.notes, ...dataset.caveats, ...unusedLevelWarnings(dataset, flags.classLevel)].forEach((note) =>
-    process.stdout.write(`${note}\n`),
-  );
-  const print = (line: string): void => void process.stdout.write(`${line}\n`);
+  [...dataset.notes, ...dataset.caveats, ...unusedLevelWarnings(dataset, flags.classLevel)].forEach(print);
+
   const detector = await chooseDetector(flags, [flags.data], (_level, text) => print(text));
   const faces = detector && (await findFacesInWorker(dataset, detector, { valueRange: options.resize.valueRange }));
   faces?.warnings.forEach(print);
@@ -102,7 +102,7 @@ export async function prepare(flags: PrepareFlags): Promise<number> {
     signal: stop.signal,
   });
   if (manifest === null) {
-    process.stdout.write('The command was interrupted. Run it again to resume from here.\n');
+    print('The command was interrupted. Run it again to resume from here.');
     return EXIT.INTERRUPTED;
   }
   if (detector !== null && faces !== null) {
@@ -110,8 +110,8 @@ export async function prepare(flags: PrepareFlags): Promise<number> {
     await writeWhole(join(flags.out, DOUBTFUL_FACES_FILE), JSON.stringify(faces.doubtful, null, 2));
   }
   const fingerprint = fingerprintOfPrepared(manifest);
-  preparedLines(manifest, fingerprint, flags.out).forEach((line) => process.stdout.write(`${line}\n`));
-  if (flags.json === true) process.stdout.write(`${JSON.stringify(summaryOf(manifest, fingerprint))}\n`);
+  preparedLines(manifest, fingerprint, flags.out).forEach(print);
+  if (flags.json === true) print(JSON.stringify(summaryOf(manifest, fingerprint)));
   return EXIT.OK;
 }
 
@@ -145,8 +145,9 @@ function optionsOf(flags: PrepareFlags, { definitions }: Plugins) {
   if (!(Number.isInteger(megabytes) && megabytes >= 1 && megabytes <= 2 ** 20)) {
     problems.push(`--shard-megabytes: expected an integer from 1 to 1048576, got '${shardMegabytes}'`);
   }
-  const shape = pixels === undefined ? undefined : parseShapeOrNull(pixels);
-  if (shape === null) problems.push(`--pixels: expected height,width,channels as 112,112,3, got '${pixels}'`);
+  const shape = pixels === undefined ? null : parseShapeOrNull(pixels);
+  if (pixels !== undefined && shape === null)
+    problems.push(`--pixels: expected height,width,channels as 112,112,3, got '${pixels}'`);
   const [black = NaN, white = NaN, ...rest] = valueRange.split(',').map(Number);
   if (valueRange !== 'auto' && !(black < white && Number.isFinite(white - black) && rest.length === 0))
     problems.push(`--value-range: expected auto, or black and white as 0,4095, got '${valueRange}'`);
@@ -160,14 +161,14 @@ function optionsOf(flags: PrepareFlags, { definitions }: Plugins) {
       onRangeNote: distinctNotePrinter(),
     },
     shardBytes: megabytes * 2 ** 20,
-    ...(shape === undefined || shape === null ? {} : { pixels: shape }),
+    ...(shape === null ? {} : { pixels: shape }),
   };
 }
 
 function distinctNotePrinter(): (note: string) => void {
   const printed = new Set<string>();
   return (note) => {
-    if (!printed.has(note)) process.stdout.write(`${note}\n`);
+    if (!printed.has(note)) print(note);
     printed.add(note);
   };
 }

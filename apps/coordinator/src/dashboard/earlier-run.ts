@@ -42,7 +42,7 @@ function earlierEvents(folder: string, warn: (text: string) => void): readonly L
 
 /**
  * Adds the training step to each event. An event without a step gets that of the next event that has one. For example,
- * a worker's loss gets the step at which the remaining workers continue.
+ * the event of a lost worker gets the step at which the remaining workers continue.
  *
  * @param step - The current step.
  */

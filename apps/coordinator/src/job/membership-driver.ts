@@ -70,7 +70,10 @@ export function driveMembership(
       const isLedgerEffect = ({ kind }: Effect): boolean => kind === 'record' || kind === 'account';
       decision.effects.filter(isLedgerEffect).forEach(perform);
       begin(before, state);
-      if (decision.effects.length > 0 && !keep(state)) return;
+      if (decision.effects.length > 0) {
+        const isStillCoordinator = keep(state);
+        if (!isStillCoordinator) return;
+      }
       decision.effects.filter((effect) => !isLedgerEffect(effect)).forEach(perform);
       changed(before, state);
     },

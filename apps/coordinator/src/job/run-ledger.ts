@@ -23,13 +23,13 @@ export interface LedgerEvents {
   /** Adds the steps that a surviving worker has trained but that were never reported. */
   account(report: ControlBodies['available']): void;
   tick(): void;
-  /** Flushes all reported steps to disk. */
+  /** Writes the steps that are still buffered in memory, and fsyncs the file. */
   record(): void;
   end(outcome: Outcome): void;
 }
 
 export interface RunLedger extends LedgerEvents, Disposable {
-  /** Syncs the written records. Unlike `record`, it leaves out the newest, buffered steps, which workers can resend. */
+  /** Only fsyncs the file. The buffered steps stay in memory, because the workers can resend them. */
   flush(): void;
 }
 
@@ -50,37 +50,15 @@ export interface RunLedgerOptions {
 /** Opens the run's ledger. It continues the ledger of a resumed run or of a previous coordinator. */
 export function runLedger(options: RunLedgerOptions): RunLedger {
   const { recipe, folder, resumed, takenOver = null, nowMs, warn, onPosition = () => undefined } = options;
-  const resumedLedger = resumed?.ledger ?? null;
   // After a failover, the killed coordinator's ledger takes precedence. It begins with the resumed run's records.
-  const predecessorLedger = takenOver === null ? null : readPredecessorLedger(folder, resumedLedger);
-  if (predecessorLedger?.stored.damage != null) {
-    const { record, problem } = predecessorLedger.stored.damage;
-    warn(
-      `the ledger of this run is damaged at record ${record} (${problem}). ` +
-        'It continues from the records before that one.',
-    );
-  }
-  if (predecessorLedger === null && takenOver?.hasTrained === true) {
-    warn('the ledger has no record of this run, so it is rebuilt from what the workers still know');
-  }
-  const previous = predecessorLedger ?? resumedLedger;
-  if (resumed !== null && predecessorLedger === null) {
-    const damage = previous?.stored.damage;
-    if (previous === null) {
-      warn(`${resumed.run} has no ledger, so its steps cannot be audited`);
-    } else if (damage != null) {
-      warn(
-        `the ledger of ${resumed.run} is damaged at record ${damage.record} (${damage.problem}), ` +
-          'so its later steps cannot be audited',
-      );
-    }
-  }
-  const intactBytes = previous?.bytes.subarray(0, previous.stored.wholeBytes) ?? Buffer.alloc(0);
+  const predecessorLedger = takenOver === null ? null : readPredecessorLedger(folder, resumed?.ledger ?? null);
   const isSameRun = predecessorLedger !== null;
+  const previous = isSameRun ? continueAfterFailover(predecessorLedger, warn) : continueResumedRun(options);
+
+  const intactBytes = previous?.bytes.subarray(0, previous.stored.wholeBytes) ?? Buffer.alloc(0);
   // A ledger that is already in this folder is appended to, because rewriting it could lose all of it in a crash.
-  const isContinuedInPlace =
-    resumed !== null && resumedLedger !== null && realpathSync(resumed.run) === realpathSync(folder);
-  const store = ledgerFile(folder, intactBytes, warn, isSameRun || isContinuedInPlace);
+  const fileExists = isResumedInPlace(options) || isSameRun;
+  const store = ledgerFile(folder, intactBytes, warn, fileExists);
   const keeper = keepLedger({ store, previous: previous?.stored ?? null, isSameRun, nowMs, told: onPosition });
   // The workers are in the middle of a generation, and a ledger without it would ignore all their steps.
   if (takenOver !== null && isTraining(takenOver)) beginGeneration(keeper, recipe, basename(folder), takenOver);
@@ -91,8 +69,41 @@ export function runLedger(options: RunLedgerOptions): RunLedger {
   };
 }
 
-/** Adapts a ledger to the membership's events. @param folder - The name of the run folder. */
-export function tellLedger(keeper: LedgerKeeper, recipe: Recipe, folder: string): LedgerEvents {
+/** Returns the killed coordinator's ledger, and warns if it is damaged. */
+function continueAfterFailover(ledger: FoundLedger, warn: RunLedgerOptions['warn']): FoundLedger {
+  const { damage } = ledger.stored;
+  if (damage != null) {
+    warn(
+      `the ledger of this run is damaged at record ${damage.record} (${damage.problem}). ` +
+        'It continues from the records before that one.',
+    );
+  }
+  return ledger;
+}
+
+/** Returns the ledger of the resumed run, if there is one, and warns of steps that it lacks. */
+function continueResumedRun({ resumed, takenOver, warn }: RunLedgerOptions): FoundLedger | null {
+  if (takenOver?.hasTrained === true) {
+    warn('the ledger has no record of this run, so it is rebuilt from what the workers still know');
+  }
+  if (resumed === null) return null;
+  if (resumed.ledger === null) warn(`${resumed.run} has no ledger, so its steps cannot be audited`);
+  const damage = resumed.ledger?.stored.damage;
+  if (damage != null) {
+    warn(
+      `the ledger of ${resumed.run} is damaged at record ${damage.record} (${damage.problem}), ` +
+        'so its later steps cannot be audited',
+    );
+  }
+  return resumed.ledger;
+}
+
+function isResumedInPlace({ resumed, folder }: RunLedgerOptions): boolean {
+  return resumed !== null && resumed.ledger !== null && realpathSync(resumed.run) === realpathSync(folder);
+}
+
+/** Returns the event handlers that forward to `keeper`, which writes the ledger's records. */
+export function tellLedger(keeper: LedgerKeeper, recipe: Recipe, runName: string): LedgerEvents {
   return {
     message(message) {
       if (message.kind === 'progress') keeper.trained(message.body);
@@ -101,7 +112,7 @@ export function tellLedger(keeper: LedgerKeeper, recipe: Recipe, folder: string)
       else if (message.kind === 'imagesReplaced') keeper.replaced(message.body.images);
     },
     changed(old, after) {
-      if (hasCommitted(old, after)) beginGeneration(keeper, recipe, folder, after);
+      if (hasCommitted(old, after)) beginGeneration(keeper, recipe, runName, after);
     },
     account: (report) => keeper.account(report),
     tick: () => keeper.tick(),
@@ -110,11 +121,11 @@ export function tellLedger(keeper: LedgerKeeper, recipe: Recipe, folder: string)
   };
 }
 
-function beginGeneration(keeper: LedgerKeeper, recipe: Recipe, folder: string, state: MembershipState): void {
+function beginGeneration(keeper: LedgerKeeper, recipe: Recipe, runName: string, state: MembershipState): void {
   const agreed = agreedPlan(state);
   if (agreed === null) return;
   keeper.begin({
-    folder,
+    folder: runName,
     workers: state.members.filter(isInGeneration).length,
     generation: state.generation,
     step: agreed.firstStep,

@@ -46,32 +46,14 @@ const WARN_AFTER_MS = 15_000;
  * @throws RendezvousError, UsageError
  */
 export async function follow(leader: Leader, options: FollowOptions): Promise<number | Leader> {
-  const { port, secret, timeoutMs, stop, reporter } = options;
+  const { port, timeoutMs, stop, reporter } = options;
   const where = `task ${leader.rank} at ${leader.host}:${port}`;
   const startMs = performance.now();
   let hasWarned = false;
   while (!stop.aborted) {
-    // `obstacle` says why this attempt failed: there is no secret yet, no connection, or the connection ended early.
-    let obstacle = `${secret.file} has not appeared. If the nodes share no folder, set ${SECRET_VARIABLE} to the same random text on all of them`;
-    const secretText = secret.read();
-    const channel =
-      secretText === null
-        ? null
-        : await connectToTask(leader.host, port, secretText, stop).catch((error: NodeJS.ErrnoException) => {
-            // A secret from a file is read again at each attempt, but any other stays wrong.
-            if (secret.file === null && WRONG_KEY.test(error.code ?? '')) {
-              throw new UsageError(
-                `The secret of this task was rejected by ${where}. Set the same ${SECRET_VARIABLE} on all nodes. If another job uses that port, choose one with --rendezvous=HOST:PORT.`,
-              );
-            }
-            obstacle = `${error.message.trim() || error.code}. Check that it runs, or name its host with --rendezvous=HOST`;
-            return null;
-          });
-    if (channel !== null) {
-      const result = await serveLeader(leader, channel, options).finally(() => channel.close());
-      if (result !== null) return result;
-      obstacle = 'it closed the connection before the job began. Read its output';
-    }
+    const attempt = await tryToFollow(leader, where, options);
+    if ('result' in attempt) return attempt.result;
+    const { obstacle } = attempt;
     const waitedMs = performance.now() - startMs;
     if (waitedMs > timeoutMs)
       throw new RendezvousError(`This task has not reached ${where} within ${timeoutMs / 1000} s: ${obstacle}.`);
@@ -80,6 +62,35 @@ export async function follow(leader: Leader, options: FollowOptions): Promise<nu
     await sleep(RETRY_MS);
   }
   return EXIT.PREEMPTED;
+}
+
+/** Makes one attempt to connect and serve the leader. An `obstacle` tells the user why it must be retried. */
+async function tryToFollow(
+  leader: Leader,
+  where: string,
+  options: FollowOptions,
+): Promise<{ result: number | Leader } | { obstacle: string }> {
+  const { port, secret, stop } = options;
+  const secretText = secret.read();
+  if (secretText === null) {
+    const advice = `If the nodes share no folder, set ${SECRET_VARIABLE} to the same random text on all of them`;
+    return { obstacle: `${secret.file} has not appeared. ${advice}` };
+  }
+  let channel: Channel;
+  try {
+    channel = await connectToTask(leader.host, port, secretText, stop);
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException;
+    // A secret from a file is read again at each attempt, but any other stays wrong.
+    if (secret.file === null && WRONG_KEY.test(code ?? '')) {
+      throw new UsageError(
+        `The secret of this task was rejected by ${where}. Set the same ${SECRET_VARIABLE} on all nodes. If another job uses that port, choose one with --rendezvous=HOST:PORT.`,
+      );
+    }
+    return { obstacle: `${message.trim() || code}. Check that it runs, or name its host with --rendezvous=HOST` };
+  }
+  const result = await serveLeader(leader, channel, options).finally(() => channel.close());
+  return result === null ? { obstacle: 'it closed the connection before the job began. Read its output' } : { result };
 }
 
 /** Starts and restarts workers as the leader asks. Returns null when the connection ends before the job has begun. */

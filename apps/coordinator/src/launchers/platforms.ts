@@ -70,11 +70,9 @@ export function elasticPyTorchJob(env: Environment): Topology {
     return { ...size, rank: Number(env['RANK']), meetingPoint: env['MASTER_ADDR'] ?? null };
   }
   const name = env['POD_NAME'] || (env['HOSTNAME'] ?? '');
-  const [, prefix, index] = /^(.+-worker-)(\d+)$/.exec(name) ?? [];
-  // A node may also be named `…-worker-N`, so the prefix must match the rendezvous endpoint, `JOB-worker-0`. Any
-  // prefix is accepted if the endpoint has another form, such as the address of an etcd server.
-  const [, jobPrefix = prefix] = /^([^.]+-worker-)0(?:[.:]|$)/.exec(env['PET_RDZV_ENDPOINT'] ?? '') ?? [];
-  if (prefix !== undefined && prefix === jobPrefix) return { ...size, rank: Number(index), meetingPoint: `${prefix}0` };
+  const place = placeFromPodName(name, env['PET_RDZV_ENDPOINT'] ?? '');
+  if (place !== null) return { ...size, ...place };
+  // A pod with JOB_COMPLETION_INDEX belongs to an Indexed Job, and has its rank in that variable.
   const isPyTorchJob = env['KUBERNETES_SERVICE_HOST'] && env['PET_RDZV_ENDPOINT'] && !env['JOB_COMPLETION_INDEX'];
   const hasSeveralPods = Number(max ?? env['PET_NNODES']) > 1;
   if (!isPyTorchJob || !hasSeveralPods) return size;
@@ -82,6 +80,16 @@ export function elasticPyTorchJob(env: Environment): Topology {
     `no variable gives this pod's rank, and '${name}' is not a name of the job's pods. ` +
     'With hostNetwork, set POD_NAME from the field metadata.name';
   return { ...size, problems: [problem] };
+}
+
+/** Reads a pod's name. For example, `train-worker-2` has rank 2 and meets the others at `train-worker-0`. */
+function placeFromPodName(name: string, rendezvousEndpoint: string): Topology | null {
+  const [, prefix, index] = /^(.+-worker-)(\d+)$/.exec(name) ?? [];
+  if (prefix === undefined) return null;
+  // A node may also be named `…-worker-N`. An endpoint of the form `JOB-worker-0` tells the job's pods from it.
+  const [, jobPrefix] = /^([^.]+-worker-)0(?:[.:]|$)/.exec(rendezvousEndpoint) ?? [];
+  if (jobPrefix !== undefined && jobPrefix !== prefix) return null;
+  return { rank: Number(index), meetingPoint: `${prefix}0` };
 }
 
 /** Schedulers spell these alike, as in AWS_BATCH_JOB_NUM_NODES, NODE_RANK, AZ_BATCH_NODE_LIST and PBS_NODEFILE. */

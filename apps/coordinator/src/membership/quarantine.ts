@@ -5,7 +5,7 @@
 export interface FailureRecord {
   readonly place: string;
   readonly failuresMs: readonly number[];
-  /** The run's step at the last failure. */
+  /** The highest step of the run at which this place has failed. */
   readonly step: number;
   /** The end of the quarantine. Until then no new worker of this place joins a generation, but running ones stay. */
   readonly quarantinedUntilMs: number;

@@ -168,7 +168,7 @@ export function buildReport(inputs: ReportInputs): Report {
 
 /** Formats the summary that ends a run's log. @param page - The path of the HTML report, or null if there is none. */
 export function formatReport(report: Report, directory: string, style: Style, page: string | null = null): string {
-  const { scores, pretrained = null, trained = null, rawPixels, margins, devices = [] } = report;
+  const { devices = [] } = report;
   const lines = [
     '',
     `${style.bold(report.complete ? 'Trained' : 'Stopped after')} ${report.steps} step${report.steps === 1 ? '' : 's'} (${Number(report.epochs.toFixed(1))} epochs) ` +
@@ -177,23 +177,7 @@ export function formatReport(report: Report, directory: string, style: Style, pa
   ];
   if (devices.length > 0) lines.push(`Computed on ${describeDevices(devices)}`);
   lines.push(...candidateLines(report, style));
-  if (scores !== null) {
-    const title = hasTrainedClasses(report.conventions)
-      ? 'Results on classes that do not count as held out'
-      : 'Results on held-out classes';
-    lines.push('', style.bold(title), '');
-    const headings = COLUMNS.map(([, heading]) => heading);
-    lines.push(style.dim(row('', headings)));
-    lines.push(style.accent(row('  this model', metricCells(scores, margins?.scores))));
-    if (trained !== null) lines.push(row('  trained', metricCells(trained, margins?.trained)));
-    if (pretrained !== null) lines.push(row('  pretrained', metricCells(pretrained, margins?.pretrained)));
-    if (rawPixels !== null) lines.push(row('  raw pixels', metricCells(rawPixels, margins?.rawPixels)));
-    for (const name of [TRAINED_CLASSES, 'margins', SAMPLE, COPIES, SELECTION]) {
-      const note = report.conventions.find((line) => line.startsWith(`${name}: `));
-      if (note !== undefined) lines.push('', `${note.slice(`${name}: `.length)}.`);
-    }
-    if (report.modelStep === 0) lines.push('Training did not pay, so the pretrained backbone was kept.');
-  }
+  lines.push(...scoreLines(report, style));
   if (report.threshold !== null) lines.push('', ...thresholdLines(report.threshold));
   if (report.stragglers.length > 0) {
     lines.push('', style.bold('Stragglers that slowed all workers down'), ...report.stragglers.map(stragglerLine));
@@ -202,21 +186,6 @@ export function formatReport(report: Report, directory: string, style: Style, pa
     report.modelStep > 0 && report.modelStep < report.steps
       ? ` (from step ${report.modelStep}, the best validation)`
       : '';
-  const diverged = report.replicaDifferences.flatMap(({ ranks }) => ranks);
-  if (diverged.length > 0) {
-    lines.push(
-      '',
-      `The weights of rank ${[...new Set(diverged)].join(', ')} diverged and were replaced; report.json says when. ` +
-        "Test that host's memory.",
-    );
-  }
-  const numSkipped = report.data.skipped.length;
-  if (numSkipped > 0) {
-    lines.push(
-      '',
-      `${numSkipped} unreadable image${numSkipped === 1 ? ' was' : 's were'} skipped; report.json lists them.`,
-    );
-  }
   lines.push(...warningLines(report, style));
   lines.push(
     '',
@@ -224,21 +193,46 @@ export function formatReport(report: Report, directory: string, style: Style, pa
     `${style.bold('Report')}  ${page ?? `${directory}/report.json`}`,
     '',
   );
+  return [...lines, ...nextCommandLines(report, directory)].join('\n');
+}
+
+function scoreLines(report: Report, style: Style): string[] {
+  const { scores, pretrained = null, trained = null, rawPixels, margins } = report;
+  if (scores === null) return [];
+  const title = hasTrainedClasses(report.conventions)
+    ? 'Results on classes that do not count as held out'
+    : 'Results on held-out classes';
+  const lines = ['', style.bold(title), ''];
+  const headings = COLUMNS.map(([, heading]) => heading);
+  lines.push(style.dim(row('', headings)));
+  lines.push(style.accent(row('  this model', metricCells(scores, margins?.scores))));
+  if (trained !== null) lines.push(row('  trained', metricCells(trained, margins?.trained)));
+  if (pretrained !== null) lines.push(row('  pretrained', metricCells(pretrained, margins?.pretrained)));
+  if (rawPixels !== null) lines.push(row('  raw pixels', metricCells(rawPixels, margins?.rawPixels)));
+  for (const name of [TRAINED_CLASSES, 'margins', SAMPLE, COPIES, SELECTION]) {
+    const note = report.conventions.find((line) => line.startsWith(`${name}: `));
+    if (note !== undefined) lines.push('', `${note.slice(`${name}: `.length)}.`);
+  }
+  if (report.modelStep === 0) lines.push('Training did not pay, so the pretrained backbone was kept.');
+  return lines;
+}
+
+function nextCommandLines(report: Report, directory: string): string[] {
   const plugins = (report.plugins ?? []).map((file) => ` --plugin=${quotedPath(file)}`).join('');
   // Without scores, the run's own data cannot be evaluated.
   const [action, data] =
     report.scores === null ? ['Evaluate it on other images', ' --data=PATH'] : ['Evaluate it again', ''];
-  lines.push(
+  const lines = [
     report.complete
       ? `${action}:  ${commandLine('evaluate')} --model=${quotedPath(report.model)}${data}${plugins}`
       : `Resume it:  ${commandLine('launch')} ${resumeFlags(directory)}${plugins}`,
-  );
+  ];
   if (report.threshold !== null) {
     lines.push(
       `Compare two images:  ${commandLine('compare')} A.jpg B.jpg --model=${quotedPath(report.model)}${plugins}`,
     );
   }
-  return lines.join('\n');
+  return lines;
 }
 
 function candidateLines({ candidates = [] }: Report, style: Style): string[] {
@@ -259,10 +253,26 @@ function stragglerLine({ text, firstStep, lastStep }: ReportedStraggler): string
   return `  from step ${firstStep} to ${lastStep === null ? 'the end' : lastStep}: ${text}`;
 }
 
-function warningLines({ checkpoints, refusedBatches }: Report, style: Style): string[] {
+function warningLines(report: Report, style: Style): string[] {
+  const { checkpoints, refusedBatches } = report;
+  const lines: string[] = [];
+  const diverged = report.replicaDifferences.flatMap(({ ranks }) => ranks);
+  if (diverged.length > 0) {
+    lines.push(
+      '',
+      `The weights of rank ${[...new Set(diverged)].join(', ')} diverged and were replaced; report.json says when. ` +
+        "Test that host's memory.",
+    );
+  }
+  const numSkipped = report.data.skipped.length;
+  if (numSkipped > 0) {
+    lines.push(
+      '',
+      `${numSkipped} unreadable image${numSkipped === 1 ? ' was' : 's were'} skipped; report.json lists them.`,
+    );
+  }
   const last = checkpoints.failed.at(-1);
   const { length } = checkpoints.failed;
-  const lines: string[] = [];
   if (last !== undefined) {
     const failed = `${length} checkpoint${length === 1 ? '' : 's'} could not be written`;
     lines.push('', style.warning(`${failed}, the last at step ${last.step}: ${last.reason}`));

@@ -1,36 +1,15 @@
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, rm } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
-import {
-  CheckpointDamagedError,
-  CheckpointNoneGoodError,
-  DETECTOR_FILE,
-  TRAINING_RECORD_FILE,
-  verifyCheckpoint,
-} from '@circlet/checkpoint';
+import { DETECTOR_FILE, TRAINING_RECORD_FILE } from '@circlet/checkpoint';
 import { UsageError, writeWhole } from '@circlet/common';
 import { abandonedDrafts, keepAlive, ownerTag } from '@circlet/common/shared-cache';
 import { followLatest, rename } from '@circlet/common/system';
 import { LEDGER_FILE } from '@circlet/ledger';
-import {
-  isS3Url,
-  parseS3Url,
-  PREFIX_LOCK,
-  s3CacheFolder,
-  s3Folder,
-  type S3Folder,
-  type S3Object,
-} from '@circlet/storage';
-import {
-  type BucketCheckpoint,
-  checkpointsIn,
-  isMirrored,
-  LATEST,
-  MANIFEST,
-  MODEL,
-  TENSOR_FILES,
-} from './bucket-layout.ts';
+import { isS3Url, parseS3Url, PREFIX_LOCK, s3CacheFolder, s3Folder, type S3Folder } from '@circlet/storage';
+import { checkpointsIn, isMirrored, MODEL } from './bucket-layout.ts';
+import { downloadCheckpoints } from './download-checkpoints.ts';
 
 // Commands work on local folders. These functions turn an s3:// URL into one, and return any other path as it is.
 
@@ -142,27 +121,27 @@ async function cachedRun(url: string, isWanted: (name: string) => boolean): Prom
   return folder;
 }
 
-/** Downloads a run below `root` and returns its local path. The URL may end in one checkpoint's folder (`named`). */
+/** Downloads a run below `root` and returns its local path. The URL is RUN or RUN/checkpoints/step-N. */
 async function downloadToResume(path: string, root: string, warn: Warn): Promise<string> {
-  const [, url = '', named] = /^(.+?)(?:\/(checkpoints\/step-\d+))?$/.exec(parseS3Url(path).url) ?? [];
+  const [, url = '', checkpoint] = /^(.+?)(?:\/(checkpoints\/step-\d+))?$/.exec(parseS3Url(path).url) ?? [];
   const bucket = s3Folder(url);
   const objects = await bucket.list();
   const complete = checkpointsIn(objects).filter(({ isComplete }) => isComplete);
   const hasRecipe = objects.some(({ name }) => name === 'recipe.yaml');
-  const hasCheckpoint = complete.some(({ folder }) => named === undefined || folder === named);
+  const hasCheckpoint = complete.some(({ folder }) => checkpoint === undefined || folder === checkpoint);
   if (!hasRecipe || !hasCheckpoint) {
     throw new UsageError(`--resume: expected a run with a checkpoint, found none at ${path}`);
   }
   // Several jobs may resume from one run at once, so a copy is named after its contents and never replaced.
-  const contents = JSON.stringify([named, objects.filter(({ name }) => name !== PREFIX_LOCK)]);
+  const contents = JSON.stringify([checkpoint, objects.filter(({ name }) => name !== PREFIX_LOCK)]);
   const folder = localFolder(join(root, createHash('sha256').update(contents).digest('hex').slice(0, 12)), url);
   if (!existsSync(folder)) {
     await fillFolder(folder, async (draft) => {
-      await downloadCheckpoints(bucket, objects, draft, warn, named);
+      await downloadCheckpoints(bucket, objects, draft, warn, checkpoint);
       for (const { name } of objects) if (describesRun(name)) await bucket.download(name, join(draft, name));
     });
   }
-  return named === undefined ? folder : join(folder, named);
+  return checkpoint === undefined ? folder : join(folder, checkpoint);
 }
 
 /** Downloads the bucket's run into the local folder, unless that holds the same run with at least as many steps. */
@@ -175,7 +154,7 @@ async function openWorkingFolder(bucket: S3Folder, folder: string, warn: Warn): 
     );
   }
   if (existsSync(folder)) {
-    // The bucket is read first, so that it never seems ahead of a job that still trains in this folder during a --check.
+    // Another job may still train in this folder. The bucket is read first, so that it never seems to be ahead.
     const remote = await readStartAndLedger(async (name) => (has(name) ? await bucket.read(name) : null));
     const local = await readStartAndLedger((name) => readFile(join(folder, name)).catch(() => null));
     // A ledger is an append-only log of trained samples, so one that begins with another has at least its steps.
@@ -213,7 +192,7 @@ function beginsWith(bytes: Buffer, start: Buffer): boolean {
   return bytes.subarray(0, start.length).equals(start);
 }
 
-/** Fills a private folder and renames it unless another process was faster, so that an interrupted download never looks like a run. */
+/** Creates a folder atomically, by filling a draft and renaming it. The first process to finish wins. */
 async function fillFolder(folder: string, fill: (draft: string) => Promise<void>): Promise<void> {
   const prefix = `.${basename(folder)}.download-`;
   const draft = join(dirname(folder), prefix + ownerTag());
@@ -228,47 +207,4 @@ async function fillFolder(folder: string, fill: (draft: string) => Promise<void>
   } finally {
     await rm(draft, { recursive: true, force: true });
   }
-}
-
-/** Downloads the named or newest intact checkpoint, and the run's best so far. @throws CheckpointNoneGoodError */
-async function downloadCheckpoints(
-  bucket: S3Folder,
-  objects: readonly S3Object[],
-  folder: string,
-  warn: Warn,
-  named?: string,
-): Promise<void> {
-  const complete = checkpointsIn(objects).filter(({ isComplete }) => isComplete);
-  const problems: CheckpointDamagedError[] = [];
-  const download = async (checkpoint: BucketCheckpoint): ReturnType<typeof verifyCheckpoint> => {
-    const path = join(folder, checkpoint.folder);
-    for (const file of [...TENSOR_FILES, MANIFEST])
-      await bucket.download(`${checkpoint.folder}/${file}`, join(path, file));
-    return await verifyCheckpoint(path, checkpoint.step);
-  };
-  const skipIfDamaged = (checkpoint: BucketCheckpoint) => async (error: unknown) => {
-    if (!(error instanceof CheckpointDamagedError)) throw error;
-    const problem = new CheckpointDamagedError(
-      `${bucket.url}/${checkpoint.folder}`,
-      `its ${basename(error.path)} fails the checksum`,
-    );
-    problems.push(problem);
-    warn(`a checkpoint was skipped: ${problem.message}`);
-    await rm(join(folder, checkpoint.folder), { recursive: true, force: true });
-    return null;
-  };
-  // A named checkpoint has no fallback. Otherwise the target of `latest` comes first, then the rest, newest first.
-  const hasPointer = named === undefined && objects.some(({ name }) => name === LATEST);
-  const preferred = hasPointer ? `checkpoints/${(await bucket.read(LATEST)).toString('utf8').trim()}` : named;
-  const others = named === undefined ? complete.filter((other) => other.folder !== preferred).toReversed() : [];
-  for (const checkpoint of [...complete.filter((other) => other.folder === preferred), ...others]) {
-    const state = await download(checkpoint).catch(skipIfDamaged(checkpoint));
-    if (state === null) continue;
-    await writeFile(join(folder, LATEST), `${basename(checkpoint.folder)}\n`);
-    const progress = state.metadata['progress'] as { best?: { step?: unknown } | null } | undefined;
-    const best = complete.find(({ step }) => step === progress?.best?.step);
-    if (best !== undefined && best !== checkpoint) await download(best).catch(skipIfDamaged(best));
-    return;
-  }
-  if (problems.length > 0) throw new CheckpointNoneGoodError(`${bucket.url}/checkpoints`, problems);
 }

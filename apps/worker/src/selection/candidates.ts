@@ -6,12 +6,15 @@ import type { HeldOut } from '@circlet/training/loader';
 import { type EvaluationContext, featuresOf, type HeldOutScores, scoreFeatures } from '../loop/evaluation.ts';
 import { isWorseThan, METRIC_NAMES, metricOf } from '../loop/validation.ts';
 
-// A run may end with other weights than those of its last step. Each candidate is a backbone and the linear layer
-// after it (the projection). Every rank calls these functions and embeds its share, and only rank 0 gets the candidates.
+// A run saves the model that validates best among several candidates, such as `pretrained` and `pretrained, whitened`.
+// A candidate is a backbone and the linear layer after it (the projection). Whitening is a projection that decorrelates
+// the backbone's features, and is computed from their covariance instead of trained.
+//
+// Every rank calls these functions and embeds its share of the images. Only rank 0 gets the features and candidates.
 
 export interface Candidate {
   readonly name: string;
-  /** The key under which the backbone's features are kept. */
+  /** The cache key of the backbone's features. */
   readonly backbone: string;
   readonly projection: Weights;
   /** Computes the whitening again, from the validation images too. */
@@ -32,18 +35,27 @@ export function validationImages({ data }: Pick<EvaluationContext, 'data'>): Hel
 
 /** Returns the pretrained model, both untouched and with whitening. The trainer must hold its weights. */
 export async function pretrainedCandidates(context: EvaluationContext): Promise<readonly Candidate[]> {
-  const { trainer, recipe } = context;
-  const loaded = await readWeightsOf(trainer, 'projection');
-  // The projection adds its input to its output, so with zero weights it is the identity.
-  const isIdentity =
-    loaded.size > 0 && [...loaded.values()].every(({ values }) => values.every((value) => value === 0));
-  // The untouched model's embedding is the class token alone, which is the first half of this pooling.
-  const untouched =
-    isIdentity && recipe.model.vit?.pooling === 'class-and-middle' ? firstHalfProjection(context) : loaded;
+  const untouched = untouchedProjection(context, await readWeightsOf(context.trainer, 'projection'));
   const features = await backboneFeatures(context, PRETRAINED);
   return await candidatesOf(context, /* name */ PRETRAINED, /* backbone */ PRETRAINED, untouched, features);
 }
 
+/**
+ * Returns the projection that gives the pretrained model's original embedding. A ViT's is its class token, to which the
+ * pooling `class-and-middle` appends a mean of patch tokens. That second half must be zeroed again.
+ */
+function untouchedProjection({ recipe }: EvaluationContext, loaded: Weights): Weights {
+  // The layer is residual, so its weights start at zero. `projectionWeights` converts a plain matrix to that form.
+  const isUntrained =
+    loaded.size > 0 && [...loaded.values()].every(({ values }) => values.every((value) => value === 0));
+  if (!isUntrained || recipe.model.vit?.pooling !== 'class-and-middle') return loaded;
+  const dimension = recipe.model.embeddingDimension;
+  const keepFirstHalf_DD = new Float32Array(dimension * dimension);
+  for (let row = 0; row < dimension / 2; row++) keepFirstHalf_DD[row * dimension + row] = 1;
+  return projectionWeights(keepFirstHalf_DD, new Float32Array(dimension));
+}
+
+/** A backbone's outputs for two splits. They are null on all ranks but 0, and if the images were not embedded. */
 export interface BackboneFeatures {
   readonly validation: Embedded | null;
   /** The features from which whitening is computed. */
@@ -68,32 +80,56 @@ export async function candidatesOf(
   name: string,
   backbone: string,
   projection: Weights | null,
-  { validation, train }: BackboneFeatures,
+  { validation: validationFeatures, train: trainFeatures }: BackboneFeatures,
 ): Promise<Candidate[]> {
-  const { trainer, data } = context;
-  if (validation === null) return [];
-  const score = async (candidate: Omit<Candidate, 'scores'>): Promise<Candidate[]> => {
-    trainer.loadWeights(candidate.projection);
-    const scores = await scoreFeatures(context, validationImages(context) as HeldOut, validation);
-    return scores === null ? [] : [{ ...candidate, scores }];
-  };
-  const plain = projection === null ? [] : await score({ name, backbone, projection });
-  if (train === null) return plain;
-
-  const fit = await whitener([data.trainSample, train]);
-  const whitened: Candidate[] = [];
-  for (const shrinkage of SHRINKAGES) {
-    const weights = await fit(shrinkage);
-    if (weights === null) continue;
-    const refit = async (): Promise<Weights | null> => {
-      if (data.validation === null) return null;
-      const fitWithValidation = await whitener([data.trainSample, train], [data.validation, validation]);
-      return fitWithValidation(shrinkage);
-    };
-    whitened.push(...(await score({ name: `${name}, whitened`, backbone, projection: weights, refit })));
+  if (validationFeatures === null) return [];
+  const candidates: Candidate[] = [];
+  if (projection !== null) {
+    const scores = await loadAndScore(context, projection, validationFeatures);
+    if (scores !== null) candidates.push({ name, backbone, projection, scores });
   }
-  const best = highestScoring(context, whitened);
-  return best === undefined ? plain : [...plain, best];
+  if (trainFeatures !== null) {
+    const whitened = await whitenedCandidates(context, name, backbone, trainFeatures, validationFeatures);
+    const best = highestScoring(context, whitened);
+    if (best !== undefined) candidates.push(best);
+  }
+  return candidates;
+}
+
+/** Fits and scores a whitening for each shrinkage. */
+async function whitenedCandidates(
+  context: EvaluationContext,
+  name: string,
+  backbone: string,
+  trainFeatures: Embedded,
+  validationFeatures: Embedded,
+): Promise<Candidate[]> {
+  const { data } = context;
+  const fit = await whitener([data.trainSample, trainFeatures]);
+  const candidates: Candidate[] = [];
+  for (const shrinkage of SHRINKAGES) {
+    const projection = await fit(shrinkage);
+    if (projection === null) continue;
+    const refit = async (): Promise<Weights | null> => {
+      // Without a validation split the features are those of the test images, on which nothing may be fitted.
+      if (data.validation === null) return null;
+      const fitOnBoth = await whitener([data.trainSample, trainFeatures], [data.validation, validationFeatures]);
+      return fitOnBoth(shrinkage);
+    };
+    const scores = await loadAndScore(context, projection, validationFeatures);
+    if (scores !== null) candidates.push({ name: `${name}, whitened`, backbone, projection, refit, scores });
+  }
+  return candidates;
+}
+
+/** Loads a projection into the trainer, and scores the validation images' features with it. */
+function loadAndScore(
+  context: EvaluationContext,
+  projection: Weights,
+  features: Embedded,
+): Promise<HeldOutScores | null> {
+  context.trainer.loadWeights(projection);
+  return scoreFeatures(context, validationImages(context) as HeldOut, features);
 }
 
 /** Returns the best candidate that is not worse than the untouched model. Of equal ones, the first wins. */
@@ -139,12 +175,4 @@ async function whitener(
     const map = await whitening(scatter, shrinkage);
     return map && projectionWeights(map.matrix_DD, map.bias_D);
   };
-}
-
-/** Returns the projection that keeps the first half of an embedding and zeroes the rest. */
-function firstHalfProjection({ recipe }: EvaluationContext): Weights {
-  const dimension = recipe.model.embeddingDimension;
-  const matrix_DD = new Float32Array(dimension * dimension);
-  for (let row = 0; row < dimension / 2; row++) matrix_DD[row * dimension + row] = 1;
-  return projectionWeights(matrix_DD, new Float32Array(dimension));
 }

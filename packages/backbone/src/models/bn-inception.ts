@@ -83,6 +83,19 @@ interface ModuleRange {
   readonly prefix?: string;
 }
 
+/** The channels of a module's branches, in the order in which their outputs are concatenated. */
+interface InceptionWidths {
+  /** The 1×1 branch. It is null in the two modules that downsample. */
+  readonly conv1x1: number | null;
+  /** The branch of a 1×1 and a 3×3 convolution. */
+  readonly conv3x3: readonly [reduce: number, outChannels: number];
+  /** The branch of a 1×1 and two 3×3 convolutions. */
+  readonly double3x3: readonly [reduce: number, first: number, second: number];
+  /** The 1×1 convolution after the pooling. Null means that the module downsamples: all branches end with stride 2. */
+  readonly poolProj: number | null;
+  readonly pool: 'average' | 'maximum';
+}
+
 /** Describes a module that keeps the feature map's size. The numbers are the channels of each branch's convolutions. */
 const fullSize = (
   conv1x1: number,
@@ -170,27 +183,14 @@ export function inceptionProblems(options: InceptionOptions): string[] {
   }
   // The strided convolutions and the pooling branch beside them give the same size only for even feature maps.
   // The stem leaves ⌊⌈side / 2⌉ / 4⌋ of a side, which two modules then halve.
-  const isEven = inputShape.slice(0, 2).every((side) => Math.floor(Math.ceil(side / 2) / 4) % 4 === 0);
-  if (problems.length === 0 && !isEven) {
+  const canHalveTwice = inputShape.slice(0, 2).every((side) => Math.floor(Math.ceil(side / 2) / 4) % 4 === 0);
+  if (problems.length === 0 && !canHalveTwice) {
     problems.push(
       `inputShape [${inputShape.join(', ')}] does not fit: the feature map before the Inception modules, an eighth of each side, must be a multiple of 4; give multiples of 32 (224, 256), or 227`,
     );
   }
   if (recompute.includes(4)) problems.push('recompute must name stages from 1 to 3, got 4');
   return problems;
-}
-
-/** The channels of a module's branches, in the order in which their outputs are concatenated. */
-interface InceptionWidths {
-  /** The 1×1 branch. It is null in the two modules that downsample. */
-  readonly conv1x1: number | null;
-  /** The branch of a 1×1 and a 3×3 convolution. */
-  readonly conv3x3: readonly [reduce: number, outChannels: number];
-  /** The branch of a 1×1 and two 3×3 convolutions. */
-  readonly double3x3: readonly [reduce: number, first: number, second: number];
-  /** The 1×1 convolution after the pooling. Null means that the module downsamples: all branches end with stride 2. */
-  readonly poolProj: number | null;
-  readonly pool: 'average' | 'maximum';
 }
 
 /** Returns a module's number of output channels. */

@@ -3,6 +3,9 @@ import { scale } from '../reducer.ts';
 import type { Segment } from '../segments.ts';
 import type { AllReduce } from './algorithm.ts';
 
+// Halving is a reduce-scatter, and doubling is an all-gather. With 4 ranks and 8 elements, rank 0 sums elements 0–3
+// with rank 1, and then 0–1 with rank 2. It then gets the finished sums 2–3 from rank 2, and 4–7 from rank 1.
+
 /** One halving step: this rank sends one half of its range to the peer, and adds the peer's values to the other. */
 export interface Exchange {
   readonly peer: number;
@@ -80,17 +83,21 @@ export const halvingDoublingAllReduce: AllReduce = async (context, parts, { code
     );
 
   context.setPhase('halving');
+  if (sendAllTo !== null) {
+    sendSums(sendAllTo, 0, wholeBuffer);
+    context.setPhase('doubling');
+    await receiveResult(sendAllTo, lastStep, wholeBuffer);
+    await drained();
+    return;
+  }
   if (receiveAllFrom !== null) await add(receiveAllFrom, 0, wholeBuffer);
   for (const [index, { peer, sent, kept }] of exchanges.entries()) {
     sendSums(peer, 1 + index, sent);
     await add(peer, 1 + index, kept);
   }
-  if (sendAllTo === null) {
-    // The range that this rank kept last is fully summed. `factor` scales it, as for a mean, before it is sent.
-    if (factor !== 1) parts.slices(exchanges.at(-1)?.kept ?? wholeBuffer).forEach((sums) => scale(sums, factor));
-  } else {
-    sendSums(sendAllTo, 0, wholeBuffer);
-  }
+  // The range that this rank kept last is fully summed. `factor` scales it, as for a mean, before it is sent.
+  if (factor !== 1) parts.slices(exchanges.at(-1)?.kept ?? wholeBuffer).forEach((sums) => scale(sums, factor));
+
   context.setPhase('doubling');
   for (const [index, { peer, sent, kept }] of [...exchanges.entries()].reverse()) {
     const step = 2 * exchanges.length - index;
@@ -98,6 +105,5 @@ export const halvingDoublingAllReduce: AllReduce = async (context, parts, { code
     await receiveResult(peer, step, sent);
   }
   if (receiveAllFrom !== null) sendResult(receiveAllFrom, lastStep, wholeBuffer);
-  if (sendAllTo !== null) await receiveResult(sendAllTo, lastStep, wholeBuffer);
   await drained();
 };

@@ -7,7 +7,7 @@ import { DEFAULT_TIMEOUTS, isEvaluating } from '../../membership/timeouts.ts';
  */
 export interface PhaseDeadlines {
   /** Records the phase durations of an applied step. */
-  observe(seconds: readonly { readonly phase: string; readonly seconds: number }[]): void;
+  observe(durations: readonly { readonly phase: string; readonly seconds: number }[]): void;
   /** Starts a new generation, whose workers each have at most this many micro-batches. */
   regrouped(microBatchesPerWorker: number): void;
   /** Returns a phase's deadline, after which a hang is reported. */
@@ -48,8 +48,8 @@ interface Duration {
  * not every phase depends on them. A generation's first step is slower, so it is timed separately. Its durations count
  * only in the first step of later generations, and for a phase that has no other measurement.
  *
- * @param initialMicroBatches - The number per worker until `regrouped` is called. Passing the maximum keeps later
- * deadlines from growing too long.
+ * @param initialMicroBatches - The number per worker until `regrouped` is called. If it is unknown, pass the
+ * maximum, so that the durations measured until then are never scaled up.
  * @param floorSeconds - The hang timeout: no deadline is shorter.
  */
 export function phaseDeadlines(initialMicroBatches: number = 1, floorSeconds: number = FLOOR_SECONDS): PhaseDeadlines {
@@ -60,13 +60,18 @@ export function phaseDeadlines(initialMicroBatches: number = 1, floorSeconds: nu
   let isFirstStep = true;
   /** Scales a measured duration up to the current number of micro-batches. */
   const expected = (past: Duration): number => past.seconds * Math.max(1, microBatches / past.microBatches);
+  /** Returns how long a phase should take in this step, or null if it has never run. */
+  const typicalSeconds = (phase: string): number | null => {
+    const firstStep = firstStepDurations.get(phase);
+    const durations = recent.get(phase);
+    if (durations === undefined) return firstStep === undefined ? null : expected(firstStep);
+    const usual = median(durations.map(expected), 'lower');
+    return isFirstStep && firstStep !== undefined ? Math.max(usual, expected(firstStep)) : usual;
+  };
   const deadlineOf = (phase: string): number => {
     if (phase === 'compiling') return Math.max(floorSeconds, COMPILING_SECONDS);
-    const durations = (recent.get(phase) ?? []).map(expected);
-    const estimates = durations.length === 0 ? [] : [median(durations, 'lower')];
-    const firstStep = firstStepDurations.get(phase);
-    if (firstStep !== undefined && (isFirstStep || durations.length === 0)) estimates.push(expected(firstStep));
-    return Math.max(floorSeconds, estimates.length === 0 ? UNKNOWN_SECONDS : DEADLINE_FACTOR * Math.max(...estimates));
+    const typical = typicalSeconds(phase);
+    return Math.max(floorSeconds, typical === null ? UNKNOWN_SECONDS : DEADLINE_FACTOR * typical);
   };
   return {
     observe(durations) {
@@ -87,7 +92,8 @@ export function phaseDeadlines(initialMicroBatches: number = 1, floorSeconds: nu
       if (phase === 'compiling' || phase === 'checkpoint' || isEvaluating(phase))
         return longLimitSeconds(deadlineOf(phase));
       // A hang timeout below the default shortens the minimum too.
-      return Math.max(MIN_LIMIT_SECONDS * Math.min(1, floorSeconds / FLOOR_SECONDS), LIMIT_FACTOR * deadlineOf(phase));
+      const minimum = MIN_LIMIT_SECONDS * Math.min(1, floorSeconds / FLOOR_SECONDS);
+      return Math.max(minimum, LIMIT_FACTOR * deadlineOf(phase));
     },
   };
 }

@@ -1,0 +1,95 @@
+import type { ModelRecipe } from '@circlet/recipe';
+import { type ImageCosts, imageCosts, type LowerLayers } from './image-costs.ts';
+import { phaseSeconds, type RunShape } from './run-phases.ts';
+import type { Mode, Situation } from './situation.ts';
+
+// This file predicts a run's duration from the trial, a short benchmark on this machine. Besides training, a run embeds
+// validation and test images to score them, and training images to fit the whitening, which decorrelates embeddings.
+
+const NUM_VALIDATIONS = { probe: 10, quick: 4, 'fine-tune': 10 };
+/** A shorter quick run validates only twice. */
+const MIN_STEPS_TO_VALIDATE_OFTEN = 40;
+/** One pass over a split gets at most this fraction of the time, in a linear probe and in fine-tuning. */
+const PROBE_FRACTIONS = { train: 0.5, validation: 0.08, test: 0.2 };
+const FINE_TUNING_FRACTIONS = {
+  cached: { train: 0.25, validation: 0.05, test: 0.1 },
+  uncached: { train: 0.15, validation: 0.025, test: 0.16 },
+};
+/** Fewer images of a split would say too little, so these are embedded however short the time is. */
+const MIN_IMAGES = 120;
+/** Starting processes and saving take about this many times as long as the trial took to start. */
+const STARTS_PER_RUN = 3;
+/** All whitenings of a run together take this many seconds times the cube of the dimension. */
+const WHITENING_SECONDS = 7e-9;
+
+export interface Workload {
+  readonly mode: Mode;
+  readonly numImages: number;
+  readonly batchSize: number;
+  readonly numWorkers: number;
+  readonly dimension: number;
+  /** The number of training images that are set aside for validation. With 0, validation uses the held-out images. */
+  readonly numSpared: number;
+}
+
+export interface TimeEstimate {
+  readonly overheadSeconds: number;
+  /** The time budget without the overhead. */
+  readonly availableSeconds: number;
+  /** The number of images of each split that there is time to embed. */
+  readonly embedded: RunShape['embedded'];
+  /** Returns the duration of a run of this many steps, without the overhead. */
+  secondsFor(steps: number): number;
+}
+
+export function estimateTime(
+  situation: Situation,
+  workload: Workload,
+  inputShape: ModelRecipe['inputShape'],
+  lower: LowerLayers,
+): TimeEstimate {
+  const { speed, budgetSeconds } = situation;
+  const cost = imageCosts(situation, workload, inputShape, lower);
+  const overheadSeconds = STARTS_PER_RUN * speed.startSeconds + WHITENING_SECONDS * workload.dimension ** 3;
+  const availableSeconds = budgetSeconds - overheadSeconds;
+  const embedded = imagesToEmbed(situation, workload, lower, cost, availableSeconds);
+  const secondsFor = (steps: number): number => {
+    const numValidations = numValidationsOf(situation, workload.mode, steps);
+    const run = { ...workload, isProbe: workload.mode === 'probe', lower, embedded, steps, numValidations };
+    return Object.values(phaseSeconds(run, cost, speed)).reduce((sum, seconds) => sum + seconds);
+  };
+  return { overheadSeconds, availableSeconds, embedded, secondsFor };
+}
+
+function imagesToEmbed(
+  { split }: Situation,
+  { mode, numImages, numSpared }: Workload,
+  lower: LowerLayers,
+  cost: ImageCosts,
+  availableSeconds: number,
+): RunShape['embedded'] {
+  const caching = lower === 'cached' ? 'cached' : 'uncached';
+  const fractions = mode === 'probe' ? PROBE_FRACTIONS : FINE_TUNING_FRACTIONS[caching];
+  const imagesWithin = (fraction: number, secondsPerImage: number): number =>
+    Math.max(MIN_IMAGES, Math.floor((fraction * availableSeconds) / secondsPerImage));
+  // An image takes `cost.once` seconds in the cached layers, and `cost.pass` in the others.
+  const forwardSeconds = cost.once + cost.pass;
+  // A probe that cannot embed all training images keeps half of the time for the images that its batches draw.
+  const isSampledProbe = mode === 'probe' && imagesWithin(fractions.train, forwardSeconds) < numImages;
+  const trainFraction = isSampledProbe ? fractions.train / 2 : fractions.train;
+  return {
+    train: Math.min(numImages, imagesWithin(trainFraction, forwardSeconds)),
+    validation: Math.min(numSpared, imagesWithin(fractions.validation, forwardSeconds)),
+    test: Math.min(split.numHeldOut, imagesWithin(fractions.test, cost.heldOut)),
+  };
+}
+
+function numValidationsOf({ fixed: { validateEvery } }: Situation, mode: Mode, steps: number): number {
+  if (validateEvery === undefined) return defaultNumValidations(mode, steps);
+  return validateEvery > 0 ? Math.ceil(steps / validateEvery) : 1;
+}
+
+/** Returns how many times a run validates without --validate-every. */
+export function defaultNumValidations(mode: Mode, steps: number): number {
+  return mode === 'quick' && steps < MIN_STEPS_TO_VALIDATE_OFTEN ? 2 : NUM_VALIDATIONS[mode];
+}
