@@ -65,6 +65,8 @@ export interface QueuedOp {
   readonly stages: readonly ((context: RingContext) => Promise<void>)[];
 }
 
+type LaneName = CollectiveReport['lane'];
+
 interface Lane {
   /** The number of the next collective op. */
   sequence: number;
@@ -88,7 +90,7 @@ const IDLE = { name: 'nothing', phase: 'idle' };
 export class Scheduler {
   readonly #transport: Transport;
   readonly #options: SchedulerOptions;
-  readonly #lanes: Record<'bulk' | 'urgent', Lane> = { bulk: newLane(), urgent: newLane() };
+  readonly #lanes: Record<LaneName, Lane> = { bulk: newLane(), urgent: newLane() };
 
   constructor(transport: Transport, options: SchedulerOptions) {
     this.#transport = transport;
@@ -113,8 +115,8 @@ export class Scheduler {
     const sequence = lane.sequence++;
     const { tail: previousOpEnded, stagesEnded: previousStagesEnded } = lane;
     const isPipelined = op.stages.length > 1 && op.stages.length === previousStagesEnded.length;
-    const endStage: (() => void)[] = [];
-    lane.stagesEnded = op.stages.map(() => new Promise<void>((resolve) => endStage.push(resolve)));
+    const stageResolvers: (() => void)[] = [];
+    lane.stagesEnded = op.stages.map(() => new Promise<void>((resolve) => stageResolvers.push(resolve)));
     const runStages = async (context: RingContext): Promise<void> => {
       for (const [index, stage] of op.stages.entries()) {
         if (isPipelined && index > 0) {
@@ -122,23 +124,24 @@ export class Scheduler {
           context.signal.throwIfAborted();
         }
         await stage(context);
-        endStage[index]?.();
+        stageResolvers[index]?.();
       }
     };
     const mayStart = isPipelined ? (previousStagesEnded[0] as Promise<unknown>) : previousOpEnded;
     const ended = mayStart.then(() => this.#execute(op, laneName, sequence, runStages));
     // Stages that failed or never ran are marked as ended too, so that the next op does not wait forever.
-    lane.tail = ended.catch(() => undefined).then(() => endStage.forEach((end) => end()));
+    lane.tail = ended.catch(() => undefined).then(() => stageResolvers.forEach((resolve) => resolve()));
     await ended;
   }
 
+  /** Runs an op and reports its timing. Its `activity` records where it is and whom it waits for. */
   async #execute(
     op: QueuedOp,
-    laneName: 'bulk' | 'urgent',
+    laneName: LaneName,
     sequence: number,
     body: (context: RingContext) => Promise<void>,
   ): Promise<void> {
-    const { operation, total, bytesPerElement, bytes, algorithm, busFraction, chunkBytes } = op;
+    const { total, bytesPerElement, bytes, algorithm, busFraction } = op;
     const { name, signal } = op.options;
     const { rank, size } = this.#transport;
     const lane = this.#lanes[laneName];
@@ -154,32 +157,7 @@ export class Scheduler {
         // The other ranks would wait forever if this one skipped the op, so the whole group fails.
         throw new GroupAbortedError(rank, reasonOf(signal.reason));
       }
-      if (size > 1) {
-        await body({
-          edge: this.#monitored(this.#transport.lanes[laneName], wrap(rank - 1, size), wrap(rank + 1, size), activity),
-          direct: (peer) => this.#monitored(this.#transport.direct(laneName, peer), peer, peer, activity),
-          rank,
-          self: rank,
-          size,
-          generation: this.#options.generation,
-          sequence,
-          operation,
-          name,
-          total,
-          chunkLength: Math.max(1, Math.floor(chunkBytes / bytesPerElement)),
-          setPhase: (phase) => (activity.phase = phase),
-          setPosition(step, chunk) {
-            activity.step = step;
-            activity.chunk = chunk;
-          },
-          signal: this.#transport.signal,
-          // This times a wait for all ranks of the host (`everybody`) during an op in shared memory.
-          trackLocalWait: async (run) => {
-            const waitedMs = await trackWait(activity, 'everybody', null, run);
-            this.#reportWait(activity, 'everybody', null, performance.now() - waitedMs);
-          },
-        });
-      }
+      if (size > 1) await body(this.#contextOf(op, laneName, sequence, activity));
     } catch (error) {
       activity.hasFailed = true;
       this.fail(error instanceof Error ? error : new Error(String(error)));
@@ -195,6 +173,37 @@ export class Scheduler {
     const times = { beginMs: Math.max(beginMs, lane.endMs), endMs };
     lane.endMs = endMs;
     this.#options.onCollective?.({ name, lane: laneName, algorithm, bytes, busBytes, ...times });
+  }
+
+  /** Returns what an op's stages work with. `edge` receives from the ring's previous rank and sends to the next. */
+  #contextOf(op: QueuedOp, laneName: LaneName, sequence: number, activity: CollectiveActivity): RingContext {
+    const { operation, total, bytesPerElement, chunkBytes } = op;
+    const { name } = op.options;
+    const { rank, size } = this.#transport;
+    return {
+      edge: this.#monitored(this.#transport.lanes[laneName], wrap(rank - 1, size), wrap(rank + 1, size), activity),
+      direct: (peer) => this.#monitored(this.#transport.direct(laneName, peer), peer, peer, activity),
+      rank,
+      self: rank,
+      size,
+      generation: this.#options.generation,
+      sequence,
+      operation,
+      name,
+      total,
+      chunkLength: Math.max(1, Math.floor(chunkBytes / bytesPerElement)),
+      setPhase: (phase) => (activity.phase = phase),
+      setPosition(step, chunk) {
+        activity.step = step;
+        activity.chunk = chunk;
+      },
+      signal: this.#transport.signal,
+      // This times a wait for all ranks of the host (`everybody`) during an op in shared memory.
+      trackLocalWait: async (run) => {
+        const waitedMs = await trackWait(activity, 'everybody', null, run);
+        this.#reportWait(activity, 'everybody', null, performance.now() - waitedMs);
+      },
+    };
   }
 
   /** Reports a wait that ends now. */

@@ -8,41 +8,57 @@ const LAYER_DECAY = 0.85;
 const FROZEN_BLOCKS = 2 / 3;
 const FROZEN_RESNET_LAYERS = ['conv1', 'bn1', 'layer1', 'layer2'];
 
-/** A ViT's upper blocks get twice the usual rate in a run that trains this many images, and the usual one from four times as many. */
+/** A run that trains at most this many images doubles the rate of a partly frozen ViT. */
 const FEW_IMAGES = 640;
 
+type Model = Situation['pretrained']['model'];
+type Rates = Pick<OptimizerRecipe, 'learningRate' | 'rateFactors'>;
+
 /**
- * Chooses AdamW's rates. A quick run needs a high one, so a ViT's early layers are protected by layer-wise decay.
+ * Chooses AdamW's learning rate, and the factors that multiply it for single layers. The factor 0 freezes a layer.
  *
- * @param freezes - Whether the lower layers get the factor 0, which spares them the backward pass.
+ * @param mode - `probe` trains a linear layer, `fine-tune` the whole network, and `quick` fine-tunes in few steps.
+ * @param freezes - Whether the lower layers are frozen, which spares them the backward pass.
+ * @param numTrainedImages - The run's steps times its batch size.
+ * @param graph - The network's traits, if it comes from an ONNX file.
  */
 export function chooseRates(
   mode: Mode,
-  { backbone, vit }: Situation['pretrained']['model'],
+  { backbone, vit }: Model,
   freezes: boolean,
-  numTrained: number,
+  numTrainedImages: number,
   graph?: GraphTraits,
-): Pick<OptimizerRecipe, 'learningRate' | 'rateFactors'> {
+): Rates {
   if (mode === 'probe') return { learningRate: 5e-4, rateFactors: [] };
-  if (graph !== undefined) {
-    // A graph with attention is treated like a ViT, and any other like a ResNet.
-    const frozen = freezes ? lowerLayers(graph, graph.hasAttention ? FROZEN_BLOCKS : 1 / 2) : [];
-    const attentionRate = freezes ? 5e-5 : 1e-5;
-    const learningRate = graph.hasAttention ? attentionRate : 1e-4;
-    return { learningRate, rateFactors: frozen.map((layer) => ({ layer, factor: 0 })) };
-  }
+  if (graph !== undefined) return onnxRates(graph, freezes);
   if (backbone !== 'vit') {
     const frozen = freezes && backbone.startsWith('resnet') ? FROZEN_RESNET_LAYERS : [];
-    return { learningRate: 1e-4, rateFactors: frozen.map((layer) => ({ layer, factor: 0 })) };
+    return ratesWithFrozen(1e-4, frozen);
   }
   if (mode === 'fine-tune') return { learningRate: 1e-5, rateFactors: [] };
+  return quickVitRates(vit, freezes, numTrainedImages);
+}
+
+/** Treats a graph with attention like a ViT, and any other like a ResNet, whose lower half may be frozen. */
+function onnxRates(graph: GraphTraits, freezes: boolean): Rates {
+  if (!graph.hasAttention) return ratesWithFrozen(1e-4, freezes ? lowerLayers(graph, 1 / 2) : []);
+  return freezes ? ratesWithFrozen(5e-5, lowerLayers(graph, FROZEN_BLOCKS)) : { learningRate: 1e-5, rateFactors: [] };
+}
+
+function ratesWithFrozen(learningRate: number, frozenLayers: readonly string[]): Rates {
+  return { learningRate, rateFactors: frozenLayers.map((layer) => ({ layer, factor: 0 })) };
+}
+
+/** A quick run needs a high rate, so a ViT's lower blocks are protected by freezing or by layer-wise decay. */
+function quickVitRates(vit: Model['vit'], freezes: boolean, numTrainedImages: number): Rates {
   const depth = vit?.size === 'large' ? 24 : 12;
   const factorOf = (block: number): number => {
     if (freezes) return block >= FROZEN_BLOCKS * depth ? 1 : 0;
     const numBlocksAbove = depth - 1 - block;
     return Number((LAYER_DECAY ** ((12 * numBlocksAbove) / depth)).toFixed(2));
   };
-  const shortRunBoost = Math.max(1, 2 * Math.sqrt(FEW_IMAGES / Math.max(FEW_IMAGES, numTrained)));
+  // The boost is 2 up to 640 images, 1.41 at 1,280, and 1 from 2,560 on.
+  const shortRunBoost = Math.max(1, 2 * Math.sqrt(FEW_IMAGES / Math.max(FEW_IMAGES, numTrainedImages)));
   const registers = (vit?.registers ?? 0) > 0 ? ['register_tokens'] : [];
   const embeddings = ['patch_embed', 'cls_token', 'pos_embed', ...registers];
   return {
@@ -51,7 +67,8 @@ export function chooseRates(
       // The input embeddings count as a block below the first one.
       ...embeddings.map((layer) => ({ layer, factor: factorOf(-1) })),
       ...Array.from({ length: depth }, (_, block) => ({ layer: `blocks.${block}`, factor: factorOf(block) })),
-      // The last LayerNorm also normalizes the middle block's output, so caching that output needs it frozen.
+      // The frozen blocks' features are cached. The pooling `class-and-middle` passes some of them through the final
+      // LayerNorm first, so that must be frozen too.
       ...(freezes ? [{ layer: 'norm', factor: 0 }] : []),
     ],
   };

@@ -110,12 +110,7 @@ async function inspect(flags: InspectFlags, [source = flags.data]: readonly stri
   const sheetPath = resolve(flags.sheet ?? join(defaultCacheDir(), 'contact-sheets', `${dataset.fingerprint}.jpg`));
   writeSheet(sheetPath, jpeg);
   const groups = (flags.skipCopies ?? flags.skipDuplicates) === true ? null : await findCopyGroups(dataset);
-  const copies = groups?.map((group) =>
-    group.map((index) => {
-      const item = dataset.items.at(index) as Item;
-      return { id: item.id, split: splitOf(item) ?? '', class: dataset.classes[item.classIndex] as string };
-    }),
-  );
+  const copies = groups?.map((group) => group.map((index) => describeImage(dataset, index, splitOf)));
   const countPairs = (same: 0 | 1): number => dataset.pairs?.same.filter((flag) => flag === same).length ?? 0;
   const inspection: Inspection = {
     name: dataset.name,
@@ -139,11 +134,7 @@ async function inspect(flags: InspectFlags, [source = flags.data]: readonly stri
   return await taskCommand(async (context) => {
     let wrongLabels = null;
     if (model !== undefined) {
-      const classOf = (index = -1): number | undefined => dataset.items.at(index)?.classIndex;
-      // Copies within one class are checked only once.
-      const skipped = (groups ?? []).flatMap(([first, ...rest]) =>
-        rest.filter((copy) => classOf(copy) === classOf(first)),
-      );
+      const skipped = copiesWithinClass(dataset, groups ?? []);
       const page = resolve(gallery ?? `${sheetPath.replace(/\.jpe?g$/i, '')}-labels.html`);
       const data = { data: source, kind, outsideLinks, labels: flags, skipped };
       wrongLabels = await runTask('check-labels', { ...data, model, page, plugin, threads, device }, context);
@@ -151,6 +142,21 @@ async function inspect(flags: InspectFlags, [source = flags.data]: readonly stri
     }
     if (flags.json === true) process.stdout.write(`${JSON.stringify({ ...inspection, wrongLabels })}\n`);
   });
+}
+
+function describeImage(
+  dataset: ImageDataset,
+  index: number,
+  splitOf: SplitOf,
+): Record<'id' | 'split' | 'class', string> {
+  const item = dataset.items.at(index) as Item;
+  return { id: item.id, split: splitOf(item) ?? '', class: dataset.classes[item.classIndex] as string };
+}
+
+/** Returns the copies that have the class of their group's first image. Their labels need no second check. */
+function copiesWithinClass({ items }: ImageDataset, groups: readonly number[][]): number[] {
+  const classOf = (index: number): number | undefined => items.at(index)?.classIndex;
+  return groups.flatMap(([first, ...rest]) => rest.filter((copy) => classOf(copy) === classOf(first as number)));
 }
 
 async function findCopyGroups(dataset: ImageDataset): Promise<number[][]> {

@@ -53,8 +53,6 @@ const MAX_WORKERS_FOR_OWN_RECORD = 64;
 
 export function healthMonitor(dependencies: HealthMonitorDependencies): HealthMonitor {
   const { reporter, metrics, directory, requestFlightRecord, onPermanentHang, state, nowMs } = dependencies;
-  const toFlightMembers = (members: readonly MemberState[]): FlightMember[] =>
-    members.map(({ id, rank, join: { host, pid } }) => ({ id, rank, host, pid }));
   /** The members of the last generation that trained, including lost ones. */
   let lastTrained: readonly FlightMember[] | null = null;
   let numLostWorkers = 0;
@@ -62,35 +60,14 @@ export function healthMonitor(dependencies: HealthMonitorDependencies): HealthMo
   /** The last generation in which a lost worker caused a flight record. */
   let recordedGeneration = 0;
   const { numShards: numMicroBatches, hangTimeoutMs = DEFAULT_TIMEOUTS.hangTimeoutMs } = state().settings;
-  const watch = hangWatch(
-    numMicroBatches,
-    {
-      began(hang) {
-        const text = hangText(hang);
-        metrics.hang(hang.cause.kind);
-        directory.log('hang', { text, ...hang });
-        reporter.warn(text);
-        void flights.collect(text, toFlightMembers(state().members));
-      },
-      becamePermanent: (hang) => onPermanentHang(hangText(hang), stuckRanksOf(hang)),
-      compiles(rank) {
-        directory.log('compiling', { rank });
-        reporter.event('compiling', { rank });
-      },
-      lasts: (seconds) => metrics.hangLasts(seconds),
-      ended(hang) {
-        directory.log('hang is over', { seconds: hang.seconds });
-        reporter.note(`Training continues after a hang of ${hang.seconds.toFixed(0)} s.`);
-      },
-    },
-    hangTimeoutMs / 1000,
-  );
+  const recordAll = (cause: string): void => void flights.collect(cause, toFlightMembers(state().members));
+  const trainingWatch = hangWatch(numMicroBatches, hangHandlers(dependencies, recordAll), hangTimeoutMs / 1000);
   const startup = startupWatch(longLimitSeconds(hangTimeoutMs / 1000));
   const flights = flightRecords({
     request: requestFlightRecord,
     nowMs,
     date: () => new Date(),
-    latest: (id) => watch.latest(id, nowMs()),
+    latest: (id) => trainingWatch.latest(id, nowMs()),
     store: (name, text) => directory.write(name, text),
     onWritten(name) {
       directory.log('flight record', { file: name });
@@ -108,17 +85,14 @@ export function healthMonitor(dependencies: HealthMonitorDependencies): HealthMo
   };
   return {
     message(from, message) {
-      if (message.kind === 'whereabouts') watch.receive(from, message.body, nowMs());
-      else if (message.kind === 'flightRecord') flights.receive(from, message.body);
-      else {
-        if (message.kind === 'progress') watch.applied(message.body);
-        if (message.kind === 'heartbeat') startup.receive(from, message.body, nowMs());
-        return false;
-      }
-      return true;
+      if (message.kind === 'whereabouts') trainingWatch.receive(from, message.body, nowMs());
+      if (message.kind === 'flightRecord') flights.receive(from, message.body);
+      if (message.kind === 'progress') trainingWatch.applied(message.body);
+      if (message.kind === 'heartbeat') startup.receive(from, message.body, nowMs());
+      return message.kind === 'whereabouts' || message.kind === 'flightRecord';
     },
     tick() {
-      watch.tick(updateTrainingMembers(), nowMs());
+      trainingWatch.tick(updateTrainingMembers(), nowMs());
       const text = startup.tick(state(), nowMs());
       if (text === null) return;
       metrics.hang('busy');
@@ -143,6 +117,36 @@ export function healthMonitor(dependencies: HealthMonitorDependencies): HealthMo
     },
     failed: (cause) => flights.write(cause, lastTrained ?? toFlightMembers(state().members)),
   };
+}
+
+/** Returns the callbacks that report each stage of a hang. `recordAll` saves a flight record of all workers. */
+function hangHandlers(
+  { reporter, metrics, directory, onPermanentHang }: HealthMonitorDependencies,
+  recordAll: (cause: string) => void,
+): Parameters<typeof hangWatch>[1] {
+  return {
+    began(hang) {
+      const text = hangText(hang);
+      metrics.hang(hang.cause.kind);
+      directory.log('hang', { text, ...hang });
+      reporter.warn(text);
+      recordAll(text);
+    },
+    becamePermanent: (hang) => onPermanentHang(hangText(hang), stuckRanksOf(hang)),
+    compiles(rank) {
+      directory.log('compiling', { rank });
+      reporter.event('compiling', { rank });
+    },
+    lasts: (seconds) => metrics.hangLasts(seconds),
+    ended(hang) {
+      directory.log('hang is over', { seconds: hang.seconds });
+      reporter.note(`Training continues after a hang of ${hang.seconds.toFixed(0)} s.`);
+    },
+  };
+}
+
+function toFlightMembers(members: readonly MemberState[]): FlightMember[] {
+  return members.map(({ id, rank, join: { host, pid } }) => ({ id, rank, host, pid }));
 }
 
 /** Returns the rank that the others wait for, 'all', or null if the cause is no busy rank, such as a lost message. */

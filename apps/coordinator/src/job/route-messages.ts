@@ -47,26 +47,27 @@ export interface MessageReceivers {
 export function messageRouter(receivers: MessageReceivers): ControlHandlers['message'] {
   const { incarnation, superseded, onStranger, membership, ledger, observer, history, live } = receivers;
   const { metrics, targets, stragglers, timeline, health, send, timeMs } = receivers;
-  return (from, message, head) => {
-    if (head.incarnation > incarnation) return superseded(new SupersededError(incarnation, head.incarnation));
+  return (from, message, header) => {
+    if (header.incarnation > incarnation) return superseded(new SupersededError(incarnation, header.incarnation));
     // The sender is no member, but the parent process of one. Like any peer, it has passed the socket's authentication.
     if (message.kind === 'crashed') {
       observer.crashed(message.body);
       return send(from, 'goodbye', {});
     }
     const member = memberOf(membership.state, from);
-    const { sequence } = head;
+    const { sequence } = header;
     const event = { kind: 'message', id: from, nowMs: timeMs(), message: message as WorkerMessage } as const;
-    if (member === undefined && !isHeard(membership.state, from, message.kind)) {
-      // The sender is no member and is not joining. With an `incarnation`, it has talked to a coordinator before. It is
-      // then no intruder but a worker that was declared lost, and `membership` tells it so.
-      if (head.incarnation === 0) onStranger('not-a-member');
+    const isMemberOrJoining = member !== undefined || isHeard(membership.state, from, message.kind);
+    if (!isMemberOrJoining) {
+      // A sender that has never talked to a coordinator has the incarnation 0. Any other is a worker that was declared
+      // lost, which `membership` tells it.
+      if (header.incarnation === 0) onStranger('not-a-member');
       membership.dispatch(event);
       return;
     }
-    // `heard` is the last sequence number received. The worker resent this message, as its acknowledgement was lost.
-    // Messages that are never resent have the number 0.
-    if (sequence > 0 && sequence <= (member?.heard ?? 0)) return;
+    // A worker resends a numbered message until it is acknowledged. `heard` is the last number received from it.
+    const isDuplicate = sequence > 0 && sequence <= (member?.heard ?? 0);
+    if (isDuplicate) return;
     if (message.kind === 'fileRequest') {
       const { id } = message.body;
       return void receivers.files.answer(message.body).then((answer) => send(from, 'fileAnswer', { ...answer, id }));

@@ -27,8 +27,11 @@ import {
 } from './state.ts';
 
 // These functions decide what an elastic run does when it loses a worker. Each returns the next state and the effects
-// to perform. A `place` is a local worker's index (slot) or a remote worker's host. A place that fails repeatedly is
-// quarantined ("set aside"), which keeps it out of training for a while.
+// to perform. Usually the worker is removed, its restart is scheduled, and the others form a new process group.
+//
+// A local worker is one that the coordinator starts and restarts. It keeps its index (slot) across restarts. Failures
+// are counted by place: `slot 2` for a local worker, and `host gpu-07` for one that joined by hand. A place that fails
+// repeatedly is quarantined ("set aside"), which keeps it out of training for a while.
 
 /** A silent worker whose process still exists has this long to return before it is replaced. */
 export const RETURN_MS = 30_000;
@@ -39,7 +42,7 @@ const AGAIN = ', for the second time';
 
 const LOCAL_ENDPOINT = /^(ipc:|tcp:\/\/127\.)/;
 
-type Place = Parameters<typeof placeOf>[0];
+type SlotAndHost = Parameters<typeof placeOf>[0];
 
 /**
  * Abandons the generation, which is the current process group (like a torchelastic rendezvous round). All members
@@ -76,60 +79,67 @@ export function onDisconnected(state: MembershipState, id: string, nowMs: number
     : lose(state, member, nowMs, CUT_OFF);
 }
 
-/**
- * Removes a worker that has died or stopped answering, schedules its restart, and continues without it if possible. A
- * worker that the coordinator started has a slot, an index that it keeps across restarts.
- */
+/** Removes a worker that has died or stopped answering, and continues without it if possible. */
 export function lose(state: MembershipState, member: MemberState, nowMs: number, loss: Loss): Decision {
-  const { code, how, isGone } = loss;
+  const { code, how } = loss;
   const { hasTrained } = state;
   const { rank, join } = member;
   const reason = `${describe(member)} ${how}${describeStep(state)}`;
   const failure = { code, message: reason, worker: { host: join.host, pid: join.pid, how } };
-  const isRestarted = isLocalWorker(state, member);
-  if (isLostAgain(state, join.slot)) return fail(state, { ...failure, message: `${reason}${AGAIN}` }, member.id);
+  const isLocal = isLocalWorker(state, member);
+  if (wasLostAtStart(state, join.slot)) return fail(state, { ...failure, message: `${reason}${AGAIN}` }, member.id);
   // A worker that was asked to leave is not restarted, and training cannot start without it.
-  if (!hasTrained && isRestarted && member.isLeaving) return fail(state, failure, member.id);
+  if (!hasTrained && isLocal && member.isLeaving) return fail(state, failure, member.id);
   const remaining = withoutMember(state, member.id);
   const wasInGeneration = isInGeneration(member);
-  if (!hasTrained && !isRestarted && !wasInGeneration) {
+  if (!hasTrained && !isLocal && !wasInGeneration) {
     // A worker that joined by hand and leaves before training starts simply makes room for another.
     const fields = { host: join.host, pid: join.pid, joined: remaining.members.length, reason };
     return { state: remaining, effects: [log('worker left', fields)] };
   }
-  // `isShared` means that all workers were lost alike, and `isGone` that the process is known to have ended.
-  const isBlameless = member.isLeaving || loss.isShared === true;
-  const counted = isBlameless ? remaining : countFailure(remaining, join, nowMs, code);
-  const atMs = isGone ? restartMs(counted.health, placeOf(join), nowMs) : nowMs + RETURN_MS;
-  const next: Decision = {
-    state: {
-      ...counted,
-      lastFailure: failure,
-      restarts:
-        isRestarted && !member.isLeaving && !state.stopping
-          ? withRestart(counted, { slot: join.slot, atMs, reason })
-          : counted.restarts,
-    },
+  const penalised = countAndScheduleRestart(remaining, member, nowMs, loss, reason);
+  const removed: Decision = {
+    state: { ...penalised, lastFailure: failure },
     effects: [
       log('worker lost', { rank, host: join.host, pid: join.pid, code, reason }),
-      ...logQuarantine(state, counted, placeOf(join), nowMs, code),
+      ...logQuarantine(state, penalised, placeOf(join), nowMs, code),
     ],
   };
-  return andThen(next, (lost) => {
-    if (!wasInGeneration) return formIfPossible(lost, nowMs);
-    // If one worker has finished, all have done the last step, so this loss costs nothing.
-    const isOver = lost.members.some(({ finished }) => finished !== null);
-    return isOver ? concludeIfFinished(lost) : abandon(lost, nowMs, reason);
-  });
+  return andThen(removed, (next) =>
+    wasInGeneration ? endGeneration(next, nowMs, reason) : formIfPossible(next, nowMs),
+  );
+}
+
+/** Counts a loss against the worker's place, and schedules the restart of a local worker. */
+function countAndScheduleRestart(
+  state: MembershipState,
+  member: MemberState,
+  nowMs: number,
+  loss: Loss,
+  reason: string,
+): MembershipState {
+  const { join, isLeaving } = member;
+  const { code, isGone: hasProcessEnded, isShared: areAllLost = false } = loss;
+  const isBlameless = isLeaving || areAllLost;
+  const counted = isBlameless ? state : countFailure(state, join, nowMs, code);
+  if (!isLocalWorker(state, member) || isLeaving || state.stopping) return counted;
+  const atMs = hasProcessEnded ? restartMs(counted.health, placeOf(join), nowMs) : nowMs + RETURN_MS;
+  return { ...counted, restarts: withRestart(counted, { slot: join.slot, atMs, reason }) };
+}
+
+/** Ends a generation that has lost a rank. If a worker has finished, all have done the last step. */
+function endGeneration(state: MembershipState, nowMs: number, reason: string): Decision {
+  const isTrainingOver = state.members.some(({ finished }) => finished !== null);
+  return isTrainingOver ? concludeIfFinished(state) : abandon(state, nowMs, reason);
 }
 
 /** Returns whether the coordinator started this worker, and so restarts it. */
-function isLocalWorker({ settings }: MembershipState, { join }: { readonly join: Place }): boolean {
+function isLocalWorker({ settings }: MembershipState, { join }: { readonly join: SlotAndHost }): boolean {
   return settings.restartsWorkers && join.slot >= 0;
 }
 
 /** Returns whether a slot's worker has already been lost once before training started. */
-function isLostAgain({ hasTrained, lostAtStart }: MembershipState, slot: number): boolean {
+function wasLostAtStart({ hasTrained, lostAtStart }: MembershipState, slot: number): boolean {
   return !hasTrained && lostAtStart.includes(slot);
 }
 
@@ -141,7 +151,7 @@ function onNonMemberExited(state: MembershipState, slot: number, how: string, no
   const reason = `worker ${slot}, before it joined, ${how}${describeStep(state)}`;
   // The failure was already counted when the worker stopped responding.
   const isCounted = state.restarts.some((restart) => restart.slot === slot && !restart.isStarted);
-  if (!isCounted && isLostAgain(state, slot)) {
+  if (!isCounted && wasLostAtStart(state, slot)) {
     return fail(state, { code: 'CIRCLET_COORDINATOR_WORKER_LOST', message: `${reason}${AGAIN}` });
   }
   if (state.stopping || !state.settings.restartsWorkers) return { state, effects: [] };
@@ -196,9 +206,11 @@ export function onFailed(
   const isLastWithWeights = member.hasTrained && others.length === 0;
   // A worker that joined by hand may have been given a wrong data path. The run keeps waiting for another one.
   const isHostSpecific = !isLocalWorker(state, member) && code.startsWith('CIRCLET_DATA_');
-  const endsRun = (!state.hasTrained && !isHostSpecific) || (member.hasTrained && affectsAllWorkers(code, userError));
+  const preventsStart = !state.hasTrained && !isHostSpecific;
+  // The error of a worker that has only just joined a running job says nothing about the others.
+  const willHitAllRanks = member.hasTrained && affectsAllWorkers(code, userError);
   const how = `failed: ${message}`;
-  if (endsRun || isLastWithWeights) {
+  if (preventsStart || willHitAllRanks || isLastWithWeights) {
     const worker = { host: member.join.host, pid: member.join.pid, how };
     const text = failureText(state, member, { code, message, userError });
     return end(state, { kind: 'failed', code, userError, message: text, worker }, message, member.id);
@@ -237,7 +249,7 @@ function failureText(
 const DIVERGED_AGAIN = 'CIRCLET_WORKER_REPLICA_UNSOUND';
 
 /** Counts a lost worker. Before training starts, a local slot is only remembered, and its second loss ends the run. */
-function countFailure(state: MembershipState, join: Place, nowMs: number, code?: string): MembershipState {
+function countFailure(state: MembershipState, join: SlotAndHost, nowMs: number, code?: string): MembershipState {
   if (!state.hasTrained && isLocalWorker(state, { join })) {
     return { ...state, lostAtStart: [...state.lostAtStart, join.slot] };
   }

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { formatCount, readable, UsageError } from '@circlet/common';
-import { type ImageDataset, imageDigest, imageFile, type Item, unusedLevelWarnings } from '@circlet/data';
+import { unusedLevelWarnings } from '@circlet/data';
 import {
   type Calibration,
   type EnrolmentWarning,
@@ -16,6 +16,7 @@ import {
 } from '@circlet/index';
 import type { TaskContext } from '../processes/worker-program.ts';
 import { storedModel } from '../settings/stored-model.ts';
+import { sourceImages, type SourceJob, unknownImages } from './enrol-sources.ts';
 import {
   type FileChanges,
   fileChanges,
@@ -25,14 +26,11 @@ import {
   itemFinder,
   type SourceImage,
 } from './file-changes.ts';
-import type { LoadedModel } from './load-model.ts';
-import { isGroupsTable, matchGroups } from './table-groups.ts';
 import {
   allItems,
   embedBatches,
   type EmbeddedImage,
   type ImageFlags,
-  type Images,
   type IndexFlags,
   modelSource,
   openImages,
@@ -67,14 +65,24 @@ export interface Enrolment {
   readonly calibration: Calibration | null;
 }
 
-interface Job {
-  readonly sources: readonly string[];
-  /** The opened sources, in the same order. */
-  readonly images: Images;
+interface Job extends SourceJob {
   readonly index: ImageIndex;
-  readonly model: LoadedModel;
   readonly flags: EnrolFlags;
-  readonly context: TaskContext;
+}
+
+/** The index and the sources, as they were before anything was enrolled. */
+interface Comparison {
+  readonly items: readonly IndexItem[];
+  /** The sources' images by position. An unreadable one is null. */
+  readonly found: readonly (SourceImage | null)[];
+  readonly changes: FileChanges;
+}
+
+interface Additions extends Pick<Enrolment, 'added' | 'present' | 'moved' | 'warnings'> {
+  /** The items whose image is among the sources. */
+  readonly presentIds: ReadonlySet<number>;
+  /** The files whose current content is in the index. */
+  readonly enrolledPaths: ReadonlySet<string | null>;
 }
 
 /** One write to the index copies this many files, all of which are then in memory. */
@@ -106,7 +114,26 @@ export async function enrol(sources: readonly string[], flags: EnrolFlags, conte
 
 /** Follows the moved and relabelled images, enrols the new ones, erases the replaced ones, and calibrates. */
 export async function enrolImages(job: Job): Promise<Enrolment> {
-  const { sources, images, index, model, context } = job;
+  const { images, index } = job;
+  const comparison = await compareWithIndex(job);
+  const { items, changes } = comparison;
+  if (changes.moved.length > 0) await index.update(changes.moved);
+  const { added, present, moved, warnings, presentIds, enrolledPaths } = await addNewImages(job, comparison);
+  const presentItems = items.filter(({ id }) => presentIds.has(id));
+  await applyFlagsToPresent(job, presentItems);
+  const unknown = await itemsMarkedUnknown(job, comparison, presentIds);
+  const { replaced, kept } = await eraseReplaced(index, changes.replaced, enrolledPaths);
+  const missing = new Set([...changes.gone, ...unknown]);
+  // After a large addition, the next call of `identify` would otherwise have to wait for a calibration.
+  const calibration = added.length > (await index.count()) / 10 ? await index.calibrate() : null;
+  // Each photo was checked against the earlier batches only, so the whole index is checked for mistakes again.
+  const suspects = calibration !== null && (await index.count()) <= MAX_CHECKED_ITEMS ? await index.suspects() : [];
+  const broken = images.count - added.length - present;
+  return { added, present, broken, moved, replaced, gone: [...missing, ...kept], warnings, suspects, calibration };
+}
+
+async function compareWithIndex(job: Job): Promise<Comparison> {
+  const { sources, index } = job;
   const { label, box } = job.flags;
   const items: IndexItem[] = [];
   for await (const item of allItems(index, undefined)) items.push(item);
@@ -117,28 +144,35 @@ export async function enrolImages(job: Job): Promise<Enrolment> {
     hasBox: box !== undefined,
     exists: existsSync,
   });
-  if (changes.moved.length > 0) await index.update(changes.moved);
+  return { items, found, changes };
+}
 
+/** Embeds and enrols the images that the index lacks. */
+async function addNewImages(job: Job, { items, found, changes }: Comparison): Promise<Additions> {
+  const { images, index, model, context } = job;
+  const { box } = job.flags;
   // With `--box`, no image is skipped, because `index.enrol` tells whether it has that box already.
   const skipped = new Set(box === undefined ? changes.present : []);
-  const itemsOf = itemFinder(items);
   const presentImages = [...skipped].map((position) => found[position] as SourceImage);
-  const presentIds = new Set(presentImages.flatMap(itemsOf).map(({ id }) => id));
+  const presentIds = new Set(presentImages.flatMap(itemFinder(items)).map(({ id }) => id));
   const enrolledPaths = new Set(presentImages.map(({ path }) => path));
   let present = skipped.size;
   const moved = new Map(changes.moved.map((move) => [move.id, move]));
   const added: Enrolment['added'][number][] = [];
   const warnings: Enrolment['warnings'][number][] = [];
+
   const predecessors = new Map(changes.replaced.map((item) => [item.path, item]));
   const batches = embedBatches(images, model, context, {
     skipped,
+    // A box may select any face of a photo, so all are embedded then.
     scope: box === undefined ? 'main' : 'all',
     faceAt: (position) => found[position]?.face,
   });
   for await (const batch of batches) {
     const newItems = batch.map((image) => newItemOf(image, found[image.position], predecessors, job.flags));
-    for (const [at, { id, isNew, isRelabelled, warnings: doubts }] of (await index.enrol(newItems)).entries()) {
-      const [image, newItem] = [batch[at] as (typeof batch)[number], newItems[at] as NewItem];
+    const results = await index.enrol(newItems);
+    for (const [at, { id, isNew, isRelabelled, warnings: doubts }] of results.entries()) {
+      const [image, newItem] = [batch[at] as EmbeddedImage, newItems[at] as NewItem];
       if (isNew) added.push({ id, label: newItem.label, image: image.name });
       else present++;
       if (isRelabelled === true) moved.set(id, { ...moved.get(id), id, label: newItem.label });
@@ -148,31 +182,41 @@ export async function enrolImages(job: Job): Promise<Enrolment> {
       for (const { message } of doubts) context.onLine?.(`${readable(image.name, 500)} (item ${id}): ${message}`);
     }
   }
-  await applyFlagsToPresent(
-    job,
-    items.filter(({ id }) => presentIds.has(id)),
-  );
+  return { added, present, moved: [...moved.values()], warnings, presentIds, enrolledPaths };
+}
 
-  const unknown = items.length === 0 ? [] : (await unknownImages(job)).flatMap(itemsOf);
-  // `group` writes `unknown` for every lone photo, which says nothing against a name that was given by hand.
+/**
+ * Returns the items whose image a table labels `unknown`. `circlet group` writes that for every photo without a group,
+ * so an item that the user has named counts only if the sources use that name too.
+ */
+async function itemsMarkedUnknown(
+  job: Job,
+  { items, found }: Comparison,
+  presentIds: ReadonlySet<number>,
+): Promise<IndexItem[]> {
+  if (items.length === 0) return [];
+  const unknown = (await unknownImages(job)).flatMap(itemFinder(items));
   const sourceLabels = new Set(found.map((image) => image?.label));
-  const nowUnknown = unknown.filter(
+  return unknown.filter(
     (item) => !presentIds.has(item.id) && (isUncorrectedGroup(item) || sourceLabels.has(item.label)),
   );
-  const gone = [...new Set([...changes.gone, ...nowUnknown])];
+}
+
+/** Takes the items whose file was overwritten, and erases those that can go safely. */
+async function eraseReplaced(
+  index: ImageIndex,
+  overwritten: readonly IndexItem[],
+  enrolledPaths: Additions['enrolledPaths'],
+): Promise<{ replaced: IndexItem[]; kept: IndexItem[] }> {
+  const kept: IndexItem[] = [];
   const replaced: IndexItem[] = [];
-  for (const item of changes.replaced) {
+  for (const item of overwritten) {
     // An unreadable file replaces nothing, and a picture that the index keeps may be its last copy.
     const isReplaced = enrolledPaths.has(item.path) && (await index.image(item.id)) === null;
-    (isReplaced ? replaced : gone).push(item);
+    (isReplaced ? replaced : kept).push(item);
   }
   if (replaced.length > 0) await index.remove(replaced.map(({ id }) => id));
-  // After a large addition, the next call of `identify` would otherwise have to wait for a calibration.
-  const calibration = added.length > (await index.count()) / 10 ? await index.calibrate() : null;
-  // Each photo was checked against the earlier batches only, so the whole index is checked for mistakes again.
-  const suspects = calibration !== null && (await index.count()) <= MAX_CHECKED_ITEMS ? await index.suspects() : [];
-  const broken = images.count - added.length - present;
-  return { added, present, broken, moved: [...moved.values()], replaced, gone, warnings, suspects, calibration };
+  return { replaced, kept };
 }
 
 /** Builds an image's item. It inherits from its predecessor, the item whose file the image has overwritten. */
@@ -187,97 +231,17 @@ function newItemOf(
   const atPath = predecessors.get(path && resolve(path));
   // A table may list several faces of the new photo, of which only the one with the item's label replaces it.
   const predecessor = atPath !== undefined && hasOrHadLabel(atPath, fileLabel) ? atPath : undefined;
+  const isWholeImage = box === undefined && faces === undefined;
+  const hasOwnFile = path !== null && face === undefined;
   return {
     image: path ?? bytes,
     label: predecessor === undefined ? fileLabel : inheritedLabel(predecessor, fileLabel),
     box: face?.box ?? box,
     faces,
-    vector: box === undefined && faces === undefined ? vector : undefined,
+    vector: isWholeImage ? vector : undefined,
     metadata: metadata ?? predecessor?.metadata,
-    keepImage: keepImages === true || path === null || face !== undefined,
+    keepImage: keepImages === true || !hasOwnFile,
   };
-}
-
-/** Describes the images of all sources, and gives a table's clusters (`group-1`, …) their labels in the index. */
-async function sourceImages(job: Job, items: readonly IndexItem[]): Promise<(SourceImage | null)[]> {
-  const bySource: (SourceImage | null)[][] = [];
-  for (const dataset of job.images.datasets) bySource.push(await describeImages(job, dataset, dataset.items.keys()));
-  if (job.flags.label !== undefined) return bySource.flat();
-  // In any other table, a label such as `group-1` is the user's own name for a class.
-  const tables = bySource.map((images, at) =>
-    isGroupsTable(job.sources[at] as string)
-      ? images.flatMap((image) => (image?.isByFolder === false ? image : []))
-      : [],
-  );
-  const matches = matchGroups(items, tables);
-  const renamed = matches.flatMap((labelOf) => [...labelOf]).filter(([group, label]) => group !== label);
-  if (renamed[0] !== undefined) {
-    const [group, label] = renamed[0];
-    job.context.onLine?.(
-      `Groups with another label in the index: ${formatCount(renamed.length)}, such as ${group}, which is '${label}'`,
-    );
-  }
-  return bySource.flatMap((images, at) =>
-    images.map((image) => {
-      const label = image && matches[at]?.get(image.label);
-      return image && label ? { ...image, label, isUnnamed: true } : image;
-    }),
-  );
-}
-
-/** Reads the path, label and digest of some images of a data set. An unreadable image is null. */
-async function describeImages(
-  { model, flags, context }: Job,
-  dataset: ImageDataset,
-  positions: Iterable<number>,
-): Promise<(SourceImage | null)[]> {
-  const { resize } = model.readRecipe().data;
-  async function describe(position: number): Promise<SourceImage | null> {
-    const location = dataset.locate(position);
-    const file = await imageFile(location, resize).catch(() => null);
-    if (file === null) return null;
-    const { bytes, path, photo } = file;
-    const label = (flags.label ?? classOf(dataset, position)).normalize('NFC');
-    const image = {
-      path: path && resolve(path),
-      label,
-      digest: imageDigest(bytes),
-      isByFolder: dataset.isByFolders === true,
-    };
-    if (!model.faces || flags.box !== undefined || photo?.box === undefined || photo.landmarks === undefined)
-      return image;
-    // A row's face is stored as `group --index` stores it. That needs a proper box, in pixels of the upright photo.
-    const [left = 0, top = 0, right = 0, bottom = 0] = photo.box;
-    const { decoding = 'viewer' } = location;
-    if (decoding !== 'viewer' || Math.min(right - left, bottom - top) <= 1) return image;
-    const face = { box: photo.box, landmarks: photo.landmarks, cropDigest: image.digest };
-    return { ...image, path: resolve(photo.path), digest: imageDigest(photo.bytes), face };
-  }
-  const found: (SourceImage | null)[] = [];
-  for (const position of positions) {
-    context.signal.throwIfAborted();
-    found.push(await describe(position));
-  }
-  return found;
-}
-
-/** Describes the images that the sources left out for a label such as `unknown`. */
-async function unknownImages(job: Job): Promise<SourceImage[]> {
-  const found: (SourceImage | null)[][] = [];
-  for (const [at, { skipped = [], classes, isByFolders }] of job.images.datasets.entries()) {
-    // A file that moves to a folder of unknown images is reported as gone anyway.
-    if (isByFolders === true || !skipped.some(({ reason }) => reason === 'unknownLabel')) continue;
-    const flags = { ...job.flags, unknownLabels: 'keep' };
-    await using all = await openImages([job.sources[at] as string], flags, { signal: job.context.signal }, true);
-    const [dataset, labels] = [all.datasets[0] as ImageDataset, new Set(classes)];
-    const positions = [...dataset.items.keys()].filter((position) => !labels.has(classOf(dataset, position)));
-    found.push(await describeImages(job, dataset, positions));
-  }
-  return found.flat().filter((image) => image !== null);
-}
-
-function classOf({ classes, items }: ImageDataset, position: number): string {
-  return classes[(items.at(position) as Item).classIndex] as string;
 }
 
 /** Applies `--keep-images` to items that were enrolled before, and says that `--metadata` does not change them. */

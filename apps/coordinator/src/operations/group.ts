@@ -36,23 +36,46 @@ export async function group(source: string, flags: GroupFlags, context: TaskCont
   if (table.startsWith(join(imageRoot, sep))) {
     throw new UsageError(`The output ${dirname(table)} lies among the images. Name another with --output=FOLDER.`);
   }
-  const assertReplaceable = (): void => {
-    const taken = [table, page].find((path) => existsSync(path));
-    // The page ends with the hash of the table as it was written. With an index, an unedited table can be made again.
-    const isUnedited =
-      existsSync(table) &&
-      existsSync(page) &&
-      readFileSync(page, 'utf8').includes(tableMark(readFileSync(table, 'utf8')));
-    if (taken === undefined || (flags.index !== undefined && isUnedited)) return;
-    throw new UsageError(`${taken} exists, and may hold your corrections. Name a new folder with --output=FOLDER.`);
-  };
-  assertReplaceable();
+  const hasIndex = flags.index !== undefined;
+  assertReplaceable(table, page, hasIndex);
   const { images, withoutFace, removed, skipped, ...counts } = await groupFolder(source, flags, context);
   const inRoot = (path: string): string => relativePath(imageRoot, path);
-  // An image that is in no group has the label null.
+  const { groups, alone } = collectGroups(images, imageRoot);
+  const numSmall = alone.filter(({ box }) => box !== undefined && faceFault({ box }) !== null).length;
+  if (numSmall > 0) context.onLine?.(`Faces that are too small to recognise stay alone: ${formatCount(numSmall)}`);
+
+  const csv = groupsTable(groups, alone);
+  const html = await groupsPage(groups, alone, hasIndex, async ({ path, landmarks }) => {
+    context.signal.throwIfAborted();
+    return await readFile(join(imageRoot, path))
+      .then((bytes) => previewFile(bytes, landmarks))
+      .catch(() => null);
+  });
+  // The table may have been edited while the images were embedded.
+  assertReplaceable(table, page, hasIndex);
+  writeFileSync(table, csv);
+  writeFileSync(page, html + tableMark(csv));
+  const leftOut = { withoutFace: withoutFace.map(inRoot), removed: removed.map(inRoot), broken: skipped.length };
+  return { groups, alone, ...leftOut, ...counts, imageRoot, table, page };
+}
+
+/** Refuses to overwrite earlier output, unless its table is unedited and an index can produce it again. */
+function assertReplaceable(table: string, page: string, hasIndex: boolean): void {
+  const taken = [table, page].find((path) => existsSync(path));
+  // The page ends with the hash of the table as it was written.
+  const isUnedited =
+    existsSync(table) &&
+    existsSync(page) &&
+    readFileSync(page, 'utf8').includes(tableMark(readFileSync(table, 'utf8')));
+  if (taken === undefined || (hasIndex && isUnedited)) return;
+  throw new UsageError(`${taken} exists, and may hold your corrections. Name a new folder with --output=FOLDER.`);
+}
+
+/** Collects the images by label, the largest group first. An image with the label null is `alone`, in no group. */
+function collectGroups(images: GroupedPhotos['images'], imageRoot: string): { groups: Group[]; alone: GroupedImage[] } {
   const byLabel = new Map<string | null, GroupedImage[]>();
   for (const { label, path, ...region } of images) {
-    const image = { path: inRoot(path), ...region };
+    const image = { path: relativePath(imageRoot, path), ...region };
     const members = byLabel.get(label);
     if (members === undefined) byLabel.set(label, [image]);
     else members.push(image);
@@ -61,23 +84,7 @@ export async function group(source: string, flags: GroupFlags, context: TaskCont
   const groups = [...byLabel]
     .flatMap(([label, members]): Group[] => (label === null ? [] : [{ label, images: members }]))
     .sort((a, b) => b.images.length - a.images.length || compare(a.label, b.label));
-  const alone = byLabel.get(null) ?? [];
-  const numSmall = alone.filter(({ box }) => box !== undefined && faceFault({ box }) !== null).length;
-  if (numSmall > 0) context.onLine?.(`Faces that are too small to recognise stay alone: ${formatCount(numSmall)}`);
-
-  const csv = groupsTable(groups, alone);
-  const html = await groupsPage(groups, alone, flags.index !== undefined, async ({ path, landmarks }) => {
-    context.signal.throwIfAborted();
-    return await readFile(join(imageRoot, path))
-      .then((bytes) => previewFile(bytes, landmarks))
-      .catch(() => null);
-  });
-  // The table may have been edited while the images were embedded.
-  assertReplaceable();
-  writeFileSync(table, csv);
-  writeFileSync(page, html + tableMark(csv));
-  const leftOut = { withoutFace: withoutFace.map(inRoot), removed: removed.map(inRoot), broken: skipped.length };
-  return { groups, alone, ...leftOut, ...counts, imageRoot, table, page };
+  return { groups, alone: byLabel.get(null) ?? [] };
 }
 
 /** Loads the model, embeds the folder's images and clusters them. */

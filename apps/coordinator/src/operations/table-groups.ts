@@ -1,5 +1,8 @@
-// Each run of `circlet group` numbers its groups from 1, so a table's `group-1` need not be the index's. This file
-// matches the groups of a table with an index's labels by the images that they share.
+// `circlet group` clusters photos and writes a CSV table with the labels `group-1`, `group-2` and so on. Each run
+// counts from 1, so a table's groups are matched with an index's labels by the images that they share. For example, if
+// the index holds photos of the table's `group-1` as `anna`, the group's other photos are enrolled as `anna` too.
+//
+// An item (an image in the index) is uncorrected while it has its first `group-N` label, which no user has changed.
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { groupLabel, groupNumber, nextGroupNumber } from '@circlet/common/group-label';
@@ -13,7 +16,7 @@ export function isGroupsTable(source: string): boolean {
   return [source, dirname(source)].some((folder) => existsSync(join(folder, GROUPS_PAGE)));
 }
 
-/** Returns the label in the index for each unnamed group of each table. */
+/** Returns the label in the index for each `group-N` of each table. */
 export function matchGroups(
   items: readonly IndexItem[],
   tables: readonly (readonly SourceImage[])[],
@@ -24,20 +27,7 @@ export function matchGroups(
   return tables.map((rows) => {
     const grouped = rows.filter(({ label }) => groupNumber(label) !== null);
     const shared = grouped.flatMap((row) => itemsOf(row).map((item) => ({ group: row.label, item })));
-    const labelOf = new Map<string, string>();
-    // An uncorrected group of the index matches only one of the table, so that the table can split it.
-    const uncorrected = shared.filter(({ item }) => isUncorrectedGroup(item));
-    const matched = new Set<string>();
-    for (const { group, item } of commonestFirst(uncorrected)) {
-      if (labelOf.has(group) || matched.has(item.label)) continue;
-      labelOf.set(group, item.label);
-      matched.add(item.label);
-    }
-    // If the user has named or merged all enrolled images of a group, its new images join most of them.
-    const withUncorrected = new Set(uncorrected.map(({ group }) => group));
-    for (const { group, item } of commonestFirst(shared)) {
-      if (!labelOf.has(group) && !withUncorrected.has(group)) labelOf.set(group, item.label);
-    }
+    const labelOf = matchByMajority(shared);
     // Any other group is new, and keeps its number if that is free.
     for (const { label: group } of grouped) {
       if (labelOf.has(group)) continue;
@@ -52,6 +42,25 @@ export function matchGroups(
 interface SharedImage {
   readonly group: string;
   readonly item: IndexItem;
+}
+
+/** Maps a table's groups to the labels that most of their shared images have in the index. */
+function matchByMajority(shared: readonly SharedImage[]): Map<string, string> {
+  const labelOf = new Map<string, string>();
+  // Uncorrected labels are matched one to one, so that a table can split a group of the index in two.
+  const uncorrected = shared.filter(({ item }) => isUncorrectedGroup(item));
+  const takenLabels = new Set<string>();
+  for (const { group, item } of commonestFirst(uncorrected)) {
+    if (labelOf.has(group) || takenLabels.has(item.label)) continue;
+    labelOf.set(group, item.label);
+    takenLabels.add(item.label);
+  }
+  // A group whose shared images were all corrected takes their commonest label, even if another group has it too.
+  const groupsWithUncorrected = new Set(uncorrected.map(({ group }) => group));
+  for (const { group, item } of commonestFirst(shared)) {
+    if (!labelOf.has(group) && !groupsWithUncorrected.has(group)) labelOf.set(group, item.label);
+  }
+  return labelOf;
 }
 
 /** Sorts the images by how many have the same group and the same label. */

@@ -1,6 +1,6 @@
 import { formatBytes, progressBar } from '@circlet/common';
 import { phaseWords, type WorkerFacts } from '@circlet/dashboard';
-import { workers as countOf } from '../membership/describe.ts';
+import { workers as formatWorkerCount } from '../membership/describe.ts';
 
 /** In a smaller terminal, the workers' lines would fill most of the screen. */
 const MIN_TERMINAL_ROWS = 12;
@@ -18,17 +18,12 @@ export function workerLines(
   { rows, width }: { readonly rows: number; readonly width: number },
 ): string[] {
   if (workers.length < 2 || rows < MIN_TERMINAL_ROWS) return [];
-  const isAll = workers.length <= MAX_LINES;
+  const allFit = workers.length <= MAX_LINES;
   // Lost workers come first, because the user looks for those.
-  const first = isAll ? workers : workers.toSorted((a, b) => Number(isLost(b)) - Number(isLost(a)));
-  const shown = first.slice(0, isAll ? MAX_LINES : MAX_LINES - 1);
-  const table = shown.map(cellsOf);
-  const widths = table.reduce<number[]>(
-    (widest, row) => row.map((cell, at) => Math.max(widest[at] ?? 0, cell.length)),
-    [],
-  );
-  const lines = table.map((row) => `  ${row.map((cell, at) => cell.padEnd(widths[at] ?? 0)).join('  ')}`.trimEnd());
-  const others = first.slice(shown.length);
+  const ordered = allFit ? workers : workers.toSorted((a, b) => Number(isLost(b)) - Number(isLost(a)));
+  const shown = ordered.slice(0, allFit ? MAX_LINES : MAX_LINES - 1);
+  const lines = alignColumns(shown.map(cellsOf));
+  const others = ordered.slice(shown.length);
   if (others.length > 0) lines.push(`  and ${others.length} more: ${phaseSummary(others)}`);
   return lines.map((line) => line.slice(0, Math.max(0, width)));
 }
@@ -42,7 +37,7 @@ export function phaseSummary(workers: readonly WorkerFacts[]): string {
   for (const worker of workers) counts.set(phaseOf(worker), (counts.get(phaseOf(worker)) ?? 0) + 1);
   return [...counts]
     .sort((a, b) => b[1] - a[1])
-    .map(([what, count]) => `${countOf(count)} ${what}`)
+    .map(([what, count]) => `${formatWorkerCount(count)} ${what}`)
     .join(', ')
     .concat(slowest === undefined ? '' : phaseProgress(slowest));
 }
@@ -50,6 +45,14 @@ export function phaseSummary(workers: readonly WorkerFacts[]): string {
 /** An evaluation or a compilation may take minutes, and so may any phase that reports how much of it is done. */
 export function isInLongPhase(worker: WorkerFacts): boolean {
   return (worker.shareDone > 0 || worker.phase === 'evaluation' || worker.phase === 'compiling') && !isLost(worker);
+}
+
+function alignColumns(table: readonly string[][]): string[] {
+  const widths = table.reduce<number[]>(
+    (widest, row) => row.map((cell, at) => Math.max(widest[at] ?? 0, cell.length)),
+    [],
+  );
+  return table.map((row) => `  ${row.map((cell, at) => cell.padEnd(widths[at] ?? 0)).join('  ')}`.trimEnd());
 }
 
 function cellsOf(worker: WorkerFacts): string[] {

@@ -29,14 +29,14 @@ export function numWorkersOf(
     : { value: DEFAULT_WORKERS, because: 'two workers share the CPU cores when there is no GPU and no --workers' };
 }
 
-/** Returns each worker's threads, which the `recipe` (training config) may set. By default they divide the cores. */
+/** Returns each worker's threads. `configured` is the recipe's value, with --threads (`flag`) applied. */
 export function threadsOf(
-  recipe: number | null,
+  configured: number | null,
   flag: number | string | undefined,
   numWorkers: number,
 ): Reasoned<number> {
-  if (recipe !== null) {
-    return { value: recipe, because: flag === undefined ? 'the recipe sets it' : '--threads sets it' };
+  if (configured !== null) {
+    return { value: configured, because: flag === undefined ? 'the recipe sets it' : '--threads sets it' };
   }
   const allocated = allocatedCores(process.env);
   const cores = Math.min(allocated.cores, allocated.maxCores ?? Infinity);

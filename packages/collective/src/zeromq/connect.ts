@@ -37,34 +37,28 @@ export type ConnectGroupOptions = Omit<ZeromqTransportOptions, 'peers'> &
 export async function connectGroup(bound: BoundLanes, options: ConnectGroupOptions): Promise<Group> {
   assertOverrides(options);
   const { sharedMemoryThreads: threads } = options;
-  if (threads !== undefined && !(Number.isInteger(threads) && threads >= 1 && threads <= MAX_THREADS)) {
-    throw new CollectiveArgumentError(
-      `expected sharedMemoryThreads to be an integer from 1 to ${MAX_THREADS}, got ${threads}`,
-    );
-  }
+  assertThreads(threads);
   const { rank, endpoints, reducer = defaultReducer(), algorithm = 'auto' } = options;
   const size = endpoints.length;
   const hosts = hostsOf(endpoints.map(([firstAddress = '']) => firstAddress));
   const transport = await zeromqTransport(bound, { ...options, peers: directPeers(hosts, rank) });
-  const { local } = ringsOf(hosts, rank);
-  const regions = local.map((member) => endpoints[member]?.[REGION_INDEX] ?? '');
+  const { local: ranksOnHost } = ringsOf(hosts, rank);
+  const regions = ranksOnHost.map((member) => endpoints[member]?.[REGION_INDEX] ?? '');
+
+  // The ranks need a working group to agree on shared memory and a plan. It starts on sockets with a fixed plan, and
+  // reads these two variables through callbacks, so that it follows each decision.
   let memory: SharedMemory | null = null;
   let plan: CollectivePlan = fixedPlan(hosts, options);
   const usePlan = (next: CollectivePlan): void => void (plan = next);
   const commonOptions = { reducer, hosts, plan: () => plan, sharedMemory: () => memory };
   // The ops that form the group are not the caller's, so they have no listeners and no silence timeout.
   const setupGroup = ringGroup(transport, { generation: options.generation, ...commonOptions });
-  // Each queue has its own threads in shared memory. `bulk` sums gradient buckets, `urgent` runs small ops, and
-  // `gather` runs the last stage of a hierarchical (two-level) all-reduce.
-  const queues: Queue[] = ['bulk'];
-  // Two ranks exchange their small buffers in one hop, which is not worth another thread.
-  if (size > 2) queues.push('urgent');
-  if (hasTwoLevels(hosts)) queues.push('gather');
-  const openedMemory = await SharedMemory.open(local.indexOf(rank), regions, queues, threads).catch(() => null);
+  const queues = sharedMemoryQueues(size, hasTwoLevels(hosts));
+  const openedMemory = await SharedMemory.open(ranksOnHost.indexOf(rank), regions, queues, threads).catch(() => null);
   try {
     const threadCounts = await exchangeSettings(setupGroup, options, openedMemory?.numThreads ?? 0);
     // A host uses shared memory only if all its ranks have opened it.
-    const numThreads = Math.min(...local.map((member) => threadCounts[member] ?? 0));
+    const numThreads = Math.min(...ranksOnHost.map((member) => threadCounts[member] ?? 0));
     if (openedMemory !== null && numThreads > 0) memory = Object.assign(openedMemory, { numThreads });
     else await openedMemory?.[Symbol.asyncDispose]();
     const streamCountsToTry = options.streams == null ? [1, 2, 4] : [options.streams];
@@ -95,6 +89,24 @@ export async function connectGroup(bound: BoundLanes, options: ConnectGroupOptio
       await memory?.[Symbol.asyncDispose]();
     },
   };
+}
+
+function assertThreads(threads: number | undefined): void {
+  if (threads !== undefined && !(Number.isInteger(threads) && threads >= 1 && threads <= MAX_THREADS)) {
+    throw new CollectiveArgumentError(
+      `expected sharedMemoryThreads to be an integer from 1 to ${MAX_THREADS}, got ${threads}`,
+    );
+  }
+}
+
+function sharedMemoryQueues(size: number, isHierarchical: boolean): Queue[] {
+  // Each queue has its own threads in shared memory. `bulk` sums gradient buckets, `urgent` runs small ops, and
+  // `gather` runs the last stage of a hierarchical (two-level) all-reduce.
+  const queues: Queue[] = ['bulk'];
+  // Two ranks exchange their small buffers in one hop, which is not worth another thread.
+  if (size > 2) queues.push('urgent');
+  if (isHierarchical) queues.push('gather');
+  return queues;
 }
 
 /**

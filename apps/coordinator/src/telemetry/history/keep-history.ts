@@ -39,7 +39,7 @@ const SAVE_MS = 10_000;
 
 export function keepHistory(options: HistoryOptions): HistoryKeeper {
   const { folder, before: takenOver, isReopened = false, totals, nowMs, warn } = options;
-  const path = join(folder, HISTORY_FILE);
+  const write = historyWriter(join(folder, HISTORY_FILE), warn);
   const earlier = takenOver === null && !isReopened ? null : earlierHistory(folder, warn);
   const steps = thinnedSeries(HISTORY_COLUMNS, MAX_HISTORY_ROWS, earlier?.steps);
   const validations = thinnedSeries(SCORE_COLUMNS, MAX_SCORE_ROWS, earlier?.validations);
@@ -51,9 +51,7 @@ export function keepHistory(options: HistoryOptions): HistoryKeeper {
   let startMs = takenOver === null ? null : nowMs() - 1000 * seconds;
   let worldSize = takenOver === null ? 0 : worldSizeOf(takenOver);
   let savedMs = nowMs();
-  let hasFailed = false;
-  /** Writes are chained on this promise, so that only one runs at a time. */
-  let written = Promise.resolve();
+  let hasValidationClasses = false;
 
   const onStep = (progress: ControlBodies['progress']): void => {
     const elapsedSeconds = startMs === null ? 0 : (nowMs() - startMs) / 1000;
@@ -67,7 +65,6 @@ export function keepHistory(options: HistoryOptions): HistoryKeeper {
     steps.push(historyRow(progress, seconds, worldSize));
     if (nowMs() - savedMs >= SAVE_MS) void save();
   };
-  let hasValidationClasses = false;
   const onEvaluation = (evaluation: ControlBodies['evaluation']): void => {
     const { what, step, scores } = evaluation;
     if (what === 'verification') verifications = withVerificationRow(verifications ?? [], evaluation);
@@ -82,20 +79,6 @@ export function keepHistory(options: HistoryOptions): HistoryKeeper {
       mapAtR: metric('mapAtR'),
     });
   };
-  /** Updates the totals from the workers' reports. They never fall, even when reporting workers are gone. */
-  const updateWork = (): void => {
-    const sum = (metric: string): number => totals.valuesOf(metric).reduce((all, value) => all + value, 0);
-    const limits = totals.valuesOf('circlet_workers_hardware_limit_flops').filter((value) => value > 0);
-    const maxOf = (saved: number | null, reported: number): number | null =>
-      reported > 0 ? Math.max(saved ?? 0, reported) : saved;
-    work = {
-      ...work,
-      processorSeconds: maxOf(work.processorSeconds, sum('circlet_workers_cpu_seconds_total')),
-      flops: maxOf(work.flops, sum('circlet_workers_flops_total')),
-      limitPerWorker:
-        limits.length > 0 ? limits.reduce((all, value) => all + value, 0) / limits.length : work.limitPerWorker,
-    };
-  };
   const curves = (): HistoryKeeper['curves'] => ({
     steps: steps.data(),
     validations: validations.data(),
@@ -104,19 +87,8 @@ export function keepHistory(options: HistoryOptions): HistoryKeeper {
   const save = (): Promise<void> => {
     if (steps.length === 0) return Promise.resolve();
     savedMs = nowMs();
-    updateWork();
-    const history: RunHistory = { ...curves(), work };
-    written = written.then(() => write(history));
-    return written;
-  };
-  const write = async (history: RunHistory): Promise<void> => {
-    try {
-      await writeWhole(path, await formatHistory(history));
-      hasFailed = false;
-    } catch (error) {
-      if (!hasFailed) warn(`cannot write ${path}: ${(error as Error).message}; the report will lack curves`);
-      hasFailed = true;
-    }
+    work = withWorkerTotals(work, totals);
+    return write({ ...curves(), work });
   };
   return {
     message({ kind, body }) {
@@ -134,6 +106,38 @@ export function keepHistory(options: HistoryOptions): HistoryKeeper {
     },
     save,
   };
+}
+
+/** Takes the CPU time and FLOPs from the workers' reports. They never fall, even when reporting workers are gone. */
+function withWorkerTotals(work: RunHistory['work'], totals: HistoryOptions['totals']): RunHistory['work'] {
+  const sum = (metric: string): number => totals.valuesOf(metric).reduce((all, value) => all + value, 0);
+  const limits = totals.valuesOf('circlet_workers_hardware_limit_flops').filter((value) => value > 0);
+  const maxOf = (saved: number | null, reported: number): number | null =>
+    reported > 0 ? Math.max(saved ?? 0, reported) : saved;
+  return {
+    ...work,
+    processorSeconds: maxOf(work.processorSeconds, sum('circlet_workers_cpu_seconds_total')),
+    flops: maxOf(work.flops, sum('circlet_workers_flops_total')),
+    limitPerWorker:
+      limits.length > 0 ? limits.reduce((all, value) => all + value, 0) / limits.length : work.limitPerWorker,
+  };
+}
+
+/** Returns a function that saves the history. Of several failures in a row, only the first causes a warning. */
+function historyWriter(path: string, warn: HistoryOptions['warn']): (history: RunHistory) => Promise<void> {
+  let hasFailed = false;
+  /** Writes are chained on this promise, so that only one runs at a time. */
+  let written = Promise.resolve();
+  const write = async (history: RunHistory): Promise<void> => {
+    try {
+      await writeWhole(path, await formatHistory(history));
+      hasFailed = false;
+    } catch (error) {
+      if (!hasFailed) warn(`cannot write ${path}: ${(error as Error).message}; the report will lack curves`);
+      hasFailed = true;
+    }
+  };
+  return (history) => (written = written.then(() => write(history)));
 }
 
 function worldSizeOf({ members }: MembershipState): number {

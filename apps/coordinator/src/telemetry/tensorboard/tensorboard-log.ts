@@ -28,43 +28,36 @@ export interface TensorboardOptions {
 
 type Scalars = Readonly<Record<string, number>>;
 
+interface OpenFile {
+  readonly path: string;
+  numBytes: number;
+}
+
 export function tensorboardLog({ folder: run, resumedRun, warn }: TensorboardOptions): TensorboardLog {
   const folder = join(run, TENSORBOARD_FOLDER);
   /** The last written step of each group. A group is the prefix of a tag: `train`, `validation`, `verification` or `final`. */
   let lastSteps = new Map<string, number>();
-  let file: { readonly path: string; numBytes: number } | null = null;
+  let file: OpenFile | null = null;
   let failedAtMs: number | null = null;
 
-  function openFile(firstRecords: readonly Buffer[]): NonNullable<typeof file> {
-    const lastNumber = Number(EVENT_FILE_NAME.exec(eventFiles(folder).at(-1) ?? '')?.[1] ?? 0);
-    const path = join(folder, `events.out.tfevents.${String(lastNumber + 1).padStart(6, '0')}.circlet`);
-    writeFileSync(path, Buffer.concat([versionRecord(), ...firstRecords]), { flag: 'wx' });
-    return { path, numBytes: 0 };
-  }
-
   /** Continues after `step`: later steps are removed from the files, and a running TensorBoard is told to drop them. */
-  function continueAfter(step: number): NonNullable<typeof file> {
+  function continueAfter(step: number): OpenFile {
     if (!existsSync(folder)) mkdirSync(folder);
-    if (resumedRun !== null && eventFiles(folder).length === 0) {
-      const source = join(resumedRun, TENSORBOARD_FOLDER);
-      for (const name of eventFiles(source)) {
-        const records = readRecords(readFileSync(join(source, name))).filter(({ group }) => group !== 'final');
-        writeRecords(join(folder, name), records);
-      }
-    }
+    if (resumedRun !== null && eventFiles(folder).length === 0) copyCurves(resumedRun, folder);
     lastSteps = removeStepsAfter(folder, step);
-    return openFile(step === Infinity ? [] : [restartRecord(step + 1)]);
+    return openNextFile(folder, step === Infinity ? [] : [restartRecord(step + 1)]);
   }
 
   function write(group: string, step: number, scalars: Scalars): void {
     if (failedAtMs !== null && Date.now() - failedAtMs < RETRY_MS) return;
     try {
-      // A training step that comes again replaces the old one and all after it. An evaluation may arrive late, and replaces nothing.
-      if (group === 'train' && (file === null || step <= (lastSteps.get(group) ?? 0))) file = continueAfter(step - 1);
-      // `Infinity` keeps all stored steps.
+      // After a return to the checkpoint of step 100, step 101 comes again, and the stored steps from 101 on must go.
+      const mayRepeatSteps = group === 'train' && (file === null || step <= (lastSteps.get(group) ?? 0));
+      if (mayRepeatSteps) file = continueAfter(step - 1);
+      // An evaluation may arrive late, so it keeps all stored steps.
       file ??= continueAfter(Infinity);
       if (step <= (lastSteps.get(group) ?? -1)) return;
-      if (file.numBytes >= FILE_BYTES) file = openFile([]);
+      if (file.numBytes >= FILE_BYTES) file = openNextFile(folder, []);
       // NaN means that a value was not measured, except for the loss.
       const measured = Object.entries(scalars).filter(([name, value]) => !Number.isNaN(value) || name === 'loss');
       if (measured.length === 0) return;
@@ -109,6 +102,22 @@ export function tensorboardLog({ folder: run, resumedRun, warn }: TensorboardOpt
       write('final', steps, { ...scores, threshold: value, falseAcceptRate, falseRejectRate });
     },
   };
+}
+
+function openNextFile(folder: string, firstRecords: readonly Buffer[]): OpenFile {
+  const lastNumber = Number(EVENT_FILE_NAME.exec(eventFiles(folder).at(-1) ?? '')?.[1] ?? 0);
+  const path = join(folder, `events.out.tfevents.${String(lastNumber + 1).padStart(6, '0')}.circlet`);
+  writeFileSync(path, Buffer.concat([versionRecord(), ...firstRecords]), { flag: 'wx' });
+  return { path, numBytes: 0 };
+}
+
+/** Copies the event files of a resumed run, without its final scores. */
+function copyCurves(resumedRun: string, folder: string): void {
+  const source = join(resumedRun, TENSORBOARD_FOLDER);
+  for (const name of eventFiles(source)) {
+    const records = readRecords(readFileSync(join(source, name))).filter(({ group }) => group !== 'final');
+    writeRecords(join(folder, name), records);
+  }
 }
 
 function eventFiles(folder: string): string[] {

@@ -1,0 +1,138 @@
+// Prints what `launch` and `serve` say before training, or in its place under --check.
+import { CIRCLET_VERSION } from '@circlet/common';
+import {
+  missingWeights,
+  parseWrittenRecipe,
+  type Recipe,
+  teacherLoss,
+  withoutGraph,
+  type WrittenRecipe,
+} from '@circlet/recipe';
+import { pageWarning } from '@circlet/security';
+import { hasNativeBf16 } from '@circlet/tensorflow/hardware';
+import { idleGpusWarning, unscaledRateAdvice } from '../settings/batch-advice.ts';
+import type { ResumePoint } from '../settings/resume-point.ts';
+import { changesOfOrder, readStoredRecipe } from '../settings/effective-recipe.ts';
+import { formatJobRecipe, type JobOptions } from '../job/job-options.ts';
+import type { Reporter } from '../output/reporter.ts';
+import { accessWarning } from './access-flags.ts';
+import { launchLog, type ResolvedLaunch } from './resolve-launch.ts';
+
+/** On a host without a GPU, `--check` assumes that a job of this many workers is meant for other nodes' GPUs. */
+const MIN_GPU_JOB_WORKERS = 8;
+/** This warning rests on measurements with AVX2: docs/design-notes.md#mixed-precision. */
+const EMULATED_BF16_WARNING =
+  'This hardware has no native bf16, so operands are rounded to bf16 and computed in fp32. ' +
+  '--precision=fp32 is faster here.';
+
+interface BatchAdvice {
+  /** The recipe with its own batch size, which --batch-size replaces. */
+  readonly beforeBatchFlag: WrittenRecipe;
+  /** A note that the learning rate was not scaled with --batch-size, or null. */
+  readonly rateAdvice: string | null;
+}
+
+export function batchAdvice({ flags, text, written, recipe }: ResolvedLaunch): BatchAdvice {
+  if (flags.batchSize === undefined) return { beforeBatchFlag: written, rateAdvice: null };
+  const beforeBatchFlag = parseWrittenRecipe(text, flags.plugin);
+  return { beforeBatchFlag, rateAdvice: unscaledRateAdvice(beforeBatchFlag, recipe) };
+}
+
+/** Prints the result of --check: the advice, and the recipe that would be trained. */
+export function printCheck(
+  launch: ResolvedLaunch,
+  options: JobOptions,
+  { beforeBatchFlag, rateAdvice }: BatchAdvice,
+): void {
+  const { recipe, device, gpus, numWorkers, isPrecisionOpen } = launch;
+  const log = launchLog(launch);
+  const usesGpus = device === 'gpu' || gpus.length > 0 || (device === 'auto' && numWorkers >= MIN_GPU_JOB_WORKERS);
+  const idleGpus = usesGpus ? idleGpusWarning(beforeBatchFlag, recipe, numWorkers) : null;
+  if (rateAdvice !== null) log('note', rateAdvice);
+  if (idleGpus !== null) log('warn', `warning: ${idleGpus}`);
+  process.stdout.write(
+    formatJobRecipe({ ...options, recipe: withoutGraph(recipe) }, isPrecisionOpen ? 'auto' : recipe.precision),
+  );
+}
+
+/** Describes the run that is about to train, and prints its warnings. */
+export function printStart(launch: ResolvedLaunch, options: JobOptions, { rateAdvice }: BatchAdvice): void {
+  const { reporter, recipe, resume, gpus, gpuWarning, numWorkers } = launch;
+  printIntroduction(options, reporter);
+  if (rateAdvice !== null) reporter.note(rateAdvice);
+  if (resume !== null) printChangesSince(resume, options, reporter);
+  const weightsWarning = resume === null ? missingWeights(recipe) : null;
+  for (const warning of [
+    gpuWarning,
+    weightsWarning,
+    accessWarning(options.access, options.bind),
+    pageWarning(options.metrics),
+  ]) {
+    if (warning !== null) reporter.warn(warning);
+  }
+  if (options.local !== null && recipe.precision === 'bf16' && !hasNativeBf16(gpus.slice(0, numWorkers)))
+    reporter.warn(EMULATED_BF16_WARNING);
+}
+
+function printChangesSince(resume: ResumePoint, options: JobOptions, reporter: Reporter): void {
+  const { recipe, numShards: numMicroBatches } = options;
+  if (resume.shards != null && resume.shards !== numMicroBatches) {
+    reporter.note(
+      `The resumed run had ${resume.shards} micro-batches per step. ` +
+        `BatchNorm statistics are now computed over ${recipe.batch.global / numMicroBatches} images.`,
+    );
+  }
+  const changes = changesOfOrder(readStoredRecipe(resume.recipe), recipe);
+  if (changes.length > 0) {
+    reporter.warn(
+      `The images come in another order than in the resumed run (${changes.join(', ')}). ` +
+        'Some may be trained twice and others skipped, and circlet audit will report that.',
+    );
+  }
+  if (readStoredRecipe(resume.recipe).pluginsHash !== recipe.pluginsHash) {
+    reporter.warn('The plugins differ from those of the resumed run. Training continues with the new ones.');
+  }
+}
+
+/** Prints the opening lines of a run, which describe its recipe, model and batches. */
+function printIntroduction(options: JobOptions, reporter: Reporter): void {
+  const { recipe, numWorkers, numShards: numMicroBatches, local, resumePath } = options;
+  const precision = options.isPrecisionOpen === true ? 'bf16 (fp32 if a worker lacks bf16)' : recipe.precision;
+  reporter.note(
+    `Circlet ${CIRCLET_VERSION} runs the recipe ${recipe.name}${recipe.description === '' ? '' : `. ${recipe.description}`}`,
+  );
+  const { backbone, depth, vit, inputShape, embeddingDimension } = recipe.model;
+  const variant = backbone === 'iresnet' ? ` ${depth}` : backbone === 'vit' ? ` ${vit?.size ?? 'small'}` : '';
+  const distillation =
+    recipe.teacher == null ? [] : [`${teacherLoss(recipe)} distillation from ${recipe.teacher.model}`];
+  const losses = [...recipe.losses.map(({ kind }) => kind), ...distillation].join(' + ');
+  reporter.note(
+    `The model (${backbone}${variant}) maps ${inputShape.slice(0, 2).join('×')} pixels to ${embeddingDimension} dimensions. ` +
+      `It trains with ${losses} in ${precision}, on batches of ${recipe.batch.global} images ` +
+      `in ${numMicroBatches} micro-batch${numMicroBatches === 1 ? '' : 'es'}.`,
+  );
+  if (recipe.head.sharded && numWorkers > 1) reporter.note(headNote(recipe, numWorkers));
+  if (local !== null) {
+    const each = `${local.threads} thread${local.threads === 1 ? '' : 's'} each`;
+    const gpus = local.gpus.length === 0 ? 'on the CPU' : `on GPU ${local.gpus.join(', ')}`;
+    const { numTasks, numNodes } = options.scheduled?.group ?? {};
+    const where =
+      numTasks === undefined
+        ? ''
+        : ` in ${numTasks} tasks on ${numNodes} node${numNodes === 1 ? '' : 's'}; in this task`;
+    reporter.note(`Starting ${numWorkers} worker${numWorkers === 1 ? '' : 's'}${where} ${gpus}, ${each}.`);
+  }
+  if (resumePath !== '') reporter.note(`The run is resuming from ${resumePath}`);
+  else if (options.scheduled !== undefined && options.runs.path !== undefined) {
+    reporter.note(
+      'The run is training from the beginning, ' +
+        `because no node of this job finds a checkpoint in ${options.runUrl ?? options.runs.path}`,
+    );
+  }
+}
+
+function headNote({ head: { sampleRate } }: Recipe, numWorkers: number): string {
+  const share =
+    sampleRate < 1 ? ` Each step samples ${Number((100 * sampleRate).toPrecision(3))} % of the classes.` : '';
+  return `The class weights are sharded over ${numWorkers} workers.${share}`;
+}

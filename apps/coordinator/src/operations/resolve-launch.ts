@@ -1,0 +1,213 @@
+// Resolves the flags of `launch` and `serve` in three steps: where the run starts, its hardware, and its recipe.
+import { UsageError } from '@circlet/common';
+import type { Recipe, WrittenRecipe } from '@circlet/recipe';
+import { chooseGpus, type DeviceChoice, type Gpu } from '@circlet/tensorflow/hardware';
+import { type ResumePoint, resumePoint } from '../settings/resume-point.ts';
+import { autoPrecision, numWorkersOf } from '../settings/defaults.ts';
+import {
+  effectiveRecipe,
+  flagValues,
+  readStoredRecipe,
+  type RecipeFlags,
+  recipeText,
+} from '../settings/effective-recipe.ts';
+import { type FaceFlags, withDetector } from '../settings/face-detector.ts';
+import { deviceChoice } from '../settings/parse-values.ts';
+import { withPlugins } from '../settings/recipe-plugins.ts';
+import { withTeacher } from './teacher.ts';
+import type { TimeoutFlags } from './timeout-flags.ts';
+import type { ScheduledJob, TaskGroup } from '../job/job-options.ts';
+import { type EarlierAttempt, earlierAttempt, originalResume } from '../launchers/restart.ts';
+import type { TaskFlags } from '../launchers/task.ts';
+import type { Reporter } from '../output/reporter.ts';
+import type { AccessFlags } from './access-flags.ts';
+import { recipeWithPretrained } from '../pretrained/fill-recipe.ts';
+import { withLocalRuns } from '../storage/download-run.ts';
+
+/** The options of `launch` and `serve`, which commands/launch.ts describes. Times are in seconds. */
+export interface LaunchFlags extends RecipeFlags, FaceFlags, AccessFlags, TimeoutFlags, TaskFlags {
+  readonly hosts?: string;
+  readonly rendezvousTimeout: number;
+  readonly recipe?: string;
+  /** Further data sets to train on, each as `PATH` or `PATH,weight=N`. */
+  readonly moreData?: readonly string[];
+  /** Verification sets to score during training, each as `PATH`, `PATH,pairs=FILE` or `PATH,kind=KIND`. */
+  readonly validateOn?: readonly string[];
+  /** The YAML of a recipe (training config) made by `train` or a program. It replaces `recipe` and has no flag. */
+  readonly recipeText?: string;
+  readonly workers?: number;
+  readonly device?: string;
+  readonly minWorkers?: number;
+  readonly maxWorkers?: number;
+  /** The minimum time that a process group trains before it is formed again to admit new workers. */
+  readonly minDwell: number;
+  readonly workerWait: number;
+  readonly coordinatorWait: number;
+  readonly maxFailures: number;
+  readonly resume?: string;
+  readonly runs: string;
+  readonly runDir?: string;
+  readonly bind?: string;
+  readonly metricsPort: number;
+  readonly logFormat: string;
+  readonly quiet?: boolean;
+  /** The file of the timeline, or true for the default one. */
+  readonly trace?: string | true;
+  readonly traceSteps: number;
+  readonly skipEmbeddings?: boolean;
+  readonly tensorflowLog?: boolean;
+}
+
+/** Completes the flags once the job's hardware and its earlier attempt are known, as `circlet train` does. */
+export type Planner = (earlier: EarlierAttempt | null) => Promise<{
+  readonly flags: Partial<LaunchFlags>;
+  /** The tasks of the job, with only the workers that the recipe uses. */
+  readonly group: TaskGroup | null;
+  /** The flags from which the recipe was chosen, which a restart must repeat. */
+  readonly chosenWith: string;
+}>;
+
+export const DEFAULT_RECIPE = 'emoji-quickstart';
+
+interface LaunchRequest {
+  readonly userFlags: LaunchFlags;
+  readonly command: 'launch' | 'serve';
+  readonly reporter: Reporter;
+  readonly scheduled: ScheduledJob | undefined;
+  /** Whether --run-dir may hold an earlier attempt, which this job continues. */
+  readonly continuesInPlace: boolean;
+}
+
+interface Start extends LaunchRequest {
+  /** The user's flags, completed by the planner, and with s3:// runs replaced by downloaded folders. */
+  readonly flags: LaunchFlags & { readonly runUrl?: string };
+  readonly earlier: EarlierAttempt | null;
+  readonly plan: Awaited<ReturnType<Planner>> | undefined;
+  /** The processes (tasks) that a launcher such as Slurm has started, or null for a single one. */
+  readonly group: TaskGroup | null;
+  /** The checkpoint to continue from: the earlier attempt's, or else that of --resume. */
+  readonly resume: ResumePoint | null;
+  /** The --resume that the run began with. It is only recorded in run.json. */
+  readonly resumeFlag: string | null;
+  /** The recipe file of the resumed or finished run. */
+  readonly resumedRecipe: string | undefined;
+}
+
+interface Hardware {
+  readonly device: DeviceChoice;
+  readonly gpus: readonly Gpu[];
+  readonly gpuWarning: string | null;
+  /** The number of workers, unless the recipe is a linear probe. */
+  readonly usualWorkers: number;
+  /** What `precision: auto` means on this host. */
+  readonly hostPrecision: Recipe['precision'];
+  readonly mayTrainElsewhere: boolean;
+}
+
+interface LoadedRecipe {
+  /** The recipe's YAML, before any flag is applied. */
+  readonly text: string;
+  /** The recipe with the flags applied. It may still hold `auto` values. */
+  readonly written: WrittenRecipe;
+  /** The face detector's file. */
+  readonly detector: Uint8Array | undefined;
+}
+
+export interface ResolvedLaunch extends Start, Hardware, LoadedRecipe {
+  /** The recipe to train, with its `auto` values resolved. */
+  readonly recipe: Recipe;
+  readonly numWorkers: number;
+  /** Whether the hardware of the joining workers will decide the precision. `recipe` says fp32 until then. */
+  readonly isPrecisionOpen: boolean;
+}
+
+export async function resolveLaunch(request: LaunchRequest, planner: Planner | undefined): Promise<ResolvedLaunch> {
+  const start = await findStart(request, planner);
+  const hardware = await findHardware(start);
+  const { text, written, detector } = await loadRecipe(start);
+  const { flags, group, resume } = start;
+  // A linear probe gets one worker by default, because every worker would compute all features for itself.
+  const isLoneProbe =
+    written.model.linearProbe === true && flags.workers === undefined && group === null && resume === null;
+  const numWorkers = isLoneProbe ? 1 : hardware.usualWorkers;
+  const isPrecisionOpen = hardware.mayTrainElsewhere && resume === null && written.precision === 'auto';
+  const precision = isPrecisionOpen ? 'fp32' : hardware.hostPrecision;
+  // Applying the other flags a second time would undo what the plugins resolved.
+  const recipe = effectiveRecipe(written, { data: flags.data, check: flags.check }, precision);
+  return { ...start, ...hardware, text, written, detector, recipe, numWorkers, isPrecisionOpen };
+}
+
+async function findStart(request: LaunchRequest, planner: Planner | undefined): Promise<Start> {
+  const { userFlags, reporter, scheduled, continuesInPlace } = request;
+  const downloaded = await withLocalRuns(userFlags, (line) => reporter.warn(line));
+  // Everything that can be wrong is found out before anything is started or written.
+  if (userFlags.resume !== undefined && userFlags.pretrained !== undefined) {
+    throw new UsageError(
+      '--resume continues with the run’s own weights, so it cannot take --pretrained; pass one of the two',
+    );
+  }
+  const earlier = continuesInPlace ? await earlierAttempt(downloaded.runDir) : null;
+  const plan = await planner?.(earlier);
+  const group = plan?.group ?? scheduled?.group ?? null;
+  const resumeFlag = originalResume(earlier, userFlags);
+  const resume =
+    earlier?.resume ?? (downloaded.resume === undefined ? null : resumePoint(downloaded.resume, downloaded.runs));
+  const resumedRecipe = resume?.recipe ?? (earlier?.finished == null ? undefined : earlier.recipe);
+  const flags = { ...downloaded, ...plan?.flags, ...inputSwitches(downloaded, resumedRecipe) };
+  return { ...request, flags, earlier, plan, group, resume, resumeFlag, resumedRecipe };
+}
+
+/** Returns `faces` and `bgr`. A resumed run cannot turn them off, so its stored value replaces `false`. */
+function inputSwitches(
+  { faces, bgr }: LaunchFlags,
+  resumedRecipe: string | undefined,
+): Pick<LaunchFlags, 'faces' | 'bgr'> {
+  if (resumedRecipe === undefined) return { faces, bgr };
+  const { data } = readStoredRecipe(resumedRecipe);
+  return {
+    faces: faces === false ? data.faces : faces,
+    bgr: bgr === false ? data.normalization.bgr : bgr,
+  };
+}
+
+async function findHardware({ flags, command, scheduled, earlier, plan, group, resume }: Start): Promise<Hardware> {
+  const device = deviceChoice(flags.device);
+  // A login node, which has no GPU, may check a command for the nodes that do.
+  const isForOtherHost = flags.check === true && device === 'gpu';
+  const localDevice = isForOtherHost ? 'auto' : device;
+  // With `serve`, this host's GPUs do not matter: each worker brings its own.
+  const { gpus, problem: gpuWarning } = await chooseGpus(command === 'serve' ? 'cpu' : localDevice, process.env);
+  // A restarted job may have other nodes than its earlier attempt.
+  const isRestartedJob = earlier !== null && scheduled !== undefined;
+  const usualWorkers = group?.numWorkers ?? numWorkersOf(flags.workers, isRestartedJob ? null : resume, gpus).value;
+  const { value: hostPrecision } = autoPrecision(resume, gpus.slice(0, usualWorkers));
+  const mayTrainElsewhere =
+    command === 'serve' || group !== null || isForOtherHost || (flags.check === true && plan !== undefined);
+  return { device, gpus, gpuWarning, usualWorkers, hostPrecision, mayTrainElsewhere };
+}
+
+/** Reads the recipe, applies the flags, and fills in its pretrained model, teacher, plugins and face detector. */
+async function loadRecipe(start: Start): Promise<LoadedRecipe> {
+  const { flags, command, earlier, resume, resumedRecipe } = start;
+  const log = launchLog(start);
+  const recipeOfResumeFlag = flags.resume === undefined ? undefined : resume?.recipe;
+  const text = flags.recipeText ?? recipeText(flags.recipe ?? recipeOfResumeFlag ?? DEFAULT_RECIPE);
+  let draft = await recipeWithPretrained(text, flags, {
+    resumed: resumedRecipe,
+    // Rank 0 loads the weights, and downloads them itself if it runs on another host.
+    withWeights: command === 'launch' && flags.check !== true,
+    log,
+  });
+  draft = await withTeacher(draft, 'teacher.model' in flagValues(flags), log);
+  const { model, teacher, data } = draft;
+  // A face detector may be stored with any of the runs, models and data sets that this run starts from.
+  const origins = [resume?.run, earlier?.folder, flags.recipe, model.initialWeights, teacher?.model, data.source];
+  draft = await withPlugins(draft, flags);
+  const { recipe: written, detector } = await withDetector(draft, flags, origins, log);
+  return { text, written, detector: detector?.bytes };
+}
+
+/** Logs to the reporter, or under --check to the standard error, so that the standard output holds only the recipe. */
+export function launchLog({ flags, reporter }: Start): (level: 'note' | 'warn', line: string) => void {
+  return (level, line) => (flags.check === true ? void process.stderr.write(`${line}\n`) : reporter[level](line));
+}
