@@ -21,7 +21,7 @@ export async function attachTeacher(
   engine: Engine,
 ): Promise<Disposable & { readonly warning: string | null }> {
   await using files = await runFolder.openTeacher(student.teacher?.sha256);
-  // Only training has a loss scale that keeps fp16 in range.
+  // An fp16 student gets an fp32 teacher, because only training has a loss scale that keeps fp16 in range.
   const precision = student.precision === 'bf16' ? 'bf16' : 'fp32';
   const recipe: Recipe = { ...parseStoredRecipe(files.recipe), precision };
   const network = await frozenEmbedder(engine, recipe, await readEmbeddingTensors(files.path), files.path);
@@ -30,8 +30,8 @@ export async function attachTeacher(
   data.useTeacher({
     recipe,
     async embed(images, count) {
-      // After the first epoch, few images miss the cache. A remainder of up to half a batch runs image by image,
-      // because padding it would waste time.
+      // `data` caches the embeddings, so after the first epoch `count` is small. A remainder of up to half a batch runs
+      // image by image, because padding would waste time: 19 images run as 16 + 1 + 1 + 1, and 29 as two batches.
       const remainder = count % batchSize;
       const numBatched = remainder > batchSize / 2 ? count : count - remainder;
       const rest = images.subarray((numBatched * images.length) / count);

@@ -1,4 +1,5 @@
 // This file assembles the WebAssembly SIMD kernels with which an all-reduce adds float32 values and rounds to bfloat16.
+// Each array that is added to a sum is called a term.
 import {
   assemble,
   AT,
@@ -69,7 +70,7 @@ const i32x4Shl = simd(0xab);
 const i32x4ShrU = simd(0xad);
 const i32x4Add = simd(0xae);
 
-/** These are the indices of a kernel's vector locals. The imported local `AT` holds the loop's current byte offset. */
+/** A kernel's vector locals are numbered after its four arguments. The argument `AT` is the loop's byte offset. */
 const [WORDS, IS_NAN, ONE, HALF, QUIET, HIGH_MASK, LOW_SUM, HIGH_SUM] = [4, 5, 6, 7, 8, 9, 10, 11];
 
 /** Pushes AT / 2, the offset of the packed terms that belong to the floats at `AT`. */
@@ -84,14 +85,14 @@ const unpacked = (offset: number): Code => [
 /** Loads the vector at `AT + offset`. */
 const load = (offset: number): Code => [...localGet(AT), ...v128Load(offset)];
 
-/**
- * Rounds four floats to bfloat16, which is left in the upper half of each word: word + ((HALF + odd) & ~isNaN) | (QUIET & isNaN),
- * where odd is the lowest bit that is kept. A NaN is not rounded, because the carry could turn it into infinity.
- */
+/** Rounds four floats to bfloat16 (to nearest, ties to even), which is left in the upper half of each 32-bit word. */
 const roundToUpperHalf = (floats: Code): Code => [
   ...[...floats, ...localTee(WORDS)],
+  // bias = ((word >>> 16) & 1) + HALF
   ...[...localGet(WORDS), ...i32Const(16), ...i32x4ShrU, ...localGet(ONE), ...v128And, ...localGet(HALF), ...i32x4Add],
+  // word += isNaN ? 0 : bias, because rounding could turn a NaN into infinity
   ...[...localGet(WORDS), ...localGet(WORDS), ...f32x4Ne, ...localTee(IS_NAN), ...v128Andnot, ...i32x4Add],
+  // word |= isNaN ? QUIET : 0
   ...[...localGet(IS_NAN), ...localGet(QUIET), ...v128And, ...v128Or],
 ];
 const roundToLowerHalf = (floats: Code): Code => [...roundToUpperHalf(floats), ...i32Const(16), ...i32x4ShrU];
@@ -109,6 +110,7 @@ const setConstants: Code = [
   ...fillLocal(ONE, 1),
   ...fillLocal(HALF, 0x7fff),
   ...fillLocal(QUIET, 0x400000),
+  // The mask 0xffff0000 needs a shift, because `i32Const` cannot encode a negative int32.
   ...[...i32Const(0xffff), ...i32x4Splat, ...i32Const(16), ...i32x4Shl, ...localSet(HIGH_MASK)],
 ];
 

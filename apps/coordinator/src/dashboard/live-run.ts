@@ -118,7 +118,7 @@ export function liveRun(options: LiveRunOptions): LiveRun {
     };
   };
   const worldSize = (): number => state().members.reduce((count, member) => count + Number(isInGeneration(member)), 0);
-  const shown: LiveState = {
+  const view: LiveState = {
     get run() {
       return run;
     },
@@ -156,9 +156,11 @@ export function liveRun(options: LiveRunOptions): LiveRun {
     },
   };
   const feed = liveFeed({
-    ...{ state: shown, steps: earlier?.curves?.steps ?? null },
+    state: view,
+    steps: earlier?.curves?.steps ?? null,
     densities: (earlier?.pictures ?? NO_PLOTS).densities,
-    ...{ sinceMs: nowMs(), intervalMs: FLUSH_INTERVAL_MS },
+    sinceMs: nowMs(),
+    intervalMs: FLUSH_INTERVAL_MS,
   });
 
   const onTrainingStart = (agreed: ControlBodies['ready'], startedAtMs: number): void => {

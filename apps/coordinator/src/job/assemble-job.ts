@@ -1,11 +1,11 @@
 import { basename } from 'node:path';
-import { runFolderServer } from '@circlet/checkpoint';
+import { type RunFolderServer, runFolderServer } from '@circlet/checkpoint';
 import type { PrefixLock } from '@circlet/storage';
 import { type EarlierRun, resumedRun, takenOverRun } from '../dashboard/earlier-run.ts';
 import { plotSaver } from '../dashboard/plot-saver.ts';
 import { liveRun } from '../dashboard/live-run.ts';
 import { stateFile } from '../failover/state-file.ts';
-import { failoverWriter } from './failover-writer.ts';
+import { failoverWriter, type FailoverWriterDependencies } from './failover-writer.ts';
 import { observeStragglers } from '../health/stragglers/observe-stragglers.ts';
 import { healthMonitor } from '../health/health-monitor.ts';
 import { withFixedSize } from '../membership/sharded-head.ts';
@@ -16,7 +16,7 @@ import { keepHistory } from '../telemetry/history/keep-history.ts';
 import { tensorboardLog } from '../telemetry/tensorboard/tensorboard-log.ts';
 import { messageRouter } from './route-messages.ts';
 import type { Job, JobContext, JobEndpoints } from './job.ts';
-import { formatJobRecipe } from './job-options.ts';
+import { formatJobRecipe, type JobOptions } from './job-options.ts';
 import { driveMembership } from './membership-driver.ts';
 import { observeRun } from './observe-run.ts';
 import type { RunDirectory } from '../run-folder/run-directory.ts';
@@ -24,56 +24,28 @@ import { recipeFileOf } from '../settings/stored-model.ts';
 import { openRunDirectory } from './run-files.ts';
 import { runLedger } from './run-ledger.ts';
 
+/** The parts of a job that write to its run folder. */
+type Recorders = Pick<Job, 'directory' | 'observer' | 'stragglers' | 'ledger' | 'history' | 'tensorboard'>;
+
 /**
- * Opens the run folder and connects the parts of a job, which is the coordinator's side of one training run.
- * `membership` decides which workers train, the ledger logs the trained samples, and `live` feeds the dashboard.
- * `failover` saves the state from which a new coordinator (the next `incarnation`) can replace a killed one (its
- * `predecessor`). The function is synchronous, so no message finds a part missing.
+ * Builds a job, which is the coordinator's side of one training run, and stores it in `context.job`. The function is
+ * synchronous, so no worker's message arrives before all parts exist.
+ *
+ * If this coordinator replaces a killed one (`context.predecessor`), the parts start from that one's saved state.
  */
 export function assembleJob(context: JobContext, endpoints: JobEndpoints, prefixLock?: PrefixLock): Job {
-  const { options, reporter, predecessor, incarnation, resumed, metrics, warn, timeMs } = context;
-  const { recipe, runs } = options;
-  const { security, control, origin } = endpoints;
-  const inherited = predecessor?.state.membership ?? null;
-  // The folder is wrapped, so that each logged event also reaches the dashboard.
-  const opened = openRunDirectory(options, predecessor);
-  const folder = opened.path;
-  const directory: RunDirectory = {
-    ...opened,
-    log(event, fields = {}) {
-      opened.log(event, fields);
-      context.job?.live.event(event, fields);
-    },
-  };
-  metrics.setRunLabel(basename(folder));
-  const observer = observeRun(reporter, metrics, directory, `${origin}/metrics`, predecessor?.state ?? null);
-  const stragglers = observeStragglers(reporter, metrics, directory.log);
-  const ledger = runLedger({
-    ...{ recipe, folder, resumed, warn, takenOver: inherited },
-    nowMs: () => performance.now(),
-    onPosition: metrics.cluster.ledger,
-  });
-  const isReopened = options.resumesInPlace === true && options.resumedRun !== null;
-  const history = keepHistory({ folder, isReopened, before: inherited, totals: metrics.totals, nowMs: Date.now, warn });
-  const tensorboard = tensorboardLog({ folder, resumedRun: options.resumedRun, warn });
-  const file = stateFile(folder, incarnation, options.circletVersion, warn);
-  const failover = failoverWriter({
-    ...{ file, ledger, observer, send: control.send, superseded: context.superseded },
-    job: {
-      address: control.address,
-      runsRoot: runs.path === undefined ? runs.root : null,
-      resumedRun: options.resumedRun,
-      local: options.local,
-      access: options.access,
-      // `URL.port` is empty for a default port (80, or 443 with TLS), so the configured port is used then.
-      pagePort: Number(new URL(origin).port) || options.metrics.port,
-    },
-    workers: () => context.job?.workers ?? { started: predecessor?.state.processes ?? [] },
-  });
-  const membership = driveMembership(initialMembership(context, folder), {
+  const { options, warn } = context;
+  const recorders = openRecorders(context, endpoints);
+  const { directory, observer, ledger, history } = recorders;
+  const folder = directory.path;
+  const failoverParts = prepareFailover(context, endpoints, recorders);
+  const { failover } = failoverParts;
+
+  // This state machine decides which workers train. Its callbacks run later, when `health` and `live` exist.
+  const membership: Job['membership'] = driveMembership(initialMembership(context, folder), {
     // The token with which an admitted worker reconnects is secret, so it is added here and is in no state or log.
     send: (to, kind, body) =>
-      failover.send(to, kind, kind === 'welcome' ? { ...body, memberToken: security.memberToken() } : body),
+      failover.send(to, kind, kind === 'welcome' ? { ...body, memberToken: endpoints.security.memberToken() } : body),
     log(event, fields) {
       observer.event(event, fields);
       health.event(event, fields);
@@ -81,9 +53,9 @@ export function assembleJob(context: JobContext, endpoints: JobEndpoints, prefix
     // `record` flushes the ledger to disk, and `account` adds steps that a worker trained but never reported.
     record: () => ledger.record(),
     account: (report) => ledger.account(report),
-    // A slot is the index of a local worker. The state is saved because it lists the workers' processes.
-    restart(slot) {
-      context.job?.workers?.restart(slot);
+    restart(workerIndex) {
+      context.job?.workers?.restart(workerIndex);
+      // The saved state lists the workers' processes, of which one has just changed.
       failover.save(membership.state);
     },
     // `begin` records a new process group in the ledger, and `keep` saves the state before any message is sent.
@@ -91,43 +63,124 @@ export function assembleJob(context: JobContext, endpoints: JobEndpoints, prefix
     keep: failover.saveSoon,
     changed: (before, after) => [observer, history, live].forEach((part) => part.changed(before, after)),
   });
-  const state = (): MembershipState => membership.state;
-  const earlierRun = (): EarlierRun | null => {
-    if (predecessor !== null) return takenOverRun(folder, observer.observed, history.curves, warn);
-    return resumed === null ? null : resumedRun(resumed.run, warn);
-  };
-  const live = liveRun({
-    ...{ recipe, folder, state, nowMs: Date.now, earlier: earlierRun() },
-    metrics: `${origin}/metrics`,
-    tokenFile: endpoints.pageTokenFile,
-    wantTimeline: (id, step) => control.send(id, 'timelineWanted', { step }),
-    isTraced: context.timeline !== null,
-  });
+
+  const live = startDashboard(context, endpoints, recorders, membership);
   const pictures = plotSaver({ folder, pictures: () => live.pictures, nowMs: Date.now, warn });
-  const health = healthMonitor({
+  const health = watchForHangs(context, endpoints, directory, membership);
+  // If the run is stored on S3, the mirror uploads the folder's files.
+  const { runUrl } = membership.state.settings;
+  const mirror = runUrl === undefined ? null : runMirror(folder, runUrl, prefixLock);
+  const files = serveRunFiles(options, folder, mirror);
+
+  const parts = { ...context, ...recorders, ...failoverParts, membership, live, pictures, health, mirror };
+  context.job = {
+    ...parts,
+    ...endpoints,
+    workers: null,
+    receive: messageRouter({ ...parts, files, send: endpoints.control.send }),
+    [Symbol.dispose]: () => [live, ledger].forEach((part) => part[Symbol.dispose]()),
+  };
+  return context.job;
+}
+
+/** Opens the run folder. `observer` reports progress, `ledger` logs the trained samples, and `history` keeps curves. */
+function openRecorders(context: JobContext, { origin }: JobEndpoints): Recorders {
+  const { options, reporter, predecessor, resumed, metrics, warn } = context;
+  const { recipe } = options;
+  const takenOver = predecessor?.state.membership ?? null;
+  const plainDirectory = openRunDirectory(options, predecessor);
+  // This wrapper also sends each logged event to the dashboard.
+  const directory: RunDirectory = {
+    ...plainDirectory,
+    log(event, fields = {}) {
+      plainDirectory.log(event, fields);
+      context.job?.live.event(event, fields);
+    },
+  };
+  const folder = directory.path;
+  metrics.setRunLabel(basename(folder));
+  const observer = observeRun(reporter, metrics, directory, `${origin}/metrics`, predecessor?.state ?? null);
+  const stragglers = observeStragglers(reporter, metrics, directory.log);
+  const onPosition = metrics.cluster.ledger;
+  const ledger = runLedger({ recipe, folder, resumed, warn, takenOver, nowMs: () => performance.now(), onPosition });
+  const isReopened = options.resumesInPlace === true && options.resumedRun !== null;
+  const history = keepHistory({ folder, isReopened, before: takenOver, totals: metrics.totals, nowMs: Date.now, warn });
+  const tensorboard = tensorboardLog({ folder, resumedRun: options.resumedRun, warn });
+  return { directory, observer, stragglers, ledger, history, tensorboard };
+}
+
+/** Returns the writer and the file of the state from which another coordinator can take over. */
+function prepareFailover(
+  context: JobContext,
+  { control, origin }: JobEndpoints,
+  { directory, ledger, observer }: Recorders,
+): Pick<Job, 'failover' | 'stateFile'> {
+  const { options, predecessor, incarnation, superseded, warn } = context;
+  const file = stateFile(directory.path, incarnation, options.circletVersion, warn);
+  const job = {
+    address: control.address,
+    runsRoot: options.runs.path === undefined ? options.runs.root : null,
+    resumedRun: options.resumedRun,
+    local: options.local,
+    access: options.access,
+    // `URL.port` is empty for a default port (80, or 443 with TLS), so the configured port is used then.
+    pagePort: Number(new URL(origin).port) || options.metrics.port,
+  };
+  const workers: FailoverWriterDependencies['workers'] = () =>
+    context.job?.workers ?? { started: predecessor?.state.processes ?? [] };
+  const failover = failoverWriter({ file, job, workers, ledger, observer, send: control.send, superseded });
+  return { failover, stateFile: file };
+}
+
+/** Starts the dashboard's view of the run, with the curves from before a failover or resume. */
+function startDashboard(
+  { options, predecessor, resumed, timeline, warn }: JobContext,
+  { control, origin, pageTokenFile }: JobEndpoints,
+  { directory, observer, history }: Recorders,
+  membership: Job['membership'],
+): Job['live'] {
+  let earlier: EarlierRun | null = null;
+  if (predecessor !== null) earlier = takenOverRun(directory.path, observer.observed, history.curves, warn);
+  else if (resumed !== null) earlier = resumedRun(resumed.run, warn);
+  return liveRun({
+    recipe: options.recipe,
+    folder: directory.path,
+    state: () => membership.state,
+    nowMs: Date.now,
+    earlier,
+    metrics: `${origin}/metrics`,
+    tokenFile: pageTokenFile,
+    wantTimeline: (id, step) => control.send(id, 'timelineWanted', { step }),
+    isTraced: timeline !== null,
+  });
+}
+
+function watchForHangs(
+  { reporter, metrics, timeMs }: JobContext,
+  { control }: JobEndpoints,
+  directory: RunDirectory,
+  membership: Job['membership'],
+): Job['health'] {
+  const state = (): MembershipState => membership.state;
+  return healthMonitor({
+    reporter,
+    metrics,
+    directory,
+    state,
     // This clock stops while the coordinator is suspended, so no worker is blamed for that.
-    ...{ reporter, metrics, directory, state, nowMs: timeMs },
+    nowMs: timeMs,
     // A flight record logs a worker's last operations.
     requestFlightRecord: (id) => control.send(id, 'flightWanted', {}),
     onPermanentHang: (reason, late) =>
       membership.dispatch({ kind: 'standstill', generation: state().generation, late, reason, nowMs: timeMs() }),
   });
-  const { runUrl } = state().settings;
-  const mirror = runUrl === undefined ? null : runMirror(folder, runUrl, prefixLock);
-  const teacherFile = recipe.teacher?.model;
-  const teacher =
-    teacherFile === undefined
-      ? undefined
-      : () => ({ weights: teacherFile, recipe: recipeFileOf(teacherFile, '--teacher') });
-  // The workers reach the run's files, and those of a distillation teacher, through this server.
-  const files = runFolderServer({ runDirectory: folder, resumePath: options.resumePath, mirror, teacher });
-  const parts = { ...context, mirror, membership, ledger, observer, stragglers, history, tensorboard, live, health };
-  context.job = {
-    ...{ ...parts, ...endpoints, directory, pictures, stateFile: file, failover, workers: null },
-    receive: messageRouter({ ...parts, files, send: control.send }),
-    [Symbol.dispose]: () => [live, ledger].forEach((part) => part[Symbol.dispose]()),
-  };
-  return context.job;
+}
+
+/** Returns the server through which workers reach the run's files, and those of a distillation teacher. */
+function serveRunFiles({ recipe, resumePath }: JobOptions, folder: string, mirror: Job['mirror']): RunFolderServer {
+  const weights = recipe.teacher?.model;
+  const teacher = weights === undefined ? undefined : () => ({ weights, recipe: recipeFileOf(weights, '--teacher') });
+  return runFolderServer({ runDirectory: folder, resumePath, mirror, teacher });
 }
 
 /** Returns the first state of elastic training, which is inherited if this coordinator replaces a killed one. */
@@ -151,6 +204,7 @@ function initialMembership({ options, predecessor }: JobContext, runDirectory: s
     circletVersion,
     job: runDirectory,
     recipe: formatJobRecipe(options),
+    // If the workers' hardware is to decide the precision, a recipe is ready for either choice.
     ...(isPrecisionOpen ? { autoRecipes: { bf16: recipeIn('bf16'), fp32: recipeIn('fp32') } } : {}),
     ...(device === 'auto' ? {} : { device }),
     runDirectory,

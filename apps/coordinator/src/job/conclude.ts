@@ -23,21 +23,18 @@ const LOST_DATA = ['CIRCLET_DATA_MISSING', 'CIRCLET_DATA_UNREADABLE'];
 /** A worker's error with one of these codes is about the user's own code, and reaches the caller under that code. */
 const PLUGIN_FAULT = /^CIRCLET_(?:PLUGIN|TENSORFLOW_TRACE)_/;
 
+type ReportOptions = Pick<FinalReportOptions, 'waitForWorkers' | 'stop'>;
+type Trained = Extract<Outcome, { kind: 'complete' | 'stopped' }>;
+
 /** Turns a run's outcome into a report and an exit code. @throws UsageError, RunFailedError if the run failed */
-export async function conclude(
-  job: Job,
-  outcome: Outcome,
-  { waitForWorkers, stop }: Pick<FinalReportOptions, 'waitForWorkers' | 'stop'>,
-): Promise<number> {
-  const { options, reporter, metrics, directory, observer, stragglers } = job;
-  const { numWorkers, local, circletVersion } = options;
+export async function conclude(job: Job, outcome: Outcome, { waitForWorkers, stop }: ReportOptions): Promise<number> {
+  const { options, reporter, metrics, observer } = job;
   // The ledger logs which samples were trained. `history`, `pictures` and `live` are the dashboard's data.
   job.ledger.end(outcome);
   await Promise.all([job.history.save(), job.pictures.save()]);
   job.live.ended(outcome);
   // A failed run still receives traces while its workers leave, so `recordFailure` writes its timeline.
   if (outcome.kind !== 'failed') writeTimeline(job);
-  const { generation, settings } = job.membership.state;
   switch (outcome.kind) {
     case 'failed':
       metrics.failure(outcome.code);
@@ -54,45 +51,52 @@ export async function conclude(
       );
       return EXIT.OK;
     case 'complete':
-    case 'stopped': {
-      const { first: firstPlan } = observer;
-      if (firstPlan === null) throw new RunFailedError('the workers finished without a plan; report this as a bug');
-      if (observer.heldOut?.choice?.hasPretrainedInput === true) adoptPretrainedInput(job);
-      const report = buildReport({
-        // The workers' hardware may have decided the recipe's precision since the start.
-        recipe: parseStoredRecipe(settings.recipe),
-        devices: observer.observed.devices ?? [],
-        numWorkers,
-        threads: local?.threads ?? null,
-        // A worker times only process groups (generations) that it was in. With several, the observer's total is used.
-        finished: generation === 1 ? outcome.finished : { ...outcome.finished, trainSeconds: observer.trainSeconds },
-        agreed: firstPlan,
-        lastLoss: observer.last?.loss ?? null,
-        unseen: observer.heldOut,
-        pretrained: observer.pretrained,
-        trained: observer.trained,
-        rawPixels: observer.rawPixels,
-        threshold: outcome.finished.complete ? await storeMetadata(job) : null,
-        replicaDifferences: observer.replicaDifferences,
-        stragglers: stragglers.seen,
-        checkpoints: observer.checkpoints,
-        refusedBatches: observer.refusedBatches,
-        versions: { circlet: circletVersion, node: process.version },
-      });
-      job.tensorboard.finish(report);
-      directory.write('report.json', `${JSON.stringify(report, null, 2)}\n`);
-      // This points `runs/latest` to the run.
-      directory.publish();
-      directory.log('ended', { complete: report.complete, steps: report.steps });
-      const folder = directory.path;
-      const page = await writeFinalReport(report, options, { folder, reporter, waitForWorkers, stop });
-      await uploadRunFolder(job);
-      const location = { directory: job.mirror?.url ?? directory.path, page };
-      reporter.report(report, location.directory, page);
-      options.scheduled?.onReport({ ...report, ...location });
+    case 'stopped':
+      await publishReport(job, outcome, { waitForWorkers, stop });
       return EXIT.OK;
-    }
   }
+}
+
+/** Builds the report of a run that has trained, writes it to the run folder, and shows it to the user. */
+async function publishReport(job: Job, outcome: Trained, { waitForWorkers, stop }: ReportOptions): Promise<void> {
+  const { options, reporter, directory, observer, stragglers } = job;
+  const { numWorkers, local, circletVersion } = options;
+  const { generation, settings } = job.membership.state;
+  const { first: firstPlan } = observer;
+  if (firstPlan === null) throw new RunFailedError('the workers finished without a plan; report this as a bug');
+  if (observer.heldOut?.choice?.hasPretrainedInput === true) adoptPretrainedInput(job);
+  const report = buildReport({
+    // The workers' hardware may have decided the recipe's precision since the start.
+    recipe: parseStoredRecipe(settings.recipe),
+    devices: observer.observed.devices ?? [],
+    numWorkers,
+    threads: local?.threads ?? null,
+    // A worker times only process groups (generations) that it was in. With several, the observer's total is used.
+    finished: generation === 1 ? outcome.finished : { ...outcome.finished, trainSeconds: observer.trainSeconds },
+    agreed: firstPlan,
+    lastLoss: observer.last?.loss ?? null,
+    unseen: observer.heldOut,
+    pretrained: observer.pretrained,
+    trained: observer.trained,
+    rawPixels: observer.rawPixels,
+    threshold: outcome.finished.complete ? await storeMetadata(job) : null,
+    replicaDifferences: observer.replicaDifferences,
+    stragglers: stragglers.seen,
+    checkpoints: observer.checkpoints,
+    refusedBatches: observer.refusedBatches,
+    versions: { circlet: circletVersion, node: process.version },
+  });
+  job.tensorboard.finish(report);
+  directory.write('report.json', `${JSON.stringify(report, null, 2)}\n`);
+  // This points `runs/latest` to the run.
+  directory.publish();
+  directory.log('ended', { complete: report.complete, steps: report.steps });
+  const folder = directory.path;
+  const page = await writeFinalReport(report, options, { folder, reporter, waitForWorkers, stop });
+  await uploadRunFolder(job);
+  const location = { directory: job.mirror?.url ?? directory.path, page };
+  reporter.report(report, location.directory, page);
+  options.scheduled?.onReport({ ...report, ...location });
 }
 
 /**
@@ -146,8 +150,8 @@ function writeTimeline({ timeline, directory, membership, reporter }: Job): void
 }
 
 /**
- * Stores in the run's model what it was trained on, and the cosine from which two images count as the same class, as
- * the final evaluation calibrated it. Rank 0 saves the model before it evaluates, so the weights are safe and a failure only warns.
+ * Stores in the run's model what it was trained on and its calibrated threshold, the cosine from which two images count
+ * as the same class. Returns that threshold. The weights are already saved, so a failure only warns.
  */
 async function storeMetadata({ observer, directory, mirror, reporter }: Job): Promise<Threshold | null> {
   const json = observer.heldOut?.threshold?.json;

@@ -178,7 +178,7 @@ export async function openImages(
 interface EmbedOptions {
   readonly skipped?: ReadonlySet<number>;
   readonly scope: 'main' | 'all';
-  /** Returns the face of a table's row, if it is to be embedded in its photo instead of being sought in its crop. */
+  /** For a crop of a larger photo, returns where its face is in that photo, which is then used instead of the crop. */
   readonly faceAt?: (position: number) => FaceSearch['face'];
 }
 
@@ -200,8 +200,11 @@ export async function* embedBatches(
   async function embed([dataset, item]: readonly [ImageDataset, number], position: number): Promise<EmbeddedImage[]> {
     if (skipped?.has(position) === true) return [];
     const { id: name, classIndex } = dataset.items.at(item) as Item;
-    const file = await imageFile(dataset.locate(item), resize).catch((error: unknown) => reportBroken(name, error));
-    if (Array.isArray(file)) return [];
+    const file = await imageFile(dataset.locate(item), resize).catch((error: unknown) => {
+      reportBroken(name, error);
+      return null;
+    });
+    if (file === null) return [];
     const face = faceAt?.(position);
     const { bytes, path } = face && file.photo ? file.photo : file;
     const image = { bytes, path, position, item, name, className: dataset.classes[classIndex] as string };
@@ -219,11 +222,11 @@ export async function* embedBatches(
       throw error;
     }
   }
-  const all = datasets.flatMap((dataset) => Array.from(dataset.items.keys(), (item) => [dataset, item] as const));
+  const entries = datasets.flatMap((dataset) => Array.from(dataset.items.keys(), (item) => [dataset, item] as const));
   for (let first = 0; first < count; first += IMAGES_PER_BATCH) {
     signal.throwIfAborted();
-    const embedding = all.slice(first, first + IMAGES_PER_BATCH).map((image, at) => embed(image, first + at));
-    const batch = (await Promise.all(embedding)).flat();
+    const pending = entries.slice(first, first + IMAGES_PER_BATCH).map((image, at) => embed(image, first + at));
+    const batch = (await Promise.all(pending)).flat();
     if (batch.length > 0) yield batch;
     onProgress?.({ numDone: Math.min(count, first + IMAGES_PER_BATCH), numImages: count, numBefore: 0, numBroken });
   }

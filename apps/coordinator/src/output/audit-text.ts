@@ -28,7 +28,7 @@ export function formatAudit(audit: Audit, style: Style): string {
     row('trained', `${audit.steps} steps and ${audit.trainedPositions} samples are in the weights`),
     ...(abandonedPositions === 0 ? [] : [row('abandoned', abandoned)]),
     ...(tornBytes === 0 ? [] : [row('torn', `${tornBytes} bytes of a partly written record were skipped`)]),
-    ...(plan === null ? [] : shortened(skipped.map((batch) => skippedLine(plan, batch)))),
+    ...(plan === null ? [] : shortened(skipped.map((batch) => nonFiniteLine(plan, batch)))),
     ...shortened(corruptImageLines(replaced)),
   ].join('\n');
 }
@@ -47,7 +47,7 @@ function skippedBatchesClause({ length }: Audit['refused']): string {
   return `, except for ${batches} skipped and made up for at the end`;
 }
 
-function skippedLine(plan: PositionPlan, { positions, notFinite }: RecordOf<'refused'>): string {
+function nonFiniteLine(plan: PositionPlan, { positions, notFinite }: RecordOf<'refused'>): string {
   return row('non-finite', `${describePositions(plan, positions)}: ${notFinite.join(' and ')} not finite`);
 }
 

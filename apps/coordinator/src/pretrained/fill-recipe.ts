@@ -13,8 +13,8 @@ import {
   writtenRecipeOf,
 } from '../settings/effective-recipe.ts';
 import { needsExport } from './export-lines.ts';
-import { keptModelKeys, withGraph, withOnnxFile } from './fill-graph.ts';
-import { filledRecipe, mappingOf, reportDifferences } from './fill-keys.ts';
+import { keptModelKeys, type RecipeInput, withGraph, withOnnxFile } from './fill-graph.ts';
+import { filledRecipe, type Mapping, mappingOf, reportDifferences } from './fill-keys.ts';
 import { fitsNetwork, preprocessingOfWeights } from './onnx-backbone.ts';
 import { isDescribed, openPretrained, type PretrainedModel, type PretrainedOptions } from './pretrained-model.ts';
 
@@ -23,17 +23,21 @@ interface FillOptions extends PretrainedOptions {
   readonly resumed?: string | undefined;
 }
 
+/** What a recipe and its flags together ask for. */
+interface WeightsRequest extends RecipeInput {
+  /** The path or Hub name of the pretrained weights. */
+  readonly source: string;
+  readonly backbone: string | undefined;
+  /** Whether a flag or a plugin chose the backbone. That is deliberate, so no ONNX graph replaces it. */
+  readonly isBackboneFixed: boolean;
+  /** The name of the ONNX tensor to use as the embedding, if the user gave one. */
+  readonly onnxOutput: unknown;
+}
+
 /**
  * Parses a recipe (training config) with its flags. If it names pretrained weights, their config fills the keys that
  * neither sets: the preprocessing, and the whole network if the recipe names no backbone. The name of a model on the
  * Hugging Face hub is pinned to its commit. The graph of an ONNX file replaces a built-in backbone that it does not match.
- *
- * The first of these cases that applies decides:
- * 1. The resumed run, or the run that has the weights, has an ONNX backbone. Its graph and preprocessing are used.
- * 2. The weights have no config, as with a plain PyTorch file. The recipe stays as written.
- * 3. The resumed run began with these weights. Its stored recipe fills the keys, without a download.
- * 4. The weights are an ONNX file. It gives its preprocessing, and its graph unless the recipe's backbone is kept.
- * 5. The weights have a config of timm or transformers, which fills the keys.
  *
  * @param text The recipe's YAML.
  * @throws HubError, UsageError, RecipeInvalidError
@@ -43,71 +47,111 @@ export async function recipeWithPretrained(
   flags: RecipeFlags,
   options: FillOptions,
 ): Promise<WrittenRecipe> {
-  const { resumed, log } = options;
+  const { resumed } = options;
+  const asWritten = (): WrittenRecipe => writtenRecipeOf(text, flags, resumed);
+  const request = parseRequest(text, flags, resumed);
+  if (request === null) return asWritten();
+  const { source, document } = request;
+  const resumedRecipe = resumed === undefined ? null : readStoredRecipe(resumed);
+
+  const withEarlierGraph = fillFromOnnxRun(request, resumedRecipe);
+  if (withEarlierGraph !== null) return withEarlierGraph;
+
+  // A Hub model, an existing ONNX file and a folder with one or a config.json have a config. A PyTorch file has none.
+  const hasConfig = isDescribed(source);
+  const isOnnx = isOnnxFile(source);
+  if (!hasConfig && !isOnnx) return asWritten();
+  const isMissingOnnxFile = isOnnx && !hasConfig;
+  if (isMissingOnnxFile && request.backbone === undefined) {
+    throw new UsageError(`model.initialWeights: expected an ONNX file, found none at ${source}. Check the path.`);
+  }
+
+  if (resumedRecipe !== null) {
+    // If the run began with these weights, its stored recipe fills the keys without a download.
+    const { initialWeights } = resumedRecipe.model;
+    if (initialWeights != null && isSameSource(source, initialWeights)) {
+      return filledRecipe(document, flags, pretrainedOfRun(initialWeights, resumedRecipe), resumed);
+    }
+    // The run has its weights and its preprocessing, so it does not read another local ONNX file.
+    if (isOnnx && !isHubUrl(source)) return asWritten();
+  }
+  if (isMissingOnnxFile) return asWritten();
+
+  const withWeights = resumed === undefined && options.withWeights !== false;
+  const pretrained = (await openPretrained(source, { ...options, withWeights })) as PretrainedModel;
+  if (isOnnxFile(pretrained.source)) return await fillFromOnnxFile(request, pretrained, asWritten, options);
+  return await fillFromConfig(request, pretrained, options);
+}
+
+/** Returns null if neither the recipe nor a flag names pretrained weights. */
+function parseRequest(text: string, flags: RecipeFlags, resumed: string | undefined): WeightsRequest | null {
   const document = mappingOf(resolveAliases(readYaml(text)));
   const model = mappingOf(document['model']);
   const overrides = flagValues(flags);
   const source = 'model.initialWeights' in overrides ? overrides['model.initialWeights'] : model['initialWeights'];
-  const asWritten = (): WrittenRecipe => writtenRecipeOf(text, flags, resumed);
-  if (typeof source !== 'string') return asWritten();
+  if (typeof source !== 'string') return null;
   const backbone = (overrides['model.backbone'] ?? model['backbone']) as string | undefined;
   const hasNonOnnxBackbone = backbone !== undefined && backbone !== 'onnx';
-  // A flag or a plugin is a deliberate choice, and no graph replaces it.
   const isBackboneFixed = hasNonOnnxBackbone && ('model.backbone' in overrides || !isBuiltIn('backbone', backbone));
-  const hasGraphOfOtherWeights = (): boolean =>
-    model['onnx'] !== undefined && !isSameSource(source, model['initialWeights'] ?? source);
-  // If an ONNX graph is used, it replaces the network for which the recipe was written.
-  const isReplaced = (model['backbone'] ?? 'onnx') !== 'onnx' || hasGraphOfOtherWeights();
-  const output = overrides['model.onnx.output'] ?? mappingOf(keptModelKeys(document, isReplaced)['onnx'])['output'];
-  const graphFill = { document, flags, resumed, isReplaced };
+  const isReplaced = describesOtherNetwork(model, source);
+  const onnxOutput = overrides['model.onnx.output'] ?? mappingOf(keptModelKeys(document, isReplaced)['onnx'])['output'];
+  return { document, flags, resumed, source, backbone, isBackboneFixed, isReplaced, onnxOutput };
+}
 
-  const stored = resumed === undefined ? null : readStoredRecipe(resumed);
-  const earlierRun = stored ?? recipeOfOnnxRun(expandHome(source));
-  // Case 1: an earlier run has an ONNX backbone.
-  if (earlierRun?.model.onnx !== undefined && !isBackboneFixed) {
-    assertSameOutput(output, earlierRun);
-    const resumesSameWeights = stored !== null && isSameSource(source, earlierRun.model.initialWeights);
-    return withGraph(
-      pretrainedOfRun(resumesSameWeights ? (earlierRun.model.initialWeights ?? source) : source, earlierRun),
-      /* isStated */ true,
-      graphFill,
-    );
-  }
-  if (backbone === undefined && isOnnxFile(source) && !isDescribed(source)) {
-    throw new UsageError(`model.initialWeights: expected an ONNX file, found none at ${source}. Check the path.`);
-  }
-  // Cases 2 and 3. `isDescribed` holds for a Hub model, an existing ONNX file, or a folder with one or a config.json.
-  if (!isDescribed(source) && !isOnnxFile(source)) return asWritten();
-  if (stored?.model.initialWeights != null && isSameSource(source, stored.model.initialWeights)) {
-    return filledRecipe(document, flags, pretrainedOfRun(stored.model.initialWeights, stored), resumed);
-  }
-  // A resumed run has its weights and its preprocessing, so it does not read another local ONNX file.
-  if (!isDescribed(source) || (stored !== null && isOnnxFile(source) && !isHubUrl(source))) return asWritten();
+/** Tells whether `model` names a backbone that is not ONNX, or has the graph of other weights than `source`. */
+function describesOtherNetwork(model: Mapping, source: string): boolean {
+  if ((model['backbone'] ?? 'onnx') !== 'onnx') return true;
+  return model['onnx'] !== undefined && !isSameSource(source, model['initialWeights'] ?? source);
+}
 
-  const withWeights = resumed === undefined && options.withWeights !== false;
-  const pretrained = (await openPretrained(source, { ...options, withWeights })) as PretrainedModel;
-  const { architecture, library } = pretrained;
-  // Case 4: the recipe's backbone is kept if it is fixed, or if the file's weights fit it and no output is named.
-  if (isOnnxFile(pretrained.source)) {
-    const wantsGraph = !hasNonOnnxBackbone || output !== undefined;
-    if (isBackboneFixed || (!wantsGraph && (await fitsNetwork(pretrained.source, asWritten().model, options)))) {
-      const { source: file, preprocessing: configured } = pretrained;
-      const preprocessing = await preprocessingOfWeights(file, configured, asWritten().model, options);
-      const filled = filledRecipe(document, flags, { ...pretrained, preprocessing }, resumed);
-      if (preprocessing !== null) reportDifferences({ ...pretrained, preprocessing }, filled, log);
-      return filled;
-    }
-    if (hasNonOnnxBackbone) log('note', `${source} is not the recipe's ${backbone}, so its own network is used.`);
-    return await withOnnxFile(pretrained, graphFill, options);
+/** Reuses the ONNX graph of the resumed run, or of the run that made the weights. Returns null if none applies. */
+function fillFromOnnxRun(request: WeightsRequest, resumedRecipe: Recipe | null): WrittenRecipe | null {
+  const { source } = request;
+  const run = resumedRecipe ?? recipeOfOnnxRun(expandHome(source));
+  if (run?.model.onnx === undefined || request.isBackboneFixed) return null;
+  assertSameOutput(request.onnxOutput, run);
+  const resumesSameWeights = resumedRecipe !== null && isSameSource(source, run.model.initialWeights);
+  const pinnedSource = resumesSameWeights ? (run.model.initialWeights ?? source) : source;
+  return withGraph(pretrainedOfRun(pinnedSource, run), /* hasPreprocessing */ true, request);
+}
+
+/** Uses an ONNX file's graph. If the recipe's backbone is fixed or fits the weights, only preprocessing is filled. */
+async function fillFromOnnxFile(
+  request: WeightsRequest,
+  pretrained: PretrainedModel,
+  asWritten: () => WrittenRecipe,
+  options: FillOptions,
+): Promise<WrittenRecipe> {
+  const { document, flags, resumed, source, backbone, isBackboneFixed, onnxOutput } = request;
+  const { log } = options;
+  if (backbone === undefined || backbone === 'onnx') return await withOnnxFile(pretrained, request, options);
+  const file = pretrained.source;
+  const asksForGraph = onnxOutput !== undefined;
+  const keepsBackbone = isBackboneFixed || (!asksForGraph && (await fitsNetwork(file, asWritten().model, options)));
+  if (!keepsBackbone) {
+    log('note', `${source} is not the recipe's ${backbone}, so its own network is used.`);
+    return await withOnnxFile(pretrained, request, options);
   }
-  // Case 5: a network that Circlet cannot build must be exported to ONNX, unless its weights fit the recipe.
+  const preprocessing = await preprocessingOfWeights(file, pretrained.preprocessing, asWritten().model, options);
+  const recipe = filledRecipe(document, flags, { ...pretrained, preprocessing }, resumed);
+  if (preprocessing !== null) reportDifferences({ ...pretrained, preprocessing }, recipe, log);
+  return recipe;
+}
+
+/** Fills the keys from the config.json that timm or transformers (the `library`) has written. */
+async function fillFromConfig(
+  { document, flags, resumed, backbone }: WeightsRequest,
+  pretrained: PretrainedModel,
+  options: FillOptions,
+): Promise<WrittenRecipe> {
+  const { source, architecture, library } = pretrained;
+  // A network that Circlet cannot build must be exported to ONNX, unless its weights fit the recipe's backbone.
   const isUnknownNetwork = architecture === null && library != null;
-  if (isUnknownNetwork && backbone === undefined) throw needsExport(library, pretrained.source);
+  if (isUnknownNetwork && backbone === undefined) throw needsExport(library, source);
   const recipe = filledRecipe(document, flags, pretrained, resumed);
   const mustCheckFit = isUnknownNetwork && flags.check !== true && isBuiltIn('backbone', recipe.model.backbone);
-  if (mustCheckFit && !(await fitsNetwork(pretrained.source, recipe.model, options)))
-    throw needsExport(library, pretrained.source);
-  reportDifferences(pretrained, recipe, log);
+  if (mustCheckFit && !(await fitsNetwork(source, recipe.model, options))) throw needsExport(library, source);
+  reportDifferences(pretrained, recipe, options.log);
   return recipe;
 }
 

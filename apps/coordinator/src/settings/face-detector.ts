@@ -14,6 +14,7 @@ import { fetchPinned, YUNET } from './pinned-files.ts';
 const MARKER_FILES = ['recipe.yaml', 'prepared.json'];
 
 export interface FaceFlags {
+  /** Turns face alignment on or off. If it is unset, the recipe or a stored detector decides. */
   readonly faces?: boolean | undefined;
   /** A file, or a repository on the Hub. It implies `faces`. */
   readonly detector?: string | undefined;
@@ -55,9 +56,8 @@ export async function chooseDetector(
   if (faces === false) return null;
   const overridesStored = detector !== undefined && detectorSha256 == null;
   const searched = overridesStored ? [] : origins;
-  const stored = (await Promise.all(searched.map((origin) => storedDetector(origin, log)))).filter(
-    (path) => path !== null,
-  );
+  const found = await Promise.all(searched.map((origin) => storedDetector(origin, log)));
+  const stored = found.filter((path) => path !== null);
   if (faces === undefined && detector === undefined && stored.length === 0) return null;
   // These modules are imported here, so that other work starts without them.
   const { readDetector } = await import('@circlet/data/faces');

@@ -92,7 +92,7 @@ export async function joinCoordinator(
   let incarnation = 0;
   let peerTimeoutMs = expectedPeerTimeoutMs;
   /** This is null until `welcome` gives the run's ID, the reconnection token and the wait for a lost coordinator. */
-  let membership: { readonly job: string; readonly token: JoinToken | null; readonly waitMs: number } | null = null;
+  let admission: { readonly job: string; readonly token: JoinToken | null; readonly waitMs: number } | null = null;
   /** These messages are sent in order after `welcomeBack`. One with sequence number 0 needs no acknowledgement. */
   let backlog: PendingMessage[] = [];
   let hasBeenOpen = false;
@@ -102,15 +102,16 @@ export async function joinCoordinator(
   let phaseOverride = (): string | null => null;
   let reconnected = (): void => undefined;
   /** This timer ends the link if the coordinator does not answer in time. */
-  let deadline: NodeJS.Timeout | undefined;
+  let giveUpTimer: NodeJS.Timeout | undefined;
   let reconnectTimer: NodeJS.Timeout | undefined;
   let connection: ControlConnection | null = null;
   let oldConnection: ControlConnection | null = null;
-  ended.addEventListener('abort', () => clearTimeout(deadline), { once: true });
+
+  ended.addEventListener('abort', () => clearTimeout(giveUpTimer), { once: true });
   inbox.onAcknowledged((sequence) => unacknowledged.acknowledge(sequence));
   inbox.onWelcomeBack(({ sequence, peerTimeoutMs: runTimeoutMs }) => {
     if (stage !== 'returning') return;
-    clearTimeout(deadline);
+    clearTimeout(giveUpTimer);
     stage = 'open';
     unacknowledged.acknowledge(sequence);
     const isReconnecting = adoptPeerTimeout(runTimeoutMs);
@@ -121,6 +122,7 @@ export async function joinCoordinator(
     backlog = [];
     reconnected();
   });
+
   const encodeUnsequenced = <K extends ControlKind>(kind: K, body: ControlBodies[K]): Uint8Array =>
     encodeControl(kind, body, { incarnation, sequence: 0 });
   const link: ControlLink = {
@@ -167,16 +169,17 @@ export async function joinCoordinator(
       // The coordinator must read the final message before it sees this process exit, unless it is lost itself.
       if (hasSentFinalMessage) {
         const goodbye = link.expect('goodbye').catch(() => undefined);
-        await Promise.race([goodbye, sleep(GOODBYE_MS + (membership?.waitMs ?? 0), undefined, { ref: false })]);
+        await Promise.race([goodbye, sleep(GOODBYE_MS + (admission?.waitMs ?? 0), undefined, { ref: false })]);
       }
       clearInterval(heartbeatTimer);
-      clearTimeout(deadline);
+      clearTimeout(giveUpTimer);
       clearTimeout(reconnectTimer);
       closeOldConnection();
       if (stage === 'open') await connection?.[Symbol.asyncDispose]();
       else connection?.close();
     },
   };
+
   /**
    * ZeroMQ fixes a connection's heartbeat timeout when it connects, so a new timeout needs a new connection. The old
    * one stays until the new one is open; otherwise the coordinator could declare this worker lost in between.
@@ -189,54 +192,55 @@ export async function joinCoordinator(
     if (wantedMs === 0 || wantedMs === peerTimeoutMs) return false;
     peerTimeoutMs = wantedMs;
     oldConnection = connection;
-    // No deadline runs until one of the two connections ends.
-    deadline = undefined;
+    // The coordinator is not lost, so the timer is unset. `onClosed` starts it if a connection ends.
+    giveUpTimer = undefined;
     stage = 'away';
-    open();
+    connect();
     return true;
   };
   const closeOldConnection = (): void => {
     oldConnection?.close();
     oldConnection = null;
   };
-  // These handlers form the reconnection loop: `open` connects, `opened` sends `join` or `comeBack`, and `closed`
-  // schedules `open` again.
-  const opened = (): void => {
+
+  // These handlers form the retry loop. After `connect`, `onOpened` sends `join` or `comeBack`, and `onClosed`
+  // schedules the next `connect`.
+  const onOpened = (): void => {
     closeOldConnection();
     hasBeenOpen = true;
-    if (membership === null) {
+    if (admission === null) {
       // The deadline keeps running, because a peer may complete the handshake and never answer.
       connection?.send(encodeUnsequenced('join', join));
       return;
     }
     stage = 'returning';
     backlog = [...unacknowledged.pending];
-    connection?.send(encodeUnsequenced('comeBack', { job: membership.job, ...trainingPosition() }));
+    connection?.send(encodeUnsequenced('comeBack', { job: admission.job, ...trainingPosition() }));
   };
   const rejected = (wasAnswered: boolean): void => {
     // If the token was accepted once, another program has the port for now, so the worker keeps trying.
     if (!hasBeenOpen) inbox.end(new TurnedAwayError(address, explainRejection(token, wasAnswered)));
   };
-  const closed = (): void => {
+  const onClosed = (): void => {
     if (ended.aborted) return;
     connection?.close();
     // If a connection opens and closes repeatedly, the deadline counts from the first loss.
-    if (membership !== null && (stage === 'open' || deadline === undefined)) startDeadline(membership.waitMs);
+    if (admission !== null && (stage === 'open' || giveUpTimer === undefined)) startGiveUpTimer(admission.waitMs);
     closeOldConnection();
-    if (membership !== null) stage = 'away';
-    if (!ended.aborted) reconnectTimer = setTimeout(open, RECONNECT_MS);
+    if (admission !== null) stage = 'away';
+    if (!ended.aborted) reconnectTimer = setTimeout(connect, RECONNECT_MS);
   };
-  const startDeadline = (forMs: number): void => {
-    clearTimeout(deadline);
+  const startGiveUpTimer = (forMs: number): void => {
+    clearTimeout(giveUpTimer);
     const seconds = Math.round(forMs / 1000);
     const giveUp = (): void =>
       inbox.end(
-        membership !== null
+        admission !== null
           ? new CoordinatorGoneError(seconds)
           : new CoordinatorUnreachableError(address, `nobody answered within ${seconds} s`),
       );
     if (forMs === 0) giveUp();
-    else deadline = setTimeout(giveUp, forMs);
+    else giveUpTimer = setTimeout(giveUp, forMs);
   };
   const receive = (bytes: Buffer): void => {
     const { message, head } = decodeEnvelope(bytes);
@@ -246,18 +250,19 @@ export async function joinCoordinator(
     inbox.receive(message);
   };
   const failed = (error: unknown): void => inbox.end(error as Error);
-  const open = (): void => {
-    const handlers = { opened, rejected, message: receive, closed, failed };
-    connection = connectToCoordinator(address, id, membership?.token ?? token, peerTimeoutMs, handlers);
+  const connect = (): void => {
+    const handlers = { opened: onOpened, rejected, message: receive, closed: onClosed, failed };
+    connection = connectToCoordinator(address, id, admission?.token ?? token, peerTimeoutMs, handlers);
   };
+
   const heartbeatTimer = setInterval(() => link.sendHeartbeat(), HEARTBEAT_MS);
   try {
-    open();
-    startDeadline(patienceMs);
+    connect();
+    startGiveUpTimer(patienceMs);
     const welcome = await link.expect('welcome', cancel);
-    clearTimeout(deadline);
+    clearTimeout(giveUpTimer);
     const { job, memberToken, coordinatorWaitSeconds } = welcome;
-    membership = {
+    admission = {
       job,
       token: memberToken === '' ? token : decodeJoinToken(memberToken),
       waitMs: 1000 * coordinatorWaitSeconds,
@@ -267,7 +272,7 @@ export async function joinCoordinator(
     return { link, welcome };
   } catch (error) {
     clearInterval(heartbeatTimer);
-    clearTimeout(deadline);
+    clearTimeout(giveUpTimer);
     clearTimeout(reconnectTimer);
     (connection as ControlConnection | null)?.close();
     throw error;

@@ -22,11 +22,6 @@ export interface Calibration {
 /**
  * Predicts the time of an all-reduce of `bytes` on the wire (docs/design-notes.md#choosing-an-all-reduce-algorithm).
  * `hosts` lists the ranks of each host. The benchmark `bench:links` shows how well the model fits.
- *
- * A ring of N ranks takes 2(N − 1) steps of b = bytes/N. A step lasts until its bytes are transferred, b·β, or until
- * its first chunk of c bytes has arrived and been added, α + c(β + γ), whichever is longer. Halving-doubling takes
- * 2·log₂ P sequential steps, where P is the largest power of two up to N. The two-level (hierarchical) all-reduce costs
- * λ per byte within each host, plus an all-reduce between the hosts, whose ranks share each link.
  */
 export function predictSeconds(
   algorithm: Algorithm,
@@ -47,6 +42,11 @@ export function predictSeconds(
   }
 }
 
+/**
+ * A ring of N ranks takes 2(N − 1) steps, each of which sends 1/N of the bytes in pipelined chunks. A step lasts until
+ * its bytes are transferred or its first chunk can be forwarded, whichever is longer. The last chunk's latency and
+ * addition overlap with nothing, so they count once more.
+ */
 function ringSeconds(size: number, bytes: number, chunkBytes: number, calibration: Calibration): number {
   const { latencySeconds, secondsPerByte, secondsPerFrame, secondsPerSummedByte } = calibration;
   const segmentBytes = bytes / size;
@@ -59,6 +59,7 @@ function ringSeconds(size: number, bytes: number, chunkBytes: number, calibratio
   return reduceScatter + allGather + latencySeconds + addChunkSeconds;
 }
 
+/** Ranks at distances 1, 2, 4, … exchange 1/2, 1/4, 1/8, … of the bytes, once to reduce and once to gather. */
 function halvingDoublingSeconds(
   size: number,
   bytes: number,
@@ -82,6 +83,7 @@ function halvingDoublingSeconds(
   return size === numActive ? seconds : seconds + 2 * transfer(bytes, 1) + addChunkSeconds(bytes);
 }
 
+/** Each host reduces locally. The hosts then all-reduce by a ring, or by Bruck's algorithm for many small steps. */
 function twoLevelSeconds(bytes: number, chunkBytes: number, calibration: Calibration, hosts: Hosts): number {
   const perHost = Math.max(...hosts.map((ranks) => ranks.length));
   const numSegments = Math.min(...hosts.map((ranks) => ranks.length));

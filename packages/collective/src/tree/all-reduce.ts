@@ -1,3 +1,12 @@
+// Floating-point addition is not associative, so a ring all-reduce's result depends on the number of ranks. This
+// all-reduce always adds the micro-batches' gradients (the leaves) along the same binary tree: (a + b) + (c + d).
+//
+// The buffer is still cut into one segment for each rank, which travels around the ring in chunks. But a rank adds only
+// siblings of the tree, and forwards the other sums separately. If ranks 0 to 3 hold a to d, segment 0 travels so:
+//
+//   step 0: rank 1 sends b
+//   step 1: rank 2 sends b and c, which are not siblings
+//   step 2: rank 3 sends b and (c + d), from which rank 0 computes (a + b) + (c + d)
 import { bytesOf, floatsOf, type Codec } from '../codec.ts';
 import { expectFrame, type RingContext, Sender } from '../frames.ts';
 import { TensorList } from '../tensor-list.ts';
@@ -5,12 +14,8 @@ import { ringAllGather } from '../ring.ts';
 import { evenSegments, type Segment, wrap } from '../segments.ts';
 import { addUp, type Leaves, type SubtreeSum, subtreesOf } from './subtree.ts';
 
-/**
- * This rank's input to an all-reduce that adds along a fixed binary tree. The tree's leaves are the gradients of the
- * global batch's micro-batches, and each rank holds a consecutive range of them.
- */
 export interface TreeInput {
-  /** The leaves of every rank, in rank order. */
+  /** The consecutive leaves that each rank holds, in rank order. */
   readonly leaves: readonly Leaves[];
   /** The sum of each maximal subtree of this rank's leaves. All are overwritten, the last one with the result. */
   readonly localSums: readonly TensorList[];
@@ -23,18 +28,12 @@ interface Piece {
   readonly free: () => void;
 }
 
-/**
- * An all-reduce that adds along a fixed tree over V leaves (`addUp`), so its bits do not depend on the number of ranks
- * or on which rank holds which leaves. It works like `ringAllReduce`, but instead of one partial sum it passes on the
- * sums of all complete subtrees so far, of which there are at most 2·log₂ V.
- *
- * With eight ranks of one leaf each, a rank sends 1.6 times as much as in the ring.
- */
+/** Sums all leaves on every rank. With eight ranks of one leaf each, it sends 1.6 times as much as the plain ring. */
 export async function treeAllReduce(context: RingContext, input: TreeInput, codec: Codec): Promise<void> {
   const result = input.localSums.at(-1) ?? new TensorList([]);
   const segments = evenSegments(result.length, context.size);
   await treeReduceScatter(context, input, segments, codec);
-  await ringAllGather(context, result, segments, codec, context.size - 1);
+  await ringAllGather(context, result, segments, codec, /* firstStep */ context.size - 1);
 }
 
 /**
@@ -62,29 +61,35 @@ async function treeReduceScatter(
     sums.forEach(({ sum }) => outgoing.push({ step, chunk, payload: () => bytesOf(sum.values) }));
 
   context.setPhase('reduce-scatter');
+  // Segment r starts at rank r + 1, so that it ends at rank r.
   for (const chunk of chunksAt(rank - 1)) send(0, chunk, localSumsAt(chunk));
-  for (let step = 0; step < size - 1; step++) {
-    // The messages (frames) of this step carry the sums over the leaves of the `step + 1` preceding ranks.
-    const preceding = Array.from({ length: step + 1 }, (_, back) => leaves[wrap(rank - 1 - back, size)] as Leaves);
-    const incoming = subtreesOf(numLeaves, preceding);
-    for (const chunk of chunksAt(rank - step - 2)) {
+  const lastStep = size - 2;
+  for (let step = 0; step <= lastStep; step++) {
+    // The arriving segment has visited `step + 1` ranks. Each subtree of their leaves comes as one message (frame).
+    const startRank = rank - (step + 1);
+    const visitedLeaves = Array.from({ length: step + 1 }, (_, back) => leaves[wrap(rank - 1 - back, size)] as Leaves);
+    const incomingSubtrees = subtreesOf(numLeaves, visitedLeaves);
+    for (const chunk of chunksAt(startRank - 1)) {
       const received: SubtreeSum<Piece>[] = [];
-      for (const subtree of incoming) {
+      for (const subtree of incomingSubtrees) {
         const { payload, free } = await expectFrame(context, step, chunk, codec.bytesPerElement);
         received.push({ subtree, sum: { values: floatsOf(payload), isLocal: false, free } });
       }
-      const sums = addUp(numLeaves, [...received, ...localSumsAt(chunk)], (left, right) => {
-        // One half is always local, because a predecessor would already have added two received halves.
-        const [target, source] = left.isLocal ? [left, right] : [right, left];
-        codec.addInto(target.values, bytesOf(source.values));
-        source.free();
-        return target;
-      });
-      if (step < size - 2) send(step + 1, chunk, sums);
+      const terms = [...received, ...localSumsAt(chunk)];
+      const sums = addUp(numLeaves, terms, (left, right) => addSiblings(left, right, codec));
+      if (step < lastStep) send(step + 1, chunk, sums);
       else moveInto(result.at(chunk), sums[0]?.sum.values);
     }
   }
   await outgoing.drained();
+}
+
+/** Adds into the local sibling. There always is one, because an earlier rank would have added two received siblings. */
+function addSiblings(left: Piece, right: Piece, codec: Codec): Piece {
+  const [target, source] = left.isLocal ? [left, right] : [right, left];
+  codec.addInto(target.values, bytesOf(source.values));
+  source.free();
+  return target;
 }
 
 function moveInto(target: Float32Array, sum: Float32Array | undefined): void {

@@ -45,12 +45,12 @@ export interface DirectLinks extends Disposable {
   fail(error: Error): void;
 }
 
-/** Connects to `peers`, each of which does the same with this rank. `bound` holds this rank's receiving sockets. */
+/** Connects to `peers`, each of which does the same with this rank. `bound` has this rank's keys and PULL sockets. */
 export function directLinks(bound: BoundLanes, options: DirectLinksOptions): DirectLinks {
   const { rank, size, job, generation, peers, endpoints, sends, hello, groupGuard, liveness, onDisconnect, onFailed } =
     options;
   const linkOf = new Map<string, { readonly push: PushLane; readonly inbox: Inbox }>();
-  const waitingFor = new Set<string>();
+  const awaitingHello = new Set<string>();
   const find = (lane: Lane, peer: number) => {
     const link = linkOf.get(`${lane} ${peer}`);
     if (link === undefined)
@@ -58,7 +58,7 @@ export function directLinks(bound: BoundLanes, options: DirectLinksOptions): Dir
     return link;
   };
 
-  /** Registers the link in `linkOf` and `waitingFor`, connects, and sends this rank's HELLO. */
+  /** Registers the link in `linkOf` and `awaitingHello`, connects, and sends this rank's HELLO. */
   async function connect(lane: Lane, peer: number): Promise<void> {
     const endpointIndex = endpointIndexOf(lane);
     const keys = bound.guard.pushOptions(endpoints[peer]?.[KEY_INDEX] ?? '');
@@ -72,7 +72,7 @@ export function directLinks(bound: BoundLanes, options: DirectLinksOptions): Dir
       probe: bound.guard.mode === 'authenticated' ? hello : undefined,
     });
     linkOf.set(`${lane} ${peer}`, { push, inbox: new Inbox() });
-    waitingFor.add(`${lane} ${peer}`);
+    awaitingHello.add(`${lane} ${peer}`);
     push.onDisconnect(() => onDisconnect(peer));
     try {
       push.connect(endpoints[peer]?.[endpointIndex] ?? '');
@@ -85,6 +85,7 @@ export function directLinks(bound: BoundLanes, options: DirectLinksOptions): Dir
   /** Routes a lane's frames to the peers' inboxes from here on, and resolves when every peer's HELLO has arrived. */
   function startReading(lane: Lane): Promise<void> {
     const endpointIndex = endpointIndexOf(lane);
+    // An inspector verifies the authentication tags of unencrypted frames.
     const inspector = (peer: number) => groupGuard.inspector(peer, endpointIndex);
     const decryptor = (peer: number) => groupGuard.decryptor(peer, endpointIndex);
     const expected = { ranks: peers, job, generation, size, guard: bound.guard, inspector, decryptor };
@@ -92,8 +93,8 @@ export function directLinks(bound: BoundLanes, options: DirectLinksOptions): Dir
       void readLane(bound.direct[lane].pull, expected, {
         decrypted: (peer) => liveness?.received(peer, endpointIndex),
         greeted(peer) {
-          waitingFor.delete(`${lane} ${peer}`);
-          if (peers.every((other) => !waitingFor.has(`${lane} ${other}`))) resolve();
+          awaitingHello.delete(`${lane} ${peer}`);
+          if (peers.every((other) => !awaitingHello.has(`${lane} ${other}`))) resolve();
         },
         frame: (frame) => find(lane, frame.header.rank).inbox.put(frame),
         // The ABORT message of a failed group travels only around the ring.
@@ -117,7 +118,7 @@ export function directLinks(bound: BoundLanes, options: DirectLinksOptions): Dir
   connected.catch(() => undefined);
   return {
     connected,
-    missing: () => peers.filter((peer) => LANES.some((lane) => waitingFor.has(`${lane} ${peer}`))),
+    missing: () => peers.filter((peer) => LANES.some((lane) => awaitingHello.has(`${lane} ${peer}`))),
     edge: (lane, peer) => {
       const { push, inbox } = find(lane, peer);
       return { send: (header, payload) => sends.send(push, header, payload), receive: () => inbox.take() };
@@ -127,7 +128,7 @@ export function directLinks(bound: BoundLanes, options: DirectLinksOptions): Dir
   };
 }
 
-/** Returns the index of a lane's direct socket in a rank's endpoints. */
+/** A rank's endpoints list the ring's socket for each lane first, and then the direct socket for each lane. */
 function endpointIndexOf(lane: Lane): number {
   return LANES.length + LANES.indexOf(lane);
 }
