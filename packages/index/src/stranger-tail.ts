@@ -1,90 +1,106 @@
-// Models how often a stranger reaches a high score: that chance falls as a power of the cosine distance.
+// Estimates how often a stranger, a query whose label is not enrolled, gets a high score (cosine similarity).
 //
-// A stranger's label is not enrolled. Items that query the other labels (probes) stand in for strangers.
-// A count of the scores above a threshold rests on the closest pair or two, which may be a mistake. A fit rests on many
-// pairs, so no single one can move it far.
+// An index has no strangers, so its own items act as queries (probes), and are scored against the labels other than
+// their own (rivals). High scores are too rare to count, and the highest may be a labelling mistake. So a power law is
+// fitted to many of the highest, the tail. With distance = 1 − score, it says:
+//
+//   labels within a distance of a stranger = numWithin · (distance / edge) ^ (1 / exponent)
+//
+// With edge 0.4, numWithin 2 and exponent 0.1, a score of 0.8 gives 2 · (0.2 / 0.4) ^ 10, or one stranger in 512.
 import type { ProbeResult } from './probes.ts';
 
 export interface Tail {
   /** The tail begins at this cosine distance, within which a stranger has `numWithin` labels on average. */
   readonly edge: number;
   readonly numWithin: number;
-  /** Hill's estimator: the mean logarithm of how much closer than the edge those labels are. */
+  /** The tail's mean of log(edge / distance), which is Hill's estimator. A larger one means more high scores. */
   readonly exponent: number;
-  /** The number of independent scores that the fit is worth. */
+  /** The effective sample size of the fit. */
   readonly numSamples: number;
 }
 
 export interface Tails {
-  /** This fit takes each probe's scores under several other labels, so it is steady even in a small index. */
+  /** This fit uses all rivals of each probe, so it is stable even in a small index. */
   readonly wide: Tail;
-  /** This one takes only the highest of the probes' best scores. It suits things that come in families, such as one brand's cartons. */
+  /** This fit uses only each probe's best rival. It suits families of similar things, such as one brand's cartons. */
   readonly narrow: Tail;
 }
 
-/** The tails hold this many scores for each label, up to a number beyond which more would only lead away from the highest. */
-const [WIDE_SCORES, NARROW_SCORES, MAX_SCORES] = [2.5, 0.4, 200];
-/** A narrow tail of fewer samples than this says nothing. */
+/** A tail takes the highest scores until their weights sum to this much per label, or to `MAX_TAIL_WEIGHT`. */
+const TAIL_WEIGHT_PER_LABEL = { wide: 2.5, narrow: 0.4 };
+const MAX_TAIL_WEIGHT = 200;
+/** A narrow tail of fewer samples than this is ignored. */
 const MIN_NARROW_SAMPLES = 4;
 /** A threshold lies this far above the scores that it rejects, which covers the rounding of float32 sums. */
 export const MARGIN = 1e-5;
 
-/** Returns the cosine distance of a score. It is never 0, so that it can divide. */
-export function distanceOf(score = 0): number {
-  return Math.max(MARGIN, 1 - score);
-}
-
 export function fitTails(probes: readonly ProbeResult[]): Tails {
-  return { wide: fitWideTail(probes), narrow: fitTail(probes, 1, NARROW_SCORES) };
+  return { wide: fitWideTail(probes), narrow: fitTail(probes, 1, TAIL_WEIGHT_PER_LABEL.narrow) };
 }
 
 export function fitWideTail(probes: readonly ProbeResult[]): Tail {
-  return fitTail(probes, Infinity, WIDE_SCORES);
+  return fitTail(probes, Infinity, TAIL_WEIGHT_PER_LABEL.wide);
 }
 
-/** The probes of a label together weigh 1. */
-function fitTail(probes: readonly ProbeResult[], numRivals: number, scoresPerLabel: number): Tail {
-  const sizes = new Map<string, number>();
-  for (const { item } of probes) sizes.set(item.label, (sizes.get(item.label) ?? 0) + 1);
-  const scores = probes
-    .flatMap(({ item, rivals }) =>
-      rivals
-        .slice(0, numRivals)
-        .map(({ similarity }) => ({ similarity, weight: 1 / (sizes.get(item.label) as number) })),
-    )
-    .sort((a, b) => b.similarity - a.similarity);
-  const wanted = Math.min(MAX_SCORES, scoresPerLabel * sizes.size);
-  let [size, total, sumOfLogs] = [0, 0, 0];
-  // The score after the tail is its edge, so the lowest score is never part of it.
+/** Fits the power law to the scores of each probe's best `numRivals` rivals. */
+function fitTail(probes: readonly ProbeResult[], numRivals: number, weightPerLabel: number): Tail {
+  const probesPerLabel = new Map<string, number>();
+  for (const { item } of probes) probesPerLabel.set(item.label, (probesPerLabel.get(item.label) ?? 0) + 1);
+  const numLabels = probesPerLabel.size;
+  // The weights make every label count equally, however many probes it has.
+  const scores = probes.flatMap(({ item, rivals }) => {
+    const weight = 1 / (probesPerLabel.get(item.label) as number);
+    return rivals.slice(0, numRivals).map(({ similarity }) => ({ similarity, weight }));
+  });
+  scores.sort((a, b) => b.similarity - a.similarity);
+
+  const wantedWeight = Math.min(MAX_TAIL_WEIGHT, weightPerLabel * numLabels);
+  let [tailLength, tailWeight, sumOfLogs] = [0, 0, 0];
+  // The first score after the tail is its edge, so one score must be left over.
   for (const { similarity, weight } of scores.slice(0, -1)) {
-    if (total >= wanted) break;
-    size++;
-    total += weight;
+    if (tailWeight >= wantedWeight) break;
+    tailLength++;
+    tailWeight += weight;
     sumOfLogs += weight * Math.log(distanceOf(similarity));
   }
-  const edge = distanceOf(scores[size]?.similarity);
-  if (size === 0) return { edge, numWithin: 1, exponent: MARGIN, numSamples: 1 };
+  const edge = distanceOf(scores[tailLength]?.similarity);
+  if (tailLength === 0) return { edge, numWithin: 1, exponent: MARGIN, numSamples: 1 };
   return {
     edge,
-    // The score at the edge counts too.
-    numWithin: (total + 1) / sizes.size,
-    exponent: Math.max(MARGIN, Math.log(edge) - sumOfLogs / total),
-    // Two probes are often each other's best rival.
-    numSamples: numRivals === 1 ? Math.min(total, size / 2) : total,
+    // The 1 counts the score at the edge.
+    numWithin: (tailWeight + 1) / numLabels,
+    exponent: Math.max(MARGIN, Math.log(edge) - sumOfLogs / tailWeight),
+    // Two probes are often each other's best rival, so only half of the best scores are independent.
+    numSamples: numRivals === 1 ? Math.min(tailWeight, tailLength / 2) : tailWeight,
   };
 }
 
-/** Returns the expected number of pairs that reach a score by chance, among some labels. */
+/** Returns how many pairs of labels are expected to reach a score by chance. The default is the lowest cosine. */
 export function pairsByChance({ edge, numWithin, exponent }: Tail, numLabels: number, score = -1): number {
+  // Applying the power law to every label counts each pair twice.
   return (numLabels / 2) * numWithin * (distanceOf(score) / edge) ** (1 / exponent);
 }
 
-/** Returns the score that a given fraction of the strangers reaches. Both fits err on the high side, so the lower one counts. */
+/** Returns the score that the fraction `rate` of strangers reaches. Both fits overestimate it, so the lower is used. */
 export function scoreAt({ wide, narrow }: Tails, rate: number): number {
-  return Math.min(scoreBy(wide, rate), narrow.numSamples < MIN_NARROW_SAMPLES ? 1 : scoreBy(narrow, rate));
+  const narrowScore = narrow.numSamples < MIN_NARROW_SAMPLES ? 1 : solveForScore(narrow, rate);
+  return Math.min(solveForScore(wide, rate), narrowScore);
 }
 
-/** The exponent of few samples is uncertain. Averaging over it turns the logarithm of the odds into a small power of them. */
-function scoreBy({ edge, numWithin, exponent, numSamples }: Tail, rate: number): number {
-  return 1 - edge * Math.exp(-exponent * numSamples * ((numWithin / rate) ** (1 / numSamples) - 1));
+/**
+ * Inverts the power law. An exact exponent would give distance = edge · exp(−exponent · log(rarity)).
+ *
+ * The exponent is estimated from n samples, and averaging over its uncertainty replaces log(rarity) with
+ * n · (rarity ^ (1 / n) − 1). For a rarity of 100, whose log is 4.6, that is 4.7 with 200 samples and 5.8 with 10.
+ * Fewer samples therefore give a higher, safer score.
+ */
+function solveForScore({ edge, numWithin, exponent, numSamples }: Tail, rate: number): number {
+  const rarity = numWithin / rate;
+  const distance = edge * Math.exp(-exponent * numSamples * (rarity ** (1 / numSamples) - 1));
+  return 1 - distance;
+}
+
+/** Returns the cosine distance of a score. It is never 0, so it is safe to divide by. */
+export function distanceOf(score = 0): number {
+  return Math.max(MARGIN, 1 - score);
 }

@@ -10,7 +10,7 @@ export interface CopyCounts {
   readonly withinClass: number;
   readonly acrossClasses: number;
   readonly ofTrainingImages: number;
-  /** This is the sum of the three, unless nothing could be scored without the copies of training images. */
+  /** The number that are not scored. It is the sum of the three, unless `hasTrainedImages` is true. */
   readonly leftOut: number;
 }
 
@@ -45,7 +45,8 @@ export async function distinctImages(dataset: ImageDataset, options: DistinctOpt
   const items = options.items ?? Int32Array.from(dataset.items.keys());
   const isWholeDataset = items.length === dataset.items.length && items.every((item, at) => item === at);
   const images = isWholeDataset ? dataset : gatherImages(items.length, (at) => [dataset, items[at] as number]);
-  // An image's original is the index of its group's first image, which is negative if that is a training image.
+  // `originals[at]` is the first image of the group of `images`' image `at`, and is negative for a training image.
+  // In [0, 0, 2, -1], image 1 copies image 0, image 2 is unique, and image 3 copies a training image.
   const originals = await findCopies(images, { ...options, earlier: options.trained });
   const itemAt = (at: number): Item => images.items.at(at) as Item;
   const isTrainingImage = (original: number): boolean => original < 0;

@@ -1,3 +1,6 @@
+// Splits a data set into images to train on (`train`) and images to evaluate on (`unseen`). Some data sets come with
+// predefined splits, called parts, such as the folders train/ and test/. From the others, a rule holds out either whole
+// classes or some images of each class.
 import type { Item, Part } from '../contract.ts';
 import { TooFewClassesError } from '../errors.ts';
 import { type ClassSides, type HeldOutSide, isHeldOutByName } from './class-sides.ts';
@@ -6,6 +9,109 @@ import { parentOf } from './file-names.ts';
 import type { ImageDataset } from './image-dataset.ts';
 import { partOfName } from './split-names.ts';
 import { subset } from './subset.ts';
+
+export interface DatasetSplit {
+  readonly train: ImageDataset;
+  /** These images are only evaluated. {@link countTrainedClasses} tells whether their classes are held out too. */
+  readonly unseen: ImageDataset | null;
+  /** These classes of `unseen` were trained by the model that training starts from. */
+  readonly trainedBefore?: ReadonlySet<string>;
+  /** Whether that model may have been trained on further classes, of which it has no record. */
+  readonly hasUnknownAncestor?: boolean;
+}
+
+/** These recipe keys hold out one in every `unseenEvery` classes, folders or images. With 0, nothing is held out. */
+export interface HoldOutRule {
+  readonly unseenEvery: number;
+  /** `class` picks classes by their sorted position, and `name` by a hash of their name. */
+  readonly unseenBy: 'class' | 'name' | 'folder' | 'image';
+  /** With `name`, this pins some classes to train, validation or test. */
+  readonly classSides?: ClassSides | undefined;
+}
+
+/** Training evaluates on `validation`, so that `test` has no part in choosing a checkpoint. */
+export type EvaluationSplit = 'validation' | 'test';
+
+/** Splits a data set by its parts, or else holds out a test set. @throws TooFewClassesError if a split is empty */
+export function splitDataset(
+  dataset: ImageDataset,
+  rule: HoldOutRule,
+  preferred: EvaluationSplit = 'validation',
+): DatasetSplit {
+  return splitByParts(dataset, preferred) ?? holdOut(dataset, rule, 'test');
+}
+
+/**
+ * Splits a data set by its parts: `train`, and its {@link evaluatedParts}.
+ *
+ * @returns null if the data set has no predefined splits
+ * @throws TooFewClassesError when a split would be empty
+ */
+export function splitByParts(dataset: ImageDataset, preferred: EvaluationSplit = 'validation'): DatasetSplit | null {
+  const evaluated = evaluatedParts(dataset, preferred);
+  if (evaluated.length === 0) return null;
+  const imagesOfParts = (name: string, parts: readonly (Part | undefined)[]): ImageDataset => {
+    const note = (count: number): string =>
+      `split: ${dataset.name} has its own split: ${count} classes of ${parts.join(', ')}`;
+    return imagesWhere(dataset, name, ({ part }) => parts.includes(part), note);
+  };
+  const split = { train: imagesOfParts('train', ['train']), unseen: imagesOfParts('unseen', evaluated) };
+  const numTrained = countTrainedClasses(split);
+  const notes = [
+    ...split.train.notes,
+    ...(evaluated.length === 1 ? [`evaluated split: ${evaluated.join()}, ${split.unseen.classes.length} classes`] : []),
+    ...(numTrained > 0 ? [`${numTrained} evaluated classes are also in train, so they are not held out`] : []),
+  ];
+  return { ...split, train: { ...split.train, notes } };
+}
+
+/**
+ * Returns the predefined splits (parts) that are evaluated: queries and gallery if the data set has them, or else the
+ * preferred split, or else the other one. The list is empty for a data set without predefined splits.
+ */
+export function evaluatedParts(dataset: ImageDataset, preferred: EvaluationSplit): readonly Part[] {
+  if (!hasParts(dataset)) return [];
+  const present = new Set<Part | undefined>();
+  dataset.items.forEach(({ part }) => present.add(part));
+  if (present.has('query') || present.has('gallery')) return ['test', 'query', 'gallery'];
+  const other = preferred === 'test' ? 'validation' : 'test';
+  return [present.has(other) && !present.has(preferred) ? other : preferred];
+}
+
+/**
+ * Holds out images by a rule, and ignores the data set's parts.
+ * @param side - What they are held out for. Names are hashed differently for validation and test.
+ * @throws TooFewClassesError
+ */
+export function holdOut(dataset: ImageDataset, rule: HoldOutRule, side: HeldOutSide): DatasetSplit {
+  const { unseenEvery: every, unseenBy: by, classSides: sides } = rule;
+  if (every === 0) return splitClasses(dataset, { kind: 'none' });
+  if (by === 'name') return splitClasses(dataset, { kind: 'by-name', every, side, sides });
+  return by === 'image' ? splitImages(dataset, every) : splitClasses(dataset, { kind: 'every-nth', every, by });
+}
+
+/** Holds out the last n-th of each class. Neighbouring files are often near-duplicates, so they stay together. */
+function splitImages(dataset: ImageDataset, every: number): DatasetSplit {
+  const sizes = new Int32Array(dataset.classes.length);
+  // One pass counts the classes' sizes, and numbers each image within its class from 1.
+  const positions = dataset.items.map(({ classIndex }) => {
+    const position = (sizes[classIndex] as number) + 1;
+    sizes[classIndex] = position;
+    return position;
+  });
+  const isHeldOut = ({ classIndex }: Item, index: number): boolean => {
+    const size = sizes[classIndex] as number;
+    return (positions[index] as number) > size - Math.floor(size / every);
+  };
+  const all = [...sizes.keys()];
+  const evaluated = all.filter((classIndex) => (sizes[classIndex] as number) >= every);
+  const note = `split: one image in ${every} of each class is held out`;
+  const isTrained = (item: Item, index: number): boolean => !isHeldOut(item, index);
+  return {
+    train: subset(dataset, all, `${dataset.name} (train)`, note, isTrained),
+    unseen: subset(dataset, evaluated, `${dataset.name} (held out)`, note, isHeldOut),
+  };
+}
 
 /**
  * This selects the classes that are held out from training, so that metrics are measured on unseen classes:
@@ -28,25 +134,15 @@ export type SplitRule =
   | { readonly kind: 'unseen-folders'; readonly folders: readonly string[] }
   | { readonly kind: 'none' };
 
-export interface DatasetSplit {
-  readonly train: ImageDataset;
-  /** These images are only evaluated. {@link countTrainedClasses} tells whether their classes are held out too. */
-  readonly unseen: ImageDataset | null;
-  /** These classes of `unseen` were trained by the model that training starts from. */
-  readonly trainedBefore?: ReadonlySet<string>;
-  /** Whether that model may have been trained on further classes, of which it has no record. */
-  readonly hasUnknownAncestor?: boolean;
-}
-
 /**
- * Splits a data set into disjoint training and held-out classes. Both sides have dense labels.
+ * Splits a data set into disjoint training and held-out classes. Each split numbers its classes from 0.
  *
- * @throws TooFewClassesError when one side would be empty
+ * @throws TooFewClassesError when a split would be empty
  */
 export function splitClasses(dataset: ImageDataset, rule: SplitRule): DatasetSplit {
   if (rule.kind === 'none') return { train: dataset, unseen: null };
-  if (rule.kind === 'unseen-folders' && dataset.items.at(0)?.part !== undefined) {
-    // Folders of predefined splits (`part`) are not in the class names, so the images' own paths (`id`) decide.
+  if (rule.kind === 'unseen-folders' && hasParts(dataset)) {
+    // The image `test/cat/1.jpg` has the class `cat` here, so only its path (`id`) shows the folder.
     const note = (): string => `split: ${describe(rule)}`;
     return {
       train: imagesWhere(dataset, 'train', ({ id }) => !isBelowAny(id, rule.folders), note),
@@ -66,88 +162,6 @@ export function splitClasses(dataset: ImageDataset, rule: SplitRule): DatasetSpl
     train: subset(dataset, train, `${dataset.name} (train)`, note),
     unseen: subset(dataset, unseen, `${dataset.name} (unseen)`, note),
   };
-}
-
-/** Training evaluates on `validation`, so that `test` has no part in choosing a checkpoint. */
-export type EvaluationSplit = 'validation' | 'test';
-
-/**
- * Returns the predefined splits (parts) that are evaluated: queries and gallery if the data set has them, or else the
- * preferred split, or else the other one. The list is empty for a data set without predefined splits.
- */
-export function evaluatedParts({ items }: ImageDataset, preferred: EvaluationSplit): readonly Part[] {
-  if (items.at(0)?.part === undefined) return [];
-  const present = new Set<Part | undefined>();
-  items.forEach(({ part }) => present.add(part));
-  if (present.has('query') || present.has('gallery')) return ['test', 'query', 'gallery'];
-  const other = preferred === 'test' ? 'validation' : 'test';
-  return [present.has(other) && !present.has(preferred) ? other : preferred];
-}
-
-/**
- * Splits a data set by its predefined splits, which the code calls parts: `train`, and its {@link evaluatedParts}.
- *
- * @returns null if the data set has no predefined splits
- * @throws TooFewClassesError when one side would be empty
- */
-export function splitByParts(dataset: ImageDataset, preferred: EvaluationSplit = 'validation'): DatasetSplit | null {
-  const evaluated = evaluatedParts(dataset, preferred);
-  if (evaluated.length === 0) return null;
-  const side = (name: string, parts: readonly (Part | undefined)[]): ImageDataset => {
-    const note = (count: number): string =>
-      `split: ${dataset.name} has its own split: ${count} classes of ${parts.join(', ')}`;
-    return imagesWhere(dataset, name, ({ part }) => parts.includes(part), note);
-  };
-  const split = { train: side('train', ['train']), unseen: side('unseen', evaluated) };
-  const numTrained = countTrainedClasses(split);
-  const notes = [
-    ...split.train.notes,
-    ...(evaluated.length === 1 ? [`evaluated split: ${evaluated.join()}, ${split.unseen.classes.length} classes`] : []),
-    ...(numTrained > 0 ? [`${numTrained} evaluated classes are also in train, so they are not held out`] : []),
-  ];
-  return { ...split, train: { ...split.train, notes } };
-}
-
-/**
- * Counts the evaluated classes that are also trained. A metric is on held-out classes only if this is 0. Where split
- * folders were read as classes, `train/cat` and `val/cat` count as the same class.
- */
-export function countTrainedClasses({ train, unseen, trainedBefore = new Set() }: DatasetSplit): number {
-  return unseen === null ? 0 : new Set([...trainedBefore, ...sharedClasses(train, unseen)]).size;
-}
-
-/** Returns the classes of `unseen` that `train` has too. */
-export function sharedClasses(train: ImageDataset, unseen: ImageDataset): string[] {
-  const withoutSplit = (name: string): string => {
-    const parts = name.normalize('NFC').split('/');
-    return parts.length === 1 ? (parts[0] as string) : parts.filter((part) => partOfName(part) === undefined).join('/');
-  };
-  const hasPredefinedSplits = unseen.items.at(0)?.part !== undefined;
-  const keyOf = hasPredefinedSplits ? looseClassKey : withoutSplit;
-  const trained = new Set(train.classes.map(keyOf));
-  if (!hasPredefinedSplits) return unseen.classes.filter((name) => trained.has(keyOf(name)));
-  // One split may divide a class into subfolders: `cat/day1` in train and `cat` in val.
-  const pathPrefixes = (key: string): string[] => key.split('/').map((_, at, all) => all.slice(0, at + 1).join('/'));
-  const trainedParents = new Set([...trained].flatMap(pathPrefixes));
-  return unseen.classes.filter(
-    (name) => trainedParents.has(keyOf(name)) || pathPrefixes(keyOf(name)).some((parent) => trained.has(parent)),
-  );
-}
-
-function imagesWhere(
-  dataset: ImageDataset,
-  name: string,
-  isKept: (item: Item) => boolean,
-  noteFor: (numClasses: number) => string,
-): ImageDataset {
-  const hasImages = new Uint8Array(dataset.classes.length);
-  dataset.items.forEach((item) => {
-    if (isKept(item)) hasImages[item.classIndex] = 1;
-  });
-  const classIndices = [...hasImages.keys()].filter((classIndex) => hasImages[classIndex] === 1);
-  const remedy = 'add images to that split, or use other data';
-  if (classIndices.length === 0) throw new TooFewClassesError(`${name} images of ${dataset.name}`, 1, 0, remedy);
-  return subset(dataset, classIndices, `${dataset.name} (${name})`, noteFor(classIndices.length), isKept);
 }
 
 type RuleOtherThanNone = Exclude<SplitRule, { kind: 'none' }>;
@@ -175,54 +189,56 @@ function describe(rule: RuleOtherThanNone): string {
   return `one ${rule.by === 'class' ? 'class' : 'folder of classes'} in ${rule.every} of the sorted names is held out`;
 }
 
-/** These settings hold out one in every `unseenEvery` classes, folders of classes or images, as `unseenBy` says. */
-export interface HoldOutRule {
-  readonly unseenEvery: number;
-  readonly unseenBy: 'class' | 'name' | 'folder' | 'image';
-  readonly classSides?: ClassSides | undefined;
+function imagesWhere(
+  dataset: ImageDataset,
+  name: string,
+  isKept: (item: Item) => boolean,
+  noteFor: (numClasses: number) => string,
+): ImageDataset {
+  const hasImages = new Uint8Array(dataset.classes.length);
+  dataset.items.forEach((item) => {
+    if (isKept(item)) hasImages[item.classIndex] = 1;
+  });
+  const classIndices = [...hasImages.keys()].filter((classIndex) => hasImages[classIndex] === 1);
+  const remedy = 'add images to that split, or use other data';
+  if (classIndices.length === 0) throw new TooFewClassesError(`${name} images of ${dataset.name}`, 1, 0, remedy);
+  return subset(dataset, classIndices, `${dataset.name} (${name})`, noteFor(classIndices.length), isKept);
 }
 
 /**
- * Splits a data set as training does: by its own splits if it has any, or else by holding out every n-th class, folder of classes, or
- * image of each class. An `unseenEvery` of 0 holds out nothing.
- *
- * @throws TooFewClassesError when one side would be empty
+ * Counts the evaluated classes that are also trained. A metric is on held-out classes only if this is 0. Where split
+ * folders were read as classes, `train/cat` and `val/cat` count as the same class.
  */
-export function splitDataset(
-  dataset: ImageDataset,
-  rule: HoldOutRule,
-  preferred: EvaluationSplit = 'validation',
-): DatasetSplit {
-  return splitByParts(dataset, preferred) ?? holdOut(dataset, rule, 'test');
+export function countTrainedClasses({ train, unseen, trainedBefore = new Set() }: DatasetSplit): number {
+  return unseen === null ? 0 : new Set([...trainedBefore, ...sharedClasses(train, unseen)]).size;
 }
 
-/** Holds out images by a rule, whether or not the data set has splits of its own. @throws TooFewClassesError */
-export function holdOut(dataset: ImageDataset, rule: HoldOutRule, side: HeldOutSide): DatasetSplit {
-  const { unseenEvery: every, unseenBy: by, classSides: sides } = rule;
-  if (every === 0) return splitClasses(dataset, { kind: 'none' });
-  if (by === 'name') return splitClasses(dataset, { kind: 'by-name', every, side, sides });
-  return by === 'image' ? splitImages(dataset, every) : splitClasses(dataset, { kind: 'every-nth', every, by });
-}
-
-/** Holds out the last n-th of each class. Neighbouring files are often near-duplicates, so they stay on the same side. */
-function splitImages(dataset: ImageDataset, every: number): DatasetSplit {
-  const sizes = new Int32Array(dataset.classes.length);
-  // One pass counts the classes' sizes, and numbers each image within its class from 1.
-  const positions = dataset.items.map(({ classIndex }) => {
-    const position = (sizes[classIndex] as number) + 1;
-    sizes[classIndex] = position;
-    return position;
+/** Returns the classes of `unseen` that `train` has too. */
+export function sharedClasses(train: ImageDataset, unseen: ImageDataset): string[] {
+  if (!hasParts(unseen)) {
+    const trained = new Set(train.classes.map(withoutSplitFolders));
+    return unseen.classes.filter((name) => trained.has(withoutSplitFolders(name)));
+  }
+  // Parts may spell a class differently, or divide it into subfolders: `Cat/day1` in train matches `cat` in val.
+  const trained = new Set(train.classes.map(looseClassKey));
+  const trainedAndParents = new Set([...trained].flatMap(pathPrefixes));
+  return unseen.classes.filter((name) => {
+    const key = looseClassKey(name);
+    return trainedAndParents.has(key) || pathPrefixes(key).some((parent) => trained.has(parent));
   });
-  const isHeldOut = ({ classIndex }: Item, index: number): boolean => {
-    const size = sizes[classIndex] as number;
-    return (positions[index] as number) > size - Math.floor(size / every);
-  };
-  const all = [...sizes.keys()];
-  const evaluated = all.filter((classIndex) => (sizes[classIndex] as number) >= every);
-  const note = `split: one image in ${every} of each class is held out`;
-  const isTrained = (item: Item, index: number): boolean => !isHeldOut(item, index);
-  return {
-    train: subset(dataset, all, `${dataset.name} (train)`, note, isTrained),
-    unseen: subset(dataset, evaluated, `${dataset.name} (held out)`, note, isHeldOut),
-  };
+}
+
+/** Turns `train/cat` into `cat`. A class that is only called `train` keeps its name. */
+function withoutSplitFolders(className: string): string {
+  const folders = className.normalize('NFC').split('/');
+  return folders.filter((folder) => folders.length === 1 || partOfName(folder) === undefined).join('/');
+}
+
+/** Turns `cat/day1` into `cat` and `cat/day1`. */
+function pathPrefixes(path: string): string[] {
+  return path.split('/').map((_, depth, folders) => folders.slice(0, depth + 1).join('/'));
+}
+
+function hasParts({ items }: ImageDataset): boolean {
+  return items.at(0)?.part !== undefined;
 }

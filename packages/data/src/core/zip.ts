@@ -54,27 +54,30 @@ export async function openZip(path: string, options: IndexOptions = {}): Promise
   return buildIndex({ ...listing, locate: ({ location }) => location }, options);
 }
 
-/**
- * Decodes an entry's name. The format says that a name without the UTF-8 flag is code page 437, but macOS and Linux
- * write their own bytes without the flag. Only `version` 1 of the file-reading rules, for older runs, ignores that.
- */
+/** Returns an entry's path with forward slashes. Older runs use `version` 1, which leaves the decoding to yauzl. */
 function nameOf(entry: Entry, version: ReaderVersion): { readonly name: string; readonly isFolder: boolean } {
-  const { generalPurposeBitFlag: flags, fileNameRaw: bytes, extraFields, versionMadeBy } = entry;
+  const { generalPurposeBitFlag: flags, fileNameRaw: bytes, extraFields } = entry;
   if (version === 1) {
     const name = getFileNameLowLevel(flags, bytes, extraFields, false);
     return { name: name.replace(/\/+$/, ''), isFolder: name.endsWith('/') };
   }
-  const isRawName = isUtf8(bytes) || (flags & UTF8_FLAG) !== 0 || versionMadeBy >> 8 === MADE_ON_UNIX;
-  const decoded =
-    isRawName && !extraFields.some(({ id }) => id === UNICODE_PATH_FIELD)
-      ? printablePath(nameOfBytes(bytes.toString('latin1')))
-      : getFileNameLowLevel(flags, bytes, extraFields, true);
+  const decoded = decodeName(entry);
   // Some Windows tools separate with backslashes. In Shift JIS and GBK, that byte can be the second half of a character.
   // That is assumed if a non-UTF-8 name has slashes too. A full-width backslash then keeps it from splitting the name.
   const isBackslashInCharacter = !isUtf8(bytes) && decoded.includes('/');
   const name = isBackslashInCharacter ? decoded.replaceAll('\\', '＼') : decoded.replaceAll('\\', '/');
   // A leading slash is kept, so that the validation rejects an absolute path.
   return { name: (name.startsWith('/') ? '/' : '') + cleanArchivePath(name), isFolder: name.endsWith('/') };
+}
+
+/** By the specification, a name without the UTF-8 flag is code page 437. macOS and Linux write raw bytes instead. */
+function decodeName({ generalPurposeBitFlag: flags, fileNameRaw: bytes, extraFields, versionMadeBy }: Entry): string {
+  const isRawName = isUtf8(bytes) || (flags & UTF8_FLAG) !== 0 || versionMadeBy >> 8 === MADE_ON_UNIX;
+  const hasUnicodeField = extraFields.some(({ id }) => id === UNICODE_PATH_FIELD);
+  // Latin-1 only carries the bytes to `nameOfBytes`, which decodes UTF-8 and escapes anything else.
+  if (isRawName && !hasUnicodeField) return printablePath(nameOfBytes(bytes.toString('latin1')));
+  const keepsBackslashes = true;
+  return getFileNameLowLevel(flags, bytes, extraFields, keepsBackslashes);
 }
 
 async function openArchive(path: string): Promise<ZipFile> {

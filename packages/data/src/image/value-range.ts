@@ -1,3 +1,6 @@
+// Converts images of more than 8 bits (deep images) to 8 bits. That needs a range: the values that become black and
+// white. The type alone does not tell it. A 12-bit camera writes 0 to 4,095 into a 16-bit file, which is almost black
+// in the file's nominal range of 0 to 65,535. The lowest and highest values that an image really has are its extent.
 import { flatten, type Pixels } from '@circlet/pixels';
 
 type Range = readonly [black: number, white: number];
@@ -6,10 +9,7 @@ type Range = readonly [black: number, white: number];
 export type ValueRange = Range | 'auto';
 
 export interface RangeOptions {
-  /**
-   * Without a range, 16-bit images span 0 to 65,535, as models that store none expect, and other types are read as with
-   * `auto`.
-   */
+  /** Default: the nominal range if the image is unsigned 16-bit or suits that range, or else `auto`. */
   readonly valueRange?: ValueRange | undefined;
   /** Reads as with `auto` and without notes, for thumbnails and fingerprints, which no model sees. */
   readonly isPreview?: boolean;
@@ -39,6 +39,44 @@ const FLOAT_OVERSHOOT = 0.1;
 /** Values that span less than this fraction of a range would be left with fewer than 16 grey levels. */
 const MIN_CONTRAST = 1 / 16;
 
+/** Chooses an image's range. Returns null to leave the image to the ordinary decoder, which uses the nominal range. */
+export function rangeFor(image: DeepImage, options: RangeOptions): Range | null {
+  const { valueRange, onRangeNote }: RangeOptions = options.isPreview === true ? { valueRange: 'auto' } : options;
+  const { type, isFloat, nominalRange } = image;
+  const isUint16 = image.values instanceof Uint16Array;
+  const extent = extentOf(image);
+  const suits = (range: Range): boolean => holds(range, extent, isFloat) && hasContrast(range, extent);
+  const note = (text: string): void =>
+    onRangeNote?.(`${text} data.resize.valueRange sets the range, or --value-range in prepare (docs/data.md).`);
+
+  // 1. A range in the options always applies.
+  const explicitRange = typeof valueRange === 'object' ? valueRange : null;
+  if (explicitRange !== null) {
+    if (!suits(explicitRange)) note(lostDetailNote(type, explicitRange));
+    return explicitRange;
+  }
+
+  // 2. The default is the nominal range. A model without `valueRange` expects it for every unsigned 16-bit image.
+  if (valueRange === undefined && nominalRange !== null) {
+    if (suits(nominalRange)) return null;
+    if (isUint16) {
+      note(lostDetailNote(type, nominalRange));
+      return null;
+    }
+  }
+
+  // 3. Otherwise the image decides. The header of a PGM or PPM file can state a maximum, such as 4,095.
+  const hasRangeInHeader = isUint16 && nominalRange !== null && nominalRange[1] < 65_535;
+  const range = hasRangeInHeader ? nominalRange : usualRange(extent, isFloat);
+  const how = range === null ? 'from their lowest to their highest value' : `in the range ${range.join(' to ')}`;
+  note(`Images of ${type} are read ${how}, which is chosen for each image.`);
+  return range ?? extent;
+}
+
+function lostDetailNote(type: string, [min, max]: Range): string {
+  return `Some images of ${type} exceed the model's range, ${min} to ${max}, or use little of it, and lose detail.`;
+}
+
 /** Returns the lowest and the highest finite value, without alpha. */
 export function extentOf({ values, channels }: DeepImage): Range {
   let [min, max] = [Infinity, -Infinity];
@@ -66,40 +104,6 @@ function holds([black, white]: Range, [min, max]: Range, isFloat: boolean): bool
 
 export function hasContrast([black, white]: Range, [min, max]: Range): boolean {
   return min === max || max - min >= MIN_CONTRAST * (white - black);
-}
-
-/**
- * Chooses the range in which an image is read: the one in the options, or without `valueRange` the nominal one if that
- * applies, or else one that fits the image's own values. The user gets a note unless a fixed range suits the image.
- *
- * @returns null if the options state no range and the image is to be read as viewers read it.
- */
-export function rangeFor(image: DeepImage, options: RangeOptions): Range | null {
-  const { valueRange, onRangeNote }: RangeOptions = options.isPreview === true ? { valueRange: 'auto' } : options;
-  const { type, isFloat, nominalRange, values } = image;
-  const extent = extentOf(image);
-  const suits = (range: Range): boolean => holds(range, extent, isFloat) && hasContrast(range, extent);
-  const note = (text: string): void =>
-    onRangeNote?.(`${text} data.resize.valueRange sets the range, or --value-range in prepare (docs/data.md).`);
-  // Without the option, unsigned 16-bit images always use the nominal range, and other types only if it suits them.
-  const usesNominalRange =
-    valueRange === undefined && nominalRange !== null && (values instanceof Uint16Array || suits(nominalRange));
-  const explicitRange = typeof valueRange === 'object' ? valueRange : null;
-  const fixed = usesNominalRange ? nominalRange : explicitRange;
-  if (fixed !== null) {
-    if (!suits(fixed)) {
-      note(
-        `Some images of ${type} exceed the model's range, ${fixed.join(' to ')}, or use little of it, and lose detail.`,
-      );
-    }
-    return usesNominalRange ? null : fixed;
-  }
-  // A PGM or PPM file with a maximum such as 4,095 states its own range.
-  const isDeclared = values instanceof Uint16Array && nominalRange !== null && nominalRange[1] < 65_535;
-  const usual = isDeclared ? nominalRange : usualRange(extent, isFloat);
-  const how = usual === null ? 'from their lowest to their highest value' : `in the range ${usual.join(' to ')}`;
-  note(`Images of ${type} are read ${how}, which is chosen for each image.`);
-  return usual ?? extent;
 }
 
 function opaqueAlphaOf({ values, channels, isFloat }: DeepImage): number {

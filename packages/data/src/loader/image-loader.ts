@@ -12,6 +12,11 @@ import { keyedRandom, randomUse } from '../random.ts';
 import { type AugmentOptions, checkAugment } from '../transforms/augment.ts';
 import { prefetchQueue } from './prefetch-queue.ts';
 
+/** The first draws come from the corrupt image's class, so that a P×K batch keeps its positives. */
+const DRAWS_FROM_SAME_CLASS = 16;
+/** Even if half the data set is corrupt, this many draws all fail for only 1 in 2^48 replacements. */
+const MAX_REPLACEMENT_DRAWS = 64;
+
 export interface LoaderOptions {
   /** Every image leaves with exactly this height, width and number of channels. */
   readonly shape: ImageShape;
@@ -96,17 +101,17 @@ export function imageLoader(
       const jobs: PoolJob[] = [];
       for (const slot of slots) {
         while (corrupt.has(items[slot] as number)) {
-          items[slot] = drawReplacement(requested[slot] as number, position, slot, numDraws);
+          const attempt = numDraws[slot] as number;
+          numDraws[slot] = attempt + 1;
+          items[slot] = drawReplacement(requested[slot] as number, position, slot, attempt);
         }
         const key = position === null ? null : ([position.epoch, position.step, position.shard, slot] as const);
         const itemIndex = items[slot] as number;
         jobs.push({ slot, position: key, item: itemAt(itemIndex), location: dataset.locate(itemIndex) });
       }
+      const localJobs = jobs.some(isRemote) ? await Promise.all(jobs.map(withDownloadedRecord)) : jobs;
       // The pool writes each image into its slot of `images`.
-      const failed = await pool.decode(
-        jobs.some(isRemote) ? await Promise.all(jobs.map(withDownloadedRecord)) : jobs,
-        images,
-      );
+      const failed = await pool.decode(localJobs, images);
       for (const { slot, reason } of failed) markCorrupt(items[slot] as number, reason);
       slots = failed.map(({ slot }) => slot);
     }
@@ -114,18 +119,11 @@ export function imageLoader(
   }
 
   /**
-   * Draws a candidate to replace a corrupt image, and increments `numDraws[slot]`. The caller takes the first intact
-   * one, so the result depends on the seed, the position and the files, not on which corrupt images were found earlier.
+   * Draws a replacement for a corrupt image. It may be corrupt too, and then the caller retries. Excluding the known
+   * corrupt images here would make the result depend on which batches were loaded before.
    */
-  function drawReplacement(
-    itemIndex: number,
-    position: LoadRequest['augment'],
-    slot: number,
-    numDraws: Int32Array,
-  ): number {
-    const attempt = numDraws[slot] as number;
+  function drawReplacement(itemIndex: number, position: LoadRequest['augment'], slot: number, attempt: number): number {
     if (attempt >= MAX_REPLACEMENT_DRAWS) throw new TooManyBrokenImagesError(maxBroken, skipped);
-    numDraws[slot] = attempt + 1;
     byClass ??= indexByClass(dataset);
     const key = position === null ? [itemIndex] : [position.epoch, position.step, position.shard, slot];
     const sameClass = itemsOfClass(byClass, itemAt(itemIndex).classIndex);
@@ -191,8 +189,3 @@ function validateOptions(options: LoaderOptions): void {
   check.throwIfInvalid();
   checkAugment(augment ?? {}, shape);
 }
-
-/** The first draws come from the corrupt image's class, so that a P×K batch keeps its positives. */
-const DRAWS_FROM_SAME_CLASS = 16;
-/** Even if half the data set is corrupt, this many draws all fail for only 1 in 2^48 replacements. */
-const MAX_REPLACEMENT_DRAWS = 64;

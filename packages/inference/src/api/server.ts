@@ -67,9 +67,10 @@ const INDEX_FAILURES: Readonly<Record<string, Pick<ApiError, 'status' | 'message
 
 /** Serves the endpoints, `/`, `/health`, `/metrics` and `/openapi.json`. @throws PortInUseError, PageOptionsError */
 export async function startApiServer(endpoints: readonly Endpoint[], options: ApiServerOptions): Promise<ApiServer> {
-  const { access, maxQueue, maxBodyBytes, bodyTimeoutMs, metrics, origins, homePage } = options;
+  const { access, maxQueue, maxBodyBytes, bodyTimeoutMs, metrics } = options;
   const maxImages = Math.min(MAX_REQUEST_IMAGES, maxQueue);
   const maxBytes = Math.max(MAX_BUFFERED_BYTES, maxBodyBytes);
+  // For backpressure, each request reserves its images and body bytes until it is answered.
   const reservedByAll = { images: 0, bytes: 0 };
   const inFlight = new Set<Promise<unknown>>();
   let isStopping = false;
@@ -120,17 +121,6 @@ export async function startApiServer(endpoints: readonly Endpoint[], options: Ap
     }
   }
 
-  function describeError(error: unknown): Pick<ApiError, 'status' | 'code' | 'message'> {
-    if (error instanceof ApiError) return error;
-    const { code, message } = error as ApiError;
-    const status = STATUS_BY_CODE[code];
-    if (status !== undefined) return { status, code, message };
-    options.onFailure(error);
-    const indexFailure = INDEX_FAILURES[code];
-    if (indexFailure !== undefined) return { ...indexFailure, code };
-    return { status: 500, code: 'CIRCLET_API_FAILED', message: "The request failed. The server's log says why." };
-  }
-
   const handlerOf =
     (endpoint: Endpoint): PageHandler =>
     (request, response) => {
@@ -144,7 +134,7 @@ export async function startApiServer(endpoints: readonly Endpoint[], options: Ap
           stopTimer();
         })
         .catch((error: unknown) => {
-          if (!clientLeft.signal.aborted) sendError(response, describeError(error));
+          if (!clientLeft.signal.aborted) sendError(response, describeError(error, options));
         })
         .then(() => metrics.requests.inc({ route, status: response.headersSent ? response.statusCode : CLIENT_LEFT }));
       const done = Promise.all([answered, closed]).finally(() => inFlight.delete(done));
@@ -163,7 +153,7 @@ export async function startApiServer(endpoints: readonly Endpoint[], options: Ap
   const about: PageHandler = (_request, response) =>
     void options.describe().then(
       (description) => sendAnswer(response, 200, { ...description, limits }),
-      (error: unknown) => sendError(response, describeError(error)),
+      (error: unknown) => sendError(response, describeError(error, options)),
     );
   const openApi = openApiDocument(endpoints, { maxImages, hasToken: access.token !== null });
   const resources: Record<string, ResourceRoute> = {};
@@ -171,36 +161,13 @@ export async function startApiServer(endpoints: readonly Endpoint[], options: Ap
     const { path, method, isWrite } = endpoint;
     resources[path] = { ...resources[path], [method]: handlerOf(endpoint), ...(isWrite && { isWritable: true }) };
   }
-  const page = await servePage(
-    {
-      '/': about,
-      // An `open` route needs no token.
-      '/health': { open: health },
-      '/metrics': registryPage(metrics.registry),
-      '/openapi.json': { open: (_request, response) => sendAnswer(response, 200, openApi) },
-      ...resources,
-    },
-    {
-      ...access,
-      readToken: options.readToken,
-      origins,
-      homePage,
-      limits: {
-        requestMs: bodyTimeoutMs + RESPONSE_MS,
-        connections: MAX_CONNECTIONS,
-        requestsPerSecond: MAX_REQUESTS_PER_SECOND,
-        burst: MAX_REQUESTS_PER_SECOND,
-      },
-      onRefused: () => undefined,
-      sendRefusal(response, { status, text }, headers) {
-        metrics.requests.inc({ route: 'other', status });
-        sendError(response, new ApiError(status, text), headers);
-      },
-    },
-  ).catch((cause: unknown) => {
-    throw cause instanceof SecurityError
-      ? cause
-      : new PortInUseError('The API', `${access.host}:${access.port}`, { cause });
+  const page = await listen(options, {
+    '/': about,
+    // An `open` route needs no token.
+    '/health': { open: health },
+    '/metrics': registryPage(metrics.registry),
+    '/openapi.json': { open: (_request, response) => sendAnswer(response, 200, openApi) },
+    ...resources,
   });
   return {
     origin: page.origin,
@@ -210,4 +177,40 @@ export async function startApiServer(endpoints: readonly Endpoint[], options: Ap
       await page[Symbol.asyncDispose]();
     },
   };
+}
+
+function listen(options: ApiServerOptions, routes: Parameters<typeof servePage>[0]): ReturnType<typeof servePage> {
+  const { access, bodyTimeoutMs, metrics, origins, homePage } = options;
+  return servePage(routes, {
+    ...access,
+    readToken: options.readToken,
+    origins,
+    homePage,
+    limits: {
+      requestMs: bodyTimeoutMs + RESPONSE_MS,
+      connections: MAX_CONNECTIONS,
+      requestsPerSecond: MAX_REQUESTS_PER_SECOND,
+      burst: MAX_REQUESTS_PER_SECOND,
+    },
+    onRefused: () => undefined,
+    sendRefusal(response, { status, text }, headers) {
+      metrics.requests.inc({ route: 'other', status });
+      sendError(response, new ApiError(status, text), headers);
+    },
+  }).catch((cause: unknown) => {
+    throw cause instanceof SecurityError
+      ? cause
+      : new PortInUseError('The API', `${access.host}:${access.port}`, { cause });
+  });
+}
+
+function describeError(error: unknown, options: ApiServerOptions): Pick<ApiError, 'status' | 'code' | 'message'> {
+  if (error instanceof ApiError) return error;
+  const { code, message } = error as ApiError;
+  const status = STATUS_BY_CODE[code];
+  if (status !== undefined) return { status, code, message };
+  options.onFailure(error);
+  const indexFailure = INDEX_FAILURES[code];
+  if (indexFailure !== undefined) return { ...indexFailure, code };
+  return { status: 500, code: 'CIRCLET_API_FAILED', message: "The request failed. The server's log says why." };
 }

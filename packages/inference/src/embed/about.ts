@@ -1,3 +1,5 @@
+// `circlet embed` writes a metadata file (`about`) beside its embeddings. A later run compares the stored settings with
+// the wanted ones, and then refuses to overwrite the file, recomputes all rows, updates some, or does nothing.
 import { readFileSync, statSync } from 'node:fs';
 import { isCount } from '@circlet/common';
 import type { LabelFlags, ReaderVersion } from '@circlet/data';

@@ -35,11 +35,11 @@ export async function openVerificationSets(
   const { resize, maxBroken, outsideLinks } = recipe.data;
   const [shape, dimension] = [shapeOf(recipe), recipe.model.embeddingDimension];
   const sets: VerificationSet[] = [];
-  for (const { source, pairs, kind = 'auto' } of recipe.validation.verification ?? []) {
+  for (const { source, pairs: pairsFile, kind = 'auto' } of recipe.validation.verification ?? []) {
     // A list of pairs says which images match, so they need no labels.
     const opened = await openDataset(source, { kind, outsideLinks, allowLooseImages: true, allowEmptyClasses: true });
     const scoring =
-      pairs === undefined ? opened.pairs && builtInPairs(opened, opened.pairs) : pairsProtocol(pairs)(opened);
+      pairsFile === undefined ? opened.pairs && builtInPairs(opened, opened.pairs) : pairsProtocol(pairsFile)(opened);
     if (scoring === undefined) {
       throw new WorkerUsageError(
         `${source} has no pairs to verify. Name a list of them, as in --validate-on=${source},pairs=pairs.txt`,
@@ -74,7 +74,7 @@ export async function openVerificationSets(
   return sets;
 }
 
-/** A protocol of pairs embeds no further images. */
+/** Every protocol's `score` takes a callback that embeds further images, but scoring pairs never calls it. */
 function unused(): Promise<Embedded> {
   return Promise.reject(new TypeError('A verification set has no further images to embed.'));
 }

@@ -15,6 +15,9 @@ const PATH_POINTS = 160;
 /** These margins hold the axes. page.css repeats them. */
 const MARGIN = { left: 40, right: 12, top: 12, bottom: 38 };
 
+/** The mean similarities of a run's steps, in order. */
+type Path = readonly (readonly [negative: number, positive: number])[];
+
 /**
  * Plots the density of a batch's pairs of negative and positive similarity (s_n, s_p) over Circle loss's decision
  * boundary. The loss pulls pairs toward (0, 1), and pairs inside the arc are already well separated.
@@ -27,8 +30,8 @@ export function circle(colours: Colours): { show(page: PageState): void; repaint
   const to = element('span', {}, '');
   const scrub = element('div', { class: 'scrub' }, from, slider, to);
   const kind = element('span');
-  const means = [element('span'), element('span')] as const;
-  const caption = element('p', { class: 'aside' }, kind, symbol('p'), means[0], symbol('n'), means[1]);
+  const [positiveText, negativeText] = [element('span'), element('span')];
+  const caption = element('p', { class: 'aside' }, kind, symbol('p'), positiveText, symbol('n'), negativeText);
   const empty = element('p', { class: 'empty' }, 'No pairs have been sampled yet.');
   byId('circle').append(caption, picture, scrub, empty);
   const previousLayer = element('canvas', { class: 'density' });
@@ -39,7 +42,7 @@ export function circle(colours: Colours): { show(page: PageState): void; repaint
 
   let frames: readonly PairDensity[] = [];
   let boundary: Boundary | null = null;
-  let path: readonly (readonly [negative: number, positive: number])[] = [];
+  let path: Path = [];
   let followsLatest = true;
   let paintedFrame: PairDensity | null = null;
 
@@ -64,22 +67,9 @@ export function circle(colours: Colours): { show(page: PageState): void; repaint
 
   const draw = (): void => {
     const { context, width, height } = canvas.clear();
-    // Both axes run from `minimum` to 1. `x` and `y` map a similarity to pixels.
-    const { least: minimum = -0.5 } = paintedFrame ?? {};
     const side = Math.min(width - MARGIN.left - MARGIN.right, height - MARGIN.top - MARGIN.bottom);
-    if (side <= 0) return;
-    const x = (negative: number): number => MARGIN.left + (side * (negative - minimum)) / (1 - minimum);
-    const y = (positive: number): number => MARGIN.top + side - (side * (positive - minimum)) / (1 - minimum);
-    context.save();
-    context.beginPath();
-    context.roundRect(x(minimum), y(1), side, side, 6);
-    context.clip();
-    drawAxes(context, colours, x, y, minimum);
-    if (boundary !== null) drawBoundary(context, colours, x, y, boundary);
-    drawPath(context, colours, x, y, path);
-    context.restore();
-    drawLabels(context, colours, x, y, minimum);
-    drawTarget(context, colours, x(0), y(1));
+    const { least: minimum = -0.5 } = paintedFrame ?? {};
+    if (side > 0) drawOverlay(context, colours, { side, minimum, boundary, path });
   };
   const redraw = drawWhenVisible(picture, () => {
     showSelectedFrame();
@@ -97,17 +87,13 @@ export function circle(colours: Colours): { show(page: PageState): void; repaint
       slider.max = String(frames.length - 1);
       if (followsLatest) slider.value = slider.max;
       setText(from, `step ${integer(frames[0]?.step ?? 0)}`);
-      const [positives, negatives] = [steps.column('meanPositive'), steps.column('meanNegative')];
-      const stride = Math.max(1, Math.floor(positives.length / PATH_POINTS));
-      path = positives.flatMap((positive, index) =>
-        index % stride === 0 || index === positives.length - 1 ? [[negatives[index] as number, positive] as const] : [],
-      );
+      path = pathOfMeans(steps);
       const [negative = NaN, positive = NaN] = path.at(-1) ?? [];
       const between = selectedFrame()?.between === 'classes' ? 'images and class weights' : 'images';
       setText(kind, `Pairs of ${between}: `);
-      setText(means[0], ` ${score(positive)}, `);
+      setText(positiveText, ` ${score(positive)}, `);
       const remark = boundary === null ? ' This loss has no decision boundary.' : '';
-      setText(means[1], ` ${score(negative)} on average.${remark}`);
+      setText(negativeText, ` ${score(negative)} on average.${remark}`);
       picture.setAttribute(
         'aria-label',
         `Density of similarity pairs of step ${selectedFrame()?.step ?? 0}. Mean similarity of positive pairs ${score(positive)}, of negative pairs ${score(negative)}; the target is 1 and 0.${boundary === null ? '' : ` The decision boundary is a circle of radius ${score(boundary.radius)} around the target.`}`,
@@ -119,6 +105,14 @@ export function circle(colours: Colours): { show(page: PageState): void; repaint
       draw();
     },
   };
+}
+
+function pathOfMeans(steps: PageState['steps']): Path {
+  const [positives, negatives] = [steps.column('meanPositive'), steps.column('meanNegative')];
+  const stride = Math.max(1, Math.floor(positives.length / PATH_POINTS));
+  return positives.flatMap((positive, index) =>
+    index % stride === 0 || index === positives.length - 1 ? [[negatives[index] as number, positive] as const] : [],
+  );
 }
 
 /** Returns the paper's symbol s with a subscript. */
@@ -171,6 +165,26 @@ function rgbOf(colour: string): number[] {
   return [1, 3, 5].map((at) => Number.parseInt(colour.slice(at, at + 2), 16));
 }
 
+/** Draws everything on top of the density, in a square of `side` pixels whose axes run from `minimum` to 1. */
+function drawOverlay(
+  context: CanvasRenderingContext2D,
+  colours: Colours,
+  { side, minimum, boundary, path }: { side: number; minimum: number; boundary: Boundary | null; path: Path },
+): void {
+  const x = (negative: number): number => MARGIN.left + (side * (negative - minimum)) / (1 - minimum);
+  const y = (positive: number): number => MARGIN.top + side - (side * (positive - minimum)) / (1 - minimum);
+  context.save();
+  context.beginPath();
+  context.roundRect(x(minimum), y(1), side, side, 6);
+  context.clip();
+  drawAxes(context, colours, x, y, minimum);
+  if (boundary !== null) drawBoundary(context, colours, x, y, boundary);
+  drawPath(context, colours, x, y, path);
+  context.restore();
+  drawLabels(context, colours, x, y, minimum);
+  drawTarget(context, colours, x(0), y(1));
+}
+
 function drawAxes(context: CanvasRenderingContext2D, colours: Colours, x: Scale, y: Scale, minimum: number): void {
   context.strokeStyle = withAlpha(colours.of('muted'), 0.35);
   context.lineWidth = 1;
@@ -199,13 +213,7 @@ function drawBoundary(context: CanvasRenderingContext2D, colours: Colours, x: Sc
 }
 
 /** Draws the trajectory of the mean (s_n, s_p) from the first step to the last. */
-function drawPath(
-  context: CanvasRenderingContext2D,
-  colours: Colours,
-  x: Scale,
-  y: Scale,
-  path: readonly (readonly [number, number])[],
-): void {
+function drawPath(context: CanvasRenderingContext2D, colours: Colours, x: Scale, y: Scale, path: Path): void {
   const last = path.at(-1);
   if (last === undefined) return;
   context.lineJoin = 'round';

@@ -94,6 +94,13 @@ function edgeLabels({ bytesPerSecond, busy, waiting }: EdgeFacts): string[] {
   ];
 }
 
+interface Layout {
+  readonly numRanks: number;
+  readonly isNumbered: boolean;
+  readonly radius: number;
+  readonly nodeRadius: number;
+}
+
 /** Draws the all-reduce ring, with a node for each rank and an arc for each network link (edge) to the next rank. */
 function drawRing(
   ranks: readonly WorkerFacts[],
@@ -107,80 +114,91 @@ function drawRing(
   const nodeRadius = isNumbered
     ? Math.min(19, (radius * Math.PI) / ranks.length / 1.35)
     : Math.max(1.5, (radius * 2) / ranks.length);
-  const angle = (rank: number): number => (2 * Math.PI * rank) / Math.max(1, ranks.length) - Math.PI / 2;
-  /** Converts polar coordinates around the ring's centre to x and y. */
-  const pointAt = (a: number, r: number): readonly [number, number] => [
-    MIDDLE + r * Math.cos(a),
-    MIDDLE * ASPECT + r * Math.sin(a),
-  ];
+  const layout = { numRanks: ranks.length, isNumbered, radius, nodeRadius };
   const maxRate = edges.reduce((largest, { bytesPerSecond }) => Math.max(largest, bytesPerSecond ?? 0), 0);
-  // A length along the ring divided by `radius` is an angle. Arcs leave 5 pixels to a node, and 7 for an arrowhead.
-  const gapAngle = (nodeRadius + 5) / radius;
-  for (const edge of edges) {
-    const { from, bytesPerSecond } = edge;
-    const begin = angle(from) + gapAngle;
-    const end = angle(from + 1) - gapAngle - (isNumbered ? 7 / radius : 0);
-    if (end <= begin) continue;
-    const [x1, y1] = pointAt(begin, radius);
-    const [x2, y2] = pointAt(end, radius);
-    const isSlowest = edge === slowest;
-    const width = isNumbered ? 1.5 + 3 * (maxRate === 0 ? 0 : (bytesPerSecond ?? 0) / maxRate) : 1.5;
-    const largeArc = end - begin > Math.PI ? 1 : 0;
-    svg.append(
-      shape('path', {
-        class: isSlowest ? 'edge slowest' : 'edge',
-        d: `M${x1.toFixed(1)} ${y1.toFixed(1)}A${radius} ${radius} 0 ${largeArc} 1 ${x2.toFixed(1)} ${y2.toFixed(1)}`,
-        'stroke-width': (isSlowest ? width + 1.5 : width).toFixed(1),
-      }),
-    );
-    if (!isNumbered) continue;
-    // A triangle at the end of the arc is its arrowhead.
-    const size = 5 + width * 0.6;
-    const [tipX, tipY] = pointAt(end + (size * 1.3) / radius, radius);
-    const [leftX, leftY] = pointAt(end - 1 / radius, radius - size);
-    const [rightX, rightY] = pointAt(end - 1 / radius, radius + size);
-    const d = `M${tipX} ${tipY}L${leftX} ${leftY}L${rightX} ${rightY}Z`;
-    svg.append(shape('path', { class: isSlowest ? 'head slowest' : 'head', d }));
-    if (isSlowest || ranks.length <= MAX_LABELLED_RANKS) {
-      const [x, y] = pointAt((begin + end) / 2, radius - 34);
-      const lines = edgeLabels(edge);
-      const spans = lines.map((line, index) =>
-        shape('tspan', { x, y: y + 13 * (index - (lines.length - 1) / 2) }, line),
-      );
-      svg.append(shape('text', { class: isSlowest ? 'small slow' : 'small', ...CENTERED }, ...spans));
-    }
-  }
-  /** In a large ring, ranks with the same state share one path, because every element adds to the layout's cost. */
-  const dots = new Map<WorkerState, string>();
-  for (const { rank, state } of ranks) {
-    const [x, y] = pointAt(angle(rank), radius).map((coordinate) => coordinate.toFixed(1)) as [string, string];
-    const r = nodeRadius.toFixed(1);
-    if (!isNumbered) {
-      const halfCircle = `a${r} ${r} 0 1 1`;
-      const dot = `M${x} ${y}m${r} 0${halfCircle} ${-2 * Number(r)} 0${halfCircle} ${2 * Number(r)} 0`;
-      dots.set(state, `${dots.get(state) ?? ''}${dot}`);
-      continue;
-    }
-    const label = { x, y: (Number(y) + 0.5).toFixed(1), ...CENTERED, 'dominant-baseline': 'central' };
-    svg.append(
-      shape('circle', { class: 'node', 'data-state': state, cx: x, cy: y, r }),
-      shape('text', label, String(rank)),
-    );
-  }
-  dots.forEach((d, state) => svg.append(shape('path', { class: 'node', 'data-state': state, d })));
+  for (const edge of edges) svg.append(...drawLink(layout, edge, maxRate, edge === slowest));
+  svg.append(...drawNodes(layout, ranks));
   if (isNumbered) return svg;
   svg.append(shape('text', { x: MIDDLE, y: MIDDLE * ASPECT, 'text-anchor': 'middle' }, plural(ranks.length, 'worker')));
-  if (slowest !== null) {
-    // The dots touch each other, so the slowest link gets a mark outside the ring and a label inside.
-    const middle = angle(slowest.from + 0.5);
-    const [x1, y1] = pointAt(middle - MARK_ANGLE / 2, radius + 9);
-    const [x2, y2] = pointAt(middle + MARK_ANGLE / 2, radius + 9);
-    const [x, y] = pointAt(middle, radius - 30);
-    const d = `M${x1.toFixed(1)} ${y1.toFixed(1)}A${radius + 9} ${radius + 9} 0 0 1 ${x2.toFixed(1)} ${y2.toFixed(1)}`;
-    svg.append(
-      shape('path', { class: 'edge slowest', d, 'stroke-width': 6 }),
-      shape('text', { class: 'small slow', x, y, ...CENTERED }, `${slowest.from} → ${slowest.to}`),
-    );
-  }
+  if (slowest !== null) svg.append(...drawSlowestMark(layout, slowest));
   return svg;
+}
+
+/** Draws a link as an arc. In a numbered ring it is an arrow, whose width shows the throughput. */
+function drawLink(layout: Layout, edge: EdgeFacts, maxRate: number, isSlowest: boolean): Element[] {
+  const { numRanks, isNumbered, radius, nodeRadius } = layout;
+  // A length along the ring divided by `radius` is an angle. Arcs leave 5 pixels to a node, and 7 for an arrowhead.
+  const gapAngle = (nodeRadius + 5) / radius;
+  const begin = angleOf(edge.from, numRanks) + gapAngle;
+  const end = angleOf(edge.from + 1, numRanks) - gapAngle - (isNumbered ? 7 / radius : 0);
+  if (end <= begin) return [];
+  const relativeRate = maxRate === 0 ? 0 : (edge.bytesPerSecond ?? 0) / maxRate;
+  const width = isNumbered ? 1.5 + 3 * relativeRate : 1.5;
+  const arc = shape('path', {
+    class: isSlowest ? 'edge slowest' : 'edge',
+    d: arcPath(begin, end, radius),
+    'stroke-width': (isSlowest ? width + 1.5 : width).toFixed(1),
+  });
+  if (!isNumbered) return [arc];
+  const head = shape('path', { class: isSlowest ? 'head slowest' : 'head', d: arrowheadPath(end, radius, width) });
+  if (!isSlowest && numRanks > MAX_LABELLED_RANKS) return [arc, head];
+  const [x, y] = pointAt((begin + end) / 2, radius - 34);
+  const lines = edgeLabels(edge);
+  const spans = lines.map((line, index) => shape('tspan', { x, y: y + 13 * (index - (lines.length - 1) / 2) }, line));
+  return [arc, head, shape('text', { class: isSlowest ? 'small slow' : 'small', ...CENTERED }, ...spans)];
+}
+
+function drawNodes({ numRanks, isNumbered, radius, nodeRadius }: Layout, ranks: readonly WorkerFacts[]): Element[] {
+  const r = nodeRadius.toFixed(1);
+  const nodes = ranks.map(({ rank, state }) => {
+    const [x, y] = pointAt(angleOf(rank, numRanks), radius);
+    return { rank, state, x: x.toFixed(1), y: y.toFixed(1) };
+  });
+  if (isNumbered) {
+    return nodes.flatMap(({ rank, state, x, y }) => [
+      shape('circle', { class: 'node', 'data-state': state, cx: x, cy: y, r }),
+      shape('text', { x, y: (Number(y) + 0.5).toFixed(1), ...CENTERED, 'dominant-baseline': 'central' }, String(rank)),
+    ]);
+  }
+  // Many elements are slow to lay out, so the ranks of one state share a path. Each is a dot of two half circles.
+  const halfCircle = `a${r} ${r} 0 1 1`;
+  const dot = `m${r} 0${halfCircle} ${-2 * Number(r)} 0${halfCircle} ${2 * Number(r)} 0`;
+  const paths = new Map<WorkerState, string>();
+  for (const { state, x, y } of nodes) paths.set(state, `${paths.get(state) ?? ''}M${x} ${y}${dot}`);
+  return [...paths].map(([state, d]) => shape('path', { class: 'node', 'data-state': state, d }));
+}
+
+/** A crowded ring has little room for arcs, so its slowest link gets a mark outside the ring and a label inside. */
+function drawSlowestMark({ numRanks, radius }: Layout, { from, to }: EdgeFacts): Element[] {
+  const middle = angleOf(from + 0.5, numRanks);
+  const d = arcPath(middle - MARK_ANGLE / 2, middle + MARK_ANGLE / 2, radius + 9);
+  const [x, y] = pointAt(middle, radius - 30);
+  return [
+    shape('path', { class: 'edge slowest', d, 'stroke-width': 6 }),
+    shape('text', { class: 'small slow', x, y, ...CENTERED }, `${from} → ${to}`),
+  ];
+}
+
+function arcPath(beginAngle: number, endAngle: number, radius: number): string {
+  const [x1, y1] = pointAt(beginAngle, radius);
+  const [x2, y2] = pointAt(endAngle, radius);
+  const largeArc = endAngle - beginAngle > Math.PI ? 1 : 0;
+  return `M${x1.toFixed(1)} ${y1.toFixed(1)}A${radius} ${radius} 0 ${largeArc} 1 ${x2.toFixed(1)} ${y2.toFixed(1)}`;
+}
+
+function arrowheadPath(angle: number, radius: number, lineWidth: number): string {
+  const size = 5 + lineWidth * 0.6;
+  const [tipX, tipY] = pointAt(angle + (size * 1.3) / radius, radius);
+  const [leftX, leftY] = pointAt(angle - 1 / radius, radius - size);
+  const [rightX, rightY] = pointAt(angle - 1 / radius, radius + size);
+  return `M${tipX} ${tipY}L${leftX} ${leftY}L${rightX} ${rightY}Z`;
+}
+
+/** Rank 0 is at the top, and the others follow clockwise. */
+function angleOf(rank: number, numRanks: number): number {
+  return (2 * Math.PI * rank) / Math.max(1, numRanks) - Math.PI / 2;
+}
+
+function pointAt(angle: number, radius: number): readonly [x: number, y: number] {
+  return [MIDDLE + radius * Math.cos(angle), MIDDLE * ASPECT + radius * Math.sin(angle)];
 }

@@ -60,16 +60,15 @@ export async function prepareDataset(dataset: ImageDataset, options: PrepareOpti
   return await preparation.finish();
 }
 
-/** Compares each record in the folder with what would be stored for it today. */
+/** Detects changed images, record by record. It runs only for a folder that stores no digest of the whole data set. */
 async function assertSameRecords(dataset: ImageDataset, reader: ImageReader, options: PrepareOptions): Promise<void> {
   const pathOf = (shard: number): string => join(options.folder, shardFile(shard));
   for (let shard = 0; existsSync(pathOf(shard)); shard++) {
     for await (const { place: itemIndex, isPixels, contentHash } of walkShard(pathOf(shard))) {
       options.signal?.throwIfAborted();
       const location = dataset.locate(itemIndex);
-      const image = await (isPixels ? imageToStore(reader, location, options) : reader.stored(location)).catch(
-        () => null,
-      );
+      const reading = isPixels ? imageToStore(reader, location, options) : reader.stored(location);
+      const image = await reading.catch(() => null);
       const payload = image?.kind === 'pixels' ? image.pixels.values : image?.bytes;
       if (payload !== undefined && imageDigest(payload).startsWith(contentHash.toString('hex'))) continue;
       throw changedSincePrepared(options.folder, (dataset.items.at(itemIndex) as Item).id);
@@ -105,8 +104,9 @@ async function imageToStore(
   options: PrepareOptions,
 ): Promise<StoredImage> {
   const { pixels: shape = null, resize = {} } = options;
-  // With a face detector, the aligned face is stored as pixels, unless the image is one already and keeps its size.
-  if (options.detectorSha256 !== undefined && (location.face !== 'aligned' || shape !== null)) {
+  const isFaceReady = location.face === 'aligned' && shape === null;
+  if (options.detectorSha256 !== undefined && !isFaceReady) {
+    // The reader aligns the face that the detector found.
     const face = shape ?? { height: 112, width: 112, channels: 3 };
     return { kind: 'pixels', pixels: { ...face, values: await reader.read(location, face) } };
   }
@@ -120,9 +120,9 @@ async function imageToStore(
       pixels: { ...shape, values: await decodeImage(stored.bytes, shape, { ...resize, decoding }) },
     };
   }
-  // A file that is stored as it is gets decoded only as a check, and the model that reads it chooses `valueRange`.
-  let pixels =
-    stored.kind === 'pixels' ? stored.pixels : await decodePixels(stored.bytes, decoding, hasRegion ? resize : {});
+  // An image that needs no crop or resize is decoded only to check that it is not corrupt.
+  const decodeOptions = hasRegion ? resize : {};
+  let pixels = stored.kind === 'pixels' ? stored.pixels : await decodePixels(stored.bytes, decoding, decodeOptions);
   if (hasRegion) pixels = cropRegion(pixels, location);
   if (shape !== null) return { kind: 'pixels', pixels: { ...shape, values: await fitPixels(pixels, shape, resize) } };
   return hasRegion ? { kind: 'pixels', pixels } : stored;
