@@ -1,3 +1,5 @@
+// Computes margins of error, such as the 0.01 in "AUC 0.95 ± 0.01". Pairs that share a class are not independent, so a
+// jackknife leaves out whole groups of classes, and measures how much the metrics vary.
 import { MIN_FALSE_ACCEPTS } from '@circlet/common/threshold';
 import { equalErrorRate } from './curve-points.ts';
 import { rocAuc, rocOfCounts } from './roc.ts';
@@ -20,12 +22,12 @@ export interface SampledPair {
 
 /** Samples at most 300,000 pairs, and returns those that begin with each row. */
 export function pairsByRow(labels: ArrayLike<number>): SampledPair[][] {
-  const groupByClass = new Map<number, number>();
+  const groupBitByClass = new Map<number, number>();
   // Same pairs come first, so their classes spread evenly over the groups.
   const groupBitOf = (row: number): number => {
     const label = labels[row] as number;
-    if (!groupByClass.has(label)) groupByClass.set(label, 1 << (groupByClass.size % MAX_GROUPS));
-    return groupByClass.get(label) as number;
+    if (!groupBitByClass.has(label)) groupBitByClass.set(label, 1 << (groupBitByClass.size % MAX_GROUPS));
+    return groupBitByClass.get(label) as number;
   };
   const byRow = Array.from(labels, (): SampledPair[] => []);
   forEachSampledPair(labels, (first, second) => {

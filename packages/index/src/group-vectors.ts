@@ -3,8 +3,9 @@
 // 2. It whitens all vectors by the clusters' centres, which damps the directions that many classes share.
 // 3. It estimates the highest similarity that a negative pair, one of two classes, reaches by chance.
 // 4. It clusters all vectors with that threshold.
-// A clustering has two thresholds: clusters join above `merge`, and a neighbour draws a row into its cluster above `vote`.
-// Shapes: C = rough clusters, D = dimensions.
+//
+// A row is a vector's index, and a `Graph` holds the vectors with their nearest neighbours. `clusterRows` takes two
+// similarity thresholds: clusters join above `merge`, and a neighbour draws a row into its cluster above `vote`.
 import { setImmediate } from 'node:timers/promises';
 import { keyedRandom } from '@circlet/data';
 import { addTo, clusterRows, type Graph, graphOf } from './cluster-rows.ts';
@@ -20,23 +21,7 @@ interface GroupVectorsOptions {
 type Pair = readonly [number, number];
 
 const [SAMPLE_ROWS, SAMPLE_PAIRS] = [5000, 50_000];
-/** The rough thresholds interpolate from the lowest similarities to that of a typical positive pair. */
-const [ROUGH_MERGE_FRACTION, ROUGH_VOTE_FRACTION] = [0.8, 0.65];
-/** A cluster with more than this share of the sample dominates it. */
-const HUGE_SHARE = 0.4;
-/** If few classes occur twice, nearest neighbours are negatives. A positive is at least lerp(lowest similarity, 1, this). */
-const MIN_POSITIVE_FRACTION = 0.7;
-/** Whitening halves the variance of a direction that has this many times the mean variance. */
-const HALVED_VARIANCE = 8;
-/** It does not halve a direction with less than this share of the total variance. */
-const MIN_HALVED_SHARE = 1 / 48;
-/** With far fewer clusters than this, a direction belongs to one class, and is hardly whitened. */
-const PRIOR_CLUSTERS = 50;
-/** A smaller collection gets the threshold for this many classes. */
-const MIN_CLASSES = 10;
-/** `merge` is at most lerp(median negative similarity, 1, this). */
-const MAX_MERGE_FRACTION = 0.9;
-/** One neighbour is less evidence than a cluster's mean, so `vote` is lerp(merge, 1, this). */
+/** One neighbour is less evidence than a cluster's mean, so `vote` lies this fraction of the way from `merge` to 1. */
 const VOTE_FRACTION = 0.14;
 const MS_PER_TURN = 100;
 
@@ -47,13 +32,7 @@ export async function groupVectors(
 ): Promise<number[][]> {
   // A group needs a pair, and something to tell it from.
   if (vectors.length < 3) return [];
-  let lastYieldMs = performance.now();
-  const pause: Pause = async () => {
-    signal?.throwIfAborted();
-    if (performance.now() - lastYieldMs < MS_PER_TURN) return;
-    await setImmediate();
-    lastYieldMs = performance.now();
-  };
+  const pause = periodicPause(signal);
   const random = keyedRandom(0);
   const sampled = [...vectors.keys()].filter(() => random.unit() * vectors.length < SAMPLE_ROWS);
   const sampleOf = <Value>(values: readonly Value[]): Value[] => sampled.map((row) => values[row] as Value);
@@ -70,31 +49,28 @@ export async function groupVectors(
   );
   const graph = await graphOf(await whitened(vectors, centres, pause), photos, pause);
 
-  // Pairs from two rough clusters count as negative pairs. The threshold must exceed their scores.
+  // Pairs from two rough clusters count as negative pairs.
   const clusterOf = new Map(rough.flatMap((rows, at) => rows.map((row) => [row, at])));
   const negativePairs = pairs.filter(([a, b]) => clusterOf.get(a) !== clusterOf.get(b));
-  const [rawScores, whitenedScores] = [
-    similaritiesOf(negativePairs, sample),
-    similaritiesOf(negativePairs, sampleOf(graph.vectors)),
-  ];
+  const rawScores = similaritiesOf(negativePairs, sample);
+  const whitenedScores = similaritiesOf(negativePairs, sampleOf(graph.vectors));
   // This is the Good–Turing estimate of the classes that the sample missed, from its rate of singletons.
   const numUnseen = rough.filter(({ length }) => length === 1).length * (vectors.length / sample.length - 1);
-  // The largest of n normal values lies about √(2 ln n) deviations above their median.
-  const numDeviations = Math.sqrt(2 * Math.log(Math.max(MIN_CLASSES, rough.length + numUnseen)));
-  const median = quantile(whitenedScores, 0.5);
-  // The floor of the deviation comes from random unit vectors, whose cosines deviate by 1 / √D.
-  const byChance = median + numDeviations * Math.max(deviation(whitenedScores), (1 - median) / Math.sqrt(dimension));
-  // Families of classes, such as one brand's cartons, leave a tail that the whitened deviation underestimates.
-  // So the raw deviation gives a second estimate, which is capped halfway to a typical positive pair.
-  const byFamilies = Math.min(median + numDeviations * deviation(rawScores), lerp(median, typicalPositive(graph), 0.5));
-  const merge = Math.min(lerp(median, 1, MAX_MERGE_FRACTION), Math.max(byChance, byFamilies));
+  const merge = mergeThreshold(graph, rawScores, whitenedScores, rough.length + numUnseen);
 
   const clusters = await clusterRows(graph, { merge, vote: lerp(merge, 1, VOTE_FRACTION) }, pause);
   return clusters.filter(({ length }) => length > 1).sort((a, b) => b.length - a.length);
 }
 
+/** The rough thresholds lie these fractions of the way from the lowest similarities to that of a positive pair. */
+const [ROUGH_MERGE_FRACTION, ROUGH_VOTE_FRACTION] = [0.8, 0.65];
+const MIN_POSITIVE_FRACTION = 0.7;
+/** A cluster with more than this share of the sample dominates it. */
+const HUGE_SHARE = 0.4;
+
 async function roughClusters(graph: Graph, pairs: readonly Pair[], pause: Pause): Promise<number[][]> {
   const low = quantile(similaritiesOf(pairs, graph.vectors), 0.02);
+  // If few classes occur twice, even nearest neighbours are negatives, so the estimate needs a floor.
   const high = Math.max(typicalPositive(graph), lerp(low, 1, MIN_POSITIVE_FRACTION));
   const vote = lerp(low, high, ROUGH_VOTE_FRACTION);
   const fine = await clusterRows(graph, { merge: lerp(low, high, ROUGH_MERGE_FRACTION), vote }, pause);
@@ -105,9 +81,18 @@ async function roughClusters(graph: Graph, pairs: readonly Pair[], pause: Pause)
   return [...huge, ...fine.map((rows) => rows.filter((row) => !taken.has(row))).filter(({ length }) => length > 0)];
 }
 
+/** Whitening halves the variance of a direction that has this many times the mean variance. */
+const HALVED_VARIANCE = 8;
+/** It does not halve a direction with less than this share of the total variance. */
+const MIN_HALVED_SHARE = 1 / 48;
+/** With far fewer clusters than this, a direction belongs to one class, and is hardly whitened. */
+const PRIOR_CLUSTERS = 50;
+
 /**
  * Shrinks the directions that many of the centres share. Each cluster counts once, because whitening by all vectors would
  * shrink the direction of a huge class, and split it.
+ *
+ * The centres X [C, D] have the regularized covariance I + weight · XᵀX = LLᵀ, and a vector v is whitened to L⁻¹v.
  */
 async function whitened(
   vectors: readonly Float32Array[],
@@ -120,27 +105,71 @@ async function whitened(
   // A direction with the share s of the variance has it divided by about 1 + s / halvedShare.
   const halvedShare = Math.max(HALVED_VARIANCE / centres_DC.length, MIN_HALVED_SHARE);
   const weight = 1 / halvedShare / (centres.length + PRIOR_CLUSTERS);
-  // These hold the Cholesky factor L of I + weight · XᵀX, for the centres X [C, D]. `solve` multiplies by L⁻¹ in place.
-  const [lower, diagonal]: [Float32Array[], number[]] = [[], []];
-  function solve(values: Float32Array): Float32Array {
-    for (let at = 0; at < values.length; at++) {
-      // This is forward substitution: `lower[at]` has `at` entries, so `dot` reads only the values already solved.
-      values[at] = ((values[at] as number) - dot(lower[at] as Float32Array, values)) / (diagonal[at] as number);
-    }
-    return values;
-  }
-  for (const [at, axis] of centres_DC.entries()) {
-    await pause();
-    const row = solve(Float32Array.from(centres_DC.slice(0, at), (other) => weight * dot(axis, other)));
-    lower.push(row);
-    diagonal.push(Math.sqrt(1 + weight * dot(axis, axis) - dot(row, row)));
-  }
+  const factor = await choleskyFactor(centres_DC, weight, pause);
   const result: Float32Array[] = [];
   for (const vector of vectors) {
     await pause();
-    result.push(unit(solve(vector.slice())));
+    result.push(unit(solveInPlace(factor, vector.slice())));
   }
   return result;
+}
+
+/** A lower triangular matrix L. `lower[i]` holds the i entries of row i that precede `diagonal[i]`. */
+interface Triangular {
+  readonly lower: Float32Array[];
+  readonly diagonal: number[];
+}
+
+/** Factors A = I + weight · XᵀX into LLᵀ, row by row. Row i solves L[:i, :i] · row = A[i, :i]. */
+async function choleskyFactor(columns: readonly Float32Array[], weight: number, pause: Pause): Promise<Triangular> {
+  const factor: Triangular = { lower: [], diagonal: [] };
+  for (const [i, column] of columns.entries()) {
+    await pause();
+    const rowOfA = Float32Array.from(columns.slice(0, i), (other) => weight * dot(column, other));
+    const row = solveInPlace(factor, rowOfA);
+    factor.lower.push(row);
+    factor.diagonal.push(Math.sqrt(1 + weight * dot(column, column) - dot(row, row)));
+  }
+  return factor;
+}
+
+/** Computes L⁻¹ · values by forward substitution. `dot` stops at the end of its first argument. */
+function solveInPlace({ lower, diagonal }: Triangular, values: Float32Array): Float32Array {
+  for (let i = 0; i < values.length; i++) {
+    values[i] = ((values[i] as number) - dot(lower[i] as Float32Array, values)) / (diagonal[i] as number);
+  }
+  return values;
+}
+
+/** A smaller collection gets the threshold for this many classes. */
+const MIN_CLASSES = 10;
+const MAX_MERGE_FRACTION = 0.9;
+
+/** Estimates how similar the nearest wrong class gets, from the scores of negative pairs before and after whitening. */
+function mergeThreshold(graph: Graph, rawScores: number[], whitenedScores: number[], numClasses: number): number {
+  const dimension = (graph.vectors[0] as Float32Array).length;
+  // The largest of n normal values lies about √(2 ln n) deviations above their median, which is 3 for 100 classes.
+  const numDeviations = Math.sqrt(2 * Math.log(Math.max(MIN_CLASSES, numClasses)));
+  const median = quantile(whitenedScores, 0.5);
+  // Even the cosines of random unit vectors deviate by 1 / √D.
+  const minDeviation = (1 - median) / Math.sqrt(dimension);
+  const byChance = median + numDeviations * Math.max(deviation(whitenedScores), minDeviation);
+  // Families of classes, such as one brand's cartons, leave a tail that the whitened deviation underestimates.
+  const halfwayToPositives = lerp(median, typicalPositive(graph), 0.5);
+  const byFamilies = Math.min(median + numDeviations * deviation(rawScores), halfwayToPositives);
+  const ceiling = lerp(median, 1, MAX_MERGE_FRACTION);
+  return Math.min(ceiling, Math.max(byChance, byFamilies));
+}
+
+/** Returns a function for long loops to await. It throws after an abort, and regularly yields to the event loop. */
+function periodicPause(signal: AbortSignal | undefined): Pause {
+  let lastYieldMs = performance.now();
+  return async () => {
+    signal?.throwIfAborted();
+    if (performance.now() - lastYieldMs < MS_PER_TURN) return;
+    await setImmediate();
+    lastYieldMs = performance.now();
+  };
 }
 
 /** Returns the upper quartile of the similarities to the nearest neighbour. The lower ones may be those of negatives. */

@@ -2,14 +2,14 @@
 //
 // A burst of near-copies, such as the frames of a video, traps the graph's searches. So only the first of them is in the
 // graph. The others name it as their `original`, and a search that reaches it compares them too.
-import type { Match } from './contract.ts';
+//
+// `Store` documents the methods. The state table has one row, with the model and the counters of `StoreState`.
 import { IndexInputError } from './errors.ts';
 import { connectPostgres, type Row, type Sql } from './postgres-connection.ts';
+import { findNearest, ITEM_COLUMNS, vectorText } from './postgres-search.ts';
 import {
   createGraph,
-  graphType,
   hasTable,
-  MAX_FLOAT16_DIMENSION,
   modelJson,
   originalSql,
   PREFER_INDEXES_SQL,
@@ -24,6 +24,7 @@ import {
   labelInUseError,
   labelsOf,
   MOVE_MARK,
+  type NewRow,
   parseItem,
   parseLabelledVector,
   type PhotoRow,
@@ -35,15 +36,8 @@ import {
   type StoreState,
 } from './store.ts';
 
-/** HNSW examines this many candidates for each query. pgvector's default of 40 misses too many neighbours. */
-const EF_SEARCH = 200;
-/** An index of at most this many items is searched exactly. */
-const MAX_SCANNED_ITEMS = 2000;
 const ROWS_PER_UPDATE = 500;
-/** A search compares the near-copies of at least this many of the graph's items. */
-const MIN_ORIGINALS = 40;
 const DEFAULT_TIMEOUT_SECONDS = 30;
-const ITEM_COLUMNS = 'id, label, metadata, path, digest, region, former_label';
 
 export function isPostgresUrl(location: string): boolean {
   return /^postgres(?:ql)?:\/\//i.test(location);
@@ -51,16 +45,7 @@ export function isPostgresUrl(location: string): boolean {
 
 /** Opens the index that a URL names with `?index=NAME`. If there is none, it makes one for `createFor`. @throws IndexError */
 export async function openPostgresStore(url: string, createFor: StoredModel | null): Promise<Store> {
-  // The location appears in messages, so it hides a password in the query or before the @.
-  const location = url.replace(/(?<=[?&]\w*password=)[^&]*/gi, '***').replace(/(?<=^\w+:\/\/[^:/]*):.*@/s, '@');
-  const name = /[?&]index=([^&]*)/.exec(location)?.[1] ?? 'default';
-  if (!/^[a-z0-9_]{1,32}$/.test(name)) {
-    throw new IndexInputError(`Expected up to 32 of a-z, 0-9 and _ after index= in ${location}.`);
-  }
-  const timeoutMs = Math.ceil(1000 * Number(/[?&]timeout=([^&]*)/.exec(location)?.[1] ?? DEFAULT_TIMEOUT_SECONDS));
-  if (!(timeoutMs > 0 && timeoutMs <= REBUILD_TIMEOUT_MS)) {
-    throw new IndexInputError(`Expected a number of seconds, of at most a day, after timeout= in ${location}.`);
-  }
+  const { location, name, timeoutMs } = parseUrl(url);
   const [items, stateTable, photos] = [`circlet_${name}_items`, `circlet_${name}_state`, `circlet_${name}_photos`];
   const tables = { location, items, stateTable };
   const { transaction, close } = await connectPostgres(url, location, timeoutMs);
@@ -92,26 +77,9 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
       transaction(async (sql) => {
         await lockModel(sql, model);
         await lockItems(sql, 'shared');
-        const original = originalSql(items, '$1', '$5::vector');
         await sql(PREFER_INDEXES_SQL);
         const ids: number[] = [];
-        for (const added of rows) {
-          const { label, metadata, path, digest, vector, fingerprint, image } = added;
-          const [row] = await sql(
-            `INSERT INTO ${items} VALUES (DEFAULT, $1, $2, $3, $4, $5::vector, $6, $7, $8, NULL, (${original})) RETURNING id`,
-            ...[
-              label,
-              JSON.stringify(metadata),
-              path,
-              digest,
-              vectorText(vector),
-              fingerprint,
-              image,
-              regionJson(added),
-            ],
-          );
-          ids.push(Number(row?.['id']));
-        }
+        for (const row of rows) ids.push(await insertItem(sql, items, row));
         await sql(`UPDATE ${stateTable} SET count = count + $1, changes = changes + $1`, ids.length);
         return ids;
       }),
@@ -147,7 +115,7 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
       transaction(async (sql) => {
         await lockItems(sql, 'exclusive');
         for (const { id, label = null, path = null, movedFrom, metadata, image } of changes) {
-          // A null keeps its column, except that a new label clears the former ones. MOVE_MARK tags a move by id.
+          // A null keeps its column, except that a new label clears the former ones.
           const formerLabel = movedFrom === undefined ? null : movedFrom + MOVE_MARK;
           await sql(
             `UPDATE ${items} SET label = coalesce($2, label), path = coalesce($3, path),
@@ -171,33 +139,7 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
     nearest: (model, queries, k) =>
       transaction(async (sql) => {
         const { count } = await lockModel(sql, model);
-        const usesGraph = count > MAX_SCANNED_ITEMS && model.dimension <= MAX_FLOAT16_DIMENSION;
-        // The planner underestimates a scan, which must read every vector, and would prefer it to the graph.
-        await sql(`SET LOCAL enable_seqscan = ${!usesGraph}; SET LOCAL enable_sort = ${!usesGraph}`);
-        await sql('SET LOCAL jit = off');
-        await sql(`SET LOCAL hnsw.ef_search = ${Math.min(1000, Math.max(EF_SEARCH, 2 * k))}`);
-        if (hasIterativeScan) await sql('SET LOCAL hnsw.iterative_scan = relaxed_order');
-        const type = `${graphType(model.dimension)}(${model.dimension})`;
-        // This selects the graph's nearest items and their near-copies. $1 is the query, $2 is a label to leave out,
-        // and <#> is the negative dot product.
-        const isReached = `id = ANY(ARRAY(
-          WITH reached AS MATERIALIZED (SELECT id FROM ${items} WHERE original IS NULL AND label <> $2
-            ORDER BY vector::${type} <#> $1::vector::${type} LIMIT ${Math.max(k, MIN_ORIGINALS)})
-          SELECT id FROM reached UNION ALL SELECT id FROM ${items} WHERE original = ANY(ARRAY(SELECT id FROM reached))))`;
-        const found: Match[][] = [];
-        for (const { vector, exceptLabel = '' } of queries) {
-          const select = (condition: string): Promise<Row[]> =>
-            sql(
-              `SELECT ${ITEM_COLUMNS}, -(vector <#> $1::vector) AS similarity FROM ${items} WHERE label <> $2 AND ${condition} ORDER BY similarity DESC LIMIT $3`,
-              ...[vectorText(vector), exceptLabel, k],
-            );
-          let rows = usesGraph ? await select(isReached) : [];
-          // The graph may lead to too few items, as after many removals.
-          if (rows.length < Math.min(k, count)) rows = await select('true');
-          const matches = rows.map((row) => ({ ...parseItem(row), similarity: row['similarity'] as number }));
-          found.push(matches.sort((a, b) => b.similarity - a.similarity || a.id - b.id));
-        }
-        return found;
+        return await findNearest(sql, { items, count, dimension: model.dimension, hasIterativeScan }, queries, k);
       }),
     ofLabels: (model, labels, limit, ids) =>
       transaction(async (sql) => {
@@ -234,6 +176,7 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
         const ids = (await sql(`SELECT id FROM ${items}`)).map(({ id }) => Number(id));
         if (!ids.every((id) => vectors.has(id))) return false;
         await sql(`DROP INDEX IF EXISTS ${items}_graph`);
+        // The new model may have another dimension. `USING NULL` discards the old vectors.
         await sql(`ALTER TABLE ${items} ALTER vector TYPE vector(${model.dimension}) USING NULL`);
         for (let first = 0; first < ids.length; first += ROWS_PER_UPDATE) {
           const batch = ids.slice(first, first + ROWS_PER_UPDATE);
@@ -284,10 +227,31 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
   };
 }
 
-function parseVector({ vector }: Row): Float32Array {
-  return Float32Array.from(JSON.parse(vector as string) as number[]);
+function parseUrl(url: string): { location: string; name: string; timeoutMs: number } {
+  // The location appears in messages, so it hides a password in the query or before the @.
+  const location = url.replace(/(?<=[?&]\w*password=)[^&]*/gi, '***').replace(/(?<=^\w+:\/\/[^:/]*):.*@/s, '@');
+  const name = /[?&]index=([^&]*)/.exec(location)?.[1] ?? 'default';
+  if (!/^[a-z0-9_]{1,32}$/.test(name)) {
+    throw new IndexInputError(`Expected up to 32 of a-z, 0-9 and _ after index= in ${location}.`);
+  }
+  const timeoutMs = Math.ceil(1000 * Number(/[?&]timeout=([^&]*)/.exec(location)?.[1] ?? DEFAULT_TIMEOUT_SECONDS));
+  if (!(timeoutMs > 0 && timeoutMs <= REBUILD_TIMEOUT_MS)) {
+    throw new IndexInputError(`Expected a number of seconds, of at most a day, after timeout= in ${location}.`);
+  }
+  return { location, name, timeoutMs };
 }
 
-function vectorText(vector: Float32Array): string {
-  return `[${vector.join()}]`;
+/** Returns the new item's id. If it is a near-copy, a subquery finds its original by its label and vector. */
+async function insertItem(sql: Sql, items: string, item: NewRow): Promise<number> {
+  const { label, metadata, path, digest, vector, fingerprint, image } = item;
+  const [row] = await sql(
+    `INSERT INTO ${items} (label, metadata, path, digest, vector, fingerprint, image, region, original)
+      VALUES ($1, $2, $3, $4, $5::vector, $6, $7, $8, (${originalSql(items, '$1', '$5::vector')})) RETURNING id`,
+    ...[label, JSON.stringify(metadata), path, digest, vectorText(vector), fingerprint, image, regionJson(item)],
+  );
+  return Number(row?.['id']);
+}
+
+function parseVector({ vector }: Row): Float32Array {
+  return Float32Array.from(JSON.parse(vector as string) as number[]);
 }

@@ -55,7 +55,9 @@ export async function seekFacesIn(
   const known = facesIn(found, box);
   if (known.length > 0) return known;
   const margin = Math.sqrt(areaOf(box)) / 2;
-  const paddedBox = box.map((edge, at) => Math.max(0, Math.round(at < 2 ? edge - margin : edge + margin)));
+  const [left = 0, top = 0, right = 0, bottom = 0] = box;
+  const edges = [left - margin, top - margin, right + margin, bottom + margin];
+  const paddedBox = edges.map((edge) => Math.max(0, Math.round(edge)));
   const [closeUp] = await cropsOf(bytes, [{ box: paddedBox }], model);
   const toPhotoCoordinates = (points: Box): number[] =>
     points.map((value, at) => value + (paddedBox[at % 2] as number));
@@ -86,7 +88,7 @@ export function faceFault({
   return sharpness < MIN_SHARPNESS ? { kind: 'blurred-face', message } : null;
 }
 
-/** Tiny faces match each other, so scoring and calibration skip them. Without `sharpness`, only size is a fault. */
+/** Tiny faces match each other, so scoring and calibration skip them. Only a face has landmarks. */
 export function isTinyFace({ box, landmarks }: Region): boolean {
   return box !== undefined && landmarks !== undefined && faceFault({ box }) !== null;
 }

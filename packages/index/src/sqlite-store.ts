@@ -1,19 +1,21 @@
-// The embedded store: one SQLite file, whose vectors are searched exactly in memory.
+// The embedded store: one SQLite file, attached as `store`, whose vectors are searched exactly in memory.
+// An item is a row in the tables `items`, `vectors` and, optionally, `images`. `Store` documents the methods.
 //
 // A removed item must leave no trace. `secure_delete` zeroes a row where it lies, but not the stale copies that remain
-// when a B-tree moves rows between pages. So no row ever moves: rows are appended in the order of their ids, a removal
-// shrinks them to NULLs in place, and no column has an SQL index. VACUUM reclaims the space from time to time.
-// A change of an item or of the table `photos` may move rows. `state.edits` counts these, and the next removal then
-// runs VACUUM. A row whose label is NULL is a removed item.
+// when a B-tree moves rows between pages. Therefore:
+// - Adding and removing move no rows. Rows are appended, and no column of an item has an SQL index. A removed item
+//   stays as a tombstone, whose label and other columns are NULL.
+// - Edits may move rows, so `state.edits` counts them. The next removal then runs VACUUM, which rewrites the file.
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { messageOf } from '@circlet/common';
 import type { IndexItem, Match } from './contract.ts';
-import { type FlatSearch, flatSearch } from './flat-search.ts';
+import type { FlatSearch } from './flat-search.ts';
 import { openSqliteFile, type Row } from './sqlite-file.ts';
 import { assertUnused, SQLITE_FILE, writeBackup } from './sqlite-folder.ts';
 import { sqliteTables, VECTORS_TABLE } from './sqlite-tables.ts';
+import { vectorCache } from './sqlite-vector-cache.ts';
 import {
   assertSameModel,
   formerLabelsSql,
@@ -37,26 +39,8 @@ import {
 const ITEM_COLUMNS = 'items.*';
 /** Selects the rows whose ids are in a JSON array. */
 const HAS_ID = 'id IN (SELECT value FROM json_each(?))';
-/** Vectors are loaded this many values at a time, and other work gets a turn in between. */
-const LOAD_VALUES = 2 ** 17;
 /** The file is compacted when the items removed since the last time exceed this fraction of the remaining ones. */
 const MAX_WASTE = 0.1;
-
-/** The vectors in memory, and how far they have followed the file. */
-interface Resident {
-  readonly sha256: string;
-  readonly search: FlatSearch;
-  lastId: number;
-  lastRemoval: number;
-  /** The last row of the table `history` that the vectors have followed. */
-  revision: Revision;
-}
-
-/** Each write adds a random token to the file's history. A file that lacks a known token has been restored from a backup. */
-interface Revision {
-  readonly sequence: number;
-  readonly token: string;
-}
 
 /** Opens the store in a folder. If there is none, it makes one for the model `createFor`. @throws IndexError */
 export async function openSqliteStore(folder: string, createFor: StoredModel | null): Promise<Store> {
@@ -78,18 +62,13 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
     migrate,
     create,
   } = sqliteTables(file, location);
+  /** Runs a write transaction, and logs it in `history`, by which the vector caches detect a restored backup. */
   const writeRevision = <Result>(work: () => Result): Promise<Result> =>
     file.write(() => {
       migrate();
       query('INSERT INTO history (token) VALUES (?)', randomUUID());
       return work();
     });
-  /** Returns a row of the history, by default the last. Version 1 has none, so any change of its file is a new history. */
-  function revisionAt(sequence: number | null = null): Revision | undefined {
-    if (!hasCurrentFormat()) return { sequence: 0, token: file.stamp() };
-    const sql = 'SELECT * FROM history WHERE sequence = coalesce(?, (SELECT max(sequence) FROM history))';
-    return query(sql, sequence)[0] as Revision | undefined;
-  }
   const numRemovals = (): number => queryNumber('SELECT max(sequence) FROM removals');
   try {
     await create(createFor);
@@ -98,31 +77,7 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
     file.close();
     throw error;
   }
-  let resident: Resident | null = null;
-
-  /** Applies removals and loads one page of new vectors. Returns null if more may remain, so the caller repeats it. */
-  function catchUp({ sha256, dimension }: StoredModel): FlatSearch | null {
-    const revision = revisionAt() as Revision;
-    // Another model or a restored backup makes the vectors in memory useless.
-    if (resident?.sha256 !== sha256 || revisionAt(resident.revision.sequence)?.token !== resident.revision.token) {
-      resident = { sha256, search: flatSearch(dimension), lastId: 0, lastRemoval: numRemovals(), revision };
-    }
-    resident.revision = revision;
-    const removed = query('SELECT id FROM removals WHERE sequence > ?', resident.lastRemoval);
-    resident.search.remove(new Set(removed.map(({ id }) => id as number)));
-    resident.lastRemoval += removed.length;
-    const limit = Math.ceil(LOAD_VALUES / dimension);
-    const added = query(
-      'SELECT * FROM vectors WHERE id > ? AND vector IS NOT NULL ORDER BY id LIMIT ?',
-      resident.lastId,
-      limit,
-    );
-    for (const { id, vector } of added) {
-      resident.lastId = id as number;
-      resident.search.add(resident.lastId, new Float32Array(vector as ArrayBuffer));
-    }
-    return added.length < limit ? resident.search : null;
-  }
+  const cache = vectorCache(file, hasCurrentFormat, numRemovals);
 
   function itemsById(ids: readonly number[]): Map<number, IndexItem> {
     const rows = query(`SELECT ${ITEM_COLUMNS} FROM items WHERE label IS NOT NULL AND ${HAS_ID}`, JSON.stringify(ids));
@@ -154,15 +109,18 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
 
   /** No process can change the file while it is compacted, so `state()` returns this snapshot without waiting. */
   let stateWhileCompacting: Promise<StoreState> | null = null;
-  /** Runs VACUUM. It does not throw, because a full disk or a lock loses nothing, and the next removal tries again. */
+  /**
+   * Runs VACUUM. It does not throw, because a full disk or a lock loses nothing, and the next removal tries again.
+   * @param mustErase - Whether removed items may have left traces. It then waits for locks, and warns if it fails.
+   */
   async function compact(mustErase = false): Promise<void> {
     const before = file.read(() => ({ ...state(), edits: queryNumber('SELECT edits FROM state') }));
     stateWhileCompacting = before;
     try {
-      const [{ edits }] = await Promise.all([
-        before,
-        file.vacuum(mustErase).finally(() => (stateWhileCompacting = null)),
-      ]);
+      // The file queues its calls, so VACUUM runs after that read.
+      const vacuumed = file.vacuum(mustErase).finally(() => (stateWhileCompacting = null));
+      const [{ edits }] = await Promise.all([before, vacuumed]);
+      // Edits that were made since the read stay counted.
       await file.write(() =>
         query('UPDATE state SET last_vacuum = ?, edits = max(0, edits - ?)', numRemovals(), edits),
       );
@@ -188,7 +146,7 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
           const { label, metadata, path, digest, vector, fingerprint, image } = row;
           const id = firstId + offset;
           query(
-            'INSERT INTO items VALUES (?, ?, ?, ?, ?, ?, NULL, ?)',
+            'INSERT INTO items (id, label, metadata, path, digest, region, relative_path) VALUES (?, ?, ?, ?, ?, ?, ?)',
             ...[id, label, JSON.stringify(metadata), path, digest, regionJson(row), relativeOf(path)],
           );
           query('INSERT INTO vectors VALUES (?, ?)', id, bytesOf(vector));
@@ -269,10 +227,11 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
         return query(sql, after, label, limit).map(itemOf);
       }),
     async nearest(model, queries, k) {
+      // Each turn loads one page of vectors, until the cache is up to date and can be searched.
       for (;;) {
         const found = await file.read(() => {
           assertSameModel(location, state().model, model);
-          const search = catchUp(model);
+          const search = cache.catchUp(model);
           return search && findNearest(search, queries, k);
         });
         if (found !== null) return found;
@@ -349,7 +308,7 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
       }),
     backup: (target) => writeBackup(file, resolve(target)),
     close() {
-      resident = null;
+      cache.clear();
       return Promise.resolve(file.close());
     },
   };

@@ -1,3 +1,5 @@
+// A store is the database of an index. It holds the items, which are enrolled images with a label and an embedding.
+// This file has the interface that SQLite and PostgreSQL implement, and then the SQL and row parsers that both share.
 import type { IndexItem, IndexModel, ItemChange, LabelCount, ListOptions, Match } from './contract.ts';
 import { type IndexError, IndexFormatError, IndexInputError, IndexModelError } from './errors.ts';
 
@@ -49,7 +51,7 @@ export interface StoreQuery {
   readonly exceptLabel?: string;
 }
 
-/** A row of the table `photos`, which only an index that has grouped photos has. */
+/** What `circlet group` remembers about a photo, by the hash of its file. The store does not parse the JSON. */
 export interface PhotoRow {
   readonly digest: string;
   readonly json: string;
@@ -68,7 +70,7 @@ export interface Store {
   remove(which: Selection): Promise<number>;
   /** Gives items a label, adds the one that they had to their former ones, and returns their number. With `mustBeNew`, a label in use is refused. */
   relabel(which: Selection, label: string, mustBeNew: boolean): Promise<number>;
-  /** Follows changes of the items' files. A new label clears the former ones. */
+  /** Sets the given fields of each item. A new label clears the former ones. */
   update(changes: readonly RowChange[]): Promise<void>;
   list(options: ListOptions): Promise<IndexItem[]>;
   /** Returns all labels, in any order. */
@@ -91,10 +93,10 @@ export interface Store {
   sample(size: number): Promise<SampledItem[]>;
   /** Switches to another model. It changes nothing, and returns false, if an item has no new vector. */
   replaceVectors(model: StoredModel, vectors: ReadonlyMap<number, Float32Array>): Promise<boolean>;
-  /** Returns what {@link writeScores} stored for the current model. */
+  /** Returns the cached similarity scores from which the threshold is calibrated, as JSON. A new model clears them. */
   readScores(): Promise<string | null>;
   writeScores(model: StoredModel, json: string, target: number | null): Promise<void>;
-  /** Records another `source` of the store's model. */
+  /** Records a new path or URL (`source`) from which the store's model is loaded. */
   writeSource(model: StoredModel): Promise<void>;
   /** Returns a page of what {@link writePhotos} stored, in the order of the digests. */
   readPhotos(after: string, limit: number): Promise<PhotoRow[]>;
@@ -118,12 +120,19 @@ export function sampleSql(table: string, size: number): string {
     ) AS ranked ORDER BY turn, ${shuffled('first_id')} LIMIT ${size}`;
 }
 
-/** The column `former_label` has a line for each former label. This ends the line if the item was moved by its id. */
+/**
+ * The column `former_label` is an item's history, with one label per line. A label changes in two ways: all its items
+ * are renamed, or single items are moved out of it by their ids. This mark ends the line of a move.
+ *
+ * If `group-3` is renamed to `Ann`, and one item is then moved to `Bea`, that item's column is 'group-3\nAnn\t'.
+ * It is parsed as `formerLabels: ['group-3', 'Ann']` and `movedFrom: 'Ann'`.
+ */
 export const MOVE_MARK = '\t';
 
 /** Returns SQL for `former_label` with the item's label appended, unless that equals the new label in `parameter`. */
 export function formerLabelsSql(parameter: string, which: Selection): string {
-  const line = 'label' in which ? 'label' : `label || '${MOVE_MARK}'`;
+  const isRename = 'label' in which;
+  const line = isRename ? 'label' : `label || '${MOVE_MARK}'`;
   return `CASE WHEN label = ${parameter} THEN former_label ELSE coalesce(former_label || '\n', '') || ${line} END`;
 }
 

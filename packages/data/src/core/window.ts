@@ -31,7 +31,9 @@ export async function openWindow(path: string): Promise<FileWindow> {
       if (offset >= start && end <= start + window.length) {
         return window.subarray(offset - start, Math.max(0, end - start));
       }
-      return readAt(file, offset, Math.max(0, Math.min(size - offset, Math.max(length, WINDOW_BYTES)))).then(
+      const bytesLeft = Math.max(0, size - offset);
+      const withReadAhead = Math.max(length, WINDOW_BYTES);
+      return readAt(file, offset, Math.min(bytesLeft, withReadAhead)).then(
         (read) => {
           start = offset;
           window = read;

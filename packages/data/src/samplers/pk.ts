@@ -10,10 +10,10 @@ import { checkBatch, type PkPlan, type PlannedSampler, plannedSampler, memoizeEp
  * Creates a sampler with P classes of K images each in every global batch (Hermans et al., 2017), so that pair-level
  * losses find positives. A class's images are adjacent, so a micro-batch holds whole classes if K divides `shardSize`.
  *
- * - The P classes of a batch are distinct, and all classes are visited equally often, give or take one (`classOrder`).
- * - With `everyImage`, an epoch is one round of every class instead, as in reid-strong-baseline (`proportionalOrder`).
  * - A visit takes K images of a class, and a round is one pass over its n shuffled images. A round has ⌊n/K⌋ visits and
  * drops n mod K images. If n < K, each image appears ⌊K/n⌋ or ⌈K/n⌉ times in a visit.
+ * - The P classes of a batch are distinct, and all classes are visited equally often, give or take one (`classOrder`).
+ * - With `everyImage`, an epoch is one round of every class instead, as in reid-strong-baseline (`proportionalOrder`).
  * - With `acrossSources`, a visit's images come from as many cameras as possible, so that re-identification embeddings
  * do not learn to tell cameras apart.
  * - `weights` multiply a class's visits, but it appears at most once in a batch.
@@ -38,10 +38,9 @@ export function pkSampler(dataset: Pick<Dataset, 'name' | 'classes' | 'items'>, 
   // Without `everyImage`, every class counts as one of the mean size.
   const sizeOf = (c: number): number =>
     plan.everyImage === true ? itemsOfClass(byClass, c).length : numImages / usable.length;
-  const numVisits =
-    plan.everyImage === true || plan.weights !== undefined
-      ? usable.map((c) => weightOfClass(plan, c) * visitsPerRound(sizeOf(c), imagesPerClass))
-      : null;
+  const hasEqualVisits = plan.everyImage !== true && plan.weights === undefined;
+  const visitsPerEpoch = (c: number): number => weightOfClass(plan, c) * visitsPerRound(sizeOf(c), imagesPerClass);
+  const numVisits = hasEqualVisits ? null : usable.map(visitsPerEpoch);
   const stepsPerEpoch = numVisits === null ? defaultSteps : maxSteps(numVisits, classesPerBatch);
   const orderOf = memoizeEpochs((epoch): Visits => {
     const random = keyedRandom(seed, randomUse.classOrder, epoch);

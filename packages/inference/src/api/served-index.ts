@@ -37,7 +37,10 @@ export async function openServedIndex(
     if (isNew) options.print(`Created an empty index in ${index.location}`);
     return index;
   }
-  const index = await loadResidentEmbeddings(location, { ...options, ...model, model: model.found });
+  return readOnlyGallery(await loadResidentEmbeddings(location, { ...options, ...model, model: model.found }));
+}
+
+function readOnlyGallery(index: ResidentEmbeddings): ReadOnlyGallery {
   // One matrix product over the index serves all waiting queries.
   const nearest = batcher(SEARCH_BATCH_SIZES, async (queries: readonly { vector: Float32Array; k: number }[]) => {
     const queries_QD = Float32Array.from(queries.flatMap(({ vector }) => [...vector]));
@@ -52,10 +55,12 @@ export async function openServedIndex(
   };
 }
 
-/** A missing embeddings file is a mistake, and a URL, a range of shards or `emoji` is a data set. */
+/** Tells whether a new index may be created there: in an empty folder, or at a missing path that names no data. */
 function isVacant(location: string): boolean {
   if (existsSync(location)) return statSync(location).isDirectory() && readdirSync(location).length === 0;
-  return maybeLayoutOf(location) === null && !/:\/\/|[{*]|^emoji$/.test(location);
+  const namesEmbeddingsFile = maybeLayoutOf(location) !== null;
+  const namesDataset = /:\/\/|[{*]|^emoji$/.test(location); // This matches a URL, a range of shards or `emoji`.
+  return !namesEmbeddingsFile && !namesDataset;
 }
 
 export function isEditable(index: ImageIndex | ReadOnlyGallery | null): index is ImageIndex {

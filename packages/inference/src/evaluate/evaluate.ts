@@ -2,10 +2,11 @@ import { resolve } from 'node:path';
 import { type ProgressStream, WorkerUsageError } from '@circlet/common';
 import { phaseProgress } from '@circlet/common/progress';
 import { thresholdLines, unfitWarning } from '@circlet/common/threshold';
-import { imageLoader, unusedLevelWarnings } from '@circlet/data';
+import { type ImageDataset, type ImageLoader, imageLoader, unusedLevelWarnings } from '@circlet/data';
 import { type CopyCounts, distinctImages } from '@circlet/data/copies';
 import { curvePoints, type ReRanking, type RocCurve } from '@circlet/evaluation';
 import { locateTensorflow } from '@circlet/tensorflow';
+import type { Trainer } from '@circlet/training';
 import { shapeOf } from '@circlet/training/loader';
 import { skippedImages } from '../embed/embed-images.ts';
 import { type Embedded, embedItems, labelsOf } from '../embed/embed-items.ts';
@@ -13,7 +14,9 @@ import { withMirrorImages } from '../embed/mirror-images.ts';
 import { type EmbedProgress, progressLine } from '../embed/progress-line.ts';
 import { asModelInput } from '../faces.ts';
 import {
+  type EmbeddingTensors,
   findModel,
+  type FoundModel,
   hashWithoutPlugin,
   loadModel,
   modelHash,
@@ -22,10 +25,12 @@ import {
 } from '../open-model.ts';
 import { assertCalibratable, saveThreshold } from './calibrate.ts';
 import { type DataSelection, openEvaluationData, selectImages } from './evaluation-data.ts';
+import type { HeldOutStatus } from './held-out-status.ts';
 import { writeOutput } from './output-file.ts';
 import { type DistractorOptions, distractorShareOf, kList, reRankingOf } from './protocol-flags.ts';
 import { protocolOf } from './protocols.ts';
 import { scoreLines } from './score-lines.ts';
+import type { AnyScores, Printable, Protocol, Scoring } from './scoring.ts';
 
 /** The options of `circlet evaluate`, and the receivers of its output. */
 export interface EvaluateOptions extends DataSelection, DistractorOptions, PrecisionFlag {
@@ -79,13 +84,33 @@ const EMBEDDING_CONVENTIONS = {
   append: 'of the image followed by that of its mirror image',
 } as const;
 
+/** What is decided before the network is loaded. */
+interface Plan {
+  /** The part of the data that is evaluated. `notes` tell the user how it was chosen. */
+  readonly dataset: ImageDataset;
+  readonly notes: readonly string[];
+  readonly scoring: Scoring;
+  /** The indices of the images to embed, without copies. */
+  readonly items: Int32Array;
+  readonly copies: CopyCounts | null;
+  readonly status: HeldOutStatus;
+}
+
+/** Shapes: N = embedded images, D = dimension. */
+interface Measurement extends Embedded {
+  readonly dimension: number;
+  readonly scored: Printable<AnyScores>;
+  /** The number of unreadable images that this process skipped. */
+  readonly numSkipped: number;
+}
+
 /**
  * Evaluates a trained model by a protocol, which is a benchmark's rules of evaluation. It selects the held-out images,
  * drops duplicates (copies), embeds and scores the rest, prints the scores, and stores a threshold if asked to.
  * @throws WorkerUsageError, and the errors of the data, the model and the protocol
  */
 export async function evaluateModel(options: EvaluateOptions): Promise<Evaluation> {
-  const { print, threads, flip = false, singleShot = false, sphereface = false, includeTrained = false } = options;
+  const { print, threads, singleShot = false } = options;
   const [ks, reRanking] = [kList(options.ks), reRankingOf(options.reRank)];
   const model = findModel(options.model, options);
   model.caveats.forEach((caveat) => print(caveat));
@@ -103,30 +128,57 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
   });
   const { directory } = locateTensorflow();
   await using fullDataset = await openEvaluationData(source, recipe, options);
+  const plan = await planEvaluation(fullDataset, source, model, protocol, options);
+
+  const tensors = await readEmbeddingTensors(model.path);
+  await using trainer = await loadModel(model, tensors, { directory, threads });
+  const { resize, maxBroken } = recipe.data;
+  // A face model first detects the faces. If the protocol embeds further images by itself, it needs those of all.
+  const { numEmbeddedLater = 0 } = plan.scoring;
+  const faceSearch = { items: numEmbeddedLater === 0 ? plan.items : undefined, print, stream: options.terminal };
+  const input = await asModelInput(plan.dataset, { ...faceSearch, recipe, detector: trainer.detector });
+  await using loader = imageLoader(input, {
+    shape: shapeOf(recipe),
+    seed: recipe.seed,
+    resize,
+    prefetch: 0,
+    maxBroken,
+  });
+  const measurement = await embedAndScore({ ...plan, dataset: input }, { ...model, tensors, trainer }, loader, options);
+  return await report(measurement, plan, fullDataset, model, options);
+}
+
+/** Chooses the images to embed, and rejects the flags that cannot work with them. */
+async function planEvaluation(
+  fullDataset: ImageDataset,
+  source: string,
+  model: FoundModel,
+  protocol: Protocol,
+  options: EvaluateOptions,
+): Promise<Plan> {
+  const { print, sphereface = false, includeTrained = false } = options;
   const { dataset, notes, statusOf, trainedImages } = await inPhase(
     options.terminal,
     'Looking for trained classes',
     (onProgress) => selectImages(fullDataset, source, model, options, onProgress),
   );
-  // The protocol lists the images to embed first, and `score` may embed more. `calibration` has the pairs that a
-  // threshold can be calibrated on: a list, or 'labels' to pair images by class. Shapes: N = images, D = dimension.
-  const { items: listed, numEmbeddedLater = 0, calibration, score } = protocol(dataset);
+  const scoring = protocol(dataset);
+  // `calibration` says how single images are paired: by a list or by 'labels'. A protocol without such pairs has none.
+  const { items: listed, calibration } = scoring;
   const hasListedPairs = typeof calibration === 'object';
   if (sphereface && !hasListedPairs) {
     throw new WorkerUsageError('--sphereface needs listed pairs of images. Pass --pairs, or leave the flag out.');
   }
-  const status = await statusOf(listed);
-  const calibrates = options.saveThreshold === true;
-  const flipMirroring = flip ? 'add' : 'none';
-  const mirroring = sphereface ? 'append' : flipMirroring;
-  const calibrationFlags = {
-    flip: mirroring !== 'none',
-    scoresSingleImages: calibration !== undefined,
-    includeTrained,
+  const checkSaveThreshold = (status: HeldOutStatus): void => {
+    if (options.saveThreshold !== true) return;
+    const flip = mirroringOf(options) !== 'none';
+    assertCalibratable(model.path, { flip, scoresSingleImages: calibration !== undefined, includeTrained, status });
   };
-  if (calibrates) assertCalibratable(model.path, { ...calibrationFlags, status });
+  let status = await statusOf(listed);
+  checkSaveThreshold(status);
   // An unwritable file is reported now, before hours of embedding.
   if (options.curve !== undefined) writeCurve(options.curve, undefined);
+
   const seeksCopies = calibration === 'labels' && options.keepCopies !== true;
   const trained =
     seeksCopies && !includeTrained ? await inPhase(options.terminal, 'Looking for training images', trainedImages) : [];
@@ -136,42 +188,48 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
       )
     : null;
   if (distinct?.note != null) print(`${distinct.note}.`);
-  const copies = distinct?.copies ?? null;
   // Copies of training images show that the classes were not held out after all.
-  const heldOut = distinct?.hasTrainedImages === true ? false : status.heldOut;
-  if (calibrates && heldOut !== status.heldOut) {
-    const warning = 'the images are copies of training images';
-    assertCalibratable(model.path, { ...calibrationFlags, status: { ...status, heldOut, warning } });
+  if (distinct?.hasTrainedImages === true && status.heldOut !== false) {
+    status = { ...status, heldOut: false };
+    checkSaveThreshold({ ...status, warning: 'the images are copies of training images' });
   }
   const items = listed.filter((item) => distinct?.leftOut.has(item) !== true);
-  const tensors = await readEmbeddingTensors(model.path);
-  await using trainer = await loadModel(model, tensors, { directory, threads });
-  const shape = shapeOf(recipe);
-  const { resize, maxBroken } = recipe.data;
-  // A face model first detects the faces: in all images (undefined) if the protocol embeds further ones by itself.
-  const faceSearch = { items: numEmbeddedLater === 0 ? items : undefined, print, stream: options.terminal };
-  const input = await asModelInput(dataset, { ...faceSearch, recipe, detector: trainer.detector });
-  await using loader = imageLoader(input, { shape, seed: recipe.seed, resize, prefetch: 0, maxBroken });
-  const network = mirroring === 'none' ? trainer : withMirrorImages(trainer, shape, mirroring);
+  return { dataset, notes, scoring, items, copies: distinct?.copies ?? null, status };
+}
+
+function mirroringOf({ sphereface = false, flip = false }: EvaluateOptions): keyof typeof EMBEDDING_CONVENTIONS {
+  if (sphereface) return 'append';
+  return flip ? 'add' : 'none';
+}
+
+/** The protocol's `score` may call `embed` for further images, and one progress line covers all calls. */
+async function embedAndScore(
+  { dataset, items, scoring }: Plan,
+  { recipe, tensors, trainer }: FoundModel & { readonly tensors: EmbeddingTensors; readonly trainer: Trainer },
+  loader: ImageLoader,
+  options: EvaluateOptions,
+): Promise<Measurement> {
+  const { flip = false, sphereface = false } = options;
+  const { numEmbeddedLater = 0, score } = scoring;
+  const mirroring = mirroringOf(options);
+  const network = mirroring === 'none' ? trainer : withMirrorImages(trainer, shapeOf(recipe), mirroring);
   const dimension = recipe.model.embeddingDimension * (mirroring === 'append' ? 2 : 1);
   const numImages = items.length + numEmbeddedLater;
   const progress = progressLine(options.terminal);
   let numEmbedded = 0;
   const embed = async (wanted: Int32Array): Promise<Embedded> => {
+    const onShare = (fractionDone: number): void => {
+      const numDone = numEmbedded + Math.round(fractionDone * wanted.length);
+      const done = { numDone, numImages, numBefore: 0, numBroken: loader.skipped.length };
+      options.onProgress(done);
+      progress.update(done);
+    };
     const embedded = await embedItems(
       network,
       (part) => loader.load({ items: part, augment: null }),
       wanted,
       dimension,
-      {
-        // `share` is the fraction of `wanted` that has been embedded.
-        onShare(share) {
-          const numDone = numEmbedded + Math.round(share * wanted.length);
-          const done = { numDone, numImages, numBefore: 0, numBroken: loader.skipped.length };
-          options.onProgress(done);
-          progress.update(done);
-        },
-      },
+      { onShare },
     );
     numEmbedded += wanted.length;
     if (numEmbedded === numImages) progress.end();
@@ -181,8 +239,8 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
   const flipSuffix = flip ? ' with mirror images' : '';
   const scored = await inPhase(options.terminal, 'Comparing the embeddings', (onShare) =>
     score({
-      ...{ embeddings_ND, items_N, dimension, dataset: input, sphereface, embed, onShare },
-      // These are getters because hashing all weights takes a second, and few protocols need the hash.
+      ...{ embeddings_ND, items_N, dimension, dataset, sphereface, embed, onShare },
+      // These hashes identify the model. They are getters because hashing takes a second, and few protocols need it.
       get model() {
         return modelHash(recipe, tensors) + flipSuffix;
       },
@@ -191,9 +249,21 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
       },
     }),
   );
+  return { embeddings_ND, items_N, dimension, scored, numSkipped: loader.skipped.length };
+}
+
+/** Prints the scores, and writes the curve and the threshold if they were asked for. */
+async function report(
+  { embeddings_ND, items_N, dimension, scored, numSkipped }: Measurement,
+  { dataset, notes, scoring, items, copies, status }: Plan,
+  fullDataset: ImageDataset,
+  model: FoundModel,
+  options: EvaluateOptions,
+): Promise<Evaluation> {
+  const { print } = options;
   // `numBrokenElsewhere` counts the unreadable images that other processes skipped in a distributed evaluation.
   const { curve, perClass: _perClass, numBrokenElsewhere = 0, ...scores } = scored;
-  const embedding = EMBEDDING_CONVENTIONS[mirroring];
+  const embedding = EMBEDDING_CONVENTIONS[mirroringOf(options)];
   const copyRule = copies === null ? 'not looked for, and scored like other images' : 'left out';
   const scoresWithConventions = { ...scores, conventions: { ...scores.conventions, embedding, copies: copyRule } };
   if (options.curve !== undefined) writeCurve(options.curve, curve as RocCurve | undefined);
@@ -202,34 +272,39 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
     data: dataset.name,
     images: items_N.length,
     classes: new Set(labelsOf(dataset, items)).size,
-    heldOut,
+    heldOut: status.heldOut,
     trainedClasses: status.trainedClasses,
-    skipped: loader.skipped.length + (numBrokenElsewhere as number),
+    skipped: numSkipped + (numBrokenElsewhere as number),
     copies,
   };
-  print(
-    `${subject.images} images of ${subject.classes}${heldOut === true && status.isOwnData ? ' held-out' : ''} classes in ${fullDataset.name}`,
-  );
+
+  const classesText = status.heldOut === true && status.isOwnData ? 'held-out classes' : 'classes';
+  print(`${subject.images} images of ${subject.classes} ${classesText} in ${fullDataset.name}`);
   notes.forEach((note) => print(note));
   if (status.warning !== null) print(status.warning);
-  [...fullDataset.caveats, ...unusedLevelWarnings(fullDataset, options.labels.classLevel)].forEach((caveat) =>
-    print(caveat),
-  );
-  if (subject.skipped > 0) print(`${subject.skipped} ${skippedImages(recipe)} were skipped`);
+  const caveats = [...fullDataset.caveats, ...unusedLevelWarnings(fullDataset, options.labels.classLevel)];
+  caveats.forEach((caveat) => print(caveat));
+  if (subject.skipped > 0) print(`${subject.skipped} ${skippedImages(model.recipe)} were skipped`);
   scoreLines({ ...scored, conventions: scoresWithConventions.conventions }).forEach((line) => print(line));
-  const pairs = calibration === 'labels' ? undefined : calibration;
-  const evaluated = { dataset, embeddings_ND, items_N, dimension, pairs, status: { ...status, heldOut } };
-  const savedThreshold = calibrates ? await saveThreshold(model.path, evaluated) : undefined;
+
+  const pairs = scoring.calibration === 'labels' ? undefined : scoring.calibration;
+  const evaluated = { dataset, embeddings_ND, items_N, dimension, pairs, status };
+  const savedThreshold = options.saveThreshold === true ? await saveThreshold(model.path, evaluated) : undefined;
   if (savedThreshold !== undefined) {
     [...thresholdLines(savedThreshold), `The threshold is stored in ${model.path}`].forEach((line) => print(line));
   }
-  // A high equal error rate gets a warning, but a saved threshold has its own warnings. A rate of 0 never warns.
-  const rate = savedThreshold === undefined && 'equalErrorRate' in scored ? (scored.equalErrorRate as number) : 0;
-  const warning = unfitWarning({ falseAcceptRate: rate, falseRejectRate: rate });
+  // A saved threshold has its own warnings.
+  const warning = savedThreshold === undefined ? highErrorWarning(scored) : null;
   if (warning !== null) print(warning);
   const evaluation = { ...subject, ...scoresWithConventions, savedThreshold, ...(warning !== null && { warning }) };
   if (options.json === true) print(JSON.stringify(evaluation));
   return evaluation;
+}
+
+function highErrorWarning(scored: Printable<AnyScores>): string | null {
+  if (!('equalErrorRate' in scored)) return null;
+  const rate = scored.equalErrorRate as number;
+  return unfitWarning({ falseAcceptRate: rate, falseRejectRate: rate });
 }
 
 /** Runs a task under a progress line. The task reports its finished fraction to `onShare`. */

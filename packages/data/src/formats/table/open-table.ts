@@ -33,10 +33,18 @@ export interface TableOptions
 interface LocatedRow {
   readonly table: string;
   readonly row: TableRow;
-  /** For an embedded image, this is a name such as `train.parquet#12/cat.jpg`, with its row's number. */
+  /** The path below the images' root. An image embedded in row 12 has a name such as `train.parquet#12/cat.jpg`. */
   readonly file: string;
   /** An image that is embedded in a Parquet file is copied to this absolute path in the cache. */
   readonly copy: string | undefined;
+}
+
+/** These absolute paths are the same unless `imageRoot` is given. */
+interface Folders {
+  /** The folder of the tables. */
+  readonly sourceFolder: string;
+  /** The folder of the images. */
+  readonly root: string;
 }
 
 /**
@@ -56,77 +64,40 @@ export async function openTables(
   options: TableOptions,
   listing?: Listing<FoundFile>,
 ): Promise<ImageDataset> {
-  const {
-    imageRoot,
-    outsideLinks = false,
-    sourcePattern,
-    allowLooseImages = false,
-    readerVersion = READER_VERSION,
-  } = options;
+  const { imageRoot, outsideLinks = false, sourcePattern } = options;
   const columns = columnNamesOf(options.columns);
   const sourceFolder = resolve(tables.includes(source) ? dirname(source) : source);
   const root = imageRoot === undefined ? sourceFolder : resolve(imageRoot);
-  const finder = new FileFinder(root);
+  const folders = { sourceFolder, root };
   const skipLog = listing?.skipLog.copy() ?? new SkipLog();
-  const caveats = [...(listing?.caveats ?? [])];
-  let hasSplitColumn = false;
-  const descriptions = new Set<string>();
-  let located: LocatedRow[] = [];
-  for (const table of tables) {
-    const opened = await openLabelTable(table, columns, options);
-    const { rows, description, warnings } = await readRows(opened, columns, skipLog, allowLooseImages);
-    descriptions.add(description);
-    caveats.push(...warnings);
-    hasSplitColumn ||= rows.some(({ part }) => part !== undefined);
-    const tablePart = partOfTable(relativePath(sourceFolder, resolve(table)));
-    for (const row of rows) row.part ??= tablePart;
-    const belowRoot = relativePath(root, dirname(resolve(table)));
-    const tableFolder = leadsOutside(belowRoot) ? '' : belowRoot;
-    const rowsWithFiles = rows.filter(({ row }) => opened.embeddedFile?.(row) === undefined);
-    const fileIterator = locateRows(rowsWithFiles, { table, root, tableFolder, finder, outsideLinks }).values();
-    const tableName = relativePath(sourceFolder, resolve(table));
-    located = located.concat(
-      rows.map((row) => {
-        const copy = opened.embeddedFile?.(row.row);
-        const file = copy === undefined ? (fileIterator.next().value as string) : `${tableName}#${row.row}/${row.path}`;
-        return { table, row, file, copy };
-      }),
-    );
-  }
-  const listedFiles = located.map(({ file }) => file);
+  const { allRows, hasSplitColumn, description, warnings } = await readTables(
+    tables,
+    folders,
+    columns,
+    options,
+    skipLog,
+  );
+  const caveats = [...(listing?.caveats ?? []), ...warnings];
+
   const isUnknown = unknownLabelTest(options);
-  for (const { row } of located) if (isUnknown(row.label)) skipLog.add('unknownLabel', row.label);
-  located = located.filter(({ row }) => !isUnknown(row.label));
+  for (const { row } of allRows) if (isUnknown(row.label)) skipLog.add('unknownLabel', row.label);
+  const located = allRows.filter(({ row }) => !isUnknown(row.label));
   if (located.length === 0) throw new NoImagesError(source, skipLog.lines.join('; ') || 'the table has no rows');
+
   const isSplitDisabled = columns['split'] === '';
-  if (!isSplitDisabled && !hasSplitColumn && partsOf(located).size < 2) caveats.push(...takePartsFromFolders(located));
+  const needsSplits = !isSplitDisabled && !hasSplitColumn && partsOf(located).size < 2;
+  if (needsSplits) caveats.push(...takePartsFromFolders(located));
   caveats.push(...mergeFloatLabels(located));
-  const resolveSplit = resolveSplitRoles(partsOf(located));
-  // A pattern reader returns the pattern's group as `identity`, which here is the camera.
-  const readCamera = sourcePattern === undefined ? null : patternReader('--camera-pattern', sourcePattern);
-  const images = withoutRepeats(located, skipLog, readerVersion).map(({ row, file: name, copy, id }): ListedImage => {
-    const file = copy === undefined ? name : relativePath(root, copy);
-    const { label, part, box, landmarks } = row;
-    const camera = readCamera === null ? row.camera : readCamera(id)?.identity;
-    return { id, file, className: label, source: camera, part: part && resolveSplit(part), box, landmarks };
-  });
-  const tablesRelativeTo = (base: string): string[] => tables.map((table) => relativePath(base, resolve(table)));
-  const used = tablesRelativeTo(root).concat(listedFiles);
-  // Files that no row names are logged. Unless the listing is that of the images' root, that folder is searched too.
-  if (listing !== undefined && root === sourceFolder) {
-    logUnusedFiles(listing.files, used, skipLog);
-  } else {
-    logUnusedImages(root, used, skipLog);
-    const outside = listing?.files.filter(({ path }) => !resolve(sourceFolder, path).startsWith(root + sep)) ?? [];
-    logUnusedFiles(outside, tablesRelativeTo(sourceFolder), skipLog);
-  }
+  const images = imagesOfRows(located, root, options, skipLog);
+  logUnlisted(tables, allRows, folders, listing, skipLog);
+
   // Embedded images are read from the cache, whose path may contain symbolic links that leave the root.
   const isEmbedded = located.every(({ copy }) => copy !== undefined);
   const folder = dataFolder(root, { outsideLinks: outsideLinks || isEmbedded });
   const name = basename(resolve(source));
   const dataset = listedDataset({ path: source, name, folder, images, skipLog, isLocated: true });
-  const names = tablesRelativeTo(sourceFolder).slice(0, 6);
-  const layout = `table ${names.join(', ')} (${[...descriptions].join('; ')})`;
+  const names = relativePaths(sourceFolder, tables).slice(0, 6);
+  const layout = `table ${names.join(', ')} (${description})`;
   return {
     ...dataset,
     layout,
@@ -138,6 +109,86 @@ export async function openTables(
       ...similarClassWarnings(dataset.classes),
     ],
   };
+}
+
+/** Reads the rows of all tables, and finds the image file of each. */
+async function readTables(
+  tables: readonly string[],
+  { sourceFolder, root }: Folders,
+  columns: ColumnNames,
+  options: TableOptions,
+  skipLog: SkipLog,
+): Promise<{ allRows: LocatedRow[]; hasSplitColumn: boolean; description: string; warnings: string[] }> {
+  const { outsideLinks = false, allowLooseImages = false } = options;
+  const finder = new FileFinder(root);
+  const allRows: LocatedRow[] = [];
+  const descriptions = new Set<string>();
+  const allWarnings: string[] = [];
+  let hasSplitColumn = false;
+  for (const table of tables) {
+    const opened = await openLabelTable(table, columns, options);
+    const { rows, description, warnings } = await readRows(opened, columns, skipLog, allowLooseImages);
+    descriptions.add(description);
+    allWarnings.push(...warnings);
+    hasSplitColumn ||= rows.some(({ part }) => part !== undefined);
+    const tableName = relativePath(sourceFolder, resolve(table));
+    const tablePart = partOfTable(tableName);
+    for (const row of rows) row.part ??= tablePart;
+
+    const belowRoot = relativePath(root, dirname(resolve(table)));
+    const tableFolder = leadsOutside(belowRoot) ? '' : belowRoot;
+    const rowsWithFiles = rows.filter(({ row: rowNumber }) => opened.embeddedFile?.(rowNumber) === undefined);
+    const files = locateRows(rowsWithFiles, { table, root, tableFolder, finder, outsideLinks });
+    let nextFile = 0;
+    for (const row of rows) {
+      const rowNumber = row.row;
+      const copy = opened.embeddedFile?.(rowNumber);
+      const file = copy === undefined ? (files[nextFile++] as string) : `${tableName}#${rowNumber}/${row.path}`;
+      allRows.push({ table, row, file, copy });
+    }
+  }
+  return { allRows, hasSplitColumn, description: [...descriptions].join('; '), warnings: allWarnings };
+}
+
+function imagesOfRows(
+  located: readonly LocatedRow[],
+  root: string,
+  options: TableOptions,
+  skipLog: SkipLog,
+): ListedImage[] {
+  const { sourcePattern, readerVersion = READER_VERSION } = options;
+  // A split may stand in for a missing one. With queries but no gallery, `test` becomes the gallery.
+  const roleOf = resolveSplitRoles(partsOf(located));
+  // A pattern reader returns the pattern's group as `identity`, which here is the camera.
+  const readCamera = sourcePattern === undefined ? null : patternReader('--camera-pattern', sourcePattern);
+  return withoutRepeats(located, skipLog, readerVersion).map(({ row, file, copy, id }) => {
+    const fileOnDisk = copy === undefined ? file : relativePath(root, copy);
+    const { label, part, box, landmarks } = row;
+    const camera = readCamera === null ? row.camera : readCamera(id)?.identity;
+    return { id, file: fileOnDisk, className: label, source: camera, part: part && roleOf(part), box, landmarks };
+  });
+}
+
+/** Logs the files that no row names, in the images' folder and in the `listing` of the tables' folder. */
+function logUnlisted(
+  tables: readonly string[],
+  rows: readonly LocatedRow[],
+  { sourceFolder, root }: Folders,
+  listing: Listing<FoundFile> | undefined,
+  skipLog: SkipLog,
+): void {
+  const used = relativePaths(root, tables).concat(rows.map(({ file }) => file));
+  if (listing !== undefined && root === sourceFolder) {
+    logUnusedFiles(listing.files, used, skipLog);
+  } else {
+    logUnusedImages(root, used, skipLog);
+    const outsideRoot = listing?.files.filter(({ path }) => !resolve(sourceFolder, path).startsWith(root + sep)) ?? [];
+    logUnusedFiles(outsideRoot, relativePaths(sourceFolder, tables), skipLog);
+  }
+}
+
+function relativePaths(base: string, paths: readonly string[]): string[] {
+  return paths.map((path) => relativePath(base, resolve(path)));
 }
 
 /** Returns the split that a table's name or folder implies, as in `train_labels.csv` or `val/metadata.csv`. */
