@@ -33,9 +33,8 @@ export interface FailoverWriterDependencies {
   readonly superseded: (error: Error) => void;
 }
 
-/** The state grows with the members. With more than these, a write for each one's join would take quadratic time. */
-const MAX_MEMBERS_FOR_EACH_WRITE = 64;
-/** Changes are then collected for this long. */
+/** A larger run batches its writes, because writing all members for each one's join would take quadratic time. */
+const MAX_UNBATCHED_MEMBERS = 64;
 const BATCH_MS = 250;
 
 export function failoverWriter(dependencies: FailoverWriterDependencies): FailoverWriter {
@@ -43,10 +42,10 @@ export function failoverWriter(dependencies: FailoverWriterDependencies): Failov
   const acknowledged = new Map<string, number>();
   let isSuperseded = false;
   let written: MembershipState | null = null;
-  /** A state that awaits its write, and the messages that follow from it. */
+  /** The current batch: the newest unwritten state, and the messages that are queued until it is written. */
   let pending: { state: MembershipState; readonly sends: (() => void)[]; readonly timer: NodeJS.Timeout } | null = null;
 
-  /** Returns whether the state is on disk. After a disk error the messages are still sent, and `save` returns true. */
+  /** Writes the state and sends the queued messages, even after a disk error. Returns whether the state is on disk. */
   const write = (membership: MembershipState): boolean => {
     const sends = pending?.sends ?? [];
     clearTimeout(pending?.timer);
@@ -74,7 +73,7 @@ export function failoverWriter(dependencies: FailoverWriterDependencies): Failov
     saveSoon(state) {
       // A new phase or generation is written at once, because the ledger and the end of the run follow from it.
       const isSamePhase = state.phase === written?.phase && state.generation === written.generation;
-      const canWait = isSamePhase && state.phase !== 'ended' && state.members.length > MAX_MEMBERS_FOR_EACH_WRITE;
+      const canWait = isSamePhase && state.phase !== 'ended' && state.members.length > MAX_UNBATCHED_MEMBERS;
       if (isSuperseded || !canWait) return save(state);
       pending ??= {
         state,
@@ -91,7 +90,7 @@ export function failoverWriter(dependencies: FailoverWriterDependencies): Failov
     acknowledge(state) {
       // While a large group forms, every tick would bring new messages, and each write would delay the group.
       const isForming = state.phase === 'forming' || state.phase === 'preparing';
-      if (isForming && state.members.length > MAX_MEMBERS_FOR_EACH_WRITE) return;
+      if (isForming && state.members.length > MAX_UNBATCHED_MEMBERS) return;
       // `heard` is the sequence number of a worker's last received message.
       const due = state.members.filter(
         ({ id, heard, isDisconnected }) => !isDisconnected && heard > (acknowledged.get(id) ?? 0),

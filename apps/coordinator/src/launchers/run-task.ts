@@ -151,10 +151,8 @@ function defaultSecret({ rank, port }: Task, { security, runs, runDir }: RunTask
   if (security === 'plain') return fixedSecret('--security=plain');
   const isFolder = runDir !== undefined && !runDir.includes('://');
   const writesSecret = rank === 0;
-  return sharedSecret(
-    resolve(isFolder ? join(runDir, SECRET_FILE) : join(runs, `${SECRET_FILE}-${port}`)),
-    writesSecret,
-  );
+  const path = resolve(isFolder ? join(runDir, SECRET_FILE) : join(runs, `${SECRET_FILE}-${port}`));
+  return sharedSecret(path, writesSecret);
 }
 
 /** Returns what this node offers to the job's leader: its cores and GPUs, or the problem that makes it unusable. */
@@ -176,14 +174,19 @@ async function offerOf({ rank, size }: Task, flags: RunTaskFlags, signal: AbortS
     return { ...offer, gpus: gpus.map(({ id, uuid }) => ({ id, uuid })) };
   } catch (error) {
     // The leader fails the whole job with this error, so that no task waits for this one.
-    const { code, fault } = error as { code?: string; fault?: string };
-    const install = `${commandLine('install')}${hasGpus ? ' --flavour=gpu' : ''}`;
-    const isDownload = code === 'CIRCLET_TENSORFLOW_INSTALL' && fault !== undefined && fault !== 'disk-full';
-    // If no node has a GPU, the command has not asked the scheduler for any.
-    const isWrongDevice = error instanceof UsageError || (code === 'CIRCLET_TENSORFLOW_DEVICE' && fault === undefined);
-    const problem = `${messageOf(error)}${isDownload ? `. ${onLoginNode(install)}` : ''}`;
-    return { ...offer, problem, isNodeFault: !isWrongDevice };
+    return { ...offer, ...describeSetupError(error, hasGpus) };
   }
+}
+
+/** Explains why choosing GPUs or installing TensorFlow failed, and tells whether the node or the user is at fault. */
+function describeSetupError(error: unknown, hasGpus: boolean): { problem: string; isNodeFault: boolean } {
+  // An install error has a `fault` if its download failed, and a device error has one if the driver does not answer.
+  const { code, fault } = error as { code?: string; fault?: string };
+  const install = `${commandLine('install')}${hasGpus ? ' --flavour=gpu' : ''}`;
+  const mayBeOffline = code === 'CIRCLET_TENSORFLOW_INSTALL' && fault !== undefined && fault !== 'disk-full';
+  const isUserError = error instanceof UsageError || (code === 'CIRCLET_TENSORFLOW_DEVICE' && fault === undefined);
+  const advice = mayBeOffline ? `. ${onLoginNode(install)}` : '';
+  return { problem: `${messageOf(error)}${advice}`, isNodeFault: !isUserError };
 }
 
 /** Turns a fault of this node into an error whose exit code makes the job retry. */

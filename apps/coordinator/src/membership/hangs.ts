@@ -29,11 +29,8 @@ export function onStandstill(state: MembershipState, event: Standstill): Decisio
   if (generation !== state.generation || (!isTraining(state) && stuckRanks !== 'all')) return { state, effects: [] };
   const stuck = state.members.filter((member) => isStuck(state, member, stuckRanks));
   if (stuckRanks !== null && stuck.length === 0) return { state, effects: [] };
-  const { step, standstill: previousHang, lastCheckpoint, settings } = state;
-  // A hang is a repeat if the run has got no further than at the previous one, or would roll back to the same checkpoint.
-  // `previousHang.checkpoint` is set only if that hang lost the weights.
-  const isRepeat = previousHang !== null && (step <= previousHang.step || previousHang.checkpoint === lastCheckpoint);
-  const times = isRepeat ? previousHang.times + 1 : 1;
+  const { step, standstill: previousHang, lastCheckpoint } = state;
+  const times = countHangsInRow(state);
   if (times >= MAX_ATTEMPTS) {
     const what =
       step === previousHang?.step
@@ -41,18 +38,25 @@ export function onStandstill(state: MembershipState, event: Standstill): Decisio
         : `the run has hung ${times} times without lasting progress`;
     return fail(state, { code: 'CIRCLET_COORDINATOR_STANDSTILL', message: `${what}: ${reason}` });
   }
-  const dropped = new Set(stuck);
-  // With a sharded head (`hasFixedSize`), every rank has weights that no other has.
-  const keepsWeights = settings.hasFixedSize
-    ? stuck.length === 0
-    : state.members.some((member) => !dropped.has(member) && hasCurrentWeights(member));
-  const standstill = {
-    step: Math.max(step, previousHang?.step ?? 0),
-    times,
-    ...(!keepsWeights && { checkpoint: lastCheckpoint }),
-  };
+  const rollsBack = !weightsSurvive(state, new Set(stuck));
+  const furthestStep = Math.max(step, previousHang?.step ?? 0);
+  const standstill = { step: furthestStep, times, ...(rollsBack && { checkpoint: lastCheckpoint }) };
   const counted = { ...state, standstill };
   return stuckRanks === null ? abandon(counted, nowMs, reason) : drop(counted, stuck, event);
+}
+
+/** Counts the hangs since the run last made lasting progress, including this one. */
+function countHangsInRow({ step, standstill: previousHang, lastCheckpoint }: MembershipState): number {
+  if (previousHang === null) return 1;
+  // `checkpoint` is undefined, and so never equal, unless the previous hang rolled the run back.
+  const isUnsavedSinceRollback = previousHang.checkpoint === lastCheckpoint;
+  return step <= previousHang.step || isUnsavedSinceRollback ? previousHang.times + 1 : 1;
+}
+
+function weightsSurvive({ settings, members }: MembershipState, dropped: ReadonlySet<MemberState>): boolean {
+  // With a sharded head (`hasFixedSize`), every rank has weights that no other has.
+  if (settings.hasFixedSize) return dropped.size === 0;
+  return members.some((member) => !dropped.has(member) && hasCurrentWeights(member));
 }
 
 function isStuck(state: MembershipState, member: MemberState, stuckRanks: Standstill['late']): boolean {
@@ -62,11 +66,8 @@ function isStuck(state: MembershipState, member: MemberState, stuckRanks: Stands
 }
 
 /** Drops workers, and replaces local processes at once. Otherwise they would rejoin with the thread or decoder that is stuck. */
-function drop(
-  state: MembershipState,
-  stuck: readonly MemberState[],
-  { late: stuckRanks, reason, nowMs }: Standstill,
-): Decision {
+function drop(state: MembershipState, stuck: readonly MemberState[], event: Standstill): Decision {
+  const { late: stuckRanks, reason, nowMs } = event;
   const loss = {
     code: 'CIRCLET_COORDINATOR_WORKER_LOST',
     how: `was dropped: ${reason}`,

@@ -342,14 +342,6 @@ export function hasCommitted(before: MembershipState, after: MembershipState): b
   return before.phase === 'preparing' && isTraining(after);
 }
 
-/** Returns the members of `before` that are missing from `after`. */
-export function removedMembers(before: MembershipState, after: MembershipState): MemberState[] {
-  // Most changes are heartbeats, after which both lists share one cached map from id to index.
-  if (before.members === after.members) return [];
-  const indexById = indexByIdOf(after.members);
-  return indexById === indexByIdOf(before.members) ? [] : before.members.filter(({ id }) => !indexById.has(id));
-}
-
 /** Counts the workers that would remain without this one, leaving out those that are leaving or have finished. */
 export function countRemaining({ members }: MembershipState, id: string): number {
   return members.filter((other) => other.id !== id && !other.isLeaving && other.finished === null).length;
@@ -369,6 +361,24 @@ export function memberOf({ members }: MembershipState, id: string): MemberState 
   return members[indexByIdOf(members).get(id) ?? -1];
 }
 
+/** Replaces the member with this id, whose rank must stay the same. The new list reuses the cached index. */
+export function withMember(state: MembershipState, member: MemberState): MembershipState {
+  const indexById = indexByIdOf(state.members);
+  const at = indexById.get(member.id);
+  if (at === undefined) return state;
+  const members = state.members.with(at, member);
+  indexCache.set(members, indexById);
+  return { ...state, members };
+}
+
+/** Returns the members of `before` that are missing from `after`. */
+export function removedMembers(before: MembershipState, after: MembershipState): MemberState[] {
+  if (before.members === after.members) return [];
+  const indexById = indexByIdOf(after.members);
+  const hasSameIds = indexById === indexByIdOf(before.members);
+  return hasSameIds ? [] : before.members.filter(({ id }) => !indexById.has(id));
+}
+
 /** A worker's place in a generation. */
 interface RankPlace {
   readonly id: string;
@@ -376,7 +386,7 @@ interface RankPlace {
   readonly host: string;
 }
 
-/** The key is the map from `indexByIdOf`, which `withMember` passes on to the new list of members. */
+/** The cache key is the index from `indexByIdOf`, because every heartbeat replaces the list but keeps its index. */
 const ranksCache = new WeakMap<object, readonly RankPlace[]>();
 
 /** Lists the members that have a rank. It returns the same array for as long as only `withMember` changes them. */
@@ -387,16 +397,6 @@ export function ranksOf({ members }: MembershipState): readonly RankPlace[] {
     members.filter(({ rank }) => rank >= 0).map(({ id, rank, join: { host } }) => ({ id, rank, host }));
   ranksCache.set(indexById, ranks);
   return ranks;
-}
-
-/** Replaces the member with this id, whose rank must stay the same. */
-export function withMember(state: MembershipState, member: MemberState): MembershipState {
-  const indexById = indexByIdOf(state.members);
-  const at = indexById.get(member.id);
-  if (at === undefined) return state;
-  const members = state.members.with(at, member);
-  indexCache.set(members, indexById);
-  return { ...state, members };
 }
 
 export function withoutMember(state: MembershipState, id: string): MembershipState {

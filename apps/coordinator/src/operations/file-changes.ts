@@ -1,7 +1,12 @@
-// Compares an index's items with the images of `index add`, so that the index follows a folder that was corrected.
-// An image and its item are matched by the digest of the file's content. A user may also have corrected labels in the
-// index: an item's `formerLabels` are its earlier ones, and `movedFrom` is the first that it was moved or split out of.
-// `isChosen` marks a face or box that the user picked. A group is a cluster of `circlet group`, such as `group-1`.
+// Syncs an index with the images of `index add`. An item is an image that the index already holds, and the two are
+// matched by the digest of the file's content. If cat/1.jpg has moved to dog/1.jpg, its item gets that path and label.
+//
+// A sync must not undo the corrections that a user has made in the index:
+// - After `index rename` or `merge` of cat to feline, cat is among the item's `formerLabels`, so cat/1.jpg still fits.
+// - `index move` and `split` relabel single items in the same way, and also record cat as `movedFrom`.
+// - An item with `isChosen` is a face or box that the user picked, so the label of the whole photo does not apply.
+//
+// A group is a cluster from `circlet group`, with a placeholder label such as `group-1`.
 import { dirname, sep } from 'node:path';
 import { groupNumber } from '@circlet/common/group-label';
 import { type IndexItem, isSamePart } from '@circlet/index';
@@ -49,25 +54,40 @@ interface Options {
   readonly isLabelGiven: boolean;
   /** Whether the label is that of a box, and so says nothing about the photo's other items. */
   readonly hasBox?: boolean;
-  exists(path: string): boolean;
+  readonly exists: (path: string) => boolean;
 }
 
-/** @param images - An unreadable image is null. */
+/** An image and its position in the list of all images. */
+type ListedImage = SourceImage & { readonly position: number };
+
+/** The state that the three passes of `fileChanges` share. */
+interface Sync extends Options {
+  readonly imageAt: ReadonlyMap<string | null | undefined, SourceImage | null>;
+  readonly itemsOf: (image: SourceImage) => IndexItem[];
+  /** The items that have been matched with an image. */
+  readonly claimed: Set<IndexItem>;
+  readonly present: number[];
+  readonly movesById: Map<number, Move>;
+}
+
+/** Returns what has changed in the files since the items were enrolled. An unreadable image is null. */
 export function fileChanges(
   items: readonly IndexItem[],
   images: readonly (SourceImage | null)[],
-  { sources, isLabelGiven, hasBox = false, exists }: Options,
+  options: Options,
 ): FileChanges {
   const imageAt = new Map(images.map((image) => [image?.path, image]));
-  // An item is stale if its file is gone or has other content.
-  const isStale = ({ path, digest }: IndexItem): boolean =>
-    path !== null && (imageAt.has(path) ? imageAt.get(path)?.digest !== digest : !exists(path));
   const itemsOf = itemFinder(items);
+  const sync: Sync = { ...options, imageAt, itemsOf, claimed: new Set(), present: [], movesById: new Map() };
+  const unmatched = matchUnchanged(sync, images);
+  matchRelabelled(sync, unmatched);
+  const { replaced, gone } = classifyStaleItems(sync, items, images);
+  return { present: sync.present.sort((a, b) => a - b), moved: [...sync.movesById.values()], replaced, gone };
+}
 
-  // First, each image claims the items that agree with its label.
-  const claimed = new Set<IndexItem>();
-  const present: number[] = [];
-  const unmatched: (SourceImage & { readonly position: number })[] = [];
+/** In pass 1, each image claims the items that have its content and agree with its label. Returns the other images. */
+function matchUnchanged({ itemsOf, claimed, present }: Sync, images: readonly (SourceImage | null)[]): ListedImage[] {
+  const unmatched: ListedImage[] = [];
   for (const [position, image] of images.entries()) {
     if (image === null) continue;
     const same = itemsOf(image).filter((item) => agreesWith(item, image));
@@ -75,63 +95,91 @@ export function fileChanges(
     if (same.length > 0) present.push(position);
     else unmatched.push({ ...image, position });
   }
+  return unmatched;
+}
 
-  // Second, an unclaimed item takes the new label of its image.
-  function canTakeLabel(item: IndexItem, { path, face, isByFolder }: SourceImage): boolean {
-    // The label of a whole photo says nothing about a face that was chosen in it.
-    if (hasBox || claimed.has(item) || (item.isChosen === true && face === undefined)) return false;
-    if (path !== null && isStale(item)) return true;
-    // A table can relabel a file that has not moved, but its folder's name does not replace a label given by hand.
-    const isInPlace = item.path === path || face !== undefined;
-    return isInPlace && !isLabelGiven && (isByFolder !== true || path === null);
-  }
-  function moveToImage(item: IndexItem, { path, label }: SourceImage): Move {
-    const { id } = item;
-    if (path === null || item.path === null) return { id, label };
-    // Renaming a folder does not undo the move of one of its items to another label.
-    const keepsLabel = item.movedFrom !== undefined && !exists(dirname(item.path)) && leavesFormerFolder(item, path);
-    return keepsLabel ? { id, path, movedFrom: label } : { id, path, label };
-  }
-  const moved = new Map<number, Move>();
-  for (const copies of groupBy(unmatched, ({ digest, face, label }) => (face?.cropDigest ?? digest) + label).values()) {
-    const [match] = copies.flatMap((image) =>
-      itemsOf(image)
-        .filter((item) => canTakeLabel(item, image))
-        .map((item) => ({ item, image })),
-    );
+function agreesWith(item: IndexItem, { label, isUnnamed }: SourceImage): boolean {
+  if (hasOrHadLabel(item, label)) return true;
+  // A placeholder such as `group-2` may replace `group-1`, but never a label that the user has given.
+  const isPlaceholder = isUnnamed === true || groupNumber(label) !== null;
+  return isPlaceholder && !isUncorrectedGroup(item);
+}
+
+/** In pass 2, an image gives its new label to an unclaimed item that has its content. */
+function matchRelabelled(sync: Sync, unmatched: readonly ListedImage[]): void {
+  const contentAndLabel = ({ digest, face, label }: SourceImage): string => (face?.cropDigest ?? digest) + label;
+  for (const copies of groupBy(unmatched, contentAndLabel).values()) {
+    const pairs = copies.flatMap((image) => sync.itemsOf(image).map((item) => ({ item, image })));
+    const [match] = pairs.filter(({ item, image }) => canTakeLabel(sync, item, image));
     if (match !== undefined) {
-      claimed.add(match.item);
-      moved.set(match.item.id, moveToImage(match.item, match.image));
+      sync.claimed.add(match.item);
+      sync.movesById.set(match.item.id, moveToImage(sync, match.item, match.image));
     }
     // Without an item, only the first copy is enrolled.
-    for (const { position } of match === undefined ? copies.slice(1) : copies) present.push(position);
+    const skipped = match === undefined ? copies.slice(1) : copies;
+    for (const { position } of skipped) sync.present.push(position);
   }
-  present.sort((a, b) => a - b);
+}
 
-  // Third, each other item whose path is out of date has moved, has been replaced, or is gone.
-  const copiesOf = groupBy(
-    images.flatMap((image) => (image?.path ? image : [])),
-    ({ digest }): string | null => digest,
-  );
-  const [replaced, gone]: [IndexItem[], IndexItem[]] = [[], []];
+function canTakeLabel(sync: Sync, item: IndexItem, { path, face, isByFolder }: SourceImage): boolean {
+  const isWholePhoto = face === undefined;
+  if (sync.hasBox === true || sync.claimed.has(item)) return false;
+  if (item.isChosen === true && isWholePhoto) return false;
+  const hasFileMoved = path !== null && isStale(sync, item);
+  if (hasFileMoved) return true;
+  // A table can relabel a file that has not moved, but `--label` and the name of its folder cannot.
+  const isFolderName = isByFolder === true && path !== null;
+  if (sync.isLabelGiven || isFolderName) return false;
+  // A face was already matched by its box or crop, so only a whole photo needs the same path.
+  return !isWholePhoto || item.path === path;
+}
+
+/** Tells whether an item's file is gone or has other content. */
+function isStale({ imageAt, exists }: Sync, { path, digest }: IndexItem): boolean {
+  if (path === null) return false;
+  return imageAt.has(path) ? imageAt.get(path)?.digest !== digest : !exists(path);
+}
+
+function moveToImage({ exists }: Sync, item: IndexItem, { path, label }: SourceImage): Move {
+  const { id } = item;
+  if (path === null || item.path === null) return { id, label };
+  // If the user moved cat/1.jpg to dog in the index, it stays a dog when the folder cat is renamed to cats.
+  const keepsLabel = item.movedFrom !== undefined && !exists(dirname(item.path)) && leavesFormerFolder(item, path);
+  return keepsLabel ? { id, path, movedFrom: label } : { id, path, label };
+}
+
+/** Pass 3 decides for each remaining stale item whether its file has moved, was overwritten, or is gone. */
+function classifyStaleItems(
+  sync: Sync,
+  items: readonly IndexItem[],
+  images: readonly (SourceImage | null)[],
+): Pick<FileChanges, 'replaced' | 'gone'> {
+  const { sources, isLabelGiven, hasBox = false, imageAt, movesById } = sync;
+  const files = images.flatMap((image) => (image?.path ? image : []));
+  const filesByDigest = groupBy(files, ({ digest }): string | null => digest);
   const namedPaths = new Set(sources);
+  const replaced: IndexItem[] = [];
+  const gone: IndexItem[] = [];
   for (const item of items) {
-    if (item.path === null || moved.has(item.id) || !isStale(item)) continue;
     const { id, path } = item;
-    const copy = copiesOf.get(item.digest)?.find((image) => item.isChosen === true || agreesWith(item, image));
-    // A file that is named by itself may be a camera's snapshot, which each new photo overwrites.
+    if (path === null || movesById.has(id) || !isStale(sync, item)) continue;
+    const copy = filesByDigest.get(item.digest)?.find((image) => item.isChosen === true || agreesWith(item, image));
+    // `index add snapshot.jpg` keeps the earlier items, because a camera may write every photo to that path.
     const mayBeReplaced = !namedPaths.has(path) && !hasBox && item.isChosen !== true;
-    // A folder keeps its name after a rename in the index, whereas `--label` may give a former name to another thing.
+    // After a rename of cat to feline, the folder cat still means feline, whereas `--label=cat` is a new label.
     const fileLabel = imageAt.get(path)?.label;
     const hasSameLabel = isLabelGiven ? item.label === fileLabel : hasOrHadLabel(item, fileLabel);
-    if (copy?.path) moved.set(id, { id, path: copy.path });
+    if (copy?.path) movesById.set(id, { id, path: copy.path });
     else if (mayBeReplaced && hasSameLabel) replaced.push(item);
     else if (imageAt.has(path) || sources.some((source) => path.startsWith(source + sep))) gone.push(item);
   }
-  return { present, moved: [...moved.values()], replaced, gone };
+  return { replaced, gone };
 }
 
-/** Returns the label of a picture that has replaced an item's file. It inherits a rename or a merge, but no move. */
+/**
+ * Returns the label of a picture that has overwritten an item's file. If cat was renamed to feline, and the item was
+ * then moved to dog, a new cat/1.jpg is a feline: the move concerned only the old picture.
+ */
 export function inheritedLabel({ label, formerLabels = [], movedFrom }: IndexItem, fileLabel: string): string {
   if (movedFrom === undefined) return label;
   const labelsBeforeMove = formerLabels.slice(0, formerLabels.indexOf(movedFrom) + 1);
@@ -153,23 +201,14 @@ export function isUncorrectedGroup({ label, formerLabels }: IndexItem): boolean 
   return groupNumber(label) !== null && formerLabels === undefined;
 }
 
-/** A label that was corrected in the index stays, while the image has a former label or only a group's number. */
-function agreesWith(item: IndexItem, { label, isUnnamed }: SourceImage): boolean {
-  const isGroup = isUnnamed === true || groupNumber(label) !== null;
-  return hasOrHadLabel(item, label) || (isGroup && !isUncorrectedGroup(item));
-}
-
 export function hasOrHadLabel({ label, formerLabels = [] }: IndexItem, sought: string | undefined): boolean {
   return sought !== undefined && [label, ...formerLabels].includes(sought);
 }
 
 /** Tells whether a new path takes an item's file out of a folder that is named after one of its former labels. */
 function leavesFormerFolder({ path, formerLabels = [] }: IndexItem, newPath: string): boolean {
-  const countIn = (file: string, name: string): number =>
-    file
-      .normalize('NFC')
-      .split(sep)
-      .filter((folder) => folder === name).length;
+  const foldersOf = (file: string): string[] => file.normalize('NFC').split(sep);
+  const countIn = (file: string, name: string): number => foldersOf(file).filter((folder) => folder === name).length;
   // The label of nested folders joins their names with slashes.
   const names = formerLabels.flatMap((label) => label.split('/'));
   return path !== null && names.some((name) => countIn(newPath, name) < countIn(path, name));

@@ -1,12 +1,19 @@
+// A run saves the candidate that validates best. A candidate is a backbone and the linear layer after it
+// (the projection, such as a whitening). Up to four backbones compete: the trained one, the pretrained one at the run's
+// input size, the same at its native input size, and the mean of the trained and pretrained weights.
+//
+// A backbone has a key, such as `step 500`, under which its weights and features are kept. A candidate has a name for
+// the user, such as `trained, whitened`. All ranks embed images, but only rank 0 gets features and candidates.
 import { isDeepStrictEqual } from 'node:util';
 import { type Embedded, putInitialWeights } from '@circlet/inference';
-import { whitensAgain, withPretrainedInput } from '@circlet/recipe';
+import { type Recipe, whitensAgain, withPretrainedInput } from '@circlet/recipe';
 import {
   broadcastJson,
   copyState,
   rateFactorOf,
   readWeightsOf,
   type StateTensor,
+  type Trainer,
   type Weights,
 } from '@circlet/training';
 import type { HeldOut } from '@circlet/training/loader';
@@ -14,6 +21,7 @@ import { broadcastFlag } from '../loop/broadcast-scalar.ts';
 import { type EvaluationContext, featuresOf, type HeldOutScores, scoreFeatures, stepKey } from '../loop/evaluation.ts';
 import { writeModel } from '../loop/write-model.ts';
 import {
+  type BackboneFeatures,
   backboneFeatures,
   bestCandidate,
   type Candidate,
@@ -38,103 +46,132 @@ export interface Choice {
 
 /** The key of the pretrained backbone at its native input size and crop (`validation.pretrainedInput`). */
 export const PRETRAINED_INPUT = 'own input';
-const INTERPOLATED = 'interpolated';
-const TRAINED = 'trained';
+const INTERPOLATED_KEY = 'interpolated';
+const TRAINED_NAME = 'trained';
 
-/**
- * Chooses the final model among the candidates that the recipe allows, writes it, and evaluates it on the held-out
- * images beside the pretrained and the trained model. Every rank must call it. Training cannot continue afterwards.
- *
- * A candidate is a backbone and the linear layer after it (the projection, such as a whitening). `backbones` holds the
- * weights by key: the trained ones, the pretrained ones (at the run's input size and at their native one), and the mean
- * of both. Only rank 0 scores the candidates, and it broadcasts the winner's key.
- */
+interface Selection extends EvaluationContext {
+  /** The weights of each backbone, by its key. */
+  readonly backbones: Map<string, Weights>;
+  /** The recipe and network with the pretrained model's native input size. Both are null if that is not tried. */
+  readonly nativeRecipe: Recipe | null;
+  readonly nativeEmbedder: Trainer | null;
+}
+
+interface TrainedModel {
+  readonly step: number;
+  readonly key: string;
+  readonly backbone: Weights;
+  readonly projection: Weights;
+  readonly features: BackboneFeatures;
+}
+
+/** Chooses, writes and evaluates the final model. Every rank must call it. Training cannot continue afterwards. */
 export async function chooseModel(context: EvaluationContext): Promise<Choice> {
-  const { trainer, group, data, recipe } = context;
-  const { step } = trainer;
-  const trainedKey = stepKey(step);
-  const backbones = new Map([[trainedKey, await readWeightsOf(trainer, 'backbone')]]);
-  // A linear probe trains the projection itself, so no whitening may replace it. With `keepPretrained`,
-  // `whitensAgain` decides if a refit is worth its pass over the images. `stem` is the cached frozen layers.
-  const refitsWhitening =
-    recipe.model.whitening === true &&
-    recipe.model.linearProbe !== true &&
-    (recipe.validation.keepPretrained !== true ||
-      whitensAgain(step * recipe.batch.global, data.trainSample.items.length, trainer.stem !== undefined));
-  const projection = await readWeightsOf(trainer, 'projection');
-  const trainedFeatures = await backboneFeatures(context, trainedKey, refitsWhitening);
-  const candidates = await candidatesOf(context, TRAINED, trainedKey, projection, trainedFeatures);
+  const trained = await readTrainedModel(context);
+  const candidates = await candidatesOf(context, TRAINED_NAME, trained.key, trained.projection, trained.features);
 
-  const pretrained = await loadPretrained(context, backbones.get(trainedKey) as Weights);
-  // `nativeRecipe` has the input size and crop of the pretrained model. It is null if that candidate is not tried.
-  const nativeRecipe = pretrained && withPretrainedInput(recipe);
+  const pretrained = await loadPretrained(context, trained.backbone);
+  const nativeRecipe = pretrained && withPretrainedInput(context.recipe);
   await using nativeEmbedder = nativeRecipe && context.createEmbedder(nativeRecipe);
-  const embed = (images: HeldOut, backbone: string): Promise<Embedded | null> => {
-    const isNative = backbone === PRETRAINED_INPUT && nativeRecipe !== null && nativeEmbedder !== null;
-    const embedder = isNative ? nativeEmbedder : trainer;
-    embedder.loadWeights(backbones.get(backbone) as Weights);
-    return featuresOf(context, isNative ? images.preparedFor(nativeRecipe) : images, backbone, embedder);
-  };
+  const backbones = new Map([[trained.key, trained.backbone]]);
+  const selection: Selection = { ...context, backbones, nativeRecipe, nativeEmbedder };
   if (pretrained !== null) {
     backbones.set(PRETRAINED, pretrained).set(PRETRAINED_INPUT, pretrained);
-    const untrained = await pretrainedCandidates(context);
-    candidates.unshift(...untrained);
-    const images = validationImages(context) as HeldOut;
-    if (nativeRecipe !== null) {
-      const [height, width] = nativeRecipe.model.inputShape;
-      const crop = nativeRecipe.data.resize.fit === 'cover' ? ' crop' : '';
-      const name = `pretrained, at its own ${height}×${width}${crop}`;
-      const features = { validation: await embed(images, PRETRAINED_INPUT), train: null };
-      candidates.unshift(
-        ...(await candidatesOf(context, name, PRETRAINED_INPUT, untrained[0]?.projection ?? null, features)),
-      );
-    }
-    if (recipe.validation.interpolate === true) {
-      backbones.set(INTERPOLATED, meanWeights(pretrained, backbones.get(trainedKey) as Weights));
-      // The mean of two nearby networks gives about the mean of their features, which saves a pass for the whitening.
-      const train = meanFeatures((await backboneFeatures(context, PRETRAINED)).train, trainedFeatures.train);
-      const features = { validation: await embed(images, INTERPOLATED), train };
-      candidates.push(
-        ...(await candidatesOf(context, 'half trained, half pretrained', INTERPOLATED, projection, features)),
-      );
-    }
+    const atRunSize = await pretrainedCandidates(context);
+    const untouchedProjection = atRunSize[0]?.projection ?? null;
+    const atNativeSize = await nativeSizeCandidates(selection, untouchedProjection);
+    const interpolated = await meanCandidates(selection, pretrained, trained);
+    // The earlier candidate wins a tie.
+    candidates.unshift(...atNativeSize, ...atRunSize);
+    candidates.push(...interpolated);
   }
+  return await saveAndTestBest(selection, candidates, trained);
+}
 
-  const winner = bestCandidate(context, candidates);
-  const chosenKey = await broadcastJson(group, 0, winner?.backbone ?? trainedKey, 'chosen model');
+async function readTrainedModel(context: EvaluationContext): Promise<TrainedModel> {
+  const { step } = context.trainer;
+  const key = stepKey(step);
+  const backbone = await readWeightsOf(context.trainer, 'backbone');
+  const withTrainImages = refitsWhitening(context);
+  const projection = await readWeightsOf(context.trainer, 'projection');
+  return { step, key, backbone, projection, features: await backboneFeatures(context, key, withTrainImages) };
+}
+
+/** Tells whether the trained backbone gets a new whitening, which costs a pass over training images. */
+function refitsWhitening({ trainer, data, recipe }: EvaluationContext): boolean {
+  // A linear probe trains the projection itself, so no whitening may replace it.
+  if (recipe.model.whitening !== true || recipe.model.linearProbe === true) return false;
+  if (recipe.validation.keepPretrained !== true) return true;
+  const areFrozenLayersCached = trainer.stem !== undefined;
+  return whitensAgain(trainer.step * recipe.batch.global, data.trainSample.items.length, areFrozenLayersCached);
+}
+
+async function nativeSizeCandidates(selection: Selection, projection: Weights | null): Promise<Candidate[]> {
+  const { nativeRecipe } = selection;
+  if (nativeRecipe === null) return [];
+  const [height, width] = nativeRecipe.model.inputShape;
+  const crop = nativeRecipe.data.resize.fit === 'cover' ? ' crop' : '';
+  const name = `pretrained, at its own ${height}×${width}${crop}`;
+  const validation = await loadAndEmbed(selection, PRETRAINED_INPUT, validationImages(selection) as HeldOut);
+  return await candidatesOf(selection, name, PRETRAINED_INPUT, projection, { validation, train: null });
+}
+
+async function meanCandidates(selection: Selection, pretrained: Weights, trained: TrainedModel): Promise<Candidate[]> {
+  if (selection.recipe.validation.interpolate !== true) return [];
+  selection.backbones.set(INTERPOLATED_KEY, meanWeights(pretrained, trained.backbone));
+  // The mean of two nearby networks gives about the mean of their features, which saves a pass for the whitening.
+  const train = meanFeatures((await backboneFeatures(selection, PRETRAINED)).train, trained.features.train);
+  const validation = await loadAndEmbed(selection, INTERPOLATED_KEY, validationImages(selection) as HeldOut);
+  const name = 'half trained, half pretrained';
+  return await candidatesOf(selection, name, INTERPOLATED_KEY, trained.projection, { validation, train });
+}
+
+/** Writes the best candidate, and scores it on the test images beside the trained and the pretrained model. */
+async function saveAndTestBest(selection: Selection, candidates: Candidate[], trained: TrainedModel): Promise<Choice> {
+  const { trainer, group, backbones } = selection;
+  const winner = bestCandidate(selection, candidates);
+  const chosenKey = await broadcastJson(group, 0, winner?.backbone ?? trained.key, 'chosen model');
   const hasPretrainedWon = chosenKey === PRETRAINED || chosenKey === PRETRAINED_INPUT;
-  const chosenProjection = winner === undefined ? projection : await finalProjection(winner);
+  const chosenProjection = winner === undefined ? trained.projection : await finalProjection(winner);
   // `startOver` resets the step to 0, and all variables to their initial values.
   if (hasPretrainedWon) trainer.startOver();
   trainer.loadWeights(new Map([...(backbones.get(chosenKey) as Weights), ...chosenProjection]));
-  await writeModel(context);
+  await writeModel(selection);
 
-  const evaluate = async (backbone: string, weights: Weights | undefined): Promise<HeldOutScores | null> => {
-    if (data.test === null) return null;
-    const features = await embed(data.test, backbone);
-    // A rank without the projection must still embed its images, so this check comes second.
-    if (weights === undefined) return null;
-    trainer.loadWeights(weights);
-    return await scoreFeatures(context, data.test, features);
-  };
   const projectionOf = (name: string): Weights | undefined => candidates.find((each) => each.name === name)?.projection;
-  const trainedScores = hasPretrainedWon ? await evaluate(trainedKey, projectionOf(TRAINED)) : null;
+  const trainedScores = hasPretrainedWon ? await testScores(selection, trained.key, projectionOf(TRAINED_NAME)) : null;
+  const baselineKey = chosenKey === PRETRAINED_INPUT ? PRETRAINED_INPUT : PRETRAINED;
   return {
     candidates,
     winner,
-    step: hasPretrainedWon ? 0 : step,
-    trained: trainedScores && { ...trainedScores, step },
-    chosen: await evaluate(chosenKey, chosenProjection),
-    pretrained:
-      pretrained && (await evaluate(chosenKey === PRETRAINED_INPUT ? chosenKey : PRETRAINED, projectionOf(PRETRAINED))),
+    step: hasPretrainedWon ? 0 : trained.step,
+    trained: trainedScores && { ...trainedScores, step: trained.step },
+    chosen: await testScores(selection, chosenKey, chosenProjection),
+    pretrained: backbones.has(PRETRAINED) ? await testScores(selection, baselineKey, projectionOf(PRETRAINED)) : null,
   };
 }
 
+async function testScores(selection: Selection, key: string, projection?: Weights): Promise<HeldOutScores | null> {
+  const { trainer, data } = selection;
+  if (data.test === null) return null;
+  const features = await loadAndEmbed(selection, key, data.test);
+  // A rank without the projection must still embed its images, so this check comes second.
+  if (projection === undefined) return null;
+  trainer.loadWeights(projection);
+  return await scoreFeatures(selection, data.test, features);
+}
+
+function loadAndEmbed(selection: Selection, key: string, images: HeldOut): Promise<Embedded | null> {
+  const { trainer, backbones, nativeRecipe, nativeEmbedder } = selection;
+  const isNative = key === PRETRAINED_INPUT && nativeRecipe !== null && nativeEmbedder !== null;
+  const embedder = isNative ? nativeEmbedder : trainer;
+  embedder.loadWeights(backbones.get(key) as Weights);
+  return featuresOf(selection, isNative ? images.preparedFor(nativeRecipe) : images, key, embedder);
+}
+
 /** Gives all ranks the pretrained weights, and returns the backbone's. It warns and returns null if they cannot be scored. */
-async function loadPretrained(
-  { trainer, group, recipe, log }: EvaluationContext,
-  trained: Weights,
-): Promise<Weights | null> {
+async function loadPretrained(context: EvaluationContext, trained: Weights): Promise<Weights | null> {
+  const { trainer, group, recipe, log } = context;
   if (recipe.validation.keepPretrained !== true) return null;
   const skip = (reason: string): null => {
     if (group.rank === 0)
@@ -159,12 +196,8 @@ async function loadPretrained(
 }
 
 function meanWeights(first: Weights, second: Weights): Weights {
-  return new Map(
-    [...first].map(([name, { shape, values }]) => [
-      name,
-      { shape, values: mean(values, second.get(name)?.values ?? values) },
-    ]),
-  );
+  const meanOf = (name: string, values: Float32Array): Float32Array => mean(values, second.get(name)?.values ?? values);
+  return new Map([...first].map(([name, { shape, values }]) => [name, { shape, values: meanOf(name, values) }]));
 }
 
 function meanFeatures(first: Embedded | null, second: Embedded | null): Embedded | null {

@@ -1,3 +1,13 @@
+// The ranks of one host all-reduce through shared memory. Each rank has one block (its region), which all can read.
+//
+// The data is divided into one segment for each rank, which is its owner. With 2 ranks and 1,000 values, rank 0 owns
+// values 0 to 499. Both ranks copy those values into their own regions, rank 0 adds the two copies (reduce-scatter),
+// and rank 1 copies the sums out of rank 0's region (all-gather). Rank 1 does the same for values 500 to 999.
+//
+// A segment may not fit into a region, so it is cut into pieces, which pass through reusable buffers (slots). Several
+// threads (channels) take the pieces round-robin. A region has this layout:
+//
+//     random ID | the barrier state of each channel | slots, as an array of shape [channels, DEPTH, owners]
 import { availableParallelism } from 'node:os';
 import koffi from 'koffi';
 import { wasm, WASM_PAGE_BYTES } from '@circlet/common/wasm';
@@ -8,12 +18,12 @@ import { type LibC, loadLibC } from './libc.ts';
 import { MAX_THREADS, openRegion, REGION_BYTES } from './region.ts';
 
 export interface ChannelOptions {
-  /** The address of each local rank's block of shared memory (its region), and this rank's index among them. */
+  /** The address of each local rank's region, and this rank's index among them. */
   readonly endpoints: readonly string[];
   readonly rank: number;
   /** The number of this channel (thread) among those that share an op. */
   readonly index: number;
-  /** The number of its barrier, from 0 to 2 · MAX_THREADS. It works with the channel of that barrier on every other rank. */
+  /** The index of its barrier state. Unlike `index`, it is unique among all channels of this rank. */
   readonly barrier: number;
   /** A flag in a SharedArrayBuffer, which the main thread sets to 1 when the group fails. */
   readonly cancelled: Int32Array;
@@ -46,10 +56,13 @@ const WORD_BYTES = 4;
 /** A round handles one piece of each segment. This many rounds are in flight at once, and each has its own slots. */
 const DEPTH = 3;
 
-/** A region begins with a random ID, followed by each channel's barrier state. Each field has its own cache line. */
+/** The barrier states begin at byte `from`, and take `bytes` each. Their three fields lie in separate cache lines. */
 const BARRIER = { from: 128, bytes: 384, arrived: 0, isAsleep: 128, semaphore: 256 };
-/** The slots do not begin at a multiple of 4 KiB, where copies into large arrays can be slow (see FLOATS in wasm-module.ts). */
-const SLOTS_FROM = 4096 * Math.ceil((BARRIER.from + (2 * MAX_THREADS + 1) * BARRIER.bytes) / 4096) + 2048;
+/** The queues `bulk` and `gather` have up to MAX_THREADS channels each, and `urgent` has one. */
+const MAX_BARRIERS = 2 * MAX_THREADS + 1;
+const BARRIERS_END = BARRIER.from + MAX_BARRIERS * BARRIER.bytes;
+/** The slots begin mid-page, because copies from a multiple of 4 KiB can be slow (see wasm-module.ts). */
+const SLOTS_FROM = 4096 * Math.ceil(BARRIERS_END / 4096) + 2048;
 
 /** A barrier spins this long before it sleeps. Ranks that have a core each usually arrive within that time. */
 const SPIN_MS = 0.05;
@@ -89,8 +102,8 @@ export class Channel implements Disposable {
     // With more ranks than CPUs, spinning only delays the rank that is waited for.
     this.#spinMs = size <= availableParallelism() ? SPIN_MS : 0;
     this.#peers = Array.from({ length: size - 1 }, (_, index) => wrap(rank + 1 + index, size));
-    const terms = [...this.#peers, rank].map((writer) => writer * REGION_BYTES);
-    const module = new wasm.Module(sumModule(terms, (size * REGION_BYTES) / WASM_PAGE_BYTES));
+    const regionOffsets = [...this.#peers, rank].map((writer) => writer * REGION_BYTES);
+    const module = new wasm.Module(sumModule(regionOffsets, (size * REGION_BYTES) / WASM_PAGE_BYTES));
     this.#kernels = new wasm.Instance(module).exports as SumExports;
     this.#words = new Int32Array(this.#kernels.mem.buffer);
     this.#address = koffi.address(this.#words);
@@ -110,52 +123,14 @@ export class Channel implements Disposable {
   /**
    * Runs this channel's share of a job, and returns the milliseconds that it waited for other ranks.
    *
-   * The rounds form a pipeline. In round q, this rank:
-   * 1. copies its values for piece q of the other ranks' segments into its region,
-   * 2. waits for barrier q − 1, and sums piece q − 1 of its own segment over all regions,
-   * 3. copies the other ranks' sums of piece q − 2 into its tensors, and arrives at barrier q.
-   *
-   * Slots are safe to reuse. That of piece p is last read in round p + 1 and next written in round p + 3, or one round
-   * later each if it holds a sum. A barrier lies between the two.
+   * The rounds form a pipeline, with a barrier between its stages. This channel's piece p is published in round p,
+   * summed by its owner in round p + 1, and gathered in round p + 2. Piece p + DEPTH reuses its slots.
    *
    * @throws if the job is cancelled while it waits
    */
   run(job: ChannelJob): number {
-    const { reduceScatter, allGather, tensors, segments, bf16Pairs, factor, pieceLength, numChannels, slotLength } =
-      job;
+    const { reduceScatter, allGather, segments, pieceLength, numChannels } = job;
     const { rank, index } = this.#options;
-    const size = segments.length;
-    /** Returns a slot's byte offset in any region. The slots form an array of shape [channels, DEPTH, ranks]. */
-    const slotOf = (owner: number, round: number): number =>
-      SLOTS_FROM + (((job.channelsBefore + index) * DEPTH + (round % DEPTH)) * size + owner) * WORD_BYTES * slotLength;
-    const pieceOf = (owner: number, round: number): Segment => {
-      const segment = segments[owner] as Segment;
-      const begin = Math.min(segment.end, segment.begin + (round * numChannels + index) * pieceLength);
-      return { begin, end: Math.min(segment.end, begin + pieceLength) };
-    };
-    /** Copies a piece in, to this rank's region, or out, from the region of the rank that summed it. */
-    const copy = (direction: 'in' | 'out', owner: number, round: number): void => {
-      const piece = pieceOf(owner, round);
-      const slot = (direction === 'in' ? rank : owner) * REGION_BYTES + slotOf(owner, round);
-      for (const tensor of tensors) {
-        const [begin, end] = [Math.max(piece.begin, tensor.begin), Math.min(piece.end, tensor.end)];
-        if (begin >= end) continue;
-        const shared = this.#addressOf(slot + WORD_BYTES * (begin - piece.begin));
-        const local = tensor.address + BigInt(WORD_BYTES * (begin - tensor.begin));
-        if (direction === 'in') this.#libc.memcpy(shared, local, WORD_BYTES * (end - begin));
-        else this.#libc.memcpy(local, shared, WORD_BYTES * (end - begin));
-      }
-    };
-    const sum = (round: number): void => {
-      const { begin, end } = pieceOf(rank, round);
-      if (begin === end) return;
-      const slot = slotOf(rank, round);
-      // The kernel takes the end offset first, and leaves the sums in this rank's slot.
-      this.#kernels[bf16Pairs ? 'sumPairs' : 'sumFloats'](slot + WORD_BYTES * (end - begin), slot);
-      if (factor !== 1) scale(new Float32Array(this.#words.buffer, rank * REGION_BYTES + slot, end - begin), factor);
-      copy('out', rank, round);
-    };
-
     const numPieces = Math.ceil(Math.max(...segments.map(({ begin, end }) => end - begin)) / pieceLength);
     const numOwnPieces = Math.ceil((numPieces - index) / numChannels);
     // The last piece, numOwnPieces − 1, is summed one round later, and gathered two rounds later.
@@ -164,16 +139,61 @@ export class Channel implements Disposable {
     this.#arrive();
     let waitedMs = this.#waitForPeers();
     for (let round = 0; round <= lastRound; round++) {
-      if (reduceScatter) for (const owner of this.#peers) copy('in', owner, round);
+      // 1. This rank publishes its values of the segments that its peers own.
+      if (reduceScatter) for (const owner of this.#peers) this.#copyPiece(job, 'in', owner, round);
+      // 2. It adds up the previous piece of its own segment. A plain all-gather only publishes that piece.
       if (round >= 1) {
         waitedMs += this.#waitForPeers();
-        copy('in', rank, round - 1);
-        if (reduceScatter) sum(round - 1);
+        this.#copyPiece(job, 'in', rank, round - 1);
+        if (reduceScatter) this.#sumPiece(job, round - 1);
       }
-      if (round >= 2 && allGather) for (const owner of this.#peers) copy('out', owner, round - 2);
+      // 3. It gathers the pieces that its peers finished in the previous round.
+      if (round >= 2 && allGather) for (const owner of this.#peers) this.#copyPiece(job, 'out', owner, round - 2);
       if (round < lastRound) this.#arrive();
     }
     return waitedMs;
+  }
+
+  /** Copies a piece from the tensors into this rank's region (`in`), or from its owner's region to them (`out`). */
+  #copyPiece(job: ChannelJob, direction: 'in' | 'out', owner: number, round: number): void {
+    const piece = this.#pieceOf(job, owner, round);
+    const region = direction === 'in' ? this.#options.rank : owner;
+    const slot = region * REGION_BYTES + this.#slotOf(job, owner, round);
+    for (const tensor of job.tensors) {
+      const [begin, end] = [Math.max(piece.begin, tensor.begin), Math.min(piece.end, tensor.end)];
+      if (begin >= end) continue;
+      const shared = this.#addressOf(slot + WORD_BYTES * (begin - piece.begin));
+      const local = tensor.address + BigInt(WORD_BYTES * (begin - tensor.begin));
+      if (direction === 'in') this.#libc.memcpy(shared, local, WORD_BYTES * (end - begin));
+      else this.#libc.memcpy(local, shared, WORD_BYTES * (end - begin));
+    }
+  }
+
+  /** Sums a piece of this rank's segment over all regions, and leaves the result in its slot and in its tensors. */
+  #sumPiece(job: ChannelJob, round: number): void {
+    const { bf16Pairs, factor } = job;
+    const { rank } = this.#options;
+    const { begin, end } = this.#pieceOf(job, rank, round);
+    if (begin === end) return;
+    const slot = this.#slotOf(job, rank, round);
+    const slotEnd = slot + WORD_BYTES * (end - begin);
+    this.#kernels[bf16Pairs ? 'sumPairs' : 'sumFloats'](slotEnd, slot);
+    if (factor !== 1) scale(new Float32Array(this.#words.buffer, rank * REGION_BYTES + slot, end - begin), factor);
+    this.#copyPiece(job, 'out', rank, round);
+  }
+
+  /** Returns the range of elements of a round's piece. It is empty past the end of the owner's segment. */
+  #pieceOf({ segments, numChannels, pieceLength }: ChannelJob, owner: number, round: number): Segment {
+    const segment = segments[owner] as Segment;
+    const begin = Math.min(segment.end, segment.begin + (round * numChannels + this.#options.index) * pieceLength);
+    return { begin, end: Math.min(segment.end, begin + pieceLength) };
+  }
+
+  /** Returns the byte offset of that piece's slot, which is the same in every region. */
+  #slotOf({ segments, channelsBefore, slotLength }: ChannelJob, owner: number, round: number): number {
+    const channel = channelsBefore + this.#options.index;
+    const slotIndex = (channel * DEPTH + (round % DEPTH)) * segments.length + owner;
+    return SLOTS_FROM + slotIndex * WORD_BYTES * slotLength;
   }
 
   /** Arrives at the next barrier. The last rank to arrive wakes those that sleep. */

@@ -10,7 +10,7 @@ export interface AnnouncedStraggler {
 
 /** The state of the straggler detector. */
 export interface DetectorState {
-  /** Each worker's timings since the last round, by id. It is updated in place, unless empty and so perhaps shared. */
+  /** Each worker's timings since the last round, by id. `addTimings` updates it in place. */
   readonly sums: Map<string, RankTimings>;
   /** The list of workers with which `sums` was last compared. */
   readonly members?: readonly Member[];
@@ -63,16 +63,21 @@ export function addTimings(
 ): DetectorUpdate {
   const member = members.find(({ id }) => id === from);
   if (member === undefined) return { state, change: null };
-  // The sums are discarded when the workers' ranks have changed, as after one has joined or left.
-  const hasSameRank = ({ id, rank }: Member): boolean => state.sums.get(id)?.rank === rank;
-  const areRanksUnchanged = members === state.members || members.filter(hasSameRank).length === state.sums.size;
-  const sums = areRanksUnchanged && state.sums.size > 0 ? state.sums : new Map<string, RankTimings>();
+  const sums = canKeepSums(state, members) ? state.sums : new Map<string, RankTimings>();
   sums.set(from, accumulateTimings(sums.get(from) ?? emptyTimings(member.rank, member.host), pace));
   const incomplete = { state: { ...state, sums, members }, change: null };
   if (sums.size < members.length) return incomplete;
   const round = members.map(({ id }) => sums.get(id) as RankTimings);
   const coversRound = ({ steps, seconds }: RankTimings): boolean => steps >= ROUND_STEPS && seconds >= ROUND_SECONDS;
   return round.every(coversRound) ? judgeRound({ ...state, sums: new Map() }, round) : incomplete;
+}
+
+/** Tells whether the current round continues. It starts over when a measured worker has left or changed its rank. */
+function canKeepSums({ sums, members: previousMembers }: DetectorState, members: readonly Member[]): boolean {
+  // An empty map may be that of the constant NO_STRAGGLER, which must not be mutated.
+  if (sums.size === 0) return false;
+  if (members === previousMembers) return true;
+  return members.filter(({ id, rank }) => sums.get(id)?.rank === rank).length === sums.size;
 }
 
 /** Judges one round of all ranks' timings. A straggler is announced or cleared only after several rounds in a row. */
@@ -103,10 +108,8 @@ function judgeRound(state: DetectorState, round: readonly RankTimings[]): Detect
     return { state: { ...state, suspect: { straggler: found, rounds, firstStep }, missed }, change: null };
   }
   if (announced !== null && missed >= LEAVE_ROUNDS) {
-    return {
-      state: { ...state, announced: null, suspect: null, missed: 0 },
-      change: { kind: 'ended', before: announced, step },
-    };
+    const recovered = { ...state, announced: null, suspect: null, missed: 0 };
+    return { state: recovered, change: { kind: 'ended', before: announced, step } };
   }
   return { state: { ...state, suspect: null, missed }, change: null };
 }
