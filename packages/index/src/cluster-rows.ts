@@ -1,5 +1,8 @@
-// Clusters unit vectors at a given similarity: by average linkage on their neighbour graph, and then by their neighbours' votes.
-// A row is a vector's index. Rows share a photo if they are faces in it, and then they are different people.
+// Clusters unit vectors in two steps, on the graph of their nearest neighbours. A row is a vector's index.
+// 1. Average linkage merges clusters while the mean similarity between them exceeds a threshold.
+// 2. Each row moves to the cluster that its neighbours vote for. This repairs the faults of step 1, which leaves
+//    fragments at the edge of a large class, and lets outsiders into small ones.
+// Two faces in one photo are different people, so they never share a cluster. `pause` yields to the event loop.
 import { neighbourGraph, type Pause } from './neighbour-graph.ts';
 import { dot } from './score-labels.ts';
 
@@ -23,6 +26,7 @@ interface Cluster {
   readonly sum: Float32Array;
   readonly rows: number[];
   readonly photos: Set<number>;
+  /** The clusters that this one may still merge with. */
   readonly links: Set<Cluster>;
 }
 
@@ -39,25 +43,18 @@ export async function graphOf(
   return { vectors, photos, ...(await neighbourGraph(vectors, NEIGHBOURS, pause)) };
 }
 
-/** Returns the rows of each cluster, also of those with only one. Two rows of one photo never share a cluster. */
+/** Returns the rows of each cluster, also of those with only one. */
 export async function clusterRows(graph: Graph, { merge, vote }: Thresholds, pause: Pause): Promise<number[][]> {
-  const { photos, neighbours, similarities } = graph;
+  const { photos } = graph;
   const clusterOf = Array<Cluster | undefined>(photos.length);
   for (const cluster of await averageLinkage(graph, merge, pause))
     for (const row of cluster.rows) clusterOf[row] = cluster;
-  // Average linkage leaves fragments at the edge of a large class, and lets outsiders into small ones. So each row
-  // leaves its cluster and joins the one with the most votes. `Cluster.rows` and `sum` are not kept up to date.
+  // Voting updates only `clusterOf` and the `photos` of each cluster.
   for (let round = 0; round < VOTING_ROUNDS; round++) {
     for (const [row, photo] of photos.entries()) {
       if (row % 1024 === 0) await pause();
       clusterOf[row]?.photos.delete(photo);
-      const votes = new Map<Cluster, number>();
-      for (const [at, other] of (neighbours[row] as number[]).entries()) {
-        const [cluster, excess] = [clusterOf[other], (similarities[row]?.[at] as number) - vote];
-        if (excess > 0 && cluster?.photos.has(photo) === false)
-          votes.set(cluster, (votes.get(cluster) ?? 0) + excess ** VOTE_POWER);
-      }
-      clusterOf[row] = [...votes].sort((a, b) => b[1] - a[1])[0]?.[0];
+      clusterOf[row] = mostVotedCluster(graph, row, clusterOf, vote);
       clusterOf[row]?.photos.add(photo);
     }
   }
@@ -71,18 +68,32 @@ export async function clusterRows(graph: Graph, { merge, vote }: Thresholds, pau
   return [...rowsOf.values()];
 }
 
+type ClusterOfRow = readonly (Cluster | undefined)[];
+
+function mostVotedCluster(graph: Graph, row: number, clusterOf: ClusterOfRow, threshold: number): Cluster | undefined {
+  const votes = new Map<Cluster, number>();
+  for (const [rank, neighbour] of (graph.neighbours[row] as number[]).entries()) {
+    const cluster = clusterOf[neighbour];
+    if (cluster === undefined || cluster.photos.has(graph.photos[row] as number)) continue;
+    const excess = (graph.similarities[row]?.[rank] as number) - threshold;
+    if (excess > 0) votes.set(cluster, (votes.get(cluster) ?? 0) + excess ** VOTE_POWER);
+  }
+  return [...votes.keys()].sort((a, b) => (votes.get(b) as number) - (votes.get(a) as number))[0];
+}
+
 /**
- * Runs the nearest-neighbour chain algorithm, as SciPy's `linkage` does, but compares only clusters that the graph links.
- * Each round links the active clusters and merges them. A cluster that was merged into another is left without rows.
+ * Starts with one cluster for each row, and merges clusters that the graph links. A merge leaves one of the two empty.
+ *
+ * The graph has only 16 neighbours for each row, so 20 near-identical photos link only to each other. Clusters with
+ * such crowded rows stay active for another round, on a new graph of the clusters' means.
  */
 async function averageLinkage(graph: Graph, threshold: number, pause: Pause): Promise<Cluster[]> {
   const all = graph.vectors.map((vector, row): Cluster => {
     return { sum: vector.slice(), rows: [row], photos: new Set([graph.photos[row] as number]), links: new Set() };
   });
-  // If even a row's last neighbour exceeds the threshold, the graph may lack some of its links.
   const isCrowded = (row: number): boolean => (graph.similarities[row]?.[NEIGHBOURS - 1] ?? -1) > threshold;
   let active = all;
-  let { neighbours, similarities } = graph;
+  let { neighbours, similarities } = graph; // Their indices are positions in `active`.
   while (active.length > 1) {
     for (const [at, cluster] of active.entries()) {
       for (const [rank, other] of (neighbours[at] as number[]).entries()) {
@@ -92,7 +103,6 @@ async function averageLinkage(graph: Graph, threshold: number, pause: Pause): Pr
     await mergeAlongChains(active, threshold, pause);
     const hasMerged = active.some(({ rows }) => rows.length === 0);
     if (!hasMerged) break;
-    // A long burst of photos has no neighbour outside itself. The means of such clusters give them new links.
     active = active.filter(({ rows }) => rows.some(isCrowded));
     const means = active.map(({ sum, rows }) => sum.map((value) => value / rows.length));
     ({ neighbours, similarities } = await neighbourGraph(means, NEIGHBOURS, pause));
@@ -100,7 +110,10 @@ async function averageLinkage(graph: Graph, threshold: number, pause: Pause): Pr
   return all.filter(({ rows }) => rows.length > 0);
 }
 
-/** Follows nearest neighbours until the chain returns to one of its clusters, and merges the last step's two. */
+/**
+ * Runs the nearest-neighbour chain algorithm, as SciPy's `linkage` does. It walks from each cluster to its nearest one
+ * until it revisits a cluster. The walk A → B → C → B merges C and B, and continues from A.
+ */
 async function mergeAlongChains(active: readonly Cluster[], threshold: number, pause: Pause): Promise<void> {
   for (const start of active) {
     const chain: Cluster[] = [];
@@ -126,12 +139,13 @@ function link(a: Cluster, b: Cluster): void {
 
 /** Returns the most similar linked cluster that may merge with this one, and drops links to those that may not. */
 function nearestLinked(cluster: Cluster, threshold: number): Cluster | undefined {
-  let [best, highest]: [Cluster | undefined, number] = [undefined, threshold];
+  let best: Cluster | undefined;
+  let highest = threshold;
   for (const other of cluster.links) {
     const similarity = dot(cluster.sum, other.sum) / (cluster.rows.length * other.rows.length);
-    if (similarity > threshold && similarity <= highest) continue; // It is not the best, but its link stays.
-    const [small, large] = bySize(cluster, other);
-    if (similarity > threshold && ![...small.photos].some((photo) => large.photos.has(photo))) {
+    const isSimilarEnough = similarity > threshold;
+    if (isSimilarEnough && similarity <= highest) continue; // It is not the best, but its link stays.
+    if (isSimilarEnough && !sharePhoto(cluster, other)) {
       [best, highest] = [other, similarity];
     } else {
       cluster.links.delete(other);
@@ -139,6 +153,11 @@ function nearestLinked(cluster: Cluster, threshold: number): Cluster | undefined
     }
   }
   return best;
+}
+
+function sharePhoto(a: Cluster, b: Cluster): boolean {
+  const [small, large] = bySize(a, b);
+  return [...small.photos].some((photo) => large.photos.has(photo));
 }
 
 function bySize(a: Cluster, b: Cluster): [smaller: Cluster, larger: Cluster] {

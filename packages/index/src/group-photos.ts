@@ -1,8 +1,8 @@
-// Groups the images or faces of some files. With a store, the groups become labels, and no item changes its label.
-//
-// A photo's parts are its faces, or else the whole image. Each photo has a record, under the digest of its file, of the
-// parts that have been `enrolled` as items and of those that are still unlabelled (`alone`). A call embeds the photos
-// that lack a record, follows moved files, chooses labels for the parts that are alone, and enrols those that got one.
+// Sorts photos into groups, such as one for each person. An index stores the groups as labels, and relabels no item.
+// - A part is what gets a label: a face, or else the whole image. An item is a part that is enrolled in the index.
+// - A photo's digest is the hash of its file. Its fingerprint is a tiny thumbnail, which also matches resized copies.
+// - A photo's record lists its parts that are `enrolled`, and caches the embeddings of the unlabelled ones (`alone`).
+//   The record `isNew` until the photo has been through one grouping.
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { imageDigest } from '@circlet/data';
@@ -18,6 +18,9 @@ import { cropsOf } from './regions.ts';
 import type { NewRow, Store } from './store.ts';
 
 type Item = IndexItem & Part & Pick<Photo, 'fingerprint'>;
+/** A photo's digest, or the id of an item that has no image. */
+type PhotoKey = string | number;
+type ItemsByPhoto = ReadonlyMap<PhotoKey, readonly Item[]>;
 type Entry = readonly [digest: string, PhotoRecord];
 
 interface TargetIndex {
@@ -45,12 +48,15 @@ export async function groupPhotos(
     for (const [digest, record] of changed) records.set(digest, record);
     if (store) await writeRecords(store, changed);
   }
+
+  // 1. The photos that lack a record are embedded.
   const countChanges = async (): Promise<number> => (await store?.state())?.changes ?? 0;
   const changesAtStart = await countChanges();
   let items = await itemsByPhoto(store, model);
   const absolute = paths.map((path) => resolve(path));
   const { files, skipped, numEmbedded } = await embedPhotos(absolute, model, { records, items, save }, options);
-  // Embedding may take hours, in which someone corrects labels.
+
+  // 2. Embedding may take hours, so the items are read again if they have changed. Moved files get their new paths.
   const changesAtRead = await countChanges();
   if (changesAtRead !== changesAtStart) items = await itemsByPhoto(store, model);
   // Of identical files, the first gives the path.
@@ -58,25 +64,42 @@ export async function groupPhotos(
   await save(outdatedRecords(records, items, pathOf));
   if (store) await followMovedFiles(store, items, files, pathOf);
 
-  // Items come first, so that they are the originals of their copies.
-  const photos = new Map<string | number, Photo>();
+  // 3. Clustering chooses labels for the unlabelled parts.
+  const digestsInOrder = [...pathOf.keys()].reverse();
+  const entries = digestsInOrder.map((digest): Entry => [digest, records.get(digest) as PhotoRecord]);
+  const unlabelled = entries.filter(([, { alone }]) => alone.length > 0);
+  const photos = photosToCluster(items, unlabelled);
+  const hasNewPhotos = unlabelled.some(([, { isNew }]) => isNew);
+  const identify = items.size > 0 ? target?.identify : undefined;
+  const labels = hasNewPhotos ? await labelParts([...photos.values()], { identify, signal }) : new Map<Part, string>();
+  if (!store) return { ...describeFiles(files, photos, records, labels), skipped, embedded: numEmbedded, added: 0 };
+
+  // 4. The parts that got a label are enrolled. `live` applies the user's concurrent renames, merges and removals.
+  const live = liveLabels(store, [...items.values()].flat(), changesAtRead, labels);
+  const added = await enrol(store, model, unlabelled, live, signal);
+  return { ...describeFiles(files, photos, records, live), skipped, embedded: numEmbedded, added };
+}
+
+/** Lists the enrolled photos first, because a copy of a photo takes the labels of the earliest one in the list. */
+function photosToCluster(items: ItemsByPhoto, unlabelled: readonly Entry[]): Map<PhotoKey, Photo> {
+  const photos = new Map<PhotoKey, Photo>();
   for (const [key, parts] of items) {
-    photos.set(key, { parts, fingerprint: parts.find(({ box }) => !box)?.fingerprint ?? null, isNew: false });
+    const wholeImage = parts.find(({ box }) => !box);
+    photos.set(key, { parts, fingerprint: wholeImage?.fingerprint ?? null, isNew: false });
   }
-  const entries = [...pathOf.keys()].reverse().map((digest): Entry => [digest, records.get(digest) as PhotoRecord]);
-  const waiting = entries.filter(([, { alone }]) => alone.length > 0);
-  for (const [digest, { alone, fingerprint, isNew }] of waiting) {
+  for (const [digest, { alone, fingerprint, isNew }] of unlabelled) {
     photos.set(digest, { parts: [...(items.get(digest) ?? []), ...alone], fingerprint, isNew });
   }
-  // A record `isNew` until its photo has been through one grouping.
-  const chosen = waiting.some(([, { isNew }]) => isNew)
-    ? await labelParts([...photos.values()], { identify: items.size > 0 ? target?.identify : undefined, signal })
-    : new Map<Part, string>();
-  // `live` applies to the chosen labels any renames, merges and removals that the user makes in the meantime.
-  const live = store && liveLabels(store, [...items.values()].flat(), changesAtRead, chosen);
-  const added = store && live ? await enrol(store, model, waiting, live, signal) : 0;
-  const labels = live ?? chosen;
+  return photos;
+}
 
+/** Lists each part with its label. A file has no parts if it shows no face, or if the user has removed its items. */
+function describeFiles(
+  files: readonly PhotoFile[],
+  photos: ReadonlyMap<PhotoKey, Photo>,
+  records: ReadonlyMap<string, PhotoRecord>,
+  labels: Pick<LiveLabels, 'get'>,
+): Pick<GroupedPhotos, 'images' | 'withoutFace' | 'removed'> {
   const images = files.flatMap(({ path, digest }) =>
     (photos.get(digest)?.parts ?? []).map((part) => {
       const { box, landmarks } = part;
@@ -87,13 +110,13 @@ export async function groupPhotos(
   const wasEnrolled = ({ digest }: PhotoFile): boolean => records.get(digest)?.enrolled.length !== 0;
   const removed = withoutParts.filter(wasEnrolled).map(({ path }) => path);
   const withoutFace = withoutParts.filter((file) => !wasEnrolled(file)).map(({ path }) => path);
-  return { images, withoutFace, removed, skipped, embedded: numEmbedded, added };
+  return { images, withoutFace, removed };
 }
 
 /** Gives an item the path at which its photo was found, unless its old path still holds that photo. */
 async function followMovedFiles(
   store: Store,
-  items: ReadonlyMap<string | number, readonly Item[]>,
+  items: ItemsByPhoto,
   files: readonly PhotoFile[],
   pathOf: ReadonlyMap<string, string>,
 ): Promise<void> {
@@ -109,9 +132,8 @@ async function followMovedFiles(
   if (moved.length > 0) await store.update(moved);
 }
 
-/** Returns the items by their digests. One without an image is under its id. */
-async function itemsByPhoto(store: Store | undefined, model: IndexModel): Promise<Map<string | number, Item[]>> {
-  const items = new Map<string | number, Item[]>();
+async function itemsByPhoto(store: Store | undefined, model: IndexModel): Promise<ItemsByPhoto> {
+  const items = new Map<PhotoKey, Item[]>();
   for (let after: number | undefined = 0; store !== undefined && after !== undefined;) {
     const page = await store.list({ after, limit: ITEMS_PER_PAGE });
     const [ids, labels] = [page.map(({ id }) => id), [...new Set(page.map(({ label }) => label))]];
@@ -125,9 +147,8 @@ async function itemsByPhoto(store: Store | undefined, model: IndexModel): Promis
       const [key, vector] = [row.digest ?? row.id, vectors.get(row.id)];
       const item = vector && { ...row, vector, fingerprint: fingerprints.get(row.id) ?? null };
       if (item === undefined) continue;
-      const ofPhoto = items.get(key);
-      if (ofPhoto === undefined) items.set(key, [item]);
-      else ofPhoto.push(item);
+      if (!items.has(key)) items.set(key, []);
+      items.get(key)?.push(item);
     }
     after = ids.at(-1);
   }
@@ -141,7 +162,7 @@ function differsFrom(page: readonly IndexItem[]): (item: IndexItem, at: number) 
 /** Returns new records for the photos that have been moved, deleted or enrolled by hand. */
 function outdatedRecords(
   records: ReadonlyMap<string, PhotoRecord>,
-  items: ReadonlyMap<string | number, readonly Item[]>,
+  items: ItemsByPhoto,
   pathOf: ReadonlyMap<string, string>,
 ): Entry[] {
   return [...records].flatMap(([digest, record]): Entry[] => {
@@ -150,7 +171,8 @@ function outdatedRecords(
     // A deleted photo loses its embeddings, which `model: null` records.
     if (!pathOf.has(digest) && !existsSync(path)) return [[digest, { ...record, model: null, alone: [] }]];
     const enrolled = record.alone.filter((part) => items.get(digest)?.some((item) => isSamePart(part, item)));
-    return path === record.path && enrolled.length === 0 ? [] : [[digest, { ...withEnrolled(record, enrolled), path }]];
+    const isUnchanged = path === record.path && enrolled.length === 0;
+    return isUnchanged ? [] : [[digest, { ...withEnrolled(record, enrolled), path }]];
   });
 }
 
@@ -163,14 +185,14 @@ function withEnrolled(record: PhotoRecord, parts: readonly Part[]): PhotoRecord 
 async function enrol(
   store: Store,
   model: IndexModel,
-  waiting: readonly Entry[],
+  unlabelled: readonly Entry[],
   labels: LiveLabels,
   signal: AbortSignal | undefined,
 ): Promise<number> {
   const labelledParts = ({ alone }: PhotoRecord): Part[] => alone.filter((part) => labels.get(part) !== undefined);
   let numAdded = 0;
-  for (let first = 0; first < waiting.length; first += PHOTOS_PER_WRITE) {
-    const batch = waiting.slice(first, first + PHOTOS_PER_WRITE);
+  for (let first = 0; first < unlabelled.length; first += PHOTOS_PER_WRITE) {
+    const batch = unlabelled.slice(first, first + PHOTOS_PER_WRITE);
     const rowOf = new Map<Part, Omit<NewRow, 'label'>>();
     for (const [digest, record] of batch) {
       signal?.throwIfAborted();
@@ -178,7 +200,7 @@ async function enrol(
       // A face keeps its crop, so that showing it needs no decoding of its photo.
       const crops =
         parts[0]?.box === undefined ? [] : await cropsOf(await readUnchangedFile(path, digest), parts, model);
-      // One of several faces counts as chosen, so that it does not take the label of a folder that its photo moves to.
+      // `isChosen` keeps a face of a group photo from taking the label of a folder that the photo moves to.
       const isChosen = record.alone.length + record.enrolled.length > 1;
       for (const [at, part] of parts.entries()) {
         const image = crops[at] ?? null;

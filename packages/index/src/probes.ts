@@ -1,4 +1,5 @@
-// Uses an index's own items as queries (probes). A probe's copies count neither for nor against it.
+// Evaluates an index by leave-one-out: each of its own items acts as a query (a probe) against the others.
+// Copies of a probe's image are left out too, because they would match it perfectly.
 import { matchFingerprints } from '@circlet/data/copies';
 import type { IndexItem, Match } from './contract.ts';
 import { isTinyFace } from './regions.ts';
@@ -34,18 +35,16 @@ export async function runProbes(
   const batchSize = Math.min(MAX_BATCH_PROBES, Math.ceil(MAX_BATCH_PRODUCTS / (count * model.dimension)));
   for (let first = 0; first < sample.length; first += batchSize) {
     const batch = sample.slice(first, first + batchSize);
-    const found = await neighboursOf(store, model, batch, false);
+    const found = await neighboursOf(store, model, batch, { skipsOwnLabel: false });
     // If most of a probe's neighbours have its own label, a second search leaves that label out to find its rivals.
-    const crowded = batch.filter(
-      ({ label }, at) =>
-        (found[at] as Neighbours).others.filter((match) => match.label !== label).length < NEIGHBOURS / 2,
-    );
-    const beyond = await neighboursOf(store, model, crowded, true);
+    const numRivals = batch.map(({ label }, at) => found[at]?.others.filter((match) => match.label !== label).length);
+    const crowded = batch.filter((_, at) => (numRivals[at] as number) < NEIGHBOURS / 2);
+    const foundRivals = await neighboursOf(store, model, crowded, { skipsOwnLabel: true });
     const queries = batch.map((probe, at) => {
       const { others, copies } = found[at] as Neighbours;
-      const further = beyond[crowded.indexOf(probe)];
-      const except = [probe, ...copies, ...(further?.copies ?? [])].map(({ id }) => id);
-      return { vector: probe.vector, label: probe.label, neighbours: [...others, ...(further?.others ?? [])], except };
+      const rivals = foundRivals[crowded.indexOf(probe)];
+      const except = [probe, ...copies, ...(rivals?.copies ?? [])].map(({ id }) => id);
+      return { vector: probe.vector, label: probe.label, neighbours: [...others, ...(rivals?.others ?? [])], except };
     });
     const scores = await scoreLabels(store, model, queries);
     for (const [at, { vector: _vector, ...item }] of batch.entries()) {
@@ -75,11 +74,12 @@ async function neighboursOf(
   store: Store,
   model: StoredModel,
   probes: readonly SampledItem[],
-  isOwnLabelLeftOut: boolean,
+  { skipsOwnLabel }: { readonly skipsOwnLabel: boolean },
 ): Promise<Neighbours[]> {
   if (probes.length === 0) return [];
-  const queries = probes.map(({ vector, label }) => (isOwnLabelLeftOut ? { vector, exceptLabel: label } : { vector }));
+  const queries = probes.map(({ vector, label }) => (skipsOwnLabel ? { vector, exceptLabel: label } : { vector }));
   const found = await store.nearest(model, queries, NEIGHBOURS);
+  // A fingerprint is a tiny thumbnail. Items whose fingerprints match get the same number in `originalOf`.
   const fingerprints = await store.fingerprints([...probes, ...found.flat()].map(({ id }) => id));
   const originals = await matchFingerprints(Buffer.concat([...fingerprints.values()]));
   const originalOf = new Map([...fingerprints.keys()].map((id, at) => [id, originals[at]]));

@@ -23,7 +23,8 @@ export function shareEnvironment(): void {
   for (const [name, value] of Object.entries(process.env)) if (value) put(name, value);
 }
 
-const [STDERR, STD_ERROR_HANDLE, HANDLE_FLAG_PROTECT_FROM_CLOSE, O_WRONLY] = [2, -12, 2, 1];
+const [STDERR, O_WRONLY] = [2, 1];
+const [STD_ERROR_HANDLE, HANDLE_FLAG_PROTECT_FROM_CLOSE] = [-12, 2];
 
 /** On Windows, discards what native libraries write to stderr from now on. Node's own stderr stays as it is. */
 export function discardNativeStderr(): void {
@@ -44,7 +45,8 @@ export function pinLibrary(path: string): void {
   if (isWindows) {
     const pin = koffi().load('kernel32.dll').func('int GetModuleHandleExW(uint32 flags, str16 name, void *module)');
     const library = koffi().load(path);
-    if (pin(GET_MODULE_HANDLE_EX_FLAG_PIN, path, Buffer.alloc(8)) !== 0) library.unload();
+    const isPinned = pin(GET_MODULE_HANDLE_EX_FLAG_PIN, path, Buffer.alloc(8)) !== 0;
+    if (isPinned) library.unload(); // This releases only koffi's reference, and the library stays loaded.
     return;
   }
   const dlopen = cLibrary().func('void *dlopen(str path, int flags)');
@@ -63,7 +65,7 @@ const ERROR_LOCK_VIOLATION = 33;
  * holds it, and so true on a file system without locks. The file must be open for reading.
  */
 export function tryFileLock(descriptor: number): boolean {
-  const node = koffi().load(null);
+  const node = koffi().load(null); // This opens the running program's own symbols.
   if (!isWindows) {
     const flock = node.func('int flock(int descriptor, int operation)');
     return flock(descriptor, FLOCK_FLAGS) === 0 || koffi().errno() !== constants.errno.EWOULDBLOCK;
@@ -72,5 +74,5 @@ export function tryFileLock(descriptor: number): boolean {
   const lock = kernel.func('int LockFile(void *file, uint32, uint32, uint32 numBytes, uint32)');
   const lastError = kernel.func('uint32 GetLastError()');
   const handle: unknown = node.func('void *uv_get_osfhandle(int descriptor)')(descriptor);
-  return lock(handle, 0, 0, 1, 0) !== 0 || lastError() !== ERROR_LOCK_VIOLATION;
+  return lock(handle, 0, 0, /* numBytes */ 1, 0) !== 0 || lastError() !== ERROR_LOCK_VIOLATION;
 }

@@ -35,10 +35,12 @@ export function isUnknownLabel(label: string, unknownLabels = 'auto'): boolean {
   return isUnknown(key) || (key.includes('/') && isUnknown(key.slice(key.lastIndexOf('/') + 1)));
 }
 
-/** Returns a test for the labels whose images a reader leaves out. Where labels are optional, it leaves out none. */
+/** Returns a test for the labels whose images a reader leaves out. `allowLooseImages` makes labels optional. */
 export function unknownLabelTest(options: ReadingOptions): (label: string) => boolean {
   const { readerVersion = READER_VERSION, unknownLabels = 'auto', allowLooseImages = false } = options;
-  if (allowLooseImages || (readerVersion < 3 && unknownLabels === 'auto')) return () => false;
+  // A run keeps the `readerVersion` that it began with. Versions 1 and 2 leave out no label by default.
+  const isLegacyDefault = readerVersion < 3 && unknownLabels === 'auto';
+  if (allowLooseImages || isLegacyDefault) return () => false;
   const cache = new Map<string, boolean>();
   return (label) => {
     const answer = cache.get(label) ?? isUnknownLabel(label, unknownLabels);
@@ -66,5 +68,6 @@ export function withoutUnknownClasses(dataset: ImageDataset, options: ReadingOpt
 }
 
 function isUsualUnknownLabel(name: string): boolean {
-  return /^(?:[-−]0*1|\?+|-{2,})$/.test(name) || NOT_IDENTIFIED.test(name.replace(/[\s\p{P}<>]/gu, ''));
+  const isPlaceholder = /^(?:[-−]0*1|\?+|-{2,})$/.test(name); // This matches `-1`, `???` and `--`.
+  return isPlaceholder || NOT_IDENTIFIED.test(name.replace(/[\s\p{P}<>]/gu, ''));
 }

@@ -48,8 +48,8 @@ export function maxSteps(numVisits: Int32Array, classesPerBatch: number): number
  * Spreads `numVisits[c]` visits of each class c over the epoch, with at most one in each batch. Fewer than P visits are
  * left over.
  *
- * The shuffled classes fill the first slot of all batches in a random order of steps, then the second slot, and so on.
- * A class that continues into the next slot avoids the steps in which it already appears.
+ * The shuffled classes fill a [steps, P] table column by column, each column in its own random order of steps. With
+ * 3 steps and the visits A A B B C C, column 0 gets A A B and column 1 gets B C C. The two Bs get different steps.
  *
  * @param numSteps It must not exceed `maxSteps`.
  */
@@ -66,12 +66,14 @@ export function proportionalOrder(
   for (const classIndex of shuffle(arange(numVisits.length), random)) {
     const count = Math.min(numVisits[classIndex] as number, numSteps);
     for (let visit = 0; visit < count && numFilled < classes.length; visit++, numFilled++) {
-      if (numFilled % numSteps === 0) {
-        const excluded = steps.subarray(steps.length - visit);
+      const column = Math.floor(numFilled / numSteps);
+      const numInColumn = numFilled % numSteps;
+      if (numInColumn === 0) {
+        const stepsWithThisClass = steps.subarray(steps.length - visit); // They end the previous column.
         steps = shuffle(arange(numSteps), random);
-        swapOutExcluded(steps, excluded, count - visit);
+        swapOutExcluded(steps, stepsWithThisClass, count - visit);
       }
-      const slot = (steps[numFilled % numSteps] as number) * classesPerBatch + Math.floor(numFilled / numSteps);
+      const slot = (steps[numInColumn] as number) * classesPerBatch + column;
       classes[slot] = classIndex;
       visits[slot] = visit;
     }

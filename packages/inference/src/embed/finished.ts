@@ -30,6 +30,7 @@ export const SET_ASIDE = 'earlier-';
  * Clears the way for writing an output, and returns the metadata of its finished file, or null if there is none. It
  * completes the last moves of a call that was killed, and sets aside a partial output that cannot be resumed.
  *
+ * @param formerHash - The hash that older files hold for the same model, which is accepted too.
  * @throws WorkerUsageError if another process, a foreign file, or the embeddings of another model are in the way
  */
 export async function settleOutput(
@@ -121,7 +122,7 @@ export async function checksumsOf({
   items,
 }: Pick<EmbeddingFiles, 'embeddings' | 'items'>): Promise<string[]> {
   const paths = [embeddings, items].filter((path) => path !== null).filter((path) => existsSync(path));
-  return await Promise.all(paths.map(async (path) => (await fileDigest(path, false)).sha256));
+  return await Promise.all(paths.map(async (path) => (await fileDigest(path, /* fromDisk */ false)).sha256));
 }
 
 /** Moves the complete files to their final names, the metadata last. It may be killed at any point and called again. */
