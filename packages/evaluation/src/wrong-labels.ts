@@ -25,10 +25,10 @@ export async function findWrongLabels(options: LabelledEmbeddings & BlockOptions
   const { dimension, labels } = options;
   const unit = unitEmbeddings(options.embeddings, dimension);
   assertOnePerEmbedding(labels, unit.count, 'labels');
-  const classes = [...positionsByLabel(labels)];
+  const classes = [...positionsByLabel(labels)].map(([label, rows]) => ({ label, rows }));
   const sums_CD = new Float32Array(classes.length * dimension);
   const classOfRow = new Int32Array(unit.count);
-  const lengths_C = classes.map(([, rows], index) => {
+  const lengths_C = classes.map(({ rows }, index) => {
     const sum_D = sums_CD.subarray(index * dimension, (index + 1) * dimension);
     for (const row of rows) {
       classOfRow[row] = index;
@@ -37,19 +37,24 @@ export async function findWrongLabels(options: LabelledEmbeddings & BlockOptions
     return Math.hypot(...sum_D);
   });
   const doubtful: DoubtfulLabel[] = [];
-  await forEachQuery(unit, unitEmbeddings(sums_CD, dimension), options, (row, cosines_C) => {
+  const centroids = unitEmbeddings(sums_CD, dimension);
+  await forEachQuery(unit, centroids, options, (row, cosines_C) => {
     const own = classOfRow[row] as number;
-    if (classes[own]?.[1].length === 1) return;
-    // With the class's sum s, the centroid without the unit vector x points along s − x.
-    const length = lengths_C[own] as number;
-    const product = (cosines_C[own] as number) * length;
-    const ownSimilarity = (product - 1) / Math.sqrt(length ** 2 - 2 * product + 1);
+    if (classes[own]?.rows.length === 1) return;
+    const ownSimilarity = leaveOneOutCosine(cosines_C[own] as number, lengths_C[own] as number);
     let [nearest, suggestedSimilarity] = [own, ownSimilarity];
     cosines_C.forEach((cosine, index) => {
       if (index !== own && cosine > suggestedSimilarity) [nearest, suggestedSimilarity] = [index, cosine];
     });
     if (nearest === own) return;
-    doubtful.push({ row, suggestedLabel: classes[nearest]?.[0] as number, ownSimilarity, suggestedSimilarity });
+    doubtful.push({ row, suggestedLabel: classes[nearest]?.label as number, ownSimilarity, suggestedSimilarity });
   });
-  return doubtful.sort((a, b) => b.suggestedSimilarity - b.ownSimilarity - (a.suggestedSimilarity - a.ownSimilarity));
+  const doubt = (label: DoubtfulLabel): number => label.suggestedSimilarity - label.ownSimilarity;
+  return doubtful.sort((a, b) => doubt(b) - doubt(a));
+}
+
+/** For a unit vector x and the sum s of its class, this is cos(x, s − x) = (x·s − 1) / √(|s|² − 2 x·s + 1). */
+function leaveOneOutCosine(cosineToSum: number, sumLength: number): number {
+  const product = cosineToSum * sumLength;
+  return (product - 1) / Math.sqrt(sumLength ** 2 - 2 * product + 1);
 }

@@ -1,5 +1,6 @@
 // Finds the nearest neighbours of all vectors among themselves. It compares each pair once, in 16-bit integers, which are
 // accurate to about 1e-4 and of which a SIMD instruction multiplies twice as many as floats.
+// The matrix of dot products is computed in blocks: a WebAssembly kernel multiplies Q vectors (the queries) with R.
 // Shapes: N = vectors (rows), K = neighbours, Q = NUM_QUERIES, R = ROWS_PER_CALL, W = 32-bit words of a vector.
 import {
   assemble,
@@ -41,38 +42,16 @@ export async function neighbourGraph(
   k: number,
   pause: Pause,
 ): Promise<{ neighbours: number[][]; similarities: number[][] }> {
-  const { Module, Instance } = requireWasm();
-  // A word holds two dimensions. The memory has the queries [W, Q], then the products [R, Q], then all rows [N, W].
-  const [count, numWords] = [vectors.length, Math.ceil((vectors[0]?.length ?? 1) / 2)];
-  const productsAt = NUM_QUERIES * numWords;
-  const rowAt = (row: number): number => productsAt + NUM_QUERIES * ROWS_PER_CALL + row * numWords;
-  const code = assemble(Math.ceil((WORD_BYTES * rowAt(count)) / WASM_PAGE_BYTES), {
-    dots: dotsKernel(WORD_BYTES * productsAt),
-  });
-  const { dots, mem } = new Instance(new Module(code)).exports as {
-    dots: (endByte: number, beginByte: number, outputByte: number) => void;
-    mem: { buffer: ArrayBuffer };
-  };
-  const [words, values] = [new Int32Array(mem.buffer), new Int16Array(mem.buffer)];
-  vectors.forEach((vector, row) =>
-    values.set(
-      vector.map((value) => Math.round(SCALE * value)),
-      2 * rowAt(row),
-    ),
-  );
-
+  const count = vectors.length;
+  const { loadQueries, multiply, products_RQ } = blockMultiplier(vectors);
   const lowest = (length: number): Int32Array => new Int32Array(length).fill(-(2 ** 31));
   const best: Best = { k, rows_NK: lowest(count * k), products_NK: lowest(count * k), floors_N: lowest(count) };
-  const products_RQ = words.subarray(productsAt, rowAt(0));
   for (let firstQuery = 0; firstQuery < count; firstQuery += NUM_QUERIES) {
     await pause();
-    for (let query = 0; query < Math.min(NUM_QUERIES, count - firstQuery); query++) {
-      const from = rowAt(firstQuery + query);
-      for (let at = 0; at < numWords; at++) words[at * NUM_QUERIES + query] = words[from + at] as number;
-    }
+    loadQueries(firstQuery);
     for (let begin = firstQuery + 1; begin < count; begin += ROWS_PER_CALL) {
       const end = Math.min(count, begin + ROWS_PER_CALL);
-      dots(WORD_BYTES * rowAt(end), WORD_BYTES * rowAt(begin), WORD_BYTES * productsAt);
+      multiply(begin, end);
       collect(best, products_RQ, firstQuery, begin, end);
     }
   }
@@ -87,10 +66,10 @@ export async function neighbourGraph(
 function collect(best: Best, products_RQ: Int32Array, firstQuery: number, begin: number, end: number): void {
   const { floors_N } = best;
   for (let row = begin; row < end; row++) {
-    const offset = (row - begin) * NUM_QUERIES - firstQuery;
+    const offset = (row - begin) * NUM_QUERIES;
     const endQuery = Math.min(row, firstQuery + NUM_QUERIES);
     for (let query = firstQuery; query < endQuery; query++) {
-      const product = products_RQ[offset + query] as number;
+      const product = products_RQ[offset + query - firstQuery] as number;
       if (product > (floors_N[query] as number)) insert(best, query, row, product);
       if (product > (floors_N[row] as number)) insert(best, row, query, product);
     }
@@ -109,9 +88,48 @@ function insert({ k, rows_NK, products_NK, floors_N }: Best, row: number, neighb
   floors_N[row] = products_NK[last] as number;
 }
 
-/** Returns the code of `dots`, which stores the products of each row and all queries. */
-function dotsKernel(queriesBytes: number): Code {
-  // These are indices of locals. OUTPUT, QUERY and AT (in the rows) are byte cursors, and the rest are SIMD registers.
+/** Copies the vectors as int16 into WebAssembly memory. `multiply` fills `products_RQ` for the rows [begin, end). */
+function blockMultiplier(vectors: readonly Float32Array[]): {
+  loadQueries: (firstQuery: number) => void;
+  multiply: (begin: number, end: number) => void;
+  products_RQ: Int32Array;
+} {
+  const { Module, Instance } = requireWasm();
+  // The memory has the queries [W, Q], the products [R, Q] and all rows [N, W]. Offsets count words of two int16.
+  const numWords = Math.ceil((vectors[0]?.length ?? 1) / 2);
+  const productsAt = NUM_QUERIES * numWords;
+  const rowAt = (row: number): number => productsAt + NUM_QUERIES * ROWS_PER_CALL + row * numWords;
+  const numPages = Math.ceil((WORD_BYTES * rowAt(vectors.length)) / WASM_PAGE_BYTES);
+  const { dots, mem } = new Instance(new Module(assemble(numPages, { dots: dotsKernel(numWords) }))).exports as {
+    dots: (endByte: number, beginByte: number, outputByte: number) => void;
+    mem: { buffer: ArrayBuffer };
+  };
+  const [words, int16s] = [new Int32Array(mem.buffer), new Int16Array(mem.buffer)];
+  const quantize = (value: number): number => Math.round(SCALE * value);
+  vectors.forEach((vector, row) => int16s.set(vector.map(quantize), 2 * rowAt(row)));
+  return {
+    // The queries are transposed, so that one SIMD load takes the same word of four queries.
+    loadQueries(firstQuery) {
+      for (let query = 0; query < Math.min(NUM_QUERIES, vectors.length - firstQuery); query++) {
+        const from = rowAt(firstQuery + query);
+        for (let at = 0; at < numWords; at++) words[at * NUM_QUERIES + query] = words[from + at] as number;
+      }
+    },
+    multiply: (begin, end) => dots(WORD_BYTES * rowAt(end), WORD_BYTES * rowAt(begin), WORD_BYTES * productsAt),
+    products_RQ: words.subarray(productsAt, rowAt(0)),
+  };
+}
+
+/**
+ * Assembles the function `dots(END, AT, OUTPUT)`, whose arguments are byte offsets:
+ *
+ *     for each row from AT to END:
+ *       sums[0…Q) = 0
+ *       for each word w: sums[q] += dot(row[w], queries[w, q]) for all q
+ *       append the sums at OUTPUT
+ */
+function dotsKernel(numWords: number): Code {
+  // Locals have numbers, and END and AT are 0 and 1. QUERY is a byte offset. WORD and the sums are SIMD registers.
   const [OUTPUT, QUERY, WORD] = [2, 3, 4];
   const sums = Array.from({ length: NUM_QUERIES / 4 }, (_, at) => WORD + 1 + at);
   const [i32x4Dot, i32x4Add, load32Splat, i32LtU] = [simd(0xba), simd(0xae), simd(0x09, 2, 0), 0x49];
@@ -119,18 +137,26 @@ function dotsKernel(queriesBytes: number): Code {
   const v128Store = (offset: number): Code => simd(0x0b, 4, offset);
   const beginLoop = [0x03, 0x40];
   const repeatIfTrue = [0x0d, 0, 0x0b]; // br_if 0, end
-  const step = sums.flatMap((sum, at) => [
-    ...[...localGet(WORD), ...localGet(QUERY), ...v128Load(V128_BYTES * at), ...i32x4Dot],
-    ...[...localGet(sum), ...i32x4Add, ...localSet(sum)],
-  ]);
-  // The outer loop takes one row at a time. Its own stride is 0, because the inner loop advances AT.
-  return loop(0, [
-    ...[...sums.flatMap((sum) => [...v128Zero, ...localSet(sum)]), ...i32Const(0), ...localSet(QUERY)],
-    // do { step } while (QUERY < the queries' end)
-    ...[...beginLoop, ...localGet(AT), ...load32Splat, ...localSet(WORD), ...step],
-    ...[...advance(AT, WORD_BYTES), ...advance(QUERY, WORD_BYTES * NUM_QUERIES)],
-    ...[...localGet(QUERY), ...i32Const(queriesBytes), i32LtU, ...repeatIfTrue],
-    ...sums.flatMap((sum, at) => [...localGet(OUTPUT), ...localGet(sum), ...v128Store(V128_BYTES * at)]),
-    ...advance(OUTPUT, WORD_BYTES * NUM_QUERIES),
-  ]);
+
+  const clearSums = sums.flatMap((sum) => [...v128Zero, ...localSet(sum)]);
+  const rewindQueries = [...i32Const(0), ...localSet(QUERY)];
+  const broadcastWord = [...localGet(AT), ...load32Splat, ...localSet(WORD)];
+  const addProducts = sums.flatMap((sum, at) =>
+    [
+      localGet(WORD),
+      localGet(QUERY),
+      v128Load(V128_BYTES * at),
+      i32x4Dot,
+      localGet(sum),
+      i32x4Add,
+      localSet(sum),
+    ].flat(),
+  );
+  const nextWord = [...advance(AT, WORD_BYTES), ...advance(QUERY, WORD_BYTES * NUM_QUERIES)];
+  const hasMoreWords = [...localGet(QUERY), ...i32Const(WORD_BYTES * NUM_QUERIES * numWords), i32LtU];
+  const sumOverWords = [...beginLoop, ...broadcastWord, ...addProducts, ...nextWord, ...hasMoreWords, ...repeatIfTrue];
+  const storeSums = sums.flatMap((sum, at) => [...localGet(OUTPUT), ...localGet(sum), ...v128Store(V128_BYTES * at)]);
+  const nextOutput = advance(OUTPUT, WORD_BYTES * NUM_QUERIES);
+  // `loop` repeats while AT < END. Its stride is 0, because `nextWord` has moved AT to the next row.
+  return loop(0, [...clearSums, ...rewindQueries, ...sumOverWords, ...storeSums, ...nextOutput]);
 }

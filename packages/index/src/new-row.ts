@@ -17,7 +17,13 @@ export interface CheckedRow extends NewRow {
 /** A given vector is that of a face in its photo if they are this similar. */
 const SAME_FACE = 0.9;
 
-/** @param position - The item's position in its call, by which errors name it. @throws IndexError, NoFaceError */
+/**
+ * Validates an item and embeds it, unless it brings its own vector. The row stands for one face if the model is a face
+ * model, else for the item's box, else for the whole image. A given vector is accepted even if no face is found.
+ *
+ * @param position - The item's position in its call, by which errors name it.
+ * @throws IndexError, NoFaceError
+ */
 export async function newRow(item: NewItem, position: number, model: IndexModel): Promise<CheckedRow> {
   checkedKeys(item, 'image', 'vector', 'label', 'metadata', 'keepImage', 'box', 'faces');
   const { image, keepImage } = item;
@@ -44,18 +50,24 @@ export async function newRow(item: NewItem, position: number, model: IndexModel)
       throw new NoFaceError(box === undefined ? name : `${name}, in the box ${boxText(box)}`);
     }
   }
-  const [face] = faces;
-  const region = face === undefined ? box && { box } : { box: face.box, landmarks: face.landmarks };
+
+  const [face] = faces; // The best fit comes first.
+  let region: { box: EmbeddedFace['box']; landmarks?: EmbeddedFace['landmarks'] } | undefined;
+  if (face !== undefined) region = { box: face.box, landmarks: face.landmarks };
+  else if (box !== undefined) region = { box };
   const [crop] = region === undefined ? [] : await cropsOf(bytes, [region], model);
   const warnings = face === undefined ? [] : [otherFacesWarning(faces), faceFault(face)];
+  // By default, the store keeps a copy only of an image that has no file.
+  const keepsCopy = keepImage ?? path === null;
   return {
     ...fields,
     ...region,
     ...(region !== undefined && isChosen && { isChosen }),
     vector: givenVector ?? (face ? unitVector(face.embedding, model) : await embed(model, crop ?? path ?? bytes)),
     path: path && resolve(path),
+    // The digest is a hash of the exact file. The fingerprint is a thumbnail, by which copies are recognised.
     digest: imageDigest(bytes),
-    image: (keepImage ?? path === null) ? (crop ?? bytes) : null,
+    image: keepsCopy ? (crop ?? bytes) : null,
     fingerprint: await fingerprintOfFile(crop ?? bytes),
     warnings: warnings.filter((warning) => warning !== null),
   };

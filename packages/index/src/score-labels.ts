@@ -1,8 +1,10 @@
 // Scores a query against labels, each by its photos together.
 //
 // A label's mean withstands a wrong photo, but blurs a product's front into its back. Its nearest photo keeps the views
-// apart, but lets a wrong one decide. So the score is the cosine to a weighted mean, in which a photo gains weight as the
-// query comes near, but only as far as another photo of the label resembles it.
+// apart, but lets a wrong one decide. So the score is the cosine to a weighted mean of the photos, with
+//   weight = (cosine distance to the query) ^ (−POWER × support),
+// where a photo's support is its similarity to the nearest other photo of the label. At distance 0.1, a photo with
+// support 1 weighs 100, and an outlier with support 0 weighs 1.
 import type { Match } from './contract.ts';
 import { isTinyFace } from './regions.ts';
 import type { LabelledVector, Store, StoredModel } from './store.ts';
@@ -12,7 +14,6 @@ export const NEIGHBOURS = 16;
 const MAX_LABELS = 5;
 /** A label is represented by this many of its newest items, and by those among the neighbours. */
 const MAX_ITEMS = 12;
-/** A photo's weight is its cosine distance to the query, to the power of minus this times its support. */
 const POWER = 2;
 /** Vectors this close are the same, apart from rounding. */
 export const MIN_DISTANCE = 1e-6;
@@ -51,10 +52,11 @@ export async function scoreLabels(
   }
 
   return queries.map(({ vector, neighbours, except = [] }, at) => {
-    const counts = ({ id }: LabelledVector, rank: number): boolean =>
+    // The store lists each label's items newest first.
+    const isIncluded = ({ id }: LabelledVector, rank: number): boolean =>
       (rank < MAX_ITEMS || neighbours.some((near) => near.id === id)) && !except.includes(id);
     const scores = (candidates[at] as string[]).flatMap((label) => {
-      const photos = (itemsOf.get(label) as LabelledVector[]).filter(counts).map((item) => item.vector);
+      const photos = (itemsOf.get(label) as LabelledVector[]).filter(isIncluded).map((item) => item.vector);
       return photos.length === 0 ? [] : { label, similarity: similarityTo(photos, vector) };
     });
     return scores.sort((a, b) => b.similarity - a.similarity);
@@ -63,7 +65,6 @@ export async function scoreLabels(
 
 /** Returns the score of a query against the photos of one label. */
 export function similarityTo(photos: readonly Float32Array[], query: Float32Array): number {
-  // A photo's support is its similarity to the nearest other photo of the label.
   const supports = photos.map(() => 0);
   for (const [one, photo] of photos.entries()) {
     for (let other = 0; other < one; other++) {

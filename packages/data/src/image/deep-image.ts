@@ -22,7 +22,7 @@ const INT16_OFFSET = 2 ** 15;
 const UNSUPPORTED = 'is not read; save it with one or three channels of 16-bit integers or 32-bit floats';
 
 /**
- * Reads the values of a PNG, TIFF, PGM or PPM file of more than 8 bits.
+ * Reads the values of a PNG, TIFF, PGM or PPM file of more than 8 bits. A huge PNG or TIFF may be `Reduced` in size.
  *
  * @returns null for any other file
  * @throws Error if the file is corrupt or unsupported
@@ -42,15 +42,16 @@ export async function maybeReadDeepImage(bytes: Uint8Array, decoding: Decoding):
 /** Decodes an image of more than 8 bits and keeps its values. Returns null for 8-bit images and other colour spaces. */
 async function readWithSharp(bytes: Uint8Array, decoding: Decoding): Promise<Reduced<DeepImage> | null> {
   const image = openWithSharp(bytes, decoding);
+  // `space` is the colour space, and `depth` is the C type of a value, such as uchar, ushort, short or float.
   const { space, depth, channels, bitsPerSample = 16 } = await image.metadata();
   const white = WHITE_BY_SPACE[space];
   if (depth === 'uchar' || white === undefined) return null;
+  const is16BitSpace = space.endsWith('16');
   const isFloat = depth === 'float';
   const integers = depth.startsWith('u') ? 'integers' : 'signed integers';
   const type = `${bitsPerSample}-bit ${isFloat ? 'floats' : integers}`;
-  if (channels > 4 || (isFloat && space.endsWith('16')))
-    throw new Error(`a TIFF of ${channels} × ${type} ${UNSUPPORTED}`);
-  const offset = depth === 'short' && space.endsWith('16') ? INT16_OFFSET : 0;
+  if (channels > 4 || (isFloat && is16BitSpace)) throw new Error(`a TIFF of ${channels} × ${type} ${UNSUPPORTED}`);
+  const offset = depth === 'short' && is16BitSpace ? INT16_OFFSET : 0;
   // Naming the file's own colour space keeps libvips from converting the values.
   if (offset === 0) image.pipelineColourspace(space);
   else image.linear(1, offset);
@@ -61,16 +62,8 @@ async function readWithSharp(bytes: Uint8Array, decoding: Decoding): Promise<Red
   const values = new (depth === 'ushort' ? Uint16Array : Float32Array)(buffer, data.byteOffset, length);
   if (offset !== 0) values.forEach((value, index) => (values[index] = value - offset));
   const nominalRange = [0, white] as const;
-  return {
-    height: info.height,
-    width: info.width,
-    channels: info.channels,
-    values,
-    type,
-    isFloat,
-    nominalRange,
-    ...scale,
-  };
+  const { height, width } = info;
+  return { height, width, channels: info.channels, values, type, isFloat, nominalRange, ...scale };
 }
 
 /** NumPy's default type is float64, which libvips does not read. */

@@ -38,24 +38,27 @@ export function classBalancedSampler(
   );
   const numPositions = stepsPerEpoch * globalBatch;
   const orderOf = memoizeEpochs((epoch) =>
-    classOrder(turns.length, 1, numPositions, keyedRandom(seed, randomUse.classOrder, epoch)),
+    classOrder(turns.length, /* classesPerBatch */ 1, numPositions, keyedRandom(seed, randomUse.classOrder, epoch)),
   );
   // Each class's latest order is cached, so that a large class is shuffled once per pass over it, and not per visit.
-  const orders = new Map<number, { readonly epoch: number; readonly round: number; readonly images: Int32Array }>();
-  const imagesOf = (epoch: number, classIndex: number, round: number): Int32Array => {
+  const orders = new Map<number, { readonly epoch: number; readonly pass: number; readonly images: Int32Array }>();
+  const imagesOf = (epoch: number, classIndex: number, pass: number): Int32Array => {
     const cached = orders.get(classIndex);
-    if (cached?.epoch === epoch && cached.round === round) return cached.images;
-    const random = keyedRandom(seed, randomUse.imagesOfClass, epoch, classIndex, round);
+    if (cached?.epoch === epoch && cached.pass === pass) return cached.images;
+    const random = keyedRandom(seed, randomUse.imagesOfClass, epoch, classIndex, pass);
     const images = shuffle(itemsOfClass(byClass, classIndex).slice(), random);
-    orders.set(classIndex, { epoch, round, images });
+    orders.set(classIndex, { epoch, pass, images });
     return images;
   };
+  // `position` is the sample's index in the epoch.
   const imageAt = (epoch: number, position: number): number => {
     const { classIndex, turn } = turns[orderOf(epoch)[position] as number] as (typeof turns)[number];
     const numImages = itemsOfClass(byClass, classIndex).length;
-    // `position` is the sample's index in the epoch.
-    const visit = Math.floor(position / turns.length) * weightOfClass(plan, classIndex) + turn;
-    return imagesOf(epoch, classIndex, Math.floor(visit / numImages))[visit % numImages] as number;
+    const numEarlierPermutations = Math.floor(position / turns.length);
+    const visit = numEarlierPermutations * weightOfClass(plan, classIndex) + turn;
+    // A class of 3 images has the visits 0 to 2 in pass 0, and after a reshuffle the visits 3 to 5 in pass 1.
+    const pass = Math.floor(visit / numImages);
+    return imagesOf(epoch, classIndex, pass)[visit % numImages] as number;
   };
   const notes = [
     `class-balanced: an epoch has ${stepsPerEpoch} steps of ${globalBatch} images; all ${nonEmptyClasses.length} classes are sampled ${plan.weights === undefined ? 'equally often' : 'by their weights'}`,

@@ -41,10 +41,14 @@ export interface EarlierRows extends Disposable {
   read(item: number): ArrayLike<number>;
 }
 
-type RowFiles = Pick<EmbeddingFiles, 'embeddings' | 'items'> & { readonly rows: number };
+/** The file `items` names each row's image. It is null if the embeddings are JSON lines, which name their images. */
+type RowFiles = Pick<EmbeddingFiles, 'embeddings' | 'items'> & { readonly numRows: number };
 
 /**
- * Finds the reusable rows in the finished output, and in the partial outputs whose images changed before they were resumed.
+ * Finds the reusable rows. They come from the finished output of an earlier call, and from the partial outputs of
+ * interrupted calls, which were set aside because their images changed.
+ *
+ * @param formerHash - The hash by which files of older versions name the same model.
  * @throws WorkerUsageError if the output was edited, or is that of other images; and as `settleOutput`
  */
 export async function earlierRows(
@@ -53,25 +57,24 @@ export async function earlierRows(
   images: DigestedImages,
   formerHash?: string,
 ): Promise<EarlierRows> {
-  // `about` is the metadata of the finished output, or null if there is none.
-  const about = await settleOutput(files, settings, formerHash);
-  if (about?.checksums !== undefined && String(about.checksums) !== String(await checksumsOf(files))) {
-    throw new WorkerUsageError(
-      `--output: ${[files.embeddings, files.items].filter((path) => path !== null).join(' or ')} was changed by another program; choose another path, or remove ${files.embeddings}`,
-    );
-  }
-  const outdated = about === null || needsNoWork(about, settings) ? null : about;
-  const whyNotReused = outdated && whyRowsAreStale(outdated, settings);
+  const outdated = await outputToUpdate(files, settings, formerHash);
+  // Another precision or decoder makes all rows stale, even those of unchanged images.
+  const whyNotReused = outdated === null ? null : whyRowsAreStale(outdated, settings);
   const sources = setAsideRows(files, settings);
-  if (outdated !== null && whyNotReused === null) sources.push({ ...files, rows: outdated.rows });
-  const needsLookups = outdated !== null || sources.length > 0;
-  const numIndexed = needsLookups ? images.dataset.items.length : 0;
-  const firstWithDigest = indexBy(numIndexed, images.digestAt);
-  // A file without checksums is from an older version, and lists no digests to compare.
-  const isChanged = outdated?.checksums !== undefined && !isUpToDate(outdated, settings);
-  const changes = isChanged ? await changesSince(files, images, firstWithDigest) : null;
-  if (outdated !== null) assertSameImages(files, outdated, settings, changes);
-  const rows = await locateRows(sources, settings, numIndexed, firstWithDigest);
+  const isNothingToLookUp = outdated === null && sources.length === 0;
+  const numImages = isNothingToLookUp ? 0 : images.dataset.items.length;
+  const firstWithDigest = indexBy(numImages, images.digestAt);
+
+  let changes: Changes | null = null;
+  if (outdated !== null) {
+    const listsDigests = outdated.checksums !== undefined; // Older versions wrote neither checksums nor digests.
+    const onlyRetriesUnreadable = isUpToDate(outdated, settings);
+    if (listsDigests && !onlyRetriesUnreadable) changes = await changesSince(files, images, firstWithDigest);
+    assertSameImages(files, outdated, settings, changes);
+    if (whyNotReused === null) sources.push({ ...files, numRows: outdated.rows });
+  }
+
+  const rows = await locateRows(sources, settings, numImages, firstWithDigest);
   // Identical images share one row, which is filed under the first of them.
   const firstCopyOf = (item: number): number => firstWithDigest(images.digestAt(item));
   return {
@@ -81,6 +84,25 @@ export async function earlierRows(
     read: (item) => rows.read(firstCopyOf(item)),
     [Symbol.dispose]: rows[Symbol.dispose],
   };
+}
+
+/**
+ * Cleans up after interrupted calls, and returns the metadata of the finished output if that needs an update: its
+ * images or settings have changed, or it has unreadable images to retry. Otherwise it returns null.
+ */
+async function outputToUpdate(
+  files: EmbeddingFiles,
+  settings: EmbeddingSettings,
+  formerHash?: string,
+): Promise<EmbeddingsAbout | null> {
+  const finished = await settleOutput(files, settings, formerHash);
+  if (finished === null) return null;
+  if (finished.checksums !== undefined && String(finished.checksums) !== String(await checksumsOf(files))) {
+    throw new WorkerUsageError(
+      `--output: ${[files.embeddings, files.items].filter((path) => path !== null).join(' or ')} was changed by another program; choose another path, or remove ${files.embeddings}`,
+    );
+  }
+  return needsNoWork(finished, settings) ? null : finished;
 }
 
 /** Returns text such as `2 added, 1 removed`. */
@@ -114,7 +136,7 @@ function setAsideRows({ unfinished, items }: EmbeddingFiles, settings: Embedding
     if (progress === null || !existsSync(embeddings)) return [];
     const stored = progress.settings;
     const fits = differenceOf(stored, settings) === null && whyRowsAreStale(stored, settings) === null;
-    return fits ? [{ embeddings, items: items && join(folder, PARTS.items), rows: progress.rows }] : [];
+    return fits ? [{ embeddings, items: items && join(folder, PARTS.items), numRows: progress.rows }] : [];
   });
 }
 
@@ -125,16 +147,14 @@ async function locateRows(
   numImages: number,
   firstWithDigest: (digest: unknown) => number,
 ): Promise<Pick<EarlierRows, 'has' | 'read' | typeof Symbol.dispose>> {
-  const [sourceOf, offsets, sizes] = [
-    new Int32Array(numImages),
-    new Float64Array(numImages),
-    new Int32Array(numImages),
-  ];
+  const sourceOf = new Int32Array(numImages);
+  const offsets = new Float64Array(numImages);
+  const sizes = new Int32Array(numImages);
   const rowBytes = Float32Array.BYTES_PER_ELEMENT * dimension;
-  for (const [source, { embeddings, items, rows }] of sources.entries()) {
+  for (const [source, { embeddings, items, numRows }] of sources.entries()) {
     let row = 0;
     // A partial output may end in half a line, after its saved rows.
-    for await (const { value, offset, bytes } of rows === 0 ? [] : placedJsonLines(items ?? embeddings)) {
+    for await (const { value, offset, bytes } of numRows === 0 ? [] : placedJsonLines(items ?? embeddings)) {
       const item = firstWithDigest(fieldsOf(value)['digest']);
       if (item >= 0) {
         sourceOf[item] = source;
@@ -142,7 +162,7 @@ async function locateRows(
         offsets[item] = items === null ? offset : LAYOUTS[layout].headerBytes + rowBytes * row;
         sizes[item] = items === null ? bytes : rowBytes;
       }
-      if (++row === rows) break;
+      if (++row === numRows) break;
     }
   }
   const descriptors = sources.map(({ embeddings }) => openSync(embeddings, 'r'));

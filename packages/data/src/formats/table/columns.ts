@@ -1,3 +1,5 @@
+// Finds what each column of a table of images means (its role). In the header `File Name,person_id`, the first column
+// has the role `path` and the second `label`. Names are compared as keys: in lower case and without punctuation.
 import { isImageName } from '../../core/file-names.ts';
 import { READER_VERSION } from '../../core/reader-version.ts';
 import { DataOptionsError, DataTableError } from '../../errors.ts';
@@ -162,12 +164,13 @@ function matchColumns(header: readonly string[], names: ColumnNames): Columns {
   };
   // With a fifth point, the columns x1, y1, …, x5, y5 are the landmarks, and not a box.
   if (keys.includes('x5') && keys.includes('y5')) {
-    LANDMARK_ROLES.forEach((role, index) => assign(role, [`${role.slice(-1)}${Math.floor(index / 2) + 1}`]));
+    const numbered = words('x1 y1 x2 y2 x3 y3 x4 y4 x5 y5');
+    LANDMARK_ROLES.forEach((role, index) => assign(role, [numbered[index] as string]));
   }
   const otherLabels = assign('label', USUAL_NAMES['label'] ?? []);
   for (const [role, usual] of Object.entries(USUAL_NAMES)) assign(role, usual);
   assign('path', FALLBACK_NAMES.path);
-  const isLabelTentative = !byRole.has('label');
+  const isLabelTentative = !byRole.has('label'); // Only a fallback name can still give a label.
   const fallbackLabels = assign('label', FALLBACK_NAMES.label);
   const keyOfRole = (role: string): string | undefined => keys[byRole.get(role) ?? -1];
   const isPlainLabel = /^labels?$/.test(keyOfRole('label') ?? '');

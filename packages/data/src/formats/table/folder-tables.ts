@@ -41,7 +41,7 @@ export async function openFolderOrTables<File extends FoundFile>(
   isTableRequired: boolean,
 ): Promise<ImageDataset> {
   const { root } = listing;
-  const { labeled, unlabeled, certain } = await findTables(listing, options);
+  const { labeled, unlabeled, surelyLabeled } = await findTables(listing, options);
   // Reading by folders adds to the log of skipped files. Those entries do not apply to tables, which get a copy.
   const listingForTables = { ...listing, skipLog: listing.skipLog.copy() };
   const readTables = (names: readonly string[]): Promise<ImageDataset> => {
@@ -50,34 +50,37 @@ export async function openFolderOrTables<File extends FoundFile>(
     return openTables(root, paths, options, listingForTables);
   };
   const metadata = labeled.filter((name) => METADATA.test(fileNameOf(name)));
-  if (metadata.length > 0 && metadata.every((name) => certain.has(name))) return await readTables(metadata);
-  const likeliest = labeled.length > 0 ? labeled : unlabeled.slice(0, 1);
-  if (likeliest.length === 0 && isTableRequired)
-    throw new DataKindError(root, 'a folder without a table that has such columns');
-  if (likeliest.length === 0) return buildIndex(listing, options);
-  if (isTableRequired) return await readTables(likeliest);
+  if (metadata.length > 0 && metadata.every((name) => surelyLabeled.has(name))) return await readTables(metadata);
+  // If no table has labels, reading one without them gives an error that says what it lacks.
+  const tables = labeled.length > 0 ? labeled : unlabeled.slice(0, 1);
+  if (tables.length === 0) {
+    if (isTableRequired) throw new DataKindError(root, 'a folder without a table that has such columns');
+    return buildIndex(listing, options);
+  }
+  if (isTableRequired) return await readTables(tables);
 
   const byFolders = await datasetOrError(() => buildIndex(listing, options));
   if (byFolders instanceof DataOptionsError) throw byFolders;
-  // An error about an empty class folder still shows that the folders are meant as classes.
-  const hasClasses =
-    byFolders instanceof DataError ? byFolders instanceof EmptyClassError : byFolders.classes.length > 1;
-  // Without other labels, the error of a table that lacks a label column is the helpful one.
-  if (!hasClasses) return await readTables(likeliest);
-  // This is null if no table has labels.
-  const byTables = labeled.length === 0 ? null : await datasetOrError(() => readTables(labeled));
-  // The last error below is reached only if the folders are readable, and the tables fail or disagree with them.
-  if (byTables === null || byTables instanceof DataError) {
-    if (byFolders instanceof DataError) throw byFolders;
-    if (byTables === null) return byFolders;
-  } else if (byFolders instanceof DataError || haveSameClasses(byFolders, byTables)) {
-    return byTables;
+  if (byFolders instanceof EmptyClassError) {
+    // The folders are meant as classes, so their error stands unless the tables are readable.
+    if (labeled.length === 0) throw byFolders;
+    const fallback = await datasetOrError(() => readTables(labeled));
+    if (fallback instanceof DataError) throw byFolders;
+    return fallback;
   }
-  const problem = byTables instanceof DataError ? 'cannot be read as they are' : 'label the images differently';
-  throw new DataLayoutError(root, `has class folders, and tables (${labeled.join(', ')}) that ${problem}`, [
-    `Give ${join(root, labeled[0] as string)} as the data to use the table`,
-    `--layout=${byFolders.items.at(0)?.part === undefined ? 'classes' : 'splits'} uses the folders`,
-  ]);
+  if (byFolders instanceof DataError || byFolders.classes.length <= 1) return await readTables(tables);
+  if (labeled.length === 0) return byFolders;
+
+  // Both the folders and the tables have labels, so they must agree.
+  const conflict = (problem: string): DataLayoutError =>
+    new DataLayoutError(root, `has class folders, and tables (${labeled.join(', ')}) that ${problem}`, [
+      `Give ${join(root, labeled[0] as string)} as the data to use the table`,
+      `--layout=${byFolders.items.at(0)?.part === undefined ? 'classes' : 'splits'} uses the folders`,
+    ]);
+  const byTables = await datasetOrError(() => readTables(labeled));
+  if (byTables instanceof DataError) throw conflict('cannot be read as they are');
+  if (!haveSameClasses(byFolders, byTables)) throw conflict('label the images differently');
+  return byTables;
 }
 
 /** Opens a folder whose images need no labels: its image files, or without any, the images that its Parquet files hold. */
@@ -95,13 +98,36 @@ export async function openLooseImages(
 
 /**
  * Sorts a folder's tables into `labeled`, with a path and a label column, and `unlabeled`, which have only one of them
- * or cannot be parsed. `certain` holds those whose label column has an unambiguous name or was named by the user.
+ * or cannot be parsed. `surelyLabeled` holds those whose label column is unambiguous or was named by the user.
  */
 async function findTables(
   { root, files }: Listing<FoundFile>,
   options: TableOptions,
-): Promise<{ readonly labeled: string[]; readonly unlabeled: string[]; readonly certain: ReadonlySet<string> }> {
+): Promise<{ readonly labeled: string[]; readonly unlabeled: string[]; readonly surelyLabeled: ReadonlySet<string> }> {
   const columns = columnNamesOf(options.columns);
+  const names = candidateTables(files);
+  const [labeled, unlabeled]: [string[], string[]] = [[], []];
+  const surelyLabeled = new Set<string>();
+  const folder = dataFolder(root, options);
+  for (const name of names) {
+    try {
+      const table = await openLabelTable(folder.pathOf(name), columns, options);
+      if (hasCertainLabel(table.header, columns)) surelyLabeled.add(name);
+      const numRequired = countRequired(table.header, withImageColumn(table, columns));
+      if (numRequired === 2) labeled.push(name);
+      else if (numRequired === 1) unlabeled.push(name);
+    } catch (error) {
+      if (!(error instanceof DataTableError || error instanceof FormatError)) throw error;
+      // Leaving out a damaged shard would lose its images.
+      if (isParquetName(name) && SHARD.test(name)) throw error;
+      unlabeled.push(name);
+    }
+  }
+  return { labeled, unlabeled, surelyLabeled };
+}
+
+/** Returns the paths of the tables that may list the data set. */
+function candidateTables(files: Listing<FoundFile>['files']): string[] {
   // `circlet embed` may have written its lists of images into this folder. `FILE.json` beside them marks them.
   const jsonFiles = new Set(files.filter(({ path }) => path.endsWith('.json')).map(({ path }) => path));
   const isEmbedOutput = (path: string): boolean =>
@@ -114,25 +140,7 @@ async function findTables(
     .filter((path) => !isSystemFile(path, READER_VERSION) && !/submission/i.test(fileNameOf(path)))
     .sort();
   const numTables = new Set(candidates.map((path) => (isParquetName(path) ? path.replace(SHARD, '') : path))).size;
-  const names = numTables > MAX_TABLES ? candidates.filter((path) => parentOf(path) === '') : candidates;
-  const [labeled, unlabeled]: [string[], string[]] = [[], []];
-  const certain = new Set<string>();
-  const folder = dataFolder(root, options);
-  for (const name of names) {
-    try {
-      const table = await openLabelTable(folder.pathOf(name), columns, options);
-      if (hasCertainLabel(table.header, columns)) certain.add(name);
-      const numRequired = countRequired(table.header, withImageColumn(table, columns));
-      if (numRequired === 2) labeled.push(name);
-      else if (numRequired === 1) unlabeled.push(name);
-    } catch (error) {
-      if (!(error instanceof DataTableError || error instanceof FormatError)) throw error;
-      // Leaving out a damaged shard would lose its images.
-      if (isParquetName(name) && SHARD.test(name)) throw error;
-      unlabeled.push(name);
-    }
-  }
-  return { labeled, unlabeled, certain };
+  return numTables > MAX_TABLES ? candidates.filter((path) => parentOf(path) === '') : candidates;
 }
 
 /** Several tables make one data set if each has a split (`part`) or a folder of its own, or if they are shards. */
