@@ -1,12 +1,9 @@
 import { duration } from '@circlet/common';
-import { formatScore, formatSpeed } from '@circlet/common/format';
-import { type DataRecipe, type ValidationRecipe, vitFeatures } from '@circlet/recipe';
-import { describeFraming, keepsWholePicture, wholePicture } from '../settings/framing.ts';
-import { chooseBatch } from './choose-batch.ts';
-import { chooseLength, type Length } from './choose-length.ts';
-import { chooseRates } from './choose-rates.ts';
+import { formatSpeed } from '@circlet/common/format';
+import type { Length } from './choose-length.ts';
 import { inputShapes } from './choose-resolution.ts';
-import { chooseValidation, countImages } from './choose-split.ts';
+import { countImages } from './choose-split.ts';
+import { type DerivedSettings, deriveSettings, planRun, type RunPlan } from './run-plan.ts';
 import type { Mode, Situation } from './situation.ts';
 
 /** With fewer training images, fine-tuning mostly memorises them. */
@@ -33,9 +30,10 @@ export function chooseRecipe(situation: Situation): RecipeChoice {
   const { fixed } = situation;
   const mayChangeMode = fixed.mode === undefined && fixed.epochs === undefined && fixed.steps === undefined;
   const numTrainedImages = plan.length.steps * plan.batch.P * plan.batch.K;
-  return mayChangeMode && chosen.mode !== 'probe' && numTrainedImages < MIN_TRAINED_IMAGES
-    ? recipeWithReasons(situation, planRun(situation, 'probe'), ', because the time is too short to fine-tune.')
-    : recipeWithReasons(situation, plan, chosen.why);
+  if (mayChangeMode && chosen.mode !== 'probe' && numTrainedImages < MIN_TRAINED_IMAGES) {
+    return recipeWithReasons(situation, planRun(situation, 'probe'), ', because the time is too short to fine-tune.');
+  }
+  return recipeWithReasons(situation, plan, chosen.why);
 }
 
 /** Chooses what is trained, before the speed is known. `why` ends the sentence that describes the mode. */
@@ -56,65 +54,11 @@ export function chooseMode({ split, fixed, numGpus }: Pick<Situation, 'split' | 
     : { mode: 'quick', why: '.' };
 }
 
-interface RunPlan {
-  readonly mode: Mode;
-  readonly model: Situation['pretrained']['model'];
-  readonly validation: ReturnType<typeof chooseValidation> | null;
-  /** A batch has `P` classes with `K` images each. */
-  readonly batch: ReturnType<typeof chooseBatch>;
-  readonly length: Length;
-}
-
-function planRun(situation: Situation, mode: Mode): RunPlan {
-  const { split, fixed } = situation;
-  const validation = split.numHeldOut === 0 || fixed.unlabeled === true ? null : chooseValidation(split);
-  const { trainSizes } = validation ?? split;
-  const batch = chooseBatch(situation, trainSizes, mode);
-  const model = validation === null ? situation.pretrained.model : withWhitening(situation);
-  const length = chooseLength(situation, {
-    mode,
-    numImages: countImages(trainSizes),
-    numSpared: validation?.numSpared ?? 0,
-    batchSize: batch.P * batch.K,
-    numWorkers: batch.numWorkers,
-    dimension: model.embeddingDimension ?? 0,
-  });
-  return { mode, model: { ...model, inputShape: length.inputShape }, validation, batch, length };
-}
-
-/**
- * Adds a layer that whitens the embeddings. Unless its pooling is fixed, a ViT then outputs its middle block's features
- * (texture) beside its class token, because whitening learns how to weigh the two.
- */
-function withWhitening({ pretrained: { model }, fixed }: Situation): RunPlan['model'] {
-  if (fixed.whitening === false) return model;
-  if (model.vit === undefined || fixed.pooling === true) return { ...model, whitening: true };
-  const vit = { ...model.vit, pooling: 'class-and-middle' } as const;
-  return { ...model, whitening: true, vit, embeddingDimension: vitFeatures({ vit, width: model.width ?? 1 }) };
-}
-
-/** The settings that both the recipe and its explanation need. A framing is the whole image or a centre crop. */
-interface DerivedSettings extends ReturnType<typeof chooseRates> {
-  readonly framing: ReturnType<typeof chooseFraming>;
-  readonly pretrainedInput: ReturnType<typeof pretrainedInputIfDifferent>;
-}
-
 /** Turns a plan into a recipe, with a sentence for each choice. */
 function recipeWithReasons(situation: Situation, plan: RunPlan, whyMode: string): RecipeChoice {
-  const { mode, model, batch, length } = plan;
-  const batchSize = batch.P * batch.K;
-  const rates = chooseRates(mode, model, length.freezes, length.steps * batchSize, situation.graph);
-  // Adam's best rate grows with the square root of the batch size.
-  const learningRate = Number((rates.learningRate * Math.sqrt(batchSize / batch.usualSize)).toPrecision(2));
-  const framing = chooseFraming(situation, length);
-  const settings = {
-    ...rates,
-    learningRate,
-    framing,
-    pretrainedInput: pretrainedInputIfDifferent(situation, length, framing.resize),
-  };
+  const settings = deriveSettings(situation, plan);
   return {
-    numWorkers: batch.numWorkers,
+    numWorkers: plan.batch.numWorkers,
     recipe: recipeOf(situation, plan, settings),
     reasons: reasonsOf(situation, plan, settings, whyMode),
   };
@@ -131,22 +75,23 @@ function recipeOf(
   const ratio = imageSize.width / imageSize.height;
   // The random crops have the images' aspect ratios, so that they are stretched as evaluation stretches the whole picture.
   const randomResizedCrop = { scale: [0.3, 1], ratio: [(3 / 4) * ratio, (4 / 3) * ratio] };
+  const augmentation = fixed.faces === true ? { flip: 0.5 } : { flip: 0.5, randomResizedCrop };
+  const loss = isQuick ? { gamma: 32, margin: 0.25 } : { gamma: 80, margin: 0.4 };
+  const holdOutRule = (validation ?? split).rule;
   return {
     name: mode,
     description: `Pretrained ${model.backbone}, ${isProbe ? 'frozen under a linear probe' : 'fine-tuned'}, as circlet train chose it.`,
     // Batches of a few classes would spoil the pretrained statistics.
     model: { ...model, linearProbe: isProbe, batchNorm: 'frozen' },
-    losses: isLabeled
-      ? [{ kind: 'pair-circle', ...(isQuick ? { gamma: 32, margin: 0.25 } : { gamma: 80, margin: 0.4 }) }]
-      : [],
+    losses: isLabeled ? [{ kind: 'pair-circle', ...loss }] : [],
     // Pulling each embedding to the teacher's would first undo what the pretrained model knows.
     ...(teacher !== undefined && { teacher: { model: teacher.model, loss: 'similarity' } }),
     data: {
       ...pretrained.data,
-      ...(validation ?? split).rule,
+      ...holdOutRule,
       resize,
       sampler: isLabeled ? { P, K } : 'shuffled',
-      augmentation: isProbe || caches ? {} : { flip: 0.5, ...(fixed.faces !== true && { randomResizedCrop }) },
+      augmentation: isProbe || caches ? {} : augmentation,
       ...(caches && { cacheFeatures: true }),
     },
     batch: { global: P * K },
@@ -174,10 +119,12 @@ function recipeOf(
 /** Returns the titles and sentences that `circlet train` prints before it starts. */
 function reasonsOf(
   situation: Situation,
-  { mode, model, validation, batch, length }: RunPlan,
-  { learningRate, rateFactors, framing, pretrainedInput }: DerivedSettings,
+  plan: RunPlan,
+  settings: DerivedSettings,
   whyMode: string,
 ): RecipeChoice['reasons'] {
+  const { mode, model, validation, batch, length } = plan;
+  const { learningRate, framing } = settings;
   const { split, fixed, teacher } = situation;
   const isProbe = mode === 'probe';
   // A run has at least one step, even if the budget has no room for it.
@@ -185,22 +132,10 @@ function reasonsOf(
     isProbe && length.steps === 1 && model.whitening === true && (fixed.epochs ?? fixed.steps) === undefined;
   const reasons: [title: string, text: string][] = [];
   reasons.push(['Split', validation === null ? split.reason : `${split.reason} ${validation.reason}`]);
-  if (isWhiteningOnly) {
-    reasons.push([
-      'Mode',
-      'The time suffices only to whiten the pretrained embeddings, so training ends after one step.',
-    ]);
-  } else if (isProbe) {
-    reasons.push([
-      'Mode',
-      `A linear layer is trained on the frozen backbone, whose features are computed once${whyMode}`,
-    ]);
-  } else {
-    const layers = rateFactors.some(({ factor }) => factor === 0) ? 'upper layers are' : 'whole network is';
-    const augmented = `with random ${fixed.faces === true ? '' : 'crops and '}flips`;
-    const input = length.caches ? 'on the output of the lower ones, which is computed once' : augmented;
-    reasons.push(['Mode', `The ${layers} fine-tuned, ${input}${whyMode}`]);
-  }
+  const modeReason = isWhiteningOnly
+    ? 'The time suffices only to whiten the pretrained embeddings, so training ends after one step.'
+    : describeMode(situation, plan, settings) + whyMode;
+  reasons.push(['Mode', modeReason]);
   reasons.push(['Resolution', `${describeSize(situation, length)} ${framing.reason}`]);
   if (!isWhiteningOnly) {
     reasons.push(['Batches', batch.reason]);
@@ -215,48 +150,25 @@ function reasonsOf(
     }
     reasons.push(['Length', `AdamW runs ${describeLength(situation, length)} at ${learningRate} with cosine decay.`]);
   }
-  if (validation !== null) {
-    const candidates = [
-      'the pretrained model',
-      ...(pretrainedInput === undefined ? [] : ['the same with its own input']),
-      'the trained one',
-      ...(isProbe ? [] : ['the mean of their weights']),
-    ];
-    const whitened = model.whitening === true ? ', with and without whitening' : '';
-    reasons.push(['Choice', `The best of these is kept${whitened}: ${candidates.join(', ')}.`]);
-  }
+  if (validation !== null) reasons.push(['Choice', describeCandidates(plan, settings)]);
   if (situation.budgetSeconds !== Infinity) reasons.push(['Time', describeTime(situation, length)]);
   return reasons;
 }
 
-/** Keeps the whole image, unless the model's own crop has scored better (`framings`) by over the margin of error. */
-function chooseFraming(
-  { pretrained, imageSize, framings, fixed }: Situation,
-  { inputShape }: Length,
-): { resize: DataRecipe['resize']; reason: string } {
-  const { resize: cropped } = pretrained.data;
-  if (fixed.faces === true)
-    return { resize: wholePicture(cropped), reason: 'The model sees the main face of each photo, aligned.' };
-  const crops = framings !== null && framings.crop - framings.whole > framings.margin;
-  const resize = { ...(crops ? cropped : wholePicture(cropped)), ...fixed.framing };
-  const compared =
-    framings === null
-      ? ''
-      : ` On some training images, mAP@R was ${formatScore(framings.whole)} with the whole picture and ${formatScore(framings.crop)} with a crop${!crops && framings.crop > framings.whole ? ', which may be chance' : ''}.`;
-  return { resize, reason: `The model sees ${describeFraming(resize, inputShape, imageSize)}.${compared}` };
+function describeMode({ fixed }: Situation, { mode, length }: RunPlan, { rateFactors }: DerivedSettings): string {
+  if (mode === 'probe') return 'A linear layer is trained on the frozen backbone, whose features are computed once';
+  const layers = rateFactors.some(({ factor }) => factor === 0) ? 'upper layers are' : 'whole network is';
+  if (length.caches) return `The ${layers} fine-tuned, on the output of the lower ones, which is computed once`;
+  return `The ${layers} fine-tuned, with random ${fixed.faces === true ? 'flips' : 'crops and flips'}`;
 }
 
-/** Returns the pretrained model's own input, unless the run has the same or the user has set another. */
-function pretrainedInputIfDifferent(
-  { pretrained, fixed }: Situation,
-  { inputShape }: Length,
-  resize: DataRecipe['resize'],
-): ValidationRecipe['pretrainedInput'] {
-  const { model, data } = pretrained;
-  const isSameSize = inputShape.join() === model.inputShape.join();
-  if (fixed.framing !== undefined || (fixed.inputShape !== undefined && !isSameSize)) return undefined;
-  if (isSameSize && keepsWholePicture(resize) === keepsWholePicture(data.resize)) return undefined;
-  return { inputShape: model.inputShape, fit: data.resize.fit, cropFraction: data.resize.cropFraction };
+function describeCandidates({ mode, model }: RunPlan, { pretrainedInput }: DerivedSettings): string {
+  const candidates = ['the pretrained model'];
+  if (pretrainedInput !== undefined) candidates.push('the same with its own input');
+  candidates.push('the trained one');
+  if (mode !== 'probe') candidates.push('the mean of their weights');
+  const whitened = model.whitening === true ? ', with and without whitening' : '';
+  return `The best of these is kept${whitened}: ${candidates.join(', ')}.`;
 }
 
 function describeSize({ pretrained, imageSize, fixed }: Situation, { inputShape: [height, width] }: Length): string {

@@ -19,31 +19,15 @@ import { type RunFlags, workingFolder } from '../storage/download-run.ts';
 const LENGTH_KEYS = ['epochs', 'maxSteps'];
 /** These settings follow the hardware, which may differ after a restart. */
 const HARDWARE_KEYS = ['threads', 'data.decoders', 'xla'];
+/** These models are compared by their hashes, so their paths may differ. */
+const MODEL_PATH_KEYS = ['data.detector', 'teacher.model'];
+const NOTHING_SAVED = -1;
 const CONNECT_TIMEOUT_MS = 2_000;
-
-/** Returns the step of the newest checkpoint in a run folder, 0 for a finished run without one, and -1 otherwise. */
-function savedStepOf(folder: string): number {
-  const checkpoints = join(folder, 'checkpoints');
-  const names = existsSync(checkpoints) ? readdirSync(checkpoints) : [];
-  const steps = names.map((name) => Number(/^step-(\d+)$/.exec(name)?.[1] ?? -1));
-  return Math.max(finishedReport(folder) === null ? -1 : 0, ...steps);
-}
-
-/** Returns the last saved step of this node's copy of --run-dir and of --resume, or -1. @throws StorageUsageError */
-export function stepsOnThisNode({ resume, runDir, runs }: RunFlags): { savedStep: number; resumeStep: number } {
-  const savedStep = runDir === undefined ? -1 : savedStepOf(workingFolder(runs, runDir));
-  try {
-    return { savedStep, resumeStep: resume === undefined ? -1 : savedStepOf(resumePoint(resume, runs).run) };
-  } catch {
-    // The run is on another node, or in a bucket.
-    return { savedStep, resumeStep: -1 };
-  }
-}
 
 /** An earlier attempt at a run, in the folder that `--run-dir` names. */
 export interface EarlierAttempt {
   readonly folder: string;
-  /** Null when it has no checkpoint, so that training begins anew. */
+  /** The checkpoint to continue from, or null if it has none. */
   readonly resume: ResumePoint | null;
   /** Its report, if it has trained all steps and written the model. */
   readonly finished: { readonly complete: true } | null;
@@ -57,19 +41,112 @@ export interface EarlierAttempt {
   readonly recipe: string;
 }
 
-/** Returns null when the folder holds no run. @throws UsageError when the run still has a coordinator. */
+/** Reads the run in `runDir`, or returns null if there is none. @throws UsageError if it is still running */
 export async function earlierAttempt(runDir: string | undefined): Promise<EarlierAttempt | null> {
   if (runDir === undefined || !existsSync(join(runDir, 'run.json'))) return null;
   const folder = resolve(runDir);
   await assertNotRunning(folder);
   const finished = finishedReport(folder);
-  // The checkpoints of a finished run may have been deleted, and `savedStepOf` then gives 0.
-  const stepWithoutCheckpoint = finished === null ? -1 : 0;
-  const hasCheckpoint = savedStepOf(folder) > stepWithoutCheckpoint;
+  // A checkpoint of step 0 is of use only to an unfinished run.
+  const hasCheckpoint = checkpointSteps(folder).some((step) => step > 0 || finished === null);
   const recipe = join(folder, existsSync(join(folder, TRAINED_RECIPE_FILE)) ? TRAINED_RECIPE_FILE : 'recipe.yaml');
-  const resume = hasCheckpoint ? { ...resumePoint(folder, folder), recipe } : null;
+  const resume = hasCheckpoint ? { ...resumePoint(folder, /* runs */ folder), recipe } : null;
   const [resumeFlag, chosenWith] = [runJsonField(folder, 'resumeFlag'), runJsonField(folder, 'chosenWith')];
   return { folder, finished, resume, progress: await progressOf(folder), resumeFlag, chosenWith, recipe };
+}
+
+/**
+ * Returns the `--resume` to store in run.json. A run that has saved a checkpoint continues from that checkpoint, so a
+ * restart may only repeat the original flag, leave it out, or name the run itself.
+ *
+ * @throws UsageError when the flag names anything else.
+ */
+export function originalResume(earlier: EarlierAttempt | null, { resume, runDir, runs }: RunFlags): string | null {
+  if (earlier === null || hasSavedNothing(earlier)) return resume ?? null;
+  const { resumeFlag } = earlier;
+  if (resume === undefined) return resumeFlag;
+  const possiblePaths = [resolve(resume), resolve(runs, resume)];
+  const isNamedByFlag = (path: string | null | undefined): boolean =>
+    path != null && possiblePaths.includes(resolve(path));
+  if (isNamedByFlag(resumeFlag) || isNamedByFlag(runDir)) return resumeFlag;
+  const began = resumeFlag === null ? 'without --resume' : `with --resume=${resumeFlag}`;
+  throw new UsageError(
+    `${runDir} holds a run that began ${began}, so it cannot start from --resume=${resume}. To start from there, choose another --run-dir. To continue the run in ${runDir}, ${resumeFlag === null ? 'leave --resume out' : 'repeat its --resume'}.`,
+  );
+}
+
+/**
+ * Compares the recipe of a restarted command with that of the earlier attempt, and tells whether nothing is left to do.
+ *
+ * @param written - The same recipe before its `auto` values were resolved, whose results depend on the nodes.
+ * @throws UsageError when the recipes differ in more than their length, or the new one ends before the checkpoint.
+ */
+export function isAlreadyDone(earlier: EarlierAttempt, recipe: Recipe, written: WrittenRecipe): boolean {
+  if (hasSavedNothing(earlier)) return false;
+  const ignoredKeys = keysThatMayDiffer(written);
+  const stored = readStoredRecipe(earlier.recipe);
+  const changes = recipeDifference([stored, recipe]).filter(({ key }) => !ignoredKeys.includes(key));
+  if (earlier.finished !== null && changes.length === 0) return true;
+  assertChangesAllowed(earlier, changes);
+  assertReachesCheckpoint(earlier, recipe);
+  return false;
+}
+
+function hasSavedNothing(earlier: EarlierAttempt): boolean {
+  return earlier.resume === null && earlier.finished === null;
+}
+
+function keysThatMayDiffer(written: WrittenRecipe): string[] {
+  const keys = [...HARDWARE_KEYS, ...MODEL_PATH_KEYS];
+  if (written.head.sharded === 'auto') keys.push('head.sharded');
+  if (written.precision === 'auto') keys.push('precision');
+  if (written.collective.bf16Buckets === undefined) keys.push('collective.bf16Buckets.megabytes');
+  return keys;
+}
+
+/** Only the run's length may change, and only if there is a checkpoint to continue from. */
+function assertChangesAllowed(earlier: EarlierAttempt, changes: ReturnType<typeof recipeDifference>): void {
+  const hasCheckpoint = earlier.resume !== null;
+  const forbidden = hasCheckpoint ? changes.filter(({ key }) => !LENGTH_KEYS.includes(key)) : changes;
+  if (forbidden.length === 0) return;
+  const list = forbidden.map(({ key, values }) => `${key} ${values.map((value) => value ?? 'none').join(' → ')}`);
+  const remedy = hasCheckpoint
+    ? 'A restart may change only --epochs and --steps. To change more, choose another --run-dir and name the old one with --resume.'
+    : 'It has no checkpoint to continue from. Choose another --run-dir.';
+  throw new UsageError(`${earlier.folder} holds a run with another recipe (${list.join(', ')}). ${remedy}`);
+}
+
+function assertReachesCheckpoint({ folder, progress }: EarlierAttempt, recipe: Recipe): void {
+  if (progress === null) return;
+  const numSteps = totalSteps(recipe, progress.stepsPerEpoch);
+  if (numSteps >= progress.step) return;
+  throw new UsageError(
+    `The run in ${folder} has trained ${progress.step} steps, and this command asks for only ${numSteps}. Raise --steps or --epochs, or choose another --run-dir.`,
+  );
+}
+
+/** Returns the last saved step of this node's copy of --run-dir and of --resume. @throws StorageUsageError */
+export function stepsOnThisNode({ resume, runDir, runs }: RunFlags): { savedStep: number; resumeStep: number } {
+  const savedStep = runDir === undefined ? NOTHING_SAVED : savedStepOf(workingFolder(runs, runDir));
+  try {
+    return { savedStep, resumeStep: resume === undefined ? NOTHING_SAVED : savedStepOf(resumePoint(resume, runs).run) };
+  } catch {
+    // The run is on another node, or in a bucket.
+    return { savedStep, resumeStep: NOTHING_SAVED };
+  }
+}
+
+/** Returns the step of the newest checkpoint. A finished run whose checkpoints were deleted counts as step 0. */
+function savedStepOf(folder: string): number {
+  const steps = checkpointSteps(folder);
+  if (finishedReport(folder) !== null) steps.push(0);
+  return steps.length === 0 ? NOTHING_SAVED : Math.max(...steps);
+}
+
+function checkpointSteps(folder: string): number[] {
+  const checkpoints = join(folder, 'checkpoints');
+  const names = existsSync(checkpoints) ? readdirSync(checkpoints) : [];
+  return names.filter((name) => /^step-\d+$/.test(name)).map((name) => Number(name.slice('step-'.length)));
 }
 
 async function progressOf(folder: string): Promise<EarlierAttempt['progress']> {
@@ -92,26 +169,6 @@ function runJsonField(folder: string, key: string): string | null {
   }
 }
 
-/**
- * Returns the `--resume` to store in run.json. A run that has saved a checkpoint continues from that checkpoint, so a
- * restart may only repeat the original flag, leave it out, or name the run itself.
- *
- * @throws UsageError when the flag names anything else.
- */
-export function originalResume(earlier: EarlierAttempt | null, { resume, runDir, runs }: RunFlags): string | null {
-  if (earlier === null || (earlier.resume === null && earlier.finished === null)) return resume ?? null;
-  const { resumeFlag } = earlier;
-  if (resume === undefined) return resumeFlag;
-  const possiblePaths = [resolve(resume), resolve(runs, resume)];
-  const isNamedByFlag = (path: string | null | undefined): boolean =>
-    path != null && possiblePaths.includes(resolve(path));
-  if (isNamedByFlag(resumeFlag) || isNamedByFlag(runDir)) return resumeFlag;
-  const began = resumeFlag === null ? 'without --resume' : `with --resume=${resumeFlag}`;
-  throw new UsageError(
-    `${runDir} holds a run that began ${began}, so it cannot start from --resume=${resume}. To start from there, choose another --run-dir. To continue the run in ${runDir}, ${resumeFlag === null ? 'leave --resume out' : 'repeat its --resume'}.`,
-  );
-}
-
 function finishedReport(folder: string): EarlierAttempt['finished'] {
   try {
     const report = JSON.parse(readFileSync(join(folder, 'report.json'), 'utf8')) as { complete?: unknown };
@@ -119,49 +176,6 @@ function finishedReport(folder: string): EarlierAttempt['finished'] {
   } catch {
     return null;
   }
-}
-
-/**
- * Compares the recipe of a restarted command with that of the earlier attempt, and tells whether nothing is left to do.
- *
- * @param written - The same recipe before its `auto` values were resolved, whose results depend on the nodes.
- * @throws UsageError when the recipes differ in more than their length, or the new one ends before the checkpoint.
- */
-export function isAlreadyDone(
-  { folder, resume, finished, progress, recipe: recipeFile }: EarlierAttempt,
-  recipe: Recipe,
-  written: WrittenRecipe,
-): boolean {
-  if (resume === null && finished === null) return false;
-  // The keys that the recipe leaves to be chosen automatically may differ between the attempts.
-  const ignoredKeys = [
-    written.head.sharded === 'auto' && 'head.sharded',
-    written.precision === 'auto' && 'precision',
-    // The face detector and the teacher model are compared by their hashes, so their paths may differ.
-    'data.detector',
-    'teacher.model',
-    written.collective.bf16Buckets === undefined && 'collective.bf16Buckets.megabytes',
-  ];
-  const stored = readStoredRecipe(recipeFile);
-  const differences = recipeDifference([stored, recipe]).filter(
-    ({ key }) => ![...HARDWARE_KEYS, ...ignoredKeys].includes(key),
-  );
-  // The length may change only if there is a checkpoint to continue from.
-  const forbidden = differences.filter(({ key }) => resume === null || !LENGTH_KEYS.includes(key));
-  if (forbidden.length === 0) {
-    if (finished !== null && differences.length === 0) return true;
-    const numSteps = progress === null ? Infinity : totalSteps(recipe, progress.stepsPerEpoch);
-    if (progress === null || numSteps >= progress.step) return false;
-    throw new UsageError(
-      `The run in ${folder} has trained ${progress.step} steps, and this command asks for only ${numSteps}. Raise --steps or --epochs, or choose another --run-dir.`,
-    );
-  }
-  const list = forbidden.map(({ key, values }) => `${key} ${values.map((value) => value ?? 'none').join(' → ')}`);
-  const remedy =
-    resume === null
-      ? 'It has no checkpoint to continue from. Choose another --run-dir.'
-      : 'A restart may change only --epochs and --steps. To change more, choose another --run-dir and name the old one with --resume.';
-  throw new UsageError(`${folder} holds a run with another recipe (${list.join(', ')}). ${remedy}`);
 }
 
 /** Refuses a run whose coordinator still listens, since not every run has a lock file. @throws UsageError */

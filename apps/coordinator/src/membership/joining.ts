@@ -19,10 +19,13 @@ import {
 } from './state.ts';
 import { peerTimeoutMs } from './timeouts.ts';
 
-/**
- * Admits a worker to the run, which then opens its data and compiles its graphs, or refuses it with an error code. Like
- * all handlers here, it returns the coordinator's next state and the effects to perform (messages and logs).
- */
+// The coordinator handles three messages of a worker here:
+//   join        It has connected. After the `welcome`, it opens its data and compiles its graphs.
+//   available   It can enter the next generation (a process group, like a rendezvous round of torchelastic).
+//   leaving     It wants to exit, for example after SIGTERM.
+// Each handler is pure. Its `Decision` has the next state and effects (messages and logs). `andThen` chains two.
+
+/** Admits a worker to the run, or refuses it with an error code. */
 export function onJoin(state: MembershipState, id: string, nowMs: number, join: ControlBodies['join']): Decision {
   const { settings } = state;
   if (join.circletVersion !== settings.circletVersion) {
@@ -127,10 +130,7 @@ export function refuse(
   return { state, effects };
 }
 
-/**
- * Handles a worker that can join the next generation (process group, like a torchelastic rendezvous round), because it
- * is new or has left its last one. Its report is kept as its `waitingReport`: its step, and whether it has weights.
- */
+/** Handles a worker that is new or has left its generation. It reports its step, and whether it has weights. */
 export function onAvailable(
   state: MembershipState,
   member: MemberState,
@@ -140,6 +140,7 @@ export function onAvailable(
   // A report names the generation that the worker has left, or 0 if it has no rank (−1). Any other report is stale.
   const expected = member.rank < 0 ? 0 : state.generation;
   if (report.generation !== expected) return { state, effects: [] };
+  // The weights of a worker are outdated if training has continued without it.
   const waitingReport = { ...report, hasState: report.hasState && !member.isOutdated };
   return checkNumerics(state, member, waitingReport, (checked) =>
     andThen(pinWorldSizeIfSharded(checked, report), (next) => onCandidate(next, member, nowMs, waitingReport)),
@@ -187,13 +188,11 @@ export function onLeaving(state: MembershipState, member: MemberState, nowMs: nu
     state: withMember(state, { ...member, isLeaving: true }),
     effects: [log('worker asked to leave', { rank, host: join.host, pid: join.pid, reason })],
   };
-  // A worker without weights can leave at once. But if the coordinator started it and training has not begun, the run
-  // would wait for it forever, so the run stops.
-  if (!isInGeneration(member) && member.waitingReport?.hasState !== true) {
-    if (!state.hasTrained && state.settings.restartsWorkers && join.slot >= 0) {
-      return andThen(marked, (next) => onStop(next, `${reason}, and without that worker there are too few`));
-    }
-    return andThen(marked, (next) => release(next, [member]));
+  const holdsWeights = isInGeneration(member) || member.waitingReport?.hasState === true;
+  if (!holdsWeights) {
+    // The first generation waits for all workers that the coordinator has started, so it would never form.
+    const isNeededToStart = !state.hasTrained && state.settings.restartsWorkers && join.slot >= 0;
+    return andThen(marked, (next) => (isNeededToStart ? stopForTooFew(next, reason) : release(next, [member])));
   }
   return state.phase === 'running' ? andThen(marked, (next) => drainForLeavers(next, nowMs, reason)) : marked;
 }
@@ -204,7 +203,11 @@ export function drainForLeavers(state: MembershipState, nowMs: number, reason: s
   const isEnough = staying + candidatesOf(state, nowMs).length >= state.settings.minWorkers;
   return isEnough && !state.settings.hasFixedSize
     ? drain(state, nowMs, 'a worker was asked to leave')
-    : onStop(state, `${reason}, and without that worker there are too few`);
+    : stopForTooFew(state, reason);
+}
+
+function stopForTooFew(state: MembershipState, reason: string): Decision {
+  return onStop(state, `${reason}, and without that worker there are too few`);
 }
 
 /**

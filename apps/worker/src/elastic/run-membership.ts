@@ -17,6 +17,7 @@ export interface GenerationWork {
 }
 
 export interface MembershipDependencies {
+  /** The connection to the coordinator. `onComeBack` sets what the worker reports when it reconnects. */
   readonly link: Pick<
     ControlLink,
     'send' | 'onMembership' | 'onComeBack' | 'ended' | 'stopRequested' | 'checkpointRequested'
@@ -26,7 +27,7 @@ export interface MembershipDependencies {
   /** Returns the number of batches consumed and the skipped (`refused`) ones, to report after a reconnection. */
   readonly dataPosition: () => Pick<ControlBodies['comeBack'], 'batches' | 'refused'>;
   /** Creates the tasks of a generation. The signal is aborted when the generation is abandoned or the worker ends. */
-  readonly begin: (record: ControlBodies['prepare'], signal: AbortSignal) => GenerationWork;
+  readonly begin: (prepare: ControlBodies['prepare'], signal: AbortSignal) => GenerationWork;
   /** A SIGTERM or Ctrl-C aborts this signal, with its name in the reason. */
   readonly leave: AbortSignal;
   /** Is called when this worker fails, before it exits. */
@@ -41,10 +42,16 @@ interface ActiveGeneration {
 }
 
 /**
- * Takes this worker from one generation to the next, until training has finished or the coordinator dismisses it. It
- * feeds events to the state machine's pure `step` function and performs the effects that it returns. `link` is the
- * connection to the coordinator. A generation is `drained` when all ranks agree to end it after a step (to regroup),
- * and `groupClosed` once its task has ended and its process group is closed.
+ * Takes this worker from one generation to the next, until training has finished or the coordinator dismisses it.
+ * Events go to the pure state machine `step`, and this function performs the effects that it returns. A usual cycle is:
+ *
+ *     event                                        effect
+ *     built (the graphs are compiled)              reportAvailable
+ *     prepare (from the coordinator)               form
+ *     formed                                       send `ready`
+ *     commit (from the coordinator)                train
+ *     drained (all ranks stopped, to regroup)      closeGroup
+ *     groupClosed                                  reportAvailable
  *
  * @throws Why the control connection ended, or any failure but a collective op's, which ends only the generation.
  */
@@ -53,7 +60,7 @@ export async function runMembership(dependencies: MembershipDependencies): Promi
   let state = initialMembership();
   let current: ActiveGeneration | null = null;
   let wantsToRegroup = false;
-  let isOver = false;
+  let isExiting = false;
   let endWorker: (error?: unknown) => void = () => undefined;
   const workerEnded = new Promise<void>((resolve, reject) => {
     endWorker = (error) => (error === undefined ? resolve() : reject(error as Error));
@@ -89,14 +96,14 @@ export async function runMembership(dependencies: MembershipDependencies): Promi
   };
 
   async function reportAvailable(generation: number): Promise<void> {
-    if (isOver) return;
+    if (isExiting) return;
     const status = await prepareAvailable();
     if (status !== null) link.send('available', { generation, ...status });
   }
 
-  function form(record: ControlBodies['prepare']): void {
+  function form(prepare: ControlBodies['prepare']): void {
     const controller = new AbortController();
-    current = { controller, work: begin(record, controller.signal), runningTask: Promise.resolve() };
+    current = { controller, work: begin(prepare, controller.signal), runningTask: Promise.resolve() };
     wantsToRegroup = false;
     startTask(async (work) => dispatch({ kind: 'formed', ready: await work.form() }));
   }
@@ -152,7 +159,7 @@ export async function runMembership(dependencies: MembershipDependencies): Promi
     if (current !== null && !link.ended.aborted) onFailure();
     throw error;
   } finally {
-    isOver = true;
+    isExiting = true;
     leave.removeEventListener('abort', askToLeave);
     link.ended.removeEventListener('abort', onLinkEnded);
     if (current !== null) {

@@ -44,6 +44,7 @@ export function stepTimeline(send: (trace: Trace) => void, readings: Pick<ClockR
   const flush = (): void => {
     const all = spans;
     spans = [];
+    // One message is sent even without spans, because it carries the clock readings.
     for (let begin = 0; begin < Math.max(1, all.length); begin += MAX_SPANS) {
       send({ step, spans: all.slice(begin, begin + MAX_SPANS), readings: readings.take() });
     }
@@ -61,22 +62,22 @@ export function stepTimeline(send: (trace: Trace) => void, readings: Pick<ClockR
       const edge = { receive: `from rank ${peer}`, send: `to rank ${peer}`, everybody: 'for all ranks' }[kind];
       add(`${lane} lane: waits ${edge}`, name, beginMs, endMs);
     },
-    applied(applied, { beginMs, passes, exchanges }) {
-      step = applied;
-      const stepPhases = phases.filter((times) => times.step === applied);
+    applied(appliedStep, { beginMs, passes, exchanges }) {
+      step = appliedStep;
+      const stepPhases = phases.filter((times) => times.step === step);
       const [first, last] = [stepPhases.at(0), stepPhases.at(-1)];
-      if (first !== undefined && last !== undefined) add('step', `step ${applied}`, first.beginMs, last.endMs);
-      const at = (secondsIn: number): number => beginMs + 1_000 * secondsIn;
+      if (first !== undefined && last !== undefined) add('step', `step ${step}`, first.beginMs, last.endMs);
+      const toMs = (offsetSeconds: number): number => beginMs + 1_000 * offsetSeconds;
       for (const { name, readySeconds, endSeconds } of exchanges) {
         // "Ports" are the collective ops inside the compiled graph.
-        add('ports', name, at(readySeconds), at(endSeconds), true);
+        add('ports', name, toMs(readySeconds), toMs(endSeconds), /* overlaps */ true);
       }
-      for (const { name, beginSeconds, endSeconds } of passes) add('step', name, at(beginSeconds), at(endSeconds));
+      for (const { name, beginSeconds, endSeconds } of passes) add('step', name, toMs(beginSeconds), toMs(endSeconds));
       const gradients = stepPhases.findLast(({ phase }) => phase === 'gradients');
       const backward = passes.at(-1);
       // The `bulk` lane carries the gradient all-reduce. This span is the part that outlasts the backward pass.
       if (gradients !== undefined && backward !== undefined && exchanges.some(({ lane }) => lane === 'bulk')) {
-        add('step', 'sums not hidden', at(backward.endSeconds), gradients.endMs);
+        add('step', 'sums not hidden', toMs(backward.endSeconds), gradients.endMs);
       }
       phases = [];
       flush();

@@ -1,16 +1,14 @@
-import { cubic } from '@circlet/common/values';
-import type { Tensor, Tensor1D, Tensor2D, Tensor4D } from '@tensorflow/tfjs-core';
+import type { Tensor2D, Tensor4D } from '@tensorflow/tfjs-core';
 import * as z from 'zod';
 import { type BuiltInBackbone, defineBuiltIn } from '../define-built-in.ts';
 import { BackboneOptionsError } from '../errors.ts';
 import { type ImageShape, inputShapeProblems } from '../input-size.ts';
-import { type Layer, parameterOf } from '../layers/layers.ts';
 import { networkName, networkOf, networkTable, type NetworkTable } from '../network-table.ts';
-import type { ForwardContext, Initializer, Network, Stem, TensorOf } from '../network.ts';
+import type { ForwardContext, Network, Stem } from '../network.ts';
 import { ops, tf } from '../runtime.ts';
+import { classTokenOf, layerNorm, type LayerSettings, tokenEmbedding, transformerBlock } from './vit-layers.ts';
 
-// Shapes: B = images, M = the tokens of all images, D = features, R = register tokens, G = the side of the stored grid
-// of position embeddings. Parameters have timm's names, but q, k and v are separate layers.
+// Shapes: B = images, M = the tokens of all images, D = features, S = the cached values of one image.
 
 const SIZES = {
   tiny: { dimension: 192, depth: 12, numHeads: 3 },
@@ -48,11 +46,7 @@ export interface VitOptions {
   readonly recompute?: readonly number[];
 }
 
-type Settings = Required<VitOptions> & { readonly pretrainedImageSize: number; readonly dimension: number };
-
-const NORMAL: Initializer = { kind: 'normal', standardDeviation: 0.02 };
-const ZEROS: Initializer = { kind: 'constant', value: 0 };
-const ONES: Initializer = { kind: 'constant', value: 1 };
+type Settings = Required<VitOptions> & LayerSettings;
 
 /**
  * The Vision Transformer (Dosovitskiy et al., ICLR 2021), with DINOv2's LayerScale and register tokens as options.
@@ -65,69 +59,104 @@ const ONES: Initializer = { kind: 'constant', value: 1 };
  */
 export function vit(options: VitOptions = {}): Network {
   const settings = checkedSettings(options);
-  const { size, patchSize, inputShape, registers, pooling, dimension, recompute } = settings;
-  const { depth } = SIZES[size];
-  const numPatches = (inputShape[0] / patchSize) * (inputShape[1] / patchSize);
+  const { size, patchSize, inputShape, pooling, dimension } = settings;
   const table = networkTable();
-  const embed = tokenEmbedding(table, settings);
-  const blocks = Array.from({ length: depth }, (_, index) => ({
-    // The last block returns only the class token, unless the pooling needs its patch tokens.
-    run: transformerBlock(table, `blocks.${index}`, settings, pooling !== 'class-and-mean' && index === depth - 1),
-    isCheckpointed: recompute.includes(1 + Math.floor((4 * index) / depth)),
-  }));
-  const norm = layerNorm(table, 'norm', settings);
-
+  const encoder = buildEncoder(table, settings);
   const name = networkName(`vit-${size}-patch${patchSize}`, settings.widthMultiplier);
   const embeddingDimension = pooling === 'class' ? dimension : 2 * dimension;
+  const network = networkOf(table, { name, inputShape, embeddingDimension }, (images_BHWC, context) => {
+    const cut = SIZES[size].depth / 2;
+    const hidden = encoder.runUpTo(cut, images_BHWC, context);
+    const embeddings_BD = encoder.runFrom(cut, hidden, images_BHWC.shape[0], context);
+    return { embeddings_BD, features_BD: embeddings_BD };
+  });
+  const stem = (isFrozen: (parameter: string) => boolean): Stem | null => {
+    const trained = table.parameters.map((spec) => spec.name).filter((parameter) => !isFrozen(parameter));
+    return frozenStem(encoder, settings, trained);
+  };
+  return { ...network, stem };
+}
+
+/**
+ * The forward pass comes in two parts, so that training can cache the output of frozen blocks. If blocks 0 to 7 are
+ * frozen, `runUpTo(8)` runs once for each image, and `runFrom(8)` in every step. `cut` is at least half the depth.
+ */
+interface Encoder {
+  readonly tokensPerImage: number;
+  runUpTo(cut: number, images_BHWC: Tensor4D, context: ForwardContext): HiddenState;
+  /** Returns the embeddings. */
+  runFrom(cut: number, hidden: HiddenState, batch: number, context: ForwardContext): Tensor2D;
+}
+
+/** The tokens that enter block `cut`. The pooling `class-and-middle` adds the mean patch token at half the depth. */
+type HiddenState = [tokens_MD: Tensor2D] | [tokens_MD: Tensor2D, middleMean_BD: Tensor2D];
+
+function buildEncoder(table: NetworkTable, settings: Settings): Encoder {
+  const { patchSize, inputShape, registers, pooling, recompute } = settings;
+  const { depth } = SIZES[settings.size];
+  const embed = tokenEmbedding(table, settings);
+  const blocks = Array.from({ length: depth }, (_, index) => {
+    const onlyClassToken = index === depth - 1 && pooling !== 'class-and-mean';
+    const run = transformerBlock(table, `blocks.${index}`, settings, onlyClassToken);
+    const stage = 1 + Math.floor((4 * index) / depth);
+    return { run, isCheckpointed: recompute.includes(stage) };
+  });
+  const norm = layerNorm(table, 'norm', settings);
+
   const runBlocks = (x_MD: Tensor2D, batch: number, context: ForwardContext, first: number, end: number): Tensor2D =>
     blocks.slice(first, end).reduce((x, { run, isCheckpointed }) => {
       return isCheckpointed && context.training ? ops.recomputed(() => run(x, batch, context)) : run(x, batch, context);
     }, x_MD);
   // An image's tokens are its class token, its registers and its patches, in this order.
-  const meanPatch = (x_MD: Tensor2D, batch: number): Tensor2D =>
-    ops.meanOfTokens(x_MD, batch, 1 + registers, numPatches);
-  // The forward pass is split before block `cut`, which is at least depth / 2. `lower` returns the tokens that enter
-  // that block, followed by the mean patch token for `class-and-middle`. `upper` turns those into the embeddings.
-  const lower = (images_BHWC: Tensor4D, context: ForwardContext, cut: number): Tensor2D[] => {
-    const [batch] = images_BHWC.shape;
-    const middle = runBlocks(embed(images_BHWC, context), batch, context, 0, depth / 2);
-    const tokens = runBlocks(middle, batch, context, depth / 2, cut);
-    return pooling === 'class-and-middle' ? [tokens, meanPatch(norm(middle, context), batch)] : [tokens];
+  const firstPatch = 1 + registers;
+  const numPatches = (inputShape[0] / patchSize) * (inputShape[1] / patchSize);
+  const meanPatch = (x_MD: Tensor2D, batch: number): Tensor2D => ops.meanOfTokens(x_MD, batch, firstPatch, numPatches);
+
+  return {
+    tokensPerImage: firstPatch + numPatches,
+    runUpTo(cut, images_BHWC, context) {
+      const [batch] = images_BHWC.shape;
+      const middle_MD = runBlocks(embed(images_BHWC, context), batch, context, 0, depth / 2);
+      const tokens_MD = runBlocks(middle_MD, batch, context, depth / 2, cut);
+      return pooling === 'class-and-middle' ? [tokens_MD, meanPatch(norm(middle_MD, context), batch)] : [tokens_MD];
+    },
+    runFrom(cut, [tokens_MD, middleMean_BD], batch, context) {
+      const output = norm(runBlocks(tokens_MD, batch, context, cut, depth), context);
+      if (pooling === 'class-and-mean') return tf.concat([classTokenOf(output, batch), meanPatch(output, batch)], 1);
+      // For the other poolings, the last block has returned only the class tokens, [B, D].
+      return middleMean_BD === undefined ? output : tf.concat([output, middleMean_BD], 1);
+    },
   };
-  const upper = ([x_MD, ...middleMean]: Tensor2D[], batch: number, context: ForwardContext, cut: number): Tensor2D => {
-    const tokens = norm(runBlocks(x_MD as Tensor2D, batch, context, cut, depth), context);
-    // `tokens` is [M, D] for `class-and-mean`. Otherwise the last block has left only the class tokens, [B, D].
-    if (pooling === 'class') return tokens;
-    const isMean = pooling === 'class-and-mean';
-    return tf.concat(isMean ? [classTokenOf(tokens, batch), meanPatch(tokens, batch)] : [tokens, ...middleMean], 1);
+}
+
+/**
+ * Cuts the network before its first trained block, or returns null if too little is frozen. The cache holds an image's
+ * hidden state as one flat row, which `forward` packs and `finish` unpacks.
+ *
+ * @param trained The names of the trained parameters, in forward order.
+ */
+function frozenStem(encoder: Encoder, { size, pooling, dimension }: Settings, trained: readonly string[]): Stem | null {
+  const firstTrainedBlock = /^blocks\.(\d+)\./.exec(trained[0] ?? '');
+  if (firstTrainedBlock === null) return null;
+  const cut = Number(firstTrainedBlock[1]);
+  if (cut < SIZES[size].depth / 2) return null;
+  const hasMiddleMean = pooling === 'class-and-middle';
+  // The middle mean passes through the final norm, so it can be cached only if that norm is frozen.
+  if (hasMiddleMean && trained.some((parameter) => parameter.startsWith('norm.'))) return null;
+  const tokensLength = encoder.tokensPerImage * dimension;
+  return {
+    length: tokensLength + (hasMiddleMean ? dimension : 0),
+    forward(images_BHWC, context) {
+      const hidden = encoder.runUpTo(cut, images_BHWC, context);
+      const rows = hidden.map((part) => tf.reshape(part, [images_BHWC.shape[0], -1]));
+      return ops.fp32(() => tf.concat(rows as Tensor2D[], 1));
+    },
+    finish(stem_BS, context) {
+      const parts = hasMiddleMean ? tf.split(stem_BS, [tokensLength, dimension], 1) : [stem_BS];
+      const hidden = parts.map((part) => tf.reshape(part, [-1, dimension]) as Tensor2D);
+      return encoder.runFrom(cut, hidden as HiddenState, stem_BS.shape[0], context);
+    },
   };
-  // The stem is the frozen lower layers, whose output training can cache as one row of S values for each image.
-  const stem = (isFrozen: (parameter: string) => boolean): Stem | null => {
-    const trained = table.parameters.map((spec) => spec.name).filter((parameter) => !isFrozen(parameter));
-    // The parameters are listed in forward order, so the cut is at the block of the first trained one.
-    const cut = Number(/^blocks\.(\d+)\./.exec(trained[0] ?? '')?.[1] ?? 0);
-    const isMiddle = pooling === 'class-and-middle';
-    // The middle mean passes through the final norm, so it can be cached only if that norm is frozen.
-    if (cut < depth / 2 || (isMiddle && trained.some((parameter) => parameter.startsWith('norm.')))) return null;
-    const tokensLength = (1 + registers + numPatches) * dimension;
-    return {
-      length: tokensLength + (isMiddle ? dimension : 0),
-      forward(images_BHWC, context) {
-        const rows = lower(images_BHWC, context, cut).map((part) => tf.reshape(part, [images_BHWC.shape[0], -1]));
-        return ops.fp32(() => tf.concat(rows as Tensor2D[], 1));
-      },
-      finish(stem_BS, context) {
-        const parts = isMiddle ? tf.split(stem_BS, [tokensLength, dimension], 1) : [stem_BS];
-        const rows = parts.map((part) => tf.reshape(part, [-1, dimension]) as Tensor2D);
-        return upper(rows, stem_BS.shape[0], context, cut);
-      },
-    };
-  };
-  const network = networkOf(table, { name, inputShape, embeddingDimension }, (images_BHWC, context) => {
-    const embeddings_BD = upper(lower(images_BHWC, context, depth / 2), images_BHWC.shape[0], context, depth / 2);
-    return { embeddings_BD, features_BD: embeddings_BD };
-  });
-  return { ...network, stem };
 }
 
 /** The keys of a recipe's `model.vit`. */
@@ -184,115 +213,6 @@ export function vitFeatures(model: { readonly vit?: VitRecipe | undefined; reado
   return SIZES[size].dimension * model.width * (pooling === 'class' ? 1 : 2);
 }
 
-/** Returns each image's first token, [B, D], as the mean of that one token. */
-function classTokenOf(x_MD: Tensor2D, batch: number): Tensor2D {
-  return ops.meanOfTokens(x_MD, batch, 0, 1);
-}
-
-/** Embeds the patches. Learned tokens and positions have the role `bias`, so weight decay treats them as biases. */
-function tokenEmbedding(
-  table: NetworkTable,
-  { inputShape: [height, width, channels], patchSize, pretrainedImageSize, registers, dimension }: Settings,
-): (images_BHWC: Tensor4D, context: ForwardContext) => Tensor2D {
-  const side = pretrainedImageSize / patchSize;
-  const filterShape = [patchSize, patchSize, channels, dimension];
-  const filter = table.parameter('patch_embed.proj.weight', filterShape, 'weight', NORMAL);
-  const bias = table.parameter('patch_embed.proj.bias', [dimension], 'bias', ZEROS);
-  const classToken = table.parameter('cls_token', [1, 1, dimension], 'bias', NORMAL);
-  const positions = table.parameter('pos_embed', [1, 1 + side * side, dimension], 'bias', NORMAL);
-  const registerTokens =
-    registers === 0 ? null : table.parameter('register_tokens', [1, registers, dimension], 'bias', NORMAL);
-  // In transformers, only the models with registers resample their position embeddings with antialiasing.
-  const resampling = (pixels: number): Tensor => tf.tensor2d(bicubicWeights(side, pixels / patchSize, registers > 0));
-  return (images_BHWC, context) => {
-    const filter_HWIO = parameterOf(context, filter) as Tensor4D;
-    const convolved = ops.conv2d(images_BHWC, filter_HWIO, { stride: patchSize, padding: 0 });
-    return ops.embedTokens(ops.biasAdd(convolved, parameterOf(context, bias) as Tensor1D), {
-      classToken_11D: parameterOf(context, classToken),
-      ...(registerTokens === null ? {} : { registers_1RD: parameterOf(context, registerTokens) }),
-      positions: parameterOf(context, positions),
-      rows_HG: resampling(height),
-      columns_WG: resampling(width),
-    });
-  };
-}
-
-/**
- * A pre-norm block of attention and an MLP. The residual stream stays float32, as it does under PyTorch's autocast.
- * @param onlyClassToken The block returns [B, D], and skips the queries and the MLP of all other tokens.
- */
-function transformerBlock(
-  table: NetworkTable,
-  path: string,
-  settings: Settings,
-  onlyClassToken: boolean,
-): (x_MD: Tensor2D, batch: number, context: ForwardContext) => Tensor2D {
-  const { dimension } = settings;
-  const { numHeads } = SIZES[settings.size];
-  const layerScale = (name: string): string | undefined => (settings.layerScale ? `${path}.${name}.gamma` : undefined);
-  const norm1 = layerNorm(table, `${path}.norm1`, settings);
-  // The queries carry attention's factor 1/√(head dimension).
-  const query = linear(table, `${path}.attn.q`, dimension, dimension, Math.sqrt(numHeads / dimension));
-  const key = linear(table, `${path}.attn.k`, dimension, dimension);
-  const value = linear(table, `${path}.attn.v`, dimension, dimension);
-  const project = linear(table, `${path}.attn.proj`, dimension, dimension, layerScale('ls1'));
-  const norm2 = layerNorm(table, `${path}.norm2`, settings);
-  const fc1 = linear(table, `${path}.mlp.fc1`, dimension, 4 * dimension);
-  const fc2 = linear(table, `${path}.mlp.fc2`, 4 * dimension, dimension, layerScale('ls2'));
-  const add = (branch: Tensor2D, x: Tensor2D): Tensor2D => ops.fp32(() => tf.add(branch, x));
-
-  return (x_MD, batch, context) => {
-    const queryTokens = (tokens: Tensor2D): Tensor2D => (onlyClassToken ? classTokenOf(tokens, batch) : tokens);
-    const normalised_MD = norm1(x_MD, context);
-    const queries = query(queryTokens(normalised_MD), context);
-    const [keys, values] = [key(normalised_MD, context), value(normalised_MD, context)];
-    const attended = ops.attention(queries, keys, values, { batch, numHeads });
-    const x = add(project(attended, context), queryTokens(x_MD));
-    return add(fc2(ops.gelu(fc1(norm2(x, context), context)), context), x);
-  };
-}
-
-/**
- * Builds a linear layer whose outputs are scaled. Evaluation folds the scale into the weight and the bias.
- * @param scale A number, or the name for a parameter with a factor for each output (LayerScale). Default: none.
- */
-function linear(
-  table: NetworkTable,
-  path: string,
-  inFeatures: number,
-  outFeatures: number,
-  scale?: number | string,
-): Layer<Tensor2D> {
-  const weight = table.parameter(`${path}.weight`, [inFeatures, outFeatures], 'weight', NORMAL);
-  const bias = table.parameter(`${path}.bias`, [outFeatures], 'bias', ZEROS);
-  const apply = (x: Tensor2D, context: ForwardContext, names: readonly string[], factor?: Tensor): Tensor2D =>
-    ops.linear(x, ...(names.map((name) => parameterOf(context, name)) as [Tensor2D, Tensor1D]), factor);
-  if (scale === undefined) return (x, context) => apply(x, context, [weight, bias]);
-  // `table.fold` declares a tensor that is precomputed for evaluation, and lists the tensors that it replaces.
-  const gamma = typeof scale === 'string' ? [table.parameter(scale, [outFeatures], 'norm-scale', ONES)] : [];
-  const scaleOf = (tensorOf: TensorOf): Tensor => (typeof scale === 'string' ? tensorOf(scale) : tf.scalar(scale));
-  const fold = (name: string, shape: readonly number[]): string =>
-    table.fold({ name: `${name}_scaled`, shape, value: (read) => tf.mul(read(name), scaleOf(read)) }, [name, ...gamma]);
-  const folded = [fold(weight, [inFeatures, outFeatures]), fold(bias, [outFeatures])];
-  return (x, context) =>
-    context.folded === true
-      ? apply(x, context, folded)
-      : apply(
-          x,
-          context,
-          [weight, bias],
-          scaleOf((name) => parameterOf(context, name)),
-        );
-}
-
-function layerNorm(table: NetworkTable, path: string, settings: Settings): Layer<Tensor2D> {
-  const { dimension, layerNormEpsilon: epsilon } = settings;
-  const scale = table.parameter(`${path}.weight`, [dimension], 'norm-scale', ONES);
-  const offset = table.parameter(`${path}.bias`, [dimension], 'norm-offset', ZEROS);
-  return (x, context) =>
-    ops.layerNorm(x, parameterOf(context, scale) as Tensor1D, parameterOf(context, offset) as Tensor1D, epsilon);
-}
-
 /** Fills in the defaults of a ViT's options, and reports all invalid ones at once. */
 function checkedSettings(options: VitOptions): Settings {
   const { size = 'small', patchSize = 14, inputShape = [224, 224, 3], layerScale = true, registers = 0 } = options;
@@ -333,29 +253,5 @@ function checkedSettings(options: VitOptions): Settings {
     `recompute must name stages from 1 to 4, got ${recompute.join(', ')}`,
   );
   if (problems.length > 0) throw new BackboneOptionsError('vit', problems);
-  return { size, patchSize, inputShape, pretrainedImageSize, layerScale, registers, layerNormEpsilon, pooling, widthMultiplier, recompute, dimension }; // prettier-ignore
-}
-
-/**
- * Returns the matrix [outSize, inSize] that resamples one axis as PyTorch's `interpolate(mode='bicubic', align_corners=False)` does.
- *
- * Without antialiasing, the cubic has a = −0.75 and the edge is repeated. With it, PyTorch follows Pillow: a = −0.5, the filter
- * widens when it shrinks an axis, and the weights that fall inside the axis are scaled to a sum of 1.
- */
-function bicubicWeights(inSize: number, outSize: number, antialias: boolean): number[][] {
-  const ratio = inSize / outSize;
-  return Array.from({ length: outSize }, (_, out) => {
-    const centre = (out + 0.5) * ratio - 0.5;
-    if (antialias) {
-      const row = Array.from({ length: inSize }, (_, at) => cubic((at - centre) / Math.max(ratio, 1), -0.5));
-      const total = row.reduce((sum, weight) => sum + weight);
-      return row.map((weight) => weight / total);
-    }
-    const row = new Array<number>(inSize).fill(0);
-    for (let at = Math.floor(centre) - 1; at <= Math.floor(centre) + 2; at += 1) {
-      const inside = Math.min(Math.max(at, 0), inSize - 1);
-      row[inside] = (row[inside] as number) + cubic(at - centre, -0.75);
-    }
-    return row;
-  });
+  return { size, patchSize, inputShape, pretrainedImageSize, layerScale, registers, layerNormEpsilon, pooling, widthMultiplier, recompute, dimension, numHeads }; // prettier-ignore
 }

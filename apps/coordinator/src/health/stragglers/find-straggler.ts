@@ -26,6 +26,9 @@ const EDGE_RATIO = 2;
 /** Any of these marks a host as busy: its load average per core, or the fraction of time spent waiting or stolen. */
 const BUSY = { loadPerCore: 1.25, cpuPressure: 0.3, cpuSteal: 0.05 };
 
+const dataWaitPerStep = ({ dataSeconds, steps }: RankTimings): number => dataSeconds / steps;
+const computePerStep = ({ computeSeconds, steps }: RankTimings): number => computeSeconds / steps;
+
 /**
  * Finds the straggler over a round of steps, or returns null. The all-reduce makes every rank's step equally long, so
  * ranks are compared by their local time: waiting for data, and computing. If those are alike, a link may be slow.
@@ -38,10 +41,7 @@ export function findStraggler(timings: readonly RankTimings[], ratio: number = E
   return slowRank(timings, ratio) ?? slowEdge(timings);
 }
 
-/**
- * Returns the rank with the longest local time if it is slow enough. The cause is `input` if most of its delay is spent
- * waiting for data, `host` if its host is overloaded, and `compute` otherwise.
- */
+/** Returns the rank with the longest local time if it is slow enough. */
 function slowRank(timings: readonly RankTimings[], minRatio: number): Straggler | null {
   const localSeconds = ({ dataSeconds, computeSeconds, steps }: RankTimings): number =>
     (dataSeconds + computeSeconds) / steps;
@@ -52,21 +52,24 @@ function slowRank(timings: readonly RankTimings[], minRatio: number): Straggler 
   const isNoticeable = localSeconds(slowest) - typical >= MIN_STEP_FRACTION * (slowest.seconds / slowest.steps);
   const isSlow = ratio >= minRatio;
   if (!isSlow || !isNoticeable) return null;
-  const perStep = (of: (timing: RankTimings) => number, timing: RankTimings): number => of(timing) / timing.steps;
-  const excessOverOthers = (of: (timing: RankTimings) => number): number =>
-    perStep(of, slowest) - lowerMedian(others.map((timing) => perStep(of, timing)));
-  const data = ({ dataSeconds }: RankTimings): number => dataSeconds;
-  const compute = ({ computeSeconds }: RankTimings): number => computeSeconds;
+  return diagnose(slowest, others, ratio);
+}
+
+/** The cause is `input` if most of the delay is a wait for data, `host` if the host is overloaded, or `compute`. */
+function diagnose(slowest: RankTimings, others: readonly RankTimings[], ratio: number): Straggler {
+  const typicalCompute = lowerMedian(others.map(computePerStep));
+  const computeDelay = computePerStep(slowest) - typicalCompute;
+  const dataDelay = dataWaitPerStep(slowest) - lowerMedian(others.map(dataWaitPerStep));
   const { rank, host } = slowest;
   const where = `rank ${rank} on ${host}`;
-  if (excessOverOthers(data) > excessOverOthers(compute)) {
+  if (dataDelay > computeDelay) {
     const fraction = (timing: RankTimings): number => timing.dataSeconds / timing.seconds;
     const text =
       `${where} waits for data ${percent(fraction(slowest))} of its time, ` +
       `and the others ${percent(lowerMedian(others.map(fraction)))}: image decoding there does not keep up`;
     return { rank, cause: 'input', who: `rank ${rank}`, ratio, text };
   }
-  const computeRatio = perStep(compute, slowest) / lowerMedian(others.map((timing) => perStep(compute, timing)));
+  const computeRatio = computePerStep(slowest) / typicalCompute;
   const slower = `${where} takes ${computeRatio.toFixed(1)} times as long as the median to compute`;
   const isHost = isHostOverloaded(slowest, others);
   const why = isHost ? 'its host is busy with something else' : 'its device or its cores are slower';
@@ -83,10 +86,9 @@ function slowRank(timings: readonly RankTimings[], minRatio: number): Straggler 
 function isHostOverloaded({ host, load }: RankTimings, others: readonly RankTimings[]): boolean {
   const elsewhere = others.filter((other) => other.host !== host);
   if (elsewhere.length === 0) return false;
-  const computing = ({ computeSeconds, steps }: RankTimings): number => computeSeconds / steps;
-  const sameHostSeconds = lowerMedian(others.filter((other) => other.host === host).map(computing));
+  const sameHostSeconds = lowerMedian(others.filter((other) => other.host === host).map(computePerStep));
   // If the rank is alone on its host, the median is NaN, so this check is skipped and the load decides.
-  if (sameHostSeconds < STAY_RATIO * lowerMedian(elsewhere.map(computing))) return false;
+  if (sameHostSeconds < STAY_RATIO * lowerMedian(elsewhere.map(computePerStep))) return false;
   const exceeds = (of: (one: typeof load) => number, threshold: number): boolean =>
     of(load) >= threshold && of(load) >= 1.5 * lowerMedian(elsewhere.map((other) => of(other.load)));
   return (
