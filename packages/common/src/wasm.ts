@@ -14,7 +14,7 @@ export const wasm: WebAssemblyNamespace | undefined = (globalThis as { WebAssemb
 
 export type Code = readonly number[];
 
-// Instructions have their names from the WebAssembly text format. Alignments are only hints.
+// Instructions have their names from the WebAssembly text format. The 4 in a load hints at an alignment of 2⁴ bytes.
 export const localGet = (local: number): Code => [0x20, local];
 export const localSet = (local: number): Code => [0x21, local];
 export const localTee = (local: number): Code => [0x22, local];
@@ -23,9 +23,10 @@ export const simd = (opcode: number, ...immediates: Code): Code => [0xfd, ...leb
 export const v128Load = (offset: number): Code => simd(0x00, 4, ...leb(offset));
 export const f32x4Add: Code = simd(0xe4);
 
-// Every function has four i32 arguments, and the locals 4 to 11 of type v128. The first two arguments bound its `loop`.
-const END = 0;
-/** The local that holds the loop's current byte offset. */
+// Every function has four i32 arguments (the locals 0 to 3), and the locals 4 to 11 of type v128.
+/** This local holds the byte offset at which a `loop` stops. */
+const LIMIT = 0;
+/** This local holds the loop's current byte offset. */
 export const AT = 1;
 const LOCALS: Code = [1, 8, 0x7b]; // This declares one group of eight v128 locals.
 
@@ -53,10 +54,12 @@ export function assemble(numPages: number, functions: Readonly<Record<string, Co
   ]);
 }
 
-/** Returns `do { code; AT += stepBytes } while (AT < END)`. */
+/** Returns `do { code; AT += stepBytes } while (AT < LIMIT)`. */
 export function loop(stepBytes: number, code: Code): Code {
-  const next = [...localGet(AT), ...i32Const(stepBytes), 0x6a, ...localTee(AT), ...localGet(END), 0x49]; // i32.add, i32.lt_u
-  return [0x03, 0x40, ...code, ...next, 0x0d, 0, END_OPCODE]; // loop without a result, …, br_if 0
+  const [LOOP, NO_RESULT, BR_IF, I32_ADD, I32_LT_U] = [0x03, 0x40, 0x0d, 0x6a, 0x49];
+  const advance = [...localGet(AT), ...i32Const(stepBytes), I32_ADD, ...localTee(AT)];
+  const repeatIfBelowLimit = [...localGet(LIMIT), I32_LT_U, BR_IF, 0];
+  return [LOOP, NO_RESULT, ...code, ...advance, ...repeatIfBelowLimit, END_OPCODE];
 }
 
 function exported(name: string, kind: number, index: number): Code {

@@ -1,6 +1,6 @@
-// Reads the files that are to be grouped, and embeds those that an index does not remember.
-// A photo's parts are its faces, or else the whole image. Its record lists those that have been `enrolled` as items,
-// and those that are still `alone`, without a label.
+// This is the first step of grouping photos. The index caches a record of each photo under its content hash (digest),
+// so only new photos are embedded. A photo's parts are its faces, or else the whole image. If it shows Anna, who is
+// in the index, and a stranger, its record has Anna's box in `enrolled` and the stranger's embedding in `alone`.
 import { messageOf } from '@circlet/common';
 import { imageDigest } from '@circlet/data';
 import { fingerprintOfFile } from '@circlet/data/copies';
@@ -24,6 +24,8 @@ interface IndexContents {
 }
 
 const IMAGES_PER_BATCH = 64;
+/** An error with such a code concerns only one file, which is skipped. */
+const BAD_FILE_CODE = /^CIRCLET_(?:DATA_IMAGE_|INDEX_INPUT)/;
 
 /** Returns the readable files, each of which then has a record. */
 export async function embedPhotos(
@@ -37,43 +39,51 @@ export async function embedPhotos(
   let numEmbedded = 0;
 
   async function newRecord({ path, digest }: PhotoFile, bytes: Uint8Array): Promise<PhotoRecord> {
+    // An old record also lists items that the user has removed, which must not be grouped again.
     const enrolledBefore = [...(records.get(digest)?.enrolled ?? []), ...(items.get(digest) ?? [])];
     const record = { model: model.sha256, minFaceSize: model.minFaceSize, path, isNew: true };
-    // The whole image, which is a part without a box, is enrolled and needs no embedding.
-    if (!isFaceModel(model) && enrolledBefore.length > 0)
-      return { ...record, alone: [], enrolled: [{}], fingerprint: null };
+    if (!isFaceModel(model) && enrolledBefore.length > 0) {
+      const wholeImage = {}; // This part has no box. It is enrolled, so nothing is left to embed.
+      return { ...record, alone: [], enrolled: [wholeImage], fingerprint: null };
+    }
     const parts = await partsOf(bytes, model);
     numEmbedded++;
-    // A face model's item without a box is the photo's main face.
-    const enrolled = enrolledBefore.map(({ box = parts[0]?.box }) => ({ ...(box && { box }) }));
+    const enrolled = enrolledBefore.map((item) => enrolledPart(item, parts));
     const alone = parts.filter((part) => !enrolled.some((other) => isSamePart(part, other)));
     return { ...record, alone, enrolled, fingerprint: await fingerprintOfFile(bytes) };
   }
 
   for (let first = 0; first < paths.length; first += IMAGES_PER_BATCH) {
     signal?.throwIfAborted();
-    const [started, finished] = [new Map<string, Promise<PhotoRecord>>(), new Map<string, PhotoRecord>()];
+    // Identical files of one batch share a promise, so that they are embedded once.
+    const promiseByDigest = new Map<string, Promise<PhotoRecord>>();
+    const toSave = new Map<string, PhotoRecord>();
     const batch = paths.slice(first, first + IMAGES_PER_BATCH).map(async (path): Promise<PhotoFile[]> => {
       try {
         const bytes = await imageBytes(path);
         const file = { path, digest: imageDigest(bytes) };
         if (isUpToDate(records.get(file.digest), model)) return [file];
-        // Identical files of one batch are embedded once.
-        const record = started.get(file.digest) ?? newRecord(file, bytes);
-        started.set(file.digest, record);
-        finished.set(file.digest, await record);
+        const record = promiseByDigest.get(file.digest) ?? newRecord(file, bytes);
+        promiseByDigest.set(file.digest, record);
+        toSave.set(file.digest, await record);
         return [file];
       } catch (error) {
-        if (!/^CIRCLET_(?:DATA_IMAGE_|INDEX_INPUT)/.test((error as NodeJS.ErrnoException).code ?? '')) throw error;
+        if (!BAD_FILE_CODE.test((error as NodeJS.ErrnoException).code ?? '')) throw error;
         skipped.push({ path, reason: messageOf(error) });
         return [];
       }
     });
     files.push(...(await Promise.all(batch)).flat());
-    await save([...finished]);
+    await save([...toSave]);
     onProgress?.(files.length + skipped.length, skipped.length);
   }
   return { files, skipped, numEmbedded };
+}
+
+/** An item that was enrolled without a box is the photo's main face, which is its first part. */
+function enrolledPart(item: Pick<Part, 'box'>, [mainFace]: readonly Part[]): Pick<Part, 'box'> {
+  const { box = mainFace?.box } = item;
+  return box ? { box } : {};
 }
 
 /** Tells whether a record has all that the model would find in its photo. */

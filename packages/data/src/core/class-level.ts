@@ -1,3 +1,6 @@
+// Nested folders do not say which level is the class. The class of `anna/visit1` is `anna` (level 1), that of
+// `smith/father` is the whole path (`last`), and that of `visit1/anna` is `anna` across all visits (`name`).
+// This file guesses the level from the folders' names, unless the user gives it.
 import { readable } from '@circlet/common';
 import { DataOptionsError } from '../errors.ts';
 import { fileNameOf, parentOf } from './file-names.ts';
@@ -50,51 +53,53 @@ export function unusedLevelWarnings(dataset: ImageDataset, requested: string | n
   ];
 }
 
+interface FolderTree {
+  readonly folders: readonly string[];
+  /** The number of leading folders that all paths share. They do not count as levels. */
+  readonly numWrappers: number;
+  /** The number of levels. */
+  readonly depth: number;
+}
+
 /** Decides which folders are one class. `folders` are those that hold images, as paths below their split. */
 export function readFolders(folders: readonly string[], requested: ClassLevel): FolderReading {
   const numWrappers = wrapperDepth(folders);
-  const depthOf = (folder: string): number => folder.split('/').length - numWrappers;
-  const depth = folders.reduce((deepest, folder) => Math.max(deepest, depthOf(folder)), 0);
+  const depth = folders.reduce((deepest, folder) => Math.max(deepest, levelOf(folder, numWrappers)), 0);
   if (depth < 2) return { classOf: (folder) => folder, description: null };
-  const classAt = (level: ClassLevel) => (folder: string) => {
-    if (typeof level === 'number') return folder.split('/', numWrappers + level).join('/');
-    return level === 'name' ? fileNameOf(folder) : folder;
-  };
-  const classesAt = (level: ClassLevel): string[] => [...new Set(folders.map(classAt(level)))];
+  const tree = { folders, numWrappers, depth };
+  let level = requested === 'auto' ? guessLevel(tree) : requested;
+  if (typeof level === 'number' && level >= depth) level = 'last';
+  return { classOf: (folder) => className(folder, level, numWrappers), description: describeChoice(tree, level) };
+}
 
-  const deepest = folders.find((folder) => depthOf(folder) === depth) as string;
-  const innerNames = classesAt('name');
-  // In VISIT/PERSON, recurring inner names are the classes. Otherwise, inner levels that only subdivide are dropped.
-  const guessLevel = (): ClassLevel => {
-    const areParentsOccasions = isTrueOfMost(classesAt(depth - 1), (folder) => OCCASION.test(fileNameOf(folder)));
-    const isSubdivided = (level: number): boolean =>
-      subdividesParents(
-        classesAt(level).filter((folder) => depthOf(folder) === level),
-        new Set(folders),
-      );
-    if (areParentsOccasions && depth === 2) {
-      const areIdentities = !isTrueOfMost(innerNames, (name) => OCCASION.test(name) || VIEW.test(name));
-      const areRecurring = innerNames.length < MOST * folders.length;
-      return areIdentities && areRecurring ? 'name' : 'last';
-    }
-    let level = depth;
-    while (level > 1 && isSubdivided(level)) level--;
-    return level === depth ? 'last' : level;
-  };
-  let chosen = requested;
-  if (requested === 'auto') chosen = guessLevel();
-  else if (typeof requested === 'number' && requested >= depth) chosen = 'last';
+function levelOf(folder: string, numWrappers: number): number {
+  return folder.split('/').length - numWrappers;
+}
 
-  const describe = (level: ClassLevel): string =>
-    `${classesAt(level).length} classes such as ${readable(classAt(level)(deepest), 100)}`;
-  const outerLevels = Array.from({ length: depth - 1 }, (_, index) => index + 1);
-  const others = [...outerLevels, 'last' as const, ...(innerNames.length < folders.length ? ['name' as const] : [])]
-    .filter((level) => level !== chosen)
-    .map((level) => `--class-level=${level} gives ${describe(level)}`);
-  return {
-    classOf: classAt(chosen),
-    description: `the folders have ${depth} levels, and are read as ${describe(chosen)} (--class-level=${chosen}); ${others.join(', and ')}`,
-  };
+function className(folder: string, level: ClassLevel, numWrappers: number): string {
+  if (typeof level === 'number') return folder.split('/', numWrappers + level).join('/');
+  return level === 'name' ? fileNameOf(folder) : folder;
+}
+
+function classesAt({ folders, numWrappers }: FolderTree, level: ClassLevel): string[] {
+  return [...new Set(folders.map((folder) => className(folder, level, numWrappers)))];
+}
+
+function guessLevel(tree: FolderTree): ClassLevel {
+  const { folders, numWrappers, depth } = tree;
+  // In VISIT/PERSON, the inner names are the classes if they recur, so that there are far fewer names than folders.
+  if (depth === 2 && isTrueOfMost(classesAt(tree, 1), (folder) => OCCASION.test(fileNameOf(folder)))) {
+    const innerNames = classesAt(tree, 'name');
+    const areIdentities = !isTrueOfMost(innerNames, (name) => OCCASION.test(name) || VIEW.test(name));
+    const areRecurring = innerNames.length < MOST * folders.length;
+    return areIdentities && areRecurring ? 'name' : 'last';
+  }
+  // Otherwise the class is the deepest level that does not merely subdivide the one above it.
+  for (let level = depth; level > 1; level--) {
+    const foldersOfLevel = classesAt(tree, level).filter((folder) => levelOf(folder, numWrappers) === level);
+    if (!subdividesParents(foldersOfLevel, new Set(folders))) return level;
+  }
+  return 1;
 }
 
 /** Tells whether folders of one level divide the images of their parents, as PERSON/VISIT does and FAMILY/MEMBER does not. */
@@ -110,13 +115,26 @@ function subdividesParents(folders: readonly string[], foldersWithImages: Readon
   const hasSeparateClasses = [...numParentsByName].some(
     ([name, count]) => count > numParents / 3 && SEPARATE_CLASS.test(name),
   );
-  return (
-    !hasSeparateClasses &&
-    isTrueOfMost(folders, (folder) => {
-      const name = fileNameOf(folder);
-      return OCCASION.test(name) || VIEW.test(name) || isCondition(name) || foldersWithImages.has(parentOf(folder));
-    })
-  );
+  if (hasSeparateClasses) return false;
+  return isTrueOfMost(folders, (folder) => {
+    const name = fileNameOf(folder);
+    // A parent with images of its own is a class, as with `anna/1.jpg` beside `anna/more/2.jpg`.
+    const isParentAClass = foldersWithImages.has(parentOf(folder));
+    return OCCASION.test(name) || VIEW.test(name) || isCondition(name) || isParentAClass;
+  });
+}
+
+function describeChoice(tree: FolderTree, chosen: ClassLevel): string {
+  const { folders, numWrappers, depth } = tree;
+  const example = folders.find((folder) => levelOf(folder, numWrappers) === depth) as string;
+  const describe = (level: ClassLevel): string =>
+    `${classesAt(tree, level).length} classes such as ${readable(className(example, level, numWrappers), 100)}`;
+  const levels: ClassLevel[] = [...Array.from({ length: depth - 1 }, (_, index) => index + 1), 'last'];
+  if (classesAt(tree, 'name').length < folders.length) levels.push('name');
+  const others = levels
+    .filter((level) => level !== chosen)
+    .map((level) => `--class-level=${level} gives ${describe(level)}`);
+  return `the folders have ${depth} levels, and are read as ${describe(chosen)} (--class-level=${chosen}); ${others.join(', and ')}`;
 }
 
 function isTrueOfMost(names: readonly string[], test: (name: string) => boolean): boolean {

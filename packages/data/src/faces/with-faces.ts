@@ -20,6 +20,7 @@ export interface FaceOptions {
   readonly items?: Int32Array | undefined;
   readonly cacheDir?: string;
   readonly signal?: AbortSignal | undefined;
+  /** This progress callback gets the completed fraction. */
   readonly onShare?: ((share: number) => void) | undefined;
 }
 
@@ -37,11 +38,19 @@ export interface FaceDataset {
   readonly warnings: readonly string[];
 }
 
-/** A process locks a block of this many images in the shared cache, and decodes a quarter of them at once. */
+/** A process locks a block of this many images in the shared cache. */
 const IMAGES_PER_BLOCK = 16;
+const CONCURRENT_IMAGES = 4;
 const POLL_MS = 200;
 /** These stand in for the number of faces. */
 const [NOT_SEARCHED, UNREADABLE] = [-1, -2];
+
+/** The detections for all N images of a data set, in typed arrays because N may be millions. */
+interface FaceTable {
+  readonly numFaces_N: Int32Array;
+  /** The x and y of the main face's five landmarks. */
+  readonly landmarks_N10: Float64Array;
+}
 
 /**
  * Finds the main face of each image, or takes it from the cache. Processes that do so at the same time share the work.
@@ -50,18 +59,43 @@ const [NOT_SEARCHED, UNREADABLE] = [-1, -2];
  * @throws NoFaceError if no image of the data set shows a face; DataStorageError, HeicDecoderMissingError
  */
 export async function withFaces(dataset: ImageDataset, options: FaceOptions): Promise<FaceDataset> {
-  const { detector, cacheDir = defaultCacheDir(), signal, onShare } = options;
+  const { detector, cacheDir = defaultCacheDir() } = options;
   using reader = imageReader({});
   if (await isAlignedPack(dataset.locate(0), reader)) {
     const locate = (item: number): ImageLocation => ({ ...dataset.locate(item), face: 'aligned' });
     return { dataset: { ...dataset, locate }, doubtful: [], warnings: [] };
   }
-  const { items: wanted = Int32Array.from(dataset.items.keys()) } = options;
-  const items = wanted.filter((item) => annotatedFace(dataset.locate(item)) === undefined);
-  // N counts all images of the data set, and each has x and y of five landmarks.
+  const { items = Int32Array.from(dataset.items.keys()) } = options;
+  const unannotated = items.filter((item) => annotatedFace(dataset.locate(item)) === undefined);
+  const cache = faceCache(cacheDir, detector.sha256);
+  const table = await detectAll(dataset, unannotated, reader, cache, options);
+
+  const doubtful = doubtfulPhotos(dataset, unannotated, table);
+  const faceless = doubtful.filter(({ faces }) => faces === 0).map(({ image }) => image);
+  const crowded = doubtful.filter(({ faces }) => faces > 1).map(({ image }) => image);
+  if (faceless.length > 0 && table.numFaces_N.every((faces) => faces === 0 || faces === UNREADABLE)) {
+    throw new NoFaceError(listSome(faceless, 5));
+  }
+  const warnings = [
+    ...warningFor(faceless, items.length, 'show no face, and are left out'),
+    ...warningFor(crowded, items.length, 'show several faces, of which the largest near the centre is used'),
+  ];
+  if (!cache.isWritable)
+    warnings.push(`The faces are not cached, because ${cacheDir} cannot be written. Set XDG_CACHE_HOME`);
+  const locate = (item: number): ImageLocation => attachFace(dataset.locate(item), item, table);
+  return { dataset: { ...dataset, locate }, doubtful, warnings };
+}
+
+async function detectAll(
+  dataset: ImageDataset,
+  items: Int32Array,
+  reader: ImageReader,
+  cache: FaceCache,
+  options: FaceOptions,
+): Promise<FaceTable> {
+  const { signal, onShare } = options;
   const numFaces_N = new Int32Array(dataset.items.length).fill(NOT_SEARCHED);
   const landmarks_N10 = new Float64Array(items.length === 0 ? 0 : 10 * dataset.items.length);
-  const cache = faceCache(cacheDir, detector.sha256);
   let pending: Int32Array[] = Array.from({ length: Math.ceil(items.length / IMAGES_PER_BLOCK) }, (_, at) =>
     items.subarray(at * IMAGES_PER_BLOCK, (at + 1) * IMAGES_PER_BLOCK),
   );
@@ -86,47 +120,7 @@ export async function withFaces(dataset: ImageDataset, options: FaceOptions): Pr
     pending = claimedByOthers;
     if (pending.length > 0) await sleep(POLL_MS);
   }
-
-  const doubtful = [...items]
-    .map((item) => ({ item, faces: numFaces_N[item] as number }))
-    .filter(({ faces }) => faces === 0 || faces > 1)
-    .map(({ item, faces }) => ({ image: (dataset.items.at(item) as Item).id, faces }));
-  const faceless = doubtful.filter(({ faces }) => faces === 0).map(({ image }) => image);
-  if (faceless.length > 0 && numFaces_N.every((faces) => faces === 0 || faces === UNREADABLE)) {
-    throw new NoFaceError(listSome(faceless, 5));
-  }
-  const locate = (item: number): ImageLocation => {
-    const [location, faces] = [dataset.locate(item), numFaces_N[item]];
-    if (faces === NOT_SEARCHED) return { ...location, face: annotatedFace(location) };
-    // Null means no face. An unreadable image gets [] instead, so that the loader tries it and reports the reason.
-    const landmarks = faces === UNREADABLE ? [] : [...landmarks_N10.subarray(10 * item, 10 * item + 10)];
-    return { ...location, face: faces === 0 ? null : landmarks };
-  };
-  const warningFor = (finding: string, images: readonly string[]): string[] =>
-    images.length === 0
-      ? []
-      : [`${formatCount(images.length)} of ${formatCount(wanted.length)} photos ${finding}: ${listSome(images, 5)}`];
-  const crowded = doubtful.filter(({ faces }) => faces > 1).map(({ image }) => image);
-  const warnings = [
-    ...warningFor('show no face, and are left out', faceless),
-    ...warningFor('show several faces, of which the largest near the centre is used', crowded),
-    ...(cache.isWritable
-      ? []
-      : [`The faces are not cached, because ${cacheDir} cannot be written. Set XDG_CACHE_HOME`]),
-  ];
-  return { dataset: { ...dataset, locate }, doubtful, warnings };
-}
-
-function annotatedFace(location: ImageLocation): ImageLocation['face'] {
-  return location.face ?? (location.kind === 'file' ? location.landmarks : undefined);
-}
-
-/** InsightFace distributes aligned faces of 112×112 pixels, in formats that are decoded as a benchmark's. */
-async function isAlignedPack(first: ImageLocation, reader: ImageReader): Promise<boolean> {
-  if (first.face === 'aligned') return true;
-  if (first.decoding !== 'reference' || first.kind === 'file') return false;
-  const photo = await unlessCorrupt(async () => photoOf(await reader.stored(first), first, {}));
-  return photo?.height === 112 && photo.width === 112;
+  return { numFaces_N, landmarks_N10 };
 }
 
 /** Returns each image's detection (undefined if it is unreadable), or null if another process has locked the block. */
@@ -144,28 +138,63 @@ async function detectBlock(
   };
   const images = await Promise.all(locations.map((location) => unlessCorrupt(() => read(location))));
   const detections = images.map((image) => image && cache.get(image.key));
-  const missing = images.flatMap((image, at) =>
+  const uncached = images.flatMap((image, at) =>
     image !== undefined && detections[at] === undefined ? [{ at, ...image }] : [],
   );
-  const detectMissing = async (): Promise<void> => {
-    for (let next = missing.pop(); next !== undefined; next = missing.pop()) {
+  if (uncached.length === 0) return detections;
+
+  // Several calls of this function run concurrently, with `uncached` as their work queue.
+  async function drainQueue(): Promise<void> {
+    for (let next = uncached.pop(); next !== undefined; next = uncached.pop()) {
       const { at, key, decode } = next;
-      // Another process may have finished the block between the look-up and the claim.
+      // Another process may have finished the block before this one got the lock.
       detections[at] = cache.get(key);
-      const photo = detections[at] === undefined ? await unlessCorrupt(decode) : undefined;
+      if (detections[at] !== undefined) continue;
+      const photo = await unlessCorrupt(decode);
       if (photo === undefined) continue;
       const faces = await findFaces(photo, detector, 'main');
       const detection = { numFaces: faces.length, landmarks: faces[0]?.landmarks ?? [] };
       detections[at] = detection;
       cache.set(key, detection);
     }
-  };
+  }
   const keys = images.map((image) => image?.key ?? '');
-  const work = async (): Promise<void> =>
-    void (await Promise.all(Array.from({ length: IMAGES_PER_BLOCK / 4 }, detectMissing)));
-  if (missing.length === 0) return detections;
-  const gotLock = await cache.claim(keys, work);
+  const gotLock = await cache.claim(keys, async () => {
+    await Promise.all(Array.from({ length: CONCURRENT_IMAGES }, drainQueue));
+  });
   return gotLock ? detections : null;
+}
+
+function doubtfulPhotos(dataset: ImageDataset, items: Int32Array, { numFaces_N }: FaceTable): DoubtfulPhoto[] {
+  return [...items]
+    .map((item) => ({ item, faces: numFaces_N[item] as number }))
+    .filter(({ faces }) => faces === 0 || faces > 1)
+    .map(({ item, faces }) => ({ image: (dataset.items.at(item) as Item).id, faces }));
+}
+
+function warningFor(images: readonly string[], total: number, finding: string): string[] {
+  if (images.length === 0) return [];
+  return [`${formatCount(images.length)} of ${formatCount(total)} photos ${finding}: ${listSome(images, 5)}`];
+}
+
+function attachFace(location: ImageLocation, item: number, { numFaces_N, landmarks_N10 }: FaceTable): ImageLocation {
+  if (numFaces_N[item] === NOT_SEARCHED) return { ...location, face: annotatedFace(location) };
+  if (numFaces_N[item] === 0) return { ...location, face: null };
+  // With empty landmarks, the loader tries the image and reports why it is unreadable.
+  if (numFaces_N[item] === UNREADABLE) return { ...location, face: [] };
+  return { ...location, face: [...landmarks_N10.subarray(10 * item, 10 * item + 10)] };
+}
+
+function annotatedFace(location: ImageLocation): ImageLocation['face'] {
+  return location.face ?? (location.kind === 'file' ? location.landmarks : undefined);
+}
+
+/** InsightFace distributes aligned faces of 112×112 pixels, in formats that are decoded as a benchmark's. */
+async function isAlignedPack(first: ImageLocation, reader: ImageReader): Promise<boolean> {
+  if (first.face === 'aligned') return true;
+  if (first.decoding !== 'reference' || first.kind === 'file') return false;
+  const photo = await unlessCorrupt(async () => photoOf(await reader.stored(first), first, {}));
+  return photo?.height === 112 && photo.width === 112;
 }
 
 function unlessCorrupt<Result>(read: () => Promise<Result>): Promise<Result | undefined> {

@@ -1,7 +1,7 @@
 import { type ImageIndex, MAX_CHECKED_ITEMS, type NewItem } from '@circlet/index';
 import * as z from 'zod';
 import type { ResidentModel } from '../resident-model.ts';
-import { ROUNDING } from '../search/search.ts';
+import { ROUNDING as FLOAT32_TOLERANCE } from '../search/search.ts';
 import { type Endpoint, endpoint } from './endpoints.ts';
 import type { ApiMetrics } from './instruments.ts';
 import { MAX_LISTED_ITEMS, MAX_NEIGHBOURS, MAX_REQUEST_IMAGES } from './limits.ts';
@@ -96,17 +96,18 @@ export function indexEndpoints(
   thumbnails: Thumbnails,
   metrics: ApiMetrics,
 ): Endpoint[] {
-  const { dimension, faces } = model.info;
+  const { dimension, faces: isFaceModel } = model.info;
   // Only an embeddings file or a folder has `like`, which says how to prepare queries as its own images were.
   const like = isEditable(served) ? undefined : served?.like;
-  let runningCheck: Promise<unknown> | undefined;
+  const isReadOnly = like !== undefined;
+  let pendingSuspects: Promise<unknown> | undefined;
   const vectorsOf = async ({ images, vectors }: ApiRequest<unknown>, signal: AbortSignal): Promise<Float32Array[]> =>
     vectors.length > 0 ? [...vectors] : model.embed(images, { signal, ...(like && { like }) });
   /** Returns the image of a request with boxes. The index crops it in this process, where a crash would be fatal. */
   async function imageToCrop({ images }: ApiRequest<unknown>, signal: AbortSignal): Promise<Buffer> {
     if (images.length !== 1) throw new ApiError(400, 'A box belongs to one image. Send a request for each image.');
     // The embedding is discarded. This call only proves in a decoder process that the file is safe to decode.
-    if (!faces) await model.embed(images, { signal });
+    if (!isFaceModel) await model.embed(images, { signal });
     return images[0] as Buffer;
   }
   function requireEditableIndex(): ImageIndex {
@@ -127,15 +128,15 @@ export function indexEndpoints(
       options: z.object({ k, threshold }),
       response: z.object({
         k: z.int(),
-        results: z.array(z.object({ neighbours: like ? z.array(FileMatch) : Matches })),
+        results: z.array(z.object({ neighbours: isReadOnly ? z.array(FileMatch) : Matches })),
       }),
       async answer(request, signal) {
         if (served === null) throw new ApiError(404, 'This server has nothing to search. Start it with --index=PATH.');
         const { k, threshold = -1 } = request.options;
         const found = (await vectorsOf(request, signal)).map(async (vector) => {
           const matches = await served.search(vector, { k });
-          const nearest = like ? matches : Matches.parse(matches);
-          return { neighbours: nearest.filter(({ similarity }) => similarity >= threshold - ROUNDING) };
+          const nearest = isReadOnly ? matches : Matches.parse(matches);
+          return { neighbours: nearest.filter(({ similarity }) => similarity >= threshold - FLOAT32_TOLERANCE) };
         });
         return { k, results: await Promise.all(found) };
       },
@@ -157,7 +158,7 @@ export function indexEndpoints(
           .describe('The fraction of strangers that may get a label.'),
         boxes: z.array(box).min(1).max(MAX_REQUEST_IMAGES).optional().describe('The parts of the image to identify.'),
       }),
-      response: z.object({ results: z.array(faces ? FaceIdentification : Identification) }),
+      response: z.object({ results: z.array(isFaceModel ? FaceIdentification : Identification) }),
       async answer(request, signal) {
         const index = requireEditableIndex();
         const {
@@ -167,7 +168,7 @@ export function indexEndpoints(
         let found: ReturnType<ImageIndex['identify']>[];
         if (boxes !== undefined) {
           found = [index.identify(await imageToCrop(request, signal), { ...options, boxes })];
-        } else if (faces && images.length > 0) {
+        } else if (isFaceModel && images.length > 0) {
           found = (await model.embedFaces(images, 'all', { signal })).map((all) => index.identifyFaces(all, options));
         } else {
           found = (await vectorsOf(request, signal)).map((vector) => index.identify(vector, options));
@@ -212,7 +213,7 @@ export function indexEndpoints(
         let inputs: Pick<NewItem, 'image' | 'faces' | 'vector'>[];
         if (options.box !== undefined) {
           inputs = [{ image: await imageToCrop(request, signal) }];
-        } else if (faces && images.length > 0) {
+        } else if (isFaceModel && images.length > 0) {
           const facesByImage = await model.embedFaces(images, 'main', { signal });
           inputs = facesByImage.map((all, at) => ({ faces: all, image: images[at] }));
         } else {
@@ -333,10 +334,10 @@ export function indexEndpoints(
       response: Suspects,
       async answer() {
         // Requests that arrive during a check share it.
-        runningCheck ??= requireEditableIndex()
+        pendingSuspects ??= requireEditableIndex()
           .suspects()
-          .finally(() => (runningCheck = undefined));
-        const found = await runningCheck;
+          .finally(() => (pendingSuspects = undefined));
+        const found = await pendingSuspects;
         const unchecked = (await requireEditableIndex().count()) - MAX_CHECKED_ITEMS;
         return Suspects.parse({ suspects: found, ...(unchecked > 0 && { unchecked }) });
       },

@@ -20,6 +20,7 @@ export interface RequestRules<Options extends z.ZodObject = z.ZodObject> {
   readonly hasNoImages?: true;
 }
 
+const MAX_PART_HEADER_BYTES = 4_096;
 const UNREPEATABLE_OPTIONS = ['label', 'id', 'ids', 'from', 'to', 'box', 'boxes'];
 
 type Rules = RequestRules & { readonly maxImages: number };
@@ -146,10 +147,19 @@ function tooManyImages({ maxImages, dimension }: Rules): ApiError {
 }
 
 function parseJson(body: Buffer, rules: Rules): Content {
-  // JSON of millions of tiny values takes many times its size to parse, so brackets and commas are counted first. An
-  // image may need two commas, because a data URL contains one.
+  assertFewValues(body, rules);
+  const value = parsedJson(body.toString('utf8'));
+  if (value === undefined) throw new ApiError(400, 'The body is not valid JSON.');
+  if (!isRecord(value)) throw new ApiError(400, 'Expected a JSON object such as {"images": ["BASE64"]}.');
+  const { image = [], images = [], ...fields } = value;
+  return { images: [image, images].flat().map(decodeBase64), fields: Object.entries(fields) };
+}
+
+/** JSON of millions of tiny values takes many times its size to parse, so its brackets and commas are counted first. */
+function assertFewValues(body: Buffer, rules: Rules): void {
   const { maxImages, dimension, options } = rules;
   const hasNestedOptions = ['metadata', 'boxes', 'ids'].some((name) => name in options.shape);
+  // An image may need two commas, because a data URL contains one. A vector needs one for each dimension.
   const forInputs = (2 + (dimension ?? 0)) * maxImages;
   const forOptions = 16 + (hasNestedOptions ? MAX_METADATA_VALUES : 0);
   let numSeparatorsLeft = forInputs + forOptions;
@@ -158,11 +168,6 @@ function parseJson(body: Buffer, rules: Rules): Content {
       if (--numSeparatorsLeft < 0) throw tooManyImages(rules);
     }
   }
-  const value = parsedJson(body.toString('utf8'));
-  if (value === undefined) throw new ApiError(400, 'The body is not valid JSON.');
-  if (!isRecord(value)) throw new ApiError(400, 'Expected a JSON object such as {"images": ["BASE64"]}.');
-  const { image = [], images = [], ...fields } = value;
-  return { images: [image, images].flat().map(decodeBase64), fields: Object.entries(fields) };
 }
 
 function decodeBase64(text: unknown, index: number): Buffer {
@@ -205,5 +210,3 @@ function parseMultipart(contentType: string, body: Buffer, rules: Rules): Conten
   }
   return content;
 }
-
-const MAX_PART_HEADER_BYTES = 4_096;

@@ -31,7 +31,8 @@ export async function loadResidentEmbeddings(
   path: string,
   options: IndexOptions & LinkFlags,
 ): Promise<ResidentEmbeddings> {
-  const stored = maybeLayoutOf(path) === null ? null : openEmbeddingsFile(path, BLOCK_VALUES);
+  const isEmbeddingsFile = maybeLayoutOf(path) !== null;
+  const stored = isEmbeddingsFile ? openEmbeddingsFile(path, BLOCK_VALUES) : null;
   if (stored !== null) mustHaveMade(stored, options.model, options.tensors);
   const index = stored ?? (await embedFolder(path, options));
   const { rows, dimension, mirrored } = index.about;
@@ -39,7 +40,8 @@ export async function loadResidentEmbeddings(
     const { values, count } = unitEmbeddings(matrix, dimension, what, firstRow);
     return Array.from({ length: count }, (_, row) => values.subarray(row * dimension, (row + 1) * dimension));
   };
-  let [vectors, numRows] = [flatSearch(dimension), 0];
+  let vectors = flatSearch(dimension);
+  let numRows = 0;
   for await (const block of index.blocks()) {
     for (const vector of unitRows(block, 'gallery row', numRows)) vectors.add(numRows++, vector);
   }
@@ -57,6 +59,7 @@ export async function loadResidentEmbeddings(
       const queries = unitRows(queries_QD, 'query').map((vector) => ({ vector }));
       return Promise.resolve(vectors.nearest(queries, k).map((hits) => hits.map(neighbourOf)));
     },
+    // An empty replacement lets the garbage collector free the vectors.
     [Symbol.dispose]: () => void (vectors = flatSearch(dimension)),
   };
 }

@@ -13,8 +13,17 @@ export type HeaderScore = (cells: readonly string[]) => number;
 
 /** The header may follow this many title or comment rows. */
 const MAX_TITLE_ROWS = 50;
-/** A candidate header scores twice its `HeaderScore`, plus 0 or 1. From this score on, it has every needed column. */
-const COMPLETE_HEADER_SCORE = 4;
+
+/** One way to read the top of a CSV or TSV file. */
+interface HeaderCandidate {
+  readonly delimiter: string;
+  readonly header: readonly string[];
+  readonly score: number;
+  /** Whether the file has no header, so that the names were made up from a row of data such as `a.jpg,cat`. */
+  readonly isMadeUp: boolean;
+  /** The data begins after this row. */
+  readonly lastHeaderRow: number;
+}
 
 /**
  * Opens a CSV, TSV, JSON Lines or Parquet file. For CSV and TSV, it picks the best-scoring delimiter and header row.
@@ -38,24 +47,7 @@ export async function openTableFile(
   if (/\.(?:jsonl|ndjson)$/i.test(path) || /^\s*\{\s*"/.test(text))
     return { ...jsonLinesTable(path, text), encodingWarning };
 
-  let best = { score: -1, delimiter: ',', header: [] as readonly string[], lastHeaderRow: 0 };
-  for (const delimiter of DELIMITERS) {
-    let isPastHeader = false;
-    forEachRow(text, { delimiter, maxRows: MAX_TITLE_ROWS }, (cells, row) => {
-      if (isPastHeader) return;
-      const madeUpHeader = makeUpHeader(cells);
-      const isDataRow = madeUpHeader !== null;
-      const header = madeUpHeader ?? cells;
-      // The extra point breaks ties in favour of a real header of several cells.
-      const score = 2 * scoreHeader(header) + (!isDataRow && cells.length > 1 ? 1 : 0);
-      // A made-up header replaces only a useless one, or an incomplete one that does not precede this row of data.
-      const isBestWeak = best.score < 1 || (best.lastHeaderRow >= row && best.score < COMPLETE_HEADER_SCORE);
-      if (score > best.score && (!isDataRow || isBestWeak))
-        best = { score, delimiter, header, lastHeaderRow: isDataRow ? row - 1 : row };
-      isPastHeader = isDataRow;
-    });
-  }
-  const { delimiter, header, lastHeaderRow } = best;
+  const { delimiter, header, lastHeaderRow } = findHeader(text, scoreHeader, makeUpHeader);
   return {
     path,
     header,
@@ -72,6 +64,49 @@ export async function openTableFile(
         visit(cells, row);
       }),
   };
+}
+
+/** Tries each delimiter with each row down to the first row of data. Of equal candidates, the first wins. */
+function findHeader(
+  text: string,
+  scoreHeader: HeaderScore,
+  makeUpHeader: (cells: readonly string[]) => readonly string[] | null,
+): HeaderCandidate {
+  let best: HeaderCandidate = { delimiter: ',', header: [], score: -Infinity, isMadeUp: true, lastHeaderRow: 0 };
+  for (const delimiter of DELIMITERS) {
+    let hasReachedData = false;
+    forEachRow(text, { delimiter, maxRows: MAX_TITLE_ROWS }, (cells, row) => {
+      if (hasReachedData) return;
+      const madeUpHeader = makeUpHeader(cells);
+      const isMadeUp = madeUpHeader !== null;
+      const header = madeUpHeader ?? cells;
+      const candidate = {
+        delimiter,
+        header,
+        score: scoreHeader(header),
+        isMadeUp,
+        lastHeaderRow: isMadeUp ? row - 1 : row,
+      };
+      if (isBetter(candidate, best)) best = candidate;
+      hasReachedData = isMadeUp;
+    });
+  }
+  return best;
+}
+
+function isBetter(candidate: HeaderCandidate, best: HeaderCandidate): boolean {
+  if (candidate.score < best.score) return false;
+  if (candidate.score === best.score) return looksLikeHeader(candidate) && !looksLikeHeader(best);
+  if (!candidate.isMadeUp) return true;
+  // Made-up names must not displace a real header above the data, even one with unknown names such as `foo,bar`.
+  const isBestUseless = best.score <= 0 && !looksLikeHeader(best);
+  const isBestWithinData = best.lastHeaderRow > candidate.lastHeaderRow;
+  return isBestUseless || isBestWithinData;
+}
+
+/** A row of one cell is more likely a title, or was split by the wrong delimiter. */
+function looksLikeHeader({ isMadeUp, header }: HeaderCandidate): boolean {
+  return !isMadeUp && header.length > 1;
 }
 
 function jsonLinesTable(path: string, text: string): Table {

@@ -1,7 +1,6 @@
 import { basename } from 'node:path';
 import type { Part } from '../../contract.ts';
 import type { SkipLog } from '../../core/skipped-files.ts';
-import { partOfName } from '../../core/split-names.ts';
 import { DataTableError } from '../../errors.ts';
 import {
   type ColumnNames,
@@ -12,6 +11,7 @@ import {
   LANDMARK_ROLES,
 } from './columns.ts';
 import { openTableFile } from './read-table.ts';
+import { SplitColumns } from './split-columns.ts';
 import type { ReadOptions, Table } from './table.ts';
 
 /** One image as a table lists it. */
@@ -38,15 +38,8 @@ export interface TableRows {
 
 /** How spreadsheets, pandas and databases write a missing value. */
 const MISSING = /^(?:|nan|null|#?n\/a|<na>|\\N)$/i;
-const TRUE = /^(?:true|yes|1(?:[.,]0+)?)$/i;
-const FALSE = /^(?:|false|no|0(?:[.,]0+)?)$/i;
-
-/** These boolean columns, such as fastai's `is_valid`, assign a split to the rows where they are true. */
-const SPLIT_FLAGS: readonly (readonly [string, Part])[] = [
-  ['istest', 'test'],
-  ['isvalid', 'validation'],
-  ['istrain', 'train'],
-];
+/** A list with one entry, such as `['cat']`, is read as that label. */
+const LIST_OF_ONE = /^\['?([^\s,']*)'?\]$/;
 
 /** Opens a table and finds its header. @throws DataTableError, DataMissingError, DataUnreadableError, FormatError */
 export function openLabelTable(path: string, names: ColumnNames, options: ReadOptions): Promise<Table> {
@@ -72,66 +65,26 @@ export async function readRows(
   isLabelOptional: boolean,
 ): Promise<TableRows> {
   const { path, header } = table;
-  const columns = findColumns(
-    path,
-    header,
-    withImageColumn(table, names),
-    isLabelOptional ? ['path'] : ['path', 'label'],
-  );
+  const requiredRoles = isLabelOptional ? ['path'] : ['path', 'label'];
+  const columns = findColumns(path, header, withImageColumn(table, names), requiredRoles);
   const { byRole, rivalLabels } = columns;
   const [boxRoles, landmarkRoles] = [boxRolesOf(path, columns), landmarkRolesOf(path, columns)];
+  const nameOf = (role: string): string => header[byRole.get(role) as number] as string;
   // A rival is another column that could be the label. That is an error unless both group the rows in the same way.
   const rivals = rivalLabels.map((column) => ({ column, agrees: sameGrouping() }));
+  const splitColumns = new SplitColumns(path, columns, nameOf);
+  const readCoordinates = coordinateReader(path, nameOf);
+
   const rows: TableRow[] = [];
-  const numberOf = numberReader();
-  const flags = SPLIT_FLAGS.filter(([role]) => byRole.has(role));
-  const nameOf = (role: string): string => header[byRole.get(role) as number] as string;
-  let isSplitByFlags = false;
-  let splitProblem: string | undefined;
   const readRow = (cells: readonly string[], row: number): void => {
-    const cell = (role: string): string => {
-      const text = cells[byRole.get(role) ?? -1] ?? '';
-      return MISSING.test(text) ? '' : text;
-    };
-    const numbers = (roles: readonly string[], count: number): number[] | undefined => {
-      const texts = roles.map(cell);
-      if (texts.every((text) => text === '' || text === '[]' || text === 'NA')) return undefined;
-      const values = texts.length === 1 ? numbersInList(texts[0] as string) : texts.map(numberOf);
-      if (values.length === count && values.every(Number.isFinite)) return values;
-      const found = `"${texts.join(' ')}" in ${roles.map((role) => header[byRole.get(role) ?? -1]).join(', ')}`;
-      const remedy = `Give ${count} numbers there, without thousands separators, or none.`;
-      throw new DataTableError(path, `Row ${row} has ${found}. ${remedy}`);
-    };
-    // A list with one entry, such as `['cat']`, is read as that label.
-    const label = cell('label').replace(/^\['?([^\s,']*)'?\]$/, '$1');
-    if (cell('path') === '' || (label === '' && !isLabelOptional))
-      return skipLog.add('incompleteRow', `${basename(path)} row ${row}`);
+    const cell = (role: string): string => cellText(cells, byRole.get(role));
+    const label = cell('label').replace(LIST_OF_ONE, '$1');
+    const isIncomplete = cell('path') === '' || (label === '' && !isLabelOptional);
+    if (isIncomplete) return skipLog.add('incompleteRow', `${basename(path)} row ${row}`);
     const rival = rivals.find(({ column, agrees }) => !agrees(label, cells[column] ?? ''));
     if (rival !== undefined) throw ambiguousLabel(table, [byRole.get('label') as number, rival.column]);
-
-    // The split comes from the split column, or else from boolean columns. `is_query` or `is_gallery` overrides both.
-    let part = partOfName(cell('split'));
-    if (byRole.has('split') && part === undefined) splitProblem ??= `Row ${row} has the split "${cell('split')}".`;
-    if (part === undefined && flags.length > 0) {
-      const [nonBooleanRole] = flags.find(([role]) => !TRUE.test(cell(role)) && !FALSE.test(cell(role))) ?? [];
-      if (nonBooleanRole !== undefined) {
-        const remedy = `Use true or false, or ignore the column with --columns=${nonBooleanRole}=`;
-        throw new DataTableError(
-          path,
-          `Row ${row} has "${cell(nonBooleanRole)}" in ${nameOf(nonBooleanRole)}. ${remedy}`,
-        );
-      }
-      const [, flaggedPart] = flags.find(([role]) => TRUE.test(cell(role))) ?? [];
-      // A row without a true flag is a test row if `is_train` says false, and otherwise a training row.
-      part = flaggedPart ?? (byRole.has('istrain') ? 'test' : 'train');
-      isSplitByFlags = true;
-    }
-    // In open-metric-learning's tables, an image that is both query and gallery is searched among all the others.
-    const [isQuery, isGallery] = [TRUE.test(cell('isquery')), TRUE.test(cell('isgallery'))];
-    if (isQuery !== isGallery) part = isQuery ? 'query' : 'gallery';
-    else if (isQuery) part ??= 'validation';
-
-    const box = numbers(boxRoles, 4);
+    const part = splitColumns.partOf(cell, row);
+    const box = readCoordinates(cell, row, boxRoles, 4);
     rows.push({
       row,
       path: cell('path'),
@@ -139,12 +92,30 @@ export async function readRows(
       part,
       camera: cell('camera') || undefined,
       box: box && cornersOf(path, row, box, boxRoles),
-      landmarks: numbers(landmarkRoles, 10),
+      landmarks: readCoordinates(cell, row, landmarkRoles, 10),
     });
   };
   await table.read([...new Set([...byRole.values(), ...rivalLabels])], readRow, byRole.get('path') as number);
-  const hasSplits = rows.some(({ part }) => part !== undefined);
-  const warnings = table.encodingWarning === undefined ? [] : [table.encodingWarning];
+
+  const splits = splitColumns.finish(rows);
+  const usedRoles = ['path', 'label', ...splits.usedRoles, 'camera'].filter((role) => byRole.has(role));
+  const description = usedRoles.map((role) => `${role}=${nameOf(role)}`);
+  if (boxRoles.length > 0) description.push('boxes');
+  if (landmarkRoles.length > 0) description.push('landmarks');
+  return {
+    rows,
+    description: description.join(', '),
+    warnings: [...encodingWarnings(table, rows), ...splits.warnings],
+  };
+}
+
+function cellText(cells: readonly string[], column: number | undefined): string {
+  const text = column === undefined ? '' : (cells[column] ?? '');
+  return MISSING.test(text) ? '' : text;
+}
+
+function encodingWarnings({ path, encodingWarning }: Table, rows: readonly TableRow[]): string[] {
+  const warnings = encodingWarning === undefined ? [] : [encodingWarning];
   // Programs write these characters for those that their encoding lacks.
   const damaged = rows.find(({ label }) => /\ufffd|\?\?|\p{L}\?\p{L}/u.test(label));
   if (damaged !== undefined) {
@@ -153,28 +124,7 @@ export async function readRows(
         'it was saved, so that different classes may share a label. Export it again as UTF-8.',
     );
   }
-  if (splitProblem !== undefined) {
-    const problem = `${splitProblem} Use train, val, test, query or gallery, or ignore the column with --columns=split=`;
-    // A column is only tentatively the split if its name, such as `set`, could mean something else.
-    if (hasSplits || !columns.isSplitTentative) throw new DataTableError(path, problem);
-    warnings.push(`the column ${nameOf('split')} of ${basename(path)} is not used as the split. ${problem}`);
-  }
-  const isMostlyValidation = rows.filter(({ part }) => part === 'validation').length > rows.length / 2;
-  if (isSplitByFlags && byRole.has('isvalid') && isMostlyValidation) {
-    warnings.push(
-      `the column ${nameOf('isvalid')} of ${basename(path)} puts most rows into the validation split. ` +
-        'If it means something else, ignore it with --columns=isvalid=',
-    );
-  }
-  if (byRole.has('isquery') && hasSplits) assertConsistentQueryRoles(path, rows);
-  const splitRoles = isSplitByFlags ? flags.map(([role]) => role) : ['split'];
-  const used = ['path', 'label', ...(hasSplits ? splitRoles : []), 'camera'].filter((role) => byRole.has(role));
-  const description = [
-    ...used.map((role) => `${role}=${nameOf(role)}`),
-    ...(boxRoles.length > 0 ? ['boxes'] : []),
-    ...(landmarkRoles.length > 0 ? ['landmarks'] : []),
-  ];
-  return { rows, description: description.join(', '), warnings };
+  return warnings;
 }
 
 /** Returns a check that two columns map one to one. It is called for each row, and remembers the earlier rows. */
@@ -193,16 +143,6 @@ function ambiguousLabel({ path, header }: Table, columns: readonly number[]): Da
   const names = columns.map((column) => header[column] as string);
   const flags = columns.map((column, index) => `--columns=label=${names[0] === names[1] ? column + 1 : names[index]}`);
   return new DataTableError(path, `Both ${names.join(' and ')} could be the label. Choose ${flags.join(' or ')}.`);
-}
-
-function assertConsistentQueryRoles(path: string, rows: readonly TableRow[]): void {
-  const both = rows.find(({ part }) => part === 'validation');
-  if (both === undefined || !rows.some(({ part }) => part === 'query' || part === 'gallery')) return;
-  throw new DataTableError(
-    path,
-    `Row ${both.row} is both query and gallery or neither, and other rows are only one. Give each image one role, ` +
-      'or search every image among all others with --columns=is_query=,is_gallery=',
-  );
 }
 
 /** Returns the roles of the columns that give a crop box, or none. A plain `box` column is ambiguous, and throws. */
@@ -236,17 +176,34 @@ function cornersOf(path: string, row: number, box: readonly number[], roles: rea
   throw new DataTableError(path, `The box in row ${row} (${box.join(' ')}) covers less than a pixel. ${remedy}`);
 }
 
+/** Returns a parser for a row's box or landmarks: `count` numbers, as a list in one cell or in a cell each. */
+function coordinateReader(
+  path: string,
+  nameOf: (role: string) => string,
+): (cell: (role: string) => string, row: number, roles: readonly string[], count: number) => number[] | undefined {
+  const numberOf = numberReader();
+  return (cell, row, roles, count) => {
+    const texts = roles.map(cell);
+    if (texts.every((text) => text === '' || text === '[]' || text === 'NA')) return undefined;
+    const values = texts.length === 1 ? numbersInList(texts[0] as string) : texts.map(numberOf);
+    if (values.length === count && values.every(Number.isFinite)) return values;
+    const found = `"${texts.join(' ')}" in ${roles.map(nameOf).join(', ')}`;
+    const remedy = `Give ${count} numbers there, without thousands separators, or none.`;
+    throw new DataTableError(path, `Row ${row} has ${found}. ${remedy}`);
+  };
+}
+
 /**
  * Returns a parser for the numbers of one table, which accepts a decimal comma. A number that could also have a
  * thousands separator gives NaN: `1,234` always does, and `1.234` does once the table has shown a decimal comma.
  */
 function numberReader(): (text: string) => number {
-  let [hasDecimalComma, hasGroupingPoint] = [false, false];
+  let [sawComma, sawThousandsPoint] = [false, false];
   return (text) => {
-    const isGrouped = /^-?[1-9]\d{0,2}[.,]\d{3}$/.test(text);
-    hasDecimalComma ||= text.includes(',');
-    hasGroupingPoint ||= isGrouped && text.includes('.');
-    if (text === '' || (hasDecimalComma && (isGrouped || hasGroupingPoint))) return Number.NaN;
+    const mayBeThousands = /^-?[1-9]\d{0,2}[.,]\d{3}$/.test(text);
+    sawComma ||= text.includes(',');
+    sawThousandsPoint ||= mayBeThousands && text.includes('.');
+    if (text === '' || (sawComma && (mayBeThousands || sawThousandsPoint))) return Number.NaN;
     return Number(text.replace(',', '.').replace('−', '-'));
   };
 }

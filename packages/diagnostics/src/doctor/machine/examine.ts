@@ -23,27 +23,26 @@ export interface Examination {
 }
 
 /** Runs `circlet doctor`'s checks of this machine: it reads its resources and tries TensorFlow, memory and sockets. */
-export async function examineMachine(environment: NodeJS.ProcessEnv, runs: string): Promise<Examination> {
+export async function examineMachine(environment: NodeJS.ProcessEnv, runsFolder: string): Promise<Examination> {
   const readClock = watchClock();
-  const { gpus, failure } = await gpuFacts(environment);
-  // A failure of nvidia-smi is one of the GPU findings.
+  const { gpus: installedGpus, failure: smiFailure } = await gpuFacts(environment);
+  // CUDA_VISIBLE_DEVICES selects among the installed GPUs. If nvidia-smi fails again, that is not reported twice.
   const selection = await listGpus(environment).catch((error: Error) => ({
     gpus: [],
-    problem: failure === null ? error.message : null,
+    problem: smiFailure === null ? error.message : null,
   }));
-  const devices = selection.gpus.map(({ id }) => id);
-  const tensorflow = await Promise.all(
-    (devices.length === 0 ? [null] : devices).map(async (gpu) => ({ gpu, probed: await probeTensorflow(gpu) })),
-  );
+  // TensorFlow is tried on each selected GPU, or else on the CPU (null).
+  const devices = selection.gpus.length === 0 ? [null] : selection.gpus.map(({ id }) => id);
+  const tensorflow = await Promise.all(devices.map(async (gpu) => ({ gpu, probed: await probeTensorflow(gpu) })));
   // These run one at a time, so that neither slows the other's measurement.
   const memory = await probeMemory();
   const loopback = await loopbackFinding();
-  const info = machineInfo({ cache: cacheFolder(environment), runs, clock: readClock() });
+  const info = machineInfo({ cache: cacheFolder(environment), runs: runsFolder, clock: readClock() });
   const [found] = tensorflow.flatMap(({ probed }) => ('found' in probed ? probed.found : []));
   const version = found?.version ?? null;
   const findings = [
     ...tensorflowFindings(tensorflow),
-    ...gpuFindings(gpus, failure, selection),
+    ...gpuFindings(installedGpus, smiFailure, selection),
     ...machineFindings(info, version !== null),
     memoryFinding(memory, sizeOf('/dev/shm')),
     loopback,

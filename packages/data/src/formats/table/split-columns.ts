@@ -1,0 +1,97 @@
+import { basename } from 'node:path';
+import type { Part } from '../../contract.ts';
+import { partOfName } from '../../core/split-names.ts';
+import { DataTableError } from '../../errors.ts';
+import type { Columns } from './columns.ts';
+
+/** Returns the current row's text in the column with a role (a meaning, such as `split`), or ''. */
+type Cell = (role: string) => string;
+type Rows = readonly { readonly row: number; readonly part: Part | undefined }[];
+
+const TRUE = /^(?:true|yes|1(?:[.,]0+)?)$/i;
+const FALSE = /^(?:|false|no|0(?:[.,]0+)?)$/i;
+
+/** These boolean columns, such as fastai's `is_valid`, assign a split to the rows where they are true. */
+const SPLIT_FLAGS: readonly (readonly [string, Part])[] = [
+  ['istest', 'test'],
+  ['isvalid', 'validation'],
+  ['istrain', 'train'],
+];
+
+/**
+ * Reads the split (`Part`) of each table row. It comes from the split column, or else from boolean columns (flags).
+ * `is_query` or `is_gallery` overrides both. Call `partOf` for each row, and then `finish`.
+ */
+export class SplitColumns {
+  readonly #path: string;
+  readonly #columns: Columns;
+  readonly #nameOf: (role: string) => string;
+  readonly #flags: typeof SPLIT_FLAGS;
+  #hasUsedFlags = false;
+  /** This sentence names the first row whose split column holds no known split. */
+  #unknownSplit: string | undefined;
+
+  constructor(path: string, columns: Columns, nameOf: (role: string) => string) {
+    this.#path = path;
+    this.#columns = columns;
+    this.#nameOf = nameOf;
+    this.#flags = SPLIT_FLAGS.filter(([role]) => columns.byRole.has(role));
+  }
+
+  partOf(cell: Cell, row: number): Part | undefined {
+    let part = partOfName(cell('split'));
+    if (part === undefined) {
+      if (this.#columns.byRole.has('split')) this.#unknownSplit ??= `Row ${row} has the split "${cell('split')}".`;
+      if (this.#flags.length > 0) part = this.#partByFlags(cell, row);
+    }
+    // In open-metric-learning's tables, an image that is both query and gallery is searched among all the others.
+    const [isQuery, isGallery] = [TRUE.test(cell('isquery')), TRUE.test(cell('isgallery'))];
+    if (isQuery && isGallery) return part ?? 'validation';
+    if (isQuery) return 'query';
+    return isGallery ? 'gallery' : part;
+  }
+
+  #partByFlags(cell: Cell, row: number): Part {
+    for (const [role] of this.#flags) {
+      if (TRUE.test(cell(role)) || FALSE.test(cell(role))) continue;
+      const remedy = `Use true or false, or ignore the column with --columns=${role}=`;
+      throw new DataTableError(this.#path, `Row ${row} has "${cell(role)}" in ${this.#nameOf(role)}. ${remedy}`);
+    }
+    this.#hasUsedFlags = true;
+    for (const [role, part] of this.#flags) if (TRUE.test(cell(role))) return part;
+    // A row without a true flag is a test row if `is_train` says false, and otherwise a training row.
+    return this.#columns.byRole.has('istrain') ? 'test' : 'train';
+  }
+
+  /** Checks the splits of the whole table, and tells which columns gave them. @throws DataTableError */
+  finish(rows: Rows): { usedRoles: string[]; warnings: string[] } {
+    const { byRole, isSplitTentative } = this.#columns;
+    const theColumn = (role: string): string => `the column ${this.#nameOf(role)} of ${basename(this.#path)}`;
+    const hasSplits = rows.some(({ part }) => part !== undefined);
+    const warnings: string[] = [];
+    if (this.#unknownSplit !== undefined) {
+      const problem = `${this.#unknownSplit} Use train, val, test, query or gallery, or ignore the column with --columns=split=`;
+      // A column is only tentatively the split if its name, such as `set`, could mean something else.
+      if (hasSplits || !isSplitTentative) throw new DataTableError(this.#path, problem);
+      warnings.push(`${theColumn('split')} is not used as the split. ${problem}`);
+    }
+    if (!hasSplits) return { usedRoles: [], warnings };
+    const isMostlyValidation = rows.filter(({ part }) => part === 'validation').length > rows.length / 2;
+    if (this.#hasUsedFlags && byRole.has('isvalid') && isMostlyValidation) {
+      const remedy = 'If it means something else, ignore it with --columns=isvalid=';
+      warnings.push(`${theColumn('isvalid')} puts most rows into the validation split. ${remedy}`);
+    }
+    if (byRole.has('isquery')) assertConsistentQueryRoles(this.#path, rows);
+    return { usedRoles: this.#hasUsedFlags ? this.#flags.map(([role]) => role) : ['split'], warnings };
+  }
+}
+
+function assertConsistentQueryRoles(path: string, rows: Rows): void {
+  const undecided = rows.find(({ part }) => part === 'validation');
+  if (undecided === undefined || !rows.some(({ part }) => part === 'query' || part === 'gallery')) return;
+  throw new DataTableError(
+    path,
+    `Row ${undecided.row} is both query and gallery or neither, and other rows are only one. Give each image one role, ` +
+      'or search every image among all others with --columns=is_query=,is_gallery=',
+  );
+}
