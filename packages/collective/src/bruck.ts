@@ -6,6 +6,18 @@ import type { TensorList } from './tensor-list.ts';
 
 // These ops send as many bytes as the ring's, in ⌈log₂ N⌉ steps instead of N − 1, for any number N of members (Bruck et
 // al. 1997; Träff 2024). The tensors `parts` count as one buffer, of which member i owns `segments[i]`.
+// In an all-gather of 4, member 3 first receives segment 2 from member 2, and then segments 0 and 1 from member 1.
+
+/** One step of a member's schedule. */
+interface Exchange {
+  /** `ahead` and `behind` are the ranks at this step's distance after and before this member. */
+  readonly ahead: number;
+  readonly behind: number;
+  /** The consecutive segments that end with this member's own. The all-gather sends them to `ahead`. */
+  readonly near: readonly Segment[];
+  /** The consecutive segments that end with that of `behind`, from which the all-gather receives them. */
+  readonly far: readonly Segment[];
+}
 
 /** Returns the distances 1, 2, 4, … at which `size` members exchange data. */
 export function distancesOf(size: number): number[] {
@@ -35,7 +47,7 @@ export async function bruckAllGather(
 
 /**
  * Leaves each member with the sum of its segment, by running the all-gather backwards. The other segments are sent
- * without a copy, so only their finished sums may overwrite them.
+ * without a copy, so the caller must not write to them until their sums arrive in the all-gather.
  */
 export async function bruckReduceScatter(
   context: RingContext,
@@ -52,17 +64,6 @@ export async function bruckReduceScatter(
     for (const range of near) await links.to(ahead).receive(step, range, codec.bytesPerElement, add);
   }
   await links.drained();
-}
-
-/** One step of a member's schedule. */
-interface Exchange {
-  /** `ahead` and `behind` are the ranks at this step's distance after and before this member. */
-  readonly ahead: number;
-  readonly behind: number;
-  /** The consecutive segments that end with this member's own. The all-gather sends them to `ahead`. */
-  readonly near: readonly Segment[];
-  /** The consecutive segments that end with that of `behind`, from which the all-gather receives them. */
-  readonly far: readonly Segment[];
 }
 
 function exchangesOf(members: readonly number[], self: number, segments: readonly Segment[]): Exchange[] {

@@ -8,34 +8,19 @@ import {
   holdOut,
   type HoldOutRule,
   type ImageDataset,
-  nameRank,
   splitByParts,
   TooFewClassesError,
 } from '@circlet/data';
 import { NothingToLearnError } from '../errors.ts';
+import { type InheritedSides, ruleByName, rulesByImage, SIDES } from './hold-out-rules.ts';
+
+export type { InheritedSides };
 
 // A class is "paired" if it has at least two images, and so a positive pair. Its "side" is the split that it is in:
 // train, validation or test. It "inherits" the side that it had when the starting model was trained.
 
 /** With fewer classes, a model needs all of them, and a metric on two or three held-out ones would say little. */
 const MIN_CLASSES_TO_HOLD_OUT = 12;
-/** A held-out fraction is halved only while it covers at least this many paired classes. */
-const MIN_CLASSES_TO_HALVE = 20;
-
-/**
- * Each side takes one class or image in `every`, and at least `minClasses` paired classes. It takes a smaller fraction
- * beyond `maxImages`, where a metric gets slower but hardly more precise.
- */
-const SIDES = {
-  test: { every: 4, minClasses: 3, maxImages: 4000 },
-  validation: { every: 5, minClasses: 5, maxImages: 1000 },
-} as const;
-
-/** These are the classes of the data that the starting model and its ancestors trained, and that they held out. */
-export interface InheritedSides {
-  readonly trained: ReadonlySet<string>;
-  readonly heldOut: ReadonlySet<string>;
-}
 
 export interface SplitChoice {
   /** These are keys of the recipe's `data`. There are none if the data has splits of its own. */
@@ -75,35 +60,33 @@ export function chooseSplit(
   fixed: Partial<HoldOutRule> = {},
   inherited: InheritedSides = NO_ANCESTORS,
 ): SplitChoice {
-  const choice = (rule: SplitChoice['rule'], { train, unseen }: DatasetSplit, reason: string): SplitChoice => {
-    const numTrained = unseen?.classes.filter((name) => inherited.trained.has(name)).length ?? 0;
-    const bias =
-      numTrained === 0
-        ? ''
-        : ` The starting model was already trained on ${numTrained} of these classes, which flatters it.`;
-    const numHeldOut = unseen?.items.length ?? 0;
-    return { rule, train, trainSizes: trainableSizes(train), numHeldOut, inherited, reason: reason + bias };
-  };
   const own = splitByParts(dataset);
-  if (own !== null) return choice({}, own, `The data has its own split, with ${describe(own.unseen)} for evaluation.`);
-  const isSetByUser = fixed.unseenEvery !== undefined || fixed.unseenBy !== undefined;
-  if (!isSetByUser && isMostlyGroups(dataset)) {
+  if (own !== null)
+    return toChoice(inherited, {}, own, `The data has its own split, with ${describe(own.unseen)} for evaluation.`);
+  if (fixed.unseenEvery !== undefined || fixed.unseenBy !== undefined) return userSplit(dataset, fixed, inherited);
+  if (isMostlyGroups(dataset)) {
     const rule = { unseenEvery: 0, unseenBy: 'name' } as const;
     const reason =
       'Most images are in unnamed groups, on which the model that made them would look unbeatable. So all are trained, and the trained model is kept. Score it on labeled images with evaluate, or hold groups out with --set=data.unseenEvery=4.';
-    return choice(rule, holdOut(dataset, rule, 'test'), reason);
+    return toChoice(inherited, rule, holdOut(dataset, rule, 'test'), reason);
   }
-  if (isSetByUser) {
-    const { unseenEvery = SIDES.test.every, unseenBy = 'name' } = fixed;
-    const isByName = unseenBy === 'name' && unseenEvery > 0;
-    const rule = isByName ? ruleByName(dataset, 'test', inherited, unseenEvery) : { unseenEvery, unseenBy };
-    const split = holdOut(dataset, rule, 'test');
-    const reason =
-      split.unseen === null
-        ? 'Your flags hold out nothing, so the model is neither evaluated nor compared with the pretrained one.'
-        : `Your flags hold out ${describe(split.unseen)}.`;
-    return choice(rule, split, reason);
-  }
+  return automaticSplit(dataset, inherited);
+}
+
+function userSplit(dataset: ImageDataset, fixed: Partial<HoldOutRule>, inherited: InheritedSides): SplitChoice {
+  const { unseenEvery = SIDES.test.every, unseenBy = 'name' } = fixed;
+  const isByName = unseenBy === 'name' && unseenEvery > 0;
+  const rule = isByName ? ruleByName(dataset, 'test', inherited, unseenEvery) : { unseenEvery, unseenBy };
+  const split = holdOut(dataset, rule, 'test');
+  const reason =
+    split.unseen === null
+      ? 'Your flags hold out nothing, so the model is neither evaluated nor compared with the pretrained one.'
+      : `Your flags hold out ${describe(split.unseen)}.`;
+  return toChoice(inherited, rule, split, reason);
+}
+
+/** Holds out whole classes if there are enough, and otherwise images of each class. Each is the other's fallback. */
+function automaticSplit(dataset: ImageDataset, inherited: InheritedSides): SplitChoice {
   const numPaired = countPaired(classSizes(dataset));
   const [byName, byImage] = [ruleByName(dataset, 'test', inherited), rulesByImage(dataset, 'test')];
   const hasClassesToSpare = numPaired >= MIN_CLASSES_TO_HOLD_OUT || inherited.heldOut.size > 0;
@@ -115,7 +98,16 @@ export function chooseSplit(
     rule.unseenBy === 'name'
       ? `${describe(split.unseen)} are held out, to show how the model does on new classes.${untrained}`
       : `There are too few ${inherited.trained.size === 0 ? '' : 'new '}classes to hold any out, so one image in ${rule.unseenEvery} of each class is held out instead (${describe(split.unseen)}).`;
-  return choice(rule, split, reason);
+  return toChoice(inherited, rule, split, reason);
+}
+
+/** Counts a split's images, and adds a warning to the reason if the starting model has trained on held-out classes. */
+function toChoice(inherited: InheritedSides, rule: SplitChoice['rule'], split: DatasetSplit, why: string): SplitChoice {
+  const { train, unseen } = split;
+  const numLeaked = unseen?.classes.filter((name) => inherited.trained.has(name)).length ?? 0;
+  const warning = `The starting model was already trained on ${numLeaked} of these classes, which flatters it.`;
+  const reason = numLeaked === 0 ? why : `${why} ${warning}`;
+  return { rule, train, trainSizes: trainableSizes(train), numHeldOut: unseen?.items.length ?? 0, inherited, reason };
 }
 
 /** Without labels there is nothing to score, so all images are trained, unless the data has a split of its own. */
@@ -126,14 +118,8 @@ export function unlabeledSplit(dataset: ImageDataset): SplitChoice {
       ? 'All images are trained, without labels. Score the model on labeled images with evaluate.'
       : `The data has its own split, with ${describe(unseen)} for evaluation.`;
   const numHeldOut = unseen?.items.length ?? 0;
-  return {
-    rule: { unseenEvery: 0 },
-    train,
-    trainSizes: classSizes(train),
-    numHeldOut,
-    inherited: NO_ANCESTORS,
-    reason,
-  };
+  const trainSizes = classSizes(train);
+  return { rule: { unseenEvery: 0 }, train, trainSizes, numHeldOut, inherited: NO_ANCESTORS, reason };
 }
 
 /**
@@ -144,19 +130,18 @@ export function chooseValidation({ rule, train, trainSizes, inherited }: SplitCh
   const isNew = (index: number): boolean => !inherited.trained.has(train.classes[index] as string);
   const newSizes = trainSizes.filter((_, index) => isNew(index));
   // Classes that the test split's rule pins to training must not validate either.
-  const sides = {
-    trained: new Set([...inherited.trained, ...(rule.classSides?.train ?? [])]),
-    heldOut: new Set<string>(),
-  };
-  const found = firstUsable(train, 'validation', [
-    ...(countPaired(newSizes) >= MIN_CLASSES_TO_HOLD_OUT ? [ruleByName(train, 'validation', sides)] : []),
-    ...(newSizes.length === trainSizes.length ? rulesByImage(train, 'validation') : []),
-  ]);
+  const mustTrain = new Set([...inherited.trained, ...(rule.classSides?.train ?? [])]);
+  const sides = { trained: mustTrain, heldOut: new Set<string>() };
+  const areAllClassesNew = newSizes.length === trainSizes.length;
+  const byName = countPaired(newSizes) >= MIN_CLASSES_TO_HOLD_OUT ? [ruleByName(train, 'validation', sides)] : [];
+  const byImage = areAllClassesNew ? rulesByImage(train, 'validation') : [];
+  const found = firstUsable(train, 'validation', [...byName, ...byImage]);
   if (found === null) {
     const reason = 'These images also pick the best model, because no training image can be spared.';
     return { classEvery: undefined, by: undefined, rule, trainSizes, numSpared: 0, reason };
   }
   const { unseenEvery, unseenBy, classSides } = found.rule;
+  // A recipe has one list of pinned classes (`classSides`), which the test and validation rules share.
   const namesOn = (side: keyof ClassSides): string[] => [
     ...new Set([...(rule.classSides?.[side] ?? []), ...(classSides?.[side] ?? [])]),
   ];
@@ -171,65 +156,6 @@ export function chooseValidation({ rule, train, trainSizes, inherited }: SplitCh
   };
 }
 
-/**
- * Returns a rule that holds out the classes whose name has a `hash` below 1 / `every`. Its `classSides` lists the
- * exceptions: classes that inherit the other side, classes that are added to reach `minClasses`, and classes that are
- * trained so that at most half of the free paired classes (those that inherit no side) are held out.
- */
-function ruleByName(
-  dataset: ImageDataset,
-  side: HeldOutSide,
-  { trained, heldOut }: InheritedSides,
-  givenEvery?: number,
-): HoldOutRule {
-  const { minClasses, maxImages } = SIDES[side];
-  const sizes = classSizes(dataset);
-  const numPaired = countPaired(sizes);
-  // The fraction only ever halves as the data grows, so that no trained class becomes held out.
-  let every: number = givenEvery ?? SIDES[side].every;
-  while (
-    givenEvery === undefined &&
-    dataset.items.length / every > maxImages &&
-    numPaired / every >= MIN_CLASSES_TO_HALVE
-  )
-    every *= 2;
-
-  const classes = dataset.classes
-    .map((name, index) => ({ name, hash: nameRank(name, side), isPaired: (sizes[index] as number) >= 2 }))
-    .sort((a, b) => a.hash - b.hash);
-  const isHeldOutByHash = (hash: number): boolean => hash < 1 / every;
-  const free = classes.filter(({ name }) => !trained.has(name) && !heldOut.has(name));
-  const heldOutNames = new Set(heldOut);
-  let numPairedHeldOut = classes.filter(({ name, isPaired }) => isPaired && heldOut.has(name)).length;
-  const maxPairedHeldOut = numPairedHeldOut + Math.floor(free.filter(({ isPaired }) => isPaired).length / 2);
-  for (const { name, hash, isPaired } of free) {
-    const isWanted = isHeldOutByHash(hash) || (isPaired && numPairedHeldOut < minClasses);
-    if (!isWanted || (isPaired && numPairedHeldOut >= maxPairedHeldOut)) continue;
-    heldOutNames.add(name);
-    numPairedHeldOut += Number(isPaired);
-  }
-  const exceptions = classes
-    .filter(({ name, hash }) => heldOutNames.has(name) !== isHeldOutByHash(hash))
-    .map(({ name }) => name)
-    .sort();
-  const classSides = {
-    train: exceptions.filter((name) => !heldOutNames.has(name)),
-    validation: [],
-    test: [],
-    [side]: exceptions.filter((name) => heldOutNames.has(name)),
-  };
-  return { unseenEvery: every, unseenBy: 'name', ...(exceptions.length > 0 && { classSides }) };
-}
-
-/** Returns rules that hold out ever more images of each class, because a small fraction of small classes has no pairs. */
-function rulesByImage({ items }: ImageDataset, side: HeldOutSide): HoldOutRule[] {
-  const { every, maxImages } = SIDES[side];
-  // With `every` = 5, halvings(24) is [24, 12, 6, 5, 4, 3, 2].
-  const halvings = (first: number): number[] =>
-    first <= every ? [...new Set([every, 4, 3, 2])] : [first, ...halvings(Math.floor(first / 2))];
-  return halvings(Math.ceil(items.length / maxImages)).map((unseenEvery) => ({ unseenEvery, unseenBy: 'image' }));
-}
-
 /** Returns the first rule that leaves pairs on both sides, with its split. */
 function firstUsable(
   dataset: ImageDataset,
@@ -237,13 +163,12 @@ function firstUsable(
   rules: readonly HoldOutRule[],
 ): { readonly rule: HoldOutRule; readonly split: DatasetSplit } | null {
   for (const rule of rules) {
-    const split = trySplit(() => holdOut(dataset, rule, side));
-    if (
-      split?.unseen != null &&
-      hasTwoPairedClasses(classSizes(split.unseen)) &&
-      hasTwoPairedClasses(classSizes(split.train))
-    ) {
-      return { rule, split };
+    try {
+      const split = holdOut(dataset, rule, side);
+      if (split.unseen === null) continue;
+      if ([split.unseen, split.train].every((part) => hasTwoPairedClasses(classSizes(part)))) return { rule, split };
+    } catch (error) {
+      if (!(error instanceof TooFewClassesError)) throw error;
     }
   }
   return null;
@@ -257,15 +182,6 @@ export function countImages(sizes: Int32Array): number {
 function isMostlyGroups(dataset: ImageDataset): boolean {
   const sizes = classSizes(dataset).filter((_, index) => groupNumber(dataset.classes[index] as string) !== null);
   return 2 * countImages(sizes) > dataset.items.length;
-}
-
-function trySplit(split: () => DatasetSplit): DatasetSplit | null {
-  try {
-    return split();
-  } catch (error) {
-    if (error instanceof TooFewClassesError) return null;
-    throw error;
-  }
 }
 
 function hasTwoPairedClasses(sizes: Int32Array): boolean {

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { closeSync, openSync } from 'node:fs';
 import { UsageError } from '@circlet/common';
 import { MAX_WORKERS, wholeNumber } from '../settings/parse-values.ts';
-import { launcherHints } from './launchers.ts';
+import { type LauncherHint, launcherHints } from './launchers.ts';
 import { signOfSeveralNodes } from './platforms.ts';
 
 /** The flags that set or override this process's rank in a multi-node job. */
@@ -61,6 +61,7 @@ export function resolveTask(
       `The variables of ${launcher} are invalid: ${launcherHint.problems.join('; ')}. Correct them, ${OR_ALONE}.`,
     );
   }
+
   const launcherSize = launcher === 'Slurm' && isInSlurmShell(environment, hasTerminal) ? 1 : launcherHint?.worldSize;
   const sizeText = flags.nodes ?? launcherSize?.toString() ?? (environment['WORLD_SIZE'] || undefined);
   if (sizeText === undefined) {
@@ -68,16 +69,13 @@ export function resolveTask(
   }
   const size = wholeNumber('--nodes', sizeText, 1, MAX_WORKERS);
   const rank = wholeNumber(`The rank from ${launcher}`, flags.nodeRank ?? String(launcherHint?.rank), 0, size - 1);
-  // MASTER_PORT serves only as a job id and never as the port, because torchrun's own store listens on it.
-  const jobId =
-    launcherHint === undefined
-      ? ''
-      : (launcherHint.jobId ?? environment['SLURM_JOB_ID'] ?? environment['MASTER_PORT'] ?? '');
-  const port = portOfJob(jobId);
+  const port = portOfJob(launcherHint, environment);
   const minSize = flags.nodes === undefined ? launcherHint?.minWorldSize : undefined;
   const task = { launcher, rank, size, minSize, port };
+
   if (flags.rendezvous !== undefined) return { ...task, ...parseRendezvous(flags.rendezvous) };
-  if (size === 1 || launcherHint?.localSize === size) return { ...task, host: LOOPBACK };
+  const isOnOneHost = size === 1 || launcherHint?.localSize === size;
+  if (isOnOneHost) return { ...task, host: LOOPBACK };
   const addresses = [environment['MASTER_ADDR'], launcherHint?.meetingPoint, ...hints.map((one) => one.meetingPoint)];
   const address = addresses.find((one) => one != null && one !== '');
   if (address == null) {
@@ -89,7 +87,10 @@ export function resolveTask(
 }
 
 /** Hashes a job's id to a port, so that its tasks agree on one and other jobs on the node most likely get another. */
-function portOfJob(jobId: string): number {
+function portOfJob(hint: LauncherHint | undefined, environment: NodeJS.ProcessEnv): number {
+  if (hint === undefined) return BASE_PORT;
+  // MASTER_PORT serves only as a job id and never as the port, because torchrun's own store listens on it.
+  const jobId = hint.jobId ?? environment['SLURM_JOB_ID'] ?? environment['MASTER_PORT'] ?? '';
   if (jobId === '') return BASE_PORT;
   return BASE_PORT + 1 + (createHash('sha256').update(jobId).digest().readUInt32BE() % NUM_PORTS);
 }
@@ -103,8 +104,8 @@ export function parseRendezvous(text: string): { readonly host: string; readonly
 }
 
 /**
- * Tells whether this command was typed into the shell of `srun --pty`, which the step's other tasks do not run. SLURM_PTY_PORT alone does
- * not show that: an srun that is started from such a shell, or from salloc's, passes it on to tasks that have no terminal.
+ * Detects a command that was typed into the interactive shell of `srun --pty`, and therefore runs in one task only.
+ * The tasks of a nested srun inherit SLURM_PTY_PORT too, so this must also be a child of task 0 and have a terminal.
  */
 function isInSlurmShell(
   { SLURM_PTY_PORT: port, SLURM_PROCID: rank, SLURM_TASK_PID: taskPid }: NodeJS.ProcessEnv,
@@ -137,10 +138,10 @@ export function idleNodesWarning(environment: NodeJS.ProcessEnv, task: Task | nu
   }
   // A Slurm step may be smaller than its allocation on purpose.
   const variablesToCheck = Object.entries(environment).filter(([name]) => !(isSlurm && name.startsWith('SLURM_')));
-  const hint = launcherHints(environment).find(
+  const otherLauncher = launcherHints(environment).find(
     ({ launcher, isOneOfSeveral }) => isAlone && isOneOfSeveral && launcher !== task?.launcher,
   );
-  const sign = signOfSeveralNodes(Object.fromEntries(variablesToCheck)) ?? hint?.variables.join(', ');
-  if (sign === undefined) return null;
-  return `This job seems to have other nodes (${sign}), but this run uses only this one. If they run the same command, each trains a separate copy. To train one model, pass --nodes, --node-rank and --rendezvous on every node. --standalone trains alone without this warning.`;
+  const evidence = signOfSeveralNodes(Object.fromEntries(variablesToCheck)) ?? otherLauncher?.variables.join(', ');
+  if (evidence === undefined) return null;
+  return `This job seems to have other nodes (${evidence}), but this run uses only this one. If they run the same command, each trains a separate copy. To train one model, pass --nodes, --node-rank and --rendezvous on every node. --standalone trains alone without this warning.`;
 }

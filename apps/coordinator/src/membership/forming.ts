@@ -1,3 +1,6 @@
+// A generation is a process group with fixed members. Between two generations, each worker sends a `waitingReport`
+// with its step and whether it has weights (`hasState`). These functions choose the next members from those reports.
+// `hasFixedSize` means that the class weights (the head) are sharded over the ranks, so that every rank is needed.
 import { dirname } from 'node:path';
 import type { ControlBodies } from '@circlet/protocol';
 import { concludeIfFinished, fail, failureWith, onStop } from './ending.ts';
@@ -5,10 +8,46 @@ import { quarantinedUntilMs, placeOf } from './quarantine.ts';
 import { assignRanks } from './sharded-head.ts';
 import { andThen, type Decision, isInGeneration, log, type MembershipState, type MemberState, send } from './state.ts';
 
-/**
- * A worker that can join the next generation (process group), because it has reported its step and whether it has weights.
- */
+/** A worker that has sent its report, and waits for the next generation. */
 type Candidate = MemberState & { readonly waitingReport: NonNullable<MemberState['waitingReport']> };
+
+/** Forms the next generation once all members have left the last one. The first waits for all of the run's workers. */
+export function formIfPossible(state: MembershipState, nowMs: number): Decision {
+  const { settings } = state;
+  const isBetweenGenerations = state.phase === 'forming' || state.phase === 'draining';
+  const isAwaited = (member: MemberState): boolean => isInGeneration(member) || isDisconnectedCandidate(member);
+  if (!isBetweenGenerations || state.members.some(isAwaited)) return { state, effects: [] };
+  // If one worker has finished, all have done the last step, and the others were only delayed while exiting.
+  if (state.members.some(({ finished }) => finished !== null)) return concludeIfFinished(state);
+  const chosen = candidatesOf(state, nowMs).slice(0, settings.maxWorkers);
+  const leaving = state.members.filter(({ isLeaving, waitingReport }) => isLeaving && waitingReport !== null);
+  // One worker can save the checkpoint before a stop, unless the head is sharded.
+  const minWorkersNow = state.stopping && !settings.hasFixedSize ? 1 : settings.minWorkers;
+  const required = state.hasTrained ? minWorkersNow : settings.numWorkers;
+  if (chosen.length >= required) return andThen(release(state, leaving), (next) => prepare(next, nowMs, chosen));
+  if (!state.hasTrained) return onTooFewToStart(state, leaving);
+  return onTooFewToContinue(state, nowMs, [...chosen, ...leaving].filter(isCandidate));
+}
+
+/** Keeps waiting for workers, unless a local one leaves: before training has started, it would not be restarted. */
+function onTooFewToStart(state: MembershipState, leaving: readonly MemberState[]): Decision {
+  if (leaving.length === 0) return { state: { ...state, phase: 'forming' }, effects: [] };
+  const isIrreplaceable = state.settings.restartsWorkers && leaving.some(({ join }) => join.slot >= 0);
+  if (isIrreplaceable) return onStop(state, 'a worker was asked to leave, and without it there are too few');
+  return release({ ...state, phase: 'forming' }, leaving);
+}
+
+/** Keeps waiting for workers, unless one with weights leaves. A last generation with it then saves a checkpoint. */
+function onTooFewToContinue(state: MembershipState, nowMs: number, present: readonly Candidate[]): Decision {
+  const leaverHasWeights = present.some(({ isLeaving, waitingReport }) => isLeaving && waitingReport.hasState);
+  const lacksHeadShard = state.settings.hasFixedSize && present.length < state.settings.numWorkers;
+  if (lacksHeadShard && (leaverHasWeights || state.stopping)) {
+    const failure = failureWith(state, 'a worker was asked to stop before another had received its class weights');
+    return fail(state, failure);
+  }
+  if (!leaverHasWeights) return { state: { ...state, phase: 'forming' }, effects: [] };
+  return prepare({ ...state, stopping: true, cause: 'too few workers would stay' }, nowMs, present);
+}
 
 /**
  * Lists the workers that can join the next generation: those with weights (`hasState`) first, then by rank, slot and
@@ -36,51 +75,6 @@ export function isAside({ health }: MembershipState, member: MemberState, nowMs:
   return nowMs < (hasTrained ? workerUntilMs : Math.max(workerUntilMs, quarantinedUntilMs(health, placeOf(join))));
 }
 
-/**
- * Forms the next generation (a process group with fixed members) once every member of the last one has left it or is
- * lost. The first generation waits for all of the run's workers. A run whose class weights (the head) are
- * sharded over the ranks has a fixed world size.
- *
- * With too few workers it keeps waiting, unless some were asked to leave. Before training, those are dismissed or stop
- * the run. Later they join a last generation that saves a checkpoint, or the run fails if a head shard is missing.
- */
-export function formIfPossible(state: MembershipState, nowMs: number): Decision {
-  const { settings } = state;
-  const isBetweenGenerations = state.phase === 'forming' || state.phase === 'draining';
-  if (
-    !isBetweenGenerations ||
-    state.members.some((member) => isInGeneration(member) || isDisconnectedCandidate(member))
-  ) {
-    return { state, effects: [] };
-  }
-  // If one worker has finished, all have done the last step, and the others were only delayed while exiting.
-  if (state.members.some(({ finished }) => finished !== null)) return concludeIfFinished(state);
-  const chosen = candidatesOf(state, nowMs).slice(0, settings.maxWorkers);
-  const leaving = state.members.filter(({ isLeaving, waitingReport }) => isLeaving && waitingReport !== null);
-  // One worker can save the checkpoint before a stop, unless the head is sharded.
-  const minWorkersNow = state.stopping && !settings.hasFixedSize ? 1 : settings.minWorkers;
-  const required = state.hasTrained ? minWorkersNow : settings.numWorkers;
-  if (chosen.length >= required) return andThen(release(state, leaving), (next) => prepare(next, nowMs, chosen));
-  if (!state.hasTrained && leaving.length > 0) {
-    // A local worker that leaves before training has started is not restarted.
-    const isIrreplaceable = settings.restartsWorkers && leaving.some(({ join }) => join.slot >= 0);
-    return isIrreplaceable
-      ? onStop(state, 'a worker was asked to leave, and without it there are too few')
-      : release({ ...state, phase: 'forming' }, leaving);
-  }
-  // Too few workers would remain, so those that were asked to leave stay to save a checkpoint.
-  const savers = [...chosen, ...leaving].filter(isCandidate);
-  const leaverHasWeights = leaving.some(({ waitingReport }) => waitingReport?.hasState === true);
-  const lacksHeadShard = settings.hasFixedSize && savers.length < settings.numWorkers;
-  if (state.hasTrained && lacksHeadShard && (leaverHasWeights || state.stopping)) {
-    const failure = failureWith(state, 'a worker was asked to stop before another had received its class weights');
-    return fail(state, failure);
-  }
-  return state.hasTrained && leaverHasWeights
-    ? prepare({ ...state, stopping: true, cause: 'too few workers would stay' }, nowMs, savers)
-    : { state: { ...state, phase: 'forming' }, effects: [] };
-}
-
 /** Dismisses workers that were asked to leave. `dismissedSlots` keeps their slots until their processes have exited. */
 export function release(state: MembershipState, leaving: readonly MemberState[]): Decision {
   const ids = leaving.map(({ id }) => id);
@@ -95,33 +89,21 @@ export function release(state: MembershipState, leaving: readonly MemberState[])
   };
 }
 
-/** Starts a generation. Lagging ranks (`receivers`) copy the weights of rank `source`; −1 means a checkpoint. */
+/** Starts a generation: assigns the ranks, and tells each member who its peers are and where to get the weights. */
 function prepare(state: MembershipState, nowMs: number, candidates: readonly Candidate[]): Decision {
   const { hasFixedSize, numWorkers } = state.settings;
   const generation = state.generation + 1;
   // With a sharded head, workers keep their ranks, unless re-sharding has changed the world size.
-  const keepsRanks = hasFixedSize && (state.prepared?.members.length ?? numWorkers) === numWorkers;
+  const lastWorldSize = state.prepared?.members.length ?? numWorkers;
+  const keepsRanks = hasFixedSize && lastWorldSize === numWorkers;
   const chosen = keepsRanks ? assignRanks(candidates, numWorkers).flatMap((member) => member ?? []) : candidates;
-  const receivers = laggingRanks(chosen);
-  // With a sharded head no rank has another's class weights, so all must restore a checkpoint.
-  const source = hasFixedSize && receivers.length > 0 ? -1 : furthestRank(chosen);
-  // The source rank's report says where training continues. `batches` also counts the skipped, non-finite ones.
-  const waitingReport = chosen[source]?.waitingReport;
-  const { step, batches } = waitingReport ?? { step: 0, batches: 0 };
-  const prepared = {
-    generation,
-    members: chosen.map(({ join: { host, pid }, waitingReport: { endpoints } }, rank) => ({
-      rank,
-      host,
-      pid,
-      endpoints,
-    })),
-    step,
-    batches,
-    source,
-    receivers: source < 0 ? [] : receivers,
-    resumePath: source < 0 ? checkpointFolderOf(state) : '',
-  };
+  const peers = chosen.map(({ join: { host, pid }, waitingReport: { endpoints } }, rank) => ({
+    rank,
+    host,
+    pid,
+    endpoints,
+  }));
+  const prepared = { generation, members: peers, ...startingPoint(state, chosen) };
   const rankOf = new Map(chosen.map(({ id }, rank) => [id, rank]));
   const members = state.members.map((member) => {
     const rank = rankOf.get(member.id) ?? -1;
@@ -129,18 +111,38 @@ function prepare(state: MembershipState, nowMs: number, candidates: readonly Can
       ? { ...member, rank }
       : { ...member, rank, waitingReport: null, ready: null, hasSettled: false, activity: 'forming the group' };
   });
+  // The ledger (the log of trained samples) gets the source rank's steps (`account`) and is flushed (`record`) before
+  // this state is saved, because a coordinator that takes over will not ask for these steps again.
+  const waitingReport = chosen[prepared.source]?.waitingReport;
+  const updateLedger: Decision['effects'] =
+    waitingReport === undefined ? [] : [{ kind: 'account', waitingReport }, { kind: 'record' }];
   return {
     state: { ...state, phase: 'preparing', generation, prepared, members, sinceMs: nowMs },
     effects: [
-      // The ledger (the log of trained samples) catches up (`account`) and is flushed (`record`) before this state is
-      // saved, because a coordinator that takes over will not ask for these steps again.
-      ...(waitingReport === undefined
-        ? []
-        : [{ kind: 'account', waitingReport } as const, { kind: 'record' } as const]),
+      ...updateLedger,
       ...chosen.map(({ id }, rank) => send(id, 'prepare', { ...prepared, rank })),
       log('generation formed', { generation, workers: chosen.length, reason: formationReason(state, prepared) }),
     ],
   };
+}
+
+/**
+ * Decides where training continues. The lagging ranks (`receivers`) copy the weights of the furthest one (`source`).
+ * If they cannot, `source` is −1 and all start from `resumePath`. Unlike `step`, `batches` counts skipped batches too.
+ */
+function startingPoint(
+  state: MembershipState,
+  chosen: readonly Candidate[],
+): Pick<ControlBodies['prepare'], 'step' | 'batches' | 'source' | 'receivers' | 'resumePath'> {
+  const receivers = laggingRanks(chosen);
+  const source = furthestRank(chosen);
+  const sourceReport = chosen[source]?.waitingReport;
+  // With a sharded head, no rank has another's class weights to give.
+  const isShardLost = state.settings.hasFixedSize && receivers.length > 0;
+  if (sourceReport === undefined || isShardLost) {
+    return { step: 0, batches: 0, source: -1, receivers: [], resumePath: checkpointFolderOf(state) };
+  }
+  return { step: sourceReport.step, batches: sourceReport.batches, source, receivers, resumePath: '' };
 }
 
 function formationReason(
@@ -169,9 +171,8 @@ function checkpointFolderOf({ lastCheckpoint, settings }: MembershipState): stri
 
 /** Returns the rank that has trained furthest, or −1 when no rank has weights. */
 function furthestRank(chosen: readonly Candidate[]): number {
-  const furthest = Math.max(
-    ...chosen.map(({ waitingReport }) => (waitingReport.hasState ? waitingReport.batches : -1)),
-  );
+  const batches = chosen.map(({ waitingReport }) => (waitingReport.hasState ? waitingReport.batches : -1));
+  const furthest = Math.max(...batches);
   return chosen.findIndex(({ waitingReport }) => waitingReport.hasState && waitingReport.batches === furthest);
 }
 

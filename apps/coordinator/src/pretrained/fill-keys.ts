@@ -8,6 +8,7 @@ import type { Preprocessing } from './preprocessing.ts';
 import type { PretrainedModel, PretrainedOptions } from './pretrained-model.ts';
 
 export type Mapping = Readonly<Record<string, unknown>>;
+type IsSame<T> = (a: T, b: T) => boolean;
 
 /** Means and standard deviations within this many grey levels count as equal, so that rounded values get no warning. */
 const PIXEL_TOLERANCE = 0.5;
@@ -26,8 +27,7 @@ export function filledRecipe(
   const backbone = overrides['model.backbone'] ?? model['backbone'];
   const network =
     backbone === undefined ? architecture : { backbone, vit: backbone === 'vit' ? architecture?.vit : undefined };
-  // This may run twice, because whether the weights' crop applies depends on the input size of the filled recipe.
-  const withDefaults = (resize: object): WrittenRecipe => {
+  const fillWithResize = (resize: object): WrittenRecipe => {
     const filled = {
       ...document,
       model: merged({ ...network, inputShape: preprocessing?.inputShape }, model),
@@ -41,11 +41,12 @@ export function filledRecipe(
     key in mappingOf(data['resize']) || `data.resize.${key}` in overrides;
   // Decoding at a reduced scale changes the pixels slightly, so it is not added if the user has chosen a kernel.
   const shrinkOnLoad = userSetsResize('kernel') ? undefined : preprocessing?.resize.shrinkOnLoad;
-  const recipe = withDefaults({ kernel: preprocessing?.resize.kernel, shrinkOnLoad });
-  // The weights' cropping applies only to their aspect ratio: a 256×128 person is not cropped like a 224×224 photo.
-  const setsCrop = userSetsResize('fit') || userSetsResize('cropFraction');
-  if (preprocessing === null || setsCrop || !hasAspectRatioOf(preprocessing, recipe)) return recipe;
-  return withDefaults({ ...preprocessing.resize, shrinkOnLoad });
+  const withoutCrop = fillWithResize({ kernel: preprocessing?.resize.kernel, shrinkOnLoad });
+  if (preprocessing === null || userSetsResize('fit') || userSetsResize('cropFraction')) return withoutCrop;
+  // The weights' crop suits only their aspect ratio: a 256×128 person is not cropped like a 224×224 photo.
+  // Only a filled recipe has the final input size, so the crop is added in a second pass.
+  if (!hasAspectRatioOf(preprocessing, withoutCrop)) return withoutCrop;
+  return fillWithResize({ ...preprocessing.resize, shrinkOnLoad });
 }
 
 /** Warns where the recipe's backbone or preprocessing differs from what the pretrained weights expect. */
@@ -66,23 +67,35 @@ export function reportDifferences(
       `${source} describes no preprocessing that Circlet can read. Check the recipe's data.normalization and data.resize against the model's documentation.`,
     );
   }
-  const differences: string[] = [];
-  const addIfDifferent = <T>(
-    key: string,
-    inRecipe: T,
-    inWeights: T,
-    isSame: (a: T, b: T) => boolean = isDeepStrictEqual,
-  ) => {
-    if (!isSame(inRecipe, inWeights))
-      differences.push(`${key} is ${JSON.stringify(inRecipe)} instead of ${JSON.stringify(inWeights)}`);
-  };
-  const { resize, normalization, inputShape } = preprocessing;
-  if (architecture?.vit !== undefined && model.backbone === 'vit') {
-    addIfDifferent(
-      'model.vit.layerNormEpsilon',
-      model.vit?.layerNormEpsilon ?? 1e-6,
-      architecture.vit.layerNormEpsilon,
+  const differences = listDifferences(recipe, architecture, preprocessing);
+  if (differences.length > 0) {
+    warn(
+      `The recipe contradicts ${source}: ${differences.join('; ')}. The recipe's values are used. Remove these keys to take those of the weights.`,
     );
+  }
+  const crop = cropNote(data.resize, model.inputShape);
+  if (crop !== null) log('note', crop);
+  const inRecipe = model.inputShape.slice(0, 2).join('×');
+  const inWeights = preprocessing.inputShape.slice(0, 2).join('×');
+  if (inRecipe !== inWeights)
+    log('note', `The weights were trained on images of ${inWeights} pixels, and this recipe uses ${inRecipe}.`);
+}
+
+function listDifferences(
+  recipe: WrittenRecipe,
+  architecture: PretrainedModel['architecture'],
+  preprocessing: Preprocessing,
+): string[] {
+  const { model, data } = recipe;
+  const differences: string[] = [];
+  function addIfDifferent<T>(key: string, actual: T, expected: T, isSame: IsSame<T> = isDeepStrictEqual): void {
+    if (isSame(actual, expected)) return;
+    differences.push(`${key} is ${JSON.stringify(actual)} instead of ${JSON.stringify(expected)}`);
+  }
+  const { resize, normalization } = preprocessing;
+  if (architecture?.vit !== undefined && model.backbone === 'vit') {
+    const epsilon = model.vit?.layerNormEpsilon ?? 1e-6;
+    addIfDifferent('model.vit.layerNormEpsilon', epsilon, architecture.vit.layerNormEpsilon);
   }
   addIfDifferent('data.normalization.mean', data.normalization.mean, normalization.mean, isNear);
   addIfDifferent('data.normalization.deviation', data.normalization.deviation, normalization.deviation, isNear);
@@ -93,16 +106,7 @@ export function reportDifferences(
     addIfDifferent('data.resize.fit', data.resize.fit, resize.fit);
     addIfDifferent('data.resize.cropFraction', data.resize.cropFraction ?? 1, resize.cropFraction ?? 1);
   }
-  if (differences.length > 0) {
-    warn(
-      `The recipe contradicts ${source}: ${differences.join('; ')}. The recipe's values are used. Remove these keys to take those of the weights.`,
-    );
-  }
-  const crop = cropNote(data.resize, model.inputShape);
-  if (crop !== null) log('note', crop);
-  const [inRecipe, inWeights] = [model.inputShape, inputShape].map(([height, width]) => `${height}×${width}`);
-  if (inRecipe !== inWeights)
-    log('note', `The weights were trained on images of ${inWeights} pixels, and this recipe uses ${inRecipe}.`);
+  return differences;
 }
 
 function hasAspectRatioOf({ inputShape: [height, width] }: Preprocessing, { model }: WrittenRecipe): boolean {

@@ -58,11 +58,16 @@ const transformersSchema = z.object({
   image_std: perChannel.nullish(),
 });
 
+type TransformersConfig = z.output<typeof transformersSchema>;
+
 /** These steps of a processor change nothing that an embedding depends on. */
 const HARMLESS_STEPS = ['do_convert_rgb', 'do_reduce_labels', 'do_convert_annotations'];
 
 /** These processors take a single `size` for the shorter side. The others take it for a square. */
 const KEEPS_ASPECT = /^(bit|(chinese_?)?clip|convnext|dinov2|levit|mobile|poolformer|resnet|vit_?hybrid)/i;
+const CROPS_BY_DEFAULT = /^(bit|dinov2|clip|deit|levit|mobile|poolformer)/i;
+const BILINEAR_BY_DEFAULT = /^(vit|mobile)/i;
+const DEFAULT_SIZE = { height: 224, width: 224 };
 
 /** These are PIL's numbers for its filters. */
 const PIL_KERNELS = { 1: 'pil-lanczos', 2: 'pil-bilinear', 3: 'pil-bicubic' } as const;
@@ -121,14 +126,10 @@ export function timmPreprocessing(pretrainedCfg: unknown, onProblem: OnProblem):
   const config = parseKeys(timmSchema, pretrainedCfg, onProblem);
   if (config === undefined) return null;
   const { input_size: size_CHW, interpolation, crop_mode: mode, crop_pct: cropFraction } = config;
+  const fit = mode === 'center' ? 'cover' : 'fill';
   return {
     inputShape: [size_CHW[1], size_CHW[2], 3],
-    resize: {
-      kernel: `pil-${interpolation}`,
-      fit: mode === 'center' ? 'cover' : 'fill',
-      cropFraction,
-      shrinkOnLoad: true,
-    },
+    resize: { kernel: `pil-${interpolation}`, fit, cropFraction, shrinkOnLoad: true },
     normalization: inPixels(config.mean, config.std, 255),
   };
 }
@@ -148,35 +149,67 @@ export function transformersPreprocessing(
   // The processor's class decides the defaults, and whether a single number means a square or the shorter side.
   const processor =
     config.image_processor_type ?? config.feature_extractor_type ?? (typeof modelType === 'string' ? modelType : '');
-  const isVit = /^vit/i.test(processor);
-  const isConvNext = /^(convnext|resnet)/i.test(processor);
-  const isMobileVit = /^mobilevit/i.test(processor);
-  const isPoolFormer = /^poolformer/i.test(processor);
+  const { height, width, fit, cropFraction } = transformersGeometry(config, processor, onProblem);
+  const normalization = transformersNormalization(config, processor, onProblem);
+  if (normalization === null) return null;
+  const kernel = PIL_KERNELS[config.resample ?? (BILINEAR_BY_DEFAULT.test(processor) ? PIL_BILINEAR : PIL_BICUBIC)];
+  return { inputShape: [height, width, 3], resize: { kernel, fit, cropFraction, shrinkOnLoad: true }, normalization };
+}
 
-  const isCropped =
-    !isConvNext && (config.do_center_crop ?? /^(bit|dinov2|clip|deit|levit|mobile|poolformer)/i.test(processor));
+/**
+ * A processor resizes to `size`, and may then crop the centre to `crop_size`. DINOv2's resizes the shorter side to 256
+ * and crops to 224, which becomes a 224×224 input with the fit `cover` and a `cropFraction` of 224 / 256.
+ */
+function transformersGeometry(
+  config: TransformersConfig,
+  processor: string,
+  onProblem: OnProblem,
+): { height: number; width: number; fit: 'fill' | 'cover'; cropFraction: number } {
+  const isConvNext = /^(convnext|resnet)/i.test(processor);
+  const isCropped = !isConvNext && (config.do_center_crop ?? CROPS_BY_DEFAULT.test(processor));
+
   if (config.size === undefined && config.do_resize) onProblem('size is missing');
-  const size = config.size ?? config.crop_size ?? { height: 224, width: 224 };
-  const shorterSide = typeof size === 'number' ? size : 'shortest_edge' in size ? size.shortest_edge : null;
-  const resized = shorterSide === null ? rectangle.parse(size) : { height: shorterSide, width: shorterSide };
-  const numberMeansSquare = config.default_to_square ?? !(processor === '' ? isCropped : KEEPS_ASPECT.test(processor));
-  const isStretched =
-    shorterSide === null ||
-    (numberMeansSquare && typeof size === 'number') ||
-    (isConvNext && shorterSide >= CONVNEXT_STRETCH_SIZE);
+  const keepsAspectByDefault = processor === '' ? isCropped : KEEPS_ASPECT.test(processor);
+  const numberMeansSquare = config.default_to_square ?? !keepsAspectByDefault;
+  const resized = parseSize(config.size ?? config.crop_size ?? DEFAULT_SIZE, numberMeansSquare);
+  const isStretched = resized.kind !== 'shorter side' || (isConvNext && resized.height >= CONVNEXT_STRETCH_SIZE);
+
   // A network has one input size, so Circlet always resizes, and then stretches or crops.
   if (!isStretched && !isCropped && !isConvNext) onProblem('size is a shorter side, and do_center_crop is not true');
   if (!config.do_resize && isCropped) onProblem('do_resize is false, and do_center_crop is true');
-  const { height, width } = isCropped ? (config.crop_size ?? { height: 224, width: 224 }) : resized;
-  // These processors resize to more than `size`, and crop to it.
-  const enlarges = (isConvNext && !isStretched) || isPoolFormer || /^levit/i.test(processor);
-  if (enlarges && shorterSide === null) onProblem('size is not a shorter side');
-  let cropFraction = enlarges ? (config.crop_pct ?? (isPoolFormer ? 0.9 : 0.875)) : height / resized.height;
+  const { height, width } = isCropped ? (config.crop_size ?? DEFAULT_SIZE) : resized;
+
+  let cropFraction = height / resized.height;
+  const isPoolFormer = /^poolformer/i.test(processor);
+  // These processors resize to `size / crop_pct` instead, and crop to `size`.
+  if ((isConvNext && !isStretched) || isPoolFormer || /^levit/i.test(processor)) {
+    if (resized.kind === 'rectangle') onProblem('size is not a shorter side');
+    cropFraction = config.crop_pct ?? (isPoolFormer ? 0.9 : 0.875);
+  }
   if (cropFraction < 0.5 || cropFraction > 1) {
     onProblem(`crop_size is ${height} for a size of ${resized.height}`);
     cropFraction = 1;
   }
+  return { height, width, fit: isStretched ? 'fill' : 'cover', cropFraction };
+}
 
+function parseSize(
+  size: NonNullable<TransformersConfig['size']>,
+  numberMeansSquare: boolean,
+): { kind: 'square' | 'shorter side' | 'rectangle'; height: number; width: number } {
+  if (typeof size === 'number')
+    return { kind: numberMeansSquare ? 'square' : 'shorter side', height: size, width: size };
+  if ('shortest_edge' in size) return { kind: 'shorter side', height: size.shortest_edge, width: size.shortest_edge };
+  return { kind: 'rectangle', ...size };
+}
+
+/** Folds a processor's (pixel × rescale_factor − image_mean) / image_std into one mean and deviation. */
+function transformersNormalization(
+  config: TransformersConfig,
+  processor: string,
+  onProblem: OnProblem,
+): Preprocessing['normalization'] | null {
+  const isMobileVit = /^mobilevit/i.test(processor);
   // MobileViT's processor has no normalization.
   const normalizes = config.do_normalize && !isMobileVit;
   const [mean, std] = normalizes ? [config.image_mean, config.image_std] : [[0], [1]];
@@ -192,18 +225,8 @@ export function transformersPreprocessing(
     secondStd?.map((value, channel) => value * (std[channel] ?? 1)) ?? std,
     config.do_rescale ? 1 / config.rescale_factor : 1,
   );
-  const defaultResample = isVit || /^mobile/i.test(processor) ? PIL_BILINEAR : PIL_BICUBIC;
   const isBgr = config.do_flip_channel_order ?? config.do_flip_channels ?? isMobileVit;
-  return {
-    inputShape: [height, width, 3],
-    resize: {
-      kernel: PIL_KERNELS[config.resample ?? defaultResample],
-      fit: isStretched ? 'fill' : 'cover',
-      cropFraction,
-      shrinkOnLoad: true,
-    },
-    normalization: { ...normalization, ...(isBgr && { bgr: true }) },
-  };
+  return isBgr ? { ...normalization, bgr: true } : normalization;
 }
 
 /** Returns an {@link OnProblem} that warns. @param where - The file or the metadata entry. */

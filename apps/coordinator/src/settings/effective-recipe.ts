@@ -83,16 +83,20 @@ export function writtenRecipe(name: string, flags: RecipeFlags, resumed?: string
 export function writtenRecipeOf(text: string, flags: RecipeFlags, resumed?: string): WrittenRecipe {
   const written = parseWrittenRecipe(text, flags.plugin);
   const stored = resumed === undefined ? null : readStoredRecipe(resumed);
-  const { readerVersion, resize } = (stored ?? written).data;
-  // `valueRange` maps 16-bit pixels to 0–255. Resumed runs and readers before version 3 keep theirs, even if unset.
-  const defaultsToAuto = resumed === undefined && readerVersion >= 3;
-  const valueRange = written.data.resize.valueRange ?? (defaultsToAuto ? 'auto' : resize.valueRange);
-  const kept = { 'data.readerVersion': readerVersion, ...(valueRange && { 'data.resize.valueRange': valueRange }) };
-  const flagged = withFlags(overrideWritten(written, kept), flags);
-  if (written.movingAverage !== null || flagged.movingAverage === null) return flagged;
+  const flagged = withFlags(overrideWritten(written, readerSettings(written, stored)), flags);
+  const flagAddsEma = written.movingAverage === null && flagged.movingAverage !== null;
+  if (!flagAddsEma) return flagged;
   // An EMA that a flag adds gets a warm-up and averaged buffers by default, or the resumed run's settings.
   const defaults = stored?.movingAverage ?? { warmup: true, buffers: true };
   return overrideWritten(flagged, { movingAverage: { ...defaults, ...flagged.movingAverage } as OverrideValue });
+}
+
+/** Returns the keys that make a resumed run read its data as before. `valueRange` maps 16-bit pixels to 0–255. */
+function readerSettings(written: WrittenRecipe, resumed: Recipe | null): Record<string, OverrideValue> {
+  const { readerVersion, resize } = (resumed ?? written).data;
+  const defaultRange = resumed === null && readerVersion >= 3 ? 'auto' : resize.valueRange;
+  const valueRange = written.data.resize.valueRange ?? defaultRange;
+  return { 'data.readerVersion': readerVersion, ...(valueRange && { 'data.resize.valueRange': valueRange }) };
 }
 
 export function recipeText(name: string): string {
@@ -224,32 +228,33 @@ export function flagValues(flags: RecipeFlags): KeyValues {
 export function overridesOf(flags: RecipeFlags): Record<string, OverrideValue> {
   const { data, precision, epochs, steps, seed, validateEvery, threads, decoders } = flags;
   const { pretrained, onnxOutput, mean, std, optimizer, lr, weightDecay, imageSize, embeddingDim } = flags;
-  const overrides: Record<string, OverrideValue> = {
-    ...(data === undefined ? {} : { 'data.source': absoluteSource(data) }),
-    ...(pretrained === undefined
-      ? {}
-      : { 'model.initialWeights': hubUrlOf(pretrained) === null ? resolve(pretrained) : pretrained }),
-    ...(flags.teacher === undefined ? {} : { 'teacher.model': flags.teacher }),
+  const byKey: Record<string, OverrideValue | undefined> = {
+    'data.source': data === undefined ? undefined : absoluteSource(data),
+    'model.initialWeights':
+      pretrained !== undefined && hubUrlOf(pretrained) === null ? resolve(pretrained) : pretrained,
+    'teacher.model': flags.teacher,
     ...(flags.unlabeled === true ? WITHOUT_LABELS : {}),
-    ...(onnxOutput === undefined ? {} : { 'model.onnx.output': onnxOutput }),
-    ...(mean === undefined ? {} : { 'data.normalization.mean': scalePixels(mean) }),
-    ...(std === undefined ? {} : { 'data.normalization.deviation': scalePixels(std) }),
-    ...(flags.bgr === undefined ? {} : { 'data.normalization.bgr': flags.bgr }),
-    ...(flags.outsideLinks === true ? { 'data.outsideLinks': true } : {}),
-    ...(optimizer === undefined ? {} : { 'optimizer.kind': optimizer.toLowerCase() }),
-    ...(lr === undefined ? {} : { 'optimizer.learningRate': lr }),
-    ...(weightDecay === undefined ? {} : { 'optimizer.weightDecay': weightDecay }),
+    'model.onnx.output': onnxOutput,
+    'data.normalization.mean': mean === undefined ? undefined : scalePixels(mean),
+    'data.normalization.deviation': std === undefined ? undefined : scalePixels(std),
+    'data.normalization.bgr': flags.bgr,
+    'data.outsideLinks': flags.outsideLinks === true ? true : undefined,
+    'optimizer.kind': optimizer === undefined ? undefined : optimizer.toLowerCase(),
+    'optimizer.learningRate': lr,
+    'optimizer.weightDecay': weightDecay,
     ...(imageSize === undefined ? {} : imageSizeOverrides(imageSize)),
-    ...(embeddingDim === undefined ? {} : { 'model.embeddingDimension': embeddingDim }),
+    'model.embeddingDimension': embeddingDim,
     ...labelOverrides(flags),
-    ...(precision === undefined ? {} : { precision }),
-    ...(epochs === undefined ? {} : { epochs }),
-    ...(steps === undefined ? {} : { maxSteps: steps }),
-    ...(seed === undefined ? {} : { seed }),
-    ...(threads === undefined ? {} : { threads }),
-    ...(decoders === undefined ? {} : { 'data.decoders': decoders }),
+    precision,
+    epochs,
+    maxSteps: steps,
+    seed,
+    threads,
+    'data.decoders': decoders,
     ...(validateEvery === undefined ? {} : { 'validation.everySteps': validateEvery, 'validation.everyEpochs': 0 }),
   };
+  const overrides: Record<string, OverrideValue> = {};
+  for (const [key, value] of Object.entries(byKey)) if (value !== undefined) overrides[key] = value;
   const malformed = (flags.set ?? []).filter((setting) => setting.indexOf('=') < 1);
   if (malformed.length > 0) {
     throw new UsageError(

@@ -40,8 +40,8 @@ export interface Hang {
  * Follows the wait-for graph from each rank to a cause, and returns the longest-lasting one that has passed its
  * deadline.
  *
- * A rank waits for a peer to send or receive. If the peer is in the same collective op, it is waiting too, and the
- * search continues from it. If it has not reached that op, its current activity is the cause.
+ * For example, rank 0 waits for rank 1 in an all-reduce, rank 1 waits for rank 2, and rank 2 is still loading data.
+ * The chain is then 0 → 1 → 2, and the cause is that rank 2 is `busy`.
  *
  * @param deadlineSeconds - Returns a phase's deadline.
  * @param floorSeconds - The hang timeout, which is the deadline of a rank that has gone silent.
@@ -56,20 +56,21 @@ export function findHang(
   if (statuses.every((status) => longestPause(status) < floorSeconds)) return null;
   const byRank = new Map(statuses.map((status) => [status.rank, status]));
   const deadlocked = new Set<number>();
-  const hangs = statuses
-    .flatMap((status) => {
-      // A cycle may hold every rank, and is the same from each of them.
-      if (deadlocked.has(status.rank)) return [];
-      const hang = traceFrom(status, statuses, byRank);
-      if (hang.cause.kind === 'circle') hang.cause.ranks.forEach((rank) => deadlocked.add(rank));
-      return [hang];
-    })
-    .filter((hang) => hang.seconds >= deadlineOf(hang, deadlineSeconds, floorSeconds));
-  const oldest = hangs.toSorted((a, b) => b.seconds - a.seconds || b.chain.length - a.chain.length)[0] ?? null;
+  const traced: Hang[] = [];
+  for (const status of statuses) {
+    // A cycle is the same from each of its ranks, so it is traced only once.
+    if (deadlocked.has(status.rank)) continue;
+    const hang = traceFrom(status, statuses, byRank);
+    if (hang.cause.kind === 'circle') hang.cause.ranks.forEach((rank) => deadlocked.add(rank));
+    traced.push(hang);
+  }
+  const overdue = traced.filter((hang) => hang.seconds >= deadlineOf(hang, deadlineSeconds, floorSeconds));
+  const [oldest] = overdue.toSorted((a, b) => b.seconds - a.seconds || b.chain.length - a.chain.length);
+  if (oldest === undefined) return null;
   // Among the chains to that cause, the longest shows the most waiting ranks.
-  return hangs
-    .filter(({ cause }) => oldest !== null && sameCause(cause, oldest.cause))
-    .reduce((best, hang) => (best === null || hang.chain.length > best.chain.length ? hang : best), oldest);
+  return overdue
+    .filter(({ cause }) => sameCause(cause, oldest.cause))
+    .reduce((longest, hang) => (hang.chain.length > longest.chain.length ? hang : longest), oldest);
 }
 
 function longestPause({ ageSeconds, whereabouts: { idleSeconds, waiting } }: RankStatus): number {
