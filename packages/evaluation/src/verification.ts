@@ -49,13 +49,15 @@ export async function evaluateVerification(options: VerificationOptions): Promis
   const unit = unitEmbeddings(options.embeddings, options.dimension);
   assertOnePerEmbedding(options.labels, unit.count, 'labels');
   const labels = Float64Array.from(options.labels);
+  // The pairs are too many to keep, so the ROC curve comes from histograms of their scores.
   const genuine = emptyHistogram();
   const impostor = emptyHistogram();
-  const sampled = pairsByRow(labels);
-  await forEachQuery(unit, unit, options, (query, row) => {
-    for (const pair of sampled[query] ?? []) pair.score = row[pair.second] as number;
-    for (let other = query + 1; other < row.length; other += 1) {
-      countScore(labels[other] === labels[query] ? genuine : impostor, row[other] as number);
+  // The confidence intervals need individual pairs, so a sample is drawn here, and the loop fills in its scores.
+  const sampledPairsByQuery = pairsByRow(labels);
+  await forEachQuery(unit, unit, options, (query, similarities) => {
+    for (const pair of sampledPairsByQuery[query] ?? []) pair.score = similarities[pair.second] as number;
+    for (let other = query + 1; other < similarities.length; other += 1) {
+      countScore(labels[other] === labels[query] ? genuine : impostor, similarities[other] as number);
     }
   });
   const curve = rocOfHistograms(genuine, impostor);
@@ -64,7 +66,7 @@ export async function evaluateVerification(options: VerificationOptions): Promis
     rocAuc: rocAuc(curve),
     equalErrorRate: equalErrorRate(curve).rate,
     tarAtFar: fars.map((far) => tarAtFar(curve, far, rule)),
-    margins: verificationMargins(sampled.flat(), fars, rule),
+    margins: verificationMargins(sampledPairsByQuery.flat(), fars, rule),
     numGenuine: curve.numGenuine,
     numImpostor: curve.numImpostor,
     numZeroEmbeddings: unit.numZero,

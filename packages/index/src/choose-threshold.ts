@@ -1,11 +1,12 @@
-// Chooses the threshold of open-set identification from the scores of an index's own items.
+// Chooses the score from which an index names a query, so that few strangers (queries that are not enrolled) pass.
 //
-// A probe is an item that is used as a query, and a stranger is a query whose label is not enrolled.
-// A stranger is one more label, so its score is distributed like the probes' impostor scores. Photos of one label are
-// alike, so labels count as the independent samples, and each weighs 1 (Lee, Barber and Willett, "Distribution-free
-// inference with hierarchical data", 2023).
-// Rates too low to count come from a power law fitted to the highest impostor scores, the tail:
-// rate ∝ distance ^ (1 / exponent), where distance = 1 − score. Look-alikes are labels closer than it explains.
+// An index has no strangers, so its own items act as queries (probes). A probe's best score against the other labels,
+// its impostor score, is what it would score as a stranger. Photos of one label are alike, so the probes of each label
+// share a weight of 1 (Lee, Barber and Willett, "Distribution-free inference with hierarchical data", 2023).
+//
+// Suppose that 1% of strangers may pass. With 5,000 labels, the threshold is about the 99th percentile of the impostor
+// scores. With 50 labels, 1% is too rare to count, so it comes from a power law that is fitted to the highest scores
+// (the tail): rate ∝ (1 − score) ^ (1 / exponent). Look-alikes are labels that are closer than this law explains.
 import { formatCount } from '@circlet/common';
 import { formatRate, type Threshold } from '@circlet/common/threshold';
 import type { Calibration, Doubt } from './contract.ts';
@@ -43,11 +44,13 @@ export interface Scores {
 
 /** With fewer labels, the impostor scores say too little about strangers to state a rate. */
 export const MIN_LABELS = 5;
+/** A fit to fewer scores may demand a similarity that only a copy has, so its threshold is capped. */
 const MIN_TAIL_SCORES = 20;
 /** The threshold when neither the index nor the model offers anything to go by. */
 const LAST_RESORT = 0.8;
-/** The scores above a threshold are counted, and not fitted, if they make up this many labels or more than this fraction. */
-const [MIN_COUNTED, MAX_FITTED_RATE] = [20, 0.1];
+/** The empirical quantile is used if at least this many labels may pass, or if the target exceeds this rate. */
+const MIN_PASSING_LABELS = 20;
+const MAX_FITTED_RATE = 0.1;
 /** Scores that the tail gives less than this chance are those of look-alikes. */
 const MAX_CHANCE = 0.1;
 const HIGH_MISS_RATE = 0.3;
@@ -61,60 +64,94 @@ export interface ThresholdGoal {
   readonly pairs: Threshold | null;
 }
 
-/**
- * Returns the lowest threshold at which the expected rate of false identifications is at most the target.
- *
- * Very few labels get a fallback. If many impostor scores may pass, the threshold is their empirical quantile. Otherwise
- * it comes from the fitted tail, raised above any look-alikes and capped where the fit has few scores.
- */
-export function chooseThreshold(scores: Scores, { count, target, pairs }: ThresholdGoal): Calibration {
-  const { values, numLabels, rateAccepting } = impostorsOf(scores, scores.labelProbes, count);
+interface Weighted {
+  readonly score: number;
+  readonly weight: number;
+}
+
+interface Impostors {
+  /** The impostor scores, highest first. */
+  readonly ranked: readonly Weighted[];
+  readonly numLabels: number;
+  /** Returns the rate of false identifications at a threshold that accepts this total weight of the scores. */
+  readonly rateAccepting: (acceptedWeight: number) => number;
+  /** The rate when every score is rejected, which is the lowest that this many labels can show. */
+  readonly lowestRate: number;
+}
+
+/** Returns the lowest threshold at which the expected rate of false identifications is at most the target. */
+export function chooseThreshold(scores: Scores, goal: ThresholdGoal): Calibration {
+  const { count, target } = goal;
+  const impostors = impostorsOf(scores, scores.labelProbes, count);
+  const { ranked, numLabels, lowestRate } = impostors;
   if (numLabels < MIN_LABELS) {
-    const { threshold, origin } = fallback(scores, values[0]?.score, target, pairs);
+    const { threshold, origin } = fallback(scores, ranked[0]?.score, target, goal.pairs);
     return completeCalibration(scores, { threshold, basis: 'fallback', falseIdentificationRate: null }, [
       `The threshold is ${origin}, because an index of fewer than ${MIN_LABELS} labels cannot be calibrated. Enrol more labels, or give a threshold.`,
     ]);
   }
-  // Rejecting every score gives the lowest rate that this many labels can show.
-  const isMeasurable = rateAccepting(0) <= target;
-  const empiricalQuantile = (): number => {
-    let acceptedWeight = 0;
-    for (const { score, weight } of values) {
-      acceptedWeight += weight;
-      if (rateAccepting(acceptedWeight) > target) return score;
-    }
-    throw new Error('Accepting all scores must give a rate above 1.');
-  };
-  if (isMeasurable && (target > MAX_FITTED_RATE || target * numLabels >= MIN_COUNTED)) {
-    return calibrationAt(scores, count, Math.min(1, empiricalQuantile() + MARGIN), 'index');
+  const isMeasurable = lowestRate <= target;
+  const manyMayPass = target > MAX_FITTED_RATE || target * numLabels >= MIN_PASSING_LABELS;
+  if (isMeasurable && manyMayPass) {
+    return calibrationAt(scores, count, justAbove(empiricalQuantile(impostors, target)), 'index');
   }
-  const tail = scores.tails.wide;
-  const highest = values[0]?.score as number;
-  let fitted = scoreAt(scores.tails, target / growthOf(scores, count));
-  if (hasLookAlikes(values, tail, numLabels, fitted)) {
-    // The power law is anchored at the highest score, whose rate is `rateAccepting(0)`, and solved for the target.
-    const beyondHighest = 1 - distanceOf(highest) * (target / rateAccepting(0)) ** tail.exponent;
-    fitted = Math.max(fitted, isMeasurable ? empiricalQuantile() : beyondHighest);
-  }
-  // A fit to a handful of scores may demand a similarity that only a copy has.
-  const capped = values.length < MIN_TAIL_SCORES ? Math.min(fitted, (1 + highest) / 2) : fitted;
-  const threshold = Math.min(1, capped + MARGIN);
-  const rateOfCap = target * (distanceOf(capped) / distanceOf(fitted)) ** (1 / tail.exponent);
-  const falseIdentificationRate = Math.max(target, Math.min(rateAccepting(0), rateOfCap));
+  const { threshold, falseIdentificationRate, isCapped } = thresholdFromTail(scores, impostors, goal);
   if (isMeasurable) return completeCalibration(scores, { threshold, basis: 'index', falseIdentificationRate }, []);
   return completeCalibration(scores, { threshold, basis: 'extrapolated', falseIdentificationRate }, [
-    `The threshold is extrapolated${capped === fitted ? '' : ' and may miss the target'}, because ${formatCount(numLabels)} labels can only show false identification rates down to ${formatRate(rateAccepting(0))}.`,
+    `The threshold is extrapolated${isCapped ? ' and may miss the target' : ''}, because ${formatCount(numLabels)} labels can only show false identification rates down to ${formatRate(lowestRate)}.`,
   ]);
 }
 
+function justAbove(score: number): number {
+  return Math.min(1, score + MARGIN); // The margin covers rounding errors.
+}
+
+/** Returns the highest impostor score that must be rejected to meet the target. */
+function empiricalQuantile({ ranked, rateAccepting }: Impostors, target: number): number {
+  let acceptedWeight = 0;
+  for (const { score, weight } of ranked) {
+    acceptedWeight += weight;
+    if (rateAccepting(acceptedWeight) > target) return score;
+  }
+  throw new Error('Accepting all scores must give a rate above 1.');
+}
+
+function thresholdFromTail(
+  scores: Scores,
+  impostors: Impostors,
+  { count, target }: ThresholdGoal,
+): { threshold: number; falseIdentificationRate: number; isCapped: boolean } {
+  const { ranked, numLabels, lowestRate } = impostors;
+  const tail = scores.tails.wide; // Of the two fits, this one uses more scores, so it is stable in a small index.
+  const highest = ranked[0]?.score as number;
+
+  // 1. The power law gives the score that the target fraction of strangers reaches.
+  let fitted = scoreAt(scores.tails, target / growthOf(scores, count));
+
+  // 2. Look-alikes raise it to the quantile. If that cannot be measured, the law is anchored at the highest score.
+  if (hasLookAlikes(ranked, tail, numLabels, fitted)) {
+    const beyondHighest = 1 - distanceOf(highest) * (target / lowestRate) ** tail.exponent;
+    fitted = Math.max(fitted, lowestRate <= target ? empiricalQuantile(impostors, target) : beyondHighest);
+  }
+
+  // 3. With few scores, it is capped halfway between the highest score and 1.
+  const capped = ranked.length < MIN_TAIL_SCORES ? Math.min(fitted, (1 + highest) / 2) : fitted;
+
+  // 4. A cap lets more strangers pass, by the power law. It still rejects every score, so `lowestRate` bounds its rate.
+  const rateByPowerLaw = target * (distanceOf(capped) / distanceOf(fitted)) ** (1 / tail.exponent);
+  const falseIdentificationRate = Math.max(target, Math.min(lowestRate, rateByPowerLaw));
+  return { threshold: justAbove(capped), falseIdentificationRate, isCapped: capped !== fitted };
+}
+
 /** Tells whether more scores lie above a threshold than the tail explains, by Chernoff's bound for a Poisson count of pairs. */
-function hasLookAlikes(values: readonly Weighted[], tail: Tail, numLabels: number, threshold: number): boolean {
+function hasLookAlikes(ranked: readonly Weighted[], tail: Tail, numLabels: number, threshold: number): boolean {
   let seen = 0;
-  return values.some(({ score, weight }) => {
+  return ranked.some(({ score, weight }) => {
     // Both labels of a pair have its score.
     seen += weight / 2;
     const expected = pairsByChance(tail, numLabels, score);
-    return score > threshold && expected < seen && (expected / seen) ** seen * Math.exp(seen - expected) < MAX_CHANCE;
+    const chanceOfSoMany = expected < seen ? (expected / seen) ** seen * Math.exp(seen - expected) : 1;
+    return score > threshold && chanceOfSoMany < MAX_CHANCE;
   });
 }
 
@@ -125,19 +162,14 @@ function growthOf(scores: Scores, count: number): number {
 
 /** Returns the error rates of a threshold. */
 export function calibrationAt(scores: Scores, count: number, threshold: number, basis: 'index' | 'given'): Calibration {
-  const { values, numLabels, rateAccepting } = impostorsOf(scores, probesOf(scores, basis), count);
-  const acceptedWeight = totalWeight(values.filter(({ score }) => score >= threshold));
+  const { ranked, numLabels, rateAccepting } = impostorsOf(scores, probesOf(scores, basis), count);
+  const acceptedWeight = totalWeight(ranked.filter(({ score }) => score >= threshold));
   const falseIdentificationRate = numLabels < MIN_LABELS ? null : Math.min(1, rateAccepting(acceptedWeight));
   return completeCalibration(scores, { threshold, basis, falseIdentificationRate }, []);
 }
 
 function probesOf(scores: Scores, basis: Calibration['basis']): readonly Probe[] {
   return basis === 'given' ? scores.itemProbes : scores.labelProbes;
-}
-
-interface Weighted {
-  readonly score: number;
-  readonly weight: number;
 }
 
 /** Returns the scores of one kind in descending order, with weights that sum to 1 for each label. */
@@ -150,27 +182,19 @@ function weighted(probes: readonly Probe[], kind: 'impostor' | 'genuine'): Weigh
     .sort((a, b) => b.score - a.score);
 }
 
-function totalWeight(values: readonly Weighted[]): number {
-  return values.reduce((sum, { weight }) => sum + weight, 0);
+function totalWeight(ranked: readonly Weighted[]): number {
+  return ranked.reduce((sum, { weight }) => sum + weight, 0);
 }
 
-/** `rateAccepting` gives the rate of false identifications at a threshold that accepts a given weight of the scores. */
-function impostorsOf(
-  scores: Scores,
-  probes: readonly Probe[],
-  count: number,
-): { values: Weighted[]; numLabels: number; rateAccepting: (acceptedWeight: number) => number } {
-  const values = weighted(probes, 'impostor');
-  const numLabels = Math.round(totalWeight(values));
+function impostorsOf(scores: Scores, probes: readonly Probe[], count: number): Impostors {
+  const ranked = weighted(probes, 'impostor');
+  const numLabels = Math.round(totalWeight(ranked));
   // As in conformal prediction, the stranger counts as one more label that passes (weight 1). It would also raise the
   // score of the probe that it comes close to, which adds a probe's mean weight.
-  const unseen = 1 + numLabels / values.length;
+  const unseen = 1 + numLabels / ranked.length;
   const growth = growthOf(scores, count);
-  return {
-    values,
-    numLabels,
-    rateAccepting: (acceptedWeight) => (growth * (acceptedWeight + unseen)) / (numLabels + 1),
-  };
+  const rateAccepting = (acceptedWeight: number): number => (growth * (acceptedWeight + unseen)) / (numLabels + 1);
+  return { ranked, numLabels, rateAccepting, lowestRate: rateAccepting(0) };
 }
 
 /** Chooses a threshold for an index of very few labels, from what little is known. */
@@ -178,9 +202,10 @@ function fallback(
   scores: Scores,
   highestImpostor: number | undefined,
   target: number,
-  pairs: Threshold | null,
+  modelThreshold: Threshold | null,
 ): { threshold: number; origin: string } {
-  const points = pairs === null ? [] : [pairs, ...pairs.stricter].sort((a, b) => a.value - b.value);
+  const points =
+    modelThreshold === null ? [] : [modelThreshold, ...modelThreshold.stricter].sort((a, b) => a.value - b.value);
   const point = points.find(({ falseAcceptRate }) => falseAcceptRate <= target) ?? points.at(-1);
   if (point !== undefined && point.value > (highestImpostor ?? -1)) {
     return {

@@ -27,20 +27,26 @@ interface Photo {
   /** The name of the photo in error messages. */
   readonly name: string;
   readonly decoding: ImageLocation['decoding'];
-  readonly scope: Parameters<typeof findFaces>[2];
+  /** With `main`, faces that are much smaller than one already found are not sought. */
+  readonly scope: 'main' | 'all';
   /** A face that was found earlier, which is aligned without a search. */
   readonly face?: Omit<Face, 'score'> | undefined;
   /** Saves the time of measuring `sharpness`, which is then NaN. */
   readonly skipsSharpness?: boolean;
 }
 
+/** `pixels` is null if the photo is decoded only when its turn comes. */
+type QueuedPhoto = Photo & { readonly pixels: Pixels | null };
+
 /** A face with the pixels that the model takes. */
 type AlignedFace = Face & { readonly sharpness: number; readonly pixels: Uint8Array };
 
 /**
- * Returns a function that finds and aligns the faces of a photo in memory, to the same pixels as a loader does. Only one
- * large and one small photo are searched at a time, and neither waits for the other's end.
- * The function throws CorruptImageError.
+ * Returns a function that finds and aligns the faces of a photo in memory, or throws CorruptImageError.
+ *
+ * Small and large photos wait in separate queues, so that a large one does not hold up a webcam's frames.
+ * A damaged file must not crash this process. Small JPEGs are therefore decoded in a WebAssembly sandbox, and any other
+ * file only after `decoder`, a child process, has survived it.
  */
 export function photoFaces(
   detector: Detector,
@@ -49,43 +55,36 @@ export function photoFaces(
   resize: ResizeOptions,
   minFaceSize?: number,
 ): (photo: Photo, signal?: AbortSignal) => Promise<AlignedFace[]> {
-  const search = async (photos: readonly (Photo & { readonly pixels: Pixels | null })[]): Promise<AlignedFace[][]> => {
-    const {
-      bytes,
-      name,
-      decoding,
-      scope,
-      face: knownFace,
-      skipsSharpness,
-      pixels,
-    } = photos[0] as (typeof photos)[number];
-    const photo =
-      pixels ??
-      (await decodePixels(bytes, decoding, resize).catch((error: unknown) => {
-        throw new CorruptImageError(name, messageOf(error));
-      }));
-    const faces =
-      knownFace === undefined ? await findFaces(photo, detector, scope, minFaceSize) : [{ ...knownFace, score: 1 }];
-    return [
-      faces.map((face) => ({
-        ...face,
-        sharpness: skipsSharpness ? NaN : faceSharpness(photo, face.landmarks),
-        pixels: alignedFace(photo, face.landmarks, shape).values,
-      })),
-    ];
-  };
-  // A batcher with a batch size of 1 is a queue that runs one search at a time.
-  const [searchSmall, searchLarge] = [batcher([1], search), batcher([1], search)];
+  // A batcher with a batch size of 1 is a queue, so `search` gets one photo and returns one result.
+  const smallQueue = batcher([1], search);
+  const largeQueue = batcher([1], search);
   let numWaiting = 0;
   return async (photo, signal) => {
     try {
       numWaiting++;
       const pixels = numWaiting > MAX_DECODED_PHOTOS ? null : await maybeDecodeSandboxed(photo.bytes);
-      // A file that was not decoded in the sandbox is first tried in a child process, in case it crashes the decoder.
       if (pixels === null) await decoder.decode(photo.bytes, photo.name, photo.decoding);
-      return await (isLargePhoto(photo.bytes) ? searchLarge : searchSmall)({ ...photo, pixels }, signal);
+      const enqueue = isLargePhoto(photo.bytes) ? largeQueue : smallQueue;
+      return await enqueue({ ...photo, pixels }, signal);
     } finally {
       numWaiting--;
     }
   };
+
+  async function search(batch: readonly QueuedPhoto[]): Promise<AlignedFace[][]> {
+    const photo = batch[0] as QueuedPhoto;
+    const image =
+      photo.pixels ??
+      (await decodePixels(photo.bytes, photo.decoding, resize).catch((error: unknown) => {
+        throw new CorruptImageError(photo.name, messageOf(error));
+      }));
+    const known = photo.face && { ...photo.face, score: 1 };
+    const faces = known === undefined ? await findFaces(image, detector, photo.scope, minFaceSize) : [known];
+    const aligned = faces.map((face) => ({
+      ...face,
+      sharpness: photo.skipsSharpness ? NaN : faceSharpness(image, face.landmarks),
+      pixels: alignedFace(image, face.landmarks, shape).values,
+    }));
+    return [aligned];
+  }
 }

@@ -2,7 +2,7 @@
 // fingerprints, so their form must not change. Shapes: N = images, F = bytes of a fingerprint.
 import { crc32 } from 'node:zlib';
 import type { Item } from '../contract.ts';
-import { imageDataset, type Images } from '../core/image-dataset.ts';
+import { imageDataset, type ImageDataset, type Images } from '../core/image-dataset.ts';
 import { itemTable, lazyItem } from '../core/item-table.ts';
 import { decodeImage } from '../image/decode.ts';
 import { imageLoader } from '../loader/image-loader.ts';
@@ -71,13 +71,7 @@ export async function forEachSquare(
 ): Promise<void> {
   const { length } = images.items;
   if (length === 0) return;
-  // The loader replaces an unreadable image by a random other one. Appending blank images ensures that it finds one.
-  const padded = gatherImages(2 * length, (index) => (index < length ? [images, index] : [BLANK, 0]));
-  const items = itemTable(2 * length, (index) => lazyItem(() => padded.items.at(index)?.id ?? '', { classIndex: 0 }));
-  // Copies are judged by the whole image, so face alignment is switched off.
-  const locate: Images['locate'] = (index) => ({ ...padded.locate(index), face: undefined });
-  const dataset = imageDataset({ locate, name: '', classes: [''], notes: [], fingerprint: '', items });
-  await using loader = imageLoader(dataset, {
+  await using loader = imageLoader(paddedWithBlanks(images), {
     shape: SQUARE,
     resize: RESIZE,
     seed: 0,
@@ -103,17 +97,29 @@ export async function forEachSquare(
   }
 }
 
+/** The loader replaces an unreadable image by a random other one. Appending blank images ensures that it finds one. */
+function paddedWithBlanks(images: Images): ImageDataset {
+  const { length } = images.items;
+  const padded = gatherImages(2 * length, (index) => (index < length ? [images, index] : [BLANK, 0]));
+  // The loader needs classes, so all images are put in one.
+  const items = itemTable(2 * length, (index) => lazyItem(() => padded.items.at(index)?.id ?? '', { classIndex: 0 }));
+  // Copies are judged by the whole image, so face alignment is switched off.
+  const locate: Images['locate'] = (index) => ({ ...padded.locate(index), face: undefined });
+  return imageDataset({ locate, name: '', classes: [''], notes: [], fingerprint: '', items });
+}
+
 /** Average-pools [64, 64, 3] to grey [16, 16] (16 pixels per cell) and to coarse RGB [4, 4, 3] (256 per cell). */
 function fingerprintOf(square: Uint8Array): Uint8Array {
   const means = new Float32Array(CHECKSUM_OFFSET);
   for (let cell = 0; cell < GREY_BYTES; cell++) {
     const [row, column] = [Math.floor(cell / 16), cell % 16];
+    const coarseCell = 4 * Math.floor(row / 4) + Math.floor(column / 4);
     for (let channel = 0; channel < 3; channel++) {
       let sum = 0;
       for (let y = 4 * row; y < 4 * row + 4; y++) {
         for (let x = 4 * column; x < 4 * column + 4; x++) sum += square[3 * (y * SIDE + x) + channel] as number;
       }
-      const coarse = GREY_BYTES + 3 * (4 * Math.floor(row / 4) + Math.floor(column / 4)) + channel;
+      const coarse = GREY_BYTES + 3 * coarseCell + channel;
       means[cell] = (means[cell] as number) + ((LUMA[channel] as number) * sum) / 16;
       means[coarse] = (means[coarse] as number) + sum / 256;
     }

@@ -6,7 +6,8 @@ import { keyedRandom } from '../random.ts';
 import { CHECKSUM_OFFSET, FINGERPRINT_BYTES, GREY_BYTES } from './fingerprints.ts';
 
 /** The signs of 256 random projections make 8 hashes of 32 bits. The checksum is one more, so that no exact copy is missed. */
-const NUM_HASHES = 9;
+const NUM_PROJECTION_HASHES = 8;
+const NUM_HASHES = NUM_PROJECTION_HASHES + 1;
 /** An image is compared with this many neighbours on each side, in each order. */
 const WINDOW = 6;
 /** The event loop gets a turn after this many images, because a worker must keep sending heartbeats. */
@@ -19,6 +20,8 @@ const IMAGES_PER_TURN = 2 ** 14;
 const MAX_DISTANCE = 0.16;
 /** Re-encoding shifts a whole colour channel by up to this many levels. */
 const MAX_COLOUR_SHIFT = 4;
+/** The 4×4 RGB values of copies differ by at most this many levels, plus a quarter of the grey distance. */
+const COARSE_TOLERANCE = 1.2;
 
 /** Returns for each fingerprint of [N, F] the index of the first image that it is a copy of, or else its own. */
 export async function matchFingerprints(fingerprints_NF: Uint8Array): Promise<Int32Array> {
@@ -74,7 +77,8 @@ export function originalsOf(fingerprints_NF: Uint8Array, nearest_N: Int32Array):
     if (nearest === -1) return;
     const original = originals_N[nearest] as number;
     // The limits are doubled, because two copies may be twice as far from each other as from their common source.
-    const isNear = distanceOf(fingerprints_NF, original, index, contrastOf(fingerprints_NF, index), 2) < Infinity;
+    const slack = 2;
+    const isNear = distanceOf(fingerprints_NF, original, index, contrastOf(fingerprints_NF, index), slack) < Infinity;
     if (isNear) originals_N[index] = original;
   });
   return originals_N;
@@ -119,10 +123,11 @@ function distanceOf(fingerprints_NF: Uint8Array, first: number, second: number, 
   const distance = Math.sqrt(differenceStats(0, GREY_BYTES, 1).variance);
   if (distance > slack * MAX_DISTANCE * contrast) return Infinity;
   const channels = [0, 1, 2].map((channel) => differenceStats(GREY_BYTES + channel, CHECKSUM_OFFSET, 3));
-  if (channels.some(({ mean }) => Math.abs(mean) > slack * Math.min(MAX_COLOUR_SHIFT, contrast / 2))) return Infinity;
+  const maxShift = slack * Math.min(MAX_COLOUR_SHIFT, contrast / 2);
+  if (channels.some(({ mean }) => Math.abs(mean) > maxShift)) return Infinity;
   // The errors of resizing and compression average out over large cells, and the differences between two shots do not.
   const coarseDistance = Math.sqrt(channels.reduce((total, { variance }) => total + variance / 3, 0));
-  return coarseDistance > slack * (1.2 + distance / 4) ? Infinity : distance;
+  return coarseDistance > slack * (COARSE_TOLERANCE + distance / 4) ? Infinity : distance;
 }
 
 const PROJECTION_SEED = 0;
@@ -147,12 +152,12 @@ function hashInto(hashes_NH: Uint32Array, fingerprints_NF: Uint8Array, index: nu
       projections[at] = (projections[at] as number) + other;
     }
   }
-  for (let hash = 0; hash < NUM_HASHES - 1; hash++) {
+  for (let hash = 0; hash < NUM_PROJECTION_HASHES; hash++) {
     let bits = 0;
     for (let bit = 0; bit < 32; bit++) bits = (bits << 1) | ((projections[32 * hash + bit] as number) >>> 31);
     hashes_NH[index * NUM_HASHES + hash] = bits;
   }
-  hashes_NH[(index + 1) * NUM_HASHES - 1] = checksumOf(fingerprints_NF, index);
+  hashes_NH[index * NUM_HASHES + NUM_PROJECTION_HASHES] = checksumOf(fingerprints_NF, index);
 }
 
 /** Copies at the largest distance differ in 13 ± 4 of the 256 bits, and unrelated images in half of them. */
@@ -161,7 +166,7 @@ const MAX_DIFFERENT_BITS = 40;
 /** Tells whether the Hamming distance of two images' hashes rules out a copy. */
 function areHashesFar(hashes_NH: Uint32Array, first: number, second: number): boolean {
   let numBits = 0;
-  for (let hash = 0; hash < NUM_HASHES - 1 && numBits <= MAX_DIFFERENT_BITS; hash++) {
+  for (let hash = 0; hash < NUM_PROJECTION_HASHES && numBits <= MAX_DIFFERENT_BITS; hash++) {
     let bits = (hashes_NH[first * NUM_HASHES + hash] as number) ^ (hashes_NH[second * NUM_HASHES + hash] as number);
     // Each round clears the lowest set bit.
     for (; bits !== 0; bits &= bits - 1) numBits++;

@@ -1,6 +1,5 @@
 import type { Item } from '../contract.ts';
-import { DataLayoutError, DataOptionsError, EmptyClassError, NoImagesError } from '../errors.ts';
-import { readFolders } from './class-level.ts';
+import { EmptyClassError, NoImagesError } from '../errors.ts';
 import { describeParts, similarClassWarnings } from './describe.ts';
 import { fileNameOf, isImageName, isSystemFile, isTableName, isUnsupportedImageName, parentOf } from './file-names.ts';
 import {
@@ -10,12 +9,12 @@ import {
   type ImageDataset,
   type ImageLocation,
 } from './image-dataset.ts';
-import { chooseLayout, classFolders, type ImageLabel, type Labeling, type LayoutOptions } from './layout.ts';
+import { labelImages } from './label-images.ts';
+import type { ImageLabel, LayoutOptions } from './layout.ts';
 import { checkCameraPattern, patternReader } from './name-labels.ts';
 import { READER_VERSION, type ReaderOptions, type ReaderVersion } from './reader-version.ts';
 import type { SkipLog, SkipReason } from './skipped-files.ts';
-import { resolveSplitRoles } from './split-names.ts';
-import { type UnknownLabelOptions, unknownLabelTest } from './unknown-labels.ts';
+import type { UnknownLabelOptions } from './unknown-labels.ts';
 
 export interface IndexOptions extends ReaderOptions, LayoutOptions, UnknownLabelOptions {
   /** A class folder without any file is an error unless this is true. Default: false. */
@@ -59,13 +58,6 @@ export interface Listing<File extends FoundFile> {
 /** File managers give these names to a folder that was created by accident. */
 const UNNAMED_FOLDER = /^(?:new|untitled) folder/i;
 
-const NEEDS_NEW_READER =
-  'the existing output or run keeps reader version 1, which has no layouts or name patterns. ' +
-  'For embed and prepare, give a new output path. For training, start a new run with --set=data.readerVersion=3';
-
-/** This labels each image by its folder, and also accepts images at the root, whose class name is ''. */
-const anyFolder: Labeling = { ...classFolders, labelOf: (path) => ({ className: parentOf(path) }) };
-
 /**
  * Makes a data set of the files in a folder or an archive. Their layout, such as `CLASS/x.jpg` or `train/CLASS/x.jpg`,
  * gives each image's class and its `part` (split). Classes and the files in them are sorted by UTF-16 code unit, not by
@@ -78,23 +70,9 @@ export function buildIndex<File extends FoundFile>(listing: Listing<File>, optio
   const { root, name, skipLog, locate } = listing;
   const { readerVersion = READER_VERSION, sourcePattern } = options;
   const images = selectImages(listing, readerVersion);
-  const { labels, layout, isByFolders, notes, caveats } = labelImages(root, images, options, skipLog);
-  // A pattern reader returns the pattern's group as `identity`, which here is the camera.
-  const readCamera = sourcePattern === undefined ? null : patternReader('--camera-pattern', sourcePattern);
-  const byClass = new Map<string, { readonly file: File; readonly label: ImageLabel }[]>();
-  const cameras = new Set<string | undefined>();
-  let hasParts = false;
-  for (const [index, file] of images.entries()) {
-    const found = labels[index];
-    if (found === undefined) continue;
-    const label = readCamera === null ? found : { ...found, camera: readCamera(file.path)?.identity };
-    const className = readerVersion === 1 ? label.className : label.className.normalize('NFC');
-    const members = byClass.get(className) ?? [];
-    byClass.set(className, members);
-    members.push({ file, label });
-    cameras.add(label.camera);
-    hasParts ||= label.part !== undefined;
-  }
+  const paths = images.map(({ path }) => path);
+  const { labels, layout, isByFolders, notes, caveats } = labelImages(root, paths, options, skipLog);
+  const { byClass, cameras, hasParts } = groupByClass(images, labels, options);
   if (byClass.size === 0) throw new NoImagesError(root, skipLog.lines.join('; ') || 'it is empty');
   // A data set with splits may have empty folders, because a class need not have images in every split.
   checkEmptyFolders(listing, images, readerVersion, options.allowEmptyClasses === true || hasParts);
@@ -116,7 +94,7 @@ export function buildIndex<File extends FoundFile>(listing: Listing<File>, optio
         ...(label.part !== undefined && { part: label.part }),
       });
     }
-    byClass.delete(className);
+    byClass.delete(className); // This frees memory early in a large data set.
   });
   const cameraWarnings = readerVersion === 1 ? [] : checkCameraPattern(sourcePattern, items);
   const { ignored, skipped, lines } = skipLog;
@@ -137,6 +115,33 @@ export function buildIndex<File extends FoundFile>(listing: Listing<File>, optio
   });
 }
 
+type LabeledFile<File> = { readonly file: File; readonly label: ImageLabel };
+
+/** Groups the labeled images by class name, collects their cameras, and tells whether any image has a split. */
+function groupByClass<File extends FoundFile>(
+  images: readonly File[],
+  labels: readonly (ImageLabel | undefined)[],
+  { readerVersion = READER_VERSION, sourcePattern }: IndexOptions,
+): { byClass: Map<string, LabeledFile<File>[]>; cameras: Set<string | undefined>; hasParts: boolean } {
+  // A pattern reader returns the pattern's group as `identity`, which here is the camera.
+  const readCamera = sourcePattern === undefined ? null : patternReader('--camera-pattern', sourcePattern);
+  const byClass = new Map<string, LabeledFile<File>[]>();
+  const cameras = new Set<string | undefined>();
+  let hasParts = false;
+  for (const [index, file] of images.entries()) {
+    const found = labels[index];
+    if (found === undefined) continue;
+    const label = readCamera === null ? found : { ...found, camera: readCamera(file.path)?.identity };
+    const className = readerVersion === 1 ? label.className : label.className.normalize('NFC');
+    const members = byClass.get(className) ?? [];
+    byClass.set(className, members);
+    members.push({ file, label });
+    cameras.add(label.camera);
+    hasParts ||= label.part !== undefined;
+  }
+  return { byClass, cameras, hasParts };
+}
+
 /** Returns why a file is not read as an image, or null if it is. `litter` means a hidden or system file. */
 export function reasonToSkip(path: string, version: ReaderVersion): SkipReason | null {
   if (isSystemFile(path, version)) return 'litter';
@@ -154,89 +159,6 @@ function selectImages<File extends FoundFile>({ files, skipLog }: Listing<File>,
     if (reason !== null) skipLog.add(reason, path);
     return reason === null;
   });
-}
-
-interface LabeledImages extends Pick<ImageDataset, 'notes' | 'caveats'> {
-  /** An image that is left out has no label. */
-  readonly labels: readonly (ImageLabel | undefined)[];
-  readonly layout: string;
-  readonly isByFolders: boolean;
-}
-
-/** Gives each image its label, and logs those that have none or one such as `unknown`. */
-function labelImages(
-  root: string,
-  images: readonly FoundFile[],
-  options: IndexOptions,
-  skipLog: SkipLog,
-): LabeledImages {
-  const labeling = chooseLabeling(root, images, options);
-  const pathLabels = images.map(({ path }) => {
-    const labelOrSkipReason = labeling.labelOf(path);
-    if (typeof labelOrSkipReason !== 'string') return labelOrSkipReason;
-    skipLog.add(labelOrSkipReason, path);
-    return undefined;
-  });
-  const { classOfFolder, descriptions, isGuess } = classesOfFolders(labeling, pathLabels, options);
-  const isUnknown = unknownLabelTest(options);
-  const labels = pathLabels.map((label) => {
-    if (label === undefined) return undefined;
-    const className = classOfFolder.get(label.className) ?? label.className;
-    if (!isUnknown(className)) return className === label.className ? label : { ...label, className };
-    skipLog.add('unknownLabel', className);
-    return undefined;
-  });
-  const hasUnknownLabels = skipLog.skipped.some(({ reason }) => reason === 'unknownLabel');
-  return {
-    labels: hasUnknownLabels ? withRemainingSplits(labels) : labels,
-    layout: [labeling.description, ...(isGuess ? [] : descriptions)].join('; '),
-    isByFolders: labeling.isByFolders,
-    // A guess is shown as a warning, and the user's own choice as a note.
-    notes: isGuess ? [] : descriptions,
-    caveats: isGuess ? descriptions : [],
-  };
-}
-
-/**
- * Decides which level of nested folders is the class: in `PERSON/VISIT/x.jpg`, it may be the person or the visit.
- * Without `--class-level`, reader version 3 guesses the level, and earlier versions take the innermost folder.
- */
-function classesOfFolders(
-  labeling: Labeling,
-  labels: LabeledImages['labels'],
-  { readerVersion = READER_VERSION, layout = 'classes', classLevel = 'auto' }: IndexOptions,
-): { classOfFolder: Map<string, string>; descriptions: string[]; isGuess: boolean } {
-  const isGuess = classLevel === 'auto' && readerVersion >= 3 && layout !== 'classes';
-  const level = classLevel === 'auto' && !isGuess ? 'last' : classLevel;
-  const folders = labeling.isByFolders ? [...new Set(labels.flatMap((label) => label?.className ?? []))] : [];
-  const { classOf, description } = readFolders(folders, level);
-  const classOfFolder = new Map(folders.map((folder) => [folder, classOf(folder)]));
-  return { classOfFolder, descriptions: description === null ? [] : [description], isGuess };
-}
-
-/** Decides again which splits serve as query, gallery or test, because dropping unknown labels may empty a split. */
-function withRemainingSplits(labels: LabeledImages['labels']): LabeledImages['labels'] {
-  const resolveSplit = resolveSplitRoles(new Set(labels.flatMap((label) => label?.part ?? [])));
-  return labels.map((label) => label && { ...label, part: label.part && resolveSplit(label.part) });
-}
-
-function chooseLabeling(root: string, images: readonly FoundFile[], options: IndexOptions): Labeling {
-  const { allowLooseImages = false, readerVersion, layout = 'auto', namePattern } = options;
-  const isExplicit = namePattern !== undefined || layout === 'splits' || layout === 'names';
-  if (readerVersion === 1) {
-    if (isExplicit) throw new DataOptionsError([NEEDS_NEW_READER]);
-    return allowLooseImages ? anyFolder : classFolders;
-  }
-  const paths = images.map(({ path }) => path);
-  if (!allowLooseImages || isExplicit) return chooseLayout(root, paths, options);
-  // Where labels are optional, a layout is used only if it skips no image.
-  try {
-    const labeling = chooseLayout(root, paths, options);
-    return paths.every((path) => typeof labeling.labelOf(path) !== 'string') ? labeling : anyFolder;
-  } catch (error) {
-    if (error instanceof DataLayoutError) return anyFolder;
-    throw error;
-  }
 }
 
 /**

@@ -33,8 +33,8 @@ interface FolderFile extends FoundFile {
  */
 export async function walkFolder(path: string, options: LinkOptions & ReaderOptions): Promise<Listing<FolderFile>> {
   const { readerVersion = READER_VERSION } = options;
-  const folder = dataFolder(path, options);
-  const root = folder.path;
+  // `pathOf` throws if a link leaves the folder without `outsideLinks`.
+  const { path: root, pathOf: assertLinkIsAllowed } = dataFolder(path, options);
   const files: FolderFile[] = [];
   const folders: string[] = [];
   const skipLog = new SkipLog();
@@ -43,6 +43,7 @@ export async function walkFolder(path: string, options: LinkOptions & ReaderOpti
 
   /** Adds the contents of a folder to the lists above. `ancestors` has the inode keys from the root down to it. */
   const enter = async (subfolder: string, ancestors: readonly string[]): Promise<void> => {
+    // Reading names as Latin-1 keeps every byte, also of those that are not UTF-8.
     const names = (await readdir(systemPath(join(root, subfolder)), 'latin1')).map(nameOfBytes);
     // These two files mark a training run's output folder. Version 2 of the file-reading rules skips such folders.
     const isRunFolder = subfolder !== '' && names.includes('run.json') && names.includes('recipe.yaml');
@@ -55,19 +56,19 @@ export async function walkFolder(path: string, options: LinkOptions & ReaderOpti
       const entries = await Promise.all(children.map((child) => entryAt(root, child)));
       for (const { child, isLink, stats } of entries) {
         const shown = printablePath(child);
+        const isUtf8 = shown === child;
         const isLinkToData = (): boolean =>
           !isSystemFile(child, readerVersion) && (isImageName(child, readerVersion) || stats?.isDirectory() === true);
-        // The name is not UTF-8, and version 1 of the rules, which older runs keep using, skips such files.
-        if (shown !== child && readerVersion === 1) {
+        // Older runs keep version 1 of the rules, which skips names that are not UTF-8.
+        if (!isUtf8 && readerVersion === 1) {
           skipLog.add('newerReader', shown);
           continue;
         }
-        // `pathOf` throws if the link leaves the folder without `outsideLinks`.
-        if (isLink && isLinkToData()) folder.pathOf(child);
+        if (isLink && isLinkToData()) assertLinkIsAllowed(child);
         if (stats === null) {
           skipLog.add('brokenLink', shown);
         } else if (stats.isFile()) {
-          files.push({ path: shown, bytes: stats.size, ...(shown !== child && { pathOnDisk: child }) });
+          files.push({ path: shown, bytes: stats.size, ...(!isUtf8 && { pathOnDisk: child }) });
         } else if (!stats.isDirectory()) {
           skipLog.add('specialFile', shown);
         } else if (isSystemFile(child, readerVersion)) {
@@ -86,17 +87,17 @@ export async function walkFolder(path: string, options: LinkOptions & ReaderOpti
   await enter('', [await inodeKey(root, await statOf(root))]);
   // The log of skipped entries calls hidden, system and run folders `litter`. `caveats` are warnings for the user.
   for (const systemFolder of systemFolders) skipLog.add('litterFolder', systemFolder);
-  const recoded = files.filter(({ pathOnDisk }) => pathOnDisk !== undefined);
-  const example = readable(recoded[0]?.path ?? '', 100);
+  const notUtf8 = files.filter(({ pathOnDisk }) => pathOnDisk !== undefined);
+  const example = readable(notUtf8[0]?.path ?? '', 100);
   return {
     root: path,
     name: basename(root),
-    files: recoded.length === 0 ? files : withUniquePaths(files),
+    files: notUtf8.length === 0 ? files : withUniquePaths(files),
     folders,
     systemFolders,
     skipLog,
     caveats:
-      recoded.length === 0 ? [] : [`${recoded.length} paths are not UTF-8 and are shown as Windows-1252: ${example}`],
+      notUtf8.length === 0 ? [] : [`${notUtf8.length} paths are not UTF-8 and are shown as Windows-1252: ${example}`],
     locate: (file) => ({ kind: 'file', path: join(root, file.pathOnDisk ?? file.path) }),
   };
 }

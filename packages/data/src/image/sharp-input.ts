@@ -26,7 +26,11 @@ export function isHeic(bytes: Uint8Array): boolean {
   return HEIF.test(head) && !AVIF.test(head);
 }
 
-/** @throws Error if the format is not supported */
+/**
+ * Opens an image with sharp, which wraps libvips. Only the decoding mode `viewer` applies the EXIF orientation, and the
+ * mode `version-1`, which older runs keep, accepts fewer formats.
+ * @throws Error if the format is not supported
+ */
 export function openWithSharp(bytes: Uint8Array, decoding: Decoding, ignoreIcc = true): Sharp {
   assertRasterFormat(headOf(bytes), decoding);
   // With `failOn: 'error'`, truncated and damaged files fail, while files that only cause warnings are decoded.
@@ -46,7 +50,7 @@ export async function sizeOf(image: Sharp, decoding: Decoding): Promise<{ height
 }
 
 /** Halves the sides of an image that is too large to hold in memory, while it is read, and returns its scale. */
-export async function halveIfHuge(image: Sharp, decoding: Decoding): Promise<Reduced<object>> {
+export async function halveIfHuge(image: Sharp, decoding: Decoding): Promise<{ readonly scale?: number }> {
   const { height, width } = await sizeOf(image, decoding);
   if (height * width <= MAX_FULL_SIZE_PIXELS) return {};
   image.resize(Math.ceil(width / 2), Math.ceil(height / 2), { fit: 'fill', kernel: 'linear' });
@@ -60,8 +64,11 @@ export async function withShortErrors<T>(bytes: Uint8Array, read: () => Promise<
   } catch (cause) {
     // libvips reports one line for each warning, and the first names the original fault.
     const [reason = ''] = (cause as Error).message.split('\n', 1);
-    if (reason.includes('exceeds pixel limit'))
-      assertPixelCount(await loadSharp()(bytes, { limitInputPixels: false }).metadata(), MAX_IMAGE_PIXELS);
+    if (reason.includes('exceeds pixel limit')) {
+      // This throws a better error, which states the image's size and the limit.
+      const size = await loadSharp()(bytes, { limitInputPixels: false }).metadata();
+      assertPixelCount(size, MAX_IMAGE_PIXELS);
+    }
     throw new Error(readable(reason, 300), { cause });
   }
 }

@@ -13,13 +13,16 @@ import { pathPairs } from './path-pairs.ts';
 import type { Protocol, Scoring } from './scoring.ts';
 import { videoPairs } from './video-pairs.ts';
 
+/** The CFP benchmark's own lists have such paths, as in `Protocol/Pair_list_F.txt`. */
+const CFP_LIST_PATH = /\bProtocol[\\/](?:Split\b|Pair_list_)/;
+
 /**
- * Returns the face verification benchmark of the image or video pairs that a file lists. Given a data set, it names the
- * images to embed (`items`), the pairs on which to calibrate a threshold, and the function that scores them.
+ * Reads the file of `--pairs`, which lists pairs of faces to verify: by their paths, as videos (YTF), or by name and
+ * number (LFW). The returned function finds the pairs in a data set, and says what to embed and how to score it.
  * @throws WorkerUsageError if the file cannot be read; PairListError
  */
 export function pairsProtocol(path: string): Protocol<ListedPairsScores> {
-  if (/\bProtocol[\\/](?:Split\b|Pair_list_)/.test(path)) {
+  if (CFP_LIST_PATH.test(path)) {
     throw new WorkerUsageError(
       "--pairs: CFP's folds are read with its images. Leave --pairs out, pass the folder that holds Data and Protocol as --data, and choose --kind=cfp-fp or --kind=cfp-ff.",
     );
@@ -31,13 +34,16 @@ export function pairsProtocol(path: string): Protocol<ListedPairsScores> {
   if (list.of === 'videos') return (dataset) => videoPairs(list, dataset);
   return (dataset) => {
     const ids = dataset.items.map(({ id }) => id);
-    const { images, pairs, same } = locatePairs(list, ids, dataset.name);
-    const items = pairs.map((row) => images[row] as number);
-    return imagePairs({ items, same }, list.numFolds, (position) => {
-      const reason = `the image ${ids[items[position] as number]} cannot be read; repair it, because the protocol needs every pair of the list`;
-      const pairIndex = Math.floor(position / 2);
-      return new PairListError(list.pairs[pairIndex]?.line ?? 0, reason);
-    });
+    const located = locatePairs(list, ids, dataset.name);
+    // These are indices into the data set, two for each pair: [first, second, first, second, …].
+    const items = located.pairs.map((imageIndex) => located.images[imageIndex] as number);
+    const unreadableError = (position: number): Error => {
+      const id = ids[items[position] as number];
+      const line = list.pairs[Math.floor(position / 2)]?.line ?? 0;
+      const reason = `the image ${id} cannot be read; repair it, because the protocol needs every pair of the list`;
+      return new PairListError(line, reason);
+    };
+    return imagePairs({ items, same: located.same }, list.numFolds, unreadableError);
   };
 }
 
@@ -46,12 +52,13 @@ const NUM_FOLDS = 10;
 
 /** Returns the verification of the pairs that come with a data set. */
 export function builtInPairs(dataset: ImageDataset, pairs: DatasetPairs): Scoring<ListedPairsScores> {
-  return imagePairs(pairs, NUM_FOLDS, (position) => {
+  const unreadableError = (position: number): Error => {
     const id = dataset.items.at(pairs.items[position] as number)?.id;
     return new WorkerUsageError(
       `the image ${id} of ${dataset.name} cannot be read; repair it, because the protocol needs every pair`,
     );
-  });
+  };
+  return imagePairs(pairs, NUM_FOLDS, unreadableError);
 }
 
 function textOf(path: string): string {

@@ -1,3 +1,6 @@
+// A pickle is a program for a stack machine, and this file interprets it. The list [1, 2] is written as
+// EMPTY_LIST, MARK, BININT1 1, BININT1 2, APPENDS, STOP, where APPENDS pops everything since the MARK into the list.
+// Bytes values, such as images, are not copied. They become `PickleBytes`, an offset and a length in the file.
 import { readable } from '@circlet/common';
 import { MAX_PICKLE_STEPS, MAX_PICKLE_TEXT_BYTES } from '../../limits.ts';
 import type { ByteSource } from './byte-source.ts';
@@ -74,7 +77,7 @@ interface Machine {
   /** Each open MARK has saved the previous stack here. */
   readonly marks: PickleValue[][];
   readonly memo: PickleValue[];
-  /** This maps each string to the location of its bytes. Equal strings have equal bytes, so the value can be the key. */
+  /** A string may really be binary data, so this keeps the location of each one for `bytesOf`. */
   readonly texts: Map<string, PickleBytes>;
   readonly bytesOf: BytesOf;
 }
@@ -83,63 +86,59 @@ type Handler = (machine: Machine) => void;
 
 /** This maps each opcode's byte to its action on the stack. The comments use the opcode names of `pickletools`. */
 const OPCODES: Readonly<Record<number, Handler>> = {
-  // These are PROTO, FRAME, MARK, POP, POP_MARK and DUP.
-  0x80: (m) => {
+  /* PROTO */ 0x80: (m) => {
     const protocol = u8(m);
     if (protocol > 5) throw new Error(`protocol ${protocol}, expected 2 to 5`);
   },
-  0x95: (m) => void u64(m), // FRAME is only a buffering hint.
-  0x28: (m) => {
+  /* FRAME */ 0x95: (m) => void u64(m), // FRAME is only a buffering hint.
+  /* MARK */ 0x28: (m) => {
     m.marks.push(m.stack);
     m.stack = [];
   },
-  0x30: (m) => void pop(m),
-  0x31: (m) => void popMark(m),
-  0x32: (m) => push(m, top(m)),
+  /* POP */ 0x30: (m) => void pop(m),
+  /* POP_MARK */ 0x31: (m) => void popMark(m),
+  /* DUP */ 0x32: (m) => push(m, top(m)),
 
-  // These push None, booleans, integers and floats.
-  0x4e: (m) => push(m, null),
-  0x88: (m) => push(m, true),
-  0x89: (m) => push(m, false),
-  0x49: (m) => push(m, textInteger(line(m))),
-  0x4a: (m) => push(m, take(m, 4).readInt32LE()),
-  0x4b: (m) => push(m, u8(m)),
-  0x4d: (m) => push(m, take(m, 2).readUInt16LE()),
-  0x8a: (m) => push(m, littleEndian(take(m, u8(m)))),
-  0x8b: (m) => push(m, locateBytes(m, signedLength(m))), // LONG4: an integer of more than 255 bytes stays undecoded
-  0x47: (m) => push(m, take(m, 8).readDoubleBE()),
+  /* NONE */ 0x4e: (m) => push(m, null),
+  /* NEWTRUE */ 0x88: (m) => push(m, true),
+  /* NEWFALSE */ 0x89: (m) => push(m, false),
+  /* INT */ 0x49: (m) => push(m, textInteger(line(m))),
+  /* BININT */ 0x4a: (m) => push(m, take(m, 4).readInt32LE()),
+  /* BININT1 */ 0x4b: (m) => push(m, u8(m)),
+  /* BININT2 */ 0x4d: (m) => push(m, take(m, 2).readUInt16LE()),
+  /* LONG1 */ 0x8a: (m) => push(m, littleEndian(take(m, u8(m)))),
+  /* LONG4 */ 0x8b: (m) => push(m, locateBytes(m, signedLength(m))), // Such a huge integer stays undecoded.
+  /* BINFLOAT */ 0x47: (m) => push(m, take(m, 8).readDoubleBE()),
 
-  // These push Python 2 strings, bytes and Unicode text.
-  0x55: (m) => push(m, python2String(m, u8(m))),
-  0x54: (m) => push(m, locateBytes(m, signedLength(m))),
-  0x43: (m) => push(m, locateBytes(m, u8(m))),
-  0x42: (m) => push(m, locateBytes(m, u32(m))),
-  0x8e: (m) => push(m, locateBytes(m, u64(m))),
-  0x96: (m) => push(m, locateBytes(m, u64(m))),
-  0x8c: (m) => push(m, text(m, u8(m))),
-  0x58: (m) => push(m, text(m, u32(m))),
-  0x8d: (m) => push(m, text(m, u64(m))),
+  /* SHORT_BINSTRING */ 0x55: (m) => push(m, python2String(m, u8(m))),
+  /* BINSTRING */ 0x54: (m) => push(m, locateBytes(m, signedLength(m))),
+  /* SHORT_BINBYTES */ 0x43: (m) => push(m, locateBytes(m, u8(m))),
+  /* BINBYTES */ 0x42: (m) => push(m, locateBytes(m, u32(m))),
+  /* BINBYTES8 */ 0x8e: (m) => push(m, locateBytes(m, u64(m))),
+  /* BYTEARRAY8 */ 0x96: (m) => push(m, locateBytes(m, u64(m))),
+  /* SHORT_BINUNICODE */ 0x8c: (m) => push(m, text(m, u8(m))),
+  /* BINUNICODE */ 0x58: (m) => push(m, text(m, u32(m))),
+  /* BINUNICODE8 */ 0x8d: (m) => push(m, text(m, u64(m))),
 
-  // These build lists, tuples and dictionaries.
-  0x5d: (m) => push(m, []),
-  0x29: (m) => push(m, []),
-  0x7d: (m) => push(m, new Map()),
-  0x74: (m) => push(m, popMark(m)),
-  0x85: (m) => push(m, popMany(m, 1)),
-  0x86: (m) => push(m, popMany(m, 2)),
-  0x87: (m) => push(m, popMany(m, 3)),
-  0x61: (m) => append(m, [pop(m)]),
-  0x65: (m) => append(m, popMark(m)),
+  /* EMPTY_LIST */ 0x5d: (m) => push(m, []),
+  /* EMPTY_TUPLE */ 0x29: (m) => push(m, []),
+  /* EMPTY_DICT */ 0x7d: (m) => push(m, new Map()),
+  /* TUPLE */ 0x74: (m) => push(m, popMark(m)),
+  /* TUPLE1 */ 0x85: (m) => push(m, popMany(m, 1)),
+  /* TUPLE2 */ 0x86: (m) => push(m, popMany(m, 2)),
+  /* TUPLE3 */ 0x87: (m) => push(m, popMany(m, 3)),
+  /* APPEND */ 0x61: (m) => append(m, [pop(m)]),
+  /* APPENDS */ 0x65: (m) => append(m, popMark(m)),
   // Sets are read as lists.
-  0x8f: (m) => push(m, []),
-  0x90: (m) => append(m, popMark(m)),
-  0x91: (m) => push(m, popMark(m)),
-  // SETITEM and SETITEMS fill a dictionary.
-  0x73: (m) => {
+  /* EMPTY_SET */ 0x8f: (m) => push(m, []),
+  /* ADDITEMS */ 0x90: (m) => append(m, popMark(m)),
+  /* FROZENSET */ 0x91: (m) => push(m, popMark(m)),
+
+  /* SETITEM */ 0x73: (m) => {
     const [key, value] = popMany(m, 2);
     mapOnTop(m).set(key as PickleValue, value as PickleValue);
   },
-  0x75: (m) => {
+  /* SETITEMS */ 0x75: (m) => {
     const values = popMark(m);
     if (values.length % 2 === 1) throw new Error('a dictionary key has no value');
     const map = mapOnTop(m);
@@ -147,36 +146,35 @@ const OPCODES: Readonly<Record<number, Handler>> = {
   },
 
   // These write and read the memo, through which a pickle refers to earlier values.
-  0x71: (m) => memoPut(m, u8(m)),
-  0x72: (m) => memoPut(m, u32(m)),
-  0x94: (m) => memoPut(m, m.memo.length),
-  0x68: (m) => push(m, memoGet(m, u8(m))),
-  0x6a: (m) => push(m, memoGet(m, u32(m))),
+  /* BINPUT */ 0x71: (m) => memoPut(m, u8(m)),
+  /* LONG_BINPUT */ 0x72: (m) => memoPut(m, u32(m)),
+  /* MEMOIZE */ 0x94: (m) => memoPut(m, m.memo.length),
+  /* BINGET */ 0x68: (m) => push(m, memoGet(m, u8(m))),
+  /* LONG_BINGET */ 0x6a: (m) => push(m, memoGet(m, u32(m))),
 
-  // These are GLOBAL, STACK_GLOBAL, REDUCE, NEWOBJ, NEWOBJ_EX, OBJ, BUILD and BINPERSID.
-  0x63: (m) => push(m, findGlobal(m, /* module */ line(m), /* name */ line(m))),
-  0x93: (m) => {
+  /* GLOBAL */ 0x63: (m) => push(m, findGlobal(m, /* module */ line(m), /* name */ line(m))),
+  /* STACK_GLOBAL */ 0x93: (m) => {
     const [module, name] = popMany(m, 2);
     push(m, findGlobal(m, module as PickleValue, name as PickleValue));
   },
-  0x52: call,
-  0x81: call,
-  0x92: (m) => {
-    pop(m); // NEWOBJ_EX: keyword arguments
+  /* REDUCE */ 0x52: call,
+  /* NEWOBJ */ 0x81: call,
+  /* NEWOBJ_EX */ 0x92: (m) => {
+    pop(m); // The keyword arguments are ignored.
     call(m);
   },
-  0x6f: (m) => {
-    const [callee = null, ...args] = popMark(m); // OBJ: an instance of an old-style class of Python 2
+  /* OBJ */ 0x6f: (m) => {
+    const [callee = null, ...args] = popMark(m); // The callee is an old-style class of Python 2.
     m.stack.push(callee, args);
     call(m);
   },
-  0x62: (m) => {
+  /* BUILD */ 0x62: (m) => {
     const state = pop(m);
     const object = top(m);
     if (!isObject(object)) throw new Error('it sets the state of a value that is not an object');
     object.build(state, m.bytesOf);
   },
-  0x51: (m) => {
+  /* BINPERSID */ 0x51: (m) => {
     if (m.options.load === undefined) throw new Error('it refers to something outside of it');
     push(m, m.options.load(pop(m)));
   },

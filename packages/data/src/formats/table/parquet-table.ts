@@ -12,8 +12,11 @@ import { defaultCacheDir } from '../emoji/pixel-cache.ts';
 import { asDataError } from '../folder.ts';
 import { cellsOf, type ReadOptions, type Table } from './table.ts';
 
-/** For each row, this is the name that came with its embedded image, or what its cell holds in place of one. */
-type Extracted = readonly (readonly [name: string, isEmbedded: boolean])[];
+/** An embedded image's `name` is its file name, or else the column's. For any other cell, it is the path or ''. */
+type ImageCell = readonly [name: string, isEmbedded: boolean];
+
+/** The cells of an image column, and the cache folder to which its embedded images were copied. */
+type ExtractedImages = { readonly folder: string; readonly rows: readonly ImageCell[] };
 
 type Row = Record<string, unknown>;
 
@@ -29,66 +32,76 @@ const CONCURRENT_WRITES = 16;
 export async function parquetTable(path: string, options: ReadOptions): Promise<Table> {
   const { readerVersion = READER_VERSION, cacheDir = defaultCacheDir() } = options;
   const [parquet, { compressors }] = await Promise.all([import('hyparquet'), import('hyparquet-compressors')]);
-  const withTableErrors = async <T>(read: () => T | Promise<T>): Promise<T> => {
-    try {
-      return await read();
-    } catch (cause) {
-      if (cause instanceof DataError || 'syscall' in (cause as Error)) throw asDataError(path, cause);
-      const isPointer =
-        statSync(path).size < 1024 && readFileSync(path, 'latin1').startsWith('version https://git-lfs');
-      const problem = `It is not a complete Parquet file (${(cause as Error).message}). Copy or write it again.`;
-      throw new DataTableError(path, isPointer ? 'It is a Git LFS pointer. Run git lfs pull.' : problem, { cause });
-    }
-  };
-  const file = await withTableErrors(() => parquet.asyncBufferFromFile(path));
-  const metadata = await withTableErrors(() => parquet.parquetMetadataAsync(file));
-  const { children } = await withTableErrors(() => parquet.parquetSchema(metadata));
-  const header = children.map(({ element }) => element.name);
+  const file = await withTableErrors(path, () => parquet.asyncBufferFromFile(path));
+  const metadata = await withTableErrors(path, () => parquet.parquetMetadataAsync(file));
+  const { children: schemas } = await withTableErrors(path, () => parquet.parquetSchema(metadata));
+  const header = schemas.map(({ element }) => element.name);
   async function* rowGroups(columns: string[], { utf8 }: { utf8: boolean }): AsyncGenerator<Row[]> {
     let rowStart = 0;
     for (const group of metadata.row_groups) {
       const rows = { rowStart, rowEnd: rowStart + Number(group.num_rows) };
       rowStart = rows.rowEnd;
-      yield await withTableErrors(() =>
+      yield await withTableErrors(path, () =>
         parquet.parquetReadObjects({ file, metadata, compressors, columns, utf8, ...rows }),
       );
     }
   }
   const classNames =
-    readerVersion >= 3 ? await withTableErrors(() => classNamesOf(metadata)) : new Map<string, string[]>();
-  const structs = children.filter(isImageStruct).map(({ element }) => element.name);
-  const imageColumn = structs.length === 1 ? structs[0] : structs.find((name) => /^(?:image|img)$/i.test(name));
+    readerVersion >= 3 ? await withTableErrors(path, () => classNamesOf(metadata)) : new Map<string, string[]>();
   // `read` sets this if the path column holds embedded images, which it copies to the cache. Rows count from 1.
-  let images: { readonly folder: string; readonly rows: Extracted } | undefined;
+  let images: ExtractedImages | undefined;
+
+  const read: Table['read'] = async (columns, visit, pathColumn) => {
+    const pathSchema = schemas[pathColumn] as SchemaTree;
+    if (isImageStruct(pathSchema) || isBinary(pathSchema)) {
+      const name = header[pathColumn] as string;
+      images = await extractImages(cacheFolderOf(path, name, cacheDir), name, rowGroups([name], { utf8: false }));
+    }
+    const textColumns = columns.filter((column) => images === undefined || column !== pathColumn);
+    const textHeader = textColumns.map((column) => header[column] as string);
+    let row = 0;
+    const visitRecord = (record: Row): void => {
+      for (const [key, classes] of classNames) record[key] = classNameOf(record[key], classes);
+      row++;
+      const cells = cellsOf(path, header, textColumns, record, row);
+      if (images !== undefined) {
+        const [imageName] = images.rows[row - 1] ?? [];
+        cells[pathColumn] = imageName ?? '';
+      }
+      visit(cells, row);
+    };
+    // If only the image column is wanted, the file need not be read again.
+    if (textColumns.length === 0) images?.rows.forEach(() => visitRecord({}));
+    else for await (const records of rowGroups(textHeader, { utf8: true })) records.forEach(visitRecord);
+  };
   return {
     path,
     header,
-    ...(readerVersion >= 3 && { imageColumn }),
-    read: (columns, visit, pathColumn) =>
-      withTableErrors(async () => {
-        const [column, name] = [children[pathColumn] as SchemaTree, header[pathColumn] as string];
-        if (isImageStruct(column) || isBinary(column))
-          images = await extractImages(cacheFolderOf(path, name, cacheDir), name, rowGroups([name], { utf8: false }));
-        const others = columns.filter((other) => images === undefined || other !== pathColumn);
-        const names = others.map((other) => header[other] as string);
-        let row = 0;
-        const visitRecord = (record: Row): void => {
-          for (const [key, classes] of classNames) record[key] = classNameOf(record[key], classes);
-          row++;
-          const cells = cellsOf(path, header, others, record, row);
-          if (images !== undefined) cells[pathColumn] = images.rows[row - 1]?.[0] ?? '';
-          visit(cells, row);
-        };
-        // If only the image column is wanted, the file need not be read again.
-        if (names.length === 0) images?.rows.forEach(() => visitRecord({}));
-        else for await (const records of rowGroups(names, { utf8: true })) records.forEach(visitRecord);
-      }),
+    ...(readerVersion >= 3 && { imageColumn: guessImageColumn(schemas) }),
+    read: (columns, visit, pathColumn) => withTableErrors(path, () => read(columns, visit, pathColumn)),
     embeddedFile(row) {
       if (images === undefined) return undefined;
       const [, isEmbedded] = images.rows[row - 1] ?? [];
       return isEmbedded === true ? fileOfRow(images.folder, row) : undefined;
     },
   };
+}
+
+async function withTableErrors<T>(path: string, read: () => T | Promise<T>): Promise<T> {
+  try {
+    return await read();
+  } catch (cause) {
+    if (cause instanceof DataError || 'syscall' in (cause as Error)) throw asDataError(path, cause);
+    const isPointer = statSync(path).size < 1024 && readFileSync(path, 'latin1').startsWith('version https://git-lfs');
+    const problem = `It is not a complete Parquet file (${(cause as Error).message}). Copy or write it again.`;
+    throw new DataTableError(path, isPointer ? 'It is a Git LFS pointer. Run git lfs pull.' : problem, { cause });
+  }
+}
+
+/** Suggests the column that the caller should pass to `read` as `pathColumn`. */
+function guessImageColumn(schemas: readonly SchemaTree[]): string | undefined {
+  const names = schemas.filter(isImageStruct).map(({ element }) => element.name);
+  return names.length === 1 ? names[0] : names.find((name) => /^(?:image|img)$/i.test(name));
 }
 
 /** The Hub stores an image as a struct of `bytes` and `path`, either of which may be null. */
@@ -145,9 +158,9 @@ async function extractImages(
   folder: string,
   column: string,
   rowGroups: AsyncIterable<Row[]>,
-): Promise<{ readonly folder: string; readonly rows: Extracted }> {
+): Promise<ExtractedImages> {
   const list = join(folder, 'rows.json');
-  const extract = async (cell: unknown, row: number): Promise<Extracted[number]> => {
+  const extract = async (cell: unknown, row: number): Promise<ImageCell> => {
     const struct = cell instanceof Uint8Array ? asImageOrPath(cell) : cell;
     const { bytes = null, path = null }: Row = isRecord(struct) ? struct : {};
     const name = typeof path === 'string' ? path.trim() : '';
@@ -161,18 +174,18 @@ async function extractImages(
     return [name.split(/[/\\]/).at(-1) || column, true];
   };
   await buildFileOnce(list, async function* () {
-    const rows: Extracted[number][] = [];
+    const rows: ImageCell[] = [];
     for await (const records of rowGroups) {
       for (let from = 0; from < records.length; from += CONCURRENT_WRITES) {
-        const some = records.slice(from, from + CONCURRENT_WRITES);
-        rows.push(
-          ...(await Promise.all(some.map((record, index) => extract(record[column], rows.length + index + 1)))),
-        );
+        const batch = records.slice(from, from + CONCURRENT_WRITES);
+        const firstRow = rows.length + 1;
+        const cells = await Promise.all(batch.map((record, index) => extract(record[column], firstRow + index)));
+        rows.push(...cells);
       }
     }
     yield Buffer.from(JSON.stringify(rows));
   });
-  return { folder, rows: JSON.parse(readFileSync(list, 'utf8')) as Extracted };
+  return { folder, rows: JSON.parse(readFileSync(list, 'utf8')) as ImageCell[] };
 }
 
 /** Some writers store paths as binary cells. A cell counts as a path if it is UTF-8 without a NUL or a line feed. */
