@@ -1,13 +1,13 @@
 // Exports the state machine of elastic training (membership) and the log of trained samples (ledger) for the simulator
 // in tools/campaign, which runs them without processes, sockets or files.
 export { driveMembership, type MembershipDriver } from './job/membership-driver.ts';
-export { tellLedger } from './job/run-ledger.ts';
+export { ledgerEventHandlers } from './job/run-ledger.ts';
 export { auditLedger, keepLedger, readLedger, replay } from '@circlet/ledger';
-export { allCutMs } from './membership/disconnected.ts';
+export { outageWindowMs } from './membership/disconnected.ts';
 export {
   hasCommitted,
   initialState,
-  isHeard,
+  isFromMemberOrJoin,
   isInGeneration,
   type MembershipEvent,
   type MembershipSettings,
@@ -15,4 +15,11 @@ export {
   type Outcome,
   type WorkerMessage,
 } from './membership/state.ts';
-export { isAside } from './membership/forming.ts';
+export { isQuarantined } from './membership/forming.ts';
+
+// Released programs use these names.
+export { ledgerEventHandlers as tellLedger } from './job/run-ledger.ts';
+export { isQuarantined as isAside } from './membership/forming.ts';
+export { isFromMemberOrJoin as isHeard } from './membership/state.ts';
+/** The `outageWindowMs` of a small cluster. */
+export const ALL_CUT_MS = 300;

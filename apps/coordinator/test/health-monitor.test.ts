@@ -2,7 +2,7 @@ import type { ControlMessage } from '@circlet/protocol';
 import { expect, it } from 'vitest';
 import { naming } from '../../../vitest.matchers.ts';
 import { healthMonitor, type HealthMonitorDependencies } from '../src/health/health-monitor.ts';
-import { membershipClock } from '../src/job/membership-clock.ts';
+import { membershipClock } from '../src/job/job.ts';
 import type { RunDirectory } from '../src/run-folder/run-directory.ts';
 import { initialState, type MembershipEvent, type MembershipState } from '../src/membership/state.ts';
 import { step } from '../src/membership/step.ts';

@@ -1,8 +1,8 @@
 import { basename } from 'node:path';
-import { type RunFolder, runFolderClient } from '@circlet/checkpoint';
+import { DETECTOR_FILE, type RunFolder, runFolderClient } from '@circlet/checkpoint';
 import { WorkerUsageError } from '@circlet/common';
-import type { ImageDataset } from '@circlet/data';
-import { openVerificationSets, type VerificationSet } from '@circlet/inference';
+import { DetectorError, type ImageDataset } from '@circlet/data';
+import { faceDetector, openVerificationSets, type VerificationSet } from '@circlet/inference';
 import { activePlugins, mustMatchPlugins } from '@circlet/plugins';
 import type { ControlBodies } from '@circlet/protocol';
 import {
@@ -30,6 +30,7 @@ import {
 import { defaultDecoders, selectedDevice } from '@circlet/tensorflow/hardware';
 import { createTrainer, type Trainer } from '@circlet/training';
 import { openTrainingData, type TrainingData } from '@circlet/training/loader';
+import { detectorFileOf, type FaceDataset, withFaces } from '@circlet/data/faces';
 import type { ControlLink } from './control/control-link.ts';
 import { fileRequests } from './control/file-requests.ts';
 import { assertPlanFits, availableGpuBytes } from './fit-memory.ts';
@@ -37,7 +38,6 @@ import { attachTeacher } from './teacher.ts';
 import { watchGpus } from './telemetry/gpu-metrics.ts';
 import { measurePeakFlops } from './telemetry/peak-flops.ts';
 import { type WorkerMetrics, workerMetrics } from './telemetry/metrics.ts';
-import { findTrainingFaces } from './training-faces.ts';
 
 /** The settings of this host. All others, such as the recipe (training config), come from the coordinator process. */
 export interface BuildOptions {
@@ -249,4 +249,30 @@ function computeOf(runtime: Runtime, { precision }: Recipe, decoders: number): C
     decoders,
     numaNode: numaNode ?? -1,
   };
+}
+
+interface FaceSearch {
+  readonly runFolder: RunFolder;
+  readonly engine: Engine;
+  /** Only these images are searched. The default is all. */
+  readonly items?: Int32Array | undefined;
+  readonly onProgress: (fraction: number) => void;
+}
+
+/** Finds the faces of a run's data, with the detector that the coordinator has put in the run's folder. @throws DataError */
+async function findTrainingFaces(
+  dataset: ImageDataset,
+  { data }: Recipe,
+  { runFolder, engine, items, onProgress }: FaceSearch,
+): Promise<FaceDataset> {
+  const file = detectorFileOf(await runFolder.readDetector());
+  if (file.sha256 !== data.detectorSha256) {
+    throw new DetectorError(`${DETECTOR_FILE} in ${runFolder.path} has changed since the run began. Restore it.`);
+  }
+  return await withFaces(dataset, {
+    detector: faceDetector(file, engine),
+    valueRange: data.resize.valueRange,
+    items,
+    onShare: onProgress,
+  });
 }

@@ -1,7 +1,7 @@
 import type { CollectivePlan } from '@circlet/collective';
 import { describe, expect, it } from 'vitest';
 import { naming } from '../../../vitest.matchers.ts';
-import { connectionNotes } from '../src/telemetry/connection-notes.ts';
+import { connectionNotes } from '../src/elastic/generation-work.ts';
 
 const plan: CollectivePlan = {
   calibration: null,

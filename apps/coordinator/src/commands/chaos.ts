@@ -134,7 +134,7 @@ async function runTrial(
   const { workers, steps, seed, plan } = settings;
   const progress = progressPrinter(flags, folder, steps);
   const recipe = flags.recipe ?? writeTinyRecipe(folder, workers, steps);
-  const isDeterministic = keepsBits(recipe, flags.set);
+  const isDeterministic = isBitwiseReproducible(recipe, flags.set);
   if (!isDeterministic)
     progress.say(
       'The weights are not compared bit for bit, because the recipe is not deterministic and faults may change them.',
@@ -174,7 +174,7 @@ async function runTrial(
 }
 
 /** Tells whether a recipe (training config) is bitwise reproducible at any world size. @throws RecipeInvalidError */
-export function keepsBits(recipe: string, set: readonly string[] = []): boolean {
+export function isBitwiseReproducible(recipe: string, set: readonly string[] = []): boolean {
   return overriddenRecipe(readRecipe(recipe), { threads: '1', set }, 'fp32').deterministic;
 }
 

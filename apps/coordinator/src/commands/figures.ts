@@ -1,23 +1,22 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { EXIT, UsageError } from '@circlet/common';
+import { duration, EXIT, progressDisplay, type ProgressStream, UsageError } from '@circlet/common';
 import { applyOverrides } from '@circlet/recipe';
-import { composeFigures, type FigureFacts, type RunFacts, claims } from '@circlet/report';
+import { claims, composeFigures, type FigureFacts, type RunFacts } from '@circlet/report';
 import { chooseGpus, type DeviceChoice } from '@circlet/tensorflow/hardware';
 import type { Command } from '../cli/command.ts';
 import { DEFAULT_RECIPE } from '../operations/coordinate.ts';
 import { autoPrecision, numWorkersOf } from '../settings/defaults.ts';
-import { effectiveRecipe, readRecipe, type RecipeFlags, microBatchesFor } from '../settings/effective-recipe.ts';
+import { effectiveRecipe, microBatchesFor, readRecipe, type RecipeFlags } from '../settings/effective-recipe.ts';
 import { deviceChoice, MAX_WORKERS, wholeNumber } from '../settings/parse-values.ts';
 import { DEVICE, SET, THREADS } from '../cli/shared-flags.ts';
 import { taskCommand } from '../cli/task-command.ts';
 import { runTask } from '../operations/use-model.ts';
 import { figureFacts } from '../figures/figure-data.ts';
 import { GRADIENTS_FILE, readGradients } from '../figures/gradients-file.ts';
-import { type FigurePlan, type Level, planFigures } from '../figures/plan.ts';
+import { type FigurePlan, type Level, planFigures, type PlannedRun } from '../figures/plan.ts';
 import { type RunStatus, runStatusOf } from '../figures/run-status.ts';
 import { trainRun } from '../figures/train-run.ts';
-import { figureProgress, type FigureProgress } from '../figures/figure-progress.ts';
 import { readRun } from '../report/read-run.ts';
 import { assertReplaceable, pageStyle, writePage } from '../report/write-report.ts';
 
@@ -201,4 +200,39 @@ function parseSweepValues(
   if (values.length <= MAX_SWEEP_VALUES && values.every((value) => Number.isFinite(value) && fits(value)))
     return values;
   throw new UsageError(`${flag}: expected at most ${MAX_SWEEP_VALUES} comma-separated numbers ${range}, got '${text}'`);
+}
+
+/** Prints a line for each training run of `circlet figures`: steps, then result. `kept` means trained earlier. */
+interface FigureProgress extends Disposable {
+  step(run: PlannedRun, done: number, total: number): void;
+  trained(run: PlannedRun, result: RunFacts): void;
+  kept(run: PlannedRun, result: RunFacts): void;
+  failed(run: PlannedRun, reason: string): void;
+  /** Prints any other line. */
+  print(text: string): void;
+}
+
+export function figureProgress(stream: ProgressStream, runs: readonly PlannedRun[]): FigureProgress {
+  const display = progressDisplay(stream);
+  const width = Math.max(...runs.map(({ title }) => title.length));
+  const lineOf = (run: PlannedRun, ...parts: readonly string[]): string => {
+    const number = String(runs.indexOf(run) + 1).padStart(String(runs.length).length);
+    return [`${number} of ${runs.length}`, run.title.padEnd(width), ...parts].join('  ');
+  };
+  return {
+    step(run, done, total) {
+      if (display.isTerminal) display.show(lineOf(run, `step ${done}/${total}`).slice(0, display.width));
+    },
+    trained: (run, result) =>
+      display.print(lineOf(run, scoreOf(result), `trained in ${duration(result.work.trainSeconds)}`)),
+    kept: (run, result) => display.print(lineOf(run, scoreOf(result), 'already trained')),
+    failed: (run, reason) => display.print(lineOf(run, `failed: ${reason}`)),
+    print: display.print,
+    [Symbol.dispose]: display[Symbol.dispose],
+  };
+}
+
+function scoreOf({ scores }: RunFacts): string {
+  const recallAt1 = scores?.['recallAt1'];
+  return recallAt1 === undefined ? 'not evaluated' : `Recall@1 ${recallAt1.toFixed(3)}`;
 }

@@ -88,14 +88,16 @@ export function flightRecords(dependencies: FlightRecordsDependencies): FlightRe
       const awaited = new Set(present.map(({ id }) => id));
       present.forEach(({ id }) => request(id));
       await new Promise<void>((resolve) => {
-        const timer = setTimeout(resolve, timeoutMs);
-        const checkAnswers = (id: string): void => {
-          awaited.delete(id);
-          if (awaited.size > 0) return;
+        const stopWaiting = (): void => {
           clearTimeout(timer);
           recordListeners.delete(checkAnswers);
           resolve();
         };
+        const checkAnswers = (id: string): void => {
+          awaited.delete(id);
+          if (awaited.size === 0) stopWaiting();
+        };
+        const timer = setTimeout(stopWaiting, timeoutMs);
         recordListeners.add(checkAnswers);
       });
       write(cause, members);

@@ -1,15 +1,15 @@
 // The coordinator's two servers and their keys. They open before the job exists, so their callbacks look it up with
 // `jobOf`. They report unauthorized peers to `onStranger`.
 import { reportIntervalMs } from '@circlet/protocol';
-import { registryPage } from '@circlet/security';
+import { type Page, type PageAccess, type PageRoutes, registryPage, SecurityError, servePage } from '@circlet/security';
+import { PortInUseError } from '@circlet/common';
 import { actionRoutes } from '../dashboard/actions.ts';
 import { livePageRoutes } from '../dashboard/page-routes.ts';
 import type { PageToken } from '../dashboard/page-token.ts';
 import { writeKeys } from '../failover/keys-file.ts';
-import { allCutMs } from '../membership/disconnected.ts';
+import { outageWindowMs } from '../membership/disconnected.ts';
 import { pingIntervalMs } from '../membership/timeouts.ts';
 import { type JobSecurity, jobSecurity } from '../security/job-security.ts';
-import { serveRun } from '../telemetry/metrics-page.ts';
 import { RELAY_PATH, relayRoute, targetsRoute } from '../telemetry/scrape-targets.ts';
 import { type ControlHandlers, type ControlServer, controlServer } from './control-server.ts';
 import type { Job, JobContext } from './job.ts';
@@ -71,7 +71,7 @@ export function openDashboard(context: JobContext, { token }: PageToken): Return
 export function openControl(context: JobContext, { socketOptions }: JobSecurity): Promise<ControlServer> {
   const { options, incarnation, onStranger, timeMs } = context;
   const pingMs = pingIntervalMs(options.membership.maxWorkers);
-  const tickDelayMs = allCutMs({ pingIntervalMs: pingMs });
+  const tickDelayMs = outageWindowMs({ pingIntervalMs: pingMs });
   const scheduleTick = throttled(() => {
     setTimeout(() => jobOf(context).membership.dispatch({ kind: 'tick', nowMs: timeMs() }), tickDelayMs).unref();
   });
@@ -138,4 +138,36 @@ export function sendHeartbeats({ membership, control }: Job, round?: number): vo
 function jobOf({ job }: JobContext): Job {
   if (job === null) throw new Error('the coordinator is still starting');
   return job;
+}
+
+/** The port at which the previous coordinator served the dashboard. */
+interface FormerPage {
+  readonly port: number;
+  readonly note: (text: string) => void;
+}
+
+/**
+ * Starts the HTTP server of a run's dashboard and metrics.
+ *
+ * @param former - After a failover, its port is reused unless another is requested, so that open tabs and Prometheus
+ * reconnect.
+ * @throws PortInUseError, PageOptionsError
+ */
+export async function serveRun(
+  routes: PageRoutes,
+  access: PageAccess,
+  onRefused: () => void,
+  former: FormerPage | null = null,
+): Promise<Page> {
+  const port = access.port === 0 && former !== null ? former.port : access.port;
+  try {
+    return await servePage(routes, { ...access, port, onRefused });
+  } catch (cause) {
+    if (cause instanceof SecurityError) throw cause;
+    if (port === access.port) throw new PortInUseError('/metrics', `${access.host}:${port}`, { cause });
+    former?.note(
+      `The dashboard's previous port ${port} is in use, so open browser tabs will not reconnect by themselves.`,
+    );
+    return await serveRun(routes, access, onRefused);
+  }
 }

@@ -17,7 +17,6 @@ import type { TensorboardLog } from '../telemetry/tensorboard/tensorboard-log.ts
 import { type RunTimeline, runTimeline } from '../telemetry/timeline/run-timeline.ts';
 import type { ControlHandlers, ControlServer } from './control-server.ts';
 import type { JobOptions } from './job-options.ts';
-import { membershipClock } from './membership-clock.ts';
 import type { MembershipDriver } from './membership-driver.ts';
 import type { RunObserver } from './observe-run.ts';
 import { hostProcessTree, type ProcessTree } from '../processes/process-tree.ts';
@@ -116,4 +115,25 @@ export function createJobContext(options: JobOptions, reporter: Reporter, predec
     job: null,
   };
   return context;
+}
+
+/** The clock is read at least twice a second, so a longer gap means that this process was suspended. */
+const MAX_GAP_MS = 2_000;
+
+/**
+ * Returns the clock that decides when workers time out, in ms. It ignores changes of the wall clock, and pauses while
+ * this process is stopped, suspended or blocked on a disk, so that no worker is blamed for that.
+ *
+ * @param startMs - The first reading. A process that replaces a crashed one must continue that one's times.
+ * @param nowMs - A monotonic clock.
+ */
+export function membershipClock(startMs: number, nowMs: () => number): () => number {
+  let timeMs = startMs;
+  let lastMs = nowMs();
+  return () => {
+    const now = nowMs();
+    timeMs += Math.min(now - lastMs, MAX_GAP_MS);
+    lastMs = now;
+    return timeMs;
+  };
 }

@@ -4,7 +4,7 @@ import type { LiveRun } from '../dashboard/live-run.ts';
 import { SupersededError } from '../errors.ts';
 import type { StragglerObserver } from '../health/stragglers/observe-stragglers.ts';
 import type { HealthMonitor } from '../health/health-monitor.ts';
-import { isHeard, memberOf, ranksOf, type WorkerMessage } from '../membership/state.ts';
+import { isFromMemberOrJoin, memberOf, ranksOf, type WorkerMessage } from '../membership/state.ts';
 import type { HistoryKeeper } from '../telemetry/history/keep-history.ts';
 import type { CoordinatorMetrics } from '../telemetry/metrics.ts';
 import type { ScrapeTargets } from '../telemetry/scrape-targets.ts';
@@ -57,7 +57,7 @@ export function messageRouter(receivers: MessageReceivers): ControlHandlers['mes
     const member = memberOf(membership.state, from);
     const { sequence } = header;
     const event = { kind: 'message', id: from, nowMs: timeMs(), message: message as WorkerMessage } as const;
-    const isMemberOrJoining = member !== undefined || isHeard(membership.state, from, message.kind);
+    const isMemberOrJoining = member !== undefined || isFromMemberOrJoin(membership.state, from, message.kind);
     if (!isMemberOrJoining) {
       // A sender that has never talked to a coordinator has the incarnation 0. Any other is a worker that was declared
       // lost, which `membership` tells it.

@@ -63,7 +63,7 @@ export function runLedger(options: RunLedgerOptions): RunLedger {
   // The workers are in the middle of a generation, and a ledger without it would ignore all their steps.
   if (takenOver !== null && isTraining(takenOver)) beginGeneration(keeper, recipe, basename(folder), takenOver);
   return {
-    ...tellLedger(keeper, recipe, basename(folder)),
+    ...ledgerEventHandlers(keeper, recipe, basename(folder)),
     flush: () => store.sync(),
     [Symbol.dispose]: () => store[Symbol.dispose](),
   };
@@ -103,7 +103,7 @@ function isResumedInPlace({ resumed, folder }: RunLedgerOptions): boolean {
 }
 
 /** Returns the event handlers that forward to `keeper`, which writes the ledger's records. */
-export function tellLedger(keeper: LedgerKeeper, recipe: Recipe, runName: string): LedgerEvents {
+export function ledgerEventHandlers(keeper: LedgerKeeper, recipe: Recipe, runName: string): LedgerEvents {
   return {
     message(message) {
       if (message.kind === 'progress') keeper.trained(message.body);

@@ -2,7 +2,7 @@ import { isInGeneration, type Loss, type MembershipState, type MemberState } fro
 import { pingIntervalMs } from './timeouts.ts';
 
 /** Returns the time within which one outage ends all connections. It is just over a heartbeat's interval. */
-export function allCutMs(settings: Pick<MembershipState['settings'], 'pingIntervalMs'>): number {
+export function outageWindowMs(settings: Pick<MembershipState['settings'], 'pingIntervalMs'>): number {
   return (settings.pingIntervalMs ?? pingIntervalMs(1)) + 50;
 }
 
@@ -32,7 +32,7 @@ export function lossOfDisconnected(
   const firstConnectedMs = Math.min(...connected.map((other) => other.connectionMs));
   const hasOtherStayed = firstConnectedMs < disconnectedAtMs;
   // The short wait shows whether the other connections are about to end too.
-  if (hasOtherStayed) return nowMs - disconnectedAtMs >= allCutMs(settings) ? CUT_OFF : null;
+  if (hasOtherStayed) return nowMs - disconnectedAtMs >= outageWindowMs(settings) ? CUT_OFF : null;
   // All were cut off. While none is back, wait as long as workers retry. Once one is back, the rest get `silenceMs`.
   const noneHasReturned = connected.length === 0;
   const awayMs = nowMs - (noneHasReturned ? disconnectedAtMs : firstConnectedMs);

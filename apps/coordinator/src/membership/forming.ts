@@ -56,7 +56,7 @@ function onTooFewToContinue(state: MembershipState, nowMs: number, present: read
 export function candidatesOf(state: MembershipState, nowMs: number): Candidate[] {
   const eligible = state.members
     .filter(isCandidate)
-    .filter((member) => !member.isLeaving && !member.isDisconnected && !isAside(state, member, nowMs));
+    .filter((member) => !member.isLeaving && !member.isDisconnected && !isQuarantined(state, member, nowMs));
   const sortKeyOf = (member: Candidate, arrival: number): number[] => [
     member.waitingReport.hasState ? 0 : 1,
     member.rank < 0 ? Infinity : member.rank,
@@ -70,7 +70,7 @@ export function candidatesOf(state: MembershipState, nowMs: number): Candidate[]
 }
 
 /** Returns whether a worker is quarantined, either itself or as a new worker on a slot or host that keeps failing. */
-export function isAside({ health }: MembershipState, member: MemberState, nowMs: number): boolean {
+export function isQuarantined({ health }: MembershipState, member: MemberState, nowMs: number): boolean {
   const { quarantinedUntilMs: workerUntilMs, hasTrained, join } = member;
   return nowMs < (hasTrained ? workerUntilMs : Math.max(workerUntilMs, quarantinedUntilMs(health, placeOf(join))));
 }
@@ -193,7 +193,7 @@ function compareLexicographic(a: readonly number[], b: readonly number[]): numbe
 export function countWorkers(state: MembershipState, nowMs: number): { numHere: number; isEnough: boolean } {
   const { settings, health } = state;
   const present = state.members.filter(
-    (member) => !member.isLeaving && member.finished === null && !isAside(state, member, nowMs),
+    (member) => !member.isLeaving && member.finished === null && !isQuarantined(state, member, nowMs),
   );
   // A restart counts unless its slot is quarantined, or it is overdue by `waitMs`.
   const restarting = state.restarts.filter(

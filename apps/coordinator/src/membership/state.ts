@@ -327,7 +327,7 @@ export function isTraining({ phase }: Pick<MembershipState, 'phase'>): boolean {
 }
 
 /** Returns whether a message is a join or comes from a member. No other may reach the ledger or the user. */
-export function isHeard({ members }: MembershipState, from: string, kind: ControlKind): boolean {
+export function isFromMemberOrJoin({ members }: MembershipState, from: string, kind: ControlKind): boolean {
   return kind === 'join' || members.some(({ id }) => id === from);
 }
 

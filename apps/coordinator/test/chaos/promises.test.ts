@@ -5,7 +5,7 @@ import { growthOf } from '../../../../packages/diagnostics/src/chaos/growth.ts';
 import type { TrialResult } from '../../../../packages/diagnostics/src/chaos/trial.ts';
 import type { Vitals } from '../../../../packages/diagnostics/src/chaos/vitals.ts';
 import { naming } from '../../../../vitest.matchers.ts';
-import { keepsBits } from '../../src/commands/chaos.ts';
+import { isBitwiseReproducible } from '../../src/commands/chaos.ts';
 
 const planned = { step: 40, fault: { kind: 'kill', victim: 2 }, waitsForAll: false, draw: 0 } as const;
 const times = { noticedMs: 50, resumedMs: 90, wholeMs: 4_000 };
@@ -84,8 +84,8 @@ describe('the guarantees of a run under faults', () => {
 });
 
 it('include identical bits only for deterministic recipes', () => {
-  expect(keepsBits('emoji-quickstart')).toBe(false);
-  expect(keepsBits('emoji-quickstart', ['deterministic=true', 'batch.shardSize=64'])).toBe(true);
+  expect(isBitwiseReproducible('emoji-quickstart')).toBe(false);
+  expect(isBitwiseReproducible('emoji-quickstart', ['deterministic=true', 'batch.shardSize=64'])).toBe(true);
 });
 
 describe('leak detection', () => {

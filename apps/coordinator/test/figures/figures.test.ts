@@ -14,7 +14,7 @@ import { planFigures } from '../../src/figures/plan.ts';
 import { runStatusOf } from '../../src/figures/run-status.ts';
 import { hostProcessTree } from '../../src/processes/process-tree.ts';
 import { initialState } from '../../src/membership/state.ts';
-import { figureProgress } from '../../src/figures/figure-progress.ts';
+import { figureProgress } from '../../src/commands/figures.ts';
 import { readRun } from '../../src/report/read-run.ts';
 import { settingsOf } from '../support/scenario.ts';
 import { trainedRun, type TrainedRunOptions } from '../support/trained-run.ts';

@@ -8,7 +8,7 @@ import { livePageRoutes } from '../../src/dashboard/page-routes.ts';
 import { driveMembership, type MembershipDriver } from '../../src/job/membership-driver.ts';
 import { initialState } from '../../src/membership/state.ts';
 import { coordinatorMetrics, type CoordinatorMetrics } from '../../src/telemetry/metrics.ts';
-import { serveRun } from '../../src/telemetry/metrics-page.ts';
+import { serveRun } from '../../src/job/endpoints.ts';
 import { emptyProgress, emptyReady, settingsOf, untilTraining } from './scenario.ts';
 
 export const PAGE_TOKEN = 'a-token-of-this-test-0123456789';

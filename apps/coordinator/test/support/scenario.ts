@@ -1,5 +1,5 @@
 import type { ControlBodies } from '@circlet/protocol';
-import { allCutMs } from '../../src/membership/disconnected.ts';
+import { outageWindowMs } from '../../src/membership/disconnected.ts';
 import { withFixedSize } from '../../src/membership/sharded-head.ts';
 import {
   andThen,
@@ -51,7 +51,7 @@ export function runScenario(text: string): string {
     if (isGone) nowMs += 1;
     let decision = step(state, eventOf(verb, words, nowMs, state.generation));
     if (isGone) {
-      nowMs += allCutMs(state.settings);
+      nowMs += outageWindowMs(state.settings);
       decision = andThen(decision, (next) => step(next, { kind: 'tick', nowMs }));
     }
     state = decision.state;

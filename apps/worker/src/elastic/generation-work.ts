@@ -1,20 +1,27 @@
 import type { RunFolder } from '@circlet/checkpoint';
-import type { BoundLanes, Group } from '@circlet/collective';
+import { type BoundLanes, describePlan, type Group } from '@circlet/collective';
 import { type ControlBodies, reportIntervalMs } from '@circlet/protocol';
-import type { AllReduceCheck, StepRequests, Trainer } from '@circlet/training';
+import {
+  type AllReduceCheck,
+  copyState,
+  initializeHeadFromEmbeddings,
+  type StepRequests,
+  type Trainer,
+} from '@circlet/training';
+import { imageLoader, type Item, sampleEachClass } from '@circlet/data';
+import type { Recipe } from '@circlet/recipe';
+import type { TrainingData } from '@circlet/training/loader';
+import { putInitialWeights } from '@circlet/inference';
 import type { BuiltWorker } from '../build-worker.ts';
 import type { BackgroundSaves } from '../checkpoint/background-saves.ts';
 import { assertSameArithmetic, restoreAll, type RestoredState, type RunLogger } from '../checkpoint/restore.ts';
 import type { ControlLink } from '../control/control-link.ts';
 import { broadcastFlag } from '../loop/broadcast-scalar.ts';
 import type { EvaluationMemory } from '../loop/evaluation.ts';
-import { initializeHead } from '../loop/initial-head.ts';
-import { loadInitialWeights } from '../loop/pretrained-weights.ts';
 import { checkStepsRemain } from '../loop/progress.ts';
 import { trainGeneration } from '../loop/train-generation.ts';
 import { unlessAborted } from '../loop/unless-aborted.ts';
 import { saveFirstModel } from '../selection/first-model.ts';
-import { connectionNotes } from '../telemetry/connection-notes.ts';
 import type { FlightRecord } from '../telemetry/flight-record.ts';
 import type { StepTimeline } from '../telemetry/step-timeline.ts';
 import { hostLoad } from '../telemetry/step-timing/host-load.ts';
@@ -216,4 +223,61 @@ async function train(
   const observers = { metrics: worker.metrics, timeline: self.timeline ?? self.dashboardTimeline, flight, stepTiming };
   const parts = { worker, trainer, welcome, link, observers, rankState, memory, saves, runFolder };
   return await trainGeneration({ ...parts, group, replicas, readRequests, signal });
+}
+
+const DEFAULT_IMAGES_PER_CLASS = 4;
+
+interface InitialHeadOptions {
+  readonly signal: AbortSignal;
+  readonly onBegin: (numImages: number) => void;
+  readonly onProgress: (share: number) => void;
+}
+
+/**
+ * Applies `head.init: mean-embeddings`, which sets each class weight to the mean embedding of a few of its images.
+ * Every rank must call it, after the pretrained weights are loaded and only when the run does not resume.
+ */
+async function initializeHead(
+  trainer: Trainer,
+  group: Group,
+  { split: { train }, shape }: Pick<TrainingData, 'split' | 'shape'>,
+  { head, seed, data: { resize, maxBroken } }: Recipe,
+  { onBegin, onProgress, signal }: InitialHeadOptions,
+): Promise<void> {
+  if (head.init !== 'mean-embeddings') return;
+  const items = sampleEachClass(train, head.initImages ?? DEFAULT_IMAGES_PER_CLASS, seed);
+  const labels = items.map((item) => (train.items.at(item) as Item).classIndex);
+  onBegin(items.length);
+  await using loader = imageLoader(train, { shape, seed, resize, maxBroken, prefetch: 0 });
+  const load = (wanted: Int32Array) => loader.load({ items: wanted, augment: null });
+  const samples = { items, labels, numClasses: train.classes.length, load };
+  await initializeHeadFromEmbeddings(trainer, group, samples, { signal, onShare: onProgress });
+}
+
+/**
+ * Loads the recipe's initial weights, if it names a file, on rank 0 and broadcasts them. Every rank must call it.
+ *
+ * @throws WeightsError on rank 0 if the file does not match the network. The others wait until the group is aborted.
+ */
+export async function loadInitialWeights(
+  trainer: Trainer,
+  group: Group,
+  recipe: Pick<Recipe, 'model' | 'seed'>,
+  log: RunLogger,
+): Promise<void> {
+  if (recipe.model.initialWeights === null) return;
+  if (group.rank === 0) await putInitialWeights(trainer, recipe, log, true);
+  await copyState(trainer, group, 0);
+}
+
+/** Returns log lines with the all-reduce algorithms (`plan`), and a warning if local workers cannot share memory. */
+export function connectionNotes(
+  group: Pick<Group, 'size' | 'sharesMemory' | 'plan'>,
+  members: readonly { readonly host: string }[],
+): string[] {
+  if (group.size === 1) return [];
+  const isOneHost = new Set(members.map(({ host }) => host)).size === 1;
+  const sockets =
+    "the workers of this host cannot map each other's memory, so gradients travel through sockets, which is slower";
+  return [describePlan(group.plan), ...(isOneHost && !group.sharesMemory ? [sockets] : [])];
 }

@@ -2,7 +2,7 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { runFolderClient } from '@circlet/checkpoint';
 import { bindLanes, type BoundLanes } from '@circlet/collective';
-import type { ControlBodies } from '@circlet/protocol';
+import { type ClockReading, clockReading, type ControlBodies } from '@circlet/protocol';
 import type { SecurityMode } from '@circlet/security';
 import { allReduceCheck } from '@circlet/training';
 import type { BuiltWorker } from '../build-worker.ts';
@@ -14,10 +14,9 @@ import { announceCompiling, sendHeartbeatStatus } from '../control/heartbeat-sta
 import type { RejectionLog } from '../control/unauthorized-peers.ts';
 import { CoordinatorGoneError } from '../errors.ts';
 import type { EvaluationMemory } from '../loop/evaluation.ts';
-import { sampledTimeline } from '../telemetry/dashboard/sampled-timeline.ts';
 import { flightRecord } from '../telemetry/flight-record.ts';
 import { writeLocalFlightRecord } from '../telemetry/local-flight-record.ts';
-import type { StepTimeline } from '../telemetry/step-timeline.ts';
+import { type StepTimeline, stepTimeline } from '../telemetry/step-timeline.ts';
 import { runMembership } from './run-membership.ts';
 import { generationWork, type Participant } from './generation-work.ts';
 import { initialRankState, trainingPosition } from './rank-state.ts';
@@ -143,4 +142,36 @@ async function runGenerations(self: Participant, { host, mode, rejections, leave
     (nextSockets as BoundLanes | null)?.[Symbol.dispose]();
     await saves.settled();
   }
+}
+
+/** A reading measures this clock's offset to the coordinator's, to align the workers' timelines. This many are kept. */
+const MAX_READINGS = 32;
+/** An offset that jumps by more than this means that the coordinator was replaced. Clocks drift only 0.3 s an hour. */
+const OTHER_CLOCK_MS = 1_000;
+
+/** Returns a profiler timeline that sends only the steps that the dashboard requests, without their collective ops. */
+export function sampledTimeline(link: Pick<ControlLink, 'send' | 'onTimelineWanted' | 'onClockAnswer'>): StepTimeline {
+  let wanted = -1;
+  let readings: ClockReading[] = [];
+  link.onTimelineWanted((step) => {
+    wanted = step;
+    link.send('clockQuestion', { askedMs: performance.now() });
+  });
+  link.onClockAnswer(({ askedMs, coordinatorMs }) => {
+    const next = clockReading(askedMs, coordinatorMs, performance.now());
+    readings = [...readings.filter((reading) => isSameClock(reading, next)), next].slice(-MAX_READINGS);
+  });
+  return stepTimeline(
+    (trace) => {
+      if (trace.step !== wanted || readings.length === 0) return;
+      wanted = -1;
+      link.send('trace', trace);
+    },
+    { take: () => readings },
+  );
+}
+
+function isSameClock(a: ClockReading, b: ClockReading): boolean {
+  const apartMs = a.coordinatorMs - a.workerMs - (b.coordinatorMs - b.workerMs);
+  return Math.abs(apartMs) < OTHER_CLOCK_MS + a.uncertaintyMs + b.uncertaintyMs;
 }

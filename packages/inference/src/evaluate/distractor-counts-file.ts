@@ -47,7 +47,7 @@ export function readCounts(path: string): { readonly origin: CountsOrigin; reado
   const impostorsBegin = headerEnd + 1 + Uint32Array.BYTES_PER_ELEMENT * numAhead;
   if (impostorsBegin > bytes.length || (bytes.length - impostorsBegin) % Float64Array.BYTES_PER_ELEMENT !== 0) {
     const numBytes = bytes.length - headerEnd - 1;
-    throw notCounts(path, `it has ${numBytes} bytes of numbers, which are not ${numAhead} and cells of scores`);
+    throw notCounts(path, `its ${numBytes} bytes of numbers cannot hold ${numAhead} counts and a whole histogram`);
   }
   // The arrays are copied, because they are not aligned in the file.
   const ahead_MS = new Uint32Array(Uint8Array.from(bytes.subarray(headerEnd + 1, impostorsBegin)).buffer);

@@ -1,15 +1,15 @@
 import {
-  allCutMs,
+  outageWindowMs,
   driveMembership,
   initialState,
-  isHeard,
+  isFromMemberOrJoin,
   keepLedger,
   type MembershipEvent,
   type MembershipSettings,
   type MembershipState,
   type Outcome,
   readLedger,
-  tellLedger,
+  ledgerEventHandlers,
   type WorkerMessage,
 } from '@circlet/coordinator/simulation';
 import type { ControlMessage } from '@circlet/protocol';
@@ -72,7 +72,7 @@ export function startCoordinator(dependencies: CoordinatorDependencies): Simulat
     [Symbol.dispose]: () => undefined,
   };
   const keeper = keepLedger({ store, previous, nowMs: () => clock.nowMs });
-  const ledger = tellLedger(keeper, recipe, settings.runDirectory);
+  const ledger = ledgerEventHandlers(keeper, recipe, settings.runDirectory);
 
   const membership = driveMembership(initialState(settings), {
     send(to, kind, body) {
@@ -113,12 +113,12 @@ export function startCoordinator(dependencies: CoordinatorDependencies): Simulat
   };
   const gone = (id: string): void => {
     dispatch({ kind: 'disconnected', id, nowMs: clock.nowMs });
-    clock.after(allCutMs(membership.state.settings), () => dispatch({ kind: 'tick', nowMs: clock.nowMs }));
+    clock.after(outageWindowMs(membership.state.settings), () => dispatch({ kind: 'tick', nowMs: clock.nowMs }));
   };
   const received = (id: string, message: ControlMessage): void => {
     observe.sent('worker', id, message.kind, message.body);
     const heard = plant === 'no-fence' ? asOfNow(message, membership.state) : message;
-    if (isHeard(membership.state, id, heard.kind)) ledger.message(heard);
+    if (isFromMemberOrJoin(membership.state, id, heard.kind)) ledger.message(heard);
     if (plant === 'commit-once-one-is-ready' && heard.kind === 'ready') {
       connections.get(id)?.down('commit', { generation: heard.body.generation });
     }

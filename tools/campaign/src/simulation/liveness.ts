@@ -1,4 +1,4 @@
-import { isAside, type MembershipState } from '@circlet/coordinator/simulation';
+import { isQuarantined, type MembershipState } from '@circlet/coordinator/simulation';
 import type { Clock } from './clock.ts';
 import type { Network } from './network.ts';
 import type { SimulatedWorker } from './worker.ts';
@@ -49,7 +49,7 @@ export function watchLiveness(dependencies: {
     if (network.isTouched(place)) return false;
     if (clock.nowMs - Math.max(sinceMs, disturbedMs.get(place) ?? 0) < SETTLED_MS) return false;
     const member = now.members.find(({ id }) => id === connection);
-    return member === undefined || !isAside(now, member, clock.nowMs);
+    return member === undefined || !isQuarantined(now, member, clock.nowMs);
   };
   return {
     tick() {

@@ -56,7 +56,9 @@ const TARGETS: readonly string[] = [
 export const folderParser: FuzzedParser = {
   name: 'folder',
   reads: 'folder of images: names and links',
-  sources: ['formats/folder', 'core/data-folder', 'core/build-index'].map((name) => `/packages/data/dist/${name}.js`),
+  sources: ['formats/folder', 'core/data-folder', 'core/build-index', 'core/label-images'].map(
+    (name) => `/packages/data/dist/${name}.js`,
+  ),
   inputs: 2_000,
   limits: { ...SMALL, ms: 4_000 },
   open(place) {

@@ -17,6 +17,7 @@ export const zipParser: FuzzedParser = {
     '/packages/data/dist/core/zip.js',
     '/packages/data/dist/core/block-reader.js',
     '/packages/data/dist/core/build-index.js',
+    '/packages/data/dist/core/label-images.js',
     '/packages/data/dist/image/read-image.js',
   ],
   inputs: 10_000,
