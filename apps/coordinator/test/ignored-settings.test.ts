@@ -88,6 +88,13 @@ it.each([
   expect([recipe.collective.bf16Buckets?.megabytes, warnings]).toEqual([megabytes, []]);
 });
 
+it('keeps an fp32 wire when a GPU run starts from the recipe of another', async () => {
+  const onGpu = { device: 'gpu', precision: 'bf16', workers: 1 };
+  const first = await check('launch', ['--set=collective.wire=fp32'], { ...onGpu, recipeText: RECIPE });
+  const second = await check('launch', [], { ...onGpu, recipeText: formatRecipe(first.recipe) });
+  expect(second.recipe.collective).toMatchObject({ wire: 'fp32', bf16Buckets: null });
+});
+
 it('lets a program turn off faces and BGR', async () => {
   const recipeText = `${RECIPE}data: { faces: true, detector: none.onnx, normalization: { bgr: true } }`;
   const { recipe } = await check('launch', [], { recipeText, faces: false, bgr: false });

@@ -20,8 +20,8 @@ export interface JobOptions {
   readonly detector?: Uint8Array | undefined;
   /** Whether the precision is undecided until workers join and report their hardware. `recipe` says fp32 meanwhile. */
   readonly isPrecisionOpen?: boolean;
-  /** If this is set, a bf16 recipe without `collective.bf16Buckets` all-reduces in bf16 buckets of this size. */
-  readonly bf16BucketMegabytes?: number | undefined;
+  /** A bf16 recipe without `collective.bf16Buckets` all-reduces in bf16 buckets of this size. Null turns them off. */
+  readonly bf16BucketMegabytes?: number | null | undefined;
   /** The value of `--device`. Default: auto. */
   readonly device?: DeviceChoice;
   /** Whether sharding the class weights (head) is left to the workers. `recipe` says replicated until they decide. */

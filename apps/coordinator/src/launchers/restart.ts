@@ -100,7 +100,8 @@ function keysThatMayDiffer(written: WrittenRecipe): string[] {
   const keys = [...HARDWARE_KEYS, ...MODEL_PATH_KEYS];
   if (written.head.sharded === 'auto') keys.push('head.sharded');
   if (written.precision === 'auto') keys.push('precision');
-  if (written.collective.bf16Buckets === undefined) keys.push('collective.bf16Buckets.megabytes');
+  if (written.collective.bf16Buckets === undefined)
+    keys.push('collective.bf16Buckets', 'collective.bf16Buckets.megabytes');
   return keys;
 }
 

@@ -79,6 +79,12 @@ export async function readStartingModel(
   log: PretrainedOptions['log'],
 ): Promise<StartingModel> {
   const source = flags.pretrained ?? (hasFaces ? await defaultFaceModel(log) : DEFAULT_MODEL);
+  if (typeof flagValues(flags)['model.initialWeights'] === 'string' && flags.pretrained === undefined) {
+    log(
+      'warn',
+      `model.initialWeights must fit the network of ${source}. To start from another network, use --pretrained.`,
+    );
+  }
   const isEarlierRun = isRun(expandHome(source));
   const sections = isEarlierRun
     ? sectionsOfRun(expandHome(source))

@@ -68,7 +68,8 @@ export function autoPrecision(resume: ResumePoint | null, gpus: readonly Gpu[]):
 
 /**
  * Returns the default size of the gradient buckets that a bf16 run all-reduces in bfloat16, like PyTorch's
- * `bf16_compress_hook`, or undefined for no compression. A resumed run keeps its own.
+ * `bf16_compress_hook`, or undefined for no compression. It returns null if the user has asked for fp32, so that the
+ * stored recipe records that choice. A resumed run keeps its own.
  *
  * @param userValues - The recipe keys that the user has set.
  */
@@ -76,9 +77,13 @@ export function autoBf16BucketMegabytes(
   resume: ResumePoint | null,
   usesGpus: boolean,
   userValues: KeyValues,
-): number | undefined {
-  if (resume !== null) return readRecipe(resume.recipe).collective.bf16Buckets?.megabytes;
-  if (!usesGpus || userValues['collective.wire'] === 'fp32') return undefined;
+): number | null | undefined {
+  if (resume !== null) {
+    const { bf16Buckets } = readRecipe(resume.recipe).collective;
+    return bf16Buckets === null ? null : bf16Buckets?.megabytes;
+  }
+  if (!usesGpus) return undefined;
+  if (userValues['collective.wire'] === 'fp32') return null;
   const megabytes = userValues['collective.bucketMegabytes'];
   return typeof megabytes === 'number' ? megabytes : BF16_BUCKET_MEGABYTES;
 }
