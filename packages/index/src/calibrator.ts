@@ -1,7 +1,8 @@
-// Keeps the scores behind an index's threshold up to date. They are measured again after a fixed fraction of the items
-// has changed, so their cost for each added item stays that of a few searches.
-// The scores are the similarities that sampled items (probes) get as queries. The target is the accepted rate of false
-// identifications. The store counts its changed items in `changes`, and its writes of scores in `calibrations`.
+// Provides the similarity threshold from which an index names a query. It takes two steps, and both are cached:
+//
+// 1. A sample of the index's own items (probes) is run as queries. Their similarities are the scores. This takes
+//    thousands of searches, so the scores are shared through the store, and reused until enough items have changed.
+// 2. The threshold is chosen from the scores for a target: the fraction of unknown queries that may get a label.
 import { calibrationAt, chooseThreshold, type Scores } from './choose-threshold.ts';
 import type { Calibration, IdentifyOptions, IndexModel } from './contract.ts';
 import { IndexError, IndexInputError } from './errors.ts';
@@ -10,16 +11,17 @@ import { runJob } from './maintenance.ts';
 import type { Store, StoreState } from './store.ts';
 
 const DEFAULT_TARGET = 0.01;
-/** Scores are stale when this fraction of the items has changed, and useless at the second. */
-const [STALE, USELESS] = [0.1, 1];
+/** Scores are stale once more than this fraction of the items has changed. */
+const STALE_FRACTION = 0.1;
 /** An index of fewer items than this is measured after every change, which is cheap. */
 const SMALL_INDEX = 100;
-/** An index of more items than this goes on answering while its stale scores are measured again. */
+/** An index of more items than this answers with stale scores while it measures in the background. */
 const LARGE_INDEX = 2000;
 /** There are enough probes for about 20 false identifications at the index's target, within these bounds. */
 const [MIN_PROBES, MAX_PROBES] = [2000, 100_000];
 
 export interface Calibrator {
+  /** Returns the threshold and its error rates. Missing or stale scores are measured again. */
   current(options: IdentifyOptions): Promise<Calibration>;
   /** Measures the scores now, and stores a given target. */
   recalibrate(target: number | undefined): Promise<Calibration>;
@@ -28,57 +30,14 @@ export interface Calibrator {
 }
 
 export function calibrator(store: Store, model: IndexModel): Calibrator {
-  const stopping = new AbortController();
-  let scores: Scores | null = null;
-  let calibrationsSeen = 0;
-  let refreshing: Promise<Scores> | null = null;
-
-  /** Measures, caches and stores the scores. A `newTarget` of null keeps the stored target. */
-  async function measure({ target }: StoreState, newTarget: number | null): Promise<Scores> {
-    const wanted = Math.ceil(20 / (newTarget ?? target ?? DEFAULT_TARGET));
-    const numProbes = Math.min(MAX_PROBES, Math.max(MIN_PROBES, wanted));
-    const { probed, ...found } = await runJob('scores', store, model, numProbes, stopping.signal);
-    const measured = { ...found, numTrained: (await model.trainedLabels?.(probed))?.length ?? 0 };
-    scores = measured;
-    await store.writeScores(model, JSON.stringify(measured), newTarget).catch((error: unknown) => {
-      // The stored scores only save other processes the work, so an index on a full or read-only disk still answers.
-      if (newTarget !== null || !(error instanceof IndexError)) throw error;
-    });
-    return measured;
-  }
-
-  async function usableScores(state: StoreState): Promise<Scores> {
-    const changedFraction = (): number => {
-      if (scores === null) return Infinity;
-      return (state.changes - scores.changes) / (scores.count < SMALL_INDEX ? 1 : scores.count);
-    };
-    // Another process may have measured the scores.
-    if (state.calibrations !== calibrationsSeen) {
-      const stored = JSON.parse((await store.readScores()) ?? '{}') as Partial<Scores>;
-      // Scores without the field `tails` come from an earlier release, and are ignored.
-      if (stored.tails !== undefined) scores = stored as Scores;
-      // The counter has gone back, so a backup without scores has been restored.
-      else if (state.calibrations < calibrationsSeen) scores = null;
-      calibrationsSeen = state.calibrations;
-    }
-    while (changedFraction() > STALE) {
-      refreshing ??= measure(state, null).finally(() => (refreshing = null));
-      if (changedFraction() < USELESS && state.count > LARGE_INDEX) {
-        // An error is ignored here, because searches report a broken store, and the next call measures again.
-        refreshing.catch(() => undefined);
-        break;
-      }
-      await refreshing;
-    }
-    return scores as Scores;
-  }
-
+  const cache = new ScoreCache(store, model);
   let last: { readonly scores: Scores; readonly key: string; readonly calibration: Calibration } | null = null;
   /** The last answer is remembered, since sorting the scores takes longer than searching a small index. */
   function calibrationOf(measured: Scores, { count, target }: StoreState, options: IdentifyOptions): Calibration {
     const { threshold, falseIdentificationRate = target ?? DEFAULT_TARGET } = options;
     const key = [count, threshold, falseIdentificationRate].join();
     if (last?.scores !== measured || last.key !== key) {
+      // An index that is too small to calibrate on falls back on the model's own threshold for pairs of images.
       const goal = { count, target: falseIdentificationRate, pairs: model.threshold ?? null };
       const calibration =
         threshold === undefined ? chooseThreshold(measured, goal) : calibrationAt(measured, count, threshold, 'given');
@@ -95,16 +54,84 @@ export function calibrator(store: Store, model: IndexModel): Calibrator {
       if (threshold !== undefined) checkedThreshold(threshold);
       if (rate !== undefined) checkedRate(rate);
       const state = await store.state();
-      return calibrationOf(await usableScores(state), state, { threshold, falseIdentificationRate: rate });
+      return calibrationOf(await cache.get(state), state, { threshold, falseIdentificationRate: rate });
     },
     async recalibrate(rate) {
       const state = await store.state();
-      const measured = await measure(state, rate === undefined ? null : checkedRate(rate));
+      const measured = await cache.measure(state, rate === undefined ? null : checkedRate(rate));
       return calibrationOf(measured, state, { falseIdentificationRate: rate });
     },
-    async stop() {
-      stopping.abort();
-      await refreshing?.catch(() => undefined);
-    },
+    stop: () => cache.stop(),
   };
+}
+
+class ScoreCache {
+  readonly #store: Store;
+  readonly #model: IndexModel;
+  readonly #stopping = new AbortController();
+  #scores: Scores | null = null;
+  /** The version of the stored scores that was last read. The store increments it with each write. */
+  #version = 0;
+  /** The running measurement, which concurrent calls share. */
+  #refreshing: Promise<Scores> | null = null;
+
+  constructor(store: Store, model: IndexModel) {
+    this.#store = store;
+    this.#model = model;
+  }
+
+  async get(state: StoreState): Promise<Scores> {
+    const storedVersion = state.calibrations;
+    if (storedVersion !== this.#version) this.#load(await this.#store.readScores(), storedVersion);
+    // This loops because a measurement that another call began may be stale by the time it ends.
+    while (freshnessOf(this.#scores, state) !== 'fresh') {
+      this.#refreshing ??= this.measure(state, null).finally(() => (this.#refreshing = null));
+      if (freshnessOf(this.#scores, state) === 'stale' && state.count > LARGE_INDEX) {
+        // An error is ignored here, because searches report a broken store, and the next call measures again.
+        this.#refreshing.catch(() => undefined);
+        break;
+      }
+      await this.#refreshing;
+    }
+    return this.#scores as Scores;
+  }
+
+  #load(json: string | null, version: number): void {
+    const stored = JSON.parse(json ?? '{}') as Partial<Scores>;
+    const hasCurrentFormat = stored.tails !== undefined;
+    const isRestoredBackup = version < this.#version;
+    if (hasCurrentFormat) this.#scores = stored as Scores;
+    else if (isRestoredBackup) this.#scores = null;
+    this.#version = version;
+  }
+
+  /** Measures, caches and stores the scores. A `newTarget` of null keeps the stored target. */
+  async measure({ target }: StoreState, newTarget: number | null): Promise<Scores> {
+    const [store, model] = [this.#store, this.#model];
+    const wanted = Math.ceil(20 / (newTarget ?? target ?? DEFAULT_TARGET));
+    const numProbes = Math.min(MAX_PROBES, Math.max(MIN_PROBES, wanted));
+    const { probed: probedItems, ...found } = await runJob('scores', store, model, numProbes, this.#stopping.signal);
+    const trainedLabels = (await model.trainedLabels?.(probedItems)) ?? [];
+    const measured = { ...found, numTrained: trainedLabels.length };
+    this.#scores = measured;
+    await store.writeScores(model, JSON.stringify(measured), newTarget).catch((error: unknown) => {
+      // The stored scores are only a cache, so a full or read-only disk matters only if a new target must be saved.
+      if (newTarget !== null || !(error instanceof IndexError)) throw error;
+    });
+    return measured;
+  }
+
+  async stop(): Promise<void> {
+    this.#stopping.abort();
+    await this.#refreshing?.catch(() => undefined);
+  }
+}
+
+/** `changes` is the store's running total of changed items. Scores hold a snapshot of it and of the item `count`. */
+function freshnessOf(scores: Scores | null, state: StoreState): 'fresh' | 'stale' | 'unusable' {
+  if (scores === null) return 'unusable';
+  const numChanged = state.changes - scores.changes;
+  if (scores.count < SMALL_INDEX) return numChanged > 0 ? 'unusable' : 'fresh';
+  if (numChanged >= scores.count) return 'unusable';
+  return numChanged / scores.count > STALE_FRACTION ? 'stale' : 'fresh';
 }

@@ -5,16 +5,21 @@ import { setFlagsFromString } from 'node:v8';
 import { missingThresholdHint, readModelThreshold } from '@circlet/checkpoint';
 import { readable, WorkerUsageError } from '@circlet/common';
 import type { Threshold } from '@circlet/common/threshold';
-import { bytesDecoder, MAX_IMAGE_BYTES, NoFaceError, type ReaderVersion } from '@circlet/data';
-import { severalFacesWarning } from '@circlet/data/faces';
-import { unitEmbeddings } from '@circlet/evaluation';
-import type { EmbeddedFace, FaceSearch } from '@circlet/index';
+import { bytesDecoder, type ImageShape, MAX_IMAGE_BYTES } from '@circlet/data';
+import type { EmbeddedFace } from '@circlet/index';
 import { locateTensorflow } from '@circlet/tensorflow';
 import { decodersThatFit, usableCores, usableMemoryBytes } from '@circlet/tensorflow/hardware';
 import { shapeOf } from '@circlet/training/loader';
 import { batcher, sizesUpTo } from './batcher.ts';
 import { type Comparison, decide, type DecisionRule } from './compare/decide.ts';
-import { mirrorImages } from './embed/mirror-images.ts';
+import {
+  type EmbedOptions,
+  embedPhoto,
+  embedPhotoFaces,
+  type PhotoFile,
+  type Pipeline,
+  SMALL_BATCH,
+} from './embed-photo.ts';
 import {
   detectorOf,
   divideThreads,
@@ -28,9 +33,6 @@ import {
   readEmbeddingTensors,
 } from './open-model.ts';
 import { photoFaces } from './photo-faces.ts';
-
-/** The size of the batches between a single image and a full batch. */
-const SMALL_BATCH = 4;
 
 export interface ResidentModelOptions extends PrecisionFlag {
   readonly model: string;
@@ -66,24 +68,15 @@ export interface ModelInfo {
   readonly valueRange?: 'auto' | readonly [black: number, white: number] | undefined;
 }
 
-interface EmbedOptions {
-  readonly face?: FaceSearch['face'] | undefined;
-  readonly signal?: AbortSignal;
-  /** The number by which errors name the first image. */
-  readonly firstNumber?: number;
-  /** Prepares the images as those of an embeddings file were: decoded by the same rules, and summed with their flip. */
-  readonly like?: { readonly readerVersion: ReaderVersion; readonly mirrored: boolean };
-  /** Receives a sentence about each photo of which a face model took one of several faces. */
-  readonly onWarning?: (warning: string) => void;
-}
-
 /** A model that stays in memory and embeds images as they arrive, for `api`, `compare` and the library's `loadModel`. */
 export interface ResidentModel extends AsyncDisposable {
   readonly info: ModelInfo;
   /** Says how to calibrate a missing threshold. */
   readonly thresholdHint: string;
+  /** The model's file and recipe. */
   readonly found: FoundModel;
   readonly tensors: EmbeddingTensors;
+  /** The loaded network, which can only run forward, and the detector of a face model. */
   readonly trainer: Pick<LoadedNetwork, 'embed' | 'detector'>;
   /**
    * Returns an L2-normalised embedding for each image, which is the bytes or the path of a file. Concurrent calls share
@@ -100,7 +93,7 @@ export interface ResidentModel extends AsyncDisposable {
     scope: 'main' | 'all',
     options?: EmbedOptions,
   ): Promise<EmbeddedFace[][]>;
-  /** Compiles the graphs for batches of up to this many images. That for one image is always ready, and the others are compiled at their first use. */
+  /** Compiles the graphs for batches of up to this many images, which otherwise happens at their first use. */
   warmUp(maxBatch: number): Promise<void>;
 }
 
@@ -118,107 +111,68 @@ export async function openResidentModel(options: ResidentModelOptions): Promise<
   }
   const threshold = readModelThreshold(found.path);
   const tensors = await readEmbeddingTensors(found.path);
-  // The thread that runs an op then does a share of it, and does not only wait for the others.
+  // This makes oneDNN compute on the calling thread too, which would otherwise only wait for the thread pool.
   process.env['TF_ONEDNN_THREADPOOL_USE_CALLER_THREAD'] ??= '1';
-  const engine = { directory: locateTensorflow().directory, ...divideThreads(found, tensors, threads) };
-  const trainer = { ...(await loadFrozen(found, tensors, engine)), detector: detectorOf(found, engine) };
+  const runtime = { directory: locateTensorflow().directory, ...divideThreads(found, tensors, threads) };
+  const network = { ...(await loadFrozen(found, tensors, runtime)), detector: detectorOf(found, runtime) };
   const processes = options.decoders ?? decodersThatFit({ cores: usableCores(), memoryBytes: usableMemoryBytes() });
   const decoder = bytesDecoder({ shape, resize: recipe.data.resize, processes });
-  const embedBlankBatch = (size: number): Promise<unknown> =>
-    trainer.embed(new Uint8Array(size * shape.height * shape.width * shape.channels), size, size);
-  // TensorFlow packs the weights in its first run, on threads of its own, while the main thread hashes them.
-  const [, sha256] = await Promise.all([embedBlankBatch(1), setImmediate().then(() => modelHash(recipe, tensors))]);
+  // TensorFlow's first run is slow and happens on its own threads, so the main thread hashes the weights meanwhile.
+  const firstRun = embedBlankBatch(network, shape, 1);
+  const [, sha256] = await Promise.all([firstRun, setImmediate().then(() => modelHash(recipe, tensors))]);
 
-  // Each batch size is a compiled graph, except with `concurrency`, where threads each run the graph for one image.
-  // No batch is padded, so a single image costs only its own forward pass.
-  const batchSizes =
-    engine.concurrency === undefined
-      ? [maxBatch, ...[SMALL_BATCH, 1].filter((size) => size < maxBatch)]
-      : sizesUpTo(maxBatch);
-  // `forward` takes one image, and `batcher` joins concurrent calls into batches of these sizes.
-  const forward = batcher(batchSizes, async (images: readonly Uint8Array[]) => {
-    const startMs = performance.now();
-    const rows_BD = await trainer.embed(Buffer.concat(images), images.length, images.length);
-    onBatch?.(images.length, (performance.now() - startMs) / 1000);
-    return images.map((_, row) => rows_BD.slice(row * dimension, (row + 1) * dimension));
-  });
-
-  const detectAndAlign =
-    trainer.detector && photoFaces(trainer.detector, decoder, shape, recipe.data.resize, options.minFaceSize);
-
-  async function facesOf(
-    bytes: Buffer,
-    name: string,
-    scope: 'main' | 'all',
-    settings: EmbedOptions,
-    { skipsSharpness = false } = {},
-  ) {
-    if (detectAndAlign === undefined) {
-      throw new WorkerUsageError('This model does not look for faces. Train or import it with --faces.');
-    }
-    const decoding = decodingOf(settings);
-    return await detectAndAlign({ bytes, name, decoding, scope, face: settings.face, skipsSharpness }, settings.signal);
-  }
-
-  async function inputOf(bytes: Buffer, name: string, settings: EmbedOptions): Promise<Uint8Array> {
-    if (detectAndAlign === undefined) return await decoder.decode(bytes, name, decodingOf(settings));
-    const [main, ...others] = await facesOf(bytes, name, 'main', settings, { skipsSharpness: true });
-    if (main === undefined) throw new NoFaceError(name);
-    if (others.length > 0) settings.onWarning?.(severalFacesWarning(name));
-    return main.pixels;
-  }
-
-  async function embedPixels(pixels: Uint8Array, { signal, like }: EmbedOptions): Promise<Float32Array> {
-    const views = like?.mirrored === true ? [pixels, mirrorImages(pixels, shape)] : [pixels];
-    const rows = await Promise.all(views.map((view) => forward(view, signal)));
-    const sum = rows.reduce((a, b) => a.map((value, at) => value + (b[at] as number)));
-    return unitEmbeddings(sum, dimension).values;
-  }
+  // Batches are never padded, and each size needs its own compiled graph, so only a few sizes are used. A small network
+  // on a CPU takes any size, because it runs the graph for one image on `concurrency` threads.
+  const takesAnySize = runtime.concurrency !== undefined;
+  const compiledSizes = [maxBatch, ...[SMALL_BATCH, 1].filter((size) => size < maxBatch)];
+  const forward = batchedForward(network, takesAnySize ? sizesUpTo(maxBatch) : compiledSizes, dimension, onBatch);
+  const findFaces =
+    network.detector && photoFaces(network.detector, decoder, shape, recipe.data.resize, options.minFaceSize);
+  const pipeline = { shape, dimension, decoder, findFaces, forward };
 
   const { inputShape } = recipe.model;
+  const { valueRange } = recipe.data.resize;
   const faces = recipe.data.faces === true;
   const source = options.source ?? pinnedPath(options.model);
   return {
     thresholdHint: missingThresholdHint(options.source ?? options.model),
-    info: {
-      name: recipe.name,
-      source,
-      sha256,
-      inputShape,
-      dimension,
-      faces,
-      threshold,
-      valueRange: recipe.data.resize.valueRange,
-    },
+    info: { name: recipe.name, source, sha256, inputShape, dimension, faces, threshold, valueRange },
     found,
     tensors,
-    trainer,
-    embed: (images, settings = {}) =>
-      forEachImage(images, settings, async (bytes, name) =>
-        embedPixels(await inputOf(bytes, name, settings), settings),
-      ),
+    trainer: network,
+    embed: (images, settings = {}) => forEachImage(images, settings, (file) => embedPhoto(pipeline, file, settings)),
     embedFaces: (images, scope, settings = {}) =>
-      forEachImage(images, settings, async (bytes, name) => {
-        const waiting = await facesOf(bytes, name, scope, settings);
-        const embedded: EmbeddedFace[] = [];
-        // The faces of a crowd join the queue a few at a time, so that other photos get their turns.
-        while (waiting.length > 0) {
-          const next = waiting
-            .splice(0, SMALL_BATCH)
-            .map(async ({ pixels, ...face }) => ({ ...face, embedding: await embedPixels(pixels, settings) }));
-          embedded.push(...(await Promise.all(next)));
-        }
-        return embedded;
-      }),
+      forEachImage(images, settings, (file) => embedPhotoFaces(pipeline, file, scope, settings)),
     async warmUp(largest) {
-      if (engine.concurrency !== undefined) return;
-      for (const size of batchSizes.filter((size) => size > 1 && size <= largest)) await embedBlankBatch(size);
+      if (takesAnySize) return;
+      for (const size of compiledSizes) if (size > 1 && size <= largest) await embedBlankBatch(network, shape, size);
     },
     async [Symbol.asyncDispose]() {
       await decoder[Symbol.asyncDispose]();
-      trainer[Symbol.dispose]();
+      network[Symbol.dispose]();
     },
   };
+}
+
+type Network = Pick<LoadedNetwork, 'embed'>;
+
+function embedBlankBatch(network: Network, { height, width, channels }: ImageShape, size: number): Promise<unknown> {
+  return network.embed(new Uint8Array(size * height * width * channels), size, size);
+}
+
+/** Returns a forward pass for one image, which joins concurrent calls into batches of the given sizes. */
+function batchedForward(
+  network: Network,
+  batchSizes: readonly number[],
+  dimension: number,
+  onBatch: ResidentModelOptions['onBatch'],
+): Pipeline['forward'] {
+  return batcher(batchSizes, async (images: readonly Uint8Array[]) => {
+    const startMs = performance.now();
+    const rows_BD = await network.embed(Buffer.concat(images), images.length, /* batch size */ images.length);
+    onBatch?.(images.length, (performance.now() - startMs) / 1000);
+    return images.map((_, row) => rows_BD.slice(row * dimension, (row + 1) * dimension));
+  });
 }
 
 /** Tells whether two images show the same thing, and warns of a photo with several faces. @throws as `embed` */
@@ -233,21 +187,17 @@ export async function compareWith(
   return decide(rows[0] as Float32Array, rows[1] as Float32Array, { ...rule, warnings });
 }
 
-function decodingOf({ like }: EmbedOptions): 'version-1' | 'viewer' {
-  return like?.readerVersion === 1 ? 'version-1' : 'viewer';
-}
-
 async function forEachImage<Result>(
   images: readonly (Uint8Array | string)[],
   { signal, firstNumber = 1 }: EmbedOptions,
-  work: (bytes: Buffer, name: string) => Promise<Result>,
+  work: (file: PhotoFile) => Promise<Result>,
 ): Promise<Result[]> {
   signal?.throwIfAborted();
-  const results = images.map(async (image, at) =>
-    typeof image === 'string'
-      ? work(readImageFile(image), image)
-      : work(Buffer.from(image.buffer, image.byteOffset, image.byteLength), `Image ${firstNumber + at}`),
-  );
+  const results = images.map(async (image, at) => {
+    if (typeof image === 'string') return work({ bytes: readImageFile(image), name: image });
+    const bytes = Buffer.from(image.buffer, image.byteOffset, image.byteLength);
+    return work({ bytes, name: `Image ${firstNumber + at}` });
+  });
   // Once all have settled, no work outlives a failed call, and the error is that of the first bad image.
   await Promise.allSettled(results);
   return Promise.all(results);

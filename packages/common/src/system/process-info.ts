@@ -40,15 +40,15 @@ function fromPs(pid: number): ProcessInfo | null {
     // The date would follow the user's language, and a laptop's time zone can change during a run.
     env: { LC_ALL: 'C', TZ: 'UTC' },
   });
-  // `  501 S+ Mon Nov 23 20:59:56 2026 node …`, where the state Z is that of a process that has ended.
+  // A line is `501 S+ Mon Nov 23 20:59:56 2026 node …`. That of a zombie, whose state is Z, does not match.
   const [, parent, began = '', command = ''] = /^(\d+) +[^Z ]\S* +((?:\S+ +){4}\S+) +(.*)$/.exec(line.trim()) ?? [];
   return parent === undefined ? null : { parent: Number(parent), began, command };
 }
 
 /** These are SYNCHRONIZE, PROCESS_QUERY_INFORMATION and PROCESS_VM_READ. */
-const ACCESS = 0x100000 | 0x400 | 0x10;
+const READ_ACCESS = 0x100000 | 0x400 | 0x10;
 /** These offsets of 64-bit Windows are in winternl.h's PROCESS_BASIC_INFORMATION, PEB and RTL_USER_PROCESS_PARAMETERS. */
-const AT = { peb: 8, parent: 40, parameters: 0x20, commandLine: 0x70 };
+const OFFSETS = { peb: 8, parent: 40, parameters: 0x20, commandLine: 0x70 };
 
 /** Returns a function that reads a process's information through the Win32 API, since Windows has no /proc. */
 function windowsReader(): Reader {
@@ -60,7 +60,7 @@ function windowsReader(): Reader {
   const readMemory = kernel.func('int ReadProcessMemory(void *handle, uint64 address, void *out, size_t size, void *)');
   const query = koffi().load('ntdll.dll').func('int NtQueryInformationProcess(void *, int, void *, uint32, void *)');
   return (pid) => {
-    const handle: unknown = open(ACCESS, 0, pid);
+    const handle: unknown = open(READ_ACCESS, 0, pid);
     if (handle === null) return null;
     const read = (address: bigint, offset: number, numBytes: number): Buffer => {
       const bytes = Buffer.alloc(numBytes);
@@ -71,14 +71,15 @@ function windowsReader(): Reader {
       const hasEnded = wait(handle, 0) === 0;
       if (hasEnded) return null;
       const [basics, creation, unused] = [Buffer.alloc(48), Buffer.alloc(8), Buffer.alloc(8)];
-      query(handle, 0, basics, basics.length, null);
+      query(handle, /* ProcessBasicInformation */ 0, basics, basics.length, null);
       getTimes(handle, creation, unused, unused, unused);
-      const parameters = read(basics.readBigUInt64LE(AT.peb), AT.parameters, 8).readBigUInt64LE();
+      // The command line is in the process's own memory: environment block (PEB) → parameters → command line.
+      const parameters = read(basics.readBigUInt64LE(OFFSETS.peb), OFFSETS.parameters, 8).readBigUInt64LE();
       // A UNICODE_STRING holds the text's length and its address.
-      const text = read(parameters, AT.commandLine, 16);
+      const text = read(parameters, OFFSETS.commandLine, 16);
       const command = read(text.readBigUInt64LE(8), 0, text.readUInt16LE()).toString('utf16le');
       return {
-        parent: basics.readUInt32LE(AT.parent),
+        parent: basics.readUInt32LE(OFFSETS.parent),
         began: String(creation.readBigUInt64LE()),
         command: command.replaceAll('"', '').replaceAll('\\', '/'),
       };

@@ -30,8 +30,8 @@ export function labelsOfItem({ classIndex, sourceIndex, part }: Item): ItemLabel
 }
 
 /**
- * All items share one getter. With a getter of its own, each item would be a slow dictionary in V8, and a pass over a
- * large data set would take many times as long. The property is the item's own, so that a copy has it too.
+ * An object whose `id` is computed on access. The getter is an own property, so that `{ ...item }` copies the id. All
+ * instances share one getter function, because V8 would otherwise store each of them as a slow dictionary.
  */
 class LazyId {
   static readonly #ID: PropertyDescriptor = {

@@ -46,9 +46,8 @@ export function isFullTrainingSet(name: string): boolean {
 }
 
 /**
- * Finds the splits among sibling folders. A qualified name counts only beside another split with the same qualifier: `cars_train` and
- * `cars_test` are splits, `bullet_train` and `art_gallery` are not. Without another training split, `trainval` or `train_all` is one, and
- * `trainval` replaces `val`, whose images it holds.
+ * Finds the splits among sibling folders. A qualified name counts only beside another split with the same qualifier:
+ * `cars_train` and `cars_test` are splits, but `bullet_train` and `art_gallery` are not.
  */
 export function splitsAmong(names: readonly string[]): Map<string, Part> {
   const named = names.flatMap((name) => {
@@ -60,16 +59,19 @@ export function splitsAmong(names: readonly string[]): Map<string, Part> {
       qualifier === '' || named.some((other) => other.qualifier === qualifier && other.part !== part),
   );
   const parts = new Map(splits.map(({ name, part }) => [name, part]));
+  const lacksTrainingSplit = parts.size > 0 && ![...parts.values()].includes('train');
   const [fullTrainingSet] = names.filter(isFullTrainingSet).sort();
-  if (fullTrainingSet === undefined || parts.size === 0 || [...parts.values()].includes('train')) return parts;
-  if (/val/i.test(fullTrainingSet)) for (const [name, part] of parts) if (part === 'validation') parts.delete(name);
+  if (!lacksTrainingSplit || fullTrainingSet === undefined) return parts;
+  // `train_all` or `trainval` becomes the training split. `trainval` contains the images of `val`, which is dropped.
+  const containsValidation = /val/i.test(fullTrainingSet);
+  for (const [name, part] of parts) if (containsValidation && part === 'validation') parts.delete(name);
   return parts.set(fullTrainingSet, 'train');
 }
 
 /**
  * Returns a function that maps each split to its role in evaluation. If there are queries but no gallery, or the
- * reverse, the test or validation images take the missing role, as in VeRi-776. A data set with a single split counts
- * as having none.
+ * reverse, the test or validation images take the missing role, as in VeRi-776. Without those, the lone queries or
+ * gallery become the test split. A data set with a single split counts as having none.
  */
 export function resolveSplitRoles(present: ReadonlySet<Part>): (part: Part) => Part | undefined {
   if (present.size < 2) return () => undefined;

@@ -1,3 +1,4 @@
+import type { Pixels } from '@circlet/pixels';
 import type { ImageLocation } from '../core/image-dataset.ts';
 import { alignedFace, templateOfAnySize } from '../transforms/align/align-face.ts';
 import { cropRegion, type Region } from '../transforms/crop-region.ts';
@@ -8,34 +9,38 @@ import type { RangeOptions } from './value-range.ts';
 
 interface ImageFile {
   readonly bytes: Uint8Array;
+  /** The file on disk that has exactly these bytes, if there is one. */
   readonly path: string | null;
   /** The file that a crop was cut from, with the crop's place in it. */
   readonly photo?: Region & { readonly bytes: Uint8Array; readonly path: string };
 }
 
 /**
- * Returns an image of a data set as a file of its own, and its path if it is one. A crop or raw pixels become a PNG of 8 bits.
+ * Returns a data set's image as the bytes of an image file. A stored file is returned unchanged, unless the data set
+ * selects a region of it: a box, or a face's landmarks. Such a region, or raw pixels, are encoded as an 8-bit PNG.
  *
- * @param range The model's range, in which a crop of more than 8 bits is read.
+ * @param range The values that become black and white if the image has more than 8 bits.
  * @throws Error if it cannot be read
  */
 export async function imageFile(location: ImageLocation, range: RangeOptions): Promise<ImageFile> {
   using reader = imageReader({});
   const image = await reader.stored(location);
   const file = location.kind === 'file' ? location : null;
-  if (image.kind === 'encoded' && (file?.box ?? file?.landmarks) === undefined) {
-    return { bytes: image.bytes, path: file?.path ?? null };
-  }
-  const whole = image.kind === 'pixels' ? image.pixels : await decodePixels(image.bytes, location.decoding, range);
-  const { values, ...raw } = cropRegion(whole, file ?? {});
-  const crop = { bytes: await loadSharp()(values, { raw }).png().toBuffer(), path: null };
-  return file !== null && image.kind === 'encoded' ? { ...crop, photo: { ...file, bytes: image.bytes } } : crop;
+  const region: Region = file ?? {};
+  if (image.kind === 'pixels') return { bytes: await encodePng(cropRegion(image.pixels, region)), path: null };
+
+  if (file === null) return { bytes: image.bytes, path: null };
+  const hasRegion = (region.box ?? region.landmarks) !== undefined;
+  if (!hasRegion) return { bytes: image.bytes, path: file.path };
+
+  const whole = await decodePixels(image.bytes, location.decoding, range);
+  return { bytes: await encodePng(cropRegion(whole, region)), path: null, photo: { ...file, bytes: image.bytes } };
 }
 
-/** A face's file follows InsightFace's template for 128 pixels at twice the size, which holds what any face model sees. */
+/** A stored face is InsightFace's 128 × 128 crop at double resolution. It covers the crop of any face model. */
 const FACE_FILE_SHAPE = { height: 256, width: 256, channels: 3 } as const;
 
-/** The place of the face in a file of {@link croppedFiles}. */
+/** Every face that {@link croppedFiles} returns is aligned, so it has this box and these landmarks. */
 export const CROPPED_FACE: Required<Region> = {
   box: [0, 0, FACE_FILE_SHAPE.width, FACE_FILE_SHAPE.height],
   landmarks: templateOfAnySize(FACE_FILE_SHAPE),
@@ -51,13 +56,17 @@ export async function croppedFiles(
   range: RangeOptions = {},
 ): Promise<Buffer[]> {
   const whole = await decodePixels(bytes, undefined, range);
-  const files = regions.map(async ({ landmarks, ...box }) => {
-    const { values, ...raw } =
-      landmarks === undefined ? cropRegion(whole, box) : alignedFace(whole, landmarks, FACE_FILE_SHAPE);
-    const image = loadSharp()(values, { raw });
-    return await (
-      landmarks === undefined ? image.png() : image.jpeg({ quality: 95, chromaSubsampling: '4:4:4' })
-    ).toBuffer();
+  const files = regions.map(async (region) => {
+    if (region.landmarks === undefined) return await encodePng(cropRegion(whole, region));
+    return await encodeJpeg(alignedFace(whole, region.landmarks, FACE_FILE_SHAPE));
   });
   return await Promise.all(files);
+}
+
+function encodePng({ values, ...shape }: Pixels): Promise<Buffer> {
+  return loadSharp()(values, { raw: shape }).png().toBuffer();
+}
+
+function encodeJpeg({ values, ...shape }: Pixels): Promise<Buffer> {
+  return loadSharp()(values, { raw: shape }).jpeg({ quality: 95, chromaSubsampling: '4:4:4' }).toBuffer();
 }

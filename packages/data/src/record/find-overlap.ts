@@ -1,20 +1,21 @@
-// This file finds which classes of a data set a model has seen. The model's training record lists each run's trained
-// and held-out classes, with a hash of the name, digests (hashes) of images, and perhaps the first image's thumbnail.
-// Images are compared first, because folders get renamed. Names decide only for classes without a recorded image.
-import { type DecodingOptions, FINGERPRINT_BYTES, gatherImages } from '../copies/fingerprints.ts';
-import { matchFingerprints } from '../copies/match-fingerprints.ts';
-import { indexByClass, itemsOfClass } from '../core/class-index.ts';
+// Finds which classes of a data set a model has seen. The model's training record lists the classes that each run
+// trained or held out. Each has a `name`, which is stored as a hash, and the digests (hashes) of some images.
+//
+// Images decide first, because folders get renamed: `fruit-7` is trained if it holds images that were trained as
+// `kiwi`. A class without any recorded image is compared by its name.
+import type { DecodingOptions } from '../copies/fingerprints.ts';
 import type { ImageDataset } from '../core/image-dataset.ts';
-import { imageDigests } from '../image/digest.ts';
+import { digestsOf, findSightings, shortDigests, type Sighting } from './sightings.ts';
 import {
   HASH_DIGITS,
   hashOfName,
   nameKeys,
   type RecordedClass,
   type RecordedRun,
-  thumbnailsOf,
   type TrainingRecord,
 } from './training-record.ts';
+
+export type { Sighting };
 
 /** What a model has seen of some classes. The classes in none of these sets are new to it. */
 export interface Overlap {
@@ -25,134 +26,99 @@ export interface Overlap {
   readonly namesakes: ReadonlySet<string>;
 }
 
-/** An image of the class `label` has this digest. */
-export interface Sighting {
-  readonly label: string;
-  readonly digest?: string | null | undefined;
-}
-
-/** At most this many images are decoded in search of resized copies. Beyond it, the class names must match too. */
-const MAX_DECODED = 10_000;
-
-/**
- * Finds the classes of a data set that a model was trained on. It hashes the first image of each class, then the other
- * images of the classes that this leaves open, and last compares the thumbnails of classes without any match.
- */
+/** Finds the classes of a data set that a model's runs trained or held out. */
 export async function findOverlap(
   record: TrainingRecord,
   dataset: ImageDataset,
   options: DecodingOptions = {},
 ): Promise<Overlap> {
-  const { classes, items } = dataset;
   if (record.runs.length === 0) return overlapOf(record, [], []);
-  const byClass = indexByClass(dataset);
-  const labelOf = (item: number): string => classes[items.at(item)?.classIndex as number] as string;
-  const recorded = record.runs.flatMap(({ trained, heldOut }) => [...trained, ...heldOut]);
-  const recordedDigests = new Set(recorded.flatMap(digestsOf));
-  const progressBetween = (begin: number, end: number): DecodingOptions => ({
-    ...options,
-    onShare: (share) => options.onShare?.(begin + share * (end - begin)),
-  });
-  const findRecordedAmong = async (wanted: readonly number[], stage: DecodingOptions): Promise<Sighting[]> =>
-    (await shortDigests(dataset, wanted, stage)).flatMap((digest, at) =>
-      recordedDigests.has(digest) ? [{ label: labelOf(wanted[at] as number), digest }] : [],
-    );
-  // This lists the images of the wanted classes. `begin` and `end` slice each class's images.
-  const itemsWhere = (isWanted: (index: number) => boolean, begin = 0, end?: number): number[] =>
-    classes.flatMap((_, index) => (isWanted(index) ? [...itemsOfClass(byClass, index).subarray(begin, end)] : []));
-
-  const nameHashes = nameKeys(classes).map(hashOfName);
-  const hashOfLabel = new Map(classes.map((label, index) => [label, nameHashes[index] as string]));
-  const trainedNameDigestPairs = new Set(
-    record.runs.flatMap(({ trained }) =>
-      trained.flatMap((each) => digestsOf(each).map((digest) => each.name + digest)),
-    ),
-  );
-  const firstImageMatches = await findRecordedAmong(
-    itemsWhere(() => true, 0, 1),
-    progressBetween(0, 0.1),
-  );
-  // A class is settled if its first image was trained under the same class name. The others have all images hashed.
-  const settled = new Set(
-    firstImageMatches
-      .filter(({ label, digest }) => trainedNameDigestPairs.has(`${hashOfLabel.get(label)}${digest}`))
-      .map(({ label }) => label),
-  );
-  const sightings = firstImageMatches.concat(
-    await findRecordedAmong(
-      itemsWhere((index) => !settled.has(classes[index] as string), 1),
-      progressBetween(0.1, 0.6),
-    ),
-  );
-
-  // Classes without a known file may have been resized or re-encoded.
-  const matchedLabels = new Set(sightings.map(({ label }) => label));
-  const matchedDigests = new Set(sightings.map(({ digest }) => digest));
-  const unmatchedRecorded = recorded.filter(
-    (each) => each.thumbnail !== undefined && !digestsOf(each).some((digest) => matchedDigests.has(digest)),
-  );
-  const isUnmatched = (index: number): boolean => !matchedLabels.has(classes[index] as string);
-  let candidates = unmatchedRecorded.length === 0 ? [] : itemsWhere(isUnmatched);
-  if (candidates.length > MAX_DECODED) {
-    const missingNames = new Set(unmatchedRecorded.map(({ name }) => name));
-    candidates = itemsWhere((index) => isUnmatched(index) && missingNames.has(nameHashes[index] as string)).slice(
-      0,
-      MAX_DECODED,
-    );
-  }
-  if (candidates.length === 0) return overlapOf(record, classes, sightings);
-  // The input is [recorded thumbnails…, candidates…]. Each entry gets the index of its first copy, or else its own.
-  const originals = await matchFingerprints(
-    Buffer.concat([
-      ...unmatchedRecorded.map(({ thumbnail }) =>
-        Buffer.concat([Buffer.from(thumbnail as string, 'base64')], FINGERPRINT_BYTES),
-      ),
-      await thumbnailsOf(
-        gatherImages(candidates.length, (at) => [dataset, candidates[at] as number]),
-        progressBetween(0.6, 1),
-      ),
-    ]),
-  );
-  // A copy of a recorded thumbnail takes that class's digests, of which only the first is read. Others get undefined.
-  const copies = candidates.map((item, at) => ({
-    label: labelOf(item),
-    digest: unmatchedRecorded[originals[unmatchedRecorded.length + at] as number]?.images,
-  }));
-  return overlapOf(record, classes, sightings.concat(copies));
+  return overlapOf(record, dataset.classes, await findSightings(record, dataset, options));
 }
 
 /** Compares classes with a record, given the digests of some of their images. */
 export function overlapOf(record: TrainingRecord, classes: readonly string[], sightings: readonly Sighting[]): Overlap {
-  const keys = nameKeys(classes);
-  const named = classes.map((label, index) => {
-    const key = keys[index] as string;
-    // Unrelated data sets share names such as `0`, `c01` and `a`, but hardly a word.
-    return { label, name: hashOfName(key), isWord: key.length > 2 && !/\d/.test(key) };
-  });
-  const nameOfLabel = new Map(named.map(({ label, name }) => [label, name]));
+  const named = nameKeys(classes).map((key, index) => ({
+    label: classes[index] as string,
+    nameHash: hashOfName(key),
+    isGeneric: key.length <= 2 || /\d/.test(key),
+  }));
   const [trained, heldOut, namesakes] = [new Set<string>(), new Set<string>(), new Set<string>()];
   for (const run of record.runs) {
-    const countsByLabel = countMatches(run, sightings, nameOfLabel);
-    const numConfirmed = named.filter(({ label, name }) => countsByLabel.get(label)?.names.has(name) === true).length;
-    // Generic names are trusted if at least half of the classes with matching images still have their recorded name.
-    const keepsNames = numConfirmed > 0 && 2 * numConfirmed >= countsByLabel.size;
-    const [trainedNames, heldOutNames] = [run.trained, run.heldOut].map(
-      (side) => new Set(side.map(({ name }) => name)),
-    );
-    for (const { label, name, isWord } of named) {
-      const counts = countsByLabel.get(label);
-      if (counts !== undefined) {
-        // One stray copy of a trained image does not outweigh the images that a run held out.
-        if (counts.trained >= 2 || counts.trained >= counts.heldOut) trained.add(label);
-        else heldOut.add(label);
-      } else if (trainedNames?.has(name) === true) {
-        if (isWord || keepsNames) trained.add(label);
-        else if (countsByLabel.size === 0) namesakes.add(label);
-      } else if (heldOutNames?.has(name) === true && (isWord || keepsNames)) heldOut.add(label);
-    }
+    const overlap = overlapWithRun(run, named, sightings);
+    for (const label of overlap.trained) trained.add(label);
+    for (const label of overlap.heldOut) heldOut.add(label);
+    for (const label of overlap.namesakes) namesakes.add(label);
   }
   const untrained = (labels: ReadonlySet<string>) => new Set([...labels].filter((label) => !trained.has(label)));
   return { trained, heldOut: untrained(heldOut), namesakes: untrained(namesakes) };
+}
+
+interface NamedClass {
+  readonly label: string;
+  readonly nameHash: string;
+  /** Whether the name is one like `0`, `c01` or `a`, which unrelated data sets often share. */
+  readonly isGeneric: boolean;
+}
+
+function overlapWithRun(run: RecordedRun, classes: readonly NamedClass[], sightings: readonly Sighting[]): Overlap {
+  const countsByLabel = countMatches(run, classes, sightings);
+  const numMatched = countsByLabel.size;
+  const keptItsName = ({ label, nameHash }: NamedClass): boolean =>
+    countsByLabel.get(label)?.nameHashes.has(nameHash) === true;
+  // If at least half of the classes that match by image also match by name, the classes have not been renumbered.
+  const trustsGenericNames = numMatched > 0 && classes.filter(keptItsName).length >= numMatched / 2;
+  const trainedNames = new Set(run.trained.map(({ name }) => name));
+  const heldOutNames = new Set(run.heldOut.map(({ name }) => name));
+
+  const [trained, heldOut, namesakes] = [new Set<string>(), new Set<string>(), new Set<string>()];
+  for (const { label, nameHash, isGeneric } of classes) {
+    const counts = countsByLabel.get(label);
+    if (counts !== undefined) {
+      // One stray copy of a trained image does not outweigh the images that a run held out.
+      if (counts.trained >= 2 || counts.trained >= counts.heldOut) trained.add(label);
+      else heldOut.add(label);
+    } else if (!isGeneric || trustsGenericNames) {
+      if (trainedNames.has(nameHash)) trained.add(label);
+      else if (heldOutNames.has(nameHash)) heldOut.add(label);
+    } else if (numMatched === 0 && trainedNames.has(nameHash)) namesakes.add(label);
+  }
+  return { trained, heldOut, namesakes };
+}
+
+/** How many images of a class a run trained and held out, and under which class names. */
+interface MatchCounts {
+  trained: number;
+  heldOut: number;
+  readonly nameHashes: Set<string>;
+}
+
+/** Returns the counts by label. A class that shares no image with the run has no entry. */
+function countMatches(
+  run: RecordedRun,
+  classes: readonly NamedClass[],
+  sightings: readonly Sighting[],
+): Map<string, MatchCounts> {
+  const nameOfLabel = new Map(classes.map(({ label, nameHash }) => [label, nameHash]));
+  const namesByDigest = (side: readonly RecordedClass[]): Map<string, string> =>
+    new Map(side.flatMap((each) => digestsOf(each).map((digest) => [digest, each.name])));
+  const nameOfImage = { trained: namesByDigest(run.trained), heldOut: namesByDigest(run.heldOut) };
+  const countsByLabel = new Map<string, MatchCounts>();
+  for (const { label, digest } of sightings) {
+    const found = (['trained', 'heldOut'] as const).flatMap((side) => {
+      const name = nameOfImage[side].get(digest?.slice(0, HASH_DIGITS) ?? '');
+      return name === undefined ? [] : [{ side, name }];
+    });
+    // If the run both trained and held out this image, the entry with the same class name wins.
+    const sameName = found.filter(({ name }) => name === nameOfLabel.get(label));
+    for (const { side, name } of sameName.length > 0 ? sameName : found) {
+      const counts = countsByLabel.get(label) ?? { trained: 0, heldOut: 0, nameHashes: new Set() };
+      countsByLabel.set(label, counts);
+      counts[side]++;
+      counts.nameHashes.add(name);
+    }
+  }
+  return countsByLabel;
 }
 
 /** Returns those of the images that the record lists as trained. */
@@ -164,53 +130,4 @@ export async function findTrainedImages(
   const recordedDigests = new Set(record.runs.flatMap(({ trained }) => trained.flatMap(digestsOf)));
   const digests = recordedDigests.size === 0 ? [] : await shortDigests(dataset, items, options);
   return new Set(digests.flatMap((digest, at) => (recordedDigests.has(digest) ? (items[at] as number) : [])));
-}
-
-/** Returns digests as a record has them, and '' for an unreadable image. */
-async function shortDigests(
-  dataset: ImageDataset,
-  items: ArrayLike<number>,
-  { signal, onShare }: DecodingOptions,
-): Promise<string[]> {
-  const onProgress = (numDone: number): void => onShare?.(numDone / items.length);
-  return (await imageDigests(dataset, { items, signal, onProgress })).map(
-    (digest) => digest?.slice(0, HASH_DIGITS) ?? '',
-  );
-}
-
-/** This counts the images of a class that a run trained and held out. `names` are their recorded classes' hashes. */
-interface MatchCounts {
-  trained: number;
-  heldOut: number;
-  readonly names: Set<string>;
-}
-
-function countMatches(
-  run: RecordedRun,
-  sightings: readonly Sighting[],
-  nameOfLabel: ReadonlyMap<string, string>,
-): Map<string, MatchCounts> {
-  const namesOn = (side: readonly RecordedClass[]): Map<string, string> =>
-    new Map(side.flatMap((each) => digestsOf(each).map((digest) => [digest, each.name])));
-  const nameOfImage = { trained: namesOn(run.trained), heldOut: namesOn(run.heldOut) };
-  const countsByLabel = new Map<string, MatchCounts>();
-  for (const { label, digest } of sightings) {
-    const found = (['trained', 'heldOut'] as const).flatMap((side) => {
-      const name = nameOfImage[side].get(digest?.slice(0, HASH_DIGITS) ?? '');
-      return name === undefined ? [] : [{ side, name }];
-    });
-    // An image that the run had on both sides counts for the side on which its class had this name.
-    const own = found.filter(({ name }) => name === nameOfLabel.get(label));
-    for (const { side, name } of own.length > 0 ? own : found) {
-      const counts = countsByLabel.get(label) ?? { trained: 0, heldOut: 0, names: new Set() };
-      countsByLabel.set(label, counts);
-      counts[side]++;
-      counts.names.add(name);
-    }
-  }
-  return countsByLabel;
-}
-
-function digestsOf({ images }: RecordedClass): string[] {
-  return images.match(new RegExp(`.{${HASH_DIGITS}}`, 'g')) ?? [];
 }

@@ -77,6 +77,36 @@ function interpolateInterior(
   return (upper * (1 - fractionY) + lower * fractionY + 0.5) | 0;
 }
 
+/** Samples the image bilinearly at (x, y) into `target` at `offset`. Neighbours outside the image count as `fill`. */
+function writePixelWithFill(
+  image: Pixels,
+  x: number,
+  y: number,
+  target: Uint8Array,
+  offset: number,
+  fill: number,
+): void {
+  const { height, width, channels, values } = image;
+  // This runs for every pixel, so it creates no arrays and no closures.
+  const left = Math.floor(x);
+  const top = Math.floor(y);
+  const fractionX = x - left;
+  const fractionY = y - top;
+  const hasRight = left + 1 < width;
+  const hasBottom = top + 1 < height;
+  for (let channel = 0; channel < channels; channel++) {
+    const upperLeftAt = (top * width + left) * channels + channel;
+    const lowerLeftAt = upperLeftAt + width * channels;
+    const upperLeft = top >= 0 && left >= 0 ? (values[upperLeftAt] as number) : fill;
+    const upperRight = top >= 0 && hasRight ? (values[upperLeftAt + channels] as number) : fill;
+    const lowerLeft = hasBottom && left >= 0 ? (values[lowerLeftAt] as number) : fill;
+    const lowerRight = hasBottom && hasRight ? (values[lowerLeftAt + channels] as number) : fill;
+    const upper = upperLeft * (1 - fractionX) + upperRight * fractionX;
+    const lower = lowerLeft * (1 - fractionX) + lowerRight * fractionX;
+    target[offset + channel] = Math.round(upper * (1 - fractionY) + lower * fractionY);
+  }
+}
+
 /** Works like {@link warp}, but halves the image until the transform shrinks it by less than 2, which prevents aliasing. */
 export function smoothWarp(
   image: Pixels,
@@ -136,34 +166,5 @@ function halveRows(image: Pixels, { width, values }: Pixels, firstRow: number, e
         values[to++] = (upper + lower + 2) >> 2; // This is the rounded mean of the four.
       }
     }
-  }
-}
-
-function writePixelWithFill(
-  image: Pixels,
-  x: number,
-  y: number,
-  target: Uint8Array,
-  offset: number,
-  fill: number,
-): void {
-  const { height, width, channels, values } = image;
-  // This runs for every pixel, so it creates no arrays and no closures.
-  const left = Math.floor(x);
-  const top = Math.floor(y);
-  const fractionX = x - left;
-  const fractionY = y - top;
-  const hasRight = left + 1 < width;
-  const hasBottom = top + 1 < height;
-  for (let channel = 0; channel < channels; channel++) {
-    const upperLeftAt = (top * width + left) * channels + channel;
-    const lowerLeftAt = upperLeftAt + width * channels;
-    const upperLeft = top >= 0 && left >= 0 ? (values[upperLeftAt] as number) : fill;
-    const upperRight = top >= 0 && hasRight ? (values[upperLeftAt + channels] as number) : fill;
-    const lowerLeft = hasBottom && left >= 0 ? (values[lowerLeftAt] as number) : fill;
-    const lowerRight = hasBottom && hasRight ? (values[lowerLeftAt + channels] as number) : fill;
-    const upper = upperLeft * (1 - fractionX) + upperRight * fractionX;
-    const lower = lowerLeft * (1 - fractionX) + lowerRight * fractionX;
-    target[offset + channel] = Math.round(upper * (1 - fractionY) + lower * fractionY);
   }
 }

@@ -1,3 +1,11 @@
+// Measures how a run recovers from a fault that `circlet chaos` has injected. A generation is one numbered process
+// group. If one of four workers is killed in generation 1, the run passes three stages:
+//
+//   noticed   The other three abandon generation 1.
+//   resumed   They form generation 2 and apply a step.
+//   whole     A replacement joins, and generation 3 applies a step with four workers.
+//
+// A generation may survive a mild fault, such as a slow worker. The first step after its end then counts as resumed.
 import type { RunEvent, RunView } from './run-view.ts';
 import type { Fault } from './schedule.ts';
 
@@ -16,56 +24,54 @@ export interface RecoveryWatch {
   readonly recovery: Recovery;
   /** Whether the run has recovered as far as it can from this fault. */
   readonly isDone: boolean;
+  /** Takes an event of the run's log. `view` has the run's number of workers and the last generation that formed. */
   event(event: RunEvent, view: RunView, nowMs: number): void;
   /** Signals that the fault has ended: its duration (`forMs`) has passed, or a new coordinator has started. */
   over(): void;
 }
 
-/**
- * Starts to measure how a run recovers from an injected fault. When a worker fails, the others abandon their process
- * group and form a new one. Each such group is a generation, like a rendezvous round of torchelastic.
- *
- * @param workers - The run's full number of workers.
- * @param generation - The number of the last process group that formed before the fault.
- */
-export function watchRecovery(fault: Fault, workers: number, generation: number, begunMs: number): RecoveryWatch {
-  let recovery: Recovery = { noticedMs: null, resumedMs: null, wholeMs: null };
-  // A fault without a duration is over at once. A killed coordinator's is over when its successor logs an event.
-  let isOver = fault.kind !== 'coordinator' && (!('forMs' in fault) || fault.forMs === null);
-  // A worker that is stopped indefinitely is not awaited. It may be replaced later, or continued by another fault.
-  const expectsAllWorkers = !(fault.kind === 'stop' && fault.forMs === null);
+/** Starts the measurement. `numWorkers` is the run's full size, and `begunMs` is the time of the injection. */
+export function watchRecovery(
+  fault: Fault,
+  numWorkers: number,
+  generationAtFault: number,
+  begunMs: number,
+): RecoveryWatch {
+  let noticedMs: number | null = null;
+  let resumedMs: number | null = null;
+  let wholeMs: number | null = null;
+  const hasDuration = 'forMs' in fault && fault.forMs !== null;
+  let isFaultActive = hasDuration || fault.kind === 'coordinator';
+
+  function onAbandoned(view: RunView, elapsedMs: number): void {
+    noticedMs ??= elapsedMs;
+    wholeMs = null;
+    // If the original generation fails after all, its steps since the fault were no recovery.
+    if (view.generation <= generationAtFault) resumedMs = null;
+  }
+
+  function onStep(view: RunView, elapsedMs: number): void {
+    const needsNewGeneration = noticedMs !== null || breaksGeneration(fault);
+    const hasResumed = needsNewGeneration ? view.generation > generationAtFault : !isFaultActive;
+    if (!hasResumed) return;
+    resumedMs ??= elapsedMs;
+    if (!isFaultActive && view.workers === numWorkers) wholeMs ??= elapsedMs;
+  }
+
   return {
     get recovery() {
-      return recovery;
+      return { noticedMs, resumedMs, wholeMs };
     },
     get isDone() {
-      return recovery.resumedMs !== null && (!expectsAllWorkers || recovery.wholeMs !== null);
+      // After a SIGSTOP without a duration, the run may never be whole again.
+      const staysSuspended = fault.kind === 'stop' && fault.forMs === null;
+      return resumedMs !== null && (staysSuspended || wholeMs !== null);
     },
-    event(event, view, nowMs) {
-      const ms = nowMs - begunMs;
-      // Generation numbers are compared, because another fault may have kept the abandonment out of the log.
-      const isFormedAgain = view.generation > generation;
-      if (event.event === 'generation abandoned') {
-        // A resumption that was seen earlier belongs to the abandoned generation.
-        recovery = {
-          noticedMs: recovery.noticedMs ?? ms,
-          resumedMs: isFormedAgain ? recovery.resumedMs : null,
-          wholeMs: null,
-        };
-      }
-      if (event.event !== 'step') return;
-      // A step counts as resumed only in a new process group or, if the group survives the fault, after the fault.
-      const needsNewGroup = recovery.noticedMs !== null || breaksGeneration(fault);
-      const hasResumed = needsNewGroup ? isFormedAgain : isOver;
-      if (!hasResumed) return;
-      const hasAllWorkers = isOver && view.workers === workers;
-      recovery = {
-        ...recovery,
-        resumedMs: recovery.resumedMs ?? ms,
-        wholeMs: recovery.wholeMs ?? (hasAllWorkers ? ms : null),
-      };
+    event({ event }, view, nowMs) {
+      if (event === 'generation abandoned') onAbandoned(view, nowMs - begunMs);
+      if (event === 'step') onStep(view, nowMs - begunMs);
     },
-    over: () => void (isOver = true),
+    over: () => void (isFaultActive = false),
   };
 }
 

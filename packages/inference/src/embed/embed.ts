@@ -1,3 +1,7 @@
+// Implements `circlet embed`, which writes one row (embedding) for each image of a data set. It saves work in two ways:
+//
+// - Resuming: after an interruption, the same command continues the partial output at its next image.
+// - Reusing: after the data set has changed, an image with a known digest (content hash) keeps its old row.
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { formatCount, type ProgressStream, readable } from '@circlet/common';
@@ -7,7 +11,9 @@ import { locateTensorflow } from '@circlet/tensorflow';
 import { pluginOptionsOf, rememberedLabels } from '@circlet/training/loader';
 import { optionalInteger } from '../integer-flag.ts';
 import {
+  type EmbeddingTensors,
   findModel,
+  type FoundModel,
   hashWithoutPlugin,
   loadModel,
   modelHash,
@@ -15,14 +21,14 @@ import {
   readEmbeddingTensors,
 } from '../open-model.ts';
 import { embeddingFiles, type EmbeddingSettings, fieldsOf } from './about.ts';
-import { type Changes, changesText, earlierRows } from './earlier-rows.ts';
+import { type Changes, changesText, type EarlierRows, earlierRows } from './earlier-rows.ts';
 import { embedDataset, skippedImages } from './embed-images.ts';
 import { jsonLines } from './json-lines.ts';
 import { layoutOf } from './layout.ts';
 import { dataKind, type LinkFlags, openImages, absoluteSource } from './open-images.ts';
 import { type EmbedProgress, rateText, withProgress } from './progress-line.ts';
-import { withWriteErrors, openEmbeddings, readerVersionOfOutput } from './unfinished.ts';
-import { readDigests, updatedBlocks } from './updated-blocks.ts';
+import { withWriteErrors, openEmbeddings, readerVersionOfOutput, type UnfinishedEmbeddings } from './unfinished.ts';
+import { readDigests, type ReadImages, updatedBlocks } from './updated-blocks.ts';
 
 export type { EmbedProgress };
 
@@ -71,14 +77,12 @@ export interface EmbedDependencies {
 const MAX_LISTED = 10;
 
 /**
- * Embeds all images of a data set, in order, into one file. After an interruption at any point, the same call resumes.
- * After the images have changed, it updates the file, and computes only the rows that the file lacks.
+ * Checks the flags, opens the model and the images, and writes the embeddings in the order of the data set.
  * @throws WorkerUsageError, EmbeddingsWriteError, and the errors of the data and the model
  */
 export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependencies): Promise<EmbedResult> {
-  const { print, stream, onProgress } = dependencies;
-  // This is the output's file format, such as .npy. In contrast, `flags.layout` says how the images are labelled.
-  const layout = layoutOf(flags.output);
+  const { print, stream } = dependencies;
+  const fileFormat = layoutOf(flags.output);
   const kind = dataKind(flags.kind);
   const threads = optionalInteger('--threads', flags.threads, 1);
   const brokenLimit = optionalInteger('--max-broken', flags.maxBroken, 0);
@@ -88,79 +92,110 @@ export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependen
   // A resumed output must list and decode its images by the same version of the rules that it was begun with.
   const readerVersion = await readerVersionOfOutput(flags.output);
   const labels = labelsOf(flags, recipe);
-  await using dataset = await openImages(
-    flags.images,
-    kind,
-    { ...flags, ...labels },
-    readerVersion,
-    pluginOptionsOf(recipe.data, kind),
-  );
+  const plugin = pluginOptionsOf(recipe.data, kind);
+  await using dataset = await openImages(flags.images, kind, { ...flags, ...labels }, readerVersion, plugin);
+  const caveats = [...model.caveats, ...dataset.caveats, ...unusedLevelWarnings(dataset, flags.classLevel)];
+  for (const caveat of caveats) print(caveat);
+
   const { name, fingerprint } = dataset;
-  [...model.caveats, ...dataset.caveats, ...unusedLevelWarnings(dataset, flags.classLevel)].forEach((caveat) =>
-    print(caveat),
-  );
   const numImages = dataset.items.length;
   const tensors = await readEmbeddingTensors(model.path);
   const images = await readDigests(dataset, stream);
-  const contents = { fingerprint, content: images.content, decoding: dataset.locate(0).decoding };
+  const identity = { fingerprint, content: images.content, decoding: dataset.locate(0).decoding };
   const settings: EmbeddingSettings = {
-    layout,
+    layout: fileFormat,
     dimension: recipe.model.embeddingDimension,
     unitLength: flags.raw !== true,
     mirrored: flags.flip === true,
     precision: recipe.precision,
     model: { sha256: modelHash(recipe, tensors), path: resolve(model.path) },
-    data: { name, path: absoluteSource(flags.images), kind, ...contents, readerVersion, labels, images: numImages },
+    data: { name, path: absoluteSource(flags.images), kind, ...identity, readerVersion, labels, images: numImages },
   };
+  const maxBroken = brokenLimit ?? recipe.data.maxBroken;
+  const job = { path: flags.output, model, tensors, runtime: { directory, threads }, images, settings, maxBroken };
+  return await writeEmbeddings({ ...job, printsJson: flags.json === true }, dependencies);
+}
+
+interface EmbedJob {
+  readonly path: string;
+  readonly model: FoundModel;
+  readonly tensors: EmbeddingTensors;
+  /** The folder of the TensorFlow library, and its number of threads. */
+  readonly runtime: { readonly directory: string; readonly threads: number | undefined };
+  /** The data set, with the digest of each image. */
+  readonly images: ReadImages;
+  /** These are stored with the file, so that a later call can tell whether its rows are still valid. */
+  readonly settings: EmbeddingSettings;
+  readonly maxBroken: number;
+  readonly printsJson: boolean;
+}
+
+/** Starts or resumes the output, completes it, and prints a summary. */
+async function writeEmbeddings(job: EmbedJob, dependencies: EmbedDependencies): Promise<EmbedResult> {
+  const { path, model, tensors, images, settings } = job;
+  const { print } = dependencies;
   // Older files identify the model by a hash that leaves out its plugin's source.
-  const formerHash = recipe.plugins === undefined ? undefined : hashWithoutPlugin(recipe, tensors);
-  const files = embeddingFiles(flags.output);
-  using earlier = await withWriteErrors(flags.output, () => earlierRows(files, settings, images, formerHash));
-  await using output = await openEmbeddings(flags.output, settings, { formerHash });
-  const { changes, whyNotReused } = earlier;
-  if (changes !== null) print(`updating ${flags.output}: ${changesText(changes)}`);
-  if (whyNotReused !== null) print(`every row of ${flags.output} is computed again, because ${whyNotReused}`);
-  // An earlier call has processed this many images. `output.finished` is null unless it completed the file.
-  const numDoneBefore = output.next;
-  const items = Int32Array.from(dataset.items.keys()).filter((item) => item >= numDoneBefore && !earlier.has(item));
+  const formerHash = model.recipe.plugins === undefined ? undefined : hashWithoutPlugin(model.recipe, tensors);
+  const files = embeddingFiles(path);
+  using reusable = await withWriteErrors(path, () => earlierRows(files, settings, images, formerHash));
+  await using output = await openEmbeddings(path, settings, { formerHash });
+  const { changes, whyNotReused } = reusable;
+  if (changes !== null) print(`updating ${path}: ${changesText(changes)}`);
+  if (whyNotReused !== null) print(`every row of ${path} is computed again, because ${whyNotReused}`);
+
+  const remaining = Int32Array.from(images.dataset.items.keys()).subarray(output.next);
+  const toCompute = remaining.filter((item) => !reusable.has(item));
+  const reusesRows = toCompute.length < remaining.length;
   const brokenBefore = output.broken;
-  let [seconds, numZero] = [0, 0];
-  if (output.finished === null) {
-    if (numDoneBefore > 0) print(`resuming after ${formatCount(numDoneBefore)} images`);
-    await using trainer = items.length === 0 ? null : await loadModel(model, tensors, { directory, threads });
-    const maxBroken = Math.max(0, (brokenLimit ?? recipe.data.maxBroken) - output.broken);
-    const { mirrored, unitLength } = settings;
-    const computed =
-      trainer === null
-        ? []
-        : embedDataset(dataset, { recipe, trainer, items, mirrored, unitLength, maxBroken, print, stream });
-    const blocks = updatedBlocks({ images, earlier, computed, first: numDoneBefore, dimension: settings.dimension });
-    const startMs = performance.now();
-    const initial = { numImages, numBefore: numDoneBefore, numBroken: output.broken };
-    for await (const block of withProgress(blocks, stream, initial, onProgress)) {
-      await output.append(block);
-      numZero += block.numZero;
-    }
-    seconds = (performance.now() - startMs) / 1000;
-  }
-  // Windows cannot replace a file that is open.
-  earlier[Symbol.dispose]();
-  const about = await output.finish();
-  const reusesRows = items.length < numImages - numDoneBefore;
-  // An update tries the unreadable images again, which is no work worth reporting.
-  const numComputed = items.length - (reusesRows ? about.broken - brokenBefore : 0);
-  const rate = numComputed === 0 ? null : numComputed / Math.max(1e-3, seconds);
-  const reuseNote = reusesRows ? `, ${formatCount(numComputed)} computed and the others reused` : '';
-  const speed = rate === null ? ', all from an earlier run' : `${reuseNote}, ${rateText(rate)} images/s`;
-  print(`${formatCount(about.rows)} embeddings of ${about.dimension} dimensions in ${flags.output}${speed}`);
-  (await unreadableImageLines(about.broken, files.broken, recipe)).forEach((line) => print(line));
+  const { seconds, numZero } = await appendRows(output, toCompute, reusable, job, dependencies);
+  // This closes the old file, because Windows cannot replace an open one.
+  reusable[Symbol.dispose]();
+  const metadata = await output.finish();
+
+  const { rows, dimension, broken } = metadata;
+  // An unreadable image has no row to reuse, so every update retries it. That does not count as embedding it.
+  const numFailedRetries = reusesRows ? broken - brokenBefore : 0;
+  const embedded = toCompute.length - numFailedRetries;
+  const imagesPerSecond = embedded === 0 ? null : embedded / Math.max(1e-3, seconds);
+  const reuseNote = reusesRows ? `, ${formatCount(embedded)} computed and the others reused` : '';
+  const speed =
+    imagesPerSecond === null ? ', all from an earlier run' : `${reuseNote}, ${rateText(imagesPerSecond)} images/s`;
+  print(`${formatCount(rows)} embeddings of ${dimension} dimensions in ${path}${speed}`);
+  for (const line of await unreadableImageLines(broken, files.broken, model.recipe)) print(line);
   if (numZero > 0) print(`${formatCount(numZero)} embeddings are zero: they have no direction`);
-  const { rows, dimension, broken } = about;
-  const { sha256 } = about.model;
-  const measured = { embedded: numComputed, seconds, imagesPerSecond: rate, changes };
-  const result = { output: resolve(flags.output), rows, dimension, broken, model: sha256, fingerprint, ...measured };
-  if (flags.json === true) print(JSON.stringify(result));
+  const hashes = { model: metadata.model.sha256, fingerprint: settings.data.fingerprint };
+  const work = { embedded, seconds, imagesPerSecond, changes };
+  const result = { output: resolve(path), rows, dimension, broken, ...hashes, ...work };
+  if (job.printsJson) print(JSON.stringify(result));
   return result;
+}
+
+/** Appends the rows that the output lacks. The network computes those of `items`, and the others are copied. */
+async function appendRows(
+  output: UnfinishedEmbeddings,
+  items: Int32Array,
+  reusable: EarlierRows,
+  job: EmbedJob,
+  { print, stream, onProgress }: EmbedDependencies,
+): Promise<{ seconds: number; numZero: number }> {
+  if (output.finished !== null) return { seconds: 0, numZero: 0 };
+  const { model, images } = job;
+  const { mirrored, unitLength, dimension } = job.settings;
+  if (output.next > 0) print(`resuming after ${formatCount(output.next)} images`);
+  await using network = items.length === 0 ? null : await loadModel(model, job.tensors, job.runtime);
+  const maxBroken = Math.max(0, job.maxBroken - output.broken);
+  const options = { recipe: model.recipe, items, mirrored, unitLength, maxBroken, print, stream };
+  const computed = network === null ? [] : embedDataset(images.dataset, { ...options, trainer: network });
+  const blocks = updatedBlocks({ images, earlier: reusable, computed, first: output.next, dimension });
+
+  const startMs = performance.now();
+  const initial = { numImages: images.dataset.items.length, numBefore: output.next, numBroken: output.broken };
+  let numZero = 0;
+  for await (const block of withProgress(blocks, stream, initial, onProgress)) {
+    await output.append(block);
+    numZero += block.numZero;
+  }
+  return { seconds: (performance.now() - startMs) / 1000, numZero };
 }
 
 /** Returns the label flags as the metadata stores them. Folders are read as those of the training data were. */

@@ -33,12 +33,73 @@ export async function openRecordIO(
   // Like arcface_torch, this reads train.rec alone. Files beside it, such as val.rec, number their classes from 0 too.
   const training = allFiles.filter((file) => basename(file).toLowerCase() === 'train.rec');
   const files = readerVersion >= 4 && training.length > 0 ? training : allFiles;
+  const { labels, ranges, numWithoutImage, numUnindexed, ...table } = await scanRecords(files, options);
+  const name = basename(path);
+  if (labels.length === 0) throw new NoImagesError(path, `${numWithoutImage} records without an image`);
+  const { classes, classIndex } = numberClasses(labels);
+  const numItems = classIndex.length;
+  const hasKeys = files.map((rec) => existsSync(idxPathOf(rec)));
+  const items = itemTable(numItems, (index) => {
+    const file = table.fileOf[index] as number;
+    const idOf = (): string =>
+      `${basename(files[file] as string)}${hasKeys[file] === true ? '#' : '@'}${table.keys[index]}`;
+    return lazyItem(idOf, { classIndex: classIndex[index] as number });
+  });
+
+  const caveats: string[] = [];
+  const unread = allFiles.filter((file) => !files.includes(file)).map((file) => basename(file));
+  if (unread.length > 0) {
+    caveats.push(
+      `${name}: only train.rec is read, and not ${unread.join(', ')}. To use such a file, pass it as --data`,
+    );
+  }
+  const numShared = countSharedClasses(classIndex, table.fileOf, classes.length);
+  if (numShared > 0) {
+    caveats.push(
+      `${name}: ${numShared} labels occur in several .rec files, and each counts as one class. If the files number their classes separately, pass each as its own --data`,
+    );
+  }
+  if (numWithoutImage > 0) caveats.push(`${name}: ${numWithoutImage} records without an image are skipped`);
+  if (numUnindexed > 0) caveats.push(`${name}: ${numUnindexed} records are not in the index and are skipped`);
+  const numWrong = countWrongRanges(ranges, table.keys, labels);
+  if (numWrong > 0)
+    caveats.push(`${name}: ${numWrong} class ranges do not agree with the images' labels, so the labels are used`);
+  caveats.push(...(await propertyWarnings(path, classes.length)));
+  return imageDataset({
+    name,
+    classes,
+    items,
+    notes: [`${name}: ${classes.length} classes, ${numItems} images in RecordIO`],
+    caveats,
+    fingerprint: fingerprintOf(classes, items, (index) => table.sizes[index] as number),
+    ignored: { hidden: 0, notAnImage: numWithoutImage + numUnindexed, outsideClasses: 0, duplicate: 0 },
+    locate: (index) => ({
+      kind: 'recordio',
+      path: files[table.fileOf[index] as number] as string,
+      offset: table.offsets[index] as number,
+    }),
+  });
+}
+
+/** Each typed array has one entry for each image. `fileOf` is the index of its .rec file. */
+interface ScannedRecords {
+  readonly offsets: Float64Array;
+  readonly sizes: Uint32Array;
+  readonly labels: Int32Array;
+  readonly fileOf: Uint16Array;
+  readonly keys: Float64Array;
+  readonly ranges: readonly ClassRange[];
+  readonly numWithoutImage: number;
+  /** The number of records that the .idx file does not list. */
+  readonly numUnindexed: number;
+}
+
+async function scanRecords(files: string[], options: ProgressOptions): Promise<ScannedRecords> {
   const offsets = column(Float64Array);
   const sizes = column(Uint32Array);
   const labels = column(Int32Array);
   const fileOf = column(Uint16Array);
   const keys = column(Float64Array);
-  const caveats: string[] = [];
   const ranges: ClassRange[] = [];
   const reportProgress = walkProgress(files, options);
   let numWithoutImage = 0;
@@ -77,50 +138,8 @@ export async function openRecordIO(
     }
     idxKeys?.assertExhausted();
   }
-  const name = basename(path);
-  if (offsets.values().length === 0) throw new NoImagesError(path, `${numWithoutImage} records without an image`);
-  const { classes, classIndex } = numberClasses(labels.values());
   const table = { offsets: offsets.values(), sizes: sizes.values(), fileOf: fileOf.values(), keys: keys.values() };
-  const numItems = classIndex.length;
-  const hasKeys = files.map((rec) => existsSync(idxPathOf(rec)));
-  const items = itemTable(numItems, (index) => {
-    const file = table.fileOf[index] as number;
-    const idOf = (): string =>
-      `${basename(files[file] as string)}${hasKeys[file] === true ? '#' : '@'}${table.keys[index]}`;
-    return lazyItem(idOf, { classIndex: classIndex[index] as number });
-  });
-  const unread = allFiles.filter((file) => !files.includes(file)).map((file) => basename(file));
-  if (unread.length > 0) {
-    caveats.push(
-      `${name}: only train.rec is read, and not ${unread.join(', ')}. To use such a file, pass it as --data`,
-    );
-  }
-  const numShared = countSharedClasses(classIndex, table.fileOf, classes.length);
-  if (numShared > 0) {
-    caveats.push(
-      `${name}: ${numShared} labels occur in several .rec files, and each counts as one class. If the files number their classes separately, pass each as its own --data`,
-    );
-  }
-  if (numWithoutImage > 0) caveats.push(`${name}: ${numWithoutImage} records without an image are skipped`);
-  if (numUnindexed > 0) caveats.push(`${name}: ${numUnindexed} records are not in the index and are skipped`);
-  const numWrong = countWrongRanges(ranges, table.keys, labels.values());
-  if (numWrong > 0)
-    caveats.push(`${name}: ${numWrong} class ranges do not agree with the images' labels, so the labels are used`);
-  caveats.push(...(await propertyWarnings(path, classes.length)));
-  return imageDataset({
-    name,
-    classes,
-    items,
-    notes: [`${name}: ${classes.length} classes, ${numItems} images in RecordIO`],
-    caveats,
-    fingerprint: fingerprintOf(classes, items, (index) => table.sizes[index] as number),
-    ignored: { hidden: 0, notAnImage: numWithoutImage + numUnindexed, outsideClasses: 0, duplicate: 0 },
-    locate: (index) => ({
-      kind: 'recordio',
-      path: files[table.fileOf[index] as number] as string,
-      offset: table.offsets[index] as number,
-    }),
-  });
+  return { ...table, labels: labels.values(), ranges, numWithoutImage, numUnindexed };
 }
 
 function idxPathOf(rec: string): string {
@@ -133,7 +152,7 @@ async function recordFiles(path: string, options: LinkOptions): Promise<string[]
     const folder = dataFolder(isFile ? dirname(path) : path, options);
     const names = isFile ? [basename(path)] : (await readdir(path)).filter((file) => /\.rec$/i.test(file)).sort();
     if (names.length === 0) throw new FormatError(path, 'a folder with RecordIO files', 'no file in it ends with .rec');
-    // These files are read too if they exist, so their links are checked here.
+    // These files are read too if they exist, so `pathOf` checks that they are no links out of the folder.
     [...names.map(idxPathOf), 'property'].forEach(folder.pathOf);
     return isFile ? [resolve(path)] : names.map(folder.pathOf);
   } catch (error) {
