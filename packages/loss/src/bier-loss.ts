@@ -1,11 +1,11 @@
 import * as tf from '@tensorflow/tfjs-core';
 import { numberProblems, positiveProblems, throwIfAny } from './option-checks.ts';
-import type { PairLevelLoss } from './contract.ts';
+import type { LossResult, PairLevelLoss } from './contract.ts';
 import { detached } from './custom-gradient.ts';
 import { batchCosines } from './distances.ts';
 import { softplus } from './log-sum-exp.ts';
 import { pairLoss } from './pair-loss.ts';
-import { pairMasks, pairTallies, withAnyPair } from './pairs.ts';
+import { type PairMasks, pairMasks, pairTallies, withAnyPair } from './pairs.ts';
 import { splitBySizes, meanOfParts } from './parts.ts';
 import { lossResult } from './result.ts';
 
@@ -26,15 +26,14 @@ export interface BierLossOptions {
 }
 
 /**
- * Creates the boosted loss of BIER (Opitz et al., TPAMI 2018), with the defaults of the authors' code. Each learner minimizes the
- * binomial deviance of its own cosines s, and gives more weight to the pairs that earlier learners got wrong:
+ * Creates the boosted loss of BIER (Opitz et al., TPAMI 2018), with the defaults of the authors' code. Each learner
+ * gives every ordered pair a score z from its cosine s. A score above 0 means that the learner got the pair right:
  *
- *     z = β₁ (s − β₂) for positives, −C β₁ (s − β₂) for negatives
+ *     z = β₁ (s − β₂) for the n_p positives, −C β₁ (s − β₂) for the n_n negatives
  *     L = mean over learners of Σ_p w log(1 + e^−z) / (n_p + B) + Σ_n w log(1 + e^−z) / n_n
  *
- * The sums run over the ordered pairs of B samples. w is 1 for the first learner. For the others it is the constant σ(−½ − ν Σ z)
- * over the earlier learners, doubled for negatives. With one learner this is binomial deviance (Yi et al., ICPR 2014). The
- * statistics are means over the learners.
+ * The weight w is 1 for the first learner, whose loss is thus binomial deviance (Yi et al., ICPR 2014). The others give
+ * more weight to the pairs that earlier learners got wrong. The statistics are means over the learners.
  *
  * @throws LossOptionsError
  * @example
@@ -50,27 +49,39 @@ export function bierLoss(options: BierLossOptions = {}): PairLevelLoss {
     ...numberProblems({ threshold }),
   ]);
   return pairLoss(name, (embeddings_BD, labels_B) => {
-    let earlierScores: tf.Tensor = tf.scalar(0.5);
-    const results = splitBySizes('embeddings', embeddings_BD, learners).map((learner_BE, learner) => {
-      const { cosines_BR: cosines_BB, nonzero_B } = batchCosines(learner_BE);
+    const results: LossResult[] = [];
+    // Each pair's ensemble score is ½ + ν Σ z over the learners so far. It has no gradient.
+    let ensembleScores: tf.Tensor = tf.scalar(0.5);
+    for (const [index, learner_BE] of splitBySizes('embeddings', embeddings_BD, learners).entries()) {
+      const { cosines_BR, nonzero_B } = batchCosines(learner_BE);
       const masks = withAnyPair(pairMasks(labels_B, nonzero_B));
-      const { positive_BR: positive_BB, negative_BR: negative_BB, valid_B } = masks;
-      const z_BB = tf.mul(
-        tf.mul(tf.sub(cosines_BB, threshold), scale),
-        tf.sub(positive_BB, tf.mul(negative_BB, negativeCost)),
-      );
-      const weights = learner === 0 ? 1 : tf.mul(tf.sigmoid(tf.neg(earlierScores)), tf.add(negative_BB, 1));
-      earlierScores = tf.add(earlierScores, tf.mul(detached(z_BB), shrinkage));
-      const normalizers_BB = tf.add(
-        tf.div(positive_BB, tf.maximum(tf.add(tf.sum(positive_BB), tf.sum(nonzero_B)), 1)),
-        tf.div(negative_BB, tf.maximum(tf.sum(negative_BB), 1)),
-      );
-      const pairs_BB = tf.mul(softplus(tf.neg(z_BB)), tf.mul(normalizers_BB, weights));
+      const logits_BR = tf.mul(tf.sub(cosines_BR, threshold), scale);
+      const signedCosts_BR = tf.sub(masks.positive_BR, tf.mul(masks.negative_BR, negativeCost));
+      const scores_BR = tf.mul(logits_BR, signedCosts_BR);
+      const weights = index === 0 ? 1 : boostingWeights(ensembleScores, masks);
+      ensembleScores = tf.add(ensembleScores, tf.mul(detached(scores_BR), shrinkage));
+
+      const normalizers_BR = pairNormalizers(masks, nonzero_B);
+      const pairLosses_BR = tf.mul(softplus(tf.neg(scores_BR)), tf.mul(normalizers_BR, weights));
       // `lossResult` divides by the number of valid anchors. The terms are normalized already, so this cancels that.
-      const losses_B = tf.mul<tf.Tensor1D>(tf.sum(pairs_BB, 1), tf.sum(valid_B));
-      const separated_BB = tf.less<tf.Tensor2D>(detached(cosines_BB), threshold);
-      return lossResult(losses_B, valid_B, pairTallies(masks, cosines_BB, separated_BB, nonzero_B));
-    });
+      const losses_B = tf.mul<tf.Tensor1D>(tf.sum(pairLosses_BR, 1), tf.sum(masks.valid_B));
+      const isBelowThreshold_BR = tf.less<tf.Tensor2D>(detached(cosines_BR), threshold);
+      const statistics = pairTallies(masks, cosines_BR, isBelowThreshold_BR, nonzero_B);
+      results.push(lossResult(losses_B, masks.valid_B, statistics));
+    }
     return meanOfParts(results);
   });
+}
+
+/** Returns w = σ(−ensemble score) for a positive pair, and twice that for a negative one. */
+function boostingWeights(ensembleScores_BR: tf.Tensor, { negative_BR }: PairMasks): tf.Tensor {
+  return tf.mul(tf.sigmoid(tf.neg(ensembleScores_BR)), tf.add(negative_BR, 1));
+}
+
+/** Returns 1 / (n_p + B) for a positive pair, and 1 / n_n for a negative one. B omits all-zero embeddings. */
+function pairNormalizers({ positive_BR, negative_BR }: PairMasks, nonzero_B: tf.Tensor1D): tf.Tensor {
+  const positiveDivisor = tf.add(tf.sum(positive_BR), tf.sum(nonzero_B));
+  const ofPositives_BR = tf.div(positive_BR, tf.maximum(positiveDivisor, 1));
+  const ofNegatives_BR = tf.div(negative_BR, tf.maximum(tf.sum(negative_BR), 1));
+  return tf.add(ofPositives_BR, ofNegatives_BR);
 }

@@ -21,14 +21,14 @@ export interface HdcLossOptions {
 }
 
 /**
- * Creates the loss of the hard-aware deeply cascaded embedding (Yuan et al., ICCV 2017), with the gradient of the authors' code.
- * The embedding concatenates equally long levels, and each level trains on its hardest positive and negative pairs. With
- * distances d between unit vectors, and counts n of the selected pairs that have a nonzero loss:
+ * Creates the loss of the hard-aware deeply cascaded embedding (Yuan et al., ICCV 2017), with the gradient of the
+ * authors' code. The embedding concatenates equally long levels, and each has a contrastive loss on its hardest pairs.
+ * With distances d between unit vectors, and counts n of the selected pairs that have a nonzero loss:
  *
  *     L = Σ_levels ½ (Σ d_p² + w Σ [m − d_n²]₊) / (n_p + 2 n_n)
  *
- * In the paper a level selects among the previous level's pairs. Like the authors' code, this version selects among all pairs,
- * and keeps ties. The statistics are means over the levels.
+ * In the paper a level selects among the previous level's pairs. Like the authors' code, this version selects among
+ * all pairs, and keeps ties. The statistics are means over the levels.
  *
  * @throws LossOptionsError
  * @example
@@ -44,20 +44,25 @@ export function hdcLoss(options: HdcLossOptions = {}): PairLevelLoss {
   ]);
 
   const levelLoss = (level_BE: tf.Tensor2D, labels_B: tf.Tensor1D, fraction: number): LossResult => {
-    const { cosines_BR: cosines_BB, nonzero_B } = batchCosines(level_BE);
+    const { cosines_BR, nonzero_B } = batchCosines(level_BE);
     const masks = withAnyPair(pairMasks(labels_B, nonzero_B));
-    // These are the losses of each pair as a positive (d², for being apart) and as a negative (for being close).
-    const apart_BB = hinge(tf.mul<tf.Tensor2D>(tf.sub(1, cosines_BB), 2));
-    const close_BB = tf.mul<tf.Tensor2D>(hinge(tf.sub(margin, apart_BB)), negativeWeight);
-    const positive_BB = hardest(apart_BB, masks.positive_BR, fraction);
-    const negative_BB = hardest(close_BB, masks.negative_BR, fraction);
-    const pairs_BB = tf.add(tf.mul(apart_BB, positive_BB), tf.mul(close_BB, negative_BB));
-    const count = tf.maximum(tf.add(tf.sum(positive_BB), tf.mul(tf.sum(negative_BB), 2)), 1);
-    // Half of a pair goes to each of its samples, scaled so that the mean over anchors and levels is L.
-    const scale = tf.div(tf.mul(tf.sum(masks.valid_B), hardShares.length / 4), count);
-    const losses_B = tf.mul<tf.Tensor1D>(tf.add(tf.sum(pairs_BB, 0), tf.sum(pairs_BB, 1)), scale);
-    const separated_BB = tf.greater<tf.Tensor2D>(detached(apart_BB), margin);
-    return lossResult(losses_B, masks.valid_B, pairTallies(masks, cosines_BB, separated_BB, nonzero_B));
+    // Unit vectors have d² = 2 (1 − cosine), which is also a positive pair's loss. `hinge` is max(x, 0).
+    const squaredDistances_BR = hinge(tf.mul<tf.Tensor2D>(tf.sub(1, cosines_BR), 2));
+    const negativeLosses_BR = tf.mul<tf.Tensor2D>(hinge(tf.sub(margin, squaredDistances_BR)), negativeWeight);
+    const hardPositive_BR = hardestPairs(squaredDistances_BR, masks.positive_BR, fraction);
+    const hardNegative_BR = hardestPairs(negativeLosses_BR, masks.negative_BR, fraction);
+    const losses_BR = tf.add(tf.mul(squaredDistances_BR, hardPositive_BR), tf.mul(negativeLosses_BR, hardNegative_BR));
+    const divisor = tf.maximum(tf.add(tf.sum(hardPositive_BR), tf.mul(tf.sum(hardNegative_BR), 2)), 1);
+
+    // L is a sum, but the result is averaged over anchors and levels, so the scale multiplies by both counts. It halves
+    // twice: for the ½ in L, and because a pair's loss goes to both its samples, its row and its column.
+    const numAnchors = tf.sum(masks.valid_B);
+    const numLevels = hardShares.length;
+    const scale = tf.div(tf.mul(numAnchors, numLevels / 4), divisor);
+    const losses_B = tf.mul<tf.Tensor1D>(tf.add(tf.sum(losses_BR, 0), tf.sum(losses_BR, 1)), scale);
+    const isBeyondMargin_BR = tf.greater<tf.Tensor2D>(detached(squaredDistances_BR), margin);
+    const statistics = pairTallies(masks, cosines_BR, isBeyondMargin_BR, nonzero_B);
+    return lossResult(losses_B, masks.valid_B, statistics);
   };
 
   return pairLoss(name, (embeddings_BD, labels_B) => {
@@ -68,20 +73,21 @@ export function hdcLoss(options: HdcLossOptions = {}): PairLevelLoss {
   });
 }
 
-/** Masks the given fraction of pairs with the largest nonzero losses. Each pair counts once, above the diagonal. */
-function hardest(losses_BB: tf.Tensor2D, pairs_BB: tf.Tensor2D, fraction: number): tf.Tensor2D {
-  return noGrad([losses_BB, pairs_BB], () => {
-    const once_BB = tf.mul(pairs_BB, upperTriangle(...pairs_BB.shape));
-    const pairLosses_BB = tf.mul(losses_BB, once_BB);
-    const sorted_N = tf.topk(tf.reshape(pairLosses_BB, [-1]), pairLosses_BB.size).values;
-    // The number of selected pairs depends on the labels, which are unknown when the graph is compiled. So a mask takes
-    // the place of an index.
-    const isTaken_N = tf.lessEqual(tf.range(1, pairLosses_BB.size + 1), tf.mul(tf.sum(once_BB), fraction));
-    const threshold = tf.min(tf.where(isTaken_N, sorted_N, tf.fill(sorted_N.shape, Infinity)));
-    const isHard_BB = tf.logicalAnd<tf.Tensor2D>(
-      tf.greaterEqual(pairLosses_BB, threshold),
-      tf.greater(pairLosses_BB, 0),
-    );
-    return tf.cast(isHard_BB, 'float32');
+/**
+ * Narrows a mask of pairs to the given fraction with the largest losses, without those of loss 0. Each pair counts
+ * once, above the diagonal. With the losses 3, 0, 5 and 1, a fraction of 0.5 keeps the pairs with 3 and 5.
+ */
+function hardestPairs(losses_BR: tf.Tensor2D, mask_BR: tf.Tensor2D, fraction: number): tf.Tensor2D {
+  return noGrad([losses_BR, mask_BR], () => {
+    const upperMask_BR = tf.mul(mask_BR, upperTriangle(...mask_BR.shape));
+    const masked_BR = tf.mul(losses_BR, upperMask_BR);
+    const descending_N = tf.topk(tf.reshape(masked_BR, [-1]), masked_BR.size).values;
+    // The threshold is the k-th largest loss. A mask finds it, because k is unknown when the graph is compiled.
+    const ranks_N = tf.range(1, masked_BR.size + 1);
+    const k = tf.mul(tf.sum(upperMask_BR), fraction);
+    const isTopK_N = tf.lessEqual(ranks_N, k);
+    const threshold = tf.min(tf.where(isTopK_N, descending_N, tf.fill(descending_N.shape, Infinity)));
+    const isHard_BR = tf.logicalAnd<tf.Tensor2D>(tf.greaterEqual(masked_BR, threshold), tf.greater(masked_BR, 0));
+    return tf.cast(isHard_BR, 'float32');
   });
 }

@@ -19,8 +19,8 @@ export interface LiftedStructureOptions {
 }
 
 /**
- * Creates lifted structured loss (Oh Song et al., CVPR 2016, Eq. 4). It compares each positive pair (i, j) with the negatives of
- * both samples:
+ * Creates lifted structured loss (Oh Song et al., CVPR 2016, Eq. 4). It compares each positive pair (i, j) with the
+ * negatives k of i and the negatives l of j:
  *
  *     J_ij = log(Σ_k exp(α − d_ik) + Σ_l exp(α − d_jl)) + d_ij,    L = mean of ½ [J_ij]₊²
  *
@@ -35,21 +35,32 @@ export function liftedStructureLoss(options: LiftedStructureOptions = {}): PairL
   const name = 'lifted-structure';
   throwIfAny(name, numberProblems({ margin }));
   return pairLoss(name, (embeddings_BD, labels_B) => {
-    const { cosines_BR: cosines_BB, distances_BR: distances_BB, nonzero_B } = batchGeometry(embeddings_BD, normalize);
+    const { cosines_BR, distances_BR, nonzero_B } = batchGeometry(embeddings_BD, normalize);
     const masks = pairMasks(labels_B, nonzero_B);
-    const { positive_BR: positive_BB, negative_BR: negative_BB, valid_B } = masks;
-    const negative_B = logSumExp(tf.sub<tf.Tensor2D>(margin, distances_BB), tf.sub(1, negative_BB));
-    const negative_B1 = tf.expandDims(negative_B, 1);
-    // log(exp a + exp b) = a + softplus(b − a).
-    const both_BB = tf.add(negative_B1, softplus(tf.sub(tf.expandDims(negative_B, 0), negative_B1)));
-    const losses_BB = tf.mul(tf.square(hinge(tf.add(both_BB, distances_BB))), 0.5);
-    // This selects instead of multiplying by the mask, because J² overflows for an anchor without negatives.
-    const counted_BB = tf.mul<tf.Tensor2D>(positive_BB, tf.expandDims(valid_B, 1));
-    const kept_BB = tf.where(asCondition(counted_BB), losses_BB, tf.zerosLike(losses_BB));
-    const scale = tf.div(tf.sum(valid_B), tf.maximum(tf.sum(counted_BB), 1));
-    // This is only for the logged statistics (tallies): it marks the negatives that are already far enough away.
-    const separated_BB = beyondHardestPositive(distances_BB, positive_BB, margin);
-    const losses_B = tf.mul<tf.Tensor1D>(tf.sum(kept_BB, 1), scale);
-    return lossResult(losses_B, valid_B, pairTallies(masks, cosines_BB, separated_BB, nonzero_B));
+    const { positive_BR, negative_BR, valid_B } = masks;
+    const j_BR = tf.add(logSumOverNegatives(distances_BR, negative_BR, margin), distances_BR);
+    const losses_BR = tf.mul(tf.square(hinge(j_BR)), 0.5);
+    // An anchor is valid if it has a positive and a negative. Without negatives J² overflows, so this selects with
+    // `where` instead of multiplying by the mask.
+    const validPositive_BR = tf.mul<tf.Tensor2D>(positive_BR, tf.expandDims(valid_B, 1));
+    const validLosses_BR = tf.where(asCondition(validPositive_BR), losses_BR, tf.zerosLike(losses_BR));
+
+    // `lossResult` takes the mean over valid anchors, and this factor turns that into the mean over pairs.
+    const anchorsPerPair = tf.div(tf.sum(valid_B), tf.maximum(tf.sum(validPositive_BR), 1));
+    const isBeyondMargin_BR = beyondHardestPositive(distances_BR, positive_BR, margin);
+    const losses_B = tf.mul<tf.Tensor1D>(tf.sum(validLosses_BR, 1), anchorsPerPair);
+    const statistics = pairTallies(masks, cosines_BR, isBeyondMargin_BR, nonzero_B);
+    return lossResult(losses_B, valid_B, statistics);
   });
+}
+
+/** Returns log(Σ_k exp(α − d_ik) + Σ_l exp(α − d_jl)) for every pair (i, j). */
+function logSumOverNegatives(distances_BR: tf.Tensor2D, negative_BR: tf.Tensor2D, margin: number): tf.Tensor {
+  const exponents_BR = tf.sub<tf.Tensor2D>(margin, distances_BR);
+  const excluded_BR = tf.sub<tf.Tensor2D>(1, negative_BR);
+  const logSums_B = logSumExp(exponents_BR, excluded_BR);
+  // With the log-sums a of sample i and b of sample j, the result is log(exp a + exp b) = a + softplus(b − a).
+  const a_B1 = tf.expandDims(logSums_B, 1);
+  const b_1R = tf.expandDims(logSums_B, 0);
+  return tf.add(a_B1, softplus(tf.sub(b_1R, a_B1)));
 }

@@ -1,6 +1,7 @@
 import * as tf from '@tensorflow/tfjs-core';
-import { withGradient } from './custom-gradient.ts';
+import { noGrad, withGradient } from './custom-gradient.ts';
 
+// The gradients here are written by hand with `withGradient`, which is like a `torch.autograd.Function`.
 // Shapes: B = samples, D = embedding dimension, C = classes.
 
 /**
@@ -16,6 +17,7 @@ export interface UnitRows {
   readonly nonzero_B: tf.Tensor1D;
 }
 
+/** L2-normalizes each row, like `F.normalize`. For u = x / ‖x‖, the gradient is dx = (dy − u (dy · u)) / ‖x‖. */
 export function unitRows(x_BD: tf.Tensor2D): UnitRows {
   const { inverse: inverse_B1, nonzero: nonzero_B1 } = inverseNorms(x_BD);
   const unit_BD = withGradient([x_BD], () => {
@@ -23,10 +25,11 @@ export function unitRows(x_BD: tf.Tensor2D): UnitRows {
     return {
       value,
       saved: [value, inverse_B1],
-      // The part of the gradient along x cannot change the direction.
-      gradient: (dy, [unit, inverse]) => [
-        tf.mul(inverse!, tf.sub(dy, tf.mul(unit!, tf.sum(tf.mul(dy, unit!), 1, true)))),
-      ],
+      gradient: (dy_BD, saved) => {
+        const [u_BD, inverseNorm_B1] = saved as [tf.Tensor, tf.Tensor];
+        const dot_B1 = tf.sum(tf.mul(dy_BD, u_BD), 1, true);
+        return [tf.mul(inverseNorm_B1, tf.sub(dy_BD, tf.mul(u_BD, dot_B1)))];
+      },
     };
   });
   return { unit_BD, nonzero_B: tf.squeeze(nonzero_B1, [1]) };
@@ -38,10 +41,12 @@ export function nonzeroRows(x_BD: tf.Tensor2D): tf.Tensor1D {
 }
 
 /**
- * Cosines of unit rows to the rows of `weights_CD`.
+ * Returns the cosine of each unit row u with each class's weights w. It divides the [B, C] products by the norms, which
+ * avoids a normalized [C, D] copy of the weights:
  *
- * The weights are not normalised themselves: scaling the products costs [B, C] instead of [C, D], and the gradient of the norm
- * is the column sum of dy · cosine.
+ *     cosine = u · w / ‖w‖
+ *     du = Σ_classes (dy / ‖w‖) w
+ *     dw = Σ_samples (dy / ‖w‖) u − normTerm w,    where normTerm = Σ_samples dy cosine / ‖w‖²
  */
 export function rowCosines(unit_BD: tf.Tensor2D, weights_CD: tf.Tensor2D): tf.Tensor2D {
   const inverse_C = tf.squeeze<tf.Tensor1D>(inverseNorms(weights_CD).inverse, [1]);
@@ -50,13 +55,14 @@ export function rowCosines(unit_BD: tf.Tensor2D, weights_CD: tf.Tensor2D): tf.Te
     return {
       value,
       saved: [unit_BD, weights_CD, inverse_C, value],
-      gradient: (dy, [unit, weights, inverse, cosines]) => {
-        const scaled_BC = tf.mul(dy, inverse!);
-        const along_C1 = tf.expandDims(tf.mul(tf.sum(tf.mul(dy, cosines!), 0), tf.square(inverse!)), 1);
-        return [
-          tf.matMul(scaled_BC, weights!),
-          tf.sub(tf.matMul(scaled_BC, unit!, true, false), tf.mul(weights!, along_C1)),
-        ];
+      gradient: (dy_BC, saved) => {
+        const [u_BD, w_CD, inverseNorm_C, cosines_BC] = saved as [tf.Tensor, tf.Tensor, tf.Tensor, tf.Tensor];
+        const dyOverNorm_BC = tf.mul(dy_BC, inverseNorm_C);
+        const normTerm_C = tf.mul(tf.sum(tf.mul(dy_BC, cosines_BC), 0), tf.square(inverseNorm_C));
+        const normTerm_C1 = tf.expandDims(normTerm_C, 1);
+        const du_BD = tf.matMul(dyOverNorm_BC, w_CD);
+        const dw_CD = tf.sub(tf.matMul(dyOverNorm_BC, u_BD, true, false), tf.mul(w_CD, normTerm_C1));
+        return [du_BD, dw_CD];
       },
     };
   });
@@ -64,15 +70,16 @@ export function rowCosines(unit_BD: tf.Tensor2D, weights_CD: tf.Tensor2D): tf.Te
 
 /** Returns 1 / ‖row‖ and a mask of the nonzero rows, as columns. Both are 0 for a zero vector. */
 function inverseNorms(x: tf.Tensor2D): { inverse: tf.Tensor2D; nonzero: tf.Tensor2D } {
-  // These results have no gradient. They are computed off the tape, because tfjs cannot differentiate a comparison.
-  const constant = (compute: (squared: tf.Tensor2D, isZero: tf.Tensor2D) => tf.Tensor2D): tf.Tensor2D =>
-    withGradient([x], () => {
-      const squared = tf.sum<tf.Tensor2D>(tf.square(x), 1, true);
-      const isZero = tf.cast<tf.Tensor2D>(tf.less(squared, SMALLEST_SQUARED_NORM), 'float32');
-      return { value: compute(squared, isZero), saved: [x], gradient: (_dy, [input]) => [tf.zerosLike(input!)] };
-    });
-  return {
-    inverse: constant((squared, isZero) => tf.mul(tf.rsqrt(tf.add(squared, isZero)), tf.sub(1, isZero))),
-    nonzero: constant((_squared, isZero) => tf.sub(1, isZero)),
-  };
+  const inverse = noGrad([x], () => {
+    const { squared, isZero } = squaredNorms(x);
+    // A zero vector gets 1 added, so that its rsqrt is finite before it is masked out.
+    return tf.mul<tf.Tensor2D>(tf.rsqrt(tf.add(squared, isZero)), tf.sub(1, isZero));
+  });
+  const nonzero = noGrad([x], () => tf.sub<tf.Tensor2D>(1, squaredNorms(x).isZero));
+  return { inverse, nonzero };
+}
+
+function squaredNorms(x: tf.Tensor2D): { squared: tf.Tensor; isZero: tf.Tensor } {
+  const squared = tf.sum(tf.square(x), 1, true);
+  return { squared, isZero: tf.cast(tf.less(squared, SMALLEST_SQUARED_NORM), 'float32') };
 }

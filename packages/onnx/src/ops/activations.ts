@@ -42,13 +42,15 @@ export const ACTIVATION_OPS: OpTable = {
     constantInputs: [1, 2],
     run([x, ...limits], node) {
       const [min, max] = limits;
-      if (x.dtype !== 'float32' || limits.some((limit) => limit !== undefined && !isConstant(limit))) {
-        return combine([combine([x, min], onEqualShapes(tf.maximum)), max], onEqualShapes(tf.minimum));
+      const hasComputedLimit = limits.some((limit) => limit !== undefined && !isConstant(limit));
+      if (x.dtype !== 'float32' || hasComputedLimit) {
+        // `combine` applies an elementwise op, and skips a limit that is absent.
+        const atLeastMin = combine([x, min], onEqualShapes(tf.maximum));
+        return combine([atLeastMin, max], onEqualShapes(tf.minimum));
       }
       // Before op set 11, the limits are attributes.
-      const [low = attribute(node, 'min', -Infinity), high = attribute(node, 'max', Infinity)] = limits.map(
-        (limit) => limit && numbersOf(limit)[0],
-      );
+      const [low = attribute(node, 'min', -Infinity)] = min === undefined ? [] : numbersOf(min);
+      const [high = attribute(node, 'max', Infinity)] = max === undefined ? [] : numbersOf(max);
       return mapValue(x, (tensor) => clamp(tensor, low, high));
     },
   },

@@ -27,10 +27,12 @@ export function sliceAxis(x: Value, axis: number, start: number, end: number, st
   if (step === 0) throw new Error('its step is 0');
   const [tensor, storedIndex] = [tensorOf(x, x.order), storedAxis(x, axis)];
   const size = tensor.shape[storedIndex] as number;
-  const resolveIndex = (index: number, min: number): number =>
-    tf.util.clamp(min, index < 0 ? index + size : index, step > 0 ? size : size - 1);
-  const first = resolveIndex(start, 0);
-  const count = Math.max(0, Math.ceil((resolveIndex(end, step > 0 ? 0 : -1) - first) / step));
+  const fromStart = (index: number): number => (index < 0 ? index + size : index);
+  // A backward slice starts at the last element at most, and may stop at −1, before the first.
+  const [minStop, maxIndex] = step > 0 ? [0, size] : [-1, size - 1];
+  const first = tf.util.clamp(0, fromStart(start), maxIndex);
+  const stop = tf.util.clamp(minStop, fromStart(end), maxIndex);
+  const count = Math.max(0, Math.ceil((stop - first) / step));
   if (count === size && step === 1) return x;
   const shape = tensor.shape.with(storedIndex, count);
   if (numElements(shape) === 0) return valueOf(tf.zeros(shape, x.dtype), x.order);
@@ -55,18 +57,21 @@ function wrapNegative(indices: tf.Tensor, size: number | readonly number[]): tf.
 function gather(x: Value, indices: Value, axis: number): Value {
   const size = x.shape[axis] as number;
   const shape = x.shape.toSpliced(axis, 1, ...indices.shape);
-  const constantIndices = isConstant(indices) ? numbersOf(indices) : undefined;
-  const outside = constantIndices?.find((index) => index < -size || index >= size);
+  const gatherAt = (indices_K: tf.Tensor): Value =>
+    reshape(valueOf(tf.gather(tensorOf(x, x.order), indices_K, storedAxis(x, axis)), x.order), shape);
+  if (!isConstant(indices)) return gatherAt(wrapNegative(tf.reshape(tensorOf(indices), [-1]), size));
+  const constantIndices = numbersOf(indices);
+  const outside = constantIndices.find((index) => index < -size || index >= size);
   if (outside !== undefined) throw new Error(`its index ${outside} is outside an axis of size ${size}`);
-  const positive = constantIndices?.map((index) => (index + size) % size);
-  const [first = 0] = positive ?? [];
-  // A slice has a cheaper gradient.
-  if (positive?.length === 1) return reshape(sliceAxis(x, axis, first, first + 1), shape);
-  const flat = positive ? tensorOf(integers(positive)) : wrapNegative(tf.reshape(tensorOf(indices), [-1]), size);
-  return reshape(valueOf(tf.gather(tensorOf(x, x.order), flat, storedAxis(x, axis)), x.order), shape);
+  const wrapped = constantIndices.map((index) => (index + size) % size);
+  if (wrapped.length !== 1) return gatherAt(tensorOf(integers(wrapped)));
+  // A single index becomes a slice, which has a cheaper gradient.
+  const [only = 0] = wrapped;
+  return reshape(sliceAxis(x, axis, only, only + 1), shape);
 }
 
-// The other gathers and scatters see their data as a list of rows, and compute the row that each index means.
+// The other gathers and scatters see their data as a list of rows, and compute the row that each index means. For
+// example, pairs of indices see data of shape [2, 3, 5] as 6 rows of 5 values, and (1, 2) means row 1 · 3 + 2 = 5.
 
 /** Returns the rows for indices [..., n] into the first n axes of `shape`. */
 function rowsOfTuples(indices: Value, shape: readonly number[]): tf.Tensor {
@@ -169,6 +174,7 @@ export const INDEXING_OPS: OpTable = {
       const indexedRank = batchRank + (indices.shape.at(-1) ?? 0);
       const batch = numElements(x.shape.slice(0, batchRank));
       const [numRows, rowShape] = [numElements(x.shape.slice(0, indexedRank)), x.shape.slice(indexedRank)];
+      // Each batch element's indices count from its own first row.
       const firstRows_B1 = tf.expandDims(tf.range(0, numRows, numRows / batch, 'int32'), 1);
       const rows_BK = tf.add(tf.reshape(rowsOfTuples(indices, x.shape.slice(batchRank)), [batch, -1]), firstRows_B1);
       const gathered = tf.gather(tf.reshape(tensorOf(x), [numRows, -1]), tf.reshape(rows_BK, [-1]));

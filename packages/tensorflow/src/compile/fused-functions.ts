@@ -49,14 +49,15 @@ export class FusedFunctions {
     );
     const { graph } = trace;
     const cast = (node: GraphNode, dtype: number): GraphNode => (node.dtype === dtype ? node : graph.cast(node, dtype));
+    const symbolicTensorOf = (node: GraphNode): tf.Tensor => backend.createOutputTensor(trace.register(node));
     try {
       const inputs = spec.inputs.map(({ shape, dtype }) => graph.placeholder('x', shape, dtype));
       let outputs: GraphNode[] = [];
       this.#tfjs.tracing({ trace }, () =>
         tf.tidy(() => {
-          const tensors = inputs.map((node) => backend.createOutputTensor(trace.register(cast(node, DT.FLOAT))));
-          const ids = backend.getInputTensorIds(spec.body(...tensors));
-          outputs = ids.map((id, index) => cast(trace.node(id), index === 0 ? spec.firstOutputType : DT.FLOAT));
+          const results = spec.body(...inputs.map((node) => symbolicTensorOf(cast(node, DT.FLOAT))));
+          const resultIds = backend.getInputTensorIds(results);
+          outputs = resultIds.map((id, index) => cast(trace.node(id), index === 0 ? spec.firstOutputType : DT.FLOAT));
         }),
       );
       addFunction(this.#runtime, name, { graph, inputs, outputs, effects: [] });

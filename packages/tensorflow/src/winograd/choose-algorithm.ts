@@ -25,13 +25,16 @@ const MIN_CONVOLUTION_FLOPS = 0.5e9;
  */
 export function traceForThisCpu(runtime: Runtime, tfjs: TfjsBackend, definition: ProgramDefinition): TracedProgram {
   const mode = modeOf(runtime);
+  // The first trace uses Winograd's algorithm wherever it can, and lists those convolutions.
   const first = traceProgram(runtime, tfjs, definition);
   const direct = [...first.tileableConvolutions].filter(([key, convolution]) => {
     if (mode !== 'auto') return mode === 'direct';
     // A 3×3 convolution takes 2 · 9 FLOPs for each image, pixel, input channel and output channel.
-    if (first.flops < MIN_PROGRAM_FLOPS || 18 * numElements(convolution.size) < MIN_CONVOLUTION_FLOPS) return false;
+    const flops = 2 * 9 * numElements(convolution.size);
+    if (first.flops < MIN_PROGRAM_FLOPS || flops < MIN_CONVOLUTION_FLOPS) return false;
     const file = join(choicesFolder(runtime), `${key}-${convolution.hasGradients ? 'training' : 'inference'}`);
-    return cachedChoice(file, () => (isDirectFaster(runtime, tfjs, convolution) ? 'direct' : 'winograd')) === 'direct';
+    const benchmark = (): string => (isDirectFaster(runtime, tfjs, convolution) ? 'direct' : 'winograd');
+    return cachedChoice(file, benchmark) === 'direct';
   });
   if (direct.length === 0) return first;
   first.graph.delete();

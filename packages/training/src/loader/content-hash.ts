@@ -4,11 +4,14 @@ import type { Group } from '@circlet/collective';
 import { isOnNetworkDisk } from '@circlet/common/system';
 import { combineDigests, type ImageDataset, imageDigests } from '@circlet/data';
 
+// A checkpoint stores a hash of the images, so that a resumed run notices if they have changed. The ranks share the
+// reading: of four ranks, each digests a quarter of the images, and they all-gather the digests.
+//
+// Hosts may have their own copies of the data. With those four ranks on two such hosts, only half of each copy is read.
+// To check the copies in full, the two ranks of each host also divide all images between them.
+
 /** The workers together read at most this many images for a hash. A larger data set is sampled evenly. */
 const MAX_HASHED_IMAGES = 100_000;
-
-/** A digest has 32 hex digits. It travels as a byte that says whether there is one, and its 16 bytes. */
-const RECORD_BYTES = 17;
 
 export interface HashOptions {
   /** All ranks of this group must make the call. Without one, this process reads all the images. */
@@ -21,83 +24,85 @@ export interface HashOptions {
 }
 
 export interface ContentHash {
-  /** A prepared set has none, since its fingerprint covers its images. Nor has a plugin's, whose reads may be costly. */
+  /** A prepared set has none, since its fingerprint covers its images. Nor has a plugin's, whose reads may be slow. */
   readonly hash?: string;
-  /** Whether this rank and the others that share its copy of the data have read all the hashed images from that copy. */
+  /** Whether this rank and the others that share its copy of the data have read all hashed images from that copy. */
+  readonly coversCopy: boolean;
+}
+
+/** A digest has 32 hex digits. Null means that there is none, as for an unreadable image. */
+type Digest = string | null;
+
+/** Each rank tells the others which data it reads, and its earlier result. */
+interface RankReport {
+  readonly datasetId: Digest;
+  readonly copyId: Digest;
+  readonly hash: Digest;
   readonly coversCopy: boolean;
 }
 
 /**
- * Hashes the images' bytes and crops. Each rank reads one part of them, and the result does not depend on the number of
- * ranks. A copy is the data set as one disk stores it, so ranks on different hosts may read different copies.
+ * Hashes the images' bytes and crops. The result does not depend on the number of ranks.
  *
- * 1. The ranks exchange what they know. A hash from an earlier process group is reused, unless a copy must be checked.
- * 2. Each rank digests its part of the images, and the digests are all-gathered.
- * 3. With `checksCopies` and several copies, the ranks of each copy also divide all images among themselves.
- *
- * @param previous - This rank's earlier result.
+ * @param previous - This rank's result in an earlier process group. It is reused, unless a copy must be checked.
  * @throws DataStorageError, and the errors of a collective op
  */
 export async function contentHash(
   dataset: ImageDataset,
   previous: ContentHash | undefined,
-  { group, checksCopies = false, ...withoutGroup }: HashOptions,
+  options: HashOptions,
 ): Promise<ContentHash> {
-  const { signal, onShare: onProgress } = withoutGroup;
+  const { group, checksCopies = false, ...withoutGroup } = options;
   const { rank = 0, size = 1 } = group ?? {};
-  const ranks = Array.from({ length: size }, (_, index) => index);
-  const gather = async (name: string, local: (string | null)[], counts: number[]): Promise<(string | null)[]> => {
-    if (group === undefined || size === 1) return local;
-    const numBytes = counts.map((count) => count * RECORD_BYTES);
-    return unpack(await group.allGather(pack(local), numBytes, { name, ...(signal && { signal }) }));
+  const firstImage = dataset.locate(0);
+  const isHashed = firstImage.kind !== 'prepared' && firstImage.kind !== 'plugin';
+  const own: RankReport = {
+    datasetId: combineDigests([dataset.fingerprint]),
+    copyId: isHashed ? copyIdOf(firstImage.path) : null,
+    hash: previous?.hash ?? null,
+    coversCopy: previous?.coversCopy === true,
   };
-  const first = dataset.locate(0);
-  const isHashed = first.kind !== 'prepared' && first.kind !== 'plugin';
-  const datasetId = combineDigests([dataset.fingerprint]);
-  const copyId = isHashed ? copyIdOf(first.path) : null;
-  // Each field travels as a digest or null, so the last one uses `copyId` for true.
-  const report = [datasetId, copyId, previous?.hash ?? null, previous?.coversCopy === true ? copyId : null];
-  const reports = await gather(
-    'data hash',
-    report,
-    ranks.map(() => report.length),
-  );
-  const fieldOfAllRanks = (at: number): (string | null)[] =>
-    ranks.map((other) => reports[report.length * other + at] ?? null);
-  const [datasetIds, copyIds, hashes, coveredCopies] = [
-    fieldOfAllRanks(0),
-    fieldOfAllRanks(1),
-    fieldOfAllRanks(2),
-    fieldOfAllRanks(3),
-  ];
+  const reports = await gatherReports(own, size, options);
   if (!isHashed) return { coversCopy: true };
-  // The coordinator will refuse ranks whose data differ. Their parts would not fit together, so each is on its own.
-  if (datasetIds.some((other) => other !== datasetId)) return await contentHash(dataset, previous, withoutGroup);
-  const earlierHash = previous?.hash ?? hashes.find((hash) => hash !== null);
-  const mustCheckSomeCopy = checksCopies && coveredCopies.includes(null);
-  if (earlierHash !== undefined && !mustCheckSomeCopy) {
-    return previous ?? { hash: earlierHash, coversCopy: false };
-  }
+
+  // Ranks with different data sets cannot share the work, so each hashes alone. The coordinator will refuse them.
+  const isSameDataset = reports.every(({ datasetId }) => datasetId === own.datasetId);
+  if (!isSameDataset) return await contentHash(dataset, previous, withoutGroup);
+
+  const earlierHash = own.hash ?? reports.map(({ hash }) => hash).find((hash) => hash !== null);
+  const mustCheckSomeCopy = checksCopies && reports.some(({ coversCopy }) => !coversCopy);
+  if (earlierHash !== undefined && !mustCheckSomeCopy) return previous ?? { hash: earlierHash, coversCopy: false };
 
   const numHashed = Math.min(MAX_HASHED_IMAGES, dataset.items.length);
-  const startOfPart = (part: number, numParts: number): number => Math.floor((part * numHashed) / numParts);
-  const readPart = (part: number, numParts: number): Promise<(string | null)[]> => {
-    const [begin, end] = [startOfPart(part, numParts), startOfPart(part + 1, numParts)];
-    // The hashed images are spread evenly over the data set.
-    const itemAt = (index: number): number => Math.floor(((begin + index) * dataset.items.length) / numHashed);
-    const items = Int32Array.from({ length: end - begin }, (_, index) => itemAt(index));
-    return imageDigests(dataset, { items, signal, onProgress: (numDone) => onProgress?.(numDone / items.length) });
-  };
-  const counts = ranks.map((part) => startOfPart(part + 1, size) - startOfPart(part, size));
-  const digests = await gather('image digests', await readPart(rank, size), counts);
-  const ranksOfCopy = ranks.filter((other) => copyIds[other] === copyId);
-  if (checksCopies && ranksOfCopy.length < size) {
-    // If an image of this copy was replaced, the rank that reads it gets another hash than the checkpoint has.
-    const part = ranksOfCopy.indexOf(rank);
-    const begin = startOfPart(part, ranksOfCopy.length);
-    (await readPart(part, ranksOfCopy.length)).forEach((digest, index) => (digests[begin + index] = digest));
+  const counts = reports.map((_, other) => partOf(numHashed, other, size).length);
+  const ownDigests = await digestPart(dataset, partOf(numHashed, rank, size), options);
+  const digests = await gatherDigests('image digests', ownDigests, counts, options);
+
+  const ranksOfCopy = [...reports.keys()].filter((other) => reports[other]?.copyId === own.copyId);
+  const isOnlyCopy = ranksOfCopy.length === size;
+  if (checksCopies && !isOnlyCopy) {
+    // This copy's digests overwrite the gathered ones, so a changed image changes the hash of the rank that reads it.
+    const part = partOf(numHashed, ranksOfCopy.indexOf(rank), ranksOfCopy.length);
+    const copyDigests = await digestPart(dataset, part, options);
+    copyDigests.forEach((digest, index) => (digests[part.begin + index] = digest));
   }
-  return { hash: combineDigests(digests), coversCopy: checksCopies || ranksOfCopy.length === size };
+  return { hash: combineDigests(digests), coversCopy: checksCopies || isOnlyCopy };
+}
+
+type Part = ReturnType<typeof partOf>;
+
+/** Divides the `numHashed` images that the hash covers into equal ranges, and returns one of them. */
+function partOf(numHashed: number, part: number, parts: number): { begin: number; length: number; numHashed: number } {
+  const begin = Math.floor((part * numHashed) / parts);
+  const end = Math.floor(((part + 1) * numHashed) / parts);
+  return { begin, length: end - begin, numHashed };
+}
+
+function digestPart(dataset: ImageDataset, part: Part, { signal, onShare }: HashOptions): Promise<Digest[]> {
+  // The hashed images are spread evenly over the data set.
+  const itemAt = (index: number): number => Math.floor((index * dataset.items.length) / part.numHashed);
+  const items = Int32Array.from({ length: part.length }, (_, offset) => itemAt(part.begin + offset));
+  return imageDigests(dataset, { items, signal, onProgress: (numDone) => onShare?.(numDone / items.length) });
 }
 
 /** Returns a digest that is equal on the ranks that read the same file under this path. */
@@ -105,7 +110,30 @@ function copyIdOf(path: string): string {
   return combineDigests([isOnNetworkDisk(path) ? '' : hostname(), resolve(path)]);
 }
 
-function pack(digests: readonly (string | null)[]): Uint8Array {
+/** Returns every rank's report. A report travels as four digests, of which the last is null unless `coversCopy`. */
+async function gatherReports(own: RankReport, numRanks: number, options: HashOptions): Promise<RankReport[]> {
+  const fields = [own.datasetId, own.copyId, own.hash, own.coversCopy ? own.copyId : null];
+  const counts = new Array<number>(numRanks).fill(fields.length);
+  const gathered = await gatherDigests('data hash', fields, counts, options);
+  return counts.map((count, rank) => {
+    const rankFields = gathered.slice(rank * count, (rank + 1) * count);
+    const [datasetId = null, copyId = null, hash = null, coveredCopy = null] = rankFields;
+    return { datasetId, copyId, hash, coversCopy: coveredCopy !== null };
+  });
+}
+
+/** A digest travels as a byte that says whether there is one, and its 16 bytes. */
+const RECORD_BYTES = 17;
+
+/** Concatenates the digests of all ranks. Rank r contributes `counts[r]` of them. */
+async function gatherDigests(name: string, own: Digest[], counts: number[], options: HashOptions): Promise<Digest[]> {
+  const { group, signal } = options;
+  if (group === undefined || group.size === 1) return own;
+  const numBytes = counts.map((count) => count * RECORD_BYTES);
+  return unpack(await group.allGather(pack(own), numBytes, { name, ...(signal && { signal }) }));
+}
+
+function pack(digests: readonly Digest[]): Uint8Array {
   const bytes = new Uint8Array(digests.length * RECORD_BYTES);
   digests.forEach((digest, index) => {
     if (digest !== null) bytes.set(Buffer.from(`01${digest}`, 'hex'), index * RECORD_BYTES);
@@ -113,7 +141,7 @@ function pack(digests: readonly (string | null)[]): Uint8Array {
   return bytes;
 }
 
-function unpack(records: Uint8Array): (string | null)[] {
+function unpack(records: Uint8Array): Digest[] {
   const bytes = Buffer.from(records.buffer, records.byteOffset, records.length);
   return Array.from({ length: bytes.length / RECORD_BYTES }, (_, index) => {
     const at = index * RECORD_BYTES;

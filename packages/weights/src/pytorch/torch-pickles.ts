@@ -24,27 +24,30 @@ export async function openTorchPickles(path: string): Promise<TorchFile> {
     const { size } = await file.stat();
     const source = fileSource(file.fd, Math.min(size, MAX_WEIGHTS_PICKLE_BYTES));
     const storages = new Map<string, TorchStorage>();
+    // This is pickle's `persistent_load` callback. It collects the storages that the tensors refer to.
     const load = (id: PickleValue): PickleValue => {
       const reference = loadStorage(id);
       if (reference instanceof StorageReference) storages.set(reference.storage.key, reference.storage);
       return reference;
     };
     let end = 0;
-    const next = (): PickleValue => {
+    const nextPickle = (): PickleValue => {
       const pickle = withStateDictRemedy(path, () =>
         readPickle(source, { names: TORCH_NAMES, unknownNames: 'opaque', load, offset: end }),
       );
       end = pickle.end;
       return pickle.value;
     };
-    const [, , machine, value, keys] = [next(), next(), next(), next(), next()];
-    assertLittleEndian(path, machine instanceof Map && machine.get('little_endian') === true ? 'little' : 'big');
+    const [, , system, value, keys] = [nextPickle(), nextPickle(), nextPickle(), nextPickle(), nextPickle()];
+    assertLittleEndian(path, system instanceof Map && system.get('little_endian') === true ? 'little' : 'big');
     const stored = isArray(keys) ? keys.map((key) => storages.get(key as string)) : [];
     const ranges = await locateStorages(path, file, size, end, stored);
+    // Reading a missing storage fails with the error of a truncated file.
+    const pastEndOfFile = { offset: size, bytes: 1 };
     return {
       value,
       sizeOf: (key) => ranges.get(key)?.bytes ?? null,
-      read: (key) => readAt(path, file, ranges.get(key) ?? { offset: size, bytes: 1 }),
+      read: (key) => readAt(path, file, ranges.get(key) ?? pastEndOfFile),
       [Symbol.asyncDispose]: () => file.close(),
     };
   } catch (error) {
