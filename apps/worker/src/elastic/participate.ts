@@ -26,7 +26,7 @@ export interface ParticipateOptions {
   readonly host: string | undefined;
   /** How the members of a process group authenticate each other. */
   readonly mode: SecurityMode;
-  readonly rejections: Pick<RejectionLog, 'onStranger'>;
+  readonly rejections: RejectionLog;
   /** A SIGTERM or Ctrl-C aborts this signal, with its name in the reason. */
   readonly leave: AbortSignal;
   /** Prints a message in the terminal of a worker that was started by hand. */
