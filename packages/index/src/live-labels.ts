@@ -1,5 +1,6 @@
-// Grouping takes minutes, in which a user may rename, merge, split or remove labels. This file applies those corrections
-// to the labels that grouping has chosen for images and faces (parts), before they are stored.
+// Grouping chooses labels for parts (whole images or faces), and then stores them as items of the index. That takes
+// minutes, in which a user may rename, merge, split or remove labels. This file applies such edits to the pending
+// parts, which are not stored yet. If the user renames `group-3` to `Ada`, its pending parts become `Ada` too.
 import { groupLabel, groupNumber, nextGroupNumber } from '@circlet/common/group-label';
 import { nearestLabel } from './label-parts.ts';
 import type { Part } from './photo-records.ts';
@@ -14,9 +15,14 @@ export interface LiveLabels {
   markStored(parts: readonly Part[], ids: readonly number[]): void;
 }
 
+/** The item of each stored part, with its label as of the last `refresh`. */
+type StoredParts = Map<Part, { id: number; label: string }>;
+/** For each label that the user has edited, this lists its former items that still exist, with their current labels. */
+type Edits = Map<string, (Part & { label: string })[]>;
+
 /**
  * @param items - The items from which the labels were chosen.
- * @param changesAtRead - The store's counter `changes` just before those items were read.
+ * @param changesAtRead - The store's count of added, removed and changed items, just before those items were read.
  */
 export function liveLabels(
   store: Store,
@@ -24,43 +30,9 @@ export function liveLabels(
   changesAtRead: number,
   chosen: ReadonlyMap<Part, string>,
 ): LiveLabels {
-  const stored = new Map<Part, { id: number; label: string }>(items.map((item) => [item, item]));
+  const stored: StoredParts = new Map(items.map((item) => [item, item]));
   const pending = new Map(chosen);
   let expectedChanges = changesAtRead;
-
-  /** A split takes the next group number, which a group that is not stored yet may have too. */
-  async function renumberNewGroups(): Promise<void> {
-    const taken = new Set(await store.groupLabels());
-    const storedLabels = new Set(Array.from(stored.values(), ({ label }) => label));
-    const firstFree = nextGroupNumber([...taken, ...pending.values()]);
-    const clashes = [...new Set(pending.values())].filter(
-      (label) => groupNumber(label) !== null && taken.has(label) && !storedLabels.has(label),
-    );
-    for (const [part, label] of pending) {
-      if (clashes.includes(label)) pending.set(part, groupLabel(firstFree + clashes.indexOf(label)));
-    }
-  }
-
-  /** A pending part goes where the nearest items of its label have gone. It stays alone if all were removed. */
-  async function followItems(): Promise<void> {
-    const labelById = new Map((await store.list({})).map(({ id, label }) => [id, label]));
-    const itemsByOldLabel = new Map<string, (Part & { label: string })[]>();
-    for (const { id, label } of stored.values()) if (labelById.get(id) !== label) itemsByOldLabel.set(label, []);
-    for (const [part, { id, label: oldLabel }] of stored) {
-      const label = labelById.get(id);
-      if (label === undefined) stored.delete(part);
-      else {
-        stored.set(part, { id, label });
-        itemsByOldLabel.get(oldLabel)?.push({ vector: part.vector, label });
-      }
-    }
-    for (const [part, oldLabel] of pending) {
-      const remaining = itemsByOldLabel.get(oldLabel);
-      if (remaining === undefined) continue;
-      if (remaining.length === 0) pending.delete(part);
-      else pending.set(part, nearestLabel(part.vector, remaining));
-    }
-  }
 
   return {
     get: (part) => stored.get(part)?.label ?? pending.get(part),
@@ -68,10 +40,13 @@ export function liveLabels(
       const { changes } = await store.state();
       if (changes === expectedChanges) return;
       expectedChanges = changes;
-      await renumberNewGroups();
-      await followItems();
+      renumberNewGroups(pending, stored, new Set(await store.groupLabels()));
+      const labelById = new Map((await store.list({})).map(({ id, label }) => [id, label]));
+      const edits = updateStored(stored, labelById);
+      updatePending(pending, edits);
     },
     markStored(parts, ids) {
+      // The store counts these additions too, and they must not look like a user's edits.
       expectedChanges += ids.length;
       for (const [at, part] of parts.entries()) {
         stored.set(part, { id: ids[at] as number, label: pending.get(part) as string });
@@ -79,4 +54,40 @@ export function liveLabels(
       }
     },
   };
+}
+
+/** If a user's split has created `group-7` while a new `group-7` was pending, the pending one gets a free number. */
+function renumberNewGroups(pending: Map<Part, string>, stored: StoredParts, taken: ReadonlySet<string>): void {
+  const knownLabels = new Set(Array.from(stored.values(), ({ label }) => label));
+  const isNewGroup = (label: string): boolean => groupNumber(label) !== null && !knownLabels.has(label);
+  const clashes = [...new Set(pending.values())].filter((label) => isNewGroup(label) && taken.has(label));
+  const firstFree = nextGroupNumber([...taken, ...pending.values()]);
+  for (const [part, label] of pending) {
+    if (clashes.includes(label)) pending.set(part, groupLabel(firstFree + clashes.indexOf(label)));
+  }
+}
+
+/** Gives the stored parts their current labels, drops the removed ones, and returns what has changed. */
+function updateStored(stored: StoredParts, labelById: ReadonlyMap<number, string>): Edits {
+  const edits: Edits = new Map();
+  for (const { id, label } of stored.values()) if (labelById.get(id) !== label) edits.set(label, []);
+  for (const [part, { id, label: oldLabel }] of stored) {
+    const label = labelById.get(id);
+    if (label === undefined) stored.delete(part);
+    else {
+      stored.set(part, { id, label });
+      edits.get(oldLabel)?.push({ vector: part.vector, label });
+    }
+  }
+  return edits;
+}
+
+/** A part with an edited label follows the nearest of that label's former items. If none is left, it gets no label. */
+function updatePending(pending: Map<Part, string>, edits: Edits): void {
+  for (const [part, oldLabel] of pending) {
+    const formerItems = edits.get(oldLabel);
+    if (formerItems === undefined) continue;
+    if (formerItems.length === 0) pending.delete(part);
+    else pending.set(part, nearestLabel(part.vector, formerItems));
+  }
 }

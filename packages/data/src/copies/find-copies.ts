@@ -11,9 +11,12 @@ import {
 } from './fingerprints.ts';
 import { checksumOf, contrastOf, nearestEarlier, originalsOf } from './match-fingerprints.ts';
 
+/** A set of images, or only their fingerprints. */
+type Source = Images | Uint8Array;
+
 export interface CopyOptions extends DecodingOptions {
   /** Earlier images, or only their fingerprints, of which the images may be copies too. */
-  readonly earlier?: readonly (Images | Uint8Array)[] | undefined;
+  readonly earlier?: readonly Source[] | undefined;
 }
 
 /** Fingerprinting takes about this fraction of the time, and matching and verifying take the rest. */
@@ -25,63 +28,29 @@ const MAX_SPOT_DIFFERENCE = 32;
  * Finds exact, resized and re-encoded copies, without a model. Images whose fingerprints match are decoded again and
  * compared in more detail. Cropped, mirrored and retouched versions do not count as copies.
  *
- * @returns For each image the index of the first one that it is a copy of, which is negative for one of `earlier`, or
- *   else its own index.
+ * @returns The index of each image's original, where the images of `earlier` have the indices below 0. With the earlier
+ *   images [A, B], the images [C, A, C] give [0, −2, 0].
  */
 export async function findCopies(images: Images, options: CopyOptions = {}): Promise<Int32Array> {
-  const sources = [...(options.earlier ?? []), images];
-  // The images of all sources are numbered consecutively, and `starts` holds each source's offset and then the total.
-  const starts = [0];
-  for (const source of sources) {
-    const count = source instanceof Uint8Array ? source.length / FINGERPRINT_BYTES : source.items.length;
-    starts.push((starts.at(-1) as number) + count);
-  }
-  const numEarlier = starts[sources.length - 1] as number;
-  const numAll = starts[sources.length] as number;
-  const withProgressRange = (begin: number, end: number): DecodingOptions => ({
-    ...options,
-    onShare: (share) => options.onShare?.(begin + share * (end - begin)),
-  });
-  const parts: Uint8Array[] = [];
-  for (const [at, source] of sources.entries()) {
-    const [begin = 0, end = 0] = starts.slice(at, at + 2).map((start) => (DECODING_SHARE * start) / numAll);
-    parts.push(source instanceof Uint8Array ? source : await imageFingerprints(source, withProgressRange(begin, end)));
-  }
-  const fingerprints_NF = parts.length === 1 ? (parts[0] as Uint8Array) : Buffer.concat(parts);
+  const all = concatenate([...(options.earlier ?? []), images]);
+  const numEarlier = all.count - images.items.length;
+  const fingerprints_NF = await fingerprintAll(all, options);
   // This holds the index of each image's closest match among the images before it, or −1 if there is none.
   const nearest_N = await nearestEarlier(fingerprints_NF);
 
-  const imageAt = (index: number): readonly [Images | Uint8Array, number] => {
-    const at = starts.findLastIndex((start) => start <= index);
-    return [sources[at] as Images | Uint8Array, index - (starts[at] as number)];
-  };
-  // Inexact matches are verified on pixels, unless only a fingerprint is at hand. The list alternates match and image.
   const toVerify: number[] = [];
-  nearest_N.forEach((nearest, index) => {
-    if (index < numEarlier || nearest === -1 || imageAt(nearest)[0] instanceof Uint8Array) return;
-    if (checksumOf(fingerprints_NF, nearest) !== checksumOf(fingerprints_NF, index)) toVerify.push(nearest, index);
-  });
-  const pairs = gatherImages(toVerify.length, (at) => imageAt(toVerify[at] as number) as readonly [Images, number]);
-  let previous: Uint8Array | null = null;
-  await forEachSquare(pairs, withProgressRange(DECODING_SHARE, 1), (at, square) => {
-    const isSecondOfPair = at % 2 === 1;
-    if (isSecondOfPair) {
-      const index = toVerify[at] as number;
-      const limit = Math.min(MAX_SPOT_DIFFERENCE, 2 * contrastOf(fingerprints_NF, index));
-      if (
-        !previous ||
-        !square ||
-        hasDifferingSpot(previous, square, limit) ||
-        hasDifferingSpot(square, previous, limit)
-      ) {
-        nearest_N[index] = -1;
-      }
-    }
-    previous = square;
-  });
-  return originalsOf(fingerprints_NF, nearest_N)
-    .subarray(numEarlier)
-    .map((original) => original - numEarlier);
+  for (let index = numEarlier; index < nearest_N.length; index++) {
+    const match = nearest_N[index] as number;
+    if (match === -1) continue;
+    const [matchSource] = locate(all, match);
+    const hasPixels = !(matchSource instanceof Uint8Array);
+    const isExact = checksumOf(fingerprints_NF, match) === checksumOf(fingerprints_NF, index);
+    if (hasPixels && !isExact) toVerify.push(match, index);
+  }
+  for (const index of await falseCopies(all, toVerify, fingerprints_NF, options)) nearest_N[index] = -1;
+
+  const originals_N = originalsOf(fingerprints_NF, nearest_N);
+  return originals_N.subarray(numEarlier).map((original) => original - numEarlier);
 }
 
 /** Returns the groups of images that are copies of each other, by their indices. */
@@ -93,6 +62,65 @@ export async function copyGroups(images: Images, options?: DecodingOptions): Pro
     groups.get(original)?.push(index);
   });
   return [...groups.values()];
+}
+
+/** Sources whose images are numbered consecutively, like PyTorch's `ConcatDataset`. */
+interface Concatenation {
+  readonly ranges: readonly { readonly source: Source; readonly begin: number; readonly end: number }[];
+  readonly count: number;
+}
+
+function concatenate(sources: readonly Source[]): Concatenation {
+  let count = 0;
+  const ranges = sources.map((source) => {
+    const begin = count;
+    count += source instanceof Uint8Array ? source.length / FINGERPRINT_BYTES : source.items.length;
+    return { source, begin, end: count };
+  });
+  return { ranges, count };
+}
+
+function locate({ ranges }: Concatenation, index: number): readonly [source: Source, indexInSource: number] {
+  const { source, begin } = ranges.findLast((range) => range.begin <= index) as (typeof ranges)[number];
+  return [source, index - begin];
+}
+
+async function fingerprintAll({ ranges, count }: Concatenation, options: DecodingOptions): Promise<Uint8Array> {
+  const parts: Uint8Array[] = [];
+  for (const { source, begin, end } of ranges) {
+    const decoding = withProgressRange(options, (DECODING_SHARE * begin) / count, (DECODING_SHARE * end) / count);
+    parts.push(source instanceof Uint8Array ? source : await imageFingerprints(source, decoding));
+  }
+  return parts.length === 1 ? (parts[0] as Uint8Array) : Buffer.concat(parts);
+}
+
+/** Decodes `pairs`, which is [match, image, match, image, …], and returns the images that differ from their match. */
+async function falseCopies(
+  all: Concatenation,
+  pairs: readonly number[],
+  fingerprints_NF: Uint8Array,
+  options: DecodingOptions,
+): Promise<number[]> {
+  const images = gatherImages(pairs.length, (at) => locate(all, pairs[at] as number) as readonly [Images, number]);
+  const differing: number[] = [];
+  let match: Uint8Array | null = null;
+  await forEachSquare(images, withProgressRange(options, DECODING_SHARE, 1), (at, square) => {
+    if (at % 2 === 0) {
+      match = square;
+      return;
+    }
+    const index = pairs[at] as number;
+    const limit = Math.min(MAX_SPOT_DIFFERENCE, 2 * contrastOf(fingerprints_NF, index));
+    const differs =
+      !match || !square || hasDifferingSpot(match, square, limit) || hasDifferingSpot(square, match, limit);
+    if (differs) differing.push(index);
+  });
+  return differing;
+}
+
+/** Maps a step's progress, from 0 to 1, to the range from `begin` to `end` of the overall progress. */
+function withProgressRange(options: DecodingOptions, begin: number, end: number): DecodingOptions {
+  return { ...options, onShare: (share) => options.onShare?.(begin + share * (end - begin)) };
 }
 
 /**

@@ -3,9 +3,12 @@ import { MIN_FALSE_ACCEPTS, type OperatingPoint, type Threshold } from '@circlet
 export interface ScoredPair {
   readonly similarity: number;
   readonly isSame: boolean;
-  /** A bit mask of the cross-validation folds that the pair's two images belong to. */
+  /** A bit mask of the cross-validation folds that the pair's two images belong to: 0b101 for folds 0 and 2. */
   readonly folds: number;
 }
+
+/** No cosine reaches this. */
+const ABOVE_ANY_COSINE = 1.001;
 
 /** Besides the equal-error threshold, a stricter one is chosen for each of these rates if there are enough pairs. */
 const TARGET_FALSE_ACCEPT_RATES = [1e-2, 1e-3, 1e-4];
@@ -32,8 +35,8 @@ export function chooseThreshold(scored: readonly ScoredPair[]): Omit<Threshold, 
   const [balanced, ...stricter] = thresholds.map((value, thresholdIndex): OperatingPoint => {
     let [falseAccepts, falseRejects] = [0, 0];
     for (const { similarity, isSame, folds } of scored) {
-      const isAccepted =
-        similarity >= (crossValidated ? (thresholdsByExcludedFolds.get(folds)?.[thresholdIndex] as number) : value);
+      const fitted = crossValidated ? (thresholdsByExcludedFolds.get(folds) as number[]) : thresholds;
+      const isAccepted = similarity >= (fitted[thresholdIndex] as number);
       if (isAccepted && !isSame) falseAccepts++;
       if (!isAccepted && isSame) falseRejects++;
     }
@@ -86,25 +89,26 @@ function fitThresholds(
   // rejected similarity. `gaps[0]` is the best equal-error candidate so far, and `gaps[1 + t]` is that for target t.
   const gaps: (readonly [rejected: number, accepted: number])[] = [];
   let [trueAccepts, falseAccepts, lastAccepted] = [0, 0, ABOVE_ANY_COSINE];
-  let [minError, minSum] = [Infinity, Infinity];
+  let [minError, minTieBreaker] = [Infinity, Infinity];
   for (let at = 0; at < folds.length; at++) {
     if (((folds[at] as number) & excluded) !== 0) continue;
     const similarity = similarities[at] as number;
     // No threshold fits between tied similarities.
     if (similarity < lastAccepted) {
-      const far = falseAccepts / numDifferent;
-      const frr = 1 - trueAccepts / numSame;
-      const error = Math.max(far, frr);
-      if (error < minError || (error === minError && far + frr < minSum)) {
+      const falseAcceptRate = falseAccepts / numDifferent;
+      const falseRejectRate = 1 - trueAccepts / numSame;
+      const error = Math.max(falseAcceptRate, falseRejectRate);
+      const tieBreaker = falseAcceptRate + falseRejectRate;
+      if (error < minError || (error === minError && tieBreaker < minTieBreaker)) {
         minError = error;
-        minSum = far + frr;
+        minTieBreaker = tieBreaker;
         gaps[0] = [similarity, lastAccepted];
       }
       for (let target = 0; target < targets.length; target++) {
-        if (far <= (targets[target] as number)) gaps[target + 1] = [similarity, lastAccepted];
+        if (falseAcceptRate <= (targets[target] as number)) gaps[target + 1] = [similarity, lastAccepted];
       }
       // From here on false accepts only grow, so no lower threshold is better or meets even the loosest target.
-      if (far > Math.max(minError, targets[0] ?? 0)) break;
+      if (falseAcceptRate > Math.max(minError, targets[0] ?? 0)) break;
     }
     lastAccepted = similarity;
     if (isSame[at] === 1) trueAccepts++;
@@ -112,9 +116,6 @@ function fitThresholds(
   }
   return gaps.map(([rejected, accepted]) => shortNumberBetween(rejected, accepted));
 }
-
-/** No cosine reaches this. */
-const ABOVE_ANY_COSINE = 1.001;
 
 /** Returns a number near the middle with few decimals, so that the printed threshold is the exact one. */
 function shortNumberBetween(low: number, high: number): number {

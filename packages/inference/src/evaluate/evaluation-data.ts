@@ -15,7 +15,7 @@ import {
   splitDataset,
   subset,
 } from '@circlet/data';
-import { findOverlap, findTrainedImages, UNKNOWN_TRAINING } from '@circlet/data/record';
+import { findOverlap, findTrainedImages, type TrainingRecord, UNKNOWN_TRAINING } from '@circlet/data/record';
 import { activePlugins } from '@circlet/plugins';
 import { mustBeDefined, type Recipe } from '@circlet/recipe';
 import { datasetOptionsOf, pluginOptionsOf, rememberedLabels } from '@circlet/training/loader';
@@ -51,6 +51,8 @@ export interface SelectedImages {
   readonly trainedImages: (onProgress?: (fraction: number) => void) => Promise<ImageDataset[]>;
 }
 
+type ImagesWithNotes = Pick<SelectedImages, 'dataset' | 'notes'>;
+
 const LABEL_KEYS = ['layout', 'classLevel', 'unknownLabels', 'namePattern', 'columns'] as const;
 
 /** Opens a model's own training data as its recipe says, and any other data as the flags say. @throws DataError, WorkerUsageError */
@@ -71,14 +73,8 @@ export function openEvaluationData(source: string, recipe: Recipe, selection: Da
 }
 
 /**
- * Selects the images to evaluate. A model's training record lists the classes that it was trained on, with hashes of
- * all or some of their images. The first rule that applies decides:
- *
- * 1. A data set with predefined splits (`Part`) is evaluated on its evaluation splits.
- * 2. A benchmark that lists its own images or pairs is used whole, and so is any data with `--include-trained`.
- * 3. Without a training record, the recipe's held-out split is the best guess.
- * 4. The trained classes are left out, if enough other classes remain.
- * 5. The trained images are left out, if the record lists them all and enough other images remain.
+ * Selects the images to evaluate, which the model should not have seen. Its training record lists the classes that it
+ * was trained on, with hashes of all or some of their images. The first numbered rule that applies decides.
  *
  * @throws WorkerUsageError, DataError
  */
@@ -101,57 +97,67 @@ export async function selectImages(
   // `overlap.trained` names the classes of this data that the model was trained on.
   const overlap = await findOverlap(record, whole, { onShare: onProgress });
   const evidence = { record, overlap, isTrainingSource };
-  const selected = (dataset: ImageDataset, ...notes: string[]): SelectedImages => ({
+  const selected = (dataset: ImageDataset, notes: readonly string[] = []): SelectedImages => ({
     dataset,
     notes,
     statusOf: (items) => heldOutStatus(dataset, items, evidence),
     trainedImages: (onSearchProgress) => trainedImagesAtHand(evidence, model.recipe, whole, onSearchProgress),
   });
+
+  // 1. A data set with predefined splits (parts) is evaluated on its evaluation splits.
   if (parts.length > 0) {
-    const isEvaluated = ({ part }: Item): boolean => part !== undefined && parts.includes(part);
     const notes = parts.length === 1 ? [`evaluated split: ${parts.join()}`] : [];
-    if (isTrainingSource) return selected(imagesWhere(whole, `${whole.name} (unseen)`, isEvaluated), ...notes);
-    // The protocols pick the test, query and gallery images by themselves, so only `validation` needs a subset.
-    return selected(isOnlyPart(parts, 'validation') ? imagesWhere(whole, whole.name, isEvaluated) : whole, ...notes);
+    return selected(imagesOfParts(whole, parts, isTrainingSource), notes);
   }
+  // 2. A benchmark that lists its own images or pairs is used whole.
   const isBenchmark = hasPairs || whole.lists.length > 0 || selection.protocol === 'megaface';
   if (isBenchmark || selection.includeTrained === true) return selected(whole);
-
-  const hasRecord = record.runs.length > 0;
-  if (!hasRecord) return selected(heldOutByRecipe());
+  // 3. Without a training record, the recipe's held-out split is the best guess.
+  if (record.runs.length === 0) return selected(heldOutByRecipe());
+  // 4. Data without any trained class is used whole.
   if (overlap.trained.size === 0) return selected(whole);
-  const isUntrained = ({ classIndex }: Item): boolean => !overlap.trained.has(whole.classes[classIndex] as string);
-  const untrainedClasses = imagesWhere(whole, `${whole.name} (unseen)`, isUntrained);
-  if (canBeScored(untrainedClasses)) {
-    return selected(
-      untrainedClasses,
-      `${overlap.trained.size} classes that the model was trained on are left out (--include-trained scores them too)`,
-    );
-  }
-  if (!record.runs.every(({ hasAllImages }) => hasAllImages)) return selected(heldOutByRecipe());
-  const trainedImages = await findTrainedImages(record, whole);
-  const untrainedImages = imagesWhere(whole, `${whole.name} (held out)`, (_, index) => !trainedImages.has(index));
-  if (trainedImages.size === 0) return selected(heldOutByRecipe());
-  return canBeScored(untrainedImages)
-    ? selected(
-        untrainedImages,
-        `${trainedImages.size} images that the model was trained on are left out (--include-trained scores them too)`,
-      )
-    : selected(whole, 'these images include those that the model was trained on');
+  // 5. The trained classes are left out, or else the trained images. If neither works, the recipe's split is used.
+  const rest = withoutTrainedClasses(whole, overlap.trained) ?? (await withoutTrainedImages(whole, record));
+  return rest === null ? selected(heldOutByRecipe()) : selected(rest.dataset, rest.notes);
+}
+
+function imagesOfParts(whole: ImageDataset, parts: readonly Part[], isTrainingSource: boolean): ImageDataset {
+  const isEvaluated = ({ part }: Item): boolean => part !== undefined && parts.includes(part);
+  if (isTrainingSource) return imagesWhere(whole, `${whole.name} (unseen)`, isEvaluated);
+  // The protocols pick the test, query and gallery images by themselves, so only `validation` needs a subset.
+  return isOnlyPart(parts, 'validation') ? imagesWhere(whole, whole.name, isEvaluated) : whole;
+}
+
+/** Returns null if too little would remain. */
+function withoutTrainedClasses(whole: ImageDataset, trained: ReadonlySet<string>): ImagesWithNotes | null {
+  const isUntrained = ({ classIndex }: Item): boolean => !trained.has(whole.classes[classIndex] as string);
+  const dataset = imagesWhere(whole, `${whole.name} (unseen)`, isUntrained);
+  const note = `${trained.size} classes that the model was trained on are left out (--include-trained scores them too)`;
+  return canBeScored(dataset) ? { dataset, notes: [note] } : null;
+}
+
+/** Returns null if the record cannot identify the trained images, and all images if too few would remain. */
+async function withoutTrainedImages(whole: ImageDataset, record: TrainingRecord): Promise<ImagesWithNotes | null> {
+  if (!record.runs.every(({ hasAllImages }) => hasAllImages)) return null;
+  const trained = await findTrainedImages(record, whole);
+  const dataset = imagesWhere(whole, `${whole.name} (held out)`, (_, index) => !trained.has(index));
+  if (trained.size === 0) return null;
+  if (!canBeScored(dataset))
+    return { dataset: whole, notes: ['these images include those that the model was trained on'] };
+  const note = `${trained.size} images that the model was trained on are left out (--include-trained scores them too)`;
+  return { dataset, notes: [note] };
 }
 
 /** Returns the predefined splits that are evaluated. @throws WorkerUsageError if `--split` names none of them */
 function partsToEvaluate(whole: ImageDataset, split: string | undefined): readonly Part[] {
-  const preferred = split === undefined ? 'test' : partOfName(split);
-  const parts = evaluatedParts(whole, preferred === 'validation' ? preferred : 'test');
-  const isEvaluationSplit = preferred === 'validation' || preferred === 'test';
-  const fitsData = split === undefined || (isEvaluationSplit && isOnlyPart(parts, preferred));
-  if (!fitsData) {
-    const named = parts.includes('query') ? 'query and gallery' : parts.join();
-    const found = parts.length === 0 ? 'has no splits' : `is evaluated on ${named}`;
-    throw new WorkerUsageError(`--split=${split} does not fit ${whole.name}, which ${found}. Leave it out.`);
-  }
-  return parts;
+  if (split === undefined) return evaluatedParts(whole, 'test');
+  const wanted = partOfName(split);
+  // `evaluatedParts` falls back to other splits if the data lacks the wanted one.
+  const parts = evaluatedParts(whole, wanted === 'validation' ? wanted : 'test');
+  if (wanted !== undefined && isOnlyPart(parts, wanted)) return parts;
+  const named = parts.includes('query') ? 'query and gallery' : parts.join();
+  const found = parts.length === 0 ? 'has no splits' : `is evaluated on ${named}`;
+  throw new WorkerUsageError(`--split=${split} does not fit ${whole.name}, which ${found}. Leave it out.`);
 }
 
 function isOnlyPart(parts: readonly Part[], part: Part): boolean {
@@ -194,9 +200,9 @@ function needsNewReader(data: Recipe['data'], { layout, namePattern, columns, im
   return data.readerVersion === 1 && anyNewerFlag !== undefined;
 }
 
-/** `emoji` names a built-in data set, and any other source is a path. */
-function isSameSource(a: string, b: string | null): boolean {
-  if (b === null) return a === '';
-  if (a === b) return true;
-  return a !== 'emoji' && b !== 'emoji' && resolve(a) === resolve(b);
+/** A source is a path, or `emoji` for the built-in data set. A recipe without a source matches only ''. */
+function isSameSource(source: string, ofRecipe: string | null): boolean {
+  if (ofRecipe === null) return source === '';
+  if (source === 'emoji' || ofRecipe === 'emoji') return source === ofRecipe;
+  return source === ofRecipe || resolve(source) === resolve(ofRecipe);
 }

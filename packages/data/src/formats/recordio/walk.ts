@@ -20,12 +20,12 @@ export interface WalkedRecord extends ImageRecord {
 /** Records are yielded in batches, because a promise for each would cost more than parsing it. */
 const RECORDS_PER_YIELD = 1024;
 
-/** This covers an image record's header and four labels. */
+/** Only this start of each record, its head, is read. It covers the image's header and four labels. */
 const HEAD_BYTES = IMAGE_HEADER_BYTES + 16;
 
 /**
  * Yields all records of an MXNet RecordIO file in order, reading only their headers. A record is stored as one or more
- * chunks, which each begin with a magic number. `isWithin` is true while a record has further chunks to come.
+ * chunks, which each begin with a magic number. The writer splits a record wherever its data has that number.
  * @throws FormatError, DataMissingError, DataUnreadableError
  */
 export async function* walkRecords(path: string): AsyncGenerator<readonly WalkedRecord[]> {
@@ -35,22 +35,23 @@ export async function* walkRecords(path: string): AsyncGenerator<readonly Walked
     const begin = offset;
     let head: Buffer = Buffer.alloc(0);
     let recordBytes = 0;
-    for (let isWithin = false; ;) {
+    let hasMoreChunks = true;
+    while (hasMoreChunks) {
+      const isContinuation = offset > begin;
       try {
         const buffered = file.read(offset, CHUNK_HEADER_BYTES + HEAD_BYTES);
         const bytes = buffered instanceof Buffer ? buffered : await buffered;
         const chunk = chunkHeader(bytes);
-        assertChunkOrder(chunk.flag, isWithin);
+        assertChunkOrder(chunk.flag, isContinuation);
         const end = offset + CHUNK_HEADER_BYTES + paddedBytes(chunk.bytes);
         if (end > file.bytes) throw new Error(`it ends within a chunk of ${chunk.bytes} bytes`);
         // A header that contains the magic number is split over several chunks, so they are joined.
-        if (head.length < HEAD_BYTES) head = extendHead(head, bytes, chunk, isWithin);
+        if (head.length < HEAD_BYTES) head = extendHead(head, bytes, chunk, isContinuation);
         // The writer removed a 4-byte magic number wherever it split the record, and that counts towards its length.
-        recordBytes += chunk.bytes + (isWithin ? 4 : 0);
+        recordBytes += chunk.bytes + (isContinuation ? 4 : 0);
         offset = end;
-        isWithin = chunk.flag === CHUNK.FIRST || chunk.flag === CHUNK.MIDDLE;
-        if (isWithin && offset >= file.bytes) throw new Error('it ends before the last part of a record');
-        if (!isWithin) break;
+        hasMoreChunks = chunk.flag === CHUNK.FIRST || chunk.flag === CHUNK.MIDDLE;
+        if (hasMoreChunks && offset >= file.bytes) throw new Error('it ends before the last part of a record');
       } catch (error) {
         throw damaged(path, offset, error);
       }
@@ -70,9 +71,9 @@ export async function* walkRecords(path: string): AsyncGenerator<readonly Walked
   yield records;
 }
 
-function extendHead(head: Buffer, buffered: Buffer, { flag, bytes }: ChunkHeader, isWithin: boolean): Buffer {
+function extendHead(head: Buffer, buffered: Buffer, { flag, bytes }: ChunkHeader, isContinuation: boolean): Buffer {
   const chunkData = buffered.subarray(CHUNK_HEADER_BYTES, CHUNK_HEADER_BYTES + Math.min(bytes, HEAD_BYTES));
-  if (isWithin) return joinParts([head, chunkData]).subarray(0, HEAD_BYTES);
+  if (isContinuation) return joinParts([head, chunkData]).subarray(0, HEAD_BYTES);
   // The file's buffer is valid only until the next read, so the start of a split record is copied.
   return flag === CHUNK.WHOLE ? chunkData : Buffer.from(chunkData);
 }

@@ -1,9 +1,16 @@
+// A tf.train.Example is a protobuf message with these fields and field numbers:
+//
+//   Example  { 1: Features }
+//   Features { 1: repeated { 1: name, 2: Feature } }
+//   Feature  { 1: BytesList, or 2: FloatList, or 3: Int64List }
+//   …List    { 1: repeated value }
 import protobuf from 'protobufjs/minimal.js';
 
 /** This is a view of the example's bytes, an integer, or null for an empty list or a list of floats. */
 export type FeatureValue = Buffer | number | null;
 
 // These field numbers are from tensorflow/tensorflow tensorflow/core/example/feature.proto.
+const [FEATURES, MAP_ENTRY, LIST_VALUE] = [1, 1, 1];
 const [MAP_KEY, MAP_VALUE] = [1, 2];
 const [BYTES_LIST, FLOAT_LIST, INT64_LIST] = [1, 2, 3];
 const [VARINT, FIXED64, LENGTH_DELIMITED, FIXED32] = [0, 1, 2, 5];
@@ -26,9 +33,11 @@ export function firstValuesOf(example: Buffer): Map<string, FeatureValue> {
     });
     if (value !== undefined) features.set(name, value);
   };
-  // Field 1 of an Example is its Features, and field 1 of that is repeated for each named feature.
-  forEachField(reader, example.length, (outer, mapEnd) => {
-    if (outer === 1) forEachField(reader, mapEnd, (inner, end) => (inner === 1 ? readEntry(end) : undefined));
+  forEachField(reader, example.length, (exampleField, mapEnd) => {
+    if (exampleField !== FEATURES) return;
+    forEachField(reader, mapEnd, (mapField, entryEnd) => {
+      if (mapField === MAP_ENTRY) readEntry(entryEnd);
+    });
   });
   return features;
 }
@@ -37,17 +46,22 @@ export function firstValuesOf(example: Buffer): Map<string, FeatureValue> {
 function readFeature(example: Buffer, reader: protobuf.Reader, featureEnd: number): FeatureValue | undefined {
   let first: FeatureValue | undefined;
   forEachField(reader, featureEnd, (kind, listEnd) => {
-    if (first !== undefined || kind < BYTES_LIST || kind > INT64_LIST) return;
-    first = null;
-    if (kind === FLOAT_LIST) return;
-    const onValue = (number: number, end: number): void => {
-      if (number !== 1 || first !== null) return;
-      if (kind === BYTES_LIST) first = example.subarray(reader.pos, end);
-      // Packed and unpacked integers both start at the reader's position.
-      else if (reader.pos < end) first = protobuf.util.LongBits.from(reader.int64()).toNumber(false);
-    };
-    forEachField(reader, listEnd, onValue, kind === INT64_LIST);
+    const isList = kind >= BYTES_LIST && kind <= INT64_LIST;
+    if (isList && first === undefined) first = readFirstOfList(example, reader, kind, listEnd);
   });
+  return first;
+}
+
+function readFirstOfList(example: Buffer, reader: protobuf.Reader, kind: number, listEnd: number): FeatureValue {
+  if (kind === FLOAT_LIST) return null;
+  let first: FeatureValue = null;
+  const onValue = (number: number, end: number): void => {
+    if (number !== LIST_VALUE || first !== null) return;
+    if (kind === BYTES_LIST) first = example.subarray(reader.pos, end);
+    // Packed and unpacked integers both start at the reader's position.
+    else if (reader.pos < end) first = protobuf.util.LongBits.from(reader.int64()).toNumber(false);
+  };
+  forEachField(reader, listEnd, onValue, /* visitsVarints */ kind === INT64_LIST);
   return first;
 }
 

@@ -35,37 +35,16 @@ const ACKNOWLEDGE_MS = 5_000;
  * @throws PortInUseError
  */
 export async function leadExamination(options: LeadOptions): Promise<readonly Finding[]> {
-  const { bind, numHosts, patienceMs, card, say: print } = options;
-  // With `mandatory`, an undeliverable message fails instead of being dropped.
-  const limits = { linger: 1_000, sendTimeout: 0, maxMessageSize: MAX_GUEST_BYTES };
-  const socket = new Router({ ipv6: isIPv6Address(bind), mandatory: true, ...limits });
-  try {
-    await socket.bind(bind);
-  } catch (cause) {
-    socket.close();
-    throw new PortInUseError('the doctor', bind, { cause });
-  }
+  const { bind, numHosts, patienceMs, card, say } = options;
+  const socket = await listen(bind);
   const { host, port } = hostAndPort(socket.lastEndpoint ?? bind);
   using echo = await startEcho(host, () => Date.now());
   const advertisedHost = hostForOthers(host);
-  // The leader is tested like any guest. It dialled nobody, and its address counts as chosen by the user (`isGiven`).
-  const self: Host = {
-    card: { ...card, ...ownAddress(advertisedHost), isGiven: true },
-    // If this host listens on all addresses, a guest reaches its echo server by the name that the guest has `dialled`.
-    echoFor: ({ dialled }) => tcpAddress(advertisedHost === host ? host : dialled, echo.port),
-    try: (address) => tryEdge(address),
-    dialled: '',
-  };
+  const self = leaderAsHost(card, host, advertisedHost, echo.port);
   const guests = new Map<string, Guest>();
-  let onGuestJoined: () => void = () => undefined;
-  let lastSend: Promise<void> = Promise.resolve();
-  const send = (id: string, message: DoctorMessage): Promise<void> => {
-    // ZeroMQ allows one send at a time. A guest that has left is noticed by a timeout.
-    lastSend = lastSend
-      .then(() => socket.send([Buffer.from(id, 'hex'), encodeMessage(message)]))
-      .catch(() => undefined);
-    return lastSend;
-  };
+  let onAllJoined: () => void = () => undefined;
+  const allJoined = new Promise<void>((resolve) => (onAllJoined = resolve));
+  const send = queuedSender(socket);
   let isClosed = false;
   const receive = async (): Promise<void> => {
     for await (const [identity, bytes = Buffer.alloc(0)] of socket) {
@@ -75,10 +54,10 @@ export async function leadExamination(options: LeadOptions): Promise<readonly Fi
         const guest = guestOf(id, message, (address) => send(id, { kind: 'try', address }));
         guests.set(id, guest);
         const who = readable(`${message.card.name} (${message.card.address})`, 300);
-        print(`${who} has joined, ${guests.size + 1} of ${numHosts} hosts`);
-        onGuestJoined();
+        say(`${who} has joined, ${guests.size + 1} of ${numHosts} hosts`);
+        if (guests.size === numHosts - 1) onAllJoined();
       } else if (message === null) {
-        print('a peer sent a message that this release does not understand; use the same release on all hosts');
+        say('a peer sent a message that this release does not understand; use the same release on all hosts');
       } else if (message.kind === 'tried') {
         guests.get(id)?.tried(message.attempt);
       } else if (message.kind === 'heard') {
@@ -90,12 +69,7 @@ export async function leadExamination(options: LeadOptions): Promise<readonly Fi
     if (!isClosed) throw error;
   });
   try {
-    const allJoined = new Promise<void>((resolve) => {
-      onGuestJoined = () => {
-        if (guests.size === numHosts - 1) resolve();
-      };
-    });
-    print(`waiting for ${numHosts - 1} more: ${commandLine('doctor')} --peer=${tcpAddress(advertisedHost, port)}`);
+    say(`waiting for ${numHosts - 1} more: ${commandLine('doctor')} --peer=${tcpAddress(advertisedHost, port)}`);
     await within(allJoined, patienceMs, undefined);
     // Sorting makes the output independent of the order of arrival.
     const inOrder = [...guests.values()].toSorted((one, other) => (one.card.address < other.card.address ? -1 : 1));
@@ -110,6 +84,42 @@ export async function leadExamination(options: LeadOptions): Promise<readonly Fi
     isClosed = true;
     socket.close();
   }
+}
+
+async function listen(bind: string): Promise<Router> {
+  // With `mandatory`, an undeliverable message fails instead of being dropped.
+  const limits = { linger: 1_000, sendTimeout: 0, maxMessageSize: MAX_GUEST_BYTES };
+  const socket = new Router({ ipv6: isIPv6Address(bind), mandatory: true, ...limits });
+  try {
+    await socket.bind(bind);
+  } catch (cause) {
+    socket.close();
+    throw new PortInUseError('the doctor', bind, { cause });
+  }
+  return socket;
+}
+
+/** The leader is tested like any guest. It dialled nobody, and its address counts as chosen by the user (`isGiven`). */
+function leaderAsHost(card: LeadOptions['card'], boundHost: string, advertisedHost: string, echoPort: number): Host {
+  const listensOnAllAddresses = advertisedHost !== boundHost;
+  return {
+    card: { ...card, ...ownAddress(advertisedHost), isGiven: true },
+    // `dialled` is the host name by which the guest has already reached the leader.
+    echoFor: (guest) => tcpAddress(listensOnAllAddresses ? guest.dialled : boundHost, echoPort),
+    try: (address) => tryEdge(address),
+    dialled: '',
+  };
+}
+
+/** Queues the sends, because ZeroMQ allows one at a time. Errors are ignored, since a lost guest causes a timeout. */
+function queuedSender(socket: Router): (guestId: string, message: DoctorMessage) => Promise<void> {
+  let lastSend: Promise<void> = Promise.resolve();
+  return (id, message) => {
+    lastSend = lastSend
+      .then(() => socket.send([Buffer.from(id, 'hex'), encodeMessage(message)]))
+      .catch(() => undefined);
+    return lastSend;
+  };
 }
 
 /** Tests both directions of every pair of hosts. Pairs without a common host run at the same time. */
