@@ -12,22 +12,23 @@ import { unitRows } from './unit-vectors.ts';
 // Shapes: B = batch size, L = learners, E = embedding dimension of one learner, D = that of all learners.
 
 export interface AbeLossOptions {
-  /** The number M of learners, whose equally long embeddings are concatenated. Default: 8. */
+  /** The number of learners, whose equally long embeddings are concatenated. Default: 8. */
   readonly learners?: number;
-  /** The squared distance m_c beyond which a negative pair has no loss. Default: 1. */
+  /** The squared distance beyond which a negative pair has no loss. Default: 1. */
   readonly margin?: number;
-  /** The squared distance m_div that two learners' embeddings of one sample should keep. Default: 1. */
+  /** The squared distance that two learners' embeddings of one sample should keep. Default: 1. */
   readonly divergenceMargin?: number;
-  /** The weight λ_div of the divergence loss. Default: 1. */
+  /** The weight of the divergence loss. Default: 1. */
   readonly divergenceWeight?: number;
 }
 
 /**
  * Creates the loss of the attention-based ensemble (Kim et al., ECCV 2018, sections 3.4 and 4). Each learner (a branch
  * of the network) has a contrastive loss, and a divergence loss keeps the learners apart. For one anchor x, with
- * distances d between unit vectors, and learner p's embedding B_p(x):
+ * distances d between unit vectors, the loss adds these terms:
  *
- *     L = Σ_m ½ (mean d_p² + mean [m_c − d_n²]₊) + λ_div Σ_{p<q} [m_div − d(B_p(x), B_q(x))²]₊
+ *     for each learner:       ½ (mean d(x, positive)² + mean relu(margin − d(x, negative)²))
+ *     for each two learners:  divergenceWeight · relu(divergenceMargin − d(one's x, the other's x)²)
  *
  * The paper samples equally many positive and negative pairs. This version uses all pairs and gives each type half of
  * the weight. The statistics are means over the learners. `memory` is an optional cross-batch memory.
@@ -48,10 +49,11 @@ export function abeLoss(options: AbeLossOptions = {}): MemoryLoss {
   ]);
   const meanOfLearners = pairLossOfParts(contrastiveLoss({ margin, squared: true }), { of: learners });
   return pairLoss(name, (embeddings_BD, labels_B, memory) => {
-    const metric = meanOfLearners(embeddings_BD, labels_B, memory);
-    const divergence_B = tf.mul(divergence(embeddings_BD, learners, divergenceMargin), metric.valid_B);
-    const losses_B = tf.add<tf.Tensor1D>(tf.mul(metric.losses_B, learners), tf.mul(divergence_B, divergenceWeight));
-    return { ...metric, losses_B, loss: meanOverAnchors(losses_B, metric.statistics.validAnchors) };
+    const contrastive = meanOfLearners(embeddings_BD, labels_B, memory);
+    const divergence_B = tf.mul(divergence(embeddings_BD, learners, divergenceMargin), contrastive.valid_B);
+    const sumOfLearners_B = tf.mul(contrastive.losses_B, learners);
+    const losses_B = tf.add<tf.Tensor1D>(sumOfLearners_B, tf.mul(divergence_B, divergenceWeight));
+    return { ...contrastive, losses_B, loss: meanOverAnchors(losses_B, contrastive.statistics.validAnchors) };
   });
 }
 
@@ -59,6 +61,10 @@ function divergence(embeddings_BD: tf.Tensor2D, learners: number, margin: number
   const [numSamples] = embeddings_BD.shape;
   const { unit_BD: units } = unitRows(tf.reshape(embeddings_BD, [numSamples * learners, -1]));
   const unit_BLE = tf.reshape(units, [numSamples, learners, -1]);
-  const squared_BLL = tf.mul(tf.sub(1, tf.matMul(unit_BLE, unit_BLE, false, true)), 2);
-  return tf.sum(tf.mul(hinge(tf.sub(margin, squared_BLL)), upperTriangle(learners, learners)), [1, 2]);
+  const cosines_BLL = tf.matMul(unit_BLE, unit_BLE, false, true);
+  // Unit vectors have d² = 2 (1 − cos).
+  const squaredDistances_BLL = tf.mul(tf.sub(1, cosines_BLL), 2);
+  const penalties_BLL = hinge(tf.sub(margin, squaredDistances_BLL));
+  const eachPairOnce_LL = upperTriangle(learners, learners);
+  return tf.sum(tf.mul(penalties_BLL, eachPairOnce_LL), [1, 2]);
 }

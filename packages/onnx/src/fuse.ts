@@ -1,13 +1,13 @@
-import { numElements } from '@circlet/common/values';
 import { fp32, layerNorm, linear } from '@circlet/ops';
 import * as tf from '@tensorflow/tfjs-core';
 import { fuseActivations } from './fuse-activations.ts';
-import { consumersOf, dependentsOf, nodesFor } from './graph.ts';
+import { consumersOf, nodesFor } from './graph.ts';
 import { attribute, type Inputs, type Op } from './op.ts';
 import { sliceAxis } from './ops/indexing.ts';
 import { mapRows } from './ops/products.ts';
 import { axesOf } from './ops/shapes.ts';
 import { opOf, type Plan, type Step } from './plan.ts';
+import { liesAlong, type Match, operandOrders, rewrite, type Rule } from './rewrite.ts';
 import { numbersOf, tensorOf, type Value, valueOf } from './value.ts';
 
 // Exporters break layers into small ops. This file puts them together again, so that an imported network runs the same
@@ -19,6 +19,7 @@ export function fuse(plan: Plan, input: string, output: string): Plan {
     dropCopies,
     fuseActivations,
     rewrite(fuseLayerNorm, fuseLinear, dropNanGuard, fuseConvBatchNorm),
+    // These two look for the linear layers and layer norms that the pass above creates.
     rewrite(scaleLinear),
     rewrite(keepResidualInFp32),
     keepOnlyClassToken,
@@ -27,128 +28,41 @@ export function fuse(plan: Plan, input: string, output: string): Plan {
   return passes.reduce((last, pass) => ({ ...last, steps: nodesFor(pass(last, input), [output]) }), plan);
 }
 
-/** The view of a plan that a rule matches against. */
-interface Match {
-  shapeOf(name?: string): readonly number[];
-  /** Returns the value of a constant with one element. */
-  scalar(name?: string): number | undefined;
-  constant(name?: string): Value | undefined;
-  isActivation(name?: string): boolean;
-  readers(name?: string): readonly Step[];
-  /** Returns the step that computes a tensor, if it has one of these types. */
-  producer(name: string | undefined, ...opTypes: string[]): Step | undefined;
-  /** Does the same for a tensor that only one step reads, and that may therefore vanish. */
-  soleProducer(name: string | undefined, ...opTypes: string[]): Step | undefined;
-}
-
-/** If a pattern ends at `step`, a rule returns new steps. Each replaces the step that has the same first output. */
-type Rule = (step: Step, match: Match) => readonly Step[] | undefined;
-
-function rewrite(...rules: readonly Rule[]): (plan: Plan, input: string) => Step[] {
-  return ({ steps, types, constants }, input) => {
-    const stepByOutput = new Map(steps.map((step) => [step.outputs[0], step]));
-    const consumers = consumersOf(steps);
-    const activations = dependentsOf(steps, [input]);
-    const match: Match = {
-      shapeOf: (name = '') => types.get(name)?.shape ?? [],
-      constant: (name = '') => constants.get(name),
-      scalar(name = '') {
-        const value = constants.get(name);
-        return value !== undefined && numElements(value.shape) === 1 ? numbersOf(value)[0] : undefined;
-      },
-      isActivation: (name = '') => activations.has(name),
-      readers: (name = '') => consumers.get(name) ?? [],
-      producer(name, ...opTypes) {
-        const step = stepByOutput.get(name);
-        return opTypes.includes(step?.opType ?? '') ? step : undefined;
-      },
-      soleProducer: (name, ...opTypes) =>
-        match.readers(name).length === 1 ? match.producer(name, ...opTypes) : undefined,
-    };
-    for (const step of steps) {
-      for (const rule of rules)
-        rule(step, match)?.forEach((replacement) => stepByOutput.set(replacement.outputs[0], replacement));
-    }
-    return [...stepByOutput.values()];
-  };
-}
-
-/** Returns both orders of the operands of an `Add` or a `Mul`, or none for another op. */
-function operandOrders(step: Step | undefined, opType: string): [string, string][] {
-  const [a = '', b = ''] = step?.inputs ?? [];
-  return step?.opType === opType ? [[a, b], [b, a]] : []; // prettier-ignore
-}
-
-function identity(step: Step, source: string): Step {
-  return { name: step.name, opType: 'Identity', inputs: [source], outputs: step.outputs, attributes: {} };
-}
-
-/** Whether a weight has one value for each position along an axis of `x`. The axis is counted from the end. */
-function liesAlong(match: Match, weight: string, x: string | undefined, axis: number): boolean {
-  const [shape, size] = [match.shapeOf(weight), match.shapeOf(x).at(axis)];
-  return (
-    !match.isActivation(weight) &&
-    shape.length <= match.shapeOf(x).length &&
-    shape.at(axis) === size &&
-    numElements(shape) === size
-  );
-}
-
-function vectorOf(value: Value | undefined): tf.Tensor1D {
-  return tf.reshape(tensorOf(value as Value), [-1]);
-}
-
 /** Bypasses steps that only copy a tensor. Adding zeros counts too, which attention without a mask may do. */
 function dropCopies({ steps, types, constants }: Plan): Step[] {
   const originals = new Map<string, string>();
-  const describe = (name = ''): string => `${types.get(name)?.dtype} ${types.get(name)?.shape.join()}`;
+  const typeAndShape = (name = ''): string => `${types.get(name)?.dtype} ${types.get(name)?.shape.join()}`;
   return steps.map((step) => {
     const inputs = step.inputs.map((name) => originals.get(name) ?? name);
     // A Slice has its strides in input 4. With a negative one it keeps the shape, but reverses the values.
     const strides = constants.get(inputs[4] ?? '');
-    const term = step.opType === 'Add' ? constants.get(inputs[1] ?? '')?.stored : undefined;
-    const addsZeros = term !== undefined && !(term instanceof tf.Tensor) && !term.values.some((value) => value !== 0);
+    const addsZeros = step.opType === 'Add' && isAllZeros(constants.get(inputs[1] ?? ''));
+    const mayCopy = addsZeros || /^(Identity|Cast|Reshape|Expand|Slice)$/.test(step.opType);
     const isCopy =
-      (addsZeros || /^(Identity|Cast|Reshape|Expand|Slice)$/.test(step.opType)) &&
-      describe(inputs[0]) === describe(step.outputs[0]) &&
+      mayCopy &&
+      typeAndShape(inputs[0]) === typeAndShape(step.outputs[0]) &&
       (strides === undefined || numbersOf(strides).every((stride) => stride > 0));
     if (isCopy) originals.set(step.outputs[0] ?? '', inputs[0] ?? '');
     return { ...step, inputs };
   });
 }
 
-/** Matches (x − mean) / √(mean((x − mean)²) + ε) · scale + offset, along any one axis. */
+function isAllZeros(constant: Value | undefined): boolean {
+  const stored = constant?.stored;
+  return stored !== undefined && !(stored instanceof tf.Tensor) && !stored.values.some((value) => value !== 0);
+}
+
+// Each rule fuses one pattern of ONNX nodes (steps). It gets the pattern's last step, and walks backwards by tensor
+// name: `match.producer('y', 'Mul')` is the Mul that computes y, and `soleProducer` also requires y to have one reader.
+// It returns steps that replace those with the same output, or undefined. A step's `op` overrides its implementation.
+
+/** Replaces normalised · scale + offset with one layer norm, along any one axis. */
 const fuseLayerNorm: Rule = (step, match) => {
-  /** Returns the input of a mean over one axis, and that axis counted from the end. */
-  const meanOf = (name?: string): { x: string; axis: number } | undefined => {
-    const mean = match.producer(name, 'ReduceMean');
-    if (mean === undefined || attribute(mean, 'keepdims', 1) === 0) return undefined;
-    const [x = '', axesName] = mean.inputs;
-    const rank = match.shapeOf(x).length;
-    const [axis, ...others] = axesOf(match.constant(axesName), mean, rank);
-    return axis === undefined || others.length > 0 ? undefined : { x, axis: axis - rank };
-  };
-  /** Returns x and the axis, if a tensor is x − mean(x). */
-  const centeringOf = (name?: string): ReturnType<typeof meanOf> => {
-    const [x, meanName] = match.producer(name, 'Sub')?.inputs ?? [];
-    const mean = meanOf(meanName);
-    return mean?.x === x ? mean : undefined;
-  };
-  // The formula is matched from its last op backwards. A part that does not match leaves its variables undefined.
   for (const [scaled, offset] of operandOrders(step, 'Add')) {
     for (const [normalised, scale] of operandOrders(match.soleProducer(scaled, 'Mul'), 'Mul')) {
-      const [numerator, std] = match.soleProducer(normalised, 'Div')?.inputs ?? [];
-      const [variance, epsilonName] = match.producer(match.producer(std, 'Sqrt')?.inputs[0], 'Add')?.inputs ?? [];
-      const centering = centeringOf(numerator);
-      const meanSquare = meanOf(variance);
-      const epsilon = match.scalar(epsilonName);
-      const square = match.producer(meanSquare?.x, 'Pow', 'Mul');
-      const [base, other] = square?.inputs ?? [];
-      const isSquare = square?.opType === 'Pow' ? match.scalar(other) === 2 : base === other;
-      if (centering === undefined || epsilon === undefined || !isSquare || meanSquare?.axis !== centering.axis)
-        continue;
-      const { x, axis } = centering;
-      if (centeringOf(base)?.x !== x || centeringOf(base)?.axis !== axis) continue;
+      const norm = matchNormalised(match, normalised);
+      if (norm === undefined) continue;
+      const { x, axis, epsilon } = norm;
       if (!liesAlong(match, scale, x, axis) || !liesAlong(match, offset, x, axis)) continue;
       // `mapRows` views the input as a matrix [M, D], with the normalized axis as its D columns.
       const run: Op['run'] = ([input, gain, bias]) =>
@@ -159,12 +73,59 @@ const fuseLayerNorm: Rule = (step, match) => {
   return undefined;
 };
 
+/** A tensor, and the axis over which it is averaged, counted from the end. */
+interface Reduction {
+  readonly x: string;
+  readonly axis: number;
+}
+
+/** Matches (x − mean(x)) / √(variance(x) + ε). */
+function matchNormalised(match: Match, name: string): (Reduction & { epsilon: number }) | undefined {
+  const [numerator, denominator] = match.soleProducer(name, 'Div')?.inputs ?? [];
+  const [radicand] = match.producer(denominator, 'Sqrt')?.inputs ?? [];
+  const [varianceName, epsilonName] = match.producer(radicand, 'Add')?.inputs ?? [];
+  const centered = matchCentered(match, numerator);
+  const variance = matchVariance(match, varianceName);
+  const epsilon = match.scalar(epsilonName);
+  if (centered === undefined || variance === undefined || epsilon === undefined) return undefined;
+  return variance.x === centered.x && variance.axis === centered.axis ? { ...centered, epsilon } : undefined;
+}
+
+/** Matches mean((x − mean(x))²). */
+function matchVariance(match: Match, name?: string): Reduction | undefined {
+  const mean = matchMean(match, name);
+  const square = match.producer(mean?.x, 'Pow', 'Mul');
+  if (mean === undefined || square === undefined) return undefined;
+  const [base, other] = square.inputs;
+  const isSquare = square.opType === 'Pow' ? match.scalar(other) === 2 : base === other;
+  const centered = isSquare ? matchCentered(match, base) : undefined;
+  return centered?.axis === mean.axis ? centered : undefined;
+}
+
+/** Matches x − mean(x). */
+function matchCentered(match: Match, name?: string): Reduction | undefined {
+  const [x, meanName] = match.producer(name, 'Sub')?.inputs ?? [];
+  const mean = matchMean(match, meanName);
+  return mean?.x === x ? mean : undefined;
+}
+
+/** Matches mean(x) over one axis, with `keepdims`. */
+function matchMean(match: Match, name?: string): Reduction | undefined {
+  const mean = match.producer(name, 'ReduceMean');
+  if (mean === undefined || attribute(mean, 'keepdims', 1) === 0) return undefined;
+  const [x = '', axesName] = mean.inputs;
+  const rank = match.shapeOf(x).length;
+  const [axis, ...others] = axesOf(match.constant(axesName), mean, rank);
+  return axis === undefined || others.length > 0 ? undefined : { x, axis: axis - rank };
+}
+
 /** A linear layer along the last axis, whose result is multiplied by its fourth input if it has one. */
 const LINEAR: Op = {
   run: ([x, weight, bias, scale]) =>
     mapRows(x, (x_MI) => linear(x_MI, tensorOf(weight) as tf.Tensor2D, vectorOf(bias), scale && vectorOf(scale))),
 };
 
+/** Replaces x @ weight + bias with one `Linear` step. */
 const fuseLinear: Rule = (step, match) => {
   for (const [product, bias] of operandOrders(step, 'Add')) {
     const inputs = match.soleProducer(product, 'MatMul')?.inputs ?? [];
@@ -194,38 +155,32 @@ const scaleLinear: Rule = (step, match) => {
   return undefined;
 };
 
-/** Attention zeroes the NaNs of a query whose keys are all masked. Without a mask there are none. */
+/** Removes where(isnan(weights), 0, weights) from attention without a mask. Only a fully masked query has NaNs. */
 const dropNanGuard: Rule = (step, match) => {
   const [condition, , weights = ''] = step.inputs;
   const isGuard = step.opType === 'Where' && match.producer(condition, 'IsNaN')?.inputs[0] === weights;
-  return isGuard && match.producer(match.producer(weights, 'Softmax')?.inputs[0], 'MatMul')
-    ? [identity(step, weights)]
-    : undefined;
+  const [logits] = match.producer(weights, 'Softmax')?.inputs ?? [];
+  const isUnmasked = match.producer(logits, 'MatMul') !== undefined;
+  return isGuard && isUnmasked ? [identity(step, weights)] : undefined;
 };
 
 /** In evaluation a batch norm is a scale and a shift, which the convolution before it can apply to its own weights. */
 const fuseConvBatchNorm: Rule = (norm, match) => {
   const conv = norm.opType === 'BatchNormalization' ? match.soleProducer(norm.inputs[0], 'Conv') : undefined;
-  if (conv === undefined || conv.op !== undefined) return undefined;
+  const isFusedAlready = conv?.op !== undefined;
+  if (conv === undefined || isFusedAlready) return undefined;
   const run: Op['run'] = ([x, filter, bias, ...normTensors], call) => {
-    const convolve = (...inputs: Inputs): Value => opOf(conv)?.run(inputs, { ...call, ...conv }) as Value;
-    if (call.mode.training) {
-      return opOf(norm)?.run([convolve(x, filter, bias), ...normTensors] as unknown as Inputs, {
-        ...call,
-        ...norm,
-      }) as Value;
-    }
-    const [scale_O, offset_O, mean_O, variance_O] = normTensors.map(vectorOf) as [
-      tf.Tensor,
-      tf.Tensor,
-      tf.Tensor,
-      tf.Tensor,
-    ];
+    // An original step runs with its own attributes, in the mode of this call.
+    const runOriginal = (step: Step, ...inputs: (Value | undefined)[]): Value =>
+      opOf(step)?.run(inputs as unknown as Inputs, { ...call, ...step }) as Value;
+    if (call.mode.training) return runOriginal(norm, runOriginal(conv, x, filter, bias), ...normTensors);
+    type FourTensors = [tf.Tensor, tf.Tensor, tf.Tensor, tf.Tensor];
+    const [scale_O, offset_O, mean_O, variance_O] = normTensors.map(vectorOf) as FourTensors;
     const factor_O = tf.mul(scale_O, tf.rsqrt(tf.add(variance_O, attribute(norm, 'epsilon', 1e-5))));
     // The O output channels, ONNX's axis 0, go last so that the factor broadcasts over them.
     const order = [...filter.order.filter((axis) => axis !== 0), 0];
     const shift_O = tf.add(offset_O, tf.mul(tf.sub(bias === undefined ? 0 : vectorOf(bias), mean_O), factor_O));
-    return convolve(x, valueOf(tf.mul(tensorOf(filter, order), factor_O), order), valueOf(shift_O));
+    return runOriginal(conv, x, valueOf(tf.mul(tensorOf(filter, order), factor_O), order), valueOf(shift_O));
   };
   const [x = '', filter = '', bias = ''] = conv.inputs;
   return [{ ...conv, inputs: [x, filter, bias, ...norm.inputs.slice(1)], outputs: norm.outputs, op: { run } }];
@@ -238,11 +193,23 @@ const keepResidualInFp32: Rule = (step, match) => {
   return [{ ...step, op: { run: (inputs, node) => fp32(() => (opOf(step) as Op).run(inputs, node)) } }];
 };
 
-/** If only the class token is read in the end, the last layers that treat each token alone skip all others. */
+function identity(step: Step, source: string): Step {
+  return { name: step.name, opType: 'Identity', inputs: [source], outputs: step.outputs, attributes: {} };
+}
+
+function vectorOf(value: Value | undefined): tf.Tensor1D {
+  return tf.reshape(tensorOf(value as Value), [-1]);
+}
+
+/** Both numbers name the axis D of [batch, tokens, D]. */
+const FEATURE_AXIS = [-1, 2];
+
+/** If a ViT ends with `x[:, 0]`, the token-wise layers after its last attention compute only that class token. */
 function keepOnlyClassToken({ steps, types, constants }: Plan): Step[] {
   const shapeOf = (name = ''): readonly number[] => types.get(name)?.shape ?? [];
   const consumers = consumersOf(steps);
   const firstTokenOnly = new Set<Step>();
+  // The inputs after these are weights.
   const tokenInputs = (step: Step): readonly string[] => step.inputs.slice(0, step.opType === 'Add' ? 2 : 1);
   const gathersFirstToken = (step: Step): boolean => {
     const index = step.opType === 'Gather' ? constants.get(step.inputs[1] ?? '') : undefined;
@@ -253,7 +220,7 @@ function keepOnlyClassToken({ steps, types, constants }: Plan): Step[] {
     const [output = ''] = step.outputs;
     const isTokenWise =
       /^(Add|Gelu|Identity|Linear|LayerNormalization|Swish)$/.test(step.opType) &&
-      [-1, 2].includes(attribute(step, 'axis', -1)) &&
+      FEATURE_AXIS.includes(attribute(step, 'axis', -1)) &&
       tokenInputs(step).every((name) => shapeOf(name).length === 3 && shapeOf(name)[1] === shapeOf(output)[1]);
     const needsOnlyFirstToken = (reader: Step): boolean =>
       gathersFirstToken(reader) || (firstTokenOnly.has(reader) && tokenInputs(reader).includes(output));

@@ -1,8 +1,17 @@
 import type { Pixels } from './pixels.ts';
 import { nearestSubpixel, SHIFT, type VipsKernel, vipsWeights } from './vips-weights.ts';
 
+// This shrinks an image along one axis, bit for bit as the image library libvips does. From 1000 pixels to 100, a box
+// filter first averages every 5 pixels, and an interpolation kernel then shrinks by the remaining factor of 2.
+
 /** A box filter runs first, and leaves at least this factor for the resampling kernel, like PIL's `reducing_gap`. */
 const REDUCING_GAP = 2;
+
+/**
+ * libvips works in tiles. It computes the source coordinate at a tile's start, and then advances it by additions. Their
+ * rounding errors affect the pixels, so the tiles must start at the same positions here.
+ */
+type IsTileStart = (position: number) => boolean;
 
 /** libvips computes this many rows at a time (VIPS__FATSTRIP_HEIGHT). */
 const STRIP_ROWS = 16;
@@ -19,7 +28,8 @@ export function shrunkSide(length: number, shrink: number): number {
 export function shrinkWidth(image: Pixels, shrink: number, kernel: VipsKernel, left: number): Pixels {
   const { height, width, channels, values } = image;
   const lines = { count: height, stride: width * channels, length: width, step: channels, numValues: channels };
-  const { length, values: result } = shrinkAxis(lines, values, shrink, kernel, (position) => position === left);
+  const isTileStart: IsTileStart = (position) => position === left;
+  const { length, values: result } = shrinkAxis(lines, values, shrink, kernel, isTileStart);
   return { height, width: length, channels, values: result };
 }
 
@@ -52,10 +62,6 @@ interface Reduced {
   readonly values: Uint8Array;
 }
 
-/** Tells where libvips starts a tile and computes the source coordinate anew. A running sum rounds differently. */
-type IsTileStart = (position: number) => boolean;
-
-/** Shrinks one axis bit for bit as the image library libvips does: by a box filter first, and then by the kernel. */
 function shrinkAxis(
   lines: Lines,
   values: Uint8Array,
@@ -106,10 +112,10 @@ function kernelShrink(
   kernel: VipsKernel,
   isTileStart: IsTileStart,
 ): Reduced {
-  const { weights, numPoints } = vipsWeights(kernel, shrink);
-  const numTapsBefore = Math.ceil(numPoints / 2) - 1;
+  const { weights, numPoints: numTaps } = vipsWeights(kernel, shrink);
+  const numTapsBefore = Math.ceil(numTaps / 2) - 1;
   const result = new Uint8Array(count * outLength * step);
-  const tapOffsets = new Int32Array(numPoints);
+  const tapOffsets = new Int32Array(numTaps);
   // This is libvips's offset, which spreads the extra pixels evenly over both ends.
   const offset = (1 + extraPixels) / 2 - 1;
   let sourceCoordinate = 0;
@@ -118,13 +124,13 @@ function kernelShrink(
     const first = Math.trunc(sourceCoordinate) - numTapsBefore;
     const taps = weights[nearestSubpixel(sourceCoordinate)] as Int32Array;
     // Clamping for every value in the inner loop would take most of the time.
-    for (let i = 0; i < numPoints; i++) tapOffsets[i] = Math.min(length - 1, Math.max(0, first + i)) * step;
+    for (let i = 0; i < numTaps; i++) tapOffsets[i] = Math.min(length - 1, Math.max(0, first + i)) * step;
     for (let line = 0; line < count; line++) {
       for (let valueIndex = 0; valueIndex < numValues; valueIndex++) {
         const begin = line * stride + valueIndex;
         // The taps have SHIFT fractional bits. The sum starts at one half, so that the shift below rounds it.
         let sum = 1 << (SHIFT - 1);
-        for (let i = 0; i < numPoints; i++) {
+        for (let i = 0; i < numTaps; i++) {
           sum += Math.imul(taps[i] as number, values[begin + (tapOffsets[i] as number)] as number);
         }
         const value = sum >> SHIFT;

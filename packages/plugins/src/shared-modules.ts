@@ -19,20 +19,7 @@ export function shareModulesWith(file: string): void {
     io: TfjsIo;
     findBackend(name: string): { firstUse: boolean };
   };
-  const pluginRequire = createRequire(file);
-  // The plugin's own tfjs-layers would load second copies of these two. If the versions are equal, both paths get the
-  // same entry in the `require` cache: that of the copy that is loaded already, or else Circlet's.
-  for (const name of [CORE, CPU_BACKEND]) {
-    try {
-      if ((pluginRequire(`${name}/package.json`) as { version: string }).version !== tf.version_core) continue;
-    } catch {
-      continue;
-    }
-    const [circletPath, pluginPath] = [circletRequire.resolve(name), pluginRequire.resolve(name)];
-    circletRequire.cache[circletPath] ??= circletRequire.cache[pluginPath];
-    circletRequire(name);
-    circletRequire.cache[pluginPath] ??= circletRequire.cache[circletPath];
-  }
+  for (const name of [CORE, CPU_BACKEND]) shareRequireCache(file, name, tf.version_core);
   if (isHookRegistered) return;
   isHookRegistered = true;
   circletRequire(CPU_BACKEND);
@@ -46,15 +33,33 @@ export function shareModulesWith(file: string): void {
 }
 
 /**
+ * Makes `require(name)` return one module to both Circlet and a plugin that has installed the same version. The
+ * plugin's own tfjs-layers would otherwise load a second copy.
+ */
+function shareRequireCache(pluginFile: string, name: string, version: string): void {
+  const pluginRequire = createRequire(pluginFile);
+  try {
+    if ((pluginRequire(`${name}/package.json`) as { version: string }).version !== version) return;
+  } catch {
+    return;
+  }
+  const [circletPath, pluginPath] = [circletRequire.resolve(name), pluginRequire.resolve(name)];
+  // Circlet adopts the plugin's copy if only that one is loaded. Otherwise it loads its own, for the plugin to adopt.
+  circletRequire.cache[circletPath] ??= circletRequire.cache[pluginPath];
+  circletRequire(name);
+  circletRequire.cache[pluginPath] ??= circletRequire.cache[circletPath];
+}
+
+/**
  * Creates the import hook. It is sent to another thread as text, so it must not refer to anything outside itself.
- * @param mark The URL query parameter that marks a plugin's modules. Their relative imports inherit it.
+ * @param mark The query key in a plugin's URL, as in `loss.ts?circlet-plugin=HASH`. Relative imports inherit it.
  * @param home The URL from which Circlet's own packages are resolved.
  */
 function resolveHook(mark: string, home: string, version: string): ResolveHook {
   return async (specifier, context, next) => {
     const { parentURL = home } = context;
-    const hash = new URL(parentURL).searchParams.get(mark);
-    if (hash === null) return next(specifier, context);
+    const pluginHash = new URL(parentURL).searchParams.get(mark);
+    if (pluginHash === null) return next(specifier, context);
     const resolveFrom = async (parent: string, name = specifier) => next(name, { ...context, parentURL: parent });
     if (/^circlet(?:\/|$)/.test(specifier) || specifier === '@tensorflow/tfjs-core') return resolveFrom(home);
     if (/^@tensorflow\/tfjs-node(?:-gpu)?(?:\/|$)/.test(specifier)) {
@@ -82,7 +87,7 @@ function resolveHook(mark: string, home: string, version: string): ResolveHook {
     const isLocalFile = /^(?:\.{0,2}\/|file:)/.test(specifier);
     if (!isLocalFile) return resolved;
     const url = new URL(resolved.url);
-    url.searchParams.set(mark, hash);
+    url.searchParams.set(mark, pluginHash);
     return { ...resolved, url: url.href };
   };
 }

@@ -3,6 +3,9 @@ import type { Collective } from './collectives.ts';
 import type { EventQueue } from './event-queue.ts';
 import { type Message, network } from './network.ts';
 
+// A collective op is a sequence of moves, in each of which a rank sends chunks to one peer. A ring all-reduce on 4
+// ranks has 3 moves that add and 3 that copy. A lane runs one op at a time, like a CUDA stream.
+
 /** Simulates how the ranks run a step's collective ops: sending chunks, receiving them and adding them. */
 export interface CollectiveRanks {
   /** Signals that a rank's input to a collective op is ready. */
@@ -16,20 +19,20 @@ export interface CollectiveRanksOptions {
   readonly numRanks: number;
   /** The number of ranks on each host. */
   readonly perHost: number;
-  /** The number of streams (lanes) on each rank, which run collective ops independently, like CUDA streams. */
+  /** The number of lanes on each rank. */
   readonly numLanes: number;
   readonly events: EventQueue;
   readonly onBegin: (rank: number, collective: Collective) => void;
   readonly onEnd: (rank: number, collective: Collective) => void;
 }
 
-/** The state of one rank's stream (lane), which runs collective ops one at a time, in the same order on all ranks. */
+/** The state of one rank's lane. It runs its ops in the same order on all ranks. */
 interface LaneState {
-  /** The ops that this stream runs, in order. `position` is the index of the current one. */
+  /** The ops that this lane runs, in order. `position` is the index of the current one. */
   readonly ops: readonly Collective[];
   position: number;
   isRunning: boolean;
-  /** The algorithm step (move) and chunk that the rank expects next. It handles messages in that order. */
+  /** The move and chunk that the rank expects next. It handles messages in that order. */
   move: number;
   chunk: number;
   /** The number of chunks of the current op that have been received and added. */
@@ -39,9 +42,9 @@ interface LaneState {
 }
 
 /**
- * An op begins on a rank when its input is ready and its stream is idle, and sends the chunks of its first step (move).
- * Incoming chunks are handled in order. Each one starts the same chunk of a pipelined next step, and otherwise the
- * step's last chunk starts the whole next step. After the op's last chunk, the stream tries to begin its next op.
+ * An op begins on a rank when its input is ready and its lane is idle, and sends the chunks of its first move.
+ * Incoming chunks are handled in order. Each one starts the same chunk of a pipelined next move, and otherwise the
+ * move's last chunk starts the whole next move. After the op's last chunk, the lane tries to begin its next op.
  */
 export function collectiveRanks(options: CollectiveRanksOptions): CollectiveRanks {
   const { collectives, cluster, numRanks, perHost, numLanes, events, onBegin, onEnd } = options;
@@ -114,7 +117,7 @@ export function collectiveRanks(options: CollectiveRanksOptions): CollectiveRank
     }
   }
 
-  /** Handles the expected message: adds it if the step reduces, and then forwards it. */
+  /** Handles the expected message: adds it if the move reduces, and then forwards it. */
   function receive(rank: number, state: LaneState, { move, chunk, bytes }: Message): void {
     const collective = state.ops[state.position] as Collective;
     state.chunk++;
@@ -132,11 +135,10 @@ export function collectiveRanks(options: CollectiveRanksOptions): CollectiveRank
   function onChunkDone(rank: number, state: LaneState, collective: Collective, move: number, chunk: number): void {
     state.numChunksDone++;
     const next = collective.moves[move + 1];
+    // Additions end in order, so a move is complete with its last chunk.
+    const isMoveDone = chunk === (collective.chunks[move] as number) - 1;
     if (next?.isPipelined === true) sendChunk(rank, collective, move + 1, chunk);
-    // Additions end in order, so a step is complete with its last chunk.
-    else if (next !== undefined && chunk === (collective.chunks[move] as number) - 1) {
-      sendMove(rank, collective, move + 1);
-    }
+    else if (next !== undefined && isMoveDone) sendMove(rank, collective, move + 1);
     if (state.numChunksDone === numChunksByOp[collective.index]) finish(rank, state, collective);
   }
 

@@ -13,32 +13,35 @@ export function tensorflowEngine(runtime: Runtime): Engine {
   const prefix = `circlet${numEngines++}`;
   let numNames = 0;
   let onFirstRun: (() => Disposable) | undefined;
-  const withFirstRunAnnounced = (program: Program): Program => {
-    const run = program.run.bind(program);
-    let hasRun = false;
-    // The run after an abandoned one still waits for the compiler, so it counts as the first too.
-    const runFirst: Program['run'] = async (...args) => {
-      using _compiling = onFirstRun?.();
-      const outputs = await run(...args);
-      hasRun = true;
-      return outputs;
-    };
-    program.run = (...args) => (hasRun ? run(...args) : runFirst(...args));
-    return program;
-  };
   return {
     description: describe(runtime),
     usesGpu: gpusOf(runtime).length > 0,
     createVariable: (name, spec, initial) =>
       new NativeVariable(runtime, name, `${prefix}/variable${numNames++}`, spec, initial),
     upload: (spec, value) => placeTensor(runtime, spec, value),
-    compile: (definition) =>
-      withFirstRunAnnounced(
-        compileProgram(runtime, tfjs, definition, `${prefix}_${definition.name.replaceAll(/\W/g, '_')}_${numNames++}`),
-      ),
+    compile(definition) {
+      const functionName = `${prefix}_${definition.name.replaceAll(/\W/g, '_')}_${numNames++}`;
+      const program = compileProgram(runtime, tfjs, definition, functionName);
+      return withFirstRunListener(program, () => onFirstRun?.());
+    },
     onFirstRun: (listener) => void (onFirstRun = listener),
     [Symbol.asyncDispose]: () => Promise.resolve(),
   };
+}
+
+/** A program's first run compiles kernels. This calls `listener` before it, and disposes of the result after it. */
+function withFirstRunListener(program: Program, listener: () => Disposable | undefined): Program {
+  const run = program.run.bind(program);
+  let hasRun = false;
+  // The run after an abandoned one still waits for the compiler, so it counts as the first too.
+  const runFirst: Program['run'] = async (...args) => {
+    using _compiling = listener();
+    const outputs = await run(...args);
+    hasRun = true;
+    return outputs;
+  };
+  program.run = (...args) => (hasRun ? run(...args) : runFirst(...args));
+  return program;
 }
 
 function describe({ version, devices, emulatesBf16, options }: Runtime): string {

@@ -1,25 +1,20 @@
-import { dirname } from 'node:path';
-import { WorkerUsageError } from '@circlet/common';
-import { evaluatedParts, type ImageDataset, imageLoader, openDataset, splitDataset } from '@circlet/data';
-import { distinctImages } from '@circlet/data/copies';
+import { type ImageLoader, imageLoader, openDataset } from '@circlet/data';
 import type { Recipe } from '@circlet/recipe';
 import { locateTensorflow, startTensorflow, tensorflowEngine } from '@circlet/tensorflow';
 import type { Trainer } from '@circlet/training';
 import { datasetOptionsOf, featureCache, shapeOf } from '@circlet/training/loader';
 import { type Embedded, embedItems, labelsOf } from '../embed/embed-items.ts';
 import { progressLine } from '../embed/progress-line.ts';
-import { selectImages } from '../evaluate/evaluation-data.ts';
-import { measuredItems } from '../evaluate/measured-items.ts';
 import { replaceOutput } from '../evaluate/output-file.ts';
 import { pixelKeeper } from '../evaluate/raw-pixels.ts';
 import { engineSimilarity } from '../evaluate/similarity.ts';
 import { putInitialWeights } from '../load-pretrained.ts';
 import { asModelInput } from '../faces.ts';
 import { detectorOf, findModel, modelHash, loadWeights, readEmbeddingTensors, untrainedModel } from '../open-model.ts';
-import { type KeptEmbeddings, MAX_PLOTTED_IMAGES, readKeptEmbeddings, subset } from './kept-embeddings.ts';
+import { sampleHeldOut } from './held-out-sample.ts';
+import { subset } from './kept-embeddings.ts';
 import { pairScores, type PairScores } from './pair-scores.ts';
 import { gallery, type Gallery, type ImageMap, imageMap } from './pictures.ts';
-import { itemsOfWholeClasses } from './sampled-items.ts';
 
 /** The metrics and plots of a model's held-out embeddings, computed once for its report. */
 export interface ModelSummary {
@@ -52,105 +47,68 @@ export interface SummariseOptions {
   readonly print: (line: string) => void;
 }
 
-/** Images are embedded twice, so their total pixels are limited to this, but at least `MIN_IMAGES` are allowed. */
-const MAX_PIXELS = 2 ** 24;
-const MIN_IMAGES = 2_000;
-/** A report must not take longer than its training, so it embeds at most this fraction of the samples trained on. */
-const FRACTION_OF_TRAINING = 1 / 8;
-/** It may embed this many images even after a very short training. */
-const MIN_IMAGES_IF_SHORT = 512;
-
 /**
- * Writes the summary that a model's report needs. It samples the held-out images, and scores them with the initial
- * weights, with the trained weights and as raw pixels. Right after a run, it reuses the embeddings that the run `kept`.
+ * Writes the summary that a model's report needs. It samples the held-out images, and scores them three times: with the
+ * initial weights, with the trained weights and as raw pixels.
  * @throws WorkerUsageError
  */
-export async function summarise({
-  model: modelPath,
-  out,
-  threads,
-  isAfterRun,
-  print,
-}: SummariseOptions): Promise<void> {
+export async function summarise(options: SummariseOptions): Promise<void> {
+  const { out, threads, isAfterRun = false, print } = options;
   const begun = performance.now();
-  const model = findModel(modelPath);
+  const model = findModel(options.model);
   const { recipe } = model;
   const { seed, data } = recipe;
-  const isLinearProbe = recipe.model.linearProbe === true;
   const tensors = await readEmbeddingTensors(model.path);
-  const { directory } = locateTensorflow();
+  const engineOptions = { directory: locateTensorflow().directory, threads };
+
+  // Choose the images, and open a loader for them.
   await using fullDataset = await openDataset(data.source ?? '', datasetOptionsOf(data));
-  const { train, unseen } = splitDataset(fullDataset, data);
-  if (unseen === null) {
-    throw new WorkerUsageError(
-      'the model was trained on all classes of its data, so there are no held-out classes to evaluate',
-    );
-  }
-  // The data may have changed since the run, so the model's record decides what is held out. A run reports on `val`.
-  const split = evaluatedParts(fullDataset, 'validation').includes('validation') ? 'val' : undefined;
-  const selected = isAfterRun ? null : await selectImages(fullDataset, data.source ?? '', model, { split, labels: {} });
-  const dataset = selected?.dataset ?? unseen;
-  const measured = measuredItems(dataset);
-  const warning = (await selected?.statusOf(measured))?.warning ?? null;
-  const kept = isAfterRun ? await readKeptEmbeddings(dirname(model.path)) : null;
+  const { dataset, items, numHeldOut, warnings, cached } = await sampleHeldOut(fullDataset, model, isAfterRun);
   const shape = shapeOf(recipe);
-  const maxImages = Math.min(
-    MAX_PLOTTED_IMAGES,
-    Math.max(MIN_IMAGES, Math.floor(MAX_PIXELS / (shape.height * shape.width))),
-  );
-  // A linear probe trains on cached outputs of a frozen backbone, so its epochs cost next to nothing.
-  const numTrained = isLinearProbe ? 0 : recipe.epochs * train.items.length;
-  const affordable = Math.max(MIN_IMAGES_IF_SHORT, Math.floor(FRACTION_OF_TRAINING * numTrained));
-  const candidates = await distinctItems(dataset, (await selected?.trainedImages()) ?? [train], measured, kept);
-  const items = itemsOfWholeClasses(dataset, candidates, Math.min(maxImages, affordable));
-  const { resize, maxBroken } = data;
-  const input = await asModelInput(dataset, { recipe, detector: detectorOf(model, { directory, threads }), items });
-  await using loader = imageLoader(input, { shape, seed, resize, prefetch: 0, maxBroken });
-  const dimension = recipe.model.embeddingDimension;
+  const input = await asModelInput(dataset, { recipe, detector: detectorOf(model, engineOptions), items });
+  await using loader = imageLoader(input, { shape, seed, resize: data.resize, prefetch: 0, maxBroken: data.maxBroken });
   const load = (wanted: Int32Array) => loader.load({ items: wanted, augment: null });
   const valuesPerImage = shape.height * shape.width * shape.channels;
-  // This keeps the pixels that it loads, for the raw-pixel baseline. It is null if they would not fit into memory.
-  const pixels = pixelKeeper(load, items.length, valuesPerImage);
-  // The similarities need the engine's tfjs backend, even if no image is embedded.
-  tensorflowEngine(startTensorflow({ directory, threads }));
+  const rawPixels = pixelKeeper(load, items.length, valuesPerImage);
+
+  // Scoring needs the engine's tfjs backend, even if no image is embedded.
+  tensorflowEngine(startTensorflow(engineOptions));
   using similarityBlock = engineSimilarity();
+  const dimension = recipe.model.embeddingDimension;
   const scoresOf = ({ embeddings_ND, items_N }: Embedded, length = dimension): Promise<PairScores> =>
     pairScores(embeddings_ND, length, labelsOf(dataset, items_N), similarityBlock);
 
-  // No network is needed if the run kept the embeddings from both before (`pretrained`) and after (`final`) training.
-  await using trainer = kept?.pretrained === undefined ? untrainedModel(recipe, { directory, threads }) : null;
-  // A linear probe's backbone is the same before and after training, so both passes share its outputs.
-  const features =
-    isLinearProbe && trainer !== null ? featureCache(loader, (images, count) => trainer.features(images, count)) : null;
-  const embed = (from: Trainer, when: string): Promise<Embedded> =>
-    embedItems(from, (wanted) => features?.load(wanted) ?? load(wanted), items, dimension, {
-      onShare: progressPrinter(items.length, when, print),
-    });
-  let initialEmbeddings = kept?.pretrained && subset(kept.pretrained, items);
-  if (trainer !== null && (await loadInitialWeights(trainer, recipe, print)))
-    initialEmbeddings = await embed(trainer, 'before training');
-  const untrained = initialEmbeddings === undefined ? null : await scoresOf(initialEmbeddings);
-  if (kept === null) await loadWeights(trainer as Trainer, model.path, tensors);
-  const embedded = kept === null ? await embed(trainer as Trainer, 'after training') : subset(kept.final, items);
-  await pixels?.load(items);
+  // Embed the images before and after training, unless those embeddings are cached.
+  const isFullyCached = cached?.pretrained !== undefined;
+  await using trainer = isFullyCached ? null : untrainedModel(recipe, engineOptions);
+  let untrained = cached?.pretrained ? await scoresOf(subset(cached.pretrained, items)) : null;
+  let computed: Embedded | undefined;
+  if (trainer !== null) {
+    const embed = embedderOf(trainer, recipe, loader, items, print);
+    if (await loadInitialWeights(trainer, recipe, print)) untrained = await scoresOf(await embed('before training'));
+    if (cached === null) {
+      await loadWeights(trainer, model.path, tensors);
+      computed = await embed('after training');
+    }
+  }
+  const embedded = cached === null ? (computed as Embedded) : subset(cached.final, items);
+  await rawPixels?.load(items);
+
   const labels = labelsOf(dataset, embedded.items_N);
-  const source = { embedded, dimension, dataset, data: { evaluation: load, shape }, seed };
+  const plotted = { embedded, dimension, dataset, data: { evaluation: load, shape }, seed };
   const scores = await scoresOf(embedded);
   const summary: ModelSummary = {
     format: 1,
     model: modelHash(recipe, tensors),
     data: fullDataset.name,
     images: embedded.items_N.length,
-    ofImages: measured.length,
+    ofImages: numHeldOut,
     classes: new Set(labels).size,
-    scores: {
-      ...scores,
-      conventions: [...(warning === null ? [] : [`trainedClasses: ${warning}`]), ...scores.conventions],
-    },
+    scores: { ...scores, conventions: [...warnings, ...scores.conventions] },
     untrained,
-    rawPixels: pixels === null ? null : await scoresOf(pixels.embedded(), valuesPerImage),
-    map: await imageMap(source),
-    gallery: await gallery(source, labels, similarityBlock),
+    rawPixels: rawPixels === null ? null : await scoresOf(rawPixels.embedded(), valuesPerImage),
+    map: await imageMap(plotted),
+    gallery: await gallery(plotted, labels, similarityBlock),
     seconds: (performance.now() - begun) / 1000,
   };
   replaceOutput(out, `${JSON.stringify(summary)}\n`);
@@ -159,19 +117,21 @@ export async function summarise({
   );
 }
 
-/** Returns the measured images without the copies among them, which a run's final evaluation has left out already. */
-async function distinctItems(
-  dataset: ImageDataset,
-  trained: readonly ImageDataset[],
-  measured: Int32Array,
-  kept: KeptEmbeddings | null,
-): Promise<Int32Array> {
-  if (kept !== null) {
-    const wanted = new Set(measured);
-    return kept.final.items_N.filter((item) => wanted.has(item));
-  }
-  const { leftOut } = await distinctImages(dataset, { trained });
-  return measured.filter((item) => !leftOut.has(item));
+/** Returns a function that embeds `items` with the trainer's current weights. `when` labels its progress lines. */
+function embedderOf(
+  trainer: Trainer,
+  recipe: Recipe,
+  loader: ImageLoader,
+  items: Int32Array,
+  print: (line: string) => void,
+): (when: string) => Promise<Embedded> {
+  const { linearProbe, embeddingDimension } = recipe.model;
+  // A linear probe's backbone is the same before and after training, so both passes share its outputs.
+  const features =
+    linearProbe === true ? featureCache(loader, (images, count) => trainer.features(images, count)) : null;
+  const load = (wanted: Int32Array) => features?.load(wanted) ?? loader.load({ items: wanted, augment: null });
+  return (when) =>
+    embedItems(trainer, load, items, embeddingDimension, { onShare: progressPrinter(items.length, when, print) });
 }
 
 /** Loads the weights that training began with, and returns whether they are still available. */

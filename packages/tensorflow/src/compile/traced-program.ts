@@ -1,13 +1,13 @@
 import { registerMissingGradients } from '@circlet/ops';
 import * as tf from '@tensorflow/tfjs-core';
-import type { TfjsBackend } from '../backend/backend-contract.ts';
+import type { ActiveProgram, TfjsBackend } from '../backend/backend-contract.ts';
 import type { Pointer } from '../c-api/declarations.ts';
 import { DT, dtypeOf } from '../dtypes.ts';
 import type { ElementType, ProgramDefinition, ProgramScope, TensorSpec } from '../engine.ts';
 import { DeviceError, ProgramDefinitionError } from '../errors.ts';
 import { gpusOf, type Runtime } from '../runtime.ts';
 import type { Graph, GraphNode } from './graph.ts';
-import { guarded, tracePosition } from './guards.ts';
+import { guarded, type TracePosition, tracePosition } from './guards.ts';
 import { PortGraph, type PortNode, startOrder } from './port-graph.ts';
 import { type TileableConvolution, Trace, type TraceCallbacks } from './trace.ts';
 import { VariableAccess } from './variable-access.ts';
@@ -62,27 +62,72 @@ export function traceProgram(
   runtime: Runtime,
   tfjs: TfjsBackend,
   definition: ProgramDefinition,
-  { directConvolutions, first }: Retrace = { directConvolutions: new Set() },
+  { directConvolutions, first: firstTrace }: Retrace = { directConvolutions: new Set() },
 ): TracedProgram {
   // This repeats for each trace, because importing a plugin's own copy of tfjs-layers restores tfjs's gradients.
   registerMissingGradients();
   const position = tracePosition();
-  const trace = new Trace(
+  const trace = newTrace(runtime, tfjs, definition, directConvolutions, position);
+  const portGraph = new PortGraph(trace.graph);
+  const activeProgram = definition.ports ? { trace, ports: portGraph } : { trace };
+  return whileTracing(tfjs, activeProgram, () => {
+    const { scope, placeholders, variableAccess, names } = symbolicArguments(trace, tfjs, definition);
+    // `guarded` throws on what a graph cannot replay, such as Math.random. Its errors cite `position` and `names`.
+    const returned = guarded(position, names, () => tf.tidy(() => assertTensors(definition, definition.body(scope))));
+    // The body tried to read a symbolic tensor's values. An asynchronous read could not throw inside the body.
+    if (trace.refusedRead !== undefined) throw trace.refusedRead;
+    if (trace.xla.compilesProducts && runtime.hasUnwantedTf32 === true) throw new DeviceError(UNWANTED_TF32);
+    const outputs = outputsOf(trace, tfjs, returned);
+    const updates = variableAccess.finish();
+    const portOrder = firstTrace?.portOrder ?? portStartOrder(trace, portGraph);
+    const ports = portOrder.map((index) => portGraph.ports[index] as PortNode);
+    const hash = firstTrace?.hash ?? trace.hash();
+    const portQueues = ports.flatMap((port) => [port.outbound, port.inbound]);
+    const { queue, last: lastCancellationOps } = trace.cancellation;
+    const cancellationQueues = queue === null ? [] : [queue];
+    return {
+      graph: trace.graph,
+      inputs: [...placeholders, ...portQueues, ...cancellationQueues],
+      ports,
+      hasCancellationPoints: queue !== null,
+      isFrozen: trace.isFrozen,
+      updatesVariables: updates.length > 0,
+      channelsFirst: gpusOf(runtime).length > 0 && prefersChannelsFirst(trace),
+      outputs,
+      flops: trace.flops,
+      effects: [...updates, ...ports.map((port) => port.enqueue), ...lastCancellationOps],
+      hash,
+      tileableConvolutions: trace.tileableConvolutions,
+      portOrder,
+    };
+  });
+}
+
+function newTrace(
+  runtime: Runtime,
+  tfjs: TfjsBackend,
+  definition: ProgramDefinition,
+  directConvolutions: ReadonlySet<string>,
+  position: TracePosition,
+): Trace {
+  const isOnCpu = gpusOf(runtime).length === 0;
+  return new Trace(
     runtime.api,
     {
       precision: definition.precision,
       // A GPU queues the whole step long before it computes it, so cancellation points would only cost time there.
-      cancellable: (definition.cancellable ?? true) && gpusOf(runtime).length === 0,
+      cancellable: (definition.cancellable ?? true) && isOnCpu,
       emulatesBf16: runtime.emulatesBf16,
       xla: definition.xla ?? false,
       directConvolutions,
-      isFrozen:
-        definition.frozenInputs !== undefined && definition.precision === 'fp32' && gpusOf(runtime).length === 0,
+      isFrozen: definition.frozenInputs !== undefined && definition.precision === 'fp32' && isOnCpu,
     },
     { where: () => position.where(), readEager: (id) => readEager(runtime, tfjs, id) },
   );
-  const { graph } = trace;
-  const portGraph = new PortGraph(graph);
+}
+
+/** Runs `body` with its tfjs ops recorded in the program's graph, which is deleted if `body` throws. */
+function whileTracing<T>(tfjs: TfjsBackend, program: ActiveProgram, body: () => T): T {
   // This is undefined until a backend has been used.
   const previousBackend = tf.getBackend() as string | undefined;
   // tfjs tracks symbolic tensors too. This scope disposes them, even if the body throws.
@@ -90,79 +135,64 @@ export function traceProgram(
   try {
     // This is synchronous, because the backend is already initialized.
     void tf.setBackend('tensorflow');
-    return tfjs.tracing({ trace, ...(definition.ports ? { ports: portGraph } : {}) }, () => {
-      const symbolic = (node: GraphNode) => tfjs.backend.createOutputTensor(trace.register(node));
-      const placeholders: GraphNode[] = [];
-      const inputs: Record<string, tf.Tensor> = {};
-      for (const [name, spec] of Object.entries(definition.inputs)) {
-        const placeholder = graph.placeholder(name, spec.shape, dtypeOf(spec.dtype));
-        placeholders.push(placeholder);
-        inputs[name] = symbolic(spec.dtype === 'uint8' ? graph.cast(placeholder, DT.FLOAT) : placeholder);
-      }
-      const access = new VariableAccess(trace, tfjs.backend, definition);
-      placeholders.push(...access.resources.values());
-      const variables = Object.fromEntries([...access.values].map(([name, node]) => [name, symbolic(node)]));
-      const scope: ProgramScope = {
-        inputs,
-        variables: access.trackReads(variables),
-        rowsOf: (variable, rows) => symbolic(access.rowsOf(variable, rows)),
-        assign: (variable, value) => access.assign(variable, value),
-        assignRows: (variable, rows, value) => access.assignRows(variable, rows, value),
-        applyMomentum: (update) => access.applyMomentum(update),
-        applyAdam: (update) => access.applyAdam(update),
-      };
-      const names = new Map(
-        [...Object.entries(variables), ...Object.entries(inputs)].map(([name, { id }]) => [id, name]),
-      );
-      const returned = guarded(position, names, () => tf.tidy(() => assertTensors(definition, definition.body(scope))));
-      // The body tried to read a symbolic tensor's values. An asynchronous read could not throw inside the body.
-      if (trace.refusedRead !== undefined) {
-        throw trace.refusedRead;
-      }
-      if (trace.xla.compilesProducts && runtime.hasUnwantedTf32 === true) throw new DeviceError(UNWANTED_TF32);
-      const outputs = Object.entries(returned).map(([name, tensor]) => {
-        const [id] = tfjs.backend.getInputTensorIds([tensor]);
-        const node = trace.float32(id as number);
-        return { name, node, spec: { shape: tensor.shape, dtype: tensor.dtype as ElementType } };
-      });
-      const updates = access.finish();
-      // Collective ops normally start in the order of their depth in the graph. XLA's fusion adds dependencies that
-      // depths miss, but only on ops that were added earlier, so the order of creation is safe then.
-      // `reachesPorts` says that a collective op lies among the ops that XLA fuses.
-      const defaultOrder = trace.xla.reachesPorts ? portGraph.ports : startOrder(portGraph.ports);
-      const portOrder = first?.portOrder ?? defaultOrder.map((port) => portGraph.ports.indexOf(port));
-      const ordered = portOrder.map((index) => portGraph.ports[index] as PortNode);
-      const hash = first?.hash ?? trace.hash();
-      const { queue, last: lastCancellationOps } = trace.cancellation;
-      return {
-        graph,
-        inputs: [
-          ...placeholders,
-          ...ordered.flatMap((port) => [port.outbound, port.inbound]),
-          ...(queue === null ? [] : [queue]),
-        ],
-        ports: ordered,
-        hasCancellationPoints: queue !== null,
-        isFrozen: trace.isFrozen,
-        updatesVariables: updates.length > 0,
-        channelsFirst: gpusOf(runtime).length > 0 && prefersChannelsFirst(trace),
-        outputs,
-        flops: trace.flops,
-        effects: [...updates, ...ordered.map((port) => port.enqueue), ...lastCancellationOps],
-        hash,
-        tileableConvolutions: trace.tileableConvolutions,
-        portOrder,
-      };
-    });
+    return tfjs.tracing(program, body);
   } catch (error) {
-    graph.delete();
+    program.trace.graph.delete();
     throw error;
   } finally {
     tf.engine().endScope();
-    if (previousBackend !== undefined) {
-      void tf.setBackend(previousBackend);
-    }
+    if (previousBackend !== undefined) void tf.setBackend(previousBackend);
   }
+}
+
+/** Adds a placeholder for each input and variable. `scope`, the body's argument, offers them as symbolic tensors. */
+function symbolicArguments(
+  trace: Trace,
+  tfjs: TfjsBackend,
+  definition: ProgramDefinition,
+): { scope: ProgramScope; placeholders: GraphNode[]; variableAccess: VariableAccess; names: Map<number, string> } {
+  const { graph } = trace;
+  const symbolic = (node: GraphNode) => tfjs.backend.createOutputTensor(trace.register(node));
+  const placeholders: GraphNode[] = [];
+  const inputs: Record<string, tf.Tensor> = {};
+  for (const [name, spec] of Object.entries(definition.inputs)) {
+    const placeholder = graph.placeholder(name, spec.shape, dtypeOf(spec.dtype));
+    placeholders.push(placeholder);
+    inputs[name] = symbolic(spec.dtype === 'uint8' ? graph.cast(placeholder, DT.FLOAT) : placeholder);
+  }
+  const variableAccess = new VariableAccess(trace, tfjs.backend, definition);
+  placeholders.push(...variableAccess.resources.values());
+  const variables = Object.fromEntries([...variableAccess.values].map(([name, node]) => [name, symbolic(node)]));
+  const scope: ProgramScope = {
+    inputs,
+    variables: variableAccess.trackReads(variables),
+    rowsOf: (variable, rows) => symbolic(variableAccess.rowsOf(variable, rows)),
+    assign: (variable, value) => variableAccess.assign(variable, value),
+    assignRows: (variable, rows, value) => variableAccess.assignRows(variable, rows, value),
+    applyMomentum: (update) => variableAccess.applyMomentum(update),
+    applyAdam: (update) => variableAccess.applyAdam(update),
+  };
+  const names = new Map([...Object.entries(variables), ...Object.entries(inputs)].map(([name, { id }]) => [id, name]));
+  return { scope, placeholders, variableAccess, names };
+}
+
+/** Finds the graph node of each returned tensor, and casts 16-bit ones to float32. */
+function outputsOf(trace: Trace, tfjs: TfjsBackend, returned: Record<string, tf.Tensor>): TracedProgram['outputs'] {
+  return Object.entries(returned).map(([name, tensor]) => {
+    const [id] = tfjs.backend.getInputTensorIds([tensor]);
+    const node = trace.float32(id as number);
+    return { name, node, spec: { shape: tensor.shape, dtype: tensor.dtype as ElementType } };
+  });
+}
+
+/**
+ * Returns the indices of the collective ops in the order in which they start, which is normally by depth in the graph.
+ * XLA's fusion adds dependencies that depths miss, but only on earlier ops, so the order of creation is safe then.
+ */
+function portStartOrder(trace: Trace, { ports }: PortGraph): number[] {
+  const hasPortAmongFusedOps = trace.xla.reachesPorts;
+  const sorted = hasPortAmongFusedOps ? ports : startOrder(ports);
+  return sorted.map((port) => ports.indexOf(port));
 }
 
 const UNWANTED_TF32 =

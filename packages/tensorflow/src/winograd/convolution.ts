@@ -6,47 +6,36 @@ import { alongAxis, inputAxis, inputGradientAxis, outputAxis, outputGradientAxis
  * Computes 3 × 3 convolutions of stride 1 by Winograd's minimal filtering in tiles of 4 × 4 outputs. That takes (4 +
  * 2)² / 4² = 2.25 multiplications for each output and channel instead of 9 (Lavin and Gray, CVPR 2016).
  *
- * The formula is Y = Aᵀ[(G w Gᵀ) ⊙ (Bᵀ x B)]A, where the constant matrices B, G and A transform an input tile x, the
- * filter w and their product. Both gradients are transposes of it, so they share one transform of the output's
- * gradient and need as few multiplications.
+ * For example, an 8 × 8 map is padded and cut into 2 × 2 overlapping tiles of 6 × 6 pixels. Then:
  *
- * Shapes: H × W = feature map, P × Q = tiles down and across, M = 4 and N = 6 are the sides of an output and an input
- * tile, C or I = input channels, K or O = output channels. In a shape, B is the batch size and not the matrix.
+ * 1. `inputTiles` and `filterTiles` transform each tile and each 3 × 3 filter to 36 values, by constant matrices.
+ * 2. One batched matrix product multiplies them at each of the 36 positions, and sums over the input channels.
+ * 3. `outputOf` transforms each tile's 36 sums to its 4 × 4 output pixels.
  *
- * Each transform takes two passes, one for each spatial axis, and `halfTransformed` lies between them. The reshape
- * before a pass merges the axes that it leaves alone.
+ * Each step is linear, so the gradients apply the transposed transforms, and need as few multiplications.
+ *
+ * Shapes: B = batch size, H × W = feature map, P × Q = tiles down and across, M = 4 and N = 6 are the sides of an
+ * output and an input tile, C or I = input channels, K or O = output channels.
+ *
+ * Like a 2D FFT, a transform takes one pass for each spatial axis, with `halfTransformed` between them. The reshapes
+ * only fit a tensor to these 1D passes, which treat `outer`, `lines` and `inner` as batch axes:
+ *
+ *     alongAxis           [outer, 3, inner]                     → [outer, N, inner], or the reverse
+ *     inputAxis           [outer, 1, lines, tiles + 1, M·inner] → [outer, N, lines, tiles, inner]
+ *     inputGradientAxis   [outer, N, lines, tiles, inner]       → [outer, lines, H or W, inner]
+ *     outputAxis          [outer, N, lines, inner]              → [outer, lines, M, inner]
+ *     outputGradientAxis  [outer, 1, lines, M·inner]            → [outer, N, lines, inner]
  */
 
 /**
- * With these interpolation points the rounding error is 3.4 times that of a direct convolution. With Lavin's 0, ±1 and
- * ±2 it is 7 times (docs/design-notes.md#winograd-convolutions).
+ * These are the constant matrices. With these interpolation points the rounding error is 3.4 times that of a direct
+ * convolution. With Lavin's 0, ±1 and ±2 it is 7 times (docs/design-notes.md#winograd-convolutions).
  */
 const F4: MinimalFiltering = minimalFiltering([0, 3 / 4, -3 / 4, 3 / 2, -3 / 2]);
 const M = F4.tile;
 const N = M + 2;
 
-/** This limits the transformed tiles, which are 2.25 times as large as their feature map. Several exist at once. */
-const MAX_TILE_BYTES = 2 ** 24;
-
-/**
- * Splits a batch into groups of images that are convolved one after the other, so that their tiles take little memory.
- *
- * @returns The first image and the number of images of each group.
- */
-export function imageGroups(
-  [images, height, width]: readonly [number, number, number, number],
-  [, , channels = 0, outputs = 0]: readonly number[],
-): (readonly [begin: number, size: number])[] {
-  const [tilesDown, tilesAcross] = numTiles(height, width);
-  const bytes = Float32Array.BYTES_PER_ELEMENT * N * N * images * tilesDown * tilesAcross * Math.max(channels, outputs);
-  const size = Math.ceil(images / Math.ceil(bytes / MAX_TILE_BYTES));
-  return Array.from({ length: Math.ceil(images / size) }, (_, group) => {
-    const begin = group * size;
-    return [begin, Math.min(size, images - begin)] as const;
-  });
-}
-
-/** Applies elementwise ops to x, compiled into one loop if possible. `name` and x's shape must determine `body`. */
+/** Applies elementwise ops to x, compiled into one loop if possible. The loop is cached by `name` and x's shape. */
 export type Fused = (name: string, x: tf.Tensor, body: (x: tf.Tensor) => tf.Tensor) => tf.Tensor;
 
 /** Returns the output, [B, H, W, K]. */
@@ -91,7 +80,7 @@ function numTiles(height: number, width: number): [tilesDown: number, tilesAcros
   return [Math.ceil(height / M), Math.ceil(width / M)];
 }
 
-/** Returns Bᵀ x B for all tiles, [N², B·P·Q, C]. */
+/** Cuts the input into tiles and transforms them, to [N², B·P·Q, C]. */
 function inputTiles(fused: Fused, x: tf.Tensor4D): tf.Tensor3D {
   const [images, height, width, channels] = x.shape;
   const [tilesDown, tilesAcross] = numTiles(height, width);
@@ -105,7 +94,8 @@ function inputTiles(fused: Fused, x: tf.Tensor4D): tf.Tensor3D {
       [1, paddingAfter(tilesAcross, width)],
       [0, 0],
     ]);
-    return inputAxis(F4, tf.reshape(padded, [1, 1, images, tilesDown + 1, M * (tilesAcross + 1) * M * channels]));
+    const valuesPerRow = (tilesAcross + 1) * M * channels;
+    return inputAxis(F4, tf.reshape(padded, [1, 1, images, tilesDown + 1, M * valuesPerRow]));
   });
   return fused(`input_columns_${channels}`, halfTransformed, (values) => {
     const tiles = inputAxis(F4, tf.reshape(values, [N, 1, images * tilesDown, tilesAcross + 1, M * channels]));
@@ -113,7 +103,7 @@ function inputTiles(fused: Fused, x: tf.Tensor4D): tf.Tensor3D {
   }) as tf.Tensor3D;
 }
 
-/** Returns G w Gᵀ, [N², C, K]. */
+/** Transforms the filters, to [N², C, K]. */
 function filterTiles(fused: Fused, filter: tf.Tensor4D): tf.Tensor3D {
   const [, , channels, outputs] = filter.shape;
   // [3, 3, C·K] → [N, 3, C·K] → [N, N, C·K]
@@ -125,7 +115,7 @@ function filterTiles(fused: Fused, filter: tf.Tensor4D): tf.Tensor3D {
   ) as tf.Tensor3D;
 }
 
-/** Computes Aᵀ m A for all tiles, and assembles the feature maps from them. */
+/** Transforms the products to output tiles, and assembles the feature maps from them. */
 function outputOf(
   fused: Fused,
   products: tf.Tensor,
@@ -143,7 +133,7 @@ function outputOf(
   });
 }
 
-/** Returns A dy Aᵀ for all tiles, [N², B·P·Q, K]. */
+/** Backpropagates through {@link outputOf}, to [N², B·P·Q, K]. */
 function outputGradientTiles(fused: Fused, dy: tf.Tensor4D): tf.Tensor3D {
   const [images, height, width, outputs] = dy.shape;
   const [tilesDown, tilesAcross] = numTiles(height, width);
@@ -155,10 +145,32 @@ function outputGradientTiles(fused: Fused, dy: tf.Tensor4D): tf.Tensor3D {
       [0, tilesAcross * M - width],
       [0, 0],
     ]);
-    return outputGradientAxis(F4, tf.reshape(padded, [1, 1, images * tilesDown, M * tilesAcross * M * outputs]));
+    const valuesPerRow = tilesAcross * M * outputs;
+    return outputGradientAxis(F4, tf.reshape(padded, [1, 1, images * tilesDown, M * valuesPerRow]));
   });
   return fused(`output_gradient_columns_${outputs}`, halfTransformed, (values) => {
     const tiles = outputGradientAxis(F4, tf.reshape(values, [N, 1, images * tilesDown * tilesAcross, M * outputs]));
     return tf.reshape(tiles, [N * N, images * tilesDown * tilesAcross, outputs]);
   }) as tf.Tensor3D;
+}
+
+/** This limits the transformed tiles, which are 2.25 times as large as their feature map. Several exist at once. */
+const MAX_TILE_BYTES = 2 ** 24;
+
+/**
+ * Splits a batch into groups of images that are convolved one after the other, so that their tiles take little memory.
+ *
+ * @returns The first image and the number of images of each group.
+ */
+export function imageGroups(
+  [images, height, width]: readonly [number, number, number, number],
+  [, , channels = 0, outputs = 0]: readonly number[],
+): (readonly [begin: number, size: number])[] {
+  const [tilesDown, tilesAcross] = numTiles(height, width);
+  const bytes = Float32Array.BYTES_PER_ELEMENT * N * N * images * tilesDown * tilesAcross * Math.max(channels, outputs);
+  const size = Math.ceil(images / Math.ceil(bytes / MAX_TILE_BYTES));
+  return Array.from({ length: Math.ceil(images / size) }, (_, group) => {
+    const begin = group * size;
+    return [begin, Math.min(size, images - begin)] as const;
+  });
 }

@@ -11,6 +11,7 @@ import type { TorchTensor } from './torch-names.ts';
  * other objects are skipped.
  *
  * @param open The reader for the file's format, zip or legacy.
+ * @returns The tensors, and in `entry` the keys under which the checkpoint holds them.
  * @throws WeightsFormatError, WeightsUnsupportedError
  */
 export async function readPytorch(
@@ -21,6 +22,7 @@ export async function readPytorch(
   const { tensors, ...entry } = withStateDictRemedy(path, () => stateDictIn(file.value));
   assertWithinLimits(path, FORMAT, tensors.values());
   const read = new Map<string, NamedTensor>();
+  // A tensor is a view of a storage. Consecutive tensors may share one, so the last storage is cached.
   let last: { readonly key: string; readonly values: Float32Array } | undefined;
   for (const [name, tensor] of tensors) {
     const { key, dtype, bytesPerValue, numValues } = tensor.storage;
@@ -45,25 +47,26 @@ export async function readPytorch(
 /** Copies a strided tensor's values in row-major order, like `contiguous()`. */
 function valuesOf({ offset, shape, strides }: TorchTensor, storage: Float32Array): Float32Array {
   const numValues = numElements(shape);
-  let step = 1;
+  let contiguousStride = 1;
   let isContiguous = true;
   for (let axis = shape.length - 1; axis >= 0; axis -= 1) {
     const size = shape[axis] as number;
-    isContiguous &&= size === 1 || strides[axis] === step;
-    step *= size;
+    isContiguous &&= size === 1 || strides[axis] === contiguousStride;
+    contiguousStride *= size;
   }
   if (isContiguous) return storage.slice(offset, offset + numValues);
   const values = new Float32Array(numValues);
   const index = shape.map(() => 0);
-  let at = offset;
+  let storageIndex = offset;
   for (let i = 0; i < numValues; i += 1) {
-    values[i] = storage[at] as number;
+    values[i] = storage[storageIndex] as number;
+    // The index counts up with carry: for the shape [2, 3], [0, 2] is followed by [1, 0].
     for (let axis = shape.length - 1; axis >= 0; axis -= 1) {
       const stride = strides[axis] as number;
       index[axis] = (index[axis] as number) + 1;
-      at += stride;
+      storageIndex += stride;
       if (index[axis] !== shape[axis]) break;
-      at -= stride * (index[axis] as number);
+      storageIndex -= stride * (index[axis] as number);
       index[axis] = 0;
     }
   }

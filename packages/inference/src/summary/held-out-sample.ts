@@ -1,0 +1,86 @@
+import { dirname } from 'node:path';
+import { WorkerUsageError } from '@circlet/common';
+import { evaluatedParts, type ImageDataset, splitDataset } from '@circlet/data';
+import { distinctImages } from '@circlet/data/copies';
+import type { Recipe } from '@circlet/recipe';
+import { selectImages } from '../evaluate/evaluation-data.ts';
+import { measuredItems } from '../evaluate/measured-items.ts';
+import type { FoundModel } from '../open-model.ts';
+import { type KeptEmbeddings, MAX_PLOTTED_IMAGES, readKeptEmbeddings } from './kept-embeddings.ts';
+import { itemsOfWholeClasses } from './sampled-items.ts';
+
+/** Images are embedded twice, so their total pixels are limited to this, but at least `MIN_IMAGES` are allowed. */
+const MAX_PIXELS = 2 ** 24;
+const MIN_IMAGES = 2_000;
+/** A report must not take longer than its training, so it embeds at most this fraction of the samples trained on. */
+const FRACTION_OF_TRAINING = 1 / 8;
+/** It may embed this many images even after a very short training. */
+const MIN_IMAGES_IF_SHORT = 512;
+
+interface HeldOutSample {
+  readonly dataset: ImageDataset;
+  /** The indices in `dataset` of the images that were sampled from `numHeldOut`. */
+  readonly items: Int32Array;
+  readonly numHeldOut: number;
+  readonly warnings: readonly string[];
+  /** The embeddings from the run's final evaluation, if it has just ended. They cover all `items`. */
+  readonly cached: KeptEmbeddings | null;
+}
+
+/** Chooses the held-out images that a model's report scores and plots. @throws WorkerUsageError */
+export async function sampleHeldOut(
+  fullDataset: ImageDataset,
+  model: FoundModel,
+  isAfterRun: boolean,
+): Promise<HeldOutSample> {
+  const { data } = model.recipe;
+  const { train, unseen } = splitDataset(fullDataset, data);
+  if (unseen === null) {
+    throw new WorkerUsageError(
+      'the model was trained on all classes of its data, so there are no held-out classes to evaluate',
+    );
+  }
+  const maxImages = imageLimit(model.recipe, train.items.length);
+  if (isAfterRun) {
+    const heldOut = measuredItems(unseen);
+    const cached = await readKeptEmbeddings(dirname(model.path));
+    // The run's final evaluation has removed the duplicates already.
+    const distinct = cached === null ? await withoutDuplicates(unseen, heldOut, [train]) : cachedItems(cached, heldOut);
+    const items = itemsOfWholeClasses(unseen, distinct, maxImages);
+    return { dataset: unseen, items, numHeldOut: heldOut.length, warnings: [], cached };
+  }
+
+  // The data may have changed since the run, so `selectImages` checks it against the model's list of trained classes.
+  const split = evaluatedParts(fullDataset, 'validation').includes('validation') ? 'val' : undefined;
+  const selected = await selectImages(fullDataset, data.source ?? '', model, { split, labels: {} });
+  const { dataset } = selected;
+  const heldOut = measuredItems(dataset);
+  const { warning } = await selected.statusOf(heldOut);
+  const warnings = warning === null ? [] : [`trainedClasses: ${warning}`];
+  const distinct = await withoutDuplicates(dataset, heldOut, await selected.trainedImages());
+  const items = itemsOfWholeClasses(dataset, distinct, maxImages);
+  return { dataset, items, numHeldOut: heldOut.length, warnings, cached: null };
+}
+
+function imageLimit({ model, epochs }: Recipe, numTrainingImages: number): number {
+  const [height, width] = model.inputShape;
+  const limitByPixels = Math.max(MIN_IMAGES, Math.floor(MAX_PIXELS / (height * width)));
+  // A linear probe trains on cached outputs of a frozen backbone, so its epochs cost next to nothing.
+  const numTrained = model.linearProbe === true ? 0 : epochs * numTrainingImages;
+  const limitByTime = Math.max(MIN_IMAGES_IF_SHORT, Math.floor(FRACTION_OF_TRAINING * numTrained));
+  return Math.min(MAX_PLOTTED_IMAGES, limitByPixels, limitByTime);
+}
+
+async function withoutDuplicates(
+  dataset: ImageDataset,
+  items: Int32Array,
+  trained: readonly ImageDataset[],
+): Promise<Int32Array> {
+  const { leftOut } = await distinctImages(dataset, { trained });
+  return items.filter((item) => !leftOut.has(item));
+}
+
+function cachedItems(cached: KeptEmbeddings, items: Int32Array): Int32Array {
+  const wanted = new Set(items);
+  return cached.final.items_N.filter((item) => wanted.has(item));
+}
