@@ -75,6 +75,7 @@ function proxyAnchor(
 ): LossResult {
   const numClasses = shard?.numClasses ?? logits_BC.shape[1];
   const inRange = tf.logicalAnd(tf.greaterEqual(labels_B, 0), tf.less(labels_B, numClasses)) as tf.Tensor1D;
+  // A used sample enters the sums. It is valid, and so gets a loss, only if there is another class to be its negative.
   const used_B = tf.mul<tf.Tensor1D>(nonzero_B, tf.cast(inRange, 'float32'));
   const valid_B = tf.mul<tf.Tensor1D>(used_B, numClasses > 1 ? 1 : 0);
   const used_B1 = tf.expandDims(used_B, 1);
@@ -91,23 +92,22 @@ function proxyAnchor(
   const detached_BC = detached(logits_BC);
   // This must have no gradient at all: a sharded head sends it through the same all-reduce as the terms of the loss.
   const separated_BC = noGrad([logits_BC], () => tf.cast(tf.less(logits_BC, -margin), 'float32'));
-  const [positiveLoss, numPositiveProxies, negativeLoss, positiveSum, negativeSum, numSeparated] = overRanks(
-    [
-      tf.sum(positive_C),
-      tf.sum(tf.minimum(tf.sum(positive_BC, 0), 1)),
-      tf.sum(negative_C),
-      tf.sum(tf.mul(detached_BC, positive_BC)),
-      tf.sum(tf.mul(detached_BC, negative_BC)),
-      tf.sum(tf.mul(separated_BC, negative_BC)),
-    ],
-    shard,
-  ) as [tf.Scalar, tf.Scalar, tf.Scalar, tf.Scalar, tf.Scalar, tf.Scalar];
-  const loss = tf.add(tf.div(positiveLoss, tf.maximum(numPositiveProxies, 1)), tf.div(negativeLoss, numClasses));
+  const localSums = {
+    positiveLoss: tf.sum(positive_C),
+    numPositiveProxies: tf.sum(tf.minimum(tf.sum(positive_BC, 0), 1)),
+    negativeLoss: tf.sum(negative_C),
+    positiveCosines: tf.sum(tf.mul(detached_BC, positive_BC)),
+    negativeCosines: tf.sum(tf.mul(detached_BC, negative_BC)),
+    numSeparated: tf.sum(tf.mul(separated_BC, negative_BC)),
+  };
+  const sums = overRanks(localSums, shard);
+  const positiveMean = tf.div(sums.positiveLoss, tf.maximum(sums.numPositiveProxies, 1));
+  const loss = tf.add(positiveMean, tf.div(sums.negativeLoss, numClasses));
   const numPairs = tf.mul<tf.Scalar>(tf.sum(valid_B), numClasses - 1);
   return lossResult(tf.mul(valid_B, loss), valid_B, {
-    positive: { sum: positiveSum, count: tf.sum(used_B) },
-    negative: { sum: negativeSum, count: numPairs },
-    pastBoundary: { sum: numSeparated, count: numPairs },
+    positive: { sum: sums.positiveCosines, count: tf.sum(used_B) },
+    negative: { sum: sums.negativeCosines, count: numPairs },
+    pastBoundary: { sum: sums.numSeparated, count: numPairs },
     zeroVectors: tf.sub(labels_B.shape[0], tf.sum(nonzero_B)),
     sample: sampleOfClasses(
       detached_BC,
@@ -120,7 +120,9 @@ function proxyAnchor(
   });
 }
 
-/** Sums over all ranks, in one all-reduce. */
-function overRanks(sums: tf.Tensor[], shard?: ClassShard): tf.Tensor[] {
-  return shard === undefined ? sums : tf.unstack(sumOverRanks(tf.stack(sums) as tf.Tensor1D, shard));
+/** Sums each scalar over all ranks, in one all-reduce. */
+function overRanks<Name extends string>(local: Record<Name, tf.Tensor>, shard?: ClassShard): Record<Name, tf.Scalar> {
+  const values = Object.values<tf.Tensor>(local);
+  const sums = shard === undefined ? values : tf.unstack(sumOverRanks(tf.stack(values) as tf.Tensor1D, shard));
+  return Object.fromEntries(Object.keys(local).map((name, index) => [name, sums[index]])) as Record<Name, tf.Scalar>;
 }

@@ -1,9 +1,11 @@
+// ONNX's Resize and Pad work on one axis at a time, and map each output position to an input position. A `Value` may be
+// stored with its axes in another `order` than ONNX's, such as channels last. `tensorOf(x, x.order)` is that tensor.
 import { cubic } from '@circlet/common/values';
 import { fp32, matrixProduct } from '@circlet/ops';
 import * as tf from '@tensorflow/tfjs-core';
 import type { OnnxNode } from '../graph.ts';
 import { attribute, type Op, type OpTable } from '../op.ts';
-import { identityOrder, numbersOf, storedAxis, tensorOf, type Value, valueOf } from '../value.ts';
+import { numbersOf, storedAxis, tensorOf, type Value, valueOf } from '../value.ts';
 import { mapRows } from './products.ts';
 import { axesOf } from './shapes.ts';
 import { padOrCrop } from './windows.ts';
@@ -18,7 +20,7 @@ interface Resized {
   readonly scale: number;
 }
 
-/** These map a position of the output to one of the input. */
+/** These map an output position to an input position. At scale 2, `half_pixel` maps 0, 1, 2 to −0.25, 0.25, 0.75. */
 const COORDINATES: Readonly<Record<string, (at: number, axis: Resized) => number>> = {
   half_pixel: (at, { scale }) => (at + 0.5) / scale - 0.5,
   half_pixel_symmetric: (at, { size, outSize, scale }) => (size - outSize / scale) / 2 + (at + 0.5) / scale - 0.5,
@@ -43,7 +45,7 @@ const PAD_MODES: Readonly<Record<string, (at: number, size: number) => number>> 
   wrap: (at, size) => ((at % size) + size) % size,
 };
 
-/** Like `F.interpolate`, one axis at a time. `nearest` gathers, and the other modes multiply by a matrix of weights. */
+/** Resizes like `F.interpolate`. The file gives either the output's sizes or a scale for each axis. */
 const resize: Op = {
   constantInputs: [1, 2, 3],
   refuses: (node) =>
@@ -56,38 +58,52 @@ const resize: Op = {
     const isBeforeOpset11 = node.opset < 11;
     const [scales = [], sizes = []] = others.slice(isBeforeOpset11 ? 0 : 1).map((input) => input && numbersOf(input));
     const axes = node.attributes['axes'] === undefined ? [...x.shape.keys()] : axesOf(undefined, node, x.shape.length);
-    const ratios = sizes.map((size, index) => size / (x.shape[axes[index] as number] as number));
-    const policy = attribute(node, 'keep_aspect_ratio_policy', 'stretch');
-    const pickRatio = policy === 'not_larger' ? Math.min : Math.max;
-    const uniformScale = policy === 'stretch' ? undefined : pickRatio(...ratios);
+    const scalesFromSizes = scalesToReach(sizes, axes, x, node);
+    const hasSizes = sizes.length > 0;
+    const inputScales = hasSizes ? scalesFromSizes : scales;
     const coordinate =
       COORDINATES[attribute(node, 'coordinate_transformation_mode', isBeforeOpset11 ? 'asymmetric' : 'half_pixel')];
     const round = ROUNDINGS[attribute(node, 'nearest_mode', isBeforeOpset11 ? 'floor' : 'round_prefer_floor')];
-    return axes.reduce((y, axis, index) => {
+    let y = x;
+    for (const [index, axis] of axes.entries()) {
       const size = x.shape[axis] as number;
-      const scaleFromInputs = sizes.length > 0 ? (uniformScale ?? ratios[index]) : scales[index];
-      const scale = scaleFromInputs ?? attribute(node, 'scales', [])[index] ?? 1;
+      // The oldest Upsample has its scales in an attribute.
+      const scale = inputScales[index] ?? attribute(node, 'scales', [])[index] ?? 1;
       // The batch is never resized, although `sizes` may hold the batch size that the file was exported with.
       const isBatchAxis = axis === 0 && x.shape.length > 2;
-      if (scale === 1 || isBatchAxis) return y;
-      const outSize = sizes.length > 0 ? Math.round(size * scale) : Math.floor(Math.fround(size * scale));
-      const positions = checkedOutputPositions(outSize, size).map((at) => coordinate!(at, { size, outSize, scale }));
+      if (scale === 1 || isBatchAxis) continue;
+      const outSize = hasSizes ? Math.round(size * scale) : Math.floor(Math.fround(size * scale));
+      const resized = { size, outSize, scale };
+      const positions = checkedOutputPositions(outSize, size).map((at) => coordinate!(at, resized));
       if (attribute(node, 'mode', 'nearest') === 'nearest') {
-        return gather(
-          y,
-          axis,
-          positions.map((position) => tf.util.clamp(0, round!(position), size - 1)),
-        );
+        const nearest = positions.map((position) => tf.util.clamp(0, round!(position), size - 1));
+        y = gather(y, axis, nearest);
+      } else {
+        y = interpolate(y, axis, positions, resized, node);
       }
-      const values = Float32Array.from(
-        positions.flatMap((position) => interpolationWeights(node, position, size, scale)),
-      );
-      // Shapes: I = `size`, O = `outSize`, M = all other axes. The order [1, 0] transposes the weights.
-      const weights_IO = tensorOf(valueOf({ dtype: 'float32', shape: [outSize, size], values }), [1, 0]);
-      return mapRows(y, (y_MI) => fp32(() => matrixProduct(y_MI, weights_IO as tf.Tensor2D)), axis);
-    }, x);
+    }
+    return y;
   },
 };
+
+/** Returns the scale that takes each axis to its wanted size, or one scale for all if the aspect ratio is kept. */
+function scalesToReach(sizes: readonly number[], axes: readonly number[], x: Value, node: OnnxNode): number[] {
+  const ratios = sizes.map((size, index) => size / (x.shape[axes[index] as number] as number));
+  const policy = attribute(node, 'keep_aspect_ratio_policy', 'stretch');
+  if (policy === 'stretch') return ratios;
+  const scale = policy === 'not_larger' ? Math.min(...ratios) : Math.max(...ratios);
+  return axes.map(() => scale);
+}
+
+/** Samples an axis at fractional positions, by multiplying it with a matrix of interpolation weights. */
+function interpolate(x: Value, axis: number, positions: number[], resized: Resized, node: OnnxNode): Value {
+  const { size, outSize, scale } = resized;
+  const values = Float32Array.from(positions.flatMap((position) => interpolationWeights(node, position, size, scale)));
+  // Shapes: I = `size`, O = `outSize`, M = all other axes.
+  const weights_OI = valueOf({ dtype: 'float32', shape: [outSize, size], values });
+  const weights_IO = tensorOf(weights_OI, [1, 0]) as tf.Tensor2D;
+  return mapRows(x, (x_MI) => fp32(() => matrixProduct(x_MI, weights_IO)), axis);
+}
 
 export const RESAMPLING_OPS: OpTable = {
   Resize: resize,
@@ -112,8 +128,9 @@ export const RESAMPLING_OPS: OpTable = {
         const size = x.shape[axis] as number;
         if (before === 0 && after === 0) return y;
         // A negative amount crops before the other end is padded.
-        const [first, numKept] = [Math.max(-before, 0), size + Math.min(before, 0) + Math.min(after, 0)];
-        const source = (at: number): number => first + mapInside(at - Math.max(before, 0), numKept);
+        const [croppedBefore, croppedAfter] = [Math.max(-before, 0), Math.max(-after, 0)];
+        const numKept = size - croppedBefore - croppedAfter;
+        const source = (at: number): number => croppedBefore + mapInside(at - Math.max(before, 0), numKept);
         return gather(y, axis, checkedOutputPositions(before + size + after, size).map(source));
       }, x);
     },
@@ -128,7 +145,7 @@ function unknownChoice(node: OnnxNode, name: string, choices: readonly string[])
 function checkedOutputPositions(outSize: number, size: number): number[] {
   if (Math.max(outSize, size) > MAX_SIDE)
     throw new Error(`an axis of ${size} or ${outSize} values exceeds ${MAX_SIDE}`);
-  return identityOrder(outSize);
+  return Array.from({ length: outSize }, (_, at) => at);
 }
 
 function gather(x: Value, axis: number, indices: number[]): Value {

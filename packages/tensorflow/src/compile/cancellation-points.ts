@@ -11,12 +11,13 @@ const HEAVY_OPS_PER_POINT = 2;
  * Lets a running CPU graph be cancelled promptly. TensorFlow checks for cancellation only in ops that block, so a step
  * of convolutions would otherwise run on for seconds.
  *
- * After every second heavy op (a convolution or matrix product), this adds a cancellation point: one op enqueues a
- * dummy token and another dequeues it. Both fail at once in a cancelled execution, and the fourth heavy op after them
- * waits for them. Heavy ops thus wait only for ones that were added earlier, and four may still run at once.
+ * A cancellation point enqueues a dummy token and dequeues it again. Queue ops can block, so they fail at once in a
+ * cancelled execution. Every second heavy op (a convolution or matrix product) is followed by a point, and waits for
+ * the older of the last two points. Waiting for the newer one would let fewer ops run in parallel.
  *
- * A node's `depth` is its longest path from the inputs. Collective ops start in the order of their depth, so the waits
- * that are added here count towards it, which keeps that order free of deadlocks.
+ *     heavy op          0  1  2  3  4  5  6  7  8
+ *     waits for point         A     A     B     C
+ *     is followed by    A     B     C     D     E
  */
 export class CancellationPoints {
   readonly #graph: Graph;
@@ -39,32 +40,34 @@ export class CancellationPoints {
 
   /** Returns the ops for which a new op of this type must wait. */
   before(op: string): readonly Predecessor[] {
-    return PRODUCT_OPS.has(op) && this.#numHeavy % HEAVY_OPS_PER_POINT === 0 ? this.#lastPoints.slice(0, 1) : [];
+    const [olderPoint] = this.#lastPoints;
+    return PRODUCT_OPS.has(op) && this.#isPointDue() && olderPoint !== undefined ? [olderPoint] : [];
   }
 
   /** Adds a point after a new op if one is due. `output` is the op's first output. */
   after(op: string, output: GraphNode | undefined): void {
-    if (!this.#enabled || output === undefined || !PRODUCT_OPS.has(op)) {
-      return;
-    }
-    if (this.#numHeavy % HEAVY_OPS_PER_POINT === 0) {
-      this.#queue ??= this.#graph.placeholder('cancellation', [], DT.RESOURCE);
-      const token = this.#graph.constant([], DT.INT32, Int32Array.of(0));
-      const enqueue = this.#graph.addOperation(
-        'QueueEnqueueV2',
-        [this.#queue, [token]],
-        queueAttributes('Tcomponents', [DT.INT32]),
-        [operationOf(output)],
-      );
-      const dequeue = this.#graph.addOperation(
-        'QueueDequeueV2',
-        [this.#queue],
-        queueAttributes('component_types', [DT.INT32]),
-        [{ operation: enqueue, depth: output.depth + 1 }],
-      );
-      this.#lastPoints = [...this.#lastPoints.slice(-1), { operation: dequeue, depth: output.depth + 2 }];
-    }
+    if (!this.#enabled || output === undefined || !PRODUCT_OPS.has(op)) return;
+    if (this.#isPointDue()) this.#lastPoints = [...this.#lastPoints, this.#addPoint(output)].slice(-2);
     this.#numHeavy++;
+  }
+
+  #isPointDue(): boolean {
+    return this.#numHeavy % HEAVY_OPS_PER_POINT === 0;
+  }
+
+  /**
+   * Adds `output` → enqueue → dequeue, and returns the last. An op's `depth` is its longest path from the inputs.
+   * Collective ops start in the order of their depth, and could deadlock if it left out these two ops.
+   */
+  #addPoint(output: GraphNode): Predecessor {
+    const queue = (this.#queue ??= this.#graph.placeholder('cancellation', [], DT.RESOURCE));
+    const token = this.#graph.constant([], DT.INT32, Int32Array.of(0));
+    const enqueueTypes = queueAttributes('Tcomponents', [DT.INT32]);
+    const enqueue = this.#graph.addOperation('QueueEnqueueV2', [queue, [token]], enqueueTypes, [operationOf(output)]);
+    const dequeueTypes = queueAttributes('component_types', [DT.INT32]);
+    const afterEnqueue = [{ operation: enqueue, depth: output.depth + 1 }];
+    const dequeue = this.#graph.addOperation('QueueDequeueV2', [queue], dequeueTypes, afterEnqueue);
+    return { operation: dequeue, depth: output.depth + 2 };
   }
 
   /** The last points, for which no op waits. They must still run, or their tokens would stay in the queue. */

@@ -20,22 +20,23 @@ interface Allocation {
 export class PeakMemory {
   readonly #outputsOf = new Map<Pointer, readonly (Allocation | undefined)[]>();
   readonly #allocations: Allocation[] = [];
-  /** The size of a call's result is known only from the Reshape that follows it. */
-  readonly #calls = new Set<Pointer | undefined>();
+  /** These ops call a function. Their result has no known shape, so its memory is counted at the Reshape after it. */
+  readonly #functionCalls = new Set<Pointer | undefined>();
   #numOps = 0;
 
   record(type: string, inputs: readonly SymbolicTensor[], outputs: readonly SymbolicTensor[]): void {
     const position = this.#numOps++;
-    const read = inputs.map(({ output }) => this.#outputsOf.get(output.oper)?.[output.index]);
-    for (const allocation of read) if (allocation !== undefined) allocation.lastOp = position;
+    const inputAllocations = inputs.map(({ output }) => this.#outputsOf.get(output.oper)?.[output.index]);
+    for (const allocation of inputAllocations) if (allocation !== undefined) allocation.lastOp = position;
+    const isView = VIEW_OPS.has(type) && !this.#functionCalls.has(inputs[0]?.output.oper);
     const allocate = ({ isStatic, shape, dtype }: SymbolicTensor): Allocation | undefined => {
-      if (VIEW_OPS.has(type) && !this.#calls.has(inputs[0]?.output.oper)) return read[0];
+      if (isView) return inputAllocations[0];
       if (!isStatic || shape.length === 0) return undefined;
       const allocation = { bytes: numElements(shape) * bytesPerElement(dtype), firstOp: position, lastOp: position };
       this.#allocations.push(allocation);
       return allocation;
     };
-    if (type === 'PartitionedCall') this.#calls.add(outputs[0]?.output.oper);
+    if (type === 'PartitionedCall') this.#functionCalls.add(outputs[0]?.output.oper);
     if (outputs[0] !== undefined) this.#outputsOf.set(outputs[0].output.oper, outputs.map(allocate));
   }
 
@@ -47,7 +48,7 @@ export class PeakMemory {
       (changes[lastOp + 1] as number) -= bytes;
     }
     this.#outputsOf.clear();
-    this.#calls.clear();
+    this.#functionCalls.clear();
     let live = 0;
     let peak = 0;
     for (const change of changes) {

@@ -24,6 +24,7 @@ const MIN_PACKED_ROWS = 16;
 /** Eigen broadcasts a shorter vector one value at a time. */
 const MIN_BROADCAST_LENGTH = 8;
 
+/** Collapses a chain of Reshapes into at most one, because `reshaped` skips those that precede it. */
 const mergeReshapes: Rule = (y) => (y.op.type === 'Reshape' ? reshaped(inputOf(y), y.shape) : undefined);
 
 /** A network that takes BGR reverses its first filter instead of each image. */
@@ -69,15 +70,14 @@ const packMatrix: Rule = (y) => {
   if (y.op.type !== 'MatMul' || !hasConstantWeights(y) || rows < MIN_PACKED_ROWS) return undefined;
   if (attributeOf(y, 'transpose_a') === true || attributeOf(y, 'transpose_b') === true) return undefined;
   // [rows, K] × [K, columns] becomes an NHWC image [1, 1, rows, K] with an HWIO filter [1, 1, K, columns].
-  const [x, weights] = y.op.inputs.map((matrix) => reshaped(matrix, [1, 1, ...matrix.shape])) as [
-    Expression,
-    Expression,
-  ];
+  const as4d = (matrix: Expression): Expression => reshaped(matrix, [1, 1, ...matrix.shape]);
+  const [x, weights] = [as4d(inputOf(y)), as4d(inputOf(y, 1))];
   return reshaped(convolution(x, weights, [1, 1, rows, columns], POINTWISE), y.shape);
 };
 
 const POINTWISE = [intAttribute('strides', [1, 1, 1, 1]), stringAttribute('padding', 'VALID')];
 
+/** Turns conv(pad(x)) into a convolution that pads by itself. */
 const fusePadding: Rule = (y) => {
   if (y.op.type !== CONVOLUTION || attributeOf(y, 'padding') !== 'VALID') return undefined;
   const padding = spatialPaddingOf(inputOf(y));
@@ -86,7 +86,10 @@ const fusePadding: Rule = (y) => {
   return withInputs(y, y.op.inputs.with(0, inputOf(inputOf(y))), attributes);
 };
 
-/** Lets a convolution add its bias and a residual, and apply its activation, before it writes its result. */
+/**
+ * Merges an op into the convolution that feeds it. For relu(conv(x) + bias + residual), it applies three times, and
+ * leaves one op with the `fused_ops` BiasAdd, Add and Relu. A convolution that other ops read too (`isShared`) stays.
+ */
 const fuseIntoConvolution: Rule = (y, isShared) => {
   const name = fusedNameOf(y);
   for (const [position, x] of y.op.inputs.entries()) {
@@ -94,11 +97,11 @@ const fuseIntoConvolution: Rule = (y, isShared) => {
     if (conv.op.type !== CONVOLUTION || isShared(conv) || numElements(x.shape) !== numElements(y.shape)) continue;
     const [, ...afterBias] = attributeOf(conv, 'fused_ops') as string[];
     const others = y.op.inputs.toSpliced(position, 1);
-    const [term] = others;
+    const [addend] = others;
     // A constant that is added right after the bias becomes part of the bias. Any other op is appended to `fused_ops`.
-    if (name === 'Add' && term && afterBias.length === 0 && isPerChannel(term, conv)) {
+    if (name === 'Add' && addend && afterBias.length === 0 && isPerChannel(addend, conv)) {
       const bias = inputOf(conv, 2);
-      const sum = apply('AddV2', [bias, reshaped(term, [numElements(term.shape)])], bias.shape);
+      const sum = apply('AddV2', [bias, reshaped(addend, [numElements(addend.shape)])], bias.shape);
       return reshaped(withInputs(conv, conv.op.inputs.with(2, sum)), y.shape);
     }
     const isBroadcast = others.some(({ shape }) => numElements(shape) !== numElements(y.shape));

@@ -1,3 +1,9 @@
+// A plugin's loss may create `tf.variable`s, such as a learned temperature or running class centres. The trainer must
+// hold their values to optimize and save them, so the plugin's variables serve only as handles:
+//
+// 1. `collectVariables` finds the variables when the loss is built, and gives the trainer their initial values.
+// 2. `withLossTensors` evaluates the loss on the trainer's tensors, like `torch.func.functional_call`. Meanwhile,
+//    a variable reads as the trainer's tensor, and `variable.assign` only records a change for the trainer to apply.
 import type { ParameterSpec } from '@circlet/backbone';
 import { fp32, stopGradient } from '@circlet/ops';
 import { describeValue } from '@circlet/plugins';
@@ -8,21 +14,13 @@ type Tensors = Readonly<Record<string, tf.Tensor>>;
 /** The names of the losses' parameters and buffers begin with this. They are in checkpoints, and not in a model file. */
 export const LOSS_PREFIX = 'loss/';
 
-/**
- * The parameters and buffers of one loss. The trainer holds their values, as it does the network's. The plugin's own
- * `tf.variable`s keep their initial values, and stand for the trainer's tensors while its loss is traced.
- */
+/** The parameters and buffers of one loss. */
 export interface LossState {
   /** A buffer is listed as a parameter that is not trainable. */
   readonly specs: readonly ParameterSpec[];
   /** The name of each variable that the loss's `build` created. */
   readonly names: ReadonlyMap<tf.Variable, string>;
 }
-
-/** These are the current values of the losses' parameters and buffers while {@link withLossTensors} runs. */
-let current: Record<string, tf.Tensor> = {};
-/** These are the values in `current` that a loss has assigned. */
-const assigned = new Set<tf.Tensor>();
 
 /** Runs a loss's `build`, and adopts the float32 variables that it creates. Those that are not trainable are buffers. */
 export function collectVariables<T>(path: string, build: () => T): { readonly built: T; readonly state: LossState } {
@@ -39,15 +37,44 @@ export function collectVariables<T>(path: string, build: () => T): { readonly bu
   const specs = [...names].map(([variable, name]): ParameterSpec => {
     const { shape, trainable } = variable;
     const values = Float32Array.from(variable.dataSync());
-    redirect(variable, name, values.every(Number.isFinite));
+    overrideMethods(variable, name, values.every(Number.isFinite));
     const role = shape.length > 1 ? 'weight' : 'bias';
     return { name, shape, role, trainable, initializer: { kind: 'values', values } };
   });
   return { built, state: { specs, names } };
 }
 
-/** Makes a variable's own methods work on its current value. `callTraced` does the same for ops. */
-function redirect(variable: tf.Variable, name: string, startsFinite: boolean): void {
+/** These are the current values of the losses' parameters and buffers while {@link withLossTensors} runs. */
+let current: Record<string, tf.Tensor> = {};
+/** These are the values in `current` that a loss has assigned. This module owns them, and must dispose them. */
+const assigned = new Set<tf.Tensor>();
+
+/** What one evaluation of some losses has done to their buffers: the new value minus the old one, by name. */
+export type BufferChanges = Tensors;
+
+/** Evaluates losses on the given values of their parameters and buffers. This changes no state. */
+export function withLossTensors<T>(tensors: Tensors, evaluate: () => T): { result: T; changes: BufferChanges } {
+  current = { ...tensors };
+  try {
+    const result = evaluate();
+    const changes = Object.entries(current)
+      .filter(([, value]) => assigned.has(value))
+      .map(([name, value]) => [name, fp32(() => tf.sub(value, tensors[name] as tf.Tensor))] as const);
+    return { result, changes: Object.fromEntries(changes) };
+  } finally {
+    tf.dispose([...assigned]);
+    assigned.clear();
+    current = {};
+  }
+}
+
+/** Returns a variable's current value. The tracer passes it to every op that is given the variable. */
+export function lossTensor(name: string): tf.Tensor {
+  return current[name] as tf.Tensor;
+}
+
+/** Makes a variable's methods read and write `current`. In the errors, "it" is the loss, which the caller names. */
+function overrideMethods(variable: tf.Variable, name: string, startsFinite: boolean): void {
   Object.assign(variable, {
     dataSync: () => lossTensor(name).dataSync(),
     data: () => lossTensor(name).data(),
@@ -71,27 +98,4 @@ function redirect(variable: tf.Variable, name: string, startsFinite: boolean): v
       current[name] = detached;
     },
   });
-}
-
-export function lossTensor(name: string): tf.Tensor {
-  return current[name] as tf.Tensor;
-}
-
-/** What one evaluation of some losses has done to their buffers: the new value minus the old one, by name. */
-export type BufferChanges = Tensors;
-
-/** Evaluates losses on the given values of their parameters and buffers. This changes no state. */
-export function withLossTensors<T>(tensors: Tensors, evaluate: () => T): { result: T; changes: BufferChanges } {
-  current = { ...tensors };
-  try {
-    const result = evaluate();
-    const changes = Object.entries(current)
-      .filter(([, value]) => assigned.has(value))
-      .map(([name, value]) => [name, fp32(() => tf.sub(value, tensors[name] as tf.Tensor))] as const);
-    return { result, changes: Object.fromEntries(changes) };
-  } finally {
-    tf.dispose([...assigned]);
-    assigned.clear();
-    current = {};
-  }
 }

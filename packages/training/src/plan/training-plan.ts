@@ -118,16 +118,7 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
     );
   }
   const losses = buildLosses(recipe.losses, { numClasses, embeddingDimension, seed: recipe.seed });
-  if (new Set(losses.pairLevel.map(({ input }) => input)).size > 1) {
-    throw new TrainingPlanError(
-      'some pair-level losses take embeddings and others take features; give them all the same input',
-    );
-  }
-  if (recipe.freezeBackbone.steps > 0 && losses.classLevel.length === 0) {
-    throw new TrainingPlanError(
-      'freezeBackbone trains only class weights, but there is no class-level loss; set freezeBackbone.steps to 0',
-    );
-  }
+  assertLossesFit(recipe, losses);
   const memory = memoryOf(recipe);
   if (memory !== null && numClasses > MAX_REMEMBERED_CLASSES) {
     throw new TrainingPlanError(
@@ -143,17 +134,18 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
   const weightsPerClass = losses.classLevel[0]?.loss.weightsPerClass ?? 1;
   const head = losses.classLevel.length === 0 ? null : planHead(recipe, numClasses, rank, size, weightsPerClass);
   const teacher = planDistillation(recipe);
-  const inputs = batchLossInputs({ losses, head, teacher });
-  if (accumulates && inputs.length > 1) {
+  const gatheredOutputs = batchLossInputs({ losses, head, teacher });
+  if (accumulates && gatheredOutputs.length > 1) {
     throw new TrainingPlanError(
       'with gradient accumulation, losses over the global batch cannot mix embeddings and features as inputs; choose one, give each worker one micro-batch, or set batch.keepActivations',
     );
   }
   const rowCounts = ranks.map(({ count }) => count * microBatchSize);
-  // Ranks can divide the anchors only if their graphs have the same ops, because collective ops run in the order of
-  // their depth in the graph. The ops differ only if the ranks' graphs hold different numbers of forward passes.
-  const haveSameOps = !hasSingleRun || syncsBatchNorm || numMicroBatches % size === 0;
-  const canShardAnchors = size > 1 && haveSameOps && losses.pairLevel.some(({ isPerAnchor }) => isPerAnchor);
+  // Ranks can divide the anchors of a pair loss only if their graphs hold equally many forward passes. Otherwise their
+  // collective ops, which start in the order of their depth in the graph, could start in different orders.
+  const hasPassPerMicroBatch = hasSingleRun && !syncsBatchNorm;
+  const graphsDiffer = hasPassPerMicroBatch && numMicroBatches % size !== 0;
+  const canShardAnchors = size > 1 && !graphsDiffer && losses.pairLevel.some(({ isPerAnchor }) => isPerAnchor);
   const model = buildModel(network, recipe, head, specsOf([...losses.pairLevel, ...losses.classLevel]));
   return {
     recipe,
@@ -161,7 +153,7 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
     losses,
     head,
     teacher,
-    gathering: inputs.length === 0 ? 'none' : gatheringIfNeeded,
+    gathering: gatheredOutputs.length === 0 ? 'none' : gatheringIfNeeded,
     memory,
     anchors: canShardAnchors && shardsAnchors(recipe, memory?.size ?? 0) ? { rank, rowCounts } : null,
     numMicroBatches,
@@ -171,11 +163,24 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
     localMicroBatches,
     numRuns: hasSingleRun ? 1 : localMicroBatches.count,
     runSize: hasSingleRun ? localMicroBatches.count * microBatchSize : microBatchSize,
-    batchesInRun: hasSingleRun && !syncsBatchNorm ? localMicroBatches.count : 1,
+    batchesInRun: hasPassPerMicroBatch ? localMicroBatches.count : 1,
     rowCounts,
     ports: size > 1 || recipe.deterministic,
     compression: size > 1 ? planCompression(recipe, model, head) : null,
   };
+}
+
+function assertLossesFit(recipe: Recipe, losses: Losses): void {
+  if (new Set(losses.pairLevel.map(({ input }) => input)).size > 1) {
+    throw new TrainingPlanError(
+      'some pair-level losses take embeddings and others take features; give them all the same input',
+    );
+  }
+  if (recipe.freezeBackbone.steps > 0 && losses.classLevel.length === 0) {
+    throw new TrainingPlanError(
+      'freezeBackbone trains only class weights, but there is no class-level loss; set freezeBackbone.steps to 0',
+    );
+  }
 }
 
 function planDistillation(recipe: Recipe): Distillation | null {
@@ -186,10 +191,10 @@ function planDistillation(recipe: Recipe): Distillation | null {
 }
 
 function planCompression({ collective }: Recipe, model: Model, head: HeadPlan | null): Compression | null {
-  const rank = collective.powerSGD?.rank;
-  if (rank === undefined) return null;
-  const stacks = matrixStacks(allReducedParameters({ model, head }), rank);
-  return stacks.length === 0 ? null : { rank, stacks };
+  const matrixRank = collective.powerSGD?.rank;
+  if (matrixRank === undefined) return null;
+  const stacks = matrixStacks(allReducedParameters({ model, head }), matrixRank);
+  return stacks.length === 0 ? null : { rank: matrixRank, stacks };
 }
 
 /** Returns the parameters whose gradients are all-reduced. The gradient of a sharded head stays on its worker. */
@@ -222,11 +227,8 @@ export function planHash({ recipe, numMicroBatches, model, head, losses }: Train
 }
 
 /** Returns the outputs that the losses over the global batch take: `embeddings`, or `features` before a BNNeck. */
-export function batchLossInputs({
-  losses,
-  head,
-  teacher,
-}: Pick<TrainingPlan, 'losses' | 'head' | 'teacher'>): LossInput[] {
+export function batchLossInputs(plan: Pick<TrainingPlan, 'losses' | 'head' | 'teacher'>): LossInput[] {
+  const { losses, head, teacher } = plan;
   const inputs = [...losses.pairLevel, ...(head?.sharded === true ? losses.classLevel : [])].map(({ input }) => input);
   return [...new Set<LossInput>(teacher?.loss === 'similarity' ? [...inputs, 'embeddings'] : inputs)];
 }

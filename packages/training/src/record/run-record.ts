@@ -1,9 +1,11 @@
+// A run evaluates on classes that it holds out of training (`unseen`). Its scores are too good if an ancestor (its
+// initial weights, its teacher, or theirs) was trained on those classes. To detect this leak, every run passes on a
+// training record, which lists what it and its ancestors were trained on.
 import { type DatasetSplit, type ImageDataset, splitDataset, subset } from '@circlet/data';
 import { findOverlap, mergeRecords, pickEvenly, recordTraining, type TrainingRecord } from '@circlet/data/record';
 import type { Recipe } from '@circlet/recipe';
 import { ancestorsRecord, recordInFolder } from './model-record.ts';
 
-/** This many training classes show whether the data is that of an ancestor, under the same class names. */
 const SAMPLED_CLASSES = 100;
 
 /** What a run inherits from the model that it starts from, and what it passes on. */
@@ -15,62 +17,69 @@ export interface RunRecord {
   readonly trainingRecord: () => Promise<TrainingRecord>;
 }
 
-/**
- * Checks whether a run's ancestors (its initial weights, its teacher, and theirs) were trained on its held-out
- * (`unseen`) classes, and prepares its training record, which lists what it and they were trained on.
- *
- * @param runFolder - A resumed run finds its ancestors there, if the initial weights are gone.
- * @param more - The training images of further data sets, each of which is recorded like a run of its own.
- */
-export async function runRecord(
-  dataset: ImageDataset,
-  split: DatasetSplit,
-  {
-    source,
-    recipe,
-    runFolder,
-    more = [],
-  }: {
-    readonly source: string;
-    readonly recipe: Recipe;
-    readonly runFolder?: string | undefined;
-    readonly more?: readonly ImageDataset[];
-  },
-): Promise<RunRecord> {
+interface RunOptions {
+  /** The location of the run's data. It helps to rebuild the record of an ancestor that stored none. */
+  readonly source: string;
+  readonly recipe: Recipe;
+  readonly runFolder?: string | undefined;
+  /** The training images of further data sets, each of which is recorded like a run of its own. */
+  readonly more?: readonly ImageDataset[];
+}
+
+/** Checks whether a run's ancestors were trained on its held-out classes, and prepares its own training record. */
+export async function runRecord(dataset: ImageDataset, split: DatasetSplit, options: RunOptions): Promise<RunRecord> {
+  const { recipe, more = [] } = options;
   const { unseen } = split;
-  const parents = [recipe.model.initialWeights, recipe.teacher?.model];
-  const hasParent = parents.some((weights) => weights != null);
-  const resumed = hasParent && runFolder !== undefined ? recordInFolder(runFolder) : null;
-  // A stored record lists the run's own data sets first, and then those of its ancestors.
-  const numOwnDatasets = 1 + more.length;
-  const ancestors =
-    (await ancestorsRecord(parents, source)) ?? (resumed && { ...resumed, runs: resumed.runs.slice(numOwnDatasets) });
-  const parent = recipe.teacher == null ? 'the starting model' : 'the teacher or the starting model';
-  const trainedBefore = new Set<string>();
+  const ancestors = await findAncestors(options);
+  const hasUnknownAncestor = ancestors?.isComplete === false;
+
+  let trainedBefore = new Set<string>();
   const warnings: string[] = [];
   if (ancestors !== null && unseen !== null) {
-    const compared = new Set([...unseen.classes, ...pickEvenly(dataset.classes, SAMPLED_CLASSES)]);
-    const classIndices = dataset.classes.flatMap((name, index) => (compared.has(name) ? index : []));
-    const { trained } = await findOverlap(ancestors, subset(dataset, classIndices, dataset.name, ''));
-    for (const name of unseen.classes) if (trained.has(name)) trainedBefore.add(name);
+    trainedBefore = new Set(await findLeaks(ancestors, dataset, unseen.classes));
+    const parent = recipe.teacher == null ? 'the starting model' : 'the teacher or the starting model';
     if (trainedBefore.size > 0) {
       warnings.push(
         `${parent} was trained on ${trainedBefore.size} of the ${unseen.classes.length} evaluated classes, so they are not held out`,
       );
-    } else if (!ancestors.isComplete) {
+    } else if (hasUnknownAncestor) {
       warnings.push(`it is unknown what ${parent} was trained on, so the evaluated classes may not be held out`);
     }
   }
+
   let record: Promise<TrainingRecord> | undefined;
   const makeRecord = async (): Promise<TrainingRecord> => {
     const records = [await recordTraining(splitDataset(dataset, recipe.data))];
     for (const train of more) records.push(await recordTraining({ train, unseen: null }));
     return mergeRecords(ancestors === null ? records : [...records, ancestors]);
   };
-  const hasUnknownAncestor = ancestors?.isComplete === false;
   return {
     split: { ...split, trainedBefore, hasUnknownAncestor },
     warnings,
     trainingRecord: () => (record ??= makeRecord()),
   };
+}
+
+/** Returns the ancestors' merged record. If their files are gone, a resumed run has a copy in its own folder. */
+async function findAncestors({ source, recipe, runFolder, more = [] }: RunOptions): Promise<TrainingRecord | null> {
+  const parents = [recipe.model.initialWeights, recipe.teacher?.model];
+  const hasParent = parents.some((weights) => weights != null);
+  const stored = hasParent && runFolder !== undefined ? recordInFolder(runFolder) : null;
+  const fromParents = await ancestorsRecord(parents, source);
+  if (fromParents !== null) return fromParents;
+  if (stored === null) return null;
+  // A stored record lists the run's own data sets first, and then those of its ancestors.
+  const numOwnDatasets = 1 + more.length;
+  return { ...stored, runs: stored.runs.slice(numOwnDatasets) };
+}
+
+/**
+ * Returns the held-out classes that an ancestor was trained on. A sample of all classes is compared too: if their
+ * images show that this is the ancestor's data set, a class also counts as trained when only its name matches.
+ */
+async function findLeaks(record: TrainingRecord, dataset: ImageDataset, heldOut: readonly string[]): Promise<string[]> {
+  const compared = new Set([...heldOut, ...pickEvenly(dataset.classes, SAMPLED_CLASSES)]);
+  const classIndices = dataset.classes.flatMap((name, index) => (compared.has(name) ? index : []));
+  const { trained } = await findOverlap(record, subset(dataset, classIndices, dataset.name, /* note */ ''));
+  return heldOut.filter((name) => trained.has(name));
 }

@@ -155,20 +155,10 @@ export const tensorKernels: RecordedKernels = {
   StridedSlice({ value, attrs }) {
     const x = value('x');
     const given = attrs as unknown as tf.StridedSliceAttrs;
-    const masks = [
-      given.beginMask,
-      given.endMask,
-      given.ellipsisMask,
-      given.newAxisMask,
-      given.shrinkAxisMask,
-    ] as const;
-    const { begin, end, strides, finalShape } = tf.slice_util.sliceInfo(
-      [...x.shape],
-      given.begin,
-      given.end,
-      given.strides,
-      ...masks,
-    );
+    const { beginMask, endMask, ellipsisMask, newAxisMask, shrinkAxisMask } = given;
+    const masks = [beginMask, endMask, ellipsisMask, newAxisMask, shrinkAxisMask] as const;
+    const resolved = tf.slice_util.sliceInfo([...x.shape], given.begin, given.end, given.strides, ...masks);
+    const { begin, end, strides, finalShape } = resolved;
     const sliced = strides.reduce((rest, step, axis) => {
       const [first, stop] = [begin[axis], end[axis]] as [number, number];
       return slice(rest, axis, first, Math.ceil((stop - first) / step), step);

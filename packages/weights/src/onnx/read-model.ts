@@ -27,8 +27,9 @@ export interface OnnxModel {
   readonly hasProjection: boolean;
 }
 
-/** These name the class weights and a new embedding layer. An initializer of such a name gets the prefix `RENAMED`. */
+/** Circlet gives these names to the class weights and to a new embedding layer. */
 const OWN_NAMES = ['head.weight', 'embedding.weight', 'embedding.bias'];
+const PROJECTION_NAMES = [`${PROBE_PREFIX}weight`, `${PROBE_PREFIX}bias`];
 
 /**
  * Reads an untrusted ONNX file with its external data. The graph computes in float32, and each of the original
@@ -43,22 +44,28 @@ export async function readOnnxModel(source: WeightsSource): Promise<OnnxModel> {
     const { graph } = proto;
     toFloat32(graph);
     const hasProjection = proto.producerName === 'circlet' && removeProjection(graph);
-    const names = new Set(graph.initializer.map(({ name }) => name));
-    for (const name of hasProjection ? OWN_NAMES : [...OWN_NAMES, `${PROBE_PREFIX}weight`, `${PROBE_PREFIX}bias`]) {
-      let free = name;
-      while (names.has(free)) free = RENAMED + free;
-      if (free !== name) renameTensor(graph, name, free);
-    }
+    // A projection that Circlet wrote keeps its names.
+    renameCollisions(graph, hasProjection ? OWN_NAMES : [...OWN_NAMES, ...PROJECTION_NAMES]);
     const decoded = graphOf(proto);
-    const part = imagePart(decoded);
-    const images = { shape: part.inputs[0]?.shape ?? [], range: inputRange(part) };
+    const imageGraph = imagePart(decoded);
+    const images = { shape: imageGraph.inputs[0]?.shape ?? [], range: inputRange(imageGraph) };
     return { path, dataFiles, metadata, proto, graph: decoded, images, hasProjection };
   });
 }
 
+/** Renames the initializers that have a reserved name: `head.weight` becomes `onnx.head.weight`. */
+function renameCollisions(graph: GraphProto, reserved: readonly string[]): void {
+  const taken = new Set(graph.initializer.map(({ name }) => name));
+  for (const name of reserved) {
+    let free = name;
+    while (taken.has(free)) free = RENAMED + free;
+    if (free !== name) renameTensor(graph, name, free);
+  }
+}
+
 /**
- * Ends one of Circlet's own graphs before its linear probe or whitening, whose input is `features · (1 / length)`.
- * That layer's initializers stay. Returns whether there was one.
+ * Circlet's own graphs may end in features → Mul by 1 / length → projection (a linear probe or whitening). This makes
+ * the features the output, and keeps the projection's initializers. It returns whether there was a projection.
  */
 function removeProjection(graph: GraphProto): boolean {
   const normalized = graph.node.find(({ input }) => input?.[1] === `${PROBE_PREFIX}weight`)?.input?.[0] ?? '';

@@ -1,0 +1,107 @@
+// Builds the inputs of a step's runs. A run is one execution of the forward and backward graph. It takes one
+// micro-batch, or all of this rank's if SyncBatchNorm or `batch.keepActivations` needs them at once.
+import type { Group } from '@circlet/collective';
+import type { DeviceTensor, HostArray } from '@circlet/tensorflow';
+import { BatchShapeError } from '../errors.ts';
+import { TEACHER } from '../objective/distillation.ts';
+import { sampleHead } from '../objective/head-sample.ts';
+import { PAIR_LOSS_UPDATES } from '../objective/run-loss.ts';
+import type { TrainingPlan } from '../plan/training-plan.ts';
+import type { TrainingBatch } from '../trainer.ts';
+import type { CachedGradients, CacheInputs, Waited } from './gradient-cache.ts';
+import { HEAD_ROWS, LOSS_SCALE } from './gradient-programs.ts';
+import { concatenatedLabels, joinedBatch, teacherEmbeddings } from './host-arrays.ts';
+
+export interface StepInputs extends CacheInputs {
+  /** There is one batch for each run. */
+  readonly batches: readonly TrainingBatch[];
+}
+
+/** All-gathers the labels and the teacher's embeddings, if a loss over the global batch needs them. */
+export async function gatherStepInputs(
+  { plan, group, waited }: { plan: TrainingPlan; group: Group | null; waited: Waited },
+  microBatches: readonly TrainingBatch[],
+  step: number,
+  signal: AbortSignal | undefined,
+): Promise<StepInputs> {
+  const options = { lane: 'urgent' as const, ...(signal && { signal }) };
+  const batches = plan.runSize === plan.microBatchSize ? microBatches : [joinedBatch(microBatches)];
+  let labels = concatenatedLabels(batches);
+  if (plan.gathering !== 'none' && group !== null) {
+    labels = await waited(group.allGather(labels, plan.rowCounts, { name: 'labels', ...options }));
+  }
+
+  // Partial FC draws the rows of the class weights that this step uses, and maps the labels to them.
+  const headRows: Record<string, Int32Array> = {};
+  if (plan.head?.sampled === true) {
+    const sample = sampleHead(plan.head, plan.rank, labels, plan.recipe.seed, step);
+    labels = sample.labels;
+    headRows[HEAD_ROWS] = sample.rows;
+  }
+
+  const teacher: Record<string, Float32Array> = {};
+  if (plan.teacher?.loss === 'similarity') {
+    const { dimension } = plan.teacher;
+    const local = teacherEmbeddings(batches);
+    const counts = plan.rowCounts.map((rows) => rows * dimension);
+    teacher[TEACHER] =
+      group === null ? local : await waited(group.allGather(local, counts, { name: TEACHER, ...options }));
+  }
+  return { batches, labels, headRows, teacher, dropoutSeeds: (run) => dropoutSeedsOf(plan, step, run) };
+}
+
+/**
+ * Returns a pair for each forward pass of a run: the recipe's seed, and the micro-batch's index since the start of
+ * training. A micro-batch thus has the same mask on any rank. A pass over several uses the first one's index.
+ */
+function dropoutSeedsOf(plan: TrainingPlan, step: number, run: number): Int32Array {
+  const firstMicroBatch = step * plan.numMicroBatches + plan.localMicroBatches.first + run * plan.batchesInRun;
+  return Int32Array.from({ length: 2 * plan.batchesInRun }, (_, index) =>
+    index % 2 === 0 ? plan.recipe.seed : firstMicroBatch + Math.floor(index / 2),
+  );
+}
+
+export function inputsOfRun(
+  plan: TrainingPlan,
+  { batches, labels: allLabels, headRows, teacher, dropoutSeeds }: StepInputs,
+  cached: CachedGradients | null,
+  run: number,
+  lossScale: number,
+): Record<string, HostArray | DeviceTensor> {
+  const batch = batches[run] as TrainingBatch;
+  const { images, labels } = batch;
+  const values: Record<string, HostArray> = { images, labels, dropoutSeeds: dropoutSeeds(run) };
+  if (plan.recipe.precision === 'fp16') values[LOSS_SCALE] = Float32Array.of(lossScale);
+  // With `direct`, this graph all-gathers the embeddings and computes the losses over the global batch itself.
+  if (plan.gathering === 'direct') Object.assign(values, { allLabels }, headRows, teacher);
+  if (plan.teacher?.loss === 'cosine') values[TEACHER] = teacherEmbeddings([batch]);
+  if (cached !== null) Object.assign(values, cachedInputs(cached, run, plan));
+  return values;
+}
+
+/** Returns a run's share of what gradient caching has computed. */
+function cachedInputs(cached: CachedGradients, run: number, plan: TrainingPlan): Record<string, HostArray> {
+  const { localGradients, lossUpdates } = cached;
+  const length = localGradients.length / plan.numRuns;
+  const embeddingGradients = localGradients.slice(run * length, (run + 1) * length);
+  if (lossUpdates === null) return { embeddingGradients };
+  // All ranks have the same `lossUpdates`, and the runs' results are summed, so only one run may add them.
+  const isFirst = plan.rank === 0 && run === 0;
+  return { embeddingGradients, [PAIR_LOSS_UPDATES]: isFirst ? lossUpdates : new Float32Array(lossUpdates.length) };
+}
+
+export function assertFitsPlan(microBatches: readonly TrainingBatch[], plan: TrainingPlan): void {
+  const { localMicroBatches, microBatchSize, rank, teacher } = plan;
+  if (teacher && microBatches.some((batch) => batch.teacher?.length !== batch.labels.length * teacher.dimension)) {
+    throw new BatchShapeError(
+      `the recipe has a teacher, so each micro-batch needs its embeddings of ${teacher.dimension} dimensions in \`teacher\``,
+    );
+  }
+  const wrong = microBatches.find(({ labels }) => labels.length !== microBatchSize);
+  if (microBatches.length !== localMicroBatches.count || wrong !== undefined) {
+    const sizes = microBatches.map(({ labels }) => labels.length).join(', ');
+    throw new BatchShapeError(
+      `rank ${rank} expected ${localMicroBatches.count} micro-batches of ${microBatchSize} images, got ${microBatches.length} (${sizes}); ask the sampler for this rank's micro-batches`,
+    );
+  }
+}
