@@ -75,7 +75,7 @@ async function findAncestors({ source, recipe, runFolder, more = [] }: RunOption
 
 /**
  * Returns the held-out classes that an ancestor was trained on. A sample of all classes is compared too: if their
- * images show that this is the ancestor's data set, a class also counts as trained when only its name matches.
+ * images show that this is the ancestor's data set, even a generic class name such as `c01` counts as a match.
  */
 async function findLeaks(record: TrainingRecord, dataset: ImageDataset, heldOut: readonly string[]): Promise<string[]> {
   const compared = new Set([...heldOut, ...pickEvenly(dataset.classes, SAMPLED_CLASSES)]);
