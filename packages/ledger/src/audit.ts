@@ -9,13 +9,18 @@ import type { PositionPlan, Range, RecordOf } from './record.ts';
 import { type GenerationHistory, type History, replay } from './replay.ts';
 import type { BatchSpan } from './batch-spans.ts';
 
-/**
- * The result of an audit, which checks that each planned sample was trained exactly once. It reads the ledger, a job's
- * log of trained samples. A position is a sample's index in the sampler's stream, counted across epochs. A run is one
- * start or resume of the job. A generation is one set of workers within a run, like a rendezvous round of torchelastic.
- */
+// An audit checks that each planned sample was trained exactly once. It reads the ledger, a job's log of training.
+//
+// - A position is a sample's index in the sampler's stream, counted across epochs.
+// - A run is one start or resume of the job. A generation is one set of workers within a run.
+// - A batch is refused if its loss or gradient is not finite. It uses up positions, but no step.
+// - A batch is abandoned if a later generation resumes from older weights. All other batches survive.
+//
+// For example, generation 1 trains the positions [0, 96). Generation 2 resumes at 64, and trains [64, 128). Then the
+// first [64, 96) is abandoned, and the surviving spans [0, 64) and [64, 128) cover a plan of 128 positions once.
+
 export interface Audit {
-  /** Whether each planned position, apart from skipped batches, was trained exactly once. It implies no findings. */
+  /** Whether each planned position, apart from refused batches, was trained exactly once. It implies no findings. */
   readonly isProven: boolean;
   readonly findings: readonly Finding[];
   /** This is null if no generation began. */
@@ -24,11 +29,11 @@ export interface Audit {
   /** The number of steps whose updates are in the weights. */
   readonly steps: number;
   readonly trainedPositions: number;
-  /** The number of samples in steps that were discarded in progress, as when a worker was lost. */
+  /** The number of samples in abandoned batches. */
   readonly abandonedPositions: number;
-  /** The batches that were skipped for a non-finite loss or gradient. Each extends the plan by one batch. */
+  /** The refused batches that survive. Each extends the plan by one batch. */
   readonly refused: readonly RecordOf<'refused'>[];
-  /** The corrupt images in steps that were not rolled back, each with the image that was trained instead. */
+  /** The corrupt images in surviving batches, each with the image that was trained instead. */
   readonly replaced: readonly RecordOf<'replaced'>[];
   /** The size of an incomplete last record, whose writer was killed. The audit ignores it. */
   readonly tornBytes: number;
@@ -40,11 +45,7 @@ interface ExpectedCoverage {
   readonly findings: readonly Finding[];
 }
 
-/**
- * Checks a ledger against its plan. The recipe and the ledger's description of the data give the planned positions.
- * Each must be in exactly one surviving step, which is one that was not rolled back, or in a skipped batch. The
- * function does no I/O.
- */
+/** Checks a ledger against the plan that follows from the recipe and the first generation's data. It does no I/O. */
 export function auditLedger(recipe: Recipe, { records, damage, tornBytes }: StoredLedger): Audit {
   const history = replay(records);
   // Each surviving span is a stretch of consecutive batches, whose `steps` and `positions` are ranges [begin, end).
@@ -59,6 +60,7 @@ export function auditLedger(recipe: Recipe, { records, damage, tornBytes }: Stor
       : [
           ...damageFindings,
           ...planFindings(plan, generations, damage === null),
+          ...epochLengthFindings(plan),
           ...history.findings,
           ...coverageFindings(recipe, plan, history),
         ];
@@ -71,38 +73,40 @@ export function auditLedger(recipe: Recipe, { records, damage, tornBytes }: Stor
     steps: surviving.reduce((sum, { steps }) => sum + steps[1] - steps[0], 0),
     trainedPositions: sizeOf(surviving.filter(({ kind }) => kind === 'trained').map(({ positions }) => positions)),
     abandonedPositions: sizeOf(generations.flatMap(({ abandoned }) => (abandoned === null ? [] : [abandoned]))),
-    refused: history.refused.filter((batch) => isStillSkipped(surviving, batch)),
+    refused: history.refused.filter((batch) => isStillRefused(surviving, batch)),
     replaced: history.replaced.filter((image) => survivingSpanOf(surviving, image) !== undefined),
     tornBytes,
   };
 }
 
-/**
- * Checks that all runs used the same order of the same data. The number of steps may change from run to run.
- *
- * @param isIntact - Whether the file is undamaged. Only then does the list surely end with the job's last generation.
- */
-function planFindings(plan: PositionPlan, generations: readonly GenerationHistory[], isIntact: boolean): Finding[] {
-  const findings = generations.flatMap(({ run, generation, plan: entry }, index): Finding[] => {
-    const isLast = isIntact && index === generations.length - 1;
-    return Object.entries(plan).flatMap(([name, expected]): Finding[] => {
-      const got = entry[name as keyof PositionPlan];
-      if (isDeepStrictEqual(got, expected) || (name === 'totalSteps' && !isLast)) return [];
+/** Checks that all generations used the same order of the same data. */
+function planFindings(plan: PositionPlan, generations: readonly GenerationHistory[], isFileIntact: boolean): Finding[] {
+  const findings: Finding[] = [];
+  for (const [index, { run, generation, plan: usedPlan }] of generations.entries()) {
+    // A resume may change `totalSteps`, so only the final generation must match. A damaged file may lack that one.
+    const isFinal = isFileIntact && index === generations.length - 1;
+    for (const [name, expected] of Object.entries(plan)) {
+      if (name === 'totalSteps' && !isFinal) continue;
+      const got = usedPlan[name as keyof PositionPlan];
+      if (isDeepStrictEqual(got, expected)) continue;
       const text = `generation ${generation} of run ${run} trained with ${name} ${JSON.stringify(got)}, the recipe and its first run say ${JSON.stringify(expected)}`;
-      return [{ kind: 'plan', text }];
-    });
-  });
-  const { numImages, globalBatch, stepsPerEpoch } = plan;
+      findings.push({ kind: 'plan', text });
+    }
+  }
+  return findings;
+}
+
+function epochLengthFindings({ numImages, globalBatch, stepsPerEpoch }: PositionPlan): Finding[] {
   const fullBatches = Math.max(1, Math.floor(numImages / globalBatch));
-  if (stepsPerEpoch === fullBatches) return findings;
+  if (stepsPerEpoch === fullBatches) return [];
   const text = `expected ${fullBatches} steps an epoch, ${numImages} images in whole batches of ${globalBatch}, got ${stepsPerEpoch}`;
-  return [...findings, { kind: 'plan', text }];
+  return [{ kind: 'plan', text }];
 }
 
 function coverageFindings(recipe: Recipe, plan: PositionPlan, history: History): Finding[] {
   const { surviving, generations } = history;
-  const skipped = surviving.filter(({ kind }) => kind === 'refused').map(({ positions }) => positions);
-  const expected = expectedCoverage(recipe, plan, generations.at(-1) as GenerationHistory, sizeOf(skipped));
+  const refused = surviving.filter(({ kind }) => kind === 'refused').map(({ positions }) => positions);
+  const expected = expectedCoverage(recipe, plan, generations.at(-1) as GenerationHistory, sizeOf(refused));
   const covered = surviving.map(({ positions }) => positions);
   const { gaps, duplicates, beyond } = coverageOf(covered, expected.end);
   const findingsOf = (kind: Finding['kind'], ranges: readonly Range[], what: string): Finding[] =>
@@ -117,14 +121,14 @@ function coverageFindings(recipe: Recipe, plan: PositionPlan, history: History):
   ];
 }
 
-/** Each skipped batch extends the plan by one batch. An early stop ends the plan at the position that it reached. */
+/** Each refused batch extends the plan by one batch. An early stop ends the plan at the position that it reached. */
 function expectedCoverage(
   recipe: Recipe,
   plan: PositionPlan,
   last: GenerationHistory,
-  numSkippedPositions: number,
+  numRefusedPositions: number,
 ): ExpectedCoverage {
-  const end = plan.totalSteps * plan.globalBatch + numSkippedPositions;
+  const end = plan.totalSteps * plan.globalBatch + numRefusedPositions;
   const { ended, endStep, endPosition } = last;
   if (ended === 'complete' && endStep >= plan.totalSteps) return { end, findings: [] };
   if (ended === 'complete' && recipe.validation.earlyStop !== null) return { end: endPosition, findings: [] };
@@ -143,7 +147,7 @@ function describeEarlyEnd(ended: GenerationHistory['ended']): string {
   return `the last run ${ended === 'stopped' ? 'was stopped' : 'failed'}`;
 }
 
-/** Checks that steps are consecutive in the order of their positions. The batch after a skipped one takes its step. */
+/** Checks that steps are consecutive in the order of their positions. The batch after a refused one takes its step. */
 function stepFindings(surviving: readonly BatchSpan[]): Finding[] {
   const inOrder = surviving.toSorted((a, b) => a.positions[0] - b.positions[0]);
   return inOrder.flatMap(({ steps, positions }, index): Finding[] => {
@@ -161,17 +165,15 @@ function replacementFindings(plan: PositionPlan, { replaced, generations, surviv
     const key = `${run} ${generation} ${position}`;
     const isTwice = seen.has(key);
     seen.add(key);
-    const began = generations.find((entry) => entry.run === run && entry.generation === generation);
-    // A replacement in a batch that was rolled back cannot be checked against a surviving step.
-    const wasTrainedThere = survivingSpanOf(surviving, image) !== undefined || wasRolledBack(image, began, generations);
+    const wasTrainedThere = survivingSpanOf(surviving, image) !== undefined || wasBatchLost(image, generations);
     if (wasTrainedThere && !isTwice) return [];
     const text = `${describePositions(plan, [position, position + 1])}: ${image.image} was replaced there ${isTwice ? 'twice' : 'by a generation that did not train it'}`;
     return [{ kind: isTwice ? 'duplicate' : 'foreign', text, positions: [position, position + 1] }];
   });
 }
 
-/** Whether a skipped batch still counts, which it does unless a later generation tried it again. */
-function isStillSkipped(
+/** Whether a refused batch still counts, which it does unless a later generation tried it again. */
+function isStillRefused(
   surviving: readonly BatchSpan[],
   { run, generation, positions: [begin, end] }: RecordOf<'refused'>,
 ): boolean {
@@ -197,15 +199,14 @@ function survivingSpanOf(surviving: readonly BatchSpan[], image: RecordOf<'repla
   );
 }
 
-/** Whether this position's work was lost: a later generation resumed before it, or the last run did not complete. */
-function wasRolledBack(
-  { position }: RecordOf<'replaced'>,
-  entry: GenerationHistory | undefined,
-  generations: readonly GenerationHistory[],
-): boolean {
-  if (entry === undefined || position < entry.position) return false;
-  const later = generations.slice(generations.indexOf(entry) + 1);
-  return later.some((next) => next.position <= position) || (later.length === 0 && entry.ended !== 'complete');
+/** Whether an image's batch was lost: a later generation resumed before it, or the last run did not complete. */
+function wasBatchLost(image: RecordOf<'replaced'>, generations: readonly GenerationHistory[]): boolean {
+  const beganAtOrBeforeImage = ({ position: start }: GenerationHistory): boolean => start <= image.position;
+  const own = generations.find(({ run, generation }) => run === image.run && generation === image.generation);
+  if (own === undefined || !beganAtOrBeforeImage(own)) return false;
+  const later = generations.slice(generations.indexOf(own) + 1);
+  if (later.length === 0) return own.ended !== 'complete';
+  return later.some(beganAtOrBeforeImage);
 }
 
 function sizeOf(ranges: readonly Range[]): number {

@@ -55,18 +55,13 @@ export function overrideWritten(
       problems.push(`${key}: the recipe has no such key${hintFor(path)}`);
       continue;
     }
-    container[leafKey] = typeof value === 'string' ? parseValue(value, path) : value;
+    const parsed = typeof value === 'string' ? parseValue(value, path) : value;
+    container[leafKey] = parsed;
     // A key and its alias may both be set only to the same value.
     const earlier = applied.get(path.join('.'));
-    if (earlier !== undefined && earlier[0] !== spelling) assertSameValue(earlier, [spelling, container[leafKey]]);
-    applied.set(path.join('.'), [spelling, container[leafKey]]);
-    // A new `kind`, as from sgd to adam, drops the keys that only other kinds have, unless an override sets them.
-    if (leafKey !== 'kind' || typeof container[leafKey] !== 'string') continue;
-    const [keysOfAnyKind, keysOfNewKind] = [keysAt(parent), keysAt(parent, container[leafKey])];
-    for (const name of keysOfAnyKind.keys()) {
-      if (!keysOfNewKind.has(name) && !overriddenKeys.has([...parent, name].join('.')))
-        Reflect.deleteProperty(container, name);
-    }
+    if (earlier !== undefined && earlier[0] !== spelling) assertSameValue(earlier, [spelling, parsed]);
+    applied.set(path.join('.'), [spelling, parsed]);
+    if (leafKey === 'kind') dropKeysOfOtherKinds(container, parent, overriddenKeys);
   }
   if (problems.length > 0) throw new RecipeInvalidError(problems);
   return checkSchema(document);
@@ -113,6 +108,17 @@ function containerAt(document: Record<string, unknown>, path: Path): Record<stri
   return container;
 }
 
+/** For example, changing the optimizer's `kind` from sgd to adam drops `momentum`, unless an override sets it. */
+function dropKeysOfOtherKinds(mapping: Record<string, unknown>, path: Path, overriddenKeys: ReadonlySet<string>): void {
+  const kind = mapping['kind'];
+  if (typeof kind !== 'string') return;
+  const [keysOfAnyKind, keysOfNewKind] = [keysAt(path), keysAt(path, kind)];
+  for (const name of keysOfAnyKind.keys()) {
+    const isKept = keysOfNewKind.has(name) || overriddenKeys.has([...path, name].join('.'));
+    if (!isKept) Reflect.deleteProperty(mapping, name);
+  }
+}
+
 /** Suggests a key for an unknown path. If no part of it is misspelled, a list index must be too large. */
 function hintFor(path: Path): string {
   const corrected: (string | number)[] = [];
@@ -124,8 +130,8 @@ function hintFor(path: Path): string {
   }
   const key = corrected.join('.');
   if (key === path.join('.')) return path.some((part) => typeof part === 'number') ? '; the list is shorter' : '';
-  const meant = corrected.length === path.length ? key : suggestKey(path);
-  return meant === undefined ? '' : `; did you mean ${meant}?`;
+  const suggestion = corrected.length === path.length ? key : suggestKey(path);
+  return suggestion === undefined ? '' : `; did you mean ${suggestion}?`;
 }
 
 /** An override cannot lengthen a list. A mapping takes any key here, and the schema checks it later. */

@@ -1,9 +1,14 @@
 import type { Socket } from 'zeromq';
 import type { OnStranger } from './stranger.ts';
 
-/** Infers when a listening socket loses its authorized peers, by counting ZeroMQ's events, which name no connection. */
+// This file detects that a listening socket has lost its last authorized peer. ZeroMQ's events do not say which
+// connection they are about, so it counts the connections in each state: handshaking, then authorized or rejected.
+//
+// A disconnect can be ambiguous. Suppose that A is authorized, B is handshaking, and one of them disconnects. If B's
+// handshake then ends, it was A that left. If the handshake times out, it was B.
+
 export interface ConnectionWatch {
-  /** Registers a listener for the closing of the last accepted connection. Unauthorized peers do not trigger it. */
+  /** Registers a listener for the closing of the last authorized connection. Unauthorized peers do not trigger it. */
   onLast(listener: () => void): void;
 }
 
@@ -17,61 +22,50 @@ const HANDSHAKE_MS = 2_000;
  * must know at once should also watch its own outgoing connection to that worker.
  */
 export function watchConnections(socket: Pick<Socket, 'events'>, onStranger: OnStranger): ConnectionWatch {
-  // These count the open connections in each state: in the handshake, rejected but not yet closed, and accepted.
-  let numHandshakes = 0;
-  let numRejected = 0;
-  let numAccepted = 0;
-  /** A disconnect during a handshake is ambiguous, so it waits here. If its timer fires, the peer was unauthorized. */
-  const undecided: NodeJS.Timeout[] = [];
+  const counts = { handshaking: 0, authorized: 0, rejected: 0 };
+  // Each ambiguous disconnect has a timer here, oldest first. It lowers no count until it is resolved.
+  const ambiguous: NodeJS.Timeout[] = [];
   let onLast: () => void = () => undefined;
-  const onAcceptedClosed = (num: number): void => {
-    numAccepted -= num;
-    if (numAccepted <= 0) onLast();
-  };
-  const onHandshakeEnd = (): void => {
-    numHandshakes--;
-    // If there are more undecided disconnects than open handshakes, the surplus belongs to accepted connections.
-    const wereAccepted = undecided.splice(0, undecided.length - numHandshakes);
-    wereAccepted.forEach((timer) => clearTimeout(timer));
-    if (wereAccepted.length > 0) onAcceptedClosed(wereAccepted.length);
-  };
-  const onUnauthorizedClosed = (): void => {
-    // The peer closed during the handshake, so it does not speak ZeroMQ.
-    numHandshakes--;
-    onStranger('no-keys');
-  };
-  const onRejected = (): void => {
-    numRejected++;
-    onHandshakeEnd();
-  };
-  socket.events.on('accept', () => numHandshakes++);
-  socket.events.on('handshake', () => {
-    numAccepted++;
-    onHandshakeEnd();
-  });
+
+  socket.events.on('accept', () => counts.handshaking++);
+  socket.events.on('handshake', () => endHandshake('authorized'));
   // The allow-list has already reported the peers that it rejects.
-  socket.events.on('handshake:error:auth', onRejected);
+  socket.events.on('handshake:error:auth', () => endHandshake('rejected'));
   for (const event of ['handshake:error:protocol', 'handshake:error:other'] as const) {
     socket.events.on(event, () => {
-      onRejected();
+      endHandshake('rejected');
       onStranger('no-keys');
     });
   }
-  // A disconnect counts for a rejected connection first. If both other states have connections, it stays undecided.
   socket.events.on('disconnect', () => {
-    if (numRejected > 0) {
-      numRejected--;
-    } else if (numHandshakes === 0) {
-      onAcceptedClosed(1);
-    } else if (numAccepted === 0) {
-      onUnauthorizedClosed();
-    } else {
-      const onTimeout = (): void => {
-        undecided.shift();
-        onUnauthorizedClosed();
-      };
-      undecided.push(setTimeout(onTimeout, HANDSHAKE_MS).unref());
-    }
+    // A rejected connection is about to close, so it is the likeliest one.
+    if (counts.rejected > 0) counts.rejected--;
+    else if (counts.handshaking === 0) closeAuthorized(1);
+    else if (counts.authorized === 0) closeHandshaking();
+    else ambiguous.push(setTimeout(onHandshakeTimeout, HANDSHAKE_MS).unref());
   });
   return { onLast: (listener) => (onLast = listener) };
+
+  function endHandshake(outcome: 'authorized' | 'rejected'): void {
+    counts[outcome]++;
+    counts.handshaking--;
+    // Each unfinished handshake can explain one ambiguous disconnect. The rest must have been authorized peers.
+    const numUnexplained = Math.max(0, ambiguous.length - counts.handshaking);
+    const resolved = ambiguous.splice(0, numUnexplained);
+    resolved.forEach((timer) => clearTimeout(timer));
+    if (resolved.length > 0) closeAuthorized(resolved.length);
+  }
+  function onHandshakeTimeout(): void {
+    ambiguous.shift();
+    closeHandshaking();
+  }
+  function closeAuthorized(count: number): void {
+    counts.authorized -= count;
+    if (counts.authorized <= 0) onLast();
+  }
+  /** A peer that closes during the handshake does not speak ZeroMQ. */
+  function closeHandshaking(): void {
+    counts.handshaking--;
+    onStranger('no-keys');
+  }
 }

@@ -8,26 +8,28 @@ import { gatherElements } from './indexing.ts';
 import { axesOf } from './shapes.ts';
 
 // A `Value` is a tensor or a constant whose axes may be stored in another `order` than ONNX's, like `channels_last`.
+// Stored axis i is ONNX's axis `order[i]`. NCHW stored as NHWC has the order [0, 2, 3, 1], and `storedAxis(x, 1)` is 3.
 
 type Reduce = (x: tf.Tensor, axes: number[], keepDims: boolean) => tf.Tensor;
 
 /** Applies a function that works along the last axis of a tensor to any axis of a value. */
 export function alongLastAxis(x: Value, axis: number, compute: (x: tf.Tensor) => tf.Tensor): Value {
   const stored = storedAxis(x, axis);
-  const order = [...x.order.toSpliced(stored, 1), x.order[stored] as number];
+  const otherAxes = x.order.toSpliced(stored, 1);
+  const order = [...otherAxes, x.order[stored] as number];
   return valueOf(compute(tensorOf(x, order)), order);
 }
 
 export function reduce(x: Value, axes: readonly number[], keepDims: boolean, compute: Reduce): Value {
   const stored = axes.map((axis) => storedAxis(x, axis));
-  const removed = keepDims ? [] : stored.map((axis) => x.order[axis] as number);
-  return valueOf(compute(tensorOf(x, x.order), stored, keepDims), orderWithout(x.order, removed));
+  const removedOnnxAxes = keepDims ? [] : stored.map((axis) => x.order[axis] as number);
+  return valueOf(compute(tensorOf(x, x.order), stored, keepDims), orderWithout(x.order, removedOnnxAxes));
 }
 
 /** Integers and booleans are reduced as floats, because tfjs's kernels differ in the types that they take. */
 function reductionOp(compute: Reduce): Op {
   return {
-    constantInputs: [1],
+    constantInputs: [1], // Input 1, the axes, must be known at trace time.
     run([x, axesInput], node) {
       const listed = axesOf(axesInput, node, x.shape.length);
       const reducesAll = listed.length === 0 && attribute(node, 'noop_with_empty_axes', 0) === 0;

@@ -5,6 +5,16 @@ import { boolAttribute, type GraphNode, stringAttribute } from './graph.ts';
 import { PRODUCT_OPS } from './precision.ts';
 import type { AddedOp } from './recomputation.ts';
 
+// This file decides which ops the XLA compiler fuses, much as `torch.compile` would. A cluster is a group of connected
+// ops that are compiled together. A scope is a call of `scope(body)`, and the ops that `body` traces form a cluster.
+//
+// There are two modes. In layer mode, each scope covers one layer, such as a GELU, and matrix products stay outside. In
+// whole-pass mode, a scope covers the forward and backward pass. The first product in a scope turns that mode on.
+//
+// A collective op (a port), such as an all-reduce, splits a scope into two clusters. Its data leaves the graph and
+// returns, so TensorFlow misses the dependency. A cluster starts only when all its inputs exist, so a single cluster
+// for `f(allReduce(g(x)))` would wait for its own output and deadlock.
+
 /** An op with more inputs or outputs stays unfused: TensorFlow runs it in one launch, and XLA compiles it slowly. */
 const MAX_FUSED_PARTS = 16;
 
@@ -15,29 +25,18 @@ const FILTER_GRADIENTS_PER_CLUSTER = 16;
 const VIEWS: ReadonlySet<string> = new Set(['Identity', 'Reshape']);
 
 /**
- * These ops join the cluster that computed their float32 operand, so that the operand need not be written to memory: the cast to 16
- * bits for the next matrix product, and the sum that gives a bias's gradient.
+ * In layer mode, these ops may join the cluster that computed their float32 operand, even after its scope has ended, so
+ * that the operand need not be written to memory. An example is the cast to 16 bits for the next matrix product.
  */
 const EPILOGUES: ReadonlySet<string> = new Set(['Cast', 'Sum', 'Identity']);
 
-/**
- * Decides which ops of a graph the XLA compiler fuses, much as `torch.compile` would. Connected ops with the same
- * `_XlaScope` attribute are compiled together, as one cluster, and two scopes are never joined. A scope covers either
- * one layer, such as a GELU, or the whole forward and backward pass with its matrix products.
- *
- * A cluster starts only when all its inputs exist. A collective op (a port), such as an all-reduce, sends its input out
- * of the graph and later receives the result, so TensorFlow does not see that one depends on the other. A cluster with
- * ops on both sides would wait for its own output. So a scope holds consecutive ops and ends at the next collective op.
- * Constants belong to no scope, because several scopes share them. An op in EPILOGUES adds no input to its cluster, so
- * it may join at any time.
- */
 export class XlaClusters {
   readonly isEnabled: boolean;
   readonly #clusterOfOp = new Map<Pointer, string>();
   #scopeDepth = 0;
   #reachesPorts = false;
-  #compilesProducts = false;
-  #numScopes = 0;
+  #mode: 'layer' | 'whole-pass' = 'layer';
+  #clusterNumber = 0;
   #numFilterGradients = 0;
 
   constructor(isEnabled: boolean) {
@@ -55,23 +54,23 @@ export class XlaClusters {
     }
   }
 
-  /** Whether a scope has held a collective op. Such a graph must start its collective ops in the order in which they were added. */
+  /** Whether a scope has held a collective op. The graph must then start its collective ops in traced order. */
   get reachesPorts(): boolean {
     return this.#reachesPorts;
   }
 
-  /** Whether XLA compiles a convolution or a matrix product, which means that scopes cover whole passes, not layers. */
+  /** Whether XLA compiles a convolution or a matrix product. */
   get compilesProducts(): boolean {
-    return this.#compilesProducts;
+    return this.#mode === 'whole-pass';
   }
 
   /** The cluster of the single layer that is being traced, if there is one. */
   get layerCluster(): string | undefined {
-    return this.#compilesProducts ? undefined : this.#openCluster;
+    return this.#mode === 'layer' ? this.#openCluster : undefined;
   }
 
   get #openCluster(): string | undefined {
-    return this.isEnabled && this.#scopeDepth > 0 ? `scope${this.#numScopes}` : undefined;
+    return this.isEnabled && this.#scopeDepth > 0 ? `scope${this.#clusterNumber}` : undefined;
   }
 
   /** Ends the current cluster before a collective op. */
@@ -81,7 +80,7 @@ export class XlaClusters {
   }
 
   #startNewCluster(): void {
-    this.#numScopes++;
+    this.#clusterNumber++;
     this.#numFilterGradients = 0;
   }
 
@@ -91,17 +90,23 @@ export class XlaClusters {
    * @param original - The op of the forward pass that this one repeats for activation checkpointing.
    */
   mark(op: AddedOp, add: (attributes: readonly OpAttribute[]) => GraphNode[], original?: Pointer): GraphNode[] {
-    const repeatsLayer = original !== undefined && !this.#compilesProducts;
-    const cluster = repeatsLayer ? this.#recomputedClusterOf(original) : this.#clusterFor(op);
+    const cluster = this.#clusterFor(op, original);
     if (cluster === undefined) return add(op.attributes);
     const outputs = add([...op.attributes, boolAttribute('_XlaCompile', true), stringAttribute('_XlaScope', cluster)]);
     for (const { output } of outputs) this.#clusterOfOp.set(output.oper, cluster);
-    this.#compilesProducts ||= PRODUCT_OPS.has(op.type);
+    if (PRODUCT_OPS.has(op.type)) this.#mode = 'whole-pass';
     if (op.type === 'Conv2DBackpropFilter') {
       this.#numFilterGradients++;
       if (this.#numFilterGradients === FILTER_GRADIENTS_PER_CLUSTER) this.#startNewCluster();
     }
     return outputs;
+  }
+
+  #clusterFor(op: AddedOp, original: Pointer | undefined): string | undefined {
+    if (this.#mode === 'layer' && original !== undefined) return this.#recomputedClusterOf(original);
+    const open = this.#openCluster;
+    if (open !== undefined) return this.#isWorthFusing(op, open) ? open : undefined;
+    return this.#mode === 'layer' ? this.#epilogueClusterOf(op) : undefined;
   }
 
   /** Returns the cluster of an op that activation checkpointing repeats, so that it is fused like its original. */
@@ -110,20 +115,18 @@ export class XlaClusters {
     return cluster === undefined ? undefined : `${cluster}_recomputed`;
   }
 
-  /** Outside a scope, only an epilogue joins a cluster. Inside, an op joins the open one if it is worth compiling. */
-  #clusterFor({ type, inputs, numOutputs }: AddedOp): string | undefined {
+  #isWorthFusing({ type, inputs, numOutputs }: AddedOp, cluster: string): boolean {
     const operands = inputs.flat();
-    const open = this.#openCluster;
-    if (open === undefined) {
-      const [first, ...others] = operands;
-      const isEpilogue =
-        EPILOGUES.has(type) && first?.dtype === DT.FLOAT && others.every(({ isConstant }) => isConstant);
-      return isEpilogue && !this.#compilesProducts ? this.#clusterOfOp.get(first.output.oper) : undefined;
-    }
-    if (Math.max(operands.length, numOutputs) > MAX_FUSED_PARTS) return undefined;
-    const isWorthCompiling = VIEWS.has(type)
-      ? operands.some(({ output }) => this.#clusterOfOp.get(output.oper) === open)
-      : !operands.every(({ isConstant }) => isConstant);
-    return isWorthCompiling ? open : undefined;
+    if (Math.max(operands.length, numOutputs) > MAX_FUSED_PARTS) return false;
+    if (VIEWS.has(type)) return operands.some(({ output }) => this.#clusterOfOp.get(output.oper) === cluster);
+    // Constants stay outside, because several clusters share them.
+    return !operands.every(({ isConstant }) => isConstant);
+  }
+
+  /** An epilogue's other operands are constants, so it gives the cluster no new input to wait for. */
+  #epilogueClusterOf({ type, inputs }: AddedOp): string | undefined {
+    const [first, ...others] = inputs.flat();
+    const isEpilogue = EPILOGUES.has(type) && first?.dtype === DT.FLOAT && others.every(({ isConstant }) => isConstant);
+    return isEpilogue ? this.#clusterOfOp.get(first.output.oper) : undefined;
   }
 }

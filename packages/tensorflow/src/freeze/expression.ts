@@ -3,7 +3,10 @@ import { type Graph, type GraphNode, typeAttribute } from '../compile/graph.ts';
 import { DT } from '../dtypes.ts';
 import type { OpAttribute, TensorValues } from '../native-binding.ts';
 
-/** A symbolic tensor in a JavaScript copy of a graph. Rewriting needs the copy, because TensorFlow's can only grow. */
+// Freezing a graph for inference treats its weights as constants, and then simplifies it. TensorFlow's graphs are
+// append-only, so `expressionsOf` copies the graph into JavaScript objects, and `rewrite` applies rules to the copy.
+
+/** A symbolic tensor, which is one output of an op. */
 export interface Expression {
   readonly op: Op;
   /** Its position among the op's outputs. */
@@ -105,22 +108,25 @@ export function rewrite(outputs: readonly Expression[], rules: readonly Rule[]):
   const numReaders = countReaders(outputs, order);
   const replacements = new Map<Op, Expression>();
   // Rules apply only to ops with one output. An output of any other op keeps its index and shape.
-  const rewritten = (x: Expression): Expression => {
+  const replacementOf = (x: Expression): Expression => {
     const result = replacements.get(x.op) ?? x;
     return x.index === 0 && x.op.numOutputs === 1 ? result : { ...x, op: result.op };
   };
+  // These rewritten ops have several readers. An op is entered here before the rules reach any of its readers.
   const shared = new Set<Op>();
   const isShared = ({ op }: Expression): boolean => shared.has(op);
   for (const y of order.filter(({ op }) => op.inputs.length > 0)) {
-    let result: Expression = { ...y, op: { ...y.op, inputs: y.op.inputs.map(rewritten) } };
-    for (const rule of y.op.numOutputs === 1 ? rules : []) result = rule(result, isShared) ?? result;
+    let result: Expression = { ...y, op: { ...y.op, inputs: y.op.inputs.map(replacementOf) } };
+    if (y.op.numOutputs === 1) {
+      for (const rule of rules) result = rule(result, isShared) ?? result;
+    }
     replacements.set(y.op, result);
     if (numReaders.get(y.op) === 1) continue;
     // Rules look through a Reshape, so the input of a shared Reshape is shared too.
     shared.add(result.op);
     if (result.op.type === 'Reshape') shared.add(inputOf(result).op);
   }
-  return outputs.map(rewritten);
+  return outputs.map(replacementOf);
 }
 
 /** Counts how often each op's results are read, as an output of the graph or as an input of `readers`. */

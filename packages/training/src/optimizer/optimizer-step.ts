@@ -87,7 +87,7 @@ function gradientScales(
   return [clipHead ? scale : 1, scale];
 }
 
-/** Returns the values of {@link SCALARS}. The bias corrections are computed in double precision: 1 − 0.999 in float32 has five digits. */
+/** Returns the values of {@link SCALARS}. Adam's two bias corrections are computed here, in double precision. */
 function scalarValues(
   optimizer: OptimizerRecipe,
   learningRate: number,
@@ -101,7 +101,7 @@ function scalarValues(
   return [learningRate, gradientScale, numUpdates, ...corrections];
 }
 
-/** Compiles the update of parameter groups and running statistics. `rows_K` lists the K sampled classifier rows. */
+/** Compiles the update of parameter groups and running statistics. */
 function compileUpdate(
   engine: Engine,
   name: string,
@@ -112,7 +112,7 @@ function compileUpdate(
   const { model, recipe } = plan;
   const float32 = (shape: readonly number[]): TensorSpec => ({ shape, dtype: 'float32' });
   const xla = usesXla(recipe, engine);
-  // The deterministic mode keeps the bits of the unfused form, and XLA fuses that form itself.
+  // TensorFlow's fused Adam kernel rounds differently, so deterministic runs avoid it. XLA does its own fusion.
   const allowsFusedAdam = engine.usesGpu !== true && !recipe.deterministic && !xla;
   return engine.compile({
     name,
@@ -133,20 +133,7 @@ function compileUpdate(
       ...model.lossBuffers.map(({ name }) => name),
     ]),
     body(scope) {
-      const update = (members: readonly ParameterGroup[]): void => {
-        const { inputs } = scope;
-        const [headScalars, backboneScalars] = unpackScalars(inputs['scalars'] as tf.Tensor);
-        for (const group of members) {
-          const isHead = group.name === HEAD;
-          const shared = isHead ? headScalars : backboneScalars;
-          const learningRate =
-            group.rateFactor === 1 ? shared.learningRate : tf.mul(shared.learningRate, group.rateFactor);
-          const gradient = inputs[gradientName(group.name)] as tf.Tensor;
-          const rows_K = isHead ? (inputs[HEAD_ROWS] as tf.Tensor1D | undefined) : undefined;
-          const scalars = { ...shared, learningRate };
-          updateGroup(recipe.optimizer, { group, gradient, scalars, rows_K, allowsFusedAdam }, scope);
-        }
-      };
+      const update = (members: ParameterGroup[]): void => updateGroups(recipe, members, allowsFusedAdam, scope);
       // A flat group stores many small parameters in one vector, and XLA compiles all of those as one cluster. Each
       // large parameter has its own cluster, so that their temporaries need not coexist.
       fusible(() => update(groups.filter(({ isFlat }) => isFlat)));
@@ -156,6 +143,21 @@ function compileUpdate(
       return {};
     },
   });
+}
+
+function updateGroups(recipe: Recipe, groups: ParameterGroup[], allowsFusedAdam: boolean, scope: ProgramScope): void {
+  const { inputs } = scope;
+  const [headScalars, backboneScalars] = unpackScalars(inputs['scalars'] as tf.Tensor);
+  for (const group of groups) {
+    const isHead = group.name === HEAD;
+    const shared = isHead ? headScalars : backboneScalars;
+    const learningRate = group.rateFactor === 1 ? shared.learningRate : tf.mul(shared.learningRate, group.rateFactor);
+    const gradient = inputs[gradientName(group.name)] as tf.Tensor;
+    // With Partial FC, a step updates only K sampled rows of the classifier.
+    const rows_K = isHead ? (inputs[HEAD_ROWS] as tf.Tensor1D | undefined) : undefined;
+    const scalars = { ...shared, learningRate };
+    updateGroup(recipe.optimizer, { group, gradient, scalars, rows_K, allowsFusedAdam }, scope);
+  }
 }
 
 function scalarAt(vector: tf.Tensor, index: number): tf.Tensor {
