@@ -9,8 +9,13 @@ import { EXCLUDED, logSumExp, softplus } from './log-sum-exp.ts';
 import { lossResult } from './result.ts';
 import { maxOverRanks, shardableLoss, sumOverRanks } from './shardable-loss.ts';
 
-// Shapes: B = batch size, C = classes in these logits, M = C · sub-centers per class. A sharded head splits the
-// classes over ranks, as in Partial FC.
+// This is the cross-entropy behind softmax, CosFace, ArcFace and class-level Circle loss. It needs two numbers for each
+// sample: the logit of its target class, and the logsumexp of all other classes (the negatives).
+//
+// A sharded head splits the classes over ranks, as in Partial FC. Each rank computes both numbers over its own classes.
+// Two all-reduces then combine them like a stable softmax: first the maxima, and then the sums.
+//
+// Shapes: B = batch size, C = classes in these logits, M = C · sub-centers per class.
 
 export interface MarginSoftmaxDefinition {
   readonly name: string;
@@ -23,6 +28,19 @@ export interface MarginSoftmaxDefinition {
   readonly includesTarget?: boolean;
   /** The number of sub-centers per class, of which the most similar one counts. Default: 1. */
   readonly weightsPerClass?: number;
+}
+
+/** Each sample's target logit, and the logsumexp of its negatives. */
+interface Terms {
+  readonly target_B: tf.Tensor1D;
+  readonly logSumExp_B: tf.Tensor1D;
+}
+
+/** Each sample's logsumexp of the negatives, sum of all logits, and number of negatives that lie beyond the margin. */
+interface Sums {
+  readonly logSumExp_B: tf.Tensor1D;
+  readonly logitSum_B: tf.Tensor1D;
+  readonly numSeparated_B: tf.Tensor1D;
 }
 
 /** Creates a class-level loss of the softmax family: the cross-entropy of logits that `exponents` has transformed. */
@@ -54,33 +72,37 @@ function evaluate(
   const localTarget_B = tf.sum<tf.Tensor1D>(tf.mul(logits_BC, oneHot_BC), 1);
   const negative_BC = exponents.negative(logits_BC);
   // `logSumExp` leaves out the entries that its mask marks, which here are the targets.
-  const local: Terms = { target_B: localTarget_B, negative_B: logSumExp(negative_BC, oneHot_BC) };
-  const ranks = shard === undefined ? oneRank(local) : allRanks(local, tf.sum(oneHot_BC, 1), inRange_B, shard);
-  const { target_B } = ranks;
+  const local: Terms = { target_B: localTarget_B, logSumExp_B: logSumExp(negative_BC, oneHot_BC) };
+  const maxima = shard === undefined ? local : allReduceMaxima(local, oneHot_BC, inRange_B, shard);
+  const { target_B } = maxima;
   const positive_B = exponents.positive(target_B);
 
-  // This marks the classes that the target beats by the margin, for the statistic `pastBoundary`. It must have no
-  // gradient at all, because a sharded head sends it through the same all-reduce as the terms of the loss.
+  // The statistic `pastBoundary` counts the negatives that the target beats by the margin. It shares an all-reduce
+  // with the terms of the loss, so it must have no gradient.
   const separated_BC = noGrad([negative_BC, positive_B], () =>
     tf.cast(tf.less(negative_BC, tf.expandDims(tf.neg(positive_B), 1)), 'float32'),
   );
-  const [negative_B, logitSum_B, numSeparated_B] = ranks.combine(
-    tf.sum(logits_BC, 1),
-    tf.sum(tf.mul(separated_BC, tf.sub(1, oneHot_BC)), 1),
-  );
+  const localSums: Sums = {
+    logSumExp_B: local.logSumExp_B,
+    logitSum_B: tf.sum<tf.Tensor1D>(logits_BC, 1),
+    numSeparated_B: tf.sum<tf.Tensor1D>(tf.mul(separated_BC, tf.sub(1, oneHot_BC)), 1),
+  };
+  const { logSumExp_B, logitSum_B, numSeparated_B } =
+    shard === undefined ? localSums : allReduceSums(localSums, maxima.logSumExp_B, shard);
 
   // A sample is used if its embedding is nonzero and its label in range. It has a loss only if another class exists.
   const used_B = tf.mul<tf.Tensor1D>(nonzero_B, inRange_B);
   const valid_B = tf.mul<tf.Tensor1D>(used_B, numClasses > 1 ? 1 : 0);
 
-  const unsmoothed_B = includesTarget
-    ? softplus(tf.add(negative_B, positive_B))
-    : tf.add<tf.Tensor1D>(negative_B, positive_B);
-  const losses_B =
-    labelSmoothing === 0
-      ? unsmoothed_B
-      : // log Σ exp z − (1 − ε) z_y − ε mean z = unsmoothed + ε (z_y − mean z)
-        tf.add<tf.Tensor1D>(unsmoothed_B, tf.mul(tf.sub(target_B, tf.div(logitSum_B, numClasses)), labelSmoothing));
+  let losses_B = tf.add<tf.Tensor1D>(logSumExp_B, positive_B);
+  if (includesTarget) losses_B = softplus(losses_B);
+  if (labelSmoothing !== 0) {
+    // Smoothing by ε adds ε · (target logit − mean logit) to the cross-entropy.
+    const aboveMean_B = tf.sub(target_B, tf.div(logitSum_B, numClasses));
+    losses_B = tf.add<tf.Tensor1D>(losses_B, tf.mul(aboveMean_B, labelSmoothing));
+  }
+
+  // The rest are statistics for the dashboard.
   const nonTargetSum_B = tf.mul(tf.sub(detached(logitSum_B), detached(target_B)), used_B);
   const numPairs = tf.mul<tf.Scalar>(tf.sum(valid_B), numClasses - 1);
   return lossResult(tf.mul(losses_B, valid_B), valid_B, {
@@ -114,42 +136,23 @@ export function oneHotTargets(labels_B: tf.Tensor1D, firstClass: number, numColu
   return tf.cast(tf.equal(tf.expandDims(labels_B, 1), tf.expandDims(class_C, 0)) as tf.Tensor2D, 'float32');
 }
 
-/** Each sample's target logit, and the logsumexp of its other classes, over the classes of one rank. */
-interface Terms {
-  readonly target_B: tf.Tensor1D;
-  readonly negative_B: tf.Tensor1D;
+/** Returns the maxima over all ranks: the target logit of the rank that holds the class, and the largest logsumexp. */
+function allReduceMaxima(local: Terms, oneHot_BC: tf.Tensor2D, inRange_B: tf.Tensor1D, shard: ClassShard): Terms {
+  // A rank without the sample's class sends −EXCLUDED, which stands for −∞.
+  const holdsClass_B = tf.sum(oneHot_BC, 1);
+  const maskedTarget_B = tf.sub<tf.Tensor1D>(local.target_B, tf.mul(tf.sub(1, holdsClass_B), EXCLUDED));
+  const maxima = maxOverRanks(tf.concat1d([maskedTarget_B, local.logSumExp_B]), shard);
+  const [maxTarget_B, logSumExp_B] = tf.split(maxima, 2) as [tf.Tensor1D, tf.Tensor1D];
+  // No rank holds a label that is out of range, so its logit is reset to 0.
+  const target_B = tf.mul(maxTarget_B, inRange_B);
+  // The all-reduce has no gradient. Adding x − x.detach() restores it on the rank that holds the class.
+  return { target_B: tf.add<tf.Tensor1D>(target_B, tf.sub(local.target_B, detached(local.target_B))), logSumExp_B };
 }
 
-/** Combines those terms over the ranks that hold the classes. */
-interface Ranks {
-  readonly target_B: tf.Tensor1D;
-  /** Returns the logsumexp of the non-target classes of all ranks, and then both arguments summed over the ranks. */
-  combine(logitSum_B: tf.Tensor1D, numSeparated_B: tf.Tensor1D): [tf.Tensor1D, tf.Tensor1D, tf.Tensor1D];
-}
-
-function oneRank({ target_B, negative_B }: Terms): Ranks {
-  return { target_B, combine: (logitSum_B, numSeparated_B) => [negative_B, logitSum_B, numSeparated_B] };
-}
-
-/**
- * All-reduces the maxima and then the sums, as Partial FC does. The maximum also broadcasts the target logit, because
- * the ranks without its class mask theirs out. `isLocal_B` is 1 where this rank holds the sample's class, and
- * `inRange_B` where any rank does.
- */
-function allRanks(local: Terms, isLocal_B: tf.Tensor1D, inRange_B: tf.Tensor1D, shard: ClassShard): Ranks {
-  const maskedTarget_B = tf.sub<tf.Tensor1D>(local.target_B, tf.mul(tf.sub(1, isLocal_B), EXCLUDED));
-  const maxima = maxOverRanks(tf.concat1d([maskedTarget_B, local.negative_B]), shard);
-  const [target_B, largest_B] = tf.split(maxima, 2) as [tf.Tensor1D, tf.Tensor1D];
-  return {
-    // The difference is 0, and carries the gradient on the rank that holds the class.
-    target_B: tf.add(tf.mul(target_B, inRange_B), tf.sub(local.target_B, detached(local.target_B))),
-    combine(logitSum_B, numSeparated_B) {
-      const sums = sumOverRanks(
-        tf.concat1d([tf.exp(tf.sub(local.negative_B, largest_B)), logitSum_B, numSeparated_B]),
-        shard,
-      );
-      const [total_B, ...others] = tf.split(sums, 3) as [tf.Tensor1D, tf.Tensor1D, tf.Tensor1D];
-      return [tf.add(largest_B, tf.log(total_B)), ...others];
-    },
-  };
+/** Returns the sums over the classes of all ranks. Subtracting the largest logsumexp keeps `exp` from overflowing. */
+function allReduceSums(local: Sums, largest_B: tf.Tensor1D, shard: ClassShard): Sums {
+  const localExpSum_B = tf.exp(tf.sub<tf.Tensor1D>(local.logSumExp_B, largest_B));
+  const sums = sumOverRanks(tf.concat1d([localExpSum_B, local.logitSum_B, local.numSeparated_B]), shard);
+  const [expSum_B, logitSum_B, numSeparated_B] = tf.split(sums, 3) as [tf.Tensor1D, tf.Tensor1D, tf.Tensor1D];
+  return { logSumExp_B: tf.add<tf.Tensor1D>(largest_B, tf.log(expSum_B)), logitSum_B, numSeparated_B };
 }

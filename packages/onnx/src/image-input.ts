@@ -1,4 +1,6 @@
 // Finds what a graph expects of its images: which input takes them, and whether the graph scales them itself.
+// For example, a graph may begin with Div(255), Sub(0.5), Div(0.5) and Conv. Its Conv then reads (x − 127.5) / 127.5,
+// which makes sense only for pixels from 0 to 255.
 import { type OnnxGraph, type OnnxNode, type OnnxTensor, producersOf, readsOf } from './graph.ts';
 
 /** The range of pixels that a graph takes, where its first nodes or its input's type show it. */
@@ -15,6 +17,8 @@ export interface InputRange {
 
 /** A tensor that holds (pixels − mean) / std. Both are averages over its channels. */
 type Scaling = readonly [mean: number, std: number];
+/** Returns the mean of a scalar or per-channel constant, such as [0.485, 0.456, 0.406], and NaN for other tensors. */
+type ConstantMean = (name?: string) => number;
 
 /** These ops move or convert their first input, and keep its range. */
 const KEEPS_RANGE = /^(Cast|Clip|Expand|Gather|Identity|Pad|Reshape|Resize|Slice|Split|Squeeze|Transpose|Unsqueeze)$/;
@@ -54,8 +58,9 @@ export function imagePart(graph: OnnxGraph): OnnxGraph {
  */
 export function inputRange(graph: OnnxGraph): InputRange | null {
   const { scalings, constants } = scalingsOfFirstLayers(graph);
-  const [white, ...others] = new Set(scalings.map(whiteOf));
-  const isInteger = graph.inputs[0]?.isInteger === true;
+  const guesses = scalings.map(whiteOf);
+  const layersAgree = new Set(guesses).size === 1;
+  const white = layersAgree ? (guesses[0] ?? null) : null;
   const [mean, std] = averageOf(scalings);
   const shown = (value: number): number => Number(value.toPrecision(value > 100 ? 4 : 3));
   const range = {
@@ -63,9 +68,10 @@ export function inputRange(graph: OnnxGraph): InputRange | null {
     isCentred: mean > 0,
     constants,
   };
-  const layersAgree = white != null && others.length === 0;
-  if (layersAgree && (white === 255 || !isInteger)) return { ...range, white };
-  return isInteger ? { ...range, white: 255, reason: 'its input has an integer type' } : null;
+  const isInteger = graph.inputs[0]?.isInteger === true;
+  // Integer pixels always reach 255, whatever the arithmetic suggests.
+  if (isInteger && white !== 255) return { ...range, white: 255, reason: 'its input has an integer type' };
+  return white === null ? null : { ...range, white };
 }
 
 /** Guesses the value of a white pixel for which a mean and a standard deviation are plausible, or returns null. */
@@ -81,65 +87,80 @@ function whiteOf([mean, std]: Scaling): InputRange['white'] | null {
 
 /** Returns the scaling of the pixels wherever a layer reads them. The channels may be split and joined on their way. */
 function scalingsOfFirstLayers(graph: OnnxGraph): { scalings: Scaling[]; constants: string[] } {
-  const producers = producersOf(graph.nodes);
   const constants: string[] = [];
-  /**
-   * Returns the mean of a constant with one value for all channels or one for each, and NaN for any other tensor.
-   * It appends the names of the tensors that it reads to `usedConstants`.
-   */
-  const constantMean = (name = '', usedConstants = constants, depth = 0): number => {
-    const node = depth < MAX_CONSTANT_DEPTH ? producers.get(name) : undefined;
-    const compute = CONSTANT_OPS.get(node?.opType ?? '');
-    if (node !== undefined && compute !== undefined) {
-      const [a = NaN, b = NaN] = node.inputs.slice(0, 2).map((input) => constantMean(input, usedConstants, depth + 1));
-      return compute(a, b);
-    }
-    if (node !== undefined && KEEPS_RANGE.test(node.opType))
-      return constantMean(node.inputs[0], usedConstants, depth + 1);
-    const { value, value_float: single } =
-      node?.opType === 'Constant' ? node.attributes : ({} as OnnxNode['attributes']);
-    const values = (graph.initializers.get(name) ?? (value as OnnxTensor | undefined))?.values ?? [Number(single)];
-    const distinct = new Set<number>();
-    for (const each of values) {
-      distinct.add(each);
-      if (distinct.size > MAX_CHANNELS) return NaN;
-    }
-    usedConstants.push(name);
-    return meanOf([...distinct]);
-  };
-
+  const operands = constantReader(graph, constants);
+  // A batch norm's statistics belong to that layer. They have their own reader, which keeps them out of `constants`.
+  const statistics = constantReader(graph);
   // These tensors still hold scaled pixels. The graph's input starts with mean 0 and std 1.
   const pixels = new Map<string, Scaling>([[graph.inputs[0]?.name ?? '', [0, 1]]]);
-  /** Returns the scaling of a node's outputs, or null if they are no longer pixels. */
-  const scalingAfter = ({ opType, inputs }: OnnxNode, inputScalings: readonly Scaling[]): Scaling | null => {
-    const arePixelsFirst = pixels.has(inputs[0] ?? '');
-    if (KEEPS_RANGE.test(opType) && arePixelsFirst) return inputScalings[0] as Scaling;
-    if (opType === 'Concat' && inputScalings.length === inputs.length) return averageOf(inputScalings);
-    const isArithmetic = /^(Add|Mul)$/.test(opType) || (/^(Sub|Div)$/.test(opType) && arePixelsFirst);
-    const operand = isArithmetic && inputScalings.length === 1 ? constantMean(inputs[arePixelsFirst ? 1 : 0]) : NaN;
-    if (!Number.isFinite(operand)) return null;
-    const [mean, std] = inputScalings[0] as Scaling;
-    // (x − mean) / std − c = (x − (mean + c · std)) / std.
-    if (opType === 'Add' || opType === 'Sub') return [mean + (opType === 'Sub' ? operand : -operand) * std, std];
-    return [mean, opType === 'Div' ? std * operand : std / operand];
-  };
-
   const scalings: Scaling[] = [];
   for (const node of graph.nodes) {
     const inputScalings = node.inputs.map((name) => pixels.get(name)).filter((scaling) => scaling !== undefined);
     if (inputScalings.length === 0 || node.opType === 'Shape') continue;
-    const next = scalingAfter(node, inputScalings);
-    if (next !== null) node.outputs.forEach((name) => pixels.set(name, next));
-    else if (node.opType !== 'BatchNormalization') scalings.push(...inputScalings);
-    else {
-      // MXNet's networks begin with a batch norm. Its running statistics (inputs 3 and 4) are those of the pixels.
-      const [mean, std] = inputScalings[0] as Scaling;
-      // They belong to the layer, so a throwaway list keeps them out of `constants`.
-      const [shift, variance] = [constantMean(node.inputs[3], []), constantMean(node.inputs[4], [])];
-      scalings.push(Number.isFinite(shift + variance) ? [mean + shift * std, std * Math.sqrt(variance)] : [mean, std]);
+    if (node.opType === 'BatchNormalization') {
+      scalings.push(scalingAfterBatchNorm(node, inputScalings[0] as Scaling, statistics));
+      continue;
     }
+    const arePixelsFirst = pixels.has(node.inputs[0] ?? '');
+    const next = scalingAfter(node, inputScalings, arePixelsFirst, operands);
+    if (next === null) scalings.push(...inputScalings);
+    else node.outputs.forEach((name) => pixels.set(name, next));
   }
   return { scalings, constants };
+}
+
+/** Returns the scaling of a node's outputs, or null if the node is a layer, whose outputs are no longer pixels. */
+function scalingAfter(
+  { opType, inputs }: OnnxNode,
+  inputScalings: readonly Scaling[],
+  arePixelsFirst: boolean,
+  constantMean: ConstantMean,
+): Scaling | null {
+  const [mean, std] = inputScalings[0] as Scaling;
+  if (KEEPS_RANGE.test(opType) && arePixelsFirst) return [mean, std];
+  if (opType === 'Concat' && inputScalings.length === inputs.length) return averageOf(inputScalings);
+
+  const isArithmetic = /^(Add|Mul)$/.test(opType) || (/^(Sub|Div)$/.test(opType) && arePixelsFirst);
+  if (!isArithmetic || inputScalings.length !== 1) return null;
+  const operand = constantMean(inputs[arePixelsFirst ? 1 : 0]);
+  if (!Number.isFinite(operand)) return null;
+  // (x − mean) / std − c = (x − (mean + c · std)) / std.
+  if (opType === 'Sub') return [mean + operand * std, std];
+  if (opType === 'Add') return [mean - operand * std, std];
+  if (opType === 'Div') return [mean, std * operand];
+  return [mean, std / operand];
+}
+
+/** MXNet's networks begin with a batch norm, whose running statistics are those of the pixels. */
+function scalingAfterBatchNorm({ inputs }: OnnxNode, [mean, std]: Scaling, constantMean: ConstantMean): Scaling {
+  const runningMean = constantMean(inputs[3]);
+  const runningVariance = constantMean(inputs[4]);
+  if (!Number.isFinite(runningMean + runningVariance)) return [mean, std];
+  return [mean + runningMean * std, std * Math.sqrt(runningVariance)];
+}
+
+/** Evaluates a graph's constants, and appends the names of the stored tensors that it reads to `namesRead`. */
+function constantReader(graph: OnnxGraph, namesRead: string[] = []): ConstantMean {
+  const producers = producersOf(graph.nodes);
+  return function evaluate(name = '', depth: number = 0): number {
+    const node = depth < MAX_CONSTANT_DEPTH ? producers.get(name) : undefined;
+    if (node !== undefined && KEEPS_RANGE.test(node.opType)) return evaluate(node.inputs[0], depth + 1);
+    const compute = CONSTANT_OPS.get(node?.opType ?? '');
+    if (node !== undefined && compute !== undefined) {
+      const [a = NaN, b = NaN] = node.inputs.slice(0, 2).map((input) => evaluate(input, depth + 1));
+      return compute(a, b);
+    }
+    // The values are stored in an initializer, or in an attribute of a Constant node.
+    const attributes: OnnxNode['attributes'] = node?.opType === 'Constant' ? node.attributes : {};
+    const tensor = graph.initializers.get(name) ?? (attributes['value'] as OnnxTensor | undefined);
+    const distinct = new Set<number>();
+    for (const value of tensor?.values ?? [Number(attributes['value_float'])]) {
+      distinct.add(value);
+      if (distinct.size > MAX_CHANNELS) return NaN;
+    }
+    namesRead.push(name);
+    return meanOf([...distinct]);
+  };
 }
 
 function averageOf(scalings: readonly Scaling[]): Scaling {

@@ -27,7 +27,7 @@ const LAYER_NORM: KernelDefinition<'x' | 'scale' | 'offset'> = {
       name: 'layer_norm',
       epsilon,
       inputs: [x, scale, offset],
-      feedsProducts: false,
+      feedsProducts: false, // True would allow a 16-bit output.
       body: (x_MD, scale_D, offset_D) => [tf.add(tf.mul(standardise(x_MD, epsilon).normalised_MD, scale_D), offset_D)],
     });
   },
@@ -42,10 +42,11 @@ const LAYER_NORM: KernelDefinition<'x' | 'scale' | 'offset'> = {
         feedsProducts: false,
         body(dy_MD, x_MD, scale_D) {
           const { normalised_MD, inverseStd_M1 } = standardise(x_MD, epsilon);
-          const scaled_MD = tf.mul(dy_MD, scale_D);
-          const along_MD = tf.mul(normalised_MD, tf.mean(tf.mul(scaled_MD, normalised_MD), 1, true));
+          // With n = the normalised x and dn = dy · scale, dx = (dn − mean(dn) − n · mean(dn · n)) / std.
+          const dn_MD = tf.mul(dy_MD, scale_D);
+          const projection_MD = tf.mul(normalised_MD, tf.mean(tf.mul(dn_MD, normalised_MD), 1, true));
           return [
-            tf.mul(tf.sub(tf.sub(scaled_MD, tf.mean(scaled_MD, 1, true)), along_MD), inverseStd_M1),
+            tf.mul(tf.sub(tf.sub(dn_MD, tf.mean(dn_MD, 1, true)), projection_MD), inverseStd_M1),
             tf.sum(tf.mul(dy_MD, normalised_MD), 0),
             tf.sum(dy_MD, 0),
           ];

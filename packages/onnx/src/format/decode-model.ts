@@ -13,8 +13,8 @@ const { AttributeType } = onnx.AttributeProto;
 /** These values of TensorProto.DataType are uint8, int32 and int64, in which graphs take pixels. */
 const INTEGER_TYPES: readonly unknown[] = [2, 6, 7];
 
-/** This many bytes of a packed list count as one field, because they decode to about the memory of one message. */
-const PACKED_BYTES = { int64s: 1, int32s: 16, floats: 64, doubles: 128 };
+/** For each of the reader's methods for packed lists, this many bytes decode to about the memory of one field. */
+const BYTES_PER_FIELD = { int64s: 1, int32s: 16, floats: 64, doubles: 128 };
 
 /** Decodes an untrusted file's messages within a limit on their memory. @throws Error that says what is wrong */
 export function decodeModel(bytes: Uint8Array): ModelProto {
@@ -37,7 +37,7 @@ export function decodeModel(bytes: Uint8Array): ModelProto {
   };
   // Every field begins with a tag, and a packed list continues with its length in bytes.
   countBefore('tag', () => 1);
-  for (const [name, bytesPerField] of Object.entries(PACKED_BYTES)) {
+  for (const [name, bytesPerField] of Object.entries(BYTES_PER_FIELD)) {
     countBefore(name, () => reader.uint32() / bytesPerField);
   }
   const model = onnx.ModelProto.decode(reader);

@@ -15,6 +15,8 @@ import { aligned, isConstant, numbersOf, tensorOf, type Value, valueOf } from '.
 import { mapRows } from './products.ts';
 import { reshape } from './shapes.ts';
 
+// A `Value` has ONNX's shape, but may be stored with its axes in another `order`, like PyTorch's `channels_last`.
+// `tensorOf` unwraps it in a given order, `aligned` unwraps several in a common one, and `valueOf` wraps a tensor.
 // Shapes: B = batch, P = positions, C = channels, G = groups, K = the channels of a group, M = rows, D = features.
 
 /** Normalization layers, PReLU and dropout. The mode decides whether they train, whichever mode the file was exported in. */

@@ -2,10 +2,20 @@ import * as tf from '@tensorflow/tfjs-core';
 import type { KernelBackend } from '../backend/backend-contract.ts';
 import type { Pointer } from '../c-api/declarations.ts';
 import { DT, dtypeOf, numElements } from '../dtypes.ts';
-import type { AdamUpdate, MomentumUpdate, ProgramDefinition } from '../engine.ts';
+import type { AdamUpdate, MomentumUpdate, ProgramDefinition, TensorSpec } from '../engine.ts';
 import { ProgramDefinitionError } from '../errors.ts';
 import { boolAttribute, type GraphNode, operationOf, typeAttribute } from './graph.ts';
 import type { Trace } from './trace.ts';
+
+// A TensorFlow graph reaches a variable (a weight or optimizer state) through a resource handle, and runs independent
+// ops in any order. So an update could overtake a read of the same variable. To prevent that, updates are queued during
+// tracing, and `finish` adds each with control dependencies on the reads. A traced function thus sees only old values.
+//
+// A flat variable packs many tensors (its parts) into one vector, like FSDP's `FlatParameter`.
+// A `GraphNode` is a symbolic tensor, and `graph.add1` adds an op with one output.
+
+type Parts = NonNullable<ProgramDefinition['parts']>[string];
+type Read = { readonly variable: string; readonly node: GraphNode };
 
 interface PendingUpdate {
   readonly type: string;
@@ -13,26 +23,22 @@ interface PendingUpdate {
   readonly changes: readonly string[];
   readonly inputs: readonly GraphNode[];
   readonly attributes: readonly ReturnType<typeof typeAttribute>[];
-  /** AdamW's weight decay. It is subtracted from the first input's variable, in place, before the op runs. */
+  /** The amount that AdamW subtracts from the weights: learning rate · weight decay · weights. */
   readonly decay: GraphNode | undefined;
 }
 
-/**
- * Adds the reads and updates of variables (weights and optimizer state) to a traced graph. Each update is added after
- * the traced function has returned, and waits for every read of the variables that it changes. So that function always
- * sees the values from before the graph's execution.
- */
+/** Adds the reads and updates of variables to a graph that is being traced. */
 export class VariableAccess {
   /** The placeholders for the variables' resource handles, in the order of the definition. */
   readonly resources: Map<string, GraphNode> = new Map();
-  /** The value of each variable, and of each named part of a flat one (as in FSDP's `FlatParameter`). */
+  /** The value of each variable, and of each named part. */
   readonly values: Map<string, GraphNode> = new Map();
   readonly #trace: Trace;
   readonly #backend: KernelBackend;
   readonly #definition: ProgramDefinition;
   /** The op that reads each variable. A part has the entry of its variable. */
-  readonly #reads = new Map<string, { readonly variable: string; readonly node: GraphNode }>();
-  /** The reads that the traced function has used, by variable. */
+  readonly #reads = new Map<string, Read>();
+  /** The reads of each variable that the traced function has used. The variable's update waits for them. */
   readonly #usedReads = new Map<string, Set<GraphNode>>();
   readonly #pending: PendingUpdate[] = [];
   readonly #changed = new Set<string>();
@@ -41,32 +47,13 @@ export class VariableAccess {
     this.#trace = trace;
     this.#backend = backend;
     this.#definition = definition;
-    const { graph } = trace;
     // Under mixed precision, one op casts all `castTogether` weights to 16 bits, which saves GPU kernel launches.
     const toCast = new Set(definition.castTogether);
     for (const [variable, { spec }] of Object.entries(definition.variables)) {
-      const resource = graph.placeholder(`variable_${variable}`, [], DT.RESOURCE);
-      const node = graph.add1('ReadVariableOp', [resource], [typeAttribute('dtype', dtypeOf(spec.dtype))]);
-      this.resources.set(variable, resource);
-      this.#reads.set(variable, { variable, node });
-      // A read has no static shape. The Reshape gives it one, and copies nothing.
-      const value = graph.reshape(node, spec.shape);
-      this.values.set(variable, value);
-
+      const value = this.#addVariable(variable, spec);
       const parts = definition.parts?.[variable];
       if (parts === undefined) continue;
-      const lengths = parts.map(({ shape }) => numElements(shape));
-      const pieces = graph.split(value, lengths);
-      const partValues = parts.map(({ name, shape }, index) => {
-        // Collective ops start in the order of their depth in the graph. A part gets its variable's depth, so that this
-        // order does not depend on how parameters are packed.
-        const part = { ...graph.reshape(pieces[index] as GraphNode, shape), depth: value.depth };
-        if (name !== null) {
-          this.values.set(name, part);
-          this.#reads.set(name, { variable, node });
-        }
-        return part;
-      });
+      const partValues = this.#splitIntoParts(variable, value, parts);
       // If all parts are to be cast, the flat variable is cast as it is, which saves a concatenation.
       if (parts.every(({ name }) => name !== null && toCast.has(name))) {
         trace.castTogether(partValues, value);
@@ -76,9 +63,40 @@ export class VariableAccess {
     trace.castTogether([...toCast].map((name) => this.values.get(name) as GraphNode));
   }
 
+  /** Adds a variable's resource handle and the op that reads it, and returns its value. */
+  #addVariable(variable: string, spec: TensorSpec): GraphNode {
+    const { graph } = this.#trace;
+    const resource = graph.placeholder(`variable_${variable}`, [], DT.RESOURCE);
+    const read = graph.add1('ReadVariableOp', [resource], [typeAttribute('dtype', dtypeOf(spec.dtype))]);
+    // A read has no static shape. The Reshape gives it one, and copies nothing.
+    const value = graph.reshape(read, spec.shape);
+    this.resources.set(variable, resource);
+    this.#reads.set(variable, { variable, node: read });
+    this.values.set(variable, value);
+    return value;
+  }
+
+  /** Makes the parts of a flat variable readable by name, and returns their values. An unused part has no name. */
+  #splitIntoParts(variable: string, value: GraphNode, parts: Parts): GraphNode[] {
+    const { graph } = this.#trace;
+    const read = this.#reads.get(variable) as Read;
+    const lengths = parts.map(({ shape }) => numElements(shape));
+    const pieces = graph.split(value, lengths);
+    return parts.map(({ name, shape }, index) => {
+      // Collective ops start in the order of their depth in the graph. A part gets its variable's depth, so that this
+      // order does not depend on how parameters are packed.
+      const part = { ...graph.reshape(pieces[index] as GraphNode, shape), depth: value.depth };
+      if (name !== null) {
+        this.values.set(name, part);
+        this.#reads.set(name, read);
+      }
+      return part;
+    });
+  }
+
   /**
-   * Returns the same tensors behind getters that record their use. An update waits only for the reads that are used, so TensorFlow can
-   * drop the others. That matters for a variable that is updated by rows, because reading all of it would copy it.
+   * Wraps the variables' tensors in getters that record each use. Nothing waits for an unused read, so TensorFlow
+   * prunes it. That matters for a variable that is updated by rows, because reading all of it would copy it.
    */
   trackReads(tensors: Readonly<Record<string, tf.Tensor>>): Readonly<Record<string, tf.Tensor>> {
     const tracked = {};
@@ -92,7 +110,7 @@ export class VariableAccess {
     return tracked;
   }
 
-  /** Reads only some rows of a variable, like `index_select`. `add1` adds a graph op that has one output. */
+  /** Reads only some rows of a variable, like `index_select`. */
   rowsOf(variable: string, rows: tf.Tensor1D): GraphNode {
     const { graph } = this.#trace;
     const spec = this.#definition.variables[variable]?.spec;
@@ -172,14 +190,16 @@ export class VariableAccess {
       const reads = changes.flatMap((name) => [...(this.#usedReads.get(name) ?? [])].map(operationOf));
       const { graph } = this.#trace;
       if (decay === undefined) return graph.addOperation(type, inputs, attributes, reads);
-      const operands = [inputs[0] as GraphNode, decay];
+      // AdamW runs in three steps: the reads, `weights -= decay`, and Adam's op.
+      const weights = inputs[0] as GraphNode;
+      const operands = [weights, decay];
       const operation = graph.addOperation('AssignSubVariableOp', operands, [typeAttribute('dtype', DT.FLOAT)], reads);
       return graph.addOperation(type, inputs, attributes, [{ operation, depth: decay.depth + 1 }]);
     });
   }
 
   #readAndRecord(name: string): GraphNode {
-    const { variable, node } = this.#reads.get(name) as { variable: string; node: GraphNode };
+    const { variable, node } = this.#reads.get(name) as Read;
     this.#recordRead(variable, node);
     return node;
   }

@@ -3,6 +3,9 @@ import { classSizes, countPaired, type DatasetSplit, type ImageDataset, type Pla
 import { isPairLevel, memoryOf, type Recipe } from '@circlet/recipe';
 import { type DataProblem, TrainingDataError } from '../errors.ts';
 
+// A recipe's sampler is either a name, such as 'shuffled', or an object { P, K }, which draws P classes with K images
+// each. A pair-level loss needs a positive for each image (anchor): another image of its class in the batch.
+
 /** The sampler's first batches are searched for positive pairs, up to this many. */
 const MAX_SAMPLED_STEPS = 200;
 /** A pair-level loss gets a warning if a smaller fraction of its anchors has a positive. */
@@ -35,7 +38,7 @@ export function checkTrainingData(
 
   const sampler = createSampler();
   const pairLoss = recipe.losses.find(isPairLevel);
-  // Only the named samplers can lack positives: P×K batches have them, and a cross-batch memory finds earlier ones.
+  // P×K batches always have positives, and a cross-batch memory (`memoryOf`) finds them in earlier batches.
   if (pairLoss !== undefined && typeof recipe.data.sampler === 'string' && memoryOf(recipe) === null) {
     const fraction = fractionWithPositive(split.train, sampler, recipe.batch.global);
     const howMany = fraction === 0 ? 'no anchor has' : `only ${(100 * fraction).toFixed(1)}% of the anchors have`;
@@ -73,14 +76,14 @@ function batchProblems({ data, batch, losses, teacher }: Recipe, { train, unseen
     : '';
   const orTeacher = teacher == null ? '' : ', or learn from the teacher alone with --unlabeled';
   const addTooFewClasses = (text: string): number => problems.push({ code: 'CIRCLET_DATA_TOO_FEW_CLASSES', text });
-  // A sampler that is an object, and not a name, draws P classes with K images each.
-  if (train.classes.length < 2 && (losses.length > 0 || typeof data.sampler === 'object')) {
+  const isPK = typeof data.sampler === 'object';
+  if (train.classes.length < 2 && (losses.length > 0 || isPK)) {
     addTooFewClasses(
       `${train.name} has one class, so no image has a negative. Add classes${orTrainHeldOut}${orTeacher}`,
     );
   }
   const hasOnlyPairLosses = losses.length > 0 && losses.every(isPairLevel) && memoryOf({ losses }) === null;
-  const needsPairs = typeof data.sampler === 'object' || hasOnlyPairLosses;
+  const needsPairs = isPK || hasOnlyPairLosses;
   if (needsPairs && numClassesWithPairs === 0) {
     problems.push({
       code: 'CIRCLET_DATA_ONE_IMAGE_PER_CLASS',
@@ -123,7 +126,7 @@ function positivesAdvice(train: ImageDataset, globalBatch: number): string {
 /** Returns the fraction of the images in the first batches that share their batch with another image of their class. */
 function fractionWithPositive({ items }: ImageDataset, sampler: PlannedSampler, globalBatch: number): number {
   let numAnchors = 0;
-  // A position is a batch's index in the sampler's stream.
+  // A position is a batch's index in the sampler's stream, and a shard is a micro-batch.
   for (let position = 0; position < MAX_SAMPLED_STEPS; position++) {
     const [epoch, step] = [Math.floor(position / sampler.stepsPerEpoch), position % sampler.stepsPerEpoch];
     const sizes = new Map<number | undefined, number>();

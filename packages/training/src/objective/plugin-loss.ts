@@ -18,6 +18,14 @@ import { TrainingPlanError } from '../errors.ts';
 import type { ClassLossInputs, LossContext, LossDefinition, PairLossInputs } from './define-loss.ts';
 import { collectVariables, type LossState, lossTensor } from './loss-state.ts';
 
+// A plugin is a user's file. Its `build` returns a loss in one of three forms:
+// - A plain function, such as `({ cosines, positives }) => tensor`.
+// - An `nn.module`, whose forward pass is used as such a function.
+// - A complete loss of @circlet/loss, which has a `kind`, takes positional arguments and returns a `LossResult`.
+//
+// A `LossResult` includes statistics for the dashboard. A plain function borrows those from a built-in loss without a
+// margin. Nothing uses that loss's value, so TensorFlow prunes it from the graph.
+
 type LossEntry = Pick<PluginLossRecipe, 'level' | 'options'> & { readonly kind: string };
 
 /** A loss gets these facts about the run. `path` begins the names of its parameters and buffers. */
@@ -26,11 +34,12 @@ export interface LossSetting extends Omit<LossContext<unknown>, 'options'> {
   readonly seed: number;
 }
 
-/** What a plugin's `build` returns: a plain formula, or a complete loss of @circlet/loss, which has a `kind`. */
+/** A plain function, or a complete loss, which alone has these properties. */
 type Formula = ((...inputs: unknown[]) => unknown) &
   Partial<Pick<ShardableLoss, 'logits' | 'weightsPerClass'>> & { readonly kind?: string };
 
 interface BuiltLoss extends LossState {
+  readonly definition: LossDefinition;
   readonly formula: Formula;
 }
 
@@ -38,88 +47,80 @@ export interface PluginLoss {
   readonly loss: PairLevelLoss | ShardableLoss;
   /** A class-level loss is computed by this function, which also hands it the embeddings and the class weights. */
   readonly head?: ClassHead;
+  /** The loss's own parameters and buffers. */
   readonly specs: LossState['specs'];
 }
 
-/**
- * Adapts a loss from a plugin (a user's file) to the interface of the built-in ones. The statistics for the dashboard
- * come from a built-in loss without a margin. Nothing uses that loss's value, so TensorFlow prunes it from the graph.
- *
- * @param findDefinition It is called only once the plugin is needed.
- */
+/** Adapts a plugin's loss to the interface of the built-in ones. It calls `findDefinition` lazily. */
 export function pluginLoss(recipe: LossEntry, findDefinition: () => LossDefinition, setting: LossSetting): PluginLoss {
   const { kind: name, level = 'pair' } = recipe;
+  const getBuilt = (): BuiltLoss => buildOnce(findDefinition(), recipe, setting);
   // A trainer that only embeds has one placeholder class. It never traces the loss, and does not need its plugin.
-  const specs = setting.numClasses > 1 ? buildOnce(findDefinition(), recipe, setting).specs : [];
-  // `x` holds embeddings or class cosines, and the mask `nonzero_B` is 0 for samples whose embedding is all zeros.
-  const evaluate = (
-    x: tf.Tensor2D,
-    labels: tf.Tensor1D,
-    inputs: () => PairLossInputs | Partial<ClassLossInputs>,
-    statistics: () => LossResult,
-    nonzero_B?: tf.Tensor1D,
-  ): LossResult => {
-    const definition = findDefinition();
-    const built = buildOnce(definition, recipe, setting);
-    // A complete loss takes positional arguments and has its own statistics. A plain formula takes named inputs.
-    if (built.formula.kind !== undefined) return callFormula(definition, built, x, labels, nonzero_B) as LossResult;
-    const value = callFormula(definition, built, inputs());
-    const [size] = labels.shape;
-    const isFloatTensor = value instanceof tf.Tensor && value.dtype === 'float32';
-    const isScalarOrPerSample = ({ rank, shape }: tf.Tensor): boolean =>
-      rank === 0 || (rank === 1 && shape[0] === size);
-    if (!isFloatTensor || !isScalarOrPerSample(value as tf.Tensor)) {
-      throw pluginFailure(
-        definition,
-        `returned ${describeValue(value)}. Return a float32 scalar tensor, or a tensor [${size}] with one loss for each sample.`,
-      );
-    }
-    const valid_B = tf.ones<tf.Rank.R1>([size]);
-    return {
-      ...statistics(),
-      loss: value.rank === 0 ? (value as tf.Scalar) : tf.mean(value),
-      losses_B: tf.mul(valid_B, value), // This broadcasts a scalar.
-      valid_B,
-    };
+  const specs = setting.numClasses > 1 ? getBuilt().specs : [];
+  if (level === 'pair') return { loss: pairLevelLoss(name, getBuilt), specs };
+
+  // `classHead` passes a loss only the cosines. A plugin also gets their operands, so each call binds those first.
+  const head: ClassHead = (embeddings, classWeights, labels) => {
+    const loss = classLevelLoss(name, getBuilt, { embeddings, classWeights });
+    return classHead(loss)(embeddings, classWeights, labels);
   };
-  if (level === 'pair') {
-    const loss = (embeddings: tf.Tensor2D, labels: tf.Tensor1D): LossResult =>
-      evaluate(
-        embeddings,
-        labels,
-        () => pairInputs(embeddings, labels),
-        () => unifiedLoss({ gamma: 1, margin: 0 })(stopGradient(embeddings), labels),
+  return { loss: classLevelLoss(name, getBuilt, {}), head, specs };
+}
+
+function pairLevelLoss(name: string, getBuilt: () => BuiltLoss): PairLevelLoss {
+  const loss = (embeddings: tf.Tensor2D, labels: tf.Tensor1D): LossResult => {
+    const built = getBuilt();
+    if (built.formula.kind !== undefined) return callFormula(built, embeddings, labels, undefined) as LossResult;
+    const value = callFormula(built, pairInputs(embeddings, labels));
+    const statistics = (): LossResult => unifiedLoss({ gamma: 1, margin: 0 })(stopGradient(embeddings), labels);
+    return toLossResult(built, value, labels.shape[0], statistics);
+  };
+  return Object.assign(Object.defineProperty(loss, 'name', { value: name }), { kind: 'pair' as const });
+}
+
+function classLevelLoss(name: string, getBuilt: () => BuiltLoss, operands: Partial<ClassLossInputs>): ShardableLoss {
+  // The mask `nonzero_B` is 0 for samples whose embedding is all zeros.
+  const loss = (cosines: tf.Tensor2D, labels: tf.Tensor1D, nonzero_B?: tf.Tensor1D): LossResult => {
+    const built = getBuilt();
+    if (built.formula.kind !== undefined) return callFormula(built, cosines, labels, nonzero_B) as LossResult;
+    const targets = equalMask(labels, tf.range(0, cosines.shape[1], 1, 'int32'));
+    const value = callFormula(built, { ...operands, cosines, labels, targets });
+    const statistics = (): LossResult => normFaceLoss({ gamma: 1 })(stopGradient(cosines), labels, nonzero_B);
+    return toLossResult(built, value, labels.shape[0], statistics);
+  };
+  return Object.assign(Object.defineProperty(loss, 'name', { value: name }), {
+    kind: 'class' as const,
+    logits: 'cosine' as const,
+    weightsPerClass: 1,
+    shard(): never {
+      throw new TrainingPlanError(
+        `the loss ${name} of a plugin cannot train a sharded head. Set head.sharded to false.`,
       );
-    const named = Object.defineProperty(loss, 'name', { value: name });
-    return { loss: Object.assign(named, { kind: 'pair' as const }), specs };
+    },
+  });
+}
+
+/** Checks the value that a plain function has returned for `size` samples, and adds the borrowed statistics. */
+function toLossResult(built: BuiltLoss, value: unknown, size: number, statistics: () => LossResult): LossResult {
+  const isFloatTensor = value instanceof tf.Tensor && value.dtype === 'float32';
+  const isScalarOrPerSample = ({ rank, shape }: tf.Tensor): boolean => rank === 0 || (rank === 1 && shape[0] === size);
+  if (!isFloatTensor || !isScalarOrPerSample(value as tf.Tensor)) {
+    throw pluginFailure(
+      built.definition,
+      `returned ${describeValue(value)}. Return a float32 scalar tensor, or a tensor [${size}] with one loss for each sample.`,
+    );
   }
-  const classLoss = (operands: Partial<ClassLossInputs>): ShardableLoss => {
-    const loss = (cosines: tf.Tensor2D, labels: tf.Tensor1D, nonzero_B?: tf.Tensor1D): LossResult =>
-      evaluate(
-        cosines,
-        labels,
-        () => ({ ...operands, cosines, labels, targets: equalMask(labels, tf.range(0, cosines.shape[1], 1, 'int32')) }),
-        () => normFaceLoss({ gamma: 1 })(stopGradient(cosines), labels, nonzero_B),
-        nonzero_B,
-      );
-    return Object.assign(Object.defineProperty(loss, 'name', { value: name }), {
-      kind: 'class' as const,
-      logits: 'cosine' as const,
-      weightsPerClass: 1,
-      shard(): never {
-        throw new TrainingPlanError(
-          `the loss ${name} of a plugin cannot train a sharded head. Set head.sharded to false.`,
-        );
-      },
-    });
+  const valid_B = tf.ones<tf.Rank.R1>([size]);
+  return {
+    ...statistics(),
+    loss: value.rank === 0 ? (value as tf.Scalar) : tf.mean(value),
+    losses_B: tf.mul(valid_B, value), // This broadcasts a scalar.
+    valid_B,
   };
-  const head: ClassHead = (embeddings, classWeights, labels) =>
-    classHead(classLoss({ embeddings, classWeights }))(embeddings, classWeights, labels);
-  return { loss: classLoss({}), head, specs };
 }
 
 /** Calls a plugin's loss, whose ops read the trainer's current tensors in place of the loss's own `tf.variable`s. */
-function callFormula(definition: LossDefinition, { formula, names }: BuiltLoss, ...inputs: unknown[]): unknown {
+function callFormula({ definition, formula, names }: BuiltLoss, ...inputs: unknown[]): unknown {
   const call = (): unknown => {
     try {
       return formula(...inputs);
@@ -169,7 +170,7 @@ function build(definition: LossDefinition, { level = 'pair', options }: LossEntr
     const problem = 'built a loss of inner products or sub-centers. Name that built-in loss in the recipe instead.';
     throw pluginFailure(definition, problem);
   }
-  return { ...state, formula: built as Formula };
+  return { ...state, definition, formula: built as Formula };
 }
 
 /** Adds the parameters of an `nn.module` to a loss's state, and makes its forward pass the formula. */
@@ -185,7 +186,7 @@ function moduleLoss(definition: LossDefinition, module: nn.Module, path: string,
     const parameters = Object.fromEntries(table.parameters.map(({ name }) => [name, lossTensor(name)]));
     return forward(inputs as tf.Tensor, { parameters, buffers: {}, training: true, batchNorm: 'per-shard' });
   };
-  return { names: state.names, specs: [...state.specs, ...table.parameters], formula };
+  return { names: state.names, specs: [...state.specs, ...table.parameters], definition, formula };
 }
 
 function pairInputs(embeddings: tf.Tensor2D, labels: tf.Tensor1D): PairLossInputs {

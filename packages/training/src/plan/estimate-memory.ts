@@ -31,9 +31,10 @@ export function estimateMemory(options: Omit<TrainerOptions, 'group'>): number {
   const numMoments = recipe.optimizer.kind === 'sgd' ? 1 : 2;
   const copiesPerWeight = numMoments + (recipe.movingAverage === null ? 0 : 1);
   const numState = numValues(model.parameters) + copiesPerWeight * numTrainable;
-  // A checkpoint holds a second copy of the state while training continues. Gradients are summed or packed into a second
-  // copy, and PowerSGD keeps two more.
-  const numFloats = 2 * numState + (plan.compression === null ? 2 : 4) * numTrainable;
+  // Gradients are summed or packed into a second copy, and PowerSGD compression keeps two more.
+  const gradientCopies = plan.compression === null ? 2 : 4;
+  // A checkpoint holds a second copy of the state while training continues.
+  const numFloats = 2 * numState + gradientCopies * numTrainable;
   return HEADROOM * (Float32Array.BYTES_PER_ELEMENT * numFloats + activationBytes(options.engine, plan));
 }
 
@@ -75,7 +76,9 @@ function activationBytes(engine: Engine, plan: TrainingPlan): number {
 function totalLoss(plan: TrainingPlan, tensors: Tensors): tf.Scalar {
   const { recipe, losses, head, runSize, batchesInRun } = plan;
   const { global } = recipe.batch;
-  const { outputs, penalties } = forwardRun(plan, Array<Tensors>(batchesInRun).fill(tensors), tensors);
+  // A graph makes `batchesInRun` forward passes. `tensors` holds both the weights and the images.
+  const weightsByPass = Array<Tensors>(batchesInRun).fill(tensors);
+  const { outputs, penalties } = forwardRun(plan, weightsByPass, tensors);
   const labels_B = tensors['labels'] as tf.Tensor1D;
   const head_CD = tensors[HEAD] as tf.Tensor2D;
   const terms = [...penalties];

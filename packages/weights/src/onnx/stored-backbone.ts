@@ -1,5 +1,8 @@
 // A recipe holds the graph of an ONNX backbone without its weights, so the graph goes wherever the recipe goes: to
 // workers, checkpoints, buckets and the model's hash. The weights are stored like those of any other network.
+//
+// ONNX calls a stored tensor an initializer. A model is held in two forms: `proto` is the file's protobuf messages,
+// whose lists have singular names such as `node`, and `graph` is the decoded form, with its nodes in the same order.
 import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
 import { type Network, PROBE_PREFIX } from '@circlet/backbone';
 import { type OnnxNetwork, onnxNetwork } from '@circlet/backbone/onnx';
@@ -23,6 +26,9 @@ import type { OnnxModel } from './read-model.ts';
 
 export type OnnxBackboneOptions = Parameters<typeof onnxNetwork>[1];
 
+type SourceModel = Omit<OnnxModel, 'images'> & Partial<OnnxModel>;
+type Initializer = onnx.TensorProto.$Properties;
+
 export interface OnnxBackbone extends OnnxNetwork {
   /** The stored graph. Each of its initializers without values is a parameter or buffer of this network. */
   readonly proto: ModelProto;
@@ -37,34 +43,24 @@ const RECIPE_KEY = 'model.onnx.graph';
  * @throws BackboneError if the output does not exist, or the graph cannot run
  */
 export function packBackbone(
-  { proto, graph, images, hasProjection }: Omit<OnnxModel, 'images'> & Partial<OnnxModel>,
+  model: SourceModel,
   options: OnnxBackboneOptions,
 ): { readonly output: string; readonly graph: string } {
+  const { proto, graph, images } = model;
   const { output, weights } = onnxNetwork(graph, options);
   const needed = new Set<unknown>(nodesFor(graph.nodes, [output]));
   const node = proto.graph.node.filter((_, index) => needed.has(graph.nodes[index]));
   const usedNames = new Set(nodesOf({ node }).flatMap(({ input }) => input ?? []));
-  const [keys, isConstant] = [stateDictKeys(proto.graph), isConstantTensor(proto.graph)];
-  // Weights after the output, such as a classifier's, are kept so that an export passes a strict `load_state_dict`.
-  // A graph with several inputs drops them, because a text encoder such as CLIP's would double the model's size.
-  const isKeptForExport = (name: string): boolean =>
-    keys.has(name) && graph.inputs.length === 1 && !(hasProjection && name.startsWith(PROBE_PREFIX));
+
   // The numbers that scale the pixels must not train, so they become Constant nodes.
-  const scaling = new Set(images?.range?.constants.filter((name) => weights.has(name)));
-  for (const t of proto.graph.initializer.filter(({ name }) => scaling.has(name ?? ''))) {
-    const attribute = [{ name: 'value', t, type: onnx.AttributeProto.AttributeType.TENSOR }];
-    node.unshift({ opType: 'Constant', input: [], output: [t.name ?? ''], attribute });
+  const pixelScaling = new Set(images?.range?.constants.filter((name) => weights.has(name)));
+  const scalesPixels = ({ name }: Initializer): boolean => pixelScaling.has(name ?? '');
+  for (const tensor of proto.graph.initializer.filter(scalesPixels)) {
+    const attribute = [{ name: 'value', t: tensor, type: onnx.AttributeProto.AttributeType.TENSOR }];
+    node.unshift({ opType: 'Constant', input: [], output: [tensor.name ?? ''], attribute });
   }
-  // A constant is stored with its values, a weight with only its shape, and any other initializer is dropped.
-  const initializer = proto.graph.initializer.flatMap((tensor) => {
-    const name = tensor.name ?? '';
-    if (scaling.has(name)) return [];
-    // A small constant stays in the graph, because no `state_dict` has it.
-    const isSmallConstant =
-      isConstant(name) && !keys.has(name) && numElements(shapeOf(tensor)) <= MAX_GRAPH_CONSTANT_VALUES;
-    if (usedNames.has(name) && (!weights.has(name) || isSmallConstant)) return [tensor];
-    return weights.has(name) || isKeptForExport(name) ? [{ name, dims: tensor.dims ?? [], dataType: FLOAT }] : [];
-  });
+  const otherTensors = proto.graph.initializer.filter((tensor) => !scalesPixels(tensor));
+  const initializer = stripWeights(model, otherTensors, weights, usedNames);
   const input = proto.graph.input.filter(
     ({ name }) => usedNames.has(name ?? '') && !graph.initializers.has(name ?? ''),
   );
@@ -78,25 +74,55 @@ export function packBackbone(
   return { output, graph: brotliCompressSync(onnx.ModelProto.encode(stored).finish(), { params }).toString('base64') };
 }
 
+/** Keeps the values of used constants, and only the shapes of the network's parameters and buffers (`weights`). */
+function stripWeights(
+  { proto, graph, hasProjection }: SourceModel,
+  tensors: readonly Initializer[],
+  weights: OnnxNetwork['weights'],
+  usedNames: ReadonlySet<string>,
+): Initializer[] {
+  const stateDict = stateDictKeys(proto.graph);
+  const isUntrained = isConstantTensor(proto.graph);
+  return tensors.flatMap((tensor): Initializer[] => {
+    const name = tensor.name ?? '';
+    // A tensor such as an attention mask may look like a weight, but PyTorch neither trains nor saves it.
+    const isSmallConstant =
+      isUntrained(name) && !stateDict.has(name) && numElements(shapeOf(tensor)) <= MAX_GRAPH_CONSTANT_VALUES;
+    const isConstant = !weights.has(name) || isSmallConstant;
+    if (isConstant && usedNames.has(name)) return [tensor];
+
+    const shapeOnly = { name, dims: tensor.dims ?? [], dataType: FLOAT };
+    if (weights.has(name)) return [shapeOnly];
+
+    // The rest is unused. With several inputs it may be a text encoder such as CLIP's, which would double the size.
+    if (graph.inputs.length !== 1) return [];
+    // A linear probe or whitening layer that Circlet has appended is no part of the backbone.
+    if (hasProjection && name.startsWith(PROBE_PREFIX)) return [];
+    // Other weights, such as a classifier's, are kept so that an export passes a strict `load_state_dict`.
+    return stateDict.has(name) ? [shapeOnly] : [];
+  });
+}
+
 /** Builds the network of a stored graph. Its weights are 0 until they are loaded. @throws WeightsFormatError, BackboneError */
 export function onnxBackbone(packed: string, options: OnnxBackboneOptions): OnnxBackbone {
   const { proto, graph, shapeOnly } = unpack(packed);
   const network = onnxNetwork(graph, options);
   // The weights after the chosen output are kept only for exports, as frozen parameters.
-  const cutOff = shapeOnly
+  const exportOnly = shapeOnly
     .filter(({ name }) => !network.weights.has(name))
     .map(
       (tensor) =>
         ({ ...tensor, role: 'weight', initializer: { kind: 'constant', value: 0 }, trainable: false }) as const,
     );
-  const isConstant = isConstantTensor(proto.graph);
+  // What the original model does not train stays frozen.
+  const isUntrained = isConstantTensor(proto.graph);
   const parameters = network.parameters.map((spec) =>
-    graph.initializers.has(spec.name) && isConstant(spec.name) ? { ...spec, trainable: false } : spec,
+    graph.initializers.has(spec.name) && isUntrained(spec.name) ? { ...spec, trainable: false } : spec,
   );
   return {
     ...network,
     proto,
-    parameters: [...parameters, ...cutOff],
+    parameters: [...parameters, ...exportOnly],
     fromOnnx: (name, values) => (network.weights.has(name) ? network.fromOnnx(name, values) : values),
     toOnnx: (name, values) => (network.weights.has(name) ? network.toOnnx(name, values) : values),
   };
