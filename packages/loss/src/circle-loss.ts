@@ -120,15 +120,16 @@ function circleExponents(parameters: CircleFive, detach: boolean): Exponents {
 
 /** `scale` is −γ for positives and γ for negatives. With `detach`, α is a constant in the gradient, as in Eq. 9 and 10. */
 function circleLogits<S extends tf.Tensor>(s: S, scale: number, optimum: number, delta: number, detach: boolean): S {
+  const isPositivePair = scale < 0;
   return withGradient<S>([s], () => {
     // relu(scale · (s − O)) is γα for either sign of `scale`, and the logit is γα · violation.
     const gammaAlpha = tf.relu(tf.sub(tf.mul(s, scale), scale * optimum));
-    const violation = scale < 0 ? tf.sub(delta, s) : tf.sub(s, delta);
+    const violation = isPositivePair ? tf.sub(delta, s) : tf.sub(s, delta);
     return {
       value: tf.mul<S>(gammaAlpha, violation),
       saved: detach ? [gammaAlpha] : [gammaAlpha, violation],
       gradient: (dy, [savedGammaAlpha, savedViolation]) => {
-        const throughViolation = tf.mul(dy, scale < 0 ? tf.neg(savedGammaAlpha!) : savedGammaAlpha!);
+        const throughViolation = tf.mul(dy, isPositivePair ? tf.neg(savedGammaAlpha!) : savedGammaAlpha!);
         if (detach) return [throughViolation];
         const throughAlpha = tf.mul(tf.mul(tf.step(savedGammaAlpha!), savedViolation!), scale);
         return [tf.add(throughViolation, tf.mul(dy, throughAlpha))];
@@ -152,11 +153,11 @@ export function pairLevel(
     const positiveLogits_BR = exponents.positive(cosines_BR);
     const negativeLogits_BR = exponents.negative(cosines_BR);
 
-    const once_BR = reduction === 'pooled-triangle' ? upperTriangle(...cosines_BR.shape) : undefined;
-    const kept = (mask_BR: tf.Tensor2D): tf.Tensor2D => (once_BR === undefined ? mask_BR : tf.mul(mask_BR, once_BR));
-    // The second argument of `logSumExp` marks the entries to leave out.
-    const positiveLogSum_B = logSumExp(positiveLogits_BR, tf.sub(1, kept(mined.positive_BR)));
-    const negativeLogSum_B = logSumExp(negativeLogits_BR, tf.sub(1, kept(mined.negative_BR)));
+    const triangle_BR = reduction === 'pooled-triangle' ? upperTriangle(...cosines_BR.shape) : undefined;
+    const excludedBy = (mask_BR: tf.Tensor2D): tf.Tensor2D =>
+      tf.sub(1, triangle_BR === undefined ? mask_BR : tf.mul(mask_BR, triangle_BR));
+    const positiveLogSum_B = logSumExp(positiveLogits_BR, excludedBy(mined.positive_BR));
+    const negativeLogSum_B = logSumExp(negativeLogits_BR, excludedBy(mined.negative_BR));
     const losses_B =
       reduction === 'anchor-mean'
         ? softplus(tf.add(positiveLogSum_B, negativeLogSum_B))

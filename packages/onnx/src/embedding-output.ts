@@ -44,12 +44,10 @@ export function defaultOutput(graph: OnnxGraph, { types }: Plan): string {
  */
 function beforeClassifier(graph: OnnxGraph, output: string, width: number): string {
   const producers = producersOf(graph.nodes);
-  const activations = dependentsOf(
-    graph.nodes,
-    graph.inputs.map(({ name }) => name),
-  );
+  const activations = activationsOf(graph);
   const path: OnnxNode[] = [];
-  for (let node = producers.get(output); node !== undefined && !path.includes(node);) {
+  let node = producers.get(output);
+  while (node !== undefined && !path.includes(node)) {
     path.push(node);
     const [input = '', ...others] = node.inputs.filter((name) => activations.has(name));
     if (others.length > 0) break;
@@ -68,14 +66,17 @@ function beforeClassifier(graph: OnnxGraph, output: string, width: number): stri
   return output;
 }
 
+/** Returns the names of the tensors that depend on the image, unlike weights and constants. */
+function activationsOf({ nodes, inputs }: OnnxGraph): ReadonlySet<string> {
+  const inputNames = inputs.map(({ name }) => name);
+  return dependentsOf(nodes, inputNames);
+}
+
 /**
  * Throws unless the graph computes `output` from the image. The error suggests the outputs and the last activations.
  */
 export function assertActivation(graph: OnnxGraph, output: string): void {
-  const activations = dependentsOf(
-    graph.nodes,
-    graph.inputs.map(({ name }) => name),
-  );
+  const activations = activationsOf(graph);
   if (activations.has(output) && !graph.inputs.some(({ name }) => name === output)) return;
   const inner = graph.nodes
     .filter(
@@ -90,48 +91,30 @@ export function assertActivation(graph: OnnxGraph, output: string): void {
   ]);
 }
 
+type Layer = readonly [opType: string, attributes?: OnnxNode['attributes'], ...otherInputs: string[]];
+
 /**
  * Returns the nodes that pool a tensor to [batch, features]. Maps are averaged. Tokens give their class token if they
  * have one, and otherwise their mean. The nodes are valid in every op set.
  *
  * @param imageSize The height and the width, which tell NCHW maps from NHWC ones.
  */
-export function poolingNodes(
-  { types, steps }: Plan,
-  input: string,
-  output: string,
-  imageSize: readonly number[],
-): OnnxNode[] {
-  const shape = types.get(output)?.shape ?? [];
-  const [, a = 1, b = 1, c = 1] = shape;
-  const pool: Layer[] = [['GlobalAveragePool'], ['Flatten']];
+export function poolingNodes(plan: Plan, input: string, output: string, imageSize: readonly number[]): OnnxNode[] {
+  const shape = plan.types.get(output)?.shape ?? [];
+  const average: Layer[] = [['GlobalAveragePool'], ['Flatten']];
   if (shape.length === 2) return [];
   if (shape.length === 4) {
-    const [height = 1, width = 1] = imageSize;
-    // Of the axes [N, a, b, c], the spatial pair is the one whose aspect ratio is closer to the image's. In NHWC,
-    // the channels c must also outnumber the columns b.
-    const distortion = (rows: number, columns: number): number =>
-      Math.abs(Math.log((rows * width) / (columns * height)));
-    const isChannelsLast = b * c > 1 && distortion(a, b) < distortion(b, c) && c > b;
-    return chain(output, isChannelsLast ? [['Transpose', { perm: [0, 3, 1, 2] }], ...pool] : pool);
+    const toNchw: Layer[] = isChannelsLast(shape, imageSize) ? [['Transpose', { perm: [0, 3, 1, 2] }]] : [];
+    return chain(output, [...toNchw, ...average]);
   }
   if (shape.length !== 3) {
     throw new BackboneOptionsError('onnx', [
       `the tensor ${readable(output, 200)} has the shape [${shape.join(', ')}]. Choose features [N, D], tokens [N, T, D] or maps [N, C, H, W]`,
     ]);
   }
-  // The tensor is [N, a, b]: features [N, D, 1] if b is 1, and otherwise tokens [N, T, D].
-  if (b === 1) return chain(output, [['Flatten']]);
-  const activations = dependentsOf(steps, [input]);
-  // A class token does not depend on the image, and is concatenated in front of tokens that do.
-  const hasClassToken = nodesFor(steps, [output]).some(
-    ({ opType, inputs: [first = '', ...others] }) =>
-      opType === 'Concat' &&
-      !activations.has(first) &&
-      types.get(first)?.shape.length === 3 &&
-      others.some((name) => activations.has(name)),
-  );
-  if (!hasClassToken) return chain(output, [['Transpose', { perm: [0, 2, 1] }], ...pool]);
+  // Three axes are either features [N, D, 1] or tokens [N, T, D].
+  if (shape[2] === 1) return chain(output, [['Flatten']]);
+  if (!hasClassToken(plan, input, output)) return chain(output, [['Transpose', { perm: [0, 2, 1] }], ...average]);
   const zero = { dtype: 'int32', shape: [], values: Int32Array.of(0) } as const;
   const index = `${output}/embedding.index`;
   return [
@@ -140,12 +123,31 @@ export function poolingNodes(
   ];
 }
 
+/** Guesses a map's layout from the image's aspect ratio. For a 256×128 image, [N, 8, 4, 512] is NHWC. */
+function isChannelsLast(shape: readonly number[], [height = 1, width = 1]: readonly number[]): boolean {
+  const aspectError = (h: number, w: number): number => Math.abs(Math.log((h * width) / (w * height)));
+  const [, rows = 1, columns = 1, channels = 1] = shape;
+  const [, , nchwRows = 1, nchwColumns = 1] = shape;
+  const fitsBetter = aspectError(rows, columns) < aspectError(nchwRows, nchwColumns);
+  return nchwRows * nchwColumns > 1 && fitsBetter && channels > columns;
+}
+
+/** A class token does not depend on the image, and is concatenated in front of tokens that do. */
+function hasClassToken({ types, steps }: Plan, input: string, output: string): boolean {
+  const activations = dependentsOf(steps, [input]);
+  return nodesFor(steps, [output]).some(
+    ({ opType, inputs: [first = '', ...others] }) =>
+      opType === 'Concat' &&
+      !activations.has(first) &&
+      types.get(first)?.shape.length === 3 &&
+      others.some((name) => activations.has(name)),
+  );
+}
+
 /** Returns a linear layer, whose parameters are its node's second and third input. */
 export function linearNode(input: string): OnnxNode {
   return chain(input, [['Gemm', { transB: 1 }, 'embedding.weight', 'embedding.bias']])[0] as OnnxNode;
 }
-
-type Layer = readonly [opType: string, attributes?: OnnxNode['attributes'], ...otherInputs: string[]];
 
 /** Connects layers in sequence. Each result is named after its input, so names stay unique if a head is added twice. */
 function chain(input: string, layers: readonly Layer[]): OnnxNode[] {

@@ -17,42 +17,61 @@ const POINTS = Float32Array.of(-1000, -20, -5, -3.1, -2.7, -1.3, -0.4, 0, 0.2, 0
 /** The two forms of GELU differ by a hundred times this. */
 const TOLERANCE = 2e-6;
 
+type Values = OnnxTensor['values'];
+
+/** A pointwise function of the tensor `argument`, given by its values at `POINTS`. */
+interface Formula {
+  readonly argument: string;
+  readonly values: Values;
+}
+
 /**
- * Replaces the steps that spell out an activation with its op. Models and exporters order the factors in many ways, so
- * a formula is recognized by its values at some points instead of by its form.
+ * Finds activations that are spelled out in several steps (nodes), and replaces the last step with the fused op. In
+ * `s = Sigmoid(x); y = Mul(x, s)`, the second step becomes `y = Swish(x)`. Exporters order the factors in many ways, so
+ * a formula is recognized by its values at `POINTS` instead of by its form.
  */
 export function fuseActivations({ steps, constants, types, opset }: Plan): Step[] {
-  const vector = (values: OnnxTensor['values']): Value => valueOf({ dtype: 'float32', shape: [values.length], values });
-  const evaluate = (step: Step, lookUp: (name: string) => Value | undefined): OnnxTensor['values'] =>
-    onShapeBackend(true, () => tensorOf(runStep(step, opset, EVALUATION, 0, lookUp)[0] as Value).dataSync());
   const references = ACTIVATIONS.map((activation) => ({
     activation,
-    values: evaluate({ ...activation, name: '', inputs: ['x'], outputs: ['y'] }, () => vector(POINTS)),
+    values: evaluate({ ...activation, name: '', inputs: ['x'], outputs: ['y'] }, opset, () => vector(POINTS)),
   }));
-
-  /** The tensors that are a pointwise function of one other tensor, with their values at the points. */
-  const formulas = new Map<string, { readonly argument: string; readonly values: OnnxTensor['values'] }>();
   const isScalar = (name: string): boolean => {
+    const isOmittedInput = name === '';
     const shape = constants.get(name)?.shape;
-    return name === '' || (shape !== undefined && shape.length <= 1 && numElements(shape) === 1);
+    return isOmittedInput || (shape !== undefined && shape.length <= 1 && numElements(shape) === 1);
   };
+  const formulas = new Map<string, Formula>();
   return steps.map((step) => {
-    const [output = ''] = step.outputs;
+    const hasCustomOp = step.op !== undefined;
+    if (!POINTWISE.test(step.opType) || hasCustomOp) return step;
     // A step extends a formula if all its operands are scalar constants or functions of one and the same tensor.
     const operands = step.inputs.filter((name) => !isScalar(name));
     const [argument, ...others] = new Set(operands.map((name) => formulas.get(name)?.argument ?? name));
-    if (!POINTWISE.test(step.opType) || step.op || argument === undefined || others.length > 0) return step;
+    if (argument === undefined || others.length > 0) return step;
     if (types.get(argument)?.dtype !== 'float32' || types.get(argument)?.shape.length === 0) return step;
-    const values = evaluate(step, (name) =>
+
+    const values = evaluate(step, opset, (name) =>
       isScalar(name) ? constants.get(name) : vector(formulas.get(name)?.values ?? POINTS),
     );
-    const match = references.find((each) =>
-      POINTS.every(
-        (x, at) => Math.abs((values[at] as number) - (each.values[at] as number)) <= TOLERANCE * (1 + Math.abs(x)),
-      ),
-    );
+    const match = references.find((reference) => allClose(values, reference.values));
     if (match !== undefined) return { ...step, ...match.activation, inputs: [argument] };
-    formulas.set(output, { argument, values });
+    formulas.set(step.outputs[0] ?? '', { argument, values });
     return step;
   });
+}
+
+/** Runs one step, unseen by gradients and traces, and returns the values of its output. */
+function evaluate(step: Step, opset: number, inputOf: (name: string) => Value | undefined): Values {
+  return onShapeBackend(/* computes */ true, () => {
+    const [output] = runStep(step, opset, EVALUATION, /* index */ 0, inputOf);
+    return tensorOf(output as Value).dataSync();
+  });
+}
+
+function vector(values: Values): Value {
+  return valueOf({ dtype: 'float32', shape: [values.length], values });
+}
+
+function allClose(a: Values, b: Values): boolean {
+  return POINTS.every((x, at) => Math.abs((a[at] as number) - (b[at] as number)) <= TOLERANCE * (1 + Math.abs(x)));
 }

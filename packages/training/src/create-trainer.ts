@@ -16,8 +16,14 @@ import { disposeAll } from './step/host-arrays.ts';
 import { INITIAL_SCALING, LOSS_SCALING, lossScaling } from './step/loss-scaling.ts';
 import { trainingModeEmbedder } from './step/training-mode-embedder.ts';
 import { programStore } from './step/program-store.ts';
-import { compileNext, stepPrograms, type StepPrograms } from './step/step-programs.ts';
+import { compileNext, stepPrograms } from './step/step-programs.ts';
 import type { HeldState, PendingStep, Trainer, TrainingBatch } from './trainer.ts';
+
+/**
+ * Training has up to three phases, each with its own graphs. The backbone may be `frozen` for the first steps, and a
+ * run with PowerSGD sends `uncompressed` gradients until its start step. All other steps are `regular`.
+ */
+type Phase = 'frozen' | 'uncompressed' | 'regular';
 
 /** A step whose gradients are computed, and which is not yet applied or discarded. */
 interface Pending extends PendingStep {
@@ -34,7 +40,9 @@ interface Pending extends PendingStep {
 }
 
 /**
- * Creates one rank's trainer. The initial weights follow from the recipe's seed, so all ranks start equal without a broadcast.
+ * Creates one rank's trainer, which owns the weights. A step has two halves: `gradients` is like `loss.backward()` and
+ * changes nothing, and `apply` is like `optimizer.step()`. The initial weights follow from the recipe's seed, so all
+ * ranks start equal without a broadcast.
  *
  * @throws TrainingPlanError (`CIRCLET_TRAINING_PLAN`) if the recipe cannot be trained with this number of workers
  */
@@ -47,13 +55,6 @@ export function createTrainer(options: TrainerOptions): Trainer {
   // A trainer that only embeds has one placeholder class, and lacks the parameters of a plugin's loss.
   if (options.numClasses > 1) assertRateFactorsNameLayers(recipe.optimizer, plan.model);
   const variables = createVariables(engine, plan.model, recipe);
-  const store = programStore();
-  const programsOf = (planned: TrainingPlan): StepPrograms => stepPrograms(engine, planned, variables);
-  // The gradient graphs are compiled at their first use, because the process group may not exist yet.
-  let compiled: GradientStep | null = null;
-  let currentGroup = group;
-  const regularGradientStep = (): GradientStep =>
-    (compiled ??= gradientStep(store, plan, programsOf(plan), currentGroup));
   const optimizer = optimizerStep(engine, plan, variables);
   const embed = embedder(engine, recipe, plan.model, variables, options.embedPrecision ?? 'fp32');
   const trainingMode = trainingModeEmbedder(engine, recipe, plan.model, variables);
@@ -64,22 +65,15 @@ export function createTrainer(options: TrainerOptions): Trainer {
   const replica = replicaHashes(engine, replicated, options.numReplicaSlices);
   const scaling = lossScaling(variables.scaling[LOSS_SCALING]);
   const compression = compressionState(engine, recipe.seed);
-  const firstCompressedStep = recipe.collective.powerSGD?.startStep ?? defaultStartStep(totalSteps);
   let step = 0;
 
-  /** Returns the plan for the next step. The first steps may have a frozen backbone, and no compression. */
-  const activePlan = (planned: TrainingPlan): TrainingPlan => {
-    if (step < recipe.freezeBackbone.steps)
-      return { ...planned, model: withFrozenBackbone(planned.model), compression: null };
-    return planned.compression !== null && step < firstCompressedStep ? { ...planned, compression: null } : planned;
-  };
-  // Those early phases have their own graphs. `activePlan` copies only what it changes, so identity tells the phase.
-  let earlyGradientSteps: { frozen?: GradientStep; uncompressed?: GradientStep } = {};
-  const gradientStepFor = (active: TrainingPlan): GradientStep => {
-    if (active === plan) return regularGradientStep();
-    const phase = active.model === plan.model ? 'uncompressed' : 'frozen';
-    return (earlyGradientSteps[phase] ??= gradientStep(store, active, programsOf(active), currentGroup));
-  };
+  // The gradient graphs (programs) are compiled lazily, because the process group may not exist yet. `store` caches
+  // those of every world size so far, and `stepsByPhase` runs them in the current group.
+  const store = programStore();
+  let currentGroup = group;
+  let stepsByPhase: Partial<Record<Phase, GradientStep>> = {};
+  const gradientStepFor = (phasePlan: TrainingPlan, phase: Phase): GradientStep =>
+    (stepsByPhase[phase] ??= gradientStep(store, phasePlan, stepPrograms(engine, phasePlan, variables), currentGroup));
 
   /** Takes a snapshot of the wanted variables, which `readHeld` later copies to the host. */
   const hold = (isWanted: (name: string) => boolean = () => true): HeldState => {
@@ -120,26 +114,24 @@ export function createTrainer(options: TrainerOptions): Trainer {
     numParameters: numParameters(plan),
     gradientShapes: allReducedParameters(plan).map(({ shape }) => shape),
     get flopsPerStep() {
-      return regularGradientStep().flops;
+      return gradientStepFor(plan, 'regular').flops;
     },
     get planHash() {
-      return regularGradientStep().planHash;
+      return gradientStepFor(plan, 'regular').planHash;
     },
     regroup(next) {
       plan = planTraining(options, next);
       currentGroup = next;
-      compiled = null;
-      earlyGradientSteps = {};
+      stepsByPhase = {};
     },
-    compileAhead(numRanks) {
-      const { rank, ranks: currentRanks } = plan;
-      // A surviving worker's rank falls by one for each lost worker below it.
-      const numLost = Math.max(0, currentRanks.length - numRanks);
-      const possible = Array.from({ length: numLost + 1 }, (_, numBefore) => rank - numBefore);
-      const ranks = possible.filter((other) => other >= 0 && other < numRanks);
+    // This compiles one missing graph for another world size, to speed up a later resize, and returns whether it did.
+    compileAhead(size) {
       try {
-        const plans = ranks.map((other) => planTraining(options, { rank: other, size: numRanks }));
-        return compileNext(store, plans.map(activePlan).map(programsOf));
+        const programs = ranksAfterResize(plan, size)
+          .map((rank) => planTraining(options, { rank, size }))
+          .map((resized) => planOfPhase(resized, phaseAt(resized, step, totalSteps)))
+          .map((phasePlan) => stepPrograms(engine, phasePlan, variables));
+        return compileNext(store, programs);
       } catch (error) {
         // The recipe has no plan for this world size. `regroup` reports that if it ever happens.
         if (error instanceof TrainingPlanError) return false;
@@ -149,13 +141,14 @@ export function createTrainer(options: TrainerOptions): Trainer {
     // `commitFlags` are this rank's requests, such as to stop or save, which are all-reduced with the gradients.
     async gradients(microBatches, signal, commitFlags): Promise<Pending> {
       const batches = plan.model.stem === null ? microBatches : await withFeatures(microBatches);
-      const active = activePlan(plan);
+      const phase = phaseAt(plan, step, totalSteps);
+      const phasePlan = planOfPhase(plan, phase);
       const compressionInputs =
-        active.compression === null ? {} : compression.inputs(active.compression, active.ranks.length);
+        phasePlan.compression === null ? {} : compression.inputs(phasePlan.compression, phasePlan.ranks.length);
       // If fp16 gradients overflow, the step is repeated with half the loss scale.
       for (let { scale } = scaling; ; scale /= 2) {
         const stepOptions = { step, lossScale: scale, compressionInputs, signal, commitFlags };
-        const pending = pendingOf(await gradientStepFor(active).run(batches, stepOptions), scale);
+        const pending = pendingOf(await gradientStepFor(phasePlan, phase).run(batches, stepOptions), scale);
         // A smaller scale cannot help if the loss itself is not finite, or if the scale is already 1.
         if (pending.finite || !Number.isFinite(pending.loss) || !(scale > 1)) return pending;
         disposeAll(pending.tensors);
@@ -163,6 +156,7 @@ export function createTrainer(options: TrainerOptions): Trainer {
     },
     async apply(pending) {
       const { headRows, batch, lossScale, learningRate, gradientNorm, backboneNorm } = pending as Pending;
+      // PowerSGD keeps its new state from the step's tensors, and the rest goes to the optimizer.
       const tensors = compression.commit((pending as Pending).tensors);
       embed.invalidate('trainable');
       await optimizer.run({ ...tensors, ...headRows, ...batch }, { step, learningRate, gradientNorm, backboneNorm });
@@ -188,6 +182,7 @@ export function createTrainer(options: TrainerOptions): Trainer {
     },
     loadWeights(tensors) {
       embed.invalidate('all');
+      // The moving average (EMA) of each weight restarts from the loaded value.
       const averages = [...tensors].map(([name, tensor]) => [averageName(name), tensor] as const);
       const withAverages = new Map([...averages, ...tensors]);
       const named = variables.all().filter(({ name }) => withAverages.has(name));
@@ -208,6 +203,24 @@ export function createTrainer(options: TrainerOptions): Trainer {
       return Promise.resolve();
     },
   };
+}
+
+function phaseAt({ recipe, compression }: TrainingPlan, step: number, totalSteps: number): Phase {
+  if (step < recipe.freezeBackbone.steps) return 'frozen';
+  const firstCompressedStep = recipe.collective.powerSGD?.startStep ?? defaultStartStep(totalSteps);
+  return compression !== null && step < firstCompressedStep ? 'uncompressed' : 'regular';
+}
+
+function planOfPhase(plan: TrainingPlan, phase: Phase): TrainingPlan {
+  if (phase === 'frozen') return { ...plan, model: withFrozenBackbone(plan.model), compression: null };
+  return phase === 'uncompressed' ? { ...plan, compression: null } : plan;
+}
+
+/** A rank falls by one for each lost worker below it. If 2 of 8 workers are lost, rank 5 becomes 5, 4 or 3. */
+function ranksAfterResize(plan: TrainingPlan, worldSize: number): number[] {
+  const numLost = Math.max(0, plan.ranks.length - worldSize);
+  const candidates = Array.from({ length: numLost + 1 }, (_, numLostBelow) => plan.rank - numLostBelow);
+  return candidates.filter((rank) => rank >= 0 && rank < worldSize);
 }
 
 /** Counts the parameters of the whole model, including other ranks' rows of a sharded head. */

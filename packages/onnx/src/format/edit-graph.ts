@@ -10,35 +10,16 @@ import { decodeTensor, shapeOf } from './tensor-proto.ts';
 /** These values of TensorProto.DataType are float16, float64 and bfloat16. */
 const OTHER_FLOATS: readonly unknown[] = [10, 11, 16];
 
-/** Makes each of the original network's tensors an initializer of its own. */
+/** Gives each weight its own initializer, so that it can be trained. Exporters inline weights and merge equal ones. */
 export function separateWeights(graph: GraphProto): void {
   liftConstants(graph);
   untieAliases(graph);
   untieBatchNorms(graph);
 }
 
-/** Returns a graph's nodes with those of its subgraphs. */
-export function nodesOf(graph: onnx.GraphProto.$Properties): onnx.NodeProto.$Properties[] {
-  return (graph.node ?? []).flatMap((node) => [node, ...(node.attribute ?? []).flatMap(({ g }) => nodesOf(g ?? {}))]);
-}
-
-export function tensorsOf(graph: GraphProto): onnx.TensorProto.$Properties[] {
-  return [
-    ...graph.initializer,
-    ...nodesOf(graph).flatMap(({ attribute }) => (attribute ?? []).flatMap(({ t }) => t ?? [])),
-  ];
-}
-
-export function renameTensor(graph: GraphProto, from: string, to: string): void {
-  const renamed = (name: string): string => (name === from ? to : name);
-  for (const node of nodesOf(graph)) {
-    Object.assign(node, { input: node.input?.map(renamed), output: node.output?.map(renamed) });
-  }
-  for (const each of [...graph.initializer, ...graph.input, ...graph.output]) each.name = renamed(each.name ?? '');
-}
-
-/** Makes initializers of the large Constant nodes, and of all arrays in a file that has its weights in such nodes, as Paddle's do. */
+/** Replaces the Constant nodes that hold weights with initializers. */
 function liftConstants(graph: GraphProto): void {
+  // A file without initializers, such as Paddle's, has all its weights in Constant nodes, so only scalars stay there.
   const maxValues = graph.initializer.length === 0 ? 1 : MAX_GRAPH_CONSTANT_VALUES;
   graph.node = graph.node.filter(({ opType, attribute, output }) => {
     const tensor = opType === 'Constant' ? attribute?.[0]?.t : null;
@@ -60,23 +41,27 @@ function untieAliases(graph: GraphProto): void {
 }
 
 /**
- * Gives each batch norm its own copy of any initializer that it shares, because graph optimizers merge equal ones, such
- * as an untrained scale and variance. Nodes with the same four tensors are one layer that runs twice.
+ * Copies the initializers that a batch norm shares. For example, an untrained scale and variance are both all ones, so
+ * a graph optimizer stores them once. The scale then keeps that initializer, and the variance gets a copy.
  */
 function untieBatchNorms(graph: GraphProto): void {
   const initializers = new Map(graph.initializer.map((tensor) => [tensor.name, tensor]));
   const norms = graph.node.filter(({ opType }) => opType === 'BatchNormalization');
-  const others = graph.node.filter(({ opType }) => opType !== 'BatchNormalization' && opType !== 'Shape');
-  // Only an initializer's owner keeps it. That is any other op (''), or else the first batch norm input to read it.
-  const owners = new Map(others.flatMap(({ input }) => (input ?? []).map((name) => [name, ''])));
+  // A Shape op reads no values, so it may share a tensor.
+  const otherOps = graph.node.filter(({ opType }) => opType !== 'BatchNormalization' && opType !== 'Shape');
+  const readByOtherOps = new Set(otherOps.flatMap(({ input }) => input ?? []));
+  const firstUses = new Map<string, { layer: string; position: number }>();
   norms.forEach((node, index) => {
     const inputs = node.input ?? [];
+    // The inputs are x, scale, bias, mean and variance. Nodes that share the last four are one layer that runs twice.
+    const layer = inputs.slice(1).join();
     node.input = inputs.map((name, position) => {
       const original = initializers.get(name);
-      // The names of its four tensors identify a layer, and `position` says which of them this is.
-      const owner = `${position} ${inputs.slice(1).join()}`;
-      if (!owners.has(name)) owners.set(name, owner);
-      if (original === undefined || owners.get(name) === owner) return name;
+      if (original === undefined) return name;
+      const firstUse = firstUses.get(name) ?? { layer, position };
+      firstUses.set(name, firstUse);
+      const isShared = readByOtherOps.has(name) || firstUse.layer !== layer || firstUse.position !== position;
+      if (!isShared) return name;
       const copy = `onnx::BatchNormalization_${index}_${position}`;
       graph.initializer.push({ ...original, name: copy });
       return copy;
@@ -84,6 +69,7 @@ function untieBatchNorms(graph: GraphProto): void {
   });
 }
 
+/** Converts the other float types to float32 in stored tensors, in the targets of casts and in the graph's inputs. */
 export function toFloat32(graph: GraphProto): void {
   for (const tensor of tensorsOf(graph).filter(({ dataType }) => OTHER_FLOATS.includes(dataType))) {
     const { shape, values } = decodeTensor(tensor);
@@ -95,4 +81,24 @@ export function toFloat32(graph: GraphProto): void {
   for (const { type } of graph.input) {
     if (type?.tensorType != null && OTHER_FLOATS.includes(type.tensorType.elemType)) type.tensorType.elemType = FLOAT;
   }
+}
+
+/** Returns a graph's nodes with those of its subgraphs. */
+export function nodesOf(graph: onnx.GraphProto.$Properties): onnx.NodeProto.$Properties[] {
+  return (graph.node ?? []).flatMap((node) => [node, ...(node.attribute ?? []).flatMap(({ g }) => nodesOf(g ?? {}))]);
+}
+
+export function tensorsOf(graph: GraphProto): onnx.TensorProto.$Properties[] {
+  return [
+    ...graph.initializer,
+    ...nodesOf(graph).flatMap(({ attribute }) => (attribute ?? []).flatMap(({ t }) => t ?? [])),
+  ];
+}
+
+export function renameTensor(graph: GraphProto, from: string, to: string): void {
+  const renamed = (name: string): string => (name === from ? to : name);
+  for (const node of nodesOf(graph)) {
+    Object.assign(node, { input: node.input?.map(renamed), output: node.output?.map(renamed) });
+  }
+  for (const each of [...graph.initializer, ...graph.input, ...graph.output]) each.name = renamed(each.name ?? '');
 }

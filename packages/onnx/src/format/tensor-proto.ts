@@ -1,3 +1,5 @@
+// Decodes TensorProto, ONNX's stored tensor. Its values are either bytes in `rawData`, or numbers in one of the lists
+// `floatData`, `doubleData`, `int32Data` and `int64Data`. Without `withValues`, only the shape and type are decoded.
 import type { OnnxTensor } from '../graph.ts';
 import { decodeValues, type NamedTensor } from '@circlet/checkpoint';
 import { numElements, readable } from '@circlet/common';
@@ -5,7 +7,7 @@ import type { onnx } from '../../generated/onnx.js';
 import { MAX_TENSOR_RANK } from '../limits.ts';
 
 /** Maps TensorProto.DataType to the safetensors dtype and the bytes per element. */
-const KINDS: Readonly<Record<number, readonly [dtype: string, bytes: number]>> = {
+const DTYPES: Readonly<Record<number, readonly [dtype: string, bytes: number]>> = {
   1: ['F32', 4],
   2: ['U8', 1],
   3: ['I8', 1],
@@ -20,22 +22,7 @@ const KINDS: Readonly<Record<number, readonly [dtype: string, bytes: number]>> =
 
 /** ONNX stores the bit patterns of these types in int32_data. */
 const HALVES = ['F16', 'BF16'];
-
-/** Decodes a tensor for the interpreter, which keeps integers and booleans apart. Integers saturate at 32 bits. */
-export function typedTensor(tensor: onnx.TensorProto.$Properties, withValues: boolean = true): OnnxTensor {
-  const { shape, values } = decodeTensor(tensor, withValues);
-  const [kind = ''] = KINDS[tensor.dataType ?? 0] ?? [];
-  if (kind.includes('F')) return { dtype: 'float32', shape, values };
-  if (kind === 'BOOL') return { dtype: 'bool', shape, values: Uint8Array.from(values) };
-  // float32 rounds integers above 2^24, so those of the wide types are read again.
-  const { buffer } = new Uint8Array(tensor.rawData ?? []);
-  let fromRaw: ArrayLike<number | bigint> = values;
-  if (kind === 'I64') fromRaw = new BigInt64Array(buffer);
-  if (kind === 'I32') fromRaw = new Int32Array(buffer);
-  const exact = [fromRaw, tensor.int64Data, tensor.int32Data].find((data) => data?.length === values.length) ?? values;
-  const saturated = (_: number, at: number): number => Math.max(-(2 ** 31), Math.min(2 ** 31 - 1, Number(exact[at])));
-  return { dtype: 'int32', shape, values: Int32Array.from(values, saturated) };
-}
+const FLOATS = [...HALVES, 'F32', 'F64'];
 
 /** Decodes an ONNX tensor to float32, from whichever of its fields holds the values. */
 export function decodeTensor(tensor: onnx.TensorProto.$Properties, withValues: boolean = true): NamedTensor {
@@ -44,32 +31,57 @@ export function decodeTensor(tensor: onnx.TensorProto.$Properties, withValues: b
   if (shape.length > MAX_TENSOR_RANK || !shape.every((side) => Number.isSafeInteger(side) && side >= 0)) {
     throw new Error(`tensor ${name} has an invalid shape`);
   }
-  const [dtype, bytes] = KINDS[tensor.dataType ?? 0] ?? [];
+  const [dtype, bytes] = DTYPES[tensor.dataType ?? 0] ?? [];
   if (dtype === undefined || bytes === undefined) {
     throw new Error(`tensor ${name} has the unsupported data type ${tensor.dataType}`);
   }
   if (!withValues) return { shape, values: new Float32Array(0) };
   const numValues = numElements(shape);
-  const values = valuesOf(tensor, dtype);
+  const numRawBytes = tensor.rawData?.length ?? 0;
+  if (numRawBytes > 0 && numRawBytes !== numValues * bytes) {
+    throw new Error(`tensor ${name} of shape [${shape.join(', ')}] has ${numRawBytes} bytes`);
+  }
+  const values = floatValues(tensor, dtype);
   if (values.length !== numValues) {
     throw new Error(`tensor ${name} of shape [${shape.join(', ')}] has ${values.length} values`);
   }
   return { shape, values };
+}
 
-  function valuesOf(
-    { rawData, floatData, int32Data, int64Data, doubleData }: onnx.TensorProto.$Properties,
-    kind: string,
-  ): Float32Array {
-    if (rawData != null && rawData.length > 0) {
-      if (rawData.length !== numValues * (bytes as number)) {
-        throw new Error(`tensor ${name} of shape [${shape.join(', ')}] has ${rawData.length} bytes`);
-      }
-      return decodeValues(kind, new Uint8Array(rawData));
-    }
-    if (HALVES.includes(kind)) return decodeValues(kind, new Uint8Array(Uint16Array.from(int32Data ?? []).buffer));
-    const filledField = [floatData, int32Data, int64Data, doubleData].find((data) => data != null && data.length > 0);
-    return Float32Array.from(filledField ?? [], Number);
-  }
+function floatValues(tensor: onnx.TensorProto.$Properties, dtype: string): Float32Array {
+  const { rawData, floatData, int32Data, int64Data, doubleData } = tensor;
+  if (rawData != null && rawData.length > 0) return decodeValues(dtype, new Uint8Array(rawData));
+  if (HALVES.includes(dtype)) return decodeValues(dtype, new Uint8Array(Uint16Array.from(int32Data ?? []).buffer));
+  const filledField = [floatData, int32Data, int64Data, doubleData].find((data) => data != null && data.length > 0);
+  return Float32Array.from(filledField ?? [], Number);
+}
+
+/** Decodes a tensor to one of the interpreter's three types: float32, bool or int32. */
+export function typedTensor(tensor: onnx.TensorProto.$Properties, withValues: boolean = true): OnnxTensor {
+  const { shape, values } = decodeTensor(tensor, withValues);
+  const [dtype = ''] = DTYPES[tensor.dataType ?? 0] ?? [];
+  if (FLOATS.includes(dtype)) return { dtype: 'float32', shape, values };
+  if (dtype === 'BOOL') return { dtype: 'bool', shape, values: Uint8Array.from(values) };
+  // float32 has rounded the integers above 2^24, so the types that can hold them are read again.
+  const isWide = dtype === 'I32' || dtype === 'I64';
+  const integers = isWide ? exactIntegers(tensor, dtype, values.length) : undefined;
+  return { dtype: 'int32', shape, values: Int32Array.from<unknown>(integers ?? values, clampToInt32) };
+}
+
+/** Returns the field that holds all `count` integers of a tensor. */
+function exactIntegers(
+  tensor: onnx.TensorProto.$Properties,
+  dtype: 'I32' | 'I64',
+  count: number,
+): ArrayLike<unknown> | null | undefined {
+  // The bytes are copied, because a typed array needs an aligned buffer.
+  const { buffer } = new Uint8Array(tensor.rawData ?? []);
+  const raw = dtype === 'I64' ? new BigInt64Array(buffer) : new Int32Array(buffer);
+  return [raw, tensor.int64Data, tensor.int32Data].find((field) => field?.length === count);
+}
+
+function clampToInt32(integer: unknown): number {
+  return Math.max(-(2 ** 31), Math.min(2 ** 31 - 1, Number(integer)));
 }
 
 /** Returns a tensor's shape as numbers. protobufjs decodes int64 as objects if the package `long` is installed. */

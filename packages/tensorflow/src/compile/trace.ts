@@ -74,14 +74,21 @@ export interface TraceCallbacks {
 }
 
 /**
- * Records tfjs's ops in a TensorFlow graph instead of running them, as `torch.fx` does, and applies mixed precision,
- * activation checkpointing and XLA's marks to each op. tfjs's autodiff works on it unchanged, because a symbolic tensor
- * still has an id, a shape and a type, and lacks only its values.
+ * Records tfjs's ops in a TensorFlow graph instead of running them, as `torch.fx` does. tfjs gets symbolic tensors,
+ * which have an id, a shape and a type but no values, so its autodiff works unchanged.
+ *
+ * An op such as `tf.matMul(x, w)` passes through four methods, none of which computes anything:
+ *
+ * 1. `executeOp` is called by tfjs, and turns the tensor ids into graph nodes.
+ * 2. `run` casts the operands for mixed precision.
+ * 3. `runUncast` records the op for activation checkpointing.
+ * 4. `#addOp` adds it to the graph, with its cancellation points and its mark for the XLA compiler.
  */
 export class Trace implements TensorBinding {
   readonly graph: Graph;
-  /** `cancellation` adds the points where a run can be aborted, and `recomputation` does activation checkpointing. */
+  /** Adds the points where a running graph can be aborted. */
   readonly cancellation: CancellationPoints;
+  /** Does activation checkpointing. In the backward pass, `insteadOf` swaps an activation for its recomputed copy. */
   readonly recomputation: Recomputation;
   readonly xla: XlaClusters;
   readonly isFrozen: boolean;
@@ -94,11 +101,10 @@ export class Trace implements TensorBinding {
   readonly #halfType: number | null;
   readonly #emulatesBf16: boolean;
   readonly #callbacks: TraceCallbacks;
-  /** These cache the graph's nodes: those of symbolic tensors, casts, captured eager tensors and XLA calls. */
-  readonly #nodes = new Map<number, GraphNode>();
-  readonly #casts = new Map<string, GraphNode>();
-  readonly #captured = new Map<number, GraphNode>();
-  readonly #calls = new Map<string, GraphNode[]>();
+  readonly #symbolicById = new Map<number, GraphNode>();
+  readonly #castCache = new Map<string, GraphNode>();
+  readonly #capturedById = new Map<number, GraphNode>();
+  readonly #fusedCallCache = new Map<string, GraphNode[]>();
   #fp32ScopeDepth = 0;
   #flops = 0;
   #refusedRead: TraceValueError | undefined;
@@ -126,99 +132,6 @@ export class Trace implements TensorBinding {
     this.#callbacks = callbacks;
   }
 
-  /** Keeps every op that `body` adds in fp32. */
-  fp32Scope<T>(body: () => T): T {
-    this.#fp32ScopeDepth++;
-    try {
-      return body();
-    } finally {
-      this.#fp32ScopeDepth--;
-    }
-  }
-
-  /** Gives a node a tensor id, under which tfjs can use it as a symbolic tensor. */
-  register(node: GraphNode): TensorMetadata {
-    const id = nextTracedId++;
-    this.#nodes.set(id, node);
-    // tfjs has no 16-bit types, so it sees float32. `operands` casts the value wherever an op needs another type.
-    return { id, shape: [...node.shape], dtype: node.dtype === this.#halfType ? DT.FLOAT : node.dtype };
-  }
-
-  /** Returns the node of a tensor id. An eager tensor is captured, which means that it becomes a constant. */
-  node(id: number): GraphNode {
-    const node = this.#nodes.get(id) ?? this.#captured.get(id);
-    if (node !== undefined) {
-      return node;
-    }
-    if (isTracedId(id)) {
-      throw new TraceValueError(this.#callbacks.where(), 'uses a tensor of another trace');
-    }
-    const { shape, dtype, values } = this.#callbacks.readEager(id);
-    const captured = this.#constant(shape, dtype, values);
-    this.#captured.set(id, captured);
-    return captured;
-  }
-
-  /** The floating-point operations of all convolutions and matrix products so far, without recomputed ones. */
-  get flops(): number {
-    return this.#flops;
-  }
-
-  /** Counts the ops that `body` adds as `flops` floating-point operations, instead of their real number. */
-  countedAs<T>(flops: number, body: () => T): T {
-    const before = this.#flops;
-    const value = body();
-    this.#flops = before + flops;
-    return value;
-  }
-
-  /** Returns a tensor as float32, which outputs, variables and collective ops need. */
-  float32(id: number): GraphNode {
-    const node = this.node(id);
-    return node.dtype === this.#halfType ? this.#cast(node, DT.FLOAT) : node;
-  }
-
-  /** Casts float32 tensors to 16 bits in one op, as one concatenated vector. Later ops read their slice of it. */
-  castTogether(nodes: readonly GraphNode[], concatenated?: GraphNode): void {
-    const { graph } = this;
-    const halfType = this.#halfType;
-    if (halfType === null || nodes.length < 2) return;
-    const lengths = nodes.map(({ shape }) => numElements(shape));
-    const parts = graph.split(graph.cast(concatenated ?? graph.concat(nodes), halfType), lengths);
-    nodes.forEach((node, index) => {
-      // Collective ops start in the order of their depth in the graph. The slice gets the depth that a separate cast
-      // would have, so that this order does not change.
-      const cast = { ...graph.reshape(parts[index] as GraphNode, node.shape), depth: node.depth + 1 };
-      this.#casts.set(castKey(node, halfType), cast);
-    });
-  }
-
-  createTensor(shape: readonly number[], dtype: number, values: TensorValues): number {
-    return this.register(this.#constant(shape, dtype, values)).id;
-  }
-
-  /** Forgets a captured eager tensor, whose id may now be reused. Its node stays in the graph. */
-  deleteTensor(id: number): void {
-    this.#captured.delete(id);
-  }
-
-  has(id: number): boolean {
-    return this.#nodes.has(id);
-  }
-
-  /** The error from reading a symbolic tensor's values. It is kept because an async read fails after tracing ends. */
-  get refusedRead(): TraceValueError | undefined {
-    return this.#refusedRead;
-  }
-
-  tensorDataSync(_id: number): TensorValues {
-    this.#refusedRead = new TraceValueError(
-      this.#callbacks.where(),
-      'reads a value that exists only when the program runs',
-    );
-    throw this.#refusedRead;
-  }
-
   executeOp(
     name: string,
     attributes: readonly OpAttribute[],
@@ -241,55 +154,7 @@ export class Trace implements TensorBinding {
     return outputs.map((node) => this.register(node));
   }
 
-  /**
-   * Calls a function that XLA compiles, on inputs that keep their types. A repeated call with the same inputs and first
-   * awaited value returns the first results.
-   *
-   * @param awaited - The call waits for these values. Neither this method nor TensorFlow merges calls that wait for
-   * different ones.
-   */
-  callFused(
-    { name, outputs }: FusedFunction,
-    inputs: readonly GraphNode[],
-    awaited: readonly GraphNode[] = [],
-  ): GraphNode[] {
-    const ids = [...inputs, ...awaited.slice(0, 1)].map(({ output }) => `${output.oper}:${output.index}`);
-    const key = [name, ...ids].join(' ');
-    const cached = this.#calls.get(key);
-    if (cached !== undefined) return cached;
-    const attributes = xlaCallAttributes(name, inputs, outputs);
-    const results = this.runUncast('PartitionedCall', attributes, inputs, outputs.length, awaited.map(operationOf));
-    // TensorFlow does not infer the shapes of a call's results; a Reshape costs nothing when it runs.
-    const shaped = outputs.flatMap(({ shape, dtype }, index) => {
-      // `freeze` drops the Reshape if it knows that the shape stays.
-      const result = results[index] as GraphNode;
-      const dims = this.graph.constant([shape.length], DT.INT32, Int32Array.from(shape));
-      const types = [typeAttribute('T', dtype), typeAttribute('Tshape', DT.INT32)];
-      return this.runUncast('Reshape', types, [this.isFrozen ? { ...result, shape } : result, dims], 1);
-    });
-    this.#calls.set(key, shaped);
-    return shaped;
-  }
-
-  /** The type in which a matrix product that is added now would read its operands. */
-  get productType(): number {
-    return this.#fp32ScopeDepth > 0 ? DT.FLOAT : (this.#halfType ?? DT.FLOAT);
-  }
-
-  /** Casts an op's operands as the rules of mixed precision demand. */
-  operands(op: string, nodes: readonly GraphNode[]): readonly GraphNode[] {
-    if (this.#halfType === null) return nodes;
-    const types = inputTypes(op, nodes, this.#halfType, this.#fp32ScopeDepth > 0);
-    return nodes.map((node, index) => {
-      const type = types[index] ?? node.dtype;
-      // Emulation rounds to bf16 and widens again at once, so the elementwise ops that follow stay in fp32.
-      return this.#emulatesBf16 && type === DT.BFLOAT16
-        ? this.#cast(this.#cast(node, DT.BFLOAT16), DT.FLOAT)
-        : this.#cast(node, type);
-    });
-  }
-
-  /** Adds an op to the graph, with its operands cast as under `torch.autocast`. Nothing is computed yet. */
+  /** Adds an op to the graph, with its operands cast as under `torch.autocast`. */
   run(
     name: string,
     attributes: readonly OpAttribute[],
@@ -298,17 +163,7 @@ export class Trace implements TensorBinding {
   ): GraphNode[] {
     const inputs = originalInputs.map((node) => this.recomputation.insteadOf(node));
     const operands = this.operands(name, inputs);
-    const [first] = operands;
-    const halfType = this.#halfType;
-    const isHalf = (node: GraphNode | undefined) => node?.dtype === halfType;
-    // tfjs sets the op's type `T` to float32, so it must follow the cast. The first operand decides, unless it is a
-    // shape or a condition.
-    const computesIn16Bits =
-      halfType !== null && (isHalf(first) || (first?.dtype !== DT.FLOAT && operands.some(isHalf)));
-    const adapted = computesIn16Bits
-      ? attributes.map((a) => (a.name === 'T' && a.value === DT.FLOAT ? typeAttribute('T', halfType) : a))
-      : attributes;
-    const outputs = this.runUncast(name, adapted, operands, numOutputs);
+    const outputs = this.runUncast(name, withOperandType(attributes, operands, this.#halfType), operands, numOutputs);
     const inputShapes = inputs.map(({ shape }) => shape);
     this.#flops += productFlops(name, inputShapes, outputs[0]?.shape ?? []);
     return outputs;
@@ -343,40 +198,200 @@ export class Trace implements TensorBinding {
     return outputs;
   }
 
-  /** Hashes the sequence of op types, so ranks can check that their graphs match. Constants are checked elsewhere. */
-  hash(): string {
-    return createHash('sha256').update(this.graph.opTypes.join(',')).digest('hex');
+  // The methods below map tfjs's tensor ids to nodes.
+
+  /** Gives a node a tensor id, under which tfjs can use it as a symbolic tensor. */
+  register(node: GraphNode): TensorMetadata {
+    const id = nextTracedId++;
+    this.#symbolicById.set(id, node);
+    // tfjs has no 16-bit types, so it sees float32. `operands` casts the value wherever an op needs another type.
+    return { id, shape: [...node.shape], dtype: node.dtype === this.#halfType ? DT.FLOAT : node.dtype };
   }
 
-  #cast(node: GraphNode, dtype: number): GraphNode {
-    if (node.dtype === dtype) {
-      return node;
+  /** Returns the node of a tensor id. An eager tensor is captured, which means that it becomes a constant. */
+  node(id: number): GraphNode {
+    const node = this.#symbolicById.get(id) ?? this.#capturedById.get(id);
+    if (node !== undefined) return node;
+    if (isTracedId(id)) {
+      throw new TraceValueError(this.#callbacks.where(), 'uses a tensor of another trace');
     }
-    // Each layer that XLA fuses gets its own cast to float32. If it shared the cast with its backward pass, the float32
-    // copy would be written to memory and kept.
-    const key = castKey(node, dtype) + (dtype === DT.FLOAT ? (this.xla.layerCluster ?? '') : '');
-    const cached = this.#casts.get(key);
-    if (cached !== undefined) {
-      return this.recomputation.insteadOf(cached);
-    }
-    const attributes = [typeAttribute('SrcT', node.dtype), typeAttribute('DstT', dtype)];
-    const [cast] = this.runUncast('Cast', attributes, [node], 1) as [GraphNode];
-    this.#casts.set(key, cast);
-    return cast;
+    const { shape, dtype, values } = this.#callbacks.readEager(id);
+    const captured = this.#constant(shape, dtype, values);
+    this.#capturedById.set(id, captured);
+    return captured;
+  }
+
+  createTensor(shape: readonly number[], dtype: number, values: TensorValues): number {
+    return this.register(this.#constant(shape, dtype, values)).id;
+  }
+
+  /** Forgets a captured eager tensor, whose id may now be reused. Its node stays in the graph. */
+  deleteTensor(id: number): void {
+    this.#capturedById.delete(id);
+  }
+
+  has(id: number): boolean {
+    return this.#symbolicById.has(id);
+  }
+
+  /** The error from reading a symbolic tensor's values. It is kept because an async read fails after tracing ends. */
+  get refusedRead(): TraceValueError | undefined {
+    return this.#refusedRead;
+  }
+
+  tensorDataSync(_id: number): TensorValues {
+    this.#refusedRead = new TraceValueError(
+      this.#callbacks.where(),
+      'reads a value that exists only when the program runs',
+    );
+    throw this.#refusedRead;
   }
 
   #constant(shape: readonly number[], dtype: number, values: TensorValues): GraphNode {
     const bytes = dtype === DT.STRING ? 0 : numElements(shape) * bytesPerElement(dtype);
     const isLarge = bytes > LARGE_CONSTANT_BYTES;
     const generated = generatedConstant(this.graph, shape, dtype, values, isLarge);
-    if (generated !== null) {
-      return generated;
-    }
+    if (generated !== null) return generated;
     if (bytes > MAX_CONSTANT_BYTES) {
       throw new TraceConstantError(this.#callbacks.where(), shape, bytes, MAX_CONSTANT_BYTES);
     }
     return this.graph.constant(shape, dtype, values);
   }
+
+  // The methods below implement mixed precision.
+
+  /** Keeps every op that `body` adds in fp32. */
+  fp32Scope<T>(body: () => T): T {
+    this.#fp32ScopeDepth++;
+    try {
+      return body();
+    } finally {
+      this.#fp32ScopeDepth--;
+    }
+  }
+
+  /** The type in which a matrix product that is added now would read its operands. */
+  get productType(): number {
+    return this.#fp32ScopeDepth > 0 ? DT.FLOAT : (this.#halfType ?? DT.FLOAT);
+  }
+
+  /** Casts an op's operands as the rules of mixed precision demand. */
+  operands(op: string, nodes: readonly GraphNode[]): readonly GraphNode[] {
+    if (this.#halfType === null) return nodes;
+    const types = inputTypes(op, nodes, this.#halfType, this.#fp32ScopeDepth > 0);
+    return nodes.map((node, index) => {
+      const type = types[index] ?? node.dtype;
+      // Emulation rounds to bf16 and widens again at once, so the elementwise ops that follow stay in fp32.
+      return this.#emulatesBf16 && type === DT.BFLOAT16
+        ? this.#cast(this.#cast(node, DT.BFLOAT16), DT.FLOAT)
+        : this.#cast(node, type);
+    });
+  }
+
+  /** Returns a tensor as float32, which outputs, variables and collective ops need. */
+  float32(id: number): GraphNode {
+    const node = this.node(id);
+    return node.dtype === this.#halfType ? this.#cast(node, DT.FLOAT) : node;
+  }
+
+  #cast(node: GraphNode, dtype: number): GraphNode {
+    if (node.dtype === dtype) return node;
+    // Each layer that XLA fuses gets its own cast to float32. If it shared the cast with its backward pass, the float32
+    // copy would be written to memory and kept.
+    const layer = dtype === DT.FLOAT ? (this.xla.layerCluster ?? '') : '';
+    const key = castKey(node, dtype) + layer;
+    const cached = this.#castCache.get(key);
+    if (cached !== undefined) {
+      return this.recomputation.insteadOf(cached);
+    }
+    const attributes = [typeAttribute('SrcT', node.dtype), typeAttribute('DstT', dtype)];
+    const [cast] = this.runUncast('Cast', attributes, [node], 1) as [GraphNode];
+    this.#castCache.set(key, cast);
+    return cast;
+  }
+
+  /**
+   * Fills the cast cache for many float32 weights with one cast of their concatenation, to save GPU kernel launches.
+   *
+   * @param concatenated - The flat buffer that holds the nodes, if there already is one.
+   */
+  castTogether(nodes: readonly GraphNode[], concatenated?: GraphNode): void {
+    const { graph } = this;
+    const halfType = this.#halfType;
+    if (halfType === null || nodes.length < 2) return;
+    const lengths = nodes.map(({ shape }) => numElements(shape));
+    const parts = graph.split(graph.cast(concatenated ?? graph.concat(nodes), halfType), lengths);
+    nodes.forEach((node, index) => {
+      // Collective ops start in the order of their depth in the graph. The slice gets the depth that a separate cast
+      // would have, so that this order does not change.
+      const cast = { ...graph.reshape(parts[index] as GraphNode, node.shape), depth: node.depth + 1 };
+      this.#castCache.set(castKey(node, halfType), cast);
+    });
+  }
+
+  // The methods below call compiled functions, and measure the graph.
+
+  /**
+   * Calls a function that XLA compiles, without casting its inputs. A repeated call returns the cached results.
+   *
+   * @param awaited - The call's control dependencies. The first is part of the cache key, so that a backward pass can
+   * repeat a call of the forward pass instead of keeping its results in memory.
+   */
+  callFused(
+    { name, outputs }: FusedFunction,
+    inputs: readonly GraphNode[],
+    awaited: readonly GraphNode[] = [],
+  ): GraphNode[] {
+    const ids = [...inputs, ...awaited.slice(0, 1)].map(({ output }) => `${output.oper}:${output.index}`);
+    const key = [name, ...ids].join(' ');
+    const cached = this.#fusedCallCache.get(key);
+    if (cached !== undefined) return cached;
+    const attributes = xlaCallAttributes(name, inputs, outputs);
+    const results = this.runUncast('PartitionedCall', attributes, inputs, outputs.length, awaited.map(operationOf));
+    const shaped = outputs.flatMap((output, index) => this.#withShape(results[index] as GraphNode, output));
+    this.#fusedCallCache.set(key, shaped);
+    return shaped;
+  }
+
+  /** TensorFlow does not infer the shape of a call's result, so a Reshape declares it. That costs nothing to run. */
+  #withShape(result: GraphNode, { shape, dtype }: Pick<GraphNode, 'shape' | 'dtype'>): GraphNode[] {
+    const dims = this.graph.constant([shape.length], DT.INT32, Int32Array.from(shape));
+    const types = [typeAttribute('T', dtype), typeAttribute('Tshape', DT.INT32)];
+    // `freeze` removes a Reshape whose input is labelled with the same shape.
+    const input = this.isFrozen ? { ...result, shape } : result;
+    return this.runUncast('Reshape', types, [input, dims], 1);
+  }
+
+  /** The floating-point operations of all convolutions and matrix products so far, without recomputed ones. */
+  get flops(): number {
+    return this.#flops;
+  }
+
+  /** Counts the ops that `body` adds as `flops` floating-point operations, instead of their real number. */
+  countedAs<T>(flops: number, body: () => T): T {
+    const before = this.#flops;
+    const value = body();
+    this.#flops = before + flops;
+    return value;
+  }
+
+  /** Hashes the sequence of op types, so ranks can check that their graphs match. Constants are checked elsewhere. */
+  hash(): string {
+    return createHash('sha256').update(this.graph.opTypes.join(',')).digest('hex');
+  }
+}
+
+/** tfjs sets an op's type attribute `T` to float32. This corrects it if the operands were cast to 16 bits. */
+function withOperandType(
+  attributes: readonly OpAttribute[],
+  operands: readonly GraphNode[],
+  halfType: number | null,
+): readonly OpAttribute[] {
+  if (halfType === null) return attributes;
+  // The first operand decides, unless it is a shape or a condition.
+  const computesIn16Bits = operands[0]?.dtype !== DT.FLOAT && operands.some(({ dtype }) => dtype === halfType);
+  if (!computesIn16Bits) return attributes;
+  return attributes.map((a) => (a.name === 'T' && a.value === DT.FLOAT ? typeAttribute('T', halfType) : a));
 }
 
 function castKey({ output }: GraphNode, dtype: number): string {

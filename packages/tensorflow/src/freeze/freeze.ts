@@ -17,22 +17,31 @@ export interface FrozenBody extends FunctionBody, Disposable {
 }
 
 /**
- * Rewrites a recorded graph for inputs that never change, as `torch.jit.freeze` does. Whatever depends only on them is
- * computed at once. The graph is converted to expressions, rewritten by the rules, and built again as a new graph. The
- * caller deletes both graphs.
+ * Optimizes a graph for inputs that never change, such as a trained model's weights, as `torch.jit.freeze` does.
  *
- * @param frozen - For each input, its tensor if that never changes. It must outlive the result.
+ * A TensorFlow graph cannot be edited, so it is copied into JavaScript objects: an `Op` for each operation, and an
+ * `Expression` for each output of one. The copy is simplified by rules, and a new graph is built from it. The caller
+ * deletes both graphs.
+ *
+ * @param frozen - For each input, the handle of its tensor if that never changes. It must outlive the result.
  */
 export function freeze(runtime: Runtime, body: FunctionBody, frozen: readonly (Pointer | undefined)[]): FrozenBody {
-  const handles = body.inputs.flatMap(({ output }, at) => (frozen[at] ? [[output.oper, frozen[at]] as const] : []));
-  const expressionOf = expressionsOf(body.graph, new Map(handles));
-  const outputs = rewrite(body.outputs.map(expressionOf), [
-    ...COMMON_RULES,
-    ...(usesOneDnn(runtime) ? ONEDNN_RULES : []),
-  ]);
+  const frozenByPlaceholder = new Map<Pointer, Pointer>();
+  body.inputs.forEach(({ output }, index) => {
+    const handle = frozen[index];
+    if (handle) frozenByPlaceholder.set(output.oper, handle);
+  });
+  const expressionOf = expressionsOf(body.graph, frozenByPlaceholder);
+  const rules = usesOneDnn(runtime) ? [...COMMON_RULES, ...ONEDNN_RULES] : COMMON_RULES;
+  const outputs = rewrite(body.outputs.map(expressionOf), rules);
+  const liveInputs = body.inputs.map(expressionOf).filter(({ op }) => !op.isConstant);
+  return buildGraph(runtime, liveInputs, outputs);
+}
 
+/** Builds one graph with constant folding: for `x · sqrt(w)` with a frozen `w`, it stores the value of `sqrt(w)`. */
+function buildGraph(runtime: Runtime, liveInputs: readonly Expression[], outputs: readonly Expression[]): FrozenBody {
   const graph = new Graph(runtime.api);
-  const nodes = new Map<Op, GraphNode[]>();
+  const nodesByOp = new Map<Op, GraphNode[]>();
   const inputs: GraphNode[] = [];
   const weights: Pointer[] = [];
   const constants = constantEvaluator(runtime);
@@ -40,7 +49,7 @@ export function freeze(runtime: Runtime, body: FunctionBody, frozen: readonly (P
     inputs.push(graph.placeholder('input', shape, dtype));
     return inputs.at(-1) as GraphNode;
   };
-  /** Embeds a small constant in the graph. Any other becomes a new input, and its value is appended to `weights`. */
+  /** Embeds a constant in the graph, or makes it one of the `weights`. `readHandleSync` cannot decode float64. */
   const addConstant = (x: Expression): GraphNode => {
     if (numElements(x.shape) <= MAX_CONST_VALUES && x.dtype !== DT.DOUBLE) {
       return graph.constant(x.shape, x.dtype, x.op.values ?? readHandleSync(runtime, constants.evaluate(x)));
@@ -48,39 +57,33 @@ export function freeze(runtime: Runtime, body: FunctionBody, frozen: readonly (P
     weights.push(constants.evaluate(x));
     return addInput(x);
   };
-  const nodeOrNewConstant = (x: Expression): GraphNode => {
-    const results = nodes.get(x.op) ?? [];
-    nodes.set(x.op, results);
-    // All other ops are added before their readers, so a missing node is a constant.
-    const node = results[x.index] ?? addConstant(x);
-    results[x.index] = node;
-    return node;
+  /** Ops are added in topological order, so only a constant can be missing. It is added at its first use. */
+  const nodeOf = (x: Expression): GraphNode => {
+    const results = nodesByOp.get(x.op) ?? [];
+    nodesByOp.set(x.op, results);
+    return (results[x.index] ??= addConstant(x));
   };
+  const runsInEveryCall = (op: Op): boolean => !op.isConstant && op.type !== 'Placeholder';
   try {
-    for (const x of body.inputs.map(expressionOf)) if (!x.op.isConstant) nodes.set(x.op, [addInput(x)]);
-    for (const { op } of inOrder(outputs, ({ isConstant, type }) => !isConstant && type !== 'Placeholder')) {
-      const operands = op.inputs.map(nodeOrNewConstant);
-      // The flat operands are regrouped into arguments: one tensor for a length of null, and otherwise a list.
-      const groups = op.listLengths?.map((length) =>
-        length === null ? (operands.shift() as GraphNode) : operands.splice(0, length),
-      );
-      nodes.set(op, graph.add(op.type, groups ?? operands, op.attributes, op.numOutputs));
-    }
-    const results = outputs.map(nodeOrNewConstant);
+    for (const x of liveInputs) nodesByOp.set(x.op, [addInput(x)]);
+    for (const { op } of inOrder(outputs, runsInEveryCall)) nodesByOp.set(op, addOp(graph, op, op.inputs.map(nodeOf)));
+    const results = outputs.map(nodeOf);
     constants.freeAllExcept(weights);
-    return {
-      graph,
-      inputs,
-      outputs: results,
-      effects: [],
-      weights,
-      [Symbol.dispose]: () => constants.freeAllExcept([]),
-    };
+    const dispose = (): void => constants.freeAllExcept([]);
+    return { graph, inputs, outputs: results, effects: [], weights, [Symbol.dispose]: dispose };
   } catch (error) {
     constants.freeAllExcept([]);
     graph.delete();
     throw error;
   }
+}
+
+function addOp(graph: Graph, op: Op, operands: GraphNode[]): GraphNode[] {
+  // Some arguments are lists. The `listLengths` [2, null] group a concat's operands as [[a, b], axis].
+  const groups = op.listLengths?.map((length) =>
+    length === null ? (operands.shift() as GraphNode) : operands.splice(0, length),
+  );
+  return graph.add(op.type, groups ?? operands, op.attributes, op.numOutputs);
 }
 
 /** Computes constant expressions op by op, and owns the results. */
@@ -89,6 +92,8 @@ function constantEvaluator(runtime: Runtime): {
   freeAllExcept(handles: readonly Pointer[]): void;
 } {
   const results = new Map<Op, Pointer[]>();
+  // A frozen input comes with its `handle`, and a literal with its `values`. Any other op must be run.
+  const lacksHandle = (op: Op): boolean => op.handle === undefined && !results.has(op);
   const handleOf = ({ op, index }: Expression): Pointer => op.handle ?? (results.get(op)?.[index] as Pointer);
   const compute = ({ op, shape, dtype }: Expression): Pointer[] =>
     op.values === undefined
@@ -96,7 +101,7 @@ function constantEvaluator(runtime: Runtime): {
       : [newHandle(runtime, shape, dtype, op.values)];
   return {
     evaluate(x) {
-      for (const y of inOrder([x], (op) => op.handle === undefined && !results.has(op))) results.set(y.op, compute(y));
+      for (const y of inOrder([x], lacksHandle)) results.set(y.op, compute(y));
       return handleOf(x);
     },
     freeAllExcept(kept) {

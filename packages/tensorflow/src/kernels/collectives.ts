@@ -8,16 +8,16 @@ import type { Port } from '../engine.ts';
 import type { Kernel } from './kernel.ts';
 
 /**
- * Implements all-reduce, all-gather and reduce-scatter for @circlet/ops. While a graph is traced, each adds a port: a node at which
- * tensors leave the running graph, are exchanged with the other ranks, and return. Its lane is the communication stream
- * that it uses. In eager mode, or in a graph that is compiled without ports, these ops return their inputs.
+ * Implements all-reduce, all-gather and reduce-scatter for @circlet/ops. While a graph is traced, each adds a port: a
+ * node at which tensors leave the running graph, are exchanged with the other ranks, and return. A port's lane is its
+ * communication stream. In eager mode, or in a graph that is compiled without ports, these ops return their inputs.
  */
 export function collectiveKernels(tfjs: TfjsBackend): Record<string, Kernel> {
   /** Returns a collective op's flattened results, or null if the graph has no ports. */
   const addCollective = (
     values: readonly tf.TensorInfo[],
     backend: KernelBackend,
-    port: (ports: PortGraph, nodes: readonly GraphNode[]) => readonly GraphNode[],
+    addPort: (ports: PortGraph, nodes: readonly GraphNode[]) => readonly GraphNode[],
     keepsType = false,
   ): tf.Tensor[] | null => {
     const program = tfjs.activeProgram();
@@ -28,53 +28,57 @@ export function collectiveKernels(tfjs: TfjsBackend): Record<string, Kernel> {
     const nodes = backend.getInputTensorIds(values).map((id) => (keepsType ? trace.node(id) : trace.float32(id)));
     // XLA must not fuse ops from both sides of a collective op, because the fused kernel would wait for itself.
     trace.xla.cutAtPort();
-    return port(program.ports, nodes).map((node) => backend.createOutputTensor(trace.register(node)));
+    return addPort(program.ports, nodes).map((node) => backend.createOutputTensor(trace.register(node)));
   };
-  const sumsOf = (values: readonly tf.Tensor[], attributes: tf.NamedAttrMap, backend: KernelBackend): tf.Tensor[] => {
+
+  /** Reduces each tensor over the ranks. The attribute `operation` chooses between the sum and the maximum. */
+  const allReduce = (values: tf.Tensor[], attributes: tf.NamedAttrMap, backend: KernelBackend): tf.Tensor[] => {
     const request = requestOf(attributes);
-    const sums =
+    const reduced =
       attributes['bf16'] === true
-        ? addCollective(values, backend, (ports, nodes) => ports.allReduceInBf16(request, nodes), true)
+        ? addCollective(values, backend, (ports, nodes) => ports.allReduceInBf16(request, nodes), /* keepsType */ true)
         : addCollective(values, backend, (ports, nodes) => ports.allReduce(request, nodes));
     return values.map((value, index) =>
-      sums === null ? tf.clone(value) : tf.reshape(sums[index] as tf.Tensor, value.shape),
+      reduced === null ? tf.clone(value) : tf.reshape(reduced[index] as tf.Tensor, value.shape),
     );
   };
 
   return {
-    CircletAllReduce: ({ x }, attributes, backend) => sumsOf([x as tf.Tensor], attributes, backend)[0] as tf.Tensor,
+    CircletAllReduce: ({ x }, attributes, backend) => allReduce([x as tf.Tensor], attributes, backend)[0] as tf.Tensor,
 
-    CircletAllReduceMax: ({ x }, attributes, backend) => sumsOf([x as tf.Tensor], attributes, backend)[0] as tf.Tensor,
+    CircletAllReduceMax: ({ x }, attributes, backend) =>
+      allReduce([x as tf.Tensor], attributes, backend)[0] as tf.Tensor,
+
+    CircletAllReduceBucket: (inputs, attributes, backend) =>
+      allReduce(Object.values(inputs) as tf.Tensor[], attributes, backend),
 
     CircletReduceScatter({ x }, attributes, backend) {
       const value = x as tf.Tensor;
-      const rows = attributes['counts'] as number[];
-      const shape = [rows[attributes['rank'] as number] as number, ...value.shape.slice(1)];
-      const request = { ...requestOf(attributes), counts: rows.map((count) => count * numElements(shape.slice(1))) };
-      const sums = addCollective([value], backend, (ports, [node]) => [
+      const rowsByRank = attributes['counts'] as number[];
+      const shape = [rowsByRank[attributes['rank'] as number] as number, ...value.shape.slice(1)];
+      const perRow = numElements(value.shape.slice(1));
+      const request = { ...requestOf(attributes), counts: rowsByRank.map((count) => count * perRow) };
+      const reduced = addCollective([value], backend, (ports, [node]) => [
         ports.exchange({ ...request, kind: 'reduceScatter' }, node as GraphNode, numElements(shape)),
       ]);
-      if (sums === null) {
-        mustBeGroupOfOne(rows);
+      if (reduced === null) {
+        mustBeGroupOfOne(rowsByRank);
         return tf.clone(value);
       }
-      return tf.reshape(sums[0] as tf.Tensor, shape);
+      return tf.reshape(reduced[0] as tf.Tensor, shape);
     },
-
-    CircletAllReduceBucket: (inputs, attributes, backend) =>
-      sumsOf(Object.values(inputs) as tf.Tensor[], attributes, backend),
 
     CircletAllGather({ x }, attributes, backend) {
       const value = x as tf.Tensor;
-      const rows = attributes['counts'] as number[];
+      const rowsByRank = attributes['counts'] as number[];
       const perRow = numElements(value.shape.slice(1));
-      const totalRows = rows.reduce((sum, count) => sum + count, 0);
-      const request = { ...requestOf(attributes), counts: rows.map((count) => count * perRow) };
+      const totalRows = rowsByRank.reduce((sum, count) => sum + count, 0);
+      const request = { ...requestOf(attributes), counts: rowsByRank.map((count) => count * perRow) };
       const gathered = addCollective([value], backend, (ports, [node]) => [
         ports.exchange({ ...request, kind: 'allGather' }, node as GraphNode, totalRows * perRow),
       ]);
       if (gathered === null) {
-        mustBeGroupOfOne(rows);
+        mustBeGroupOfOne(rowsByRank);
         return tf.clone(value);
       }
       return tf.reshape(gathered[0] as tf.Tensor, [totalRows, ...value.shape.slice(1)]);

@@ -1,8 +1,10 @@
+// Winograd's algorithm computes a 3 × 3 convolution with fewer multiplications than the usual, direct one, by
+// transforming tiles of the image. The arithmetic is in ../winograd. This file decides when a traced graph uses it.
 import * as tf from '@tensorflow/tfjs-core';
 import type { TfjsBackend } from '../backend/backend-contract.ts';
 import type { FusedFunctions } from '../compile/fused-functions.ts';
 import type { GraphNode } from '../compile/graph.ts';
-import type { Trace } from '../compile/trace.ts';
+import type { TileableConvolution, Trace } from '../compile/trace.ts';
 import { DT, numElements } from '../dtypes.ts';
 import { gpusOf, type Runtime } from '../runtime.ts';
 import { convolution, filterGradient, type Fused, imageGroups, inputGradient } from '../winograd/convolution.ts';
@@ -13,6 +15,7 @@ const MIN_CHANNELS = 64;
 const MIN_SIDE = 3;
 
 type Operands = readonly [tf.Tensor4D, tf.Tensor4D];
+type Algorithm = (operands: Operands) => tf.Tensor;
 
 /** Describes how a convolution, its input gradient or its filter gradient is computed with Winograd's algorithm. */
 interface ConvolutionKernel {
@@ -65,91 +68,105 @@ function imagesOf(x: tf.Tensor4D, begin: number, size: number): tf.Tensor4D {
 }
 
 /**
- * The latest convolution's result in each graph that is being traced. The next convolution waits for it. Otherwise
- * TensorFlow would run a convolution's two gradients at once, and hold the intermediates of both in memory. The wait
- * costs some time, because a single convolution keeps two cores only 75% busy.
- */
-const previousResults = new WeakMap<Trace, GraphNode>();
-
-/**
  * Makes CPU graphs compute float32 3 × 3 convolutions of stride 1 with Winograd's algorithm
  * (docs/design-notes.md#winograd-convolutions). Eager convolutions stay direct, and are the reference in tests.
  */
 export function winogradKernels(runtime: Runtime, tfjs: TfjsBackend, functions: FusedFunctions): void {
   if (gpusOf(runtime).length > 0) return;
   for (const [name, kernel] of Object.entries(KERNELS)) {
-    overrideKernel(
-      name,
-      (direct) => (call) => winogradConvolution(tfjs, functions, kernel, call, direct) ?? direct(call),
-    );
+    overrideKernel(name, (direct) => (call) => traceConvolution(tfjs, functions, kernel, call, direct) ?? direct(call));
   }
 }
 
-/** Adds a Winograd convolution to the traced graph, or returns null if it does not suit. `direct` is tfjs's kernel. */
-function winogradConvolution(
+/** Adds a convolution that suits Winograd's algorithm to the graph, or returns null. `direct` is tfjs's kernel. */
+function traceConvolution(
   tfjs: TfjsBackend,
   functions: FusedFunctions,
   kernel: ConvolutionKernel,
   { inputs, attrs = {} }: Parameters<tf.KernelFunc>[0],
   direct: tf.KernelFunc,
 ): tf.Tensor | null {
+  const { backend } = tfjs;
   const trace = tfjs.activeProgram()?.trace;
-  const tensorOperands = kernel.operandNames.map((name) => inputs[name]) as unknown as Operands;
-  const filterShape = kernel.filterShape(tensorOperands, attrs);
-  if (trace === undefined || !isSuitable(tensorOperands[0].shape, filterShape, attrs)) return null;
+  const operands = kernel.operandNames.map((name) => inputs[name]) as unknown as Operands;
+  const mapShape = operands[0].shape;
+  const filterShape = kernel.filterShape(operands, attrs);
+  if (trace === undefined || !isSuitable(mapShape, filterShape, attrs)) return null;
+  const [images, height, width] = mapShape;
+  const [, , inChannels = 0, outChannels = 0] = filterShape;
   // A frozen graph (with constant weights) prepares a direct convolution's filter once. For a single image, that beats
   // transforming the filter in every run.
-  if (trace.isFrozen && tensorOperands[0].shape[0] === 1) return null;
-  const { backend } = tfjs;
-  const nodesOf = (tensors: readonly tf.Tensor[]) => backend.getInputTensorIds(tensors).map((id) => trace.node(id));
-  // Under mixed precision this casts the operands to 16 bits, which rules Winograd out.
-  const nodes = trace.operands('Conv2D', nodesOf(tensorOperands));
+  if (trace.isFrozen && images === 1) return null;
+  // Under mixed precision the operands are cast to 16 bits, which rules Winograd out.
+  const uncast = backend.getInputTensorIds(operands).map((id) => trace.node(id));
+  const nodes = trace.operands('Conv2D', uncast);
   if (nodes.some(({ dtype }) => dtype !== DT.FLOAT)) return null;
-  const tensorOf = (node: GraphNode) => backend.createOutputTensor(trace.register(node));
-  const nodeOf = (tensor: tf.Tensor) => nodesOf([tensor])[0] as GraphNode;
-  const awaited = nodes[kernel.awaited] as GraphNode;
-  const [images, height, width] = tensorOperands[0].shape;
-  const [, , channels = 0, outputs = 0] = filterShape;
-  const size = [images, height, width, channels, outputs] as const;
-  const key = size.join('x');
-  // Each size is timed with both algorithms later, together with its gradients if the graph computes any.
-  // `directConvolutions` lists the sizes at which direct won.
-  const hasGradients = kernel !== KERNELS[tf.Conv2D] || trace.tileableConvolutions.get(key)?.hasGradients === true;
-  trace.tileableConvolutions.set(key, { size, hasGradients });
-  // A running graph can be aborted only between ops, so both algorithms split a large batch into the same groups.
-  const computeDirect = ([first, second]: Operands): tf.Tensor =>
+
+  const size = [images, height, width, inChannels, outChannels] as const;
+  listForBenchmark(trace, size, kernel);
+  const isDirectFaster = trace.directConvolutions.has(size.join('x'));
+  const computeDirect: Algorithm = ([first, second]) =>
     direct({
       inputs: { [kernel.operandNames[0]]: first, [kernel.operandNames[1]]: second },
-      attrs: { ...attrs, inputShape: [first.shape[0], height, width, channels] },
+      // The input gradient reads its result's shape from `inputShape`, which must fit this group of images.
+      attrs: { ...attrs, inputShape: [first.shape[0], height, width, inChannels] },
       backend,
     }) as tf.Tensor;
-  const computeWinograd = (operands: Operands): tf.Tensor => {
+  const awaited = nodes[kernel.awaited] as GraphNode;
+  const algorithm = isDirectFaster ? computeDirect : winogradAlgorithm(tfjs, trace, functions, kernel, awaited);
+
+  // A running graph can be aborted only between ops, so both algorithms split a large batch into the same groups.
+  const computeInGroups = (): tf.Tensor => {
+    const batch = nodes.map((node) => backend.createOutputTensor(trace.register(node))) as unknown as Operands;
+    const groups = imageGroups(mapShape, filterShape);
+    if (groups.length === 1) return algorithm(batch);
+    return kernel.combine(groups.map(([begin, count]) => algorithm(kernel.sliceImages(batch, begin, count))));
+  };
+  const directFlops = 2 * images * height * width * numElements(filterShape);
+  return tf.tidy(() => trace.countedAs(directFlops, () => trace.fp32Scope(computeInGroups)));
+}
+
+/** Lists a size to be timed with both algorithms, like `cudnn.benchmark`. The result is `trace.directConvolutions`. */
+function listForBenchmark(trace: Trace, size: TileableConvolution['size'], kernel: ConvolutionKernel): void {
+  const key = size.join('x');
+  const isGradient = kernel !== KERNELS[tf.Conv2D];
+  const hasGradients = isGradient || trace.tileableConvolutions.get(key)?.hasGradients === true;
+  trace.tileableConvolutions.set(key, { size, hasGradients });
+}
+
+/**
+ * The latest convolution's result in each graph that is being traced. The next convolution waits for it. Otherwise
+ * TensorFlow would run a convolution's two gradients at once, and hold the intermediates of both in memory. The wait
+ * costs some time, because a single convolution keeps two cores only 75% busy.
+ */
+const previousResults = new WeakMap<Trace, GraphNode>();
+
+/** Returns Winograd's algorithm, whose transforms XLA compiles. They wait for `awaited` and the previous result. */
+function winogradAlgorithm(
+  { backend }: TfjsBackend,
+  trace: Trace,
+  functions: FusedFunctions,
+  kernel: ConvolutionKernel,
+  awaited: GraphNode,
+): Algorithm {
+  const nodeOf = (tensor: tf.Tensor): GraphNode => trace.node(backend.getInputTensorIds([tensor])[0] as number);
+  return (operands) => {
     const previous = previousResults.get(trace);
     const fused: Fused = (name, x, body) => {
       const inputs = [nodeOf(x)];
       const compiled = functions.get({ name, inputs, firstOutputType: DT.FLOAT, body: (input) => [body(input)] });
-      return tensorOf(trace.callFused(compiled, inputs, previous ? [awaited, previous] : [awaited])[0] as GraphNode);
+      const [output] = trace.callFused(compiled, inputs, previous ? [awaited, previous] : [awaited]);
+      return backend.createOutputTensor(trace.register(output as GraphNode));
     };
     const result = kernel.compute(fused, operands);
     previousResults.set(trace, nodeOf(result));
     return result;
   };
-  const computeGroup = trace.directConvolutions.has(key) ? computeDirect : computeWinograd;
-  const compute = (): tf.Tensor => {
-    const operands = nodes.map(tensorOf) as unknown as Operands;
-    const groups = imageGroups(tensorOperands[0].shape, filterShape);
-    if (groups.length === 1) return computeGroup(operands);
-    return kernel.combine(groups.map(([begin, count]) => computeGroup(kernel.sliceImages(operands, begin, count))));
-  };
-  // The trace counts a direct convolution's FLOPs, 2 · B·H·W · filter size, whichever algorithm runs.
-  const flops =
-    (2 * numElements(tensorOperands[0].shape) * numElements(filterShape)) / (tensorOperands[0].shape[3] ?? 1);
-  return tf.tidy(() => trace.countedAs(flops, () => trace.fp32Scope(compute)));
 }
 
 function isSuitable(
   [, mapHeight, mapWidth]: readonly [number, number, number, number],
-  [height, width, channels = 0, outputs = 0]: readonly number[],
+  [height, width, inChannels = 0, outChannels = 0]: readonly number[],
   attributes: tf.NamedAttrMap,
 ): boolean {
   const { strides, dilations, pad, dataFormat } = attributes;
@@ -157,7 +174,7 @@ function isSuitable(
   return (
     height === 3 &&
     width === 3 &&
-    Math.min(channels, outputs) >= MIN_CHANNELS &&
+    Math.min(inChannels, outChannels) >= MIN_CHANNELS &&
     Math.min(mapHeight, mapWidth) >= MIN_SIDE &&
     isOne(strides) &&
     isOne(dilations) &&

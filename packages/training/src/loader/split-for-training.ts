@@ -4,6 +4,7 @@ import {
   type DatasetSplit,
   type ImageDataset,
   holdOut,
+  type SamplerPlan,
   splitDataset,
   withQuarterTurns,
 } from '@circlet/data';
@@ -40,40 +41,34 @@ export function splitForTraining(
     ({ images: { name, items, classes }, weight }, index) =>
       `data set ${index + 1} is ${name}, which trains ${items.length} images of ${classes.length} classes with the weight ${weight}`,
   );
-  const split =
-    more.length === 0
-      ? { ...mainSplit, train }
-      : { ...mainSplit, train: { ...train, notes: [...train.notes, ...notes] } };
+  const split = { ...mainSplit, train: more.length === 0 ? train : { ...train, notes: [...train.notes, ...notes] } };
   const weights = sets.map(({ images, weight }) => ({ numClasses: images.classes.length, weight }));
-  const { global } = recipe.batch;
-  const { sampler: kind } = recipe.data;
-  const samplerOptions = {
-    seed: recipe.seed,
-    shardSize: global / numMicroBatches,
-    ...(sets.some(({ weight }) => weight > 1) && { weights }),
-  };
-  const checked = checkTrainingData(recipe, split, () =>
-    createSampler(
-      split.train,
-      // A sampler is a name, or P classes with K images each. `acrossSources` spreads those over different cameras.
-      typeof kind === 'string'
-        ? { ...samplerOptions, kind, globalBatch: global }
-        : {
-            ...samplerOptions,
-            kind: 'pk',
-            classesPerBatch: kind.P,
-            imagesPerClass: kind.K,
-            ...(kind.cameras === true && { acrossSources: true }),
-            ...(kind.everyImage === true && { everyImage: true }),
-          },
-    ),
-  );
+  const plan = samplerPlan(recipe, recipe.batch.global / numMicroBatches, weights);
+  const checked = checkTrainingData(recipe, split, () => createSampler(split.train, plan));
   const warnings = [
     ...checked.warnings,
     ...sharedNameWarnings([dataset, ...more]),
     ...(validation === null && mainSplit.unseen === null ? unusedValidationWarnings(recipe) : []),
   ];
   return { ...checked, validation, warnings };
+}
+
+type SetWeight = Readonly<Record<'numClasses' | 'weight', number>>;
+
+/** Translates the recipe's sampler, which is either a name or P classes with K images each. */
+function samplerPlan(recipe: Recipe, shardSize: number, weights: SetWeight[]): SamplerPlan {
+  const { sampler } = recipe.data;
+  const isWeighted = weights.some(({ weight }) => weight > 1);
+  const common = { seed: recipe.seed, shardSize, ...(isWeighted && { weights }) };
+  if (typeof sampler === 'string') return { ...common, kind: sampler, globalBatch: recipe.batch.global };
+  return {
+    ...common,
+    kind: 'pk',
+    classesPerBatch: sampler.P,
+    imagesPerClass: sampler.K,
+    ...(sampler.cameras === true && { acrossSources: true }),
+    ...(sampler.everyImage === true && { everyImage: true }),
+  };
 }
 
 /** Names the keys that have no effect in a run without held-out images. */

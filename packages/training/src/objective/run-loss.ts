@@ -11,13 +11,21 @@ import { type BufferChanges, withLossTensors } from './loss-state.ts';
 import { type LossInput, specsOf } from './losses.ts';
 import { classObjective, NUM_STATISTICS, type Objective, sumOfObjectives } from './objective.ts';
 
-// A "run" is one execution of the gradient graph, on `runSize` samples in one or more micro-batches.
-// Shapes: B = samples, D = embedding dimension, E = the teacher's, R = this rank's rows of the class weights (head).
-// `sample_2RK` is an excerpt of the similarities for plots, and `remembered_BD` goes into the cross-batch memory.
+// A "run" is one forward and backward pass of a rank, on one or more micro-batches. Its loss has two kinds of terms:
+//
+// - Local losses need only the run's samples, as classification with an unsharded head (the class weights) does.
+// - Global losses need the embeddings of all ranks: pair-level losses, and classification with a sharded head. The run
+//   either all-gathers them (`direct`), or gets their gradient from an earlier pass (`cached`, gradient caching).
+//
+// Like an `nn.Module`, a loss may have parameters and buffers, which `specsOf` lists. A run must change no state, so
+// `withLossTensors` evaluates losses on given values of those, and returns each buffer's change instead of applying it.
+//
+// Shapes: B = samples, D = embedding dimension, E = the teacher's, R = this rank's rows of the head.
 
 type Tensors = Readonly<Record<string, tf.Tensor>>;
 type Outputs = Readonly<Record<LossInput, tf.Tensor2D>>;
 
+/** A loss's value and statistics, with the changes to its buffers. */
 interface Term {
   readonly result: Objective;
   readonly changes: BufferChanges;
@@ -46,41 +54,41 @@ export function lossOfRun(
   inputs: Tensors,
 ): RunLoss {
   const { losses, recipe, head, model, teacher } = plan;
-  const terms: Objective[] = [];
+  const objectives: Objective[] = [];
   const changes: BufferChanges[] = [];
   const addTerm = (term: Term): void => {
-    terms.push(term.result);
+    objectives.push(term.result);
     changes.push(term.changes);
   };
-  // `gathering` says how a loss sees the global batch: by an all-gather in this graph, or by gradient caching.
-  if (plan.gathering === 'direct') addTerm(directBatchLossWithState(plan, outputs, parameters, inputs));
-  if (plan.gathering === 'cached') addTerm(cachedBatchLoss(plan, outputs, parameters, inputs));
+  if (plan.gathering === 'direct') addTerm(directGlobalLoss(plan, outputs, parameters, inputs));
+  if (plan.gathering === 'cached') addTerm(cachedGlobalLoss(plan, outputs, parameters, inputs));
   if (losses.classLevel.length > 0 && head?.sharded === false) {
-    addTerm(classLosses(plan, outputs, parameters, inputs['labels'] as tf.Tensor1D));
+    addTerm(localClassLosses(plan, outputs, parameters, inputs['labels'] as tf.Tensor1D));
   }
   if (teacher?.loss === 'cosine') {
     const teacher_BD = inputs[TEACHER] as tf.Tensor2D;
-    terms.push(cosineDistillation(outputs.embeddings, teacher_BD, teacher.weight, recipe.batch.global));
+    objectives.push(cosineDistillation(outputs.embeddings, teacher_BD, teacher.weight, recipe.batch.global));
   }
-  // A penalty is the network's auxiliary loss for one micro-batch, so it is weighted by that share of the global batch.
-  const batchFraction = plan.runSize / plan.batchesInRun / recipe.batch.global;
-  for (const penalty of penalties) terms.push(fp32(() => withoutStatistics(tf.mul(penalty, batchFraction))));
+  // A penalty is the network's auxiliary loss for one forward pass, so it is weighted by that share of the batch.
+  const samplesPerForward = plan.runSize / plan.batchesInRun;
+  const batchFraction = samplesPerForward / recipe.batch.global;
+  for (const penalty of penalties) objectives.push(fp32(() => withoutStatistics(tf.mul(penalty, batchFraction))));
   const bufferChanges = model.lossBuffers.map(
-    ({ name, shape }) => changes.find((some) => name in some)?.[name] ?? tf.zeros([...shape]),
+    ({ name, shape }) => changes.find((byName) => name in byName)?.[name] ?? tf.zeros([...shape]),
   );
   // The statistics are the first term's, so they come from the losses over the global batch if there are any.
-  return { ...sumOfObjectives(terms), bufferChanges };
+  return { ...sumOfObjectives(objectives), bufferChanges };
 }
 
 /**
  * Computes the class-level losses. If they have buffers, each micro-batch of the run is evaluated separately from the
  * step's old values, so that the result does not depend on the world size. A buffer changes by the micro-batches' mean.
  */
-function classLosses(plan: TrainingPlan, outputs: Outputs, parameters: Tensors, labels_B: tf.Tensor1D): Term {
+function localClassLosses(plan: TrainingPlan, outputs: Outputs, parameters: Tensors, labels_B: tf.Tensor1D): Term {
   const { losses, recipe, runSize, microBatchSize, numMicroBatches } = plan;
-  const evaluate = (some: Outputs, labels: tf.Tensor1D): Term =>
+  const evaluate = (batch: Outputs, labels: tf.Tensor1D): Term =>
     withLossTensors(parameters, () =>
-      classObjective(losses.classLevel, some, parameters[HEAD] as tf.Tensor2D, labels, recipe.batch.global),
+      classObjective(losses.classLevel, batch, parameters[HEAD] as tf.Tensor2D, labels, recipe.batch.global),
     );
   const hasBuffers = specsOf(losses.classLevel).some(({ trainable }) => !trainable);
   if (!hasBuffers) return evaluate(outputs, labels_B);
@@ -100,26 +108,24 @@ function classLosses(plan: TrainingPlan, outputs: Outputs, parameters: Tensors, 
 }
 
 /**
- * Every rank computes the whole gradient of the pair-level losses' parameters, and the whole change of their buffers.
- * Only those of rank 0 enter the all-reduce. The other ranks multiply by 0, so that all graphs have the same ops.
+ * Computes the global losses in this graph. All ranks get the same gradients for a pair-level loss's own parameters,
+ * and the same buffer changes, so the all-reduce would count them once per rank. All ranks but 0 therefore multiply
+ * them by 0, which keeps the ops of all graphs equal.
  */
-function directBatchLossWithState(plan: TrainingPlan, outputs: Outputs, parameters: Tensors, inputs: Tensors): Term {
-  const ofRankZero = (x: tf.Tensor): tf.Tensor => fp32(() => tf.mul(x, plan.rank === 0 ? 1 : 0));
-  const countedOnce = tf.customGrad((x) => ({ value: tf.clone(x as tf.Tensor), gradFunc: ofRankZero }));
-  const ofLosses = specsOf(plan.losses.pairLevel).map(
-    ({ name }) => [name, countedOnce(parameters[name] as tf.Tensor)] as const,
+function directGlobalLoss(plan: TrainingPlan, outputs: Outputs, parameters: Tensors, inputs: Tensors): Term {
+  const onlyOnRank0 = (x: tf.Tensor): tf.Tensor => fp32(() => tf.mul(x, plan.rank === 0 ? 1 : 0));
+  const gradOnlyOnRank0 = tf.customGrad((x) => ({ value: tf.clone(x as tf.Tensor), gradFunc: onlyOnRank0 }));
+  const lossTensors = specsOf(plan.losses.pairLevel).map(
+    ({ name }) => [name, gradOnlyOnRank0(parameters[name] as tf.Tensor)] as const,
   );
-  const { result, changes } = withLossTensors(Object.fromEntries(ofLosses), () =>
-    directBatchLoss(plan, outputs, parameters, inputs),
+  const { result, changes } = withLossTensors(Object.fromEntries(lossTensors), () =>
+    allGatheredObjective(plan, outputs, parameters, inputs),
   );
-  return { result, changes: Object.fromEntries(Object.entries(changes).map(([name, x]) => [name, ofRankZero(x)])) };
+  return { result, changes: Object.fromEntries(Object.entries(changes).map(([name, x]) => [name, onlyOnRank0(x)])) };
 }
 
-/**
- * All-gathers the embeddings for the losses over the global batch. The value is divided among the ranks, but the
- * gradient is not, because each rank backpropagates only its own rows.
- */
-function directBatchLoss(plan: TrainingPlan, outputs: Outputs, parameters: Tensors, inputs: Tensors): Objective {
+/** All-gathers the embeddings, and evaluates the global losses on them. */
+function allGatheredObjective(plan: TrainingPlan, outputs: Outputs, parameters: Tensors, inputs: Tensors): Objective {
   const { head, rank, rowCounts, ranks } = plan;
   return fp32(() => {
     const gathered = Object.fromEntries(
@@ -134,16 +140,18 @@ function directBatchLoss(plan: TrainingPlan, outputs: Outputs, parameters: Tenso
       memory: memoryIn(plan, parameters),
       teacher_BE: inputs[TEACHER],
     };
-    const { value, ...rest } = batchObjective(plan, gathered, lossInputs, ranks.length);
-    const rows =
-      plan.memory === null ? {} : { remembered_BD: gathered[plan.losses.pairLevel[0]?.input ?? 'embeddings'] };
-    const counted = straightThrough(value, (x) => tf.div(x, ranks.length));
-    return { value: counted, ...rest, ...rows } as Objective;
+    const objective = batchObjective(plan, gathered, lossInputs, ranks.length);
+    // Each of N ranks reports 1/N of the value. The gradient stays whole, as a rank backpropagates only its own rows.
+    const value = straightThrough(objective.value, (x) => tf.div(x, ranks.length));
+    if (plan.memory === null) return { ...objective, value };
+    // These rows enter the cross-batch memory when the step is applied.
+    const remembered_BD = gathered[plan.losses.pairLevel[0]?.input ?? 'embeddings'];
+    return { ...objective, value, remembered_BD } as Objective;
   });
 }
 
-/** Returns a term whose value is 0 and whose gradients are those that an earlier pass cached. */
-function cachedBatchLoss(plan: TrainingPlan, outputs: Outputs, parameters: Tensors, inputs: Tensors): Term {
+/** Backpropagates the gradients that an earlier pass cached, like `embeddings.backward(gradient)`. The value is 0. */
+function cachedGlobalLoss(plan: TrainingPlan, outputs: Outputs, parameters: Tensors, inputs: Tensors): Term {
   const local_BD = outputs[batchLossInputs(plan)[0] as LossInput];
   return fp32(() => {
     // The gradient of Σ x · g with respect to x is g.
@@ -160,7 +168,7 @@ function cachedBatchLoss(plan: TrainingPlan, outputs: Outputs, parameters: Tenso
   });
 }
 
-/** Wraps a term of the loss that has no statistics. */
+/** Wraps a term of the loss that has no statistics, and no sample of similarities to plot. */
 function withoutStatistics(value: tf.Scalar): Objective {
   return { value, statistics: tf.zeros([NUM_STATISTICS]), sample_2RK: null };
 }
