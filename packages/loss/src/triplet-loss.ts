@@ -56,17 +56,18 @@ function batchHard(distances_BR: tf.Tensor2D, masks: PairMasks, margin: number):
 }
 
 function semiHard(distances_BR: tf.Tensor2D, masks: PairMasks, margin: number): tf.Tensor1D {
-  // The three axes are anchor, positive and negative. `farther_BRR` marks the negatives that lie beyond the positive.
+  // The three axes are anchor, positive and negative. `isFarther_BRR` marks the negatives beyond the positive.
   const toNegative_B1R = tf.expandDims(distances_BR, 1);
-  const negative_B1R = tf.expandDims(masks.negative_BR, 1);
-  const farther_BRR = noGrad([distances_BR, negative_B1R], () =>
-    tf.mul(tf.cast(tf.greater(toNegative_B1R, tf.expandDims(distances_BR, 2)), 'float32'), negative_B1R),
+  const isNegative_B1R = tf.expandDims(masks.negative_BR, 1);
+  const isFarther_BRR = noGrad([distances_BR, isNegative_B1R], () =>
+    tf.mul(tf.cast(tf.greater(toNegative_B1R, tf.expandDims(distances_BR, 2)), 'float32'), isNegative_B1R),
   );
-  const hasFarther_BR = noGrad([farther_BRR], () => tf.greater(tf.max(farther_BRR, 2), 0));
-  const nearest_BR = maskedMin(tf.tile(toNegative_B1R, [1, distances_BR.shape[1], 1]), farther_BRR);
-  const farthest_B1 = tf.expandDims(maskedMax(distances_BR, masks.negative_BR), 1);
-  const negative_BR = tf.where(hasFarther_BR, nearest_BR, tf.mul(farthest_B1, tf.onesLike(nearest_BR)));
-  const losses_BR = hinge(tf.add(tf.sub(distances_BR, negative_BR), margin));
+  const hasFarther_BR = noGrad([isFarther_BRR], () => tf.greater(tf.max(isFarther_BRR, 2), 0));
+  // Each positive mines the nearest of those negatives. If it has none, it takes the anchor's farthest negative.
+  const toNearest_BR = maskedMin(tf.tile(toNegative_B1R, [1, distances_BR.shape[1], 1]), isFarther_BRR);
+  const toFarthest_B1 = tf.expandDims(maskedMax(distances_BR, masks.negative_BR), 1);
+  const toMined_BR = tf.where(hasFarther_BR, toNearest_BR, tf.mul(toFarthest_B1, tf.onesLike(toNearest_BR)));
+  const losses_BR = hinge(tf.add(tf.sub(distances_BR, toMined_BR), margin));
   const kept_BR = tf.where(asCondition(masks.positive_BR), losses_BR, tf.zerosLike(losses_BR));
   return tf.div(tf.sum(kept_BR, 1), tf.maximum(masks.numPositive_B, 1));
 }

@@ -8,11 +8,38 @@ import { integers, numbersOf, storedAxis, tensorOf, type Value, valueOf } from '
 
 // A graph that was exported without a dynamic axis has its batch size baked into reshapes and constants. This file
 // follows the batch through such a graph and rewrites them, as `torch.vmap` would.
+//
+// For example, a file for 1 image reshapes to [1, 1, 384]. For 8 images that must become [8, 1, 384] or [1, 8, 384],
+// and only the later ops show which. So a backtracking search tries each choice, and checks it by shape inference.
 
-/** Says which axis holds the batch. An axis may merge several: [T · batch · heads, D] has axis 0 and `numBefore` T. */
+/** Says where a tensor has the batch. */
 interface BatchAxis {
   readonly axis: number;
-  readonly numBefore: number;
+  /** The size that is merged into this axis in front of the batch: T for [T · batch · heads, D], and usually 1. */
+  readonly outerSize: number;
+}
+
+/** A step's first input that depends on the images. */
+interface BatchedInput extends BatchAxis {
+  readonly name: string;
+}
+
+/** One way to rewrite a step. */
+interface Candidate {
+  readonly step: Step;
+  /** A reshape chooses where its result has the batch. For other ops, shape inference finds that. */
+  readonly chosenAxis?: BatchAxis;
+}
+
+interface Search {
+  /** The original plan, whose shapes are those at `fileBatch`. */
+  readonly plan: Plan;
+  readonly output: string;
+  readonly fileBatch: number;
+  readonly batch: number;
+  /** The search fills in each tensor's shape at the new `batch`, and its batch axis if it depends on the images. */
+  readonly types: Map<string, TensorType>;
+  readonly batchAxes: Map<string, BatchAxis>;
 }
 
 const RESHAPES = ['Reshape', 'Flatten', 'Squeeze', 'Unsqueeze'];
@@ -26,95 +53,126 @@ const MAX_PASSES = 8;
 /**
  * Rewrites a plan (a graph's nodes, or steps, with all shapes) for another batch size than the file's. It returns null
  * if every rewriting would mix the values of different images.
- *
- * A reshape does not always show where the batch goes: [1, 1, D] may be [batch, token, D] or [token, batch, D]. So each
- * choice is tried until the steps after it fit.
  */
 export function withBatchSize(plan: Plan, input: string, output: string, batch: number): Plan | null {
-  const shapeOf = (name = ''): readonly number[] => plan.types.get(name)?.shape ?? [];
-  const [fileBatch = 1] = shapeOf(input);
+  const [fileBatch = 1] = shapeOf(plan, input);
   if (batch === fileBatch) return plan;
-  const rebatchedShape = (name: string, axis: number): number[] =>
-    shapeOf(name).with(axis, ((shapeOf(name)[axis] as number) / fileBatch) * batch);
-  const types = new Map(plan.types).set(input, { dtype: 'float32', shape: rebatchedShape(input, 0) });
-  const batchAxes = new Map<string, BatchAxis>([[input, { axis: 0, numBefore: 1 }]]);
+  const search: Search = { plan, output, fileBatch, batch, types: new Map(plan.types), batchAxes: new Map() };
+  search.types.set(input, { dtype: 'float32', shape: rebatchedShape(search, input, 0) });
+  search.batchAxes.set(input, { axis: 0, outerSize: 1 });
 
-  /**
-   * Lists the candidate rewritings of a step whose input `source` has the batch at `from`. A reshape has one for each
-   * place `to` where its result may have the batch. Every other op has exactly one.
-   */
-  function rewritings(step: Step, source: string, from: BatchAxis): { step: Step; to?: BatchAxis }[] {
-    const [result = ''] = step.outputs;
-    if (RESHAPES.includes(step.opType) || isGatherThatOnlyReshapes(plan, step)) {
-      const numBefore = numElements(shapeOf(source).slice(0, from.axis)) * from.numBefore;
-      return placesOfBatch(shapeOf(result), numBefore, fileBatch).map((to) => {
-        const op: Op = { run: ([x]) => reshape(x, rebatchedShape(result, to.axis)) };
-        return { to, step: { ...step, opType: 'Reshape', inputs: [source], op } };
-      });
-    }
-    const op = opOf(step) as Op;
-    const batchFromEnd = from.axis - shapeOf(source).length;
-    if (step.opType === 'Expand') {
-      const shape = integers(rebatchedShape(result, shapeOf(result).length + batchFromEnd));
-      return [{ step: { ...step, op: { run: ([x], node) => op.run([x, shape], node) } } }];
-    }
-    // An operand that no image affects, such as a class token, may have been expanded to the file's batch, and is then
-    // repeated for the new one. A size of 1 broadcasts anyway, except in Concat. MatMul broadcasts only leading axes.
-    const size = shapeOf(source)[from.axis];
-    const canBroadcast =
-      step.opType === 'MatMul' ? batchFromEnd < -2 : op.constantInputs === undefined && !BATCH_FIRST.test(step.opType);
-    const isExpanded = (name = ''): boolean =>
-      !batchAxes.has(name) && shapeOf(name).at(batchFromEnd) === size && (size !== 1 || step.opType === 'Concat');
-    if (!canBroadcast || from.numBefore > 1 || !step.inputs.some(isExpanded)) return [{ step }];
-    const repeat = (x: Value | undefined, index: number): Value | undefined =>
-      x && isExpanded(step.inputs[index]) ? repeated(x, batchFromEnd, fileBatch, batch) : x;
-    return [
-      { step: { ...step, op: { run: (inputs, node) => op.run(inputs.map(repeat) as unknown as Inputs, node) } } },
-    ];
-  }
-
-  /** Runs a step on shapes, and records its outputs if each has the batch on exactly one axis. */
-  function recordIfFits(step: Step, source: string, from: BatchAxis, to?: BatchAxis): boolean {
-    const rank = shapeOf(source).length;
-    if (BATCH_FIRST.test(step.opType) && from.axis !== 0) return false;
-    if (ALONG_AXIS.test(step.opType) && (attribute(step, 'axis', -1) + rank) % rank === from.axis) return false;
-    let results: readonly TensorType[];
-    try {
-      const lookUp = (name: string): Value | undefined => standIn({ constants: plan.constants, types }, name);
-      results = onShapeBackend(false, () => runStep(step, plan.opset, EVALUATION, 0, lookUp));
-    } catch {
-      return false;
-    }
-    for (const [index, { shape, dtype }] of results.entries()) {
-      const name = step.outputs[index] ?? '';
-      // The batch is on the axis whose size differs from the original plan's.
-      const axis = shape.findIndex((size, at) => size !== shapeOf(name)[at]);
-      types.set(name, { shape, dtype });
-      batchAxes.set(name, to ?? { axis, numBefore: from.numBefore });
-      const keepsAxis = to !== undefined || shapeOf(name)[axis] === shapeOf(source)[from.axis];
-      if (axis === -1 || !keepsAxis || shape.join() !== rebatchedShape(name, axis).join()) return false;
-      if (name === output && axis !== 0) return false;
-    }
-    return true;
-  }
-
-  // This is a backtracking search. `steps` holds the accepted rewritings, and `numTried` counts the attempts at each
-  // step. When a step has no candidate left, the step before it is undone and tries its next one.
-  const steps: Step[] = [];
-  const numTried: number[] = [];
-  for (let numVisitsLeft = MAX_PASSES * plan.steps.length; steps.length < plan.steps.length; numVisitsLeft -= 1) {
-    const index = steps.length;
+  const accepted: Step[] = [];
+  const numTriedByStep: number[] = [];
+  for (let numVisits = 0; accepted.length < plan.steps.length; numVisits += 1) {
+    if (numVisits === MAX_PASSES * plan.steps.length) return null;
+    const index = accepted.length;
     const step = plan.steps[index] as Step;
-    const source = step.inputs.find((name) => batchAxes.has(name)) ?? '';
-    const from = batchAxes.get(source);
-    const tried = numTried[index] ?? 0;
-    const next = (from === undefined ? [{ step }] : rewritings(step, source, from))[tried];
-    if (numVisitsLeft === 0 || (next === undefined && index === 0)) return null;
-    numTried[index] = next === undefined ? 0 : tried + 1;
-    if (next === undefined) steps.pop();
-    else if (from === undefined || recordIfFits(next.step, source, from, next.to)) steps.push(next.step);
+    const source = batchedInputOf(search, step);
+    const numTried = numTriedByStep[index] ?? 0;
+    const candidate = candidatesFor(search, step, source)[numTried];
+    if (candidate !== undefined) {
+      numTriedByStep[index] = numTried + 1;
+      if (source === null || recordIfFits(search, candidate, source)) accepted.push(candidate.step);
+    } else {
+      // All candidates have failed, so the search backtracks to the previous step.
+      if (index === 0) return null;
+      numTriedByStep[index] = 0;
+      accepted.pop();
+    }
   }
-  return { ...plan, steps, types };
+  return { ...plan, steps: accepted, types: search.types };
+}
+
+function batchedInputOf({ batchAxes }: Search, step: Step): BatchedInput | null {
+  const name = step.inputs.find((input) => batchAxes.has(input)) ?? '';
+  const batchAxis = batchAxes.get(name);
+  return batchAxis === undefined ? null : { name, ...batchAxis };
+}
+
+/** Only a reshape can have several candidates, one for each axis of its result that may hold the batch. */
+function candidatesFor(search: Search, step: Step, source: BatchedInput | null): Candidate[] {
+  if (source === null) return [{ step }];
+  const { plan, fileBatch } = search;
+  const [result = ''] = step.outputs;
+  if (RESHAPES.includes(step.opType) || isGatherThatOnlyReshapes(plan, step)) {
+    const sizeBeforeBatch = numElements(shapeOf(plan, source.name).slice(0, source.axis)) * source.outerSize;
+    return placesOfBatch(shapeOf(plan, result), sizeBeforeBatch, fileBatch).map((chosenAxis) => {
+      const op: Op = { run: ([x]) => reshape(x, rebatchedShape(search, result, chosenAxis.axis)) };
+      return { chosenAxis, step: { ...step, opType: 'Reshape', inputs: [source.name], op } };
+    });
+  }
+  if (step.opType === 'Expand') {
+    const expand = opOf(step) as Op;
+    const numNewAxes = shapeOf(plan, result).length - shapeOf(plan, source.name).length;
+    const shape = integers(rebatchedShape(search, result, numNewAxes + source.axis));
+    const op: Op = { run: ([x], node) => expand.run([x, shape], node) };
+    return [{ step: { ...step, op } }];
+  }
+  return [{ step: withRepeatedOperands(search, step, source) }];
+}
+
+/** Repeats the operands that no image affects but that have the file's batch size, such as a ViT's class token. */
+function withRepeatedOperands({ plan, batchAxes, fileBatch, batch }: Search, step: Step, source: BatchedInput): Step {
+  const op = opOf(step) as Op;
+  // Broadcasting aligns shapes at their ends, so the axis is counted from there: −1 is the last.
+  const axisFromEnd = source.axis - shapeOf(plan, source.name).length;
+  const size = shapeOf(plan, source.name)[source.axis];
+
+  // In these cases another operand has no batch axis, even if its size happens to match.
+  const takesSettings = op.constantInputs !== undefined; // An example is the bounds of a Slice.
+  const isMatrixAxis = axisFromEnd >= -2;
+  if (step.opType === 'MatMul' ? isMatrixAxis : takesSettings || BATCH_FIRST.test(step.opType)) return step;
+
+  const broadcastsAnyway = size === 1 && step.opType !== 'Concat';
+  const isInterleaved = source.outerSize > 1; // `repeated` needs each image's part to be contiguous.
+  const needsRepeat = (name = ''): boolean => !batchAxes.has(name) && shapeOf(plan, name).at(axisFromEnd) === size;
+  if (broadcastsAnyway || isInterleaved || !step.inputs.some(needsRepeat)) return step;
+
+  const repeat = (x: Value | undefined, index: number): Value | undefined =>
+    x && needsRepeat(step.inputs[index]) ? repeated(x, axisFromEnd, fileBatch, batch) : x;
+  return { ...step, op: { run: (inputs, node) => op.run(inputs.map(repeat) as unknown as Inputs, node) } };
+}
+
+/** Records a candidate's outputs in `search`. It fits if each differs from the file's shape only in its batch axis. */
+function recordIfFits(search: Search, { step, chosenAxis }: Candidate, source: BatchedInput): boolean {
+  const sourceShape = shapeOf(search.plan, source.name);
+  const rank = sourceShape.length;
+  if (BATCH_FIRST.test(step.opType) && source.axis !== 0) return false;
+  if (ALONG_AXIS.test(step.opType) && (attribute(step, 'axis', -1) + rank) % rank === source.axis) return false;
+  const results = inferOutputs(search, step);
+  if (results === null) return false;
+  for (const [index, { shape, dtype }] of results.entries()) {
+    const name = step.outputs[index] ?? '';
+    const fileShape = shapeOf(search.plan, name);
+    const changedAxis = shape.findIndex((size, axis) => size !== fileShape[axis]);
+    search.types.set(name, { shape, dtype });
+    search.batchAxes.set(name, chosenAxis ?? { axis: changedAxis, outerSize: source.outerSize });
+    if (changedAxis === -1) return false;
+    // Only a reshape may resize the axis that holds the batch.
+    if (chosenAxis === undefined && fileShape[changedAxis] !== sourceShape[source.axis]) return false;
+    if (shape.join() !== rebatchedShape(search, name, changedAxis).join()) return false;
+    if (name === search.output && changedAxis !== 0) return false;
+  }
+  return true;
+}
+
+/** Runs a step on shapes alone, as on PyTorch's `meta` device. Returns null if the op rejects them. */
+function inferOutputs({ plan, types }: Search, step: Step): readonly TensorType[] | null {
+  const lookUp = (name: string): Value | undefined => standIn({ constants: plan.constants, types }, name);
+  try {
+    return onShapeBackend(/* computes */ false, () => runStep(step, plan.opset, EVALUATION, /* index */ 0, lookUp));
+  } catch {
+    return null;
+  }
+}
+
+function shapeOf(plan: Plan, name: string): readonly number[] {
+  return plan.types.get(name)?.shape ?? [];
+}
+
+function rebatchedShape({ plan, fileBatch, batch }: Search, name: string, axis: number): number[] {
+  const shape = shapeOf(plan, name);
+  return shape.with(axis, ((shape[axis] as number) / fileBatch) * batch);
 }
 
 /** PyTorch exports `as_strided`, which follows some poolings, as a Gather of all values in their order. */
@@ -127,19 +185,18 @@ function isGatherThatOnlyReshapes(
   return numbersOf(indices).every((index, position) => index === position);
 }
 
-/** Returns where a shape may have the batch if `numBefore` values precede it in row-major order, the likeliest first. */
-function placesOfBatch(shape: readonly number[], numBefore: number, fileBatch: number): BatchAxis[] {
-  const places = shape
-    .map((_, axis) => ({ axis, numBefore: numBefore / numElements(shape.slice(0, axis)) }))
-    .filter(
-      (place) =>
-        Number.isInteger(place.numBefore) && (shape[place.axis] as number) % (place.numBefore * fileBatch) === 0,
-    );
+/** Lists where a reshape may put the batch, likeliest first. It preserves the product of the sizes before the batch. */
+function placesOfBatch(shape: readonly number[], sizeBeforeBatch: number, fileBatch: number): BatchAxis[] {
+  const places = shape.flatMap((size, axis) => {
+    const outerSize = sizeBeforeBatch / numElements(shape.slice(0, axis));
+    const canHoldBatch = Number.isInteger(outerSize) && size % (outerSize * fileBatch) === 0;
+    return canHoldBatch ? [{ axis, outerSize }] : [];
+  });
   // An axis that holds only the batch is likeliest. The last axis is least likely, because it usually holds features.
   const cost = (place: BatchAxis): number => {
     if (shape[place.axis] === fileBatch) return 0;
     if (place.axis === shape.length - 1) return 3;
-    return place.numBefore === 1 ? 1 : 2;
+    return place.outerSize === 1 ? 1 : 2;
   };
   return places.sort((a, b) => cost(a) - cost(b));
 }
@@ -149,11 +206,6 @@ function repeated(x: Value, axis: number, fileBatch: number, batch: number): Val
   const stored = tensorOf(x, x.order);
   const index = storedAxis(x, axis);
   const [first] = fileBatch === 1 ? [stored] : tf.split(stored, fileBatch, index);
-  return valueOf(
-    tf.tile(
-      first as tf.Tensor,
-      stored.shape.map((_, at) => (at === index ? batch : 1)),
-    ),
-    x.order,
-  );
+  const repeats = stored.shape.map((_, at) => (at === index ? batch : 1));
+  return valueOf(tf.tile(first as tf.Tensor, repeats), x.order);
 }

@@ -3,6 +3,11 @@ import { commonSecret, isPublicKey, type KeyPair } from './keys.ts';
 import { encodeZ85 } from './z85.ts';
 import { zapDomain, type ZapDomain } from './zap.ts';
 
+// ZeroMQ asks a callback (`zapDomain`) whether to accept each connection. A client is identified by its public key,
+// written as Z85 text. On an encrypted (CURVE) socket, the handshake proves that it owns the key. On an unencrypted
+// (PLAIN) one, its password does: the Diffie–Hellman secret that only it and the server can derive (`commonSecret`).
+
+const PASSWORD_CHARACTERS = 40;
 /** A client's user name is its public key, which has this length, optionally followed by a connection number. */
 const KEY_CHARACTERS = 40;
 
@@ -25,7 +30,7 @@ export interface PasswordListOptions {
   /** The server's key pair. */
   readonly keys: KeyPair;
   readonly admit: Admit;
-  /** Called when a client is rejected because it has no key pair, or does not know the server's public key. */
+  /** Called when a client is rejected for a wrong password, or for reusing a single-use one. */
   readonly onUnproven: () => void;
   /** Accepts each password for one connection only. Clients then number their connections. Default: false. */
   readonly isSingleUse?: boolean;
@@ -41,14 +46,17 @@ export async function passwordList({ keys, admit, onUnproven, isSingleUse }: Pas
   const domain = await zapDomain('PLAIN', async ([user, password]) => {
     const name = String(user);
     // Wrong passwords are rejected before `admit`, which may wait until the members of the process group are known.
-    if (isValidPassword(name, String(password), keys)) {
-      if (!(await admit(name.slice(0, KEY_CHARACTERS)))) return false;
-      const isReused = used.has(name);
-      if (isSingleUse === true) used.add(name);
-      if (!isReused) return true;
+    if (!isValidPassword(name, String(password), keys)) {
+      onUnproven();
+      return false;
     }
-    onUnproven();
-    return false;
+    if (!(await admit(name.slice(0, KEY_CHARACTERS)))) return false;
+    if (used.has(name)) {
+      onUnproven();
+      return false;
+    }
+    if (isSingleUse === true) used.add(name);
+    return true;
   });
   return { ...domain, socketOptions: { plainServer: true, ...domain.socketOptions } };
 }
@@ -76,7 +84,7 @@ function isValidPassword(name: string, password: string, localKeys: KeyPair): bo
   try {
     const expected = commonSecret(localKeys, publicKey, passwordPurpose(name, localKeys.publicKey));
     const received = Buffer.from(password);
-    return received.length === 40 && timingSafeEqual(received, Buffer.from(encodeZ85(expected)));
+    return received.length === PASSWORD_CHARACTERS && timingSafeEqual(received, Buffer.from(encodeZ85(expected)));
   } catch {
     // The key is a point of small order (RFC 7748, section 6.1), which no real key pair has.
     return false;

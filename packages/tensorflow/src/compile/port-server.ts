@@ -58,50 +58,55 @@ export function createPortServer(runtime: Runtime, program: string, nodes: reado
   }));
   const queues = ports.flatMap((port) => [port.outbound, port.inbound]);
 
-  const serveLane = (
-    lane: Port['lane'],
-    collectives: Collectives,
-    signal: AbortSignal,
-    cancellation: Pointer,
-    onPort: (times: PortTimes) => void = () => undefined,
-  ): Promise<void>[] => {
-    const exchanges: Promise<void>[] = [];
-    let lastDequeue: Promise<unknown> = Promise.resolve();
-    let lastReady: Promise<void> = Promise.resolve();
-    let lastEndMs = 0;
-    // The time in which ops overlap counts for the earlier one.
-    const report = (times: PortTimes): void => {
-      onPort({ ...times, beginMs: Math.max(times.beginMs, lastEndMs) });
-      lastEndMs = times.endMs;
-    };
-    for (const port of ports.filter((each) => each.lane === lane)) {
-      // Tensors are dequeued ahead of the communication, one port at a time, so a lane blocks only one pool thread.
-      const outbound = lastDequeue.then(() => takeOutbound(runtime, port, cancellation));
-      // A port starts once its tensors have arrived, the previous port has started, and the port MAX_IN_FLIGHT places
-      // before it has ended. All ranks thus communicate in the same order.
-      const ready = Promise.all([outbound, lastReady, exchanges.at(-MAX_IN_FLIGHT[lane])]);
-      const releaseAndRethrow = (error: unknown): never => {
-        void outbound.then(({ release }) => release(), noop);
-        throw error;
-      };
-      exchanges.push(
-        ready.then(([tensors]) => exchange(runtime, port, tensors, collectives, signal, report), releaseAndRethrow),
-      );
-      lastDequeue = outbound;
-      lastReady = ready.then(noop);
-    }
-    // The two chains are returned too, so that the caller waits for a pending dequeue and handles their rejections.
-    return [lastDequeue.then(noop), lastReady, ...exchanges];
-  };
-
   return {
     ports,
     queues: queues.map(({ resource }) => resource),
     serve: (collectives, signal, cancellation, onPort) =>
-      (['urgent', 'bulk'] as const).flatMap((lane) => serveLane(lane, collectives, signal, cancellation, onPort)),
+      (['urgent', 'bulk'] as const).flatMap((lane) =>
+        serveLane(runtime, ports, lane, collectives, signal, cancellation, onPort),
+      ),
     drain: () => queues.forEach((queue) => queue.drain()),
     [Symbol.dispose]: () => queues.forEach((queue) => queue[Symbol.dispose]()),
   };
+}
+
+/** Pipelines a lane's ports. Each is dequeued from the graph, waits for its turn, and is exchanged with the ranks. */
+function serveLane(
+  runtime: Runtime,
+  ports: readonly ServedPort[],
+  lane: Port['lane'],
+  collectives: Collectives,
+  signal: AbortSignal,
+  cancellation: Pointer,
+  onPort: (times: PortTimes) => void = () => undefined,
+): Promise<void>[] {
+  const exchanges: Promise<void>[] = [];
+  let lastDequeue: Promise<unknown> = Promise.resolve();
+  let lastReady: Promise<void> = Promise.resolve();
+  let lastEndMs = 0;
+  // The time in which ops overlap counts for the earlier one.
+  const report = (times: PortTimes): void => {
+    onPort({ ...times, beginMs: Math.max(times.beginMs, lastEndMs) });
+    lastEndMs = times.endMs;
+  };
+  for (const port of ports.filter((each) => each.lane === lane)) {
+    // Tensors are dequeued ahead of the communication, one port at a time, so a lane blocks only one pool thread.
+    const outbound = lastDequeue.then(() => takeOutbound(runtime, port, cancellation));
+    // A port starts once its tensors have arrived, the previous port has started, and the port MAX_IN_FLIGHT places
+    // before it has ended. All ranks thus communicate in the same order.
+    const ready = Promise.all([outbound, lastReady, exchanges.at(-MAX_IN_FLIGHT[lane])]);
+    const releaseAndRethrow = (error: unknown): never => {
+      void outbound.then(({ release }) => release(), noop);
+      throw error;
+    };
+    exchanges.push(
+      ready.then(([tensors]) => exchange(runtime, port, tensors, collectives, signal, report), releaseAndRethrow),
+    );
+    lastDequeue = outbound;
+    lastReady = ready.then(noop);
+  }
+  // The two chains are returned too, so that the caller waits for a pending dequeue and handles their rejections.
+  return [lastDequeue.then(noop), lastReady, ...exchanges];
 }
 
 /** The tensors that a graph has put into a port's outbound queue, as views in host memory. */
@@ -130,22 +135,7 @@ async function exchange(
   onPort: (times: PortTimes) => void,
 ): Promise<void> {
   const beginMs = performance.now();
-  const exchanged = (async (): Promise<readonly Pointer[]> => {
-    signal.throwIfAborted();
-    const buffers = views.map(({ values }) => values);
-    if (port.kind === 'allReduce') {
-      // The sum is computed in place, because no other op uses this memory (port-graph.ts).
-      await collectives.allReduce(port, buffers, signal);
-      return views.map((view) => view.toHandle());
-    }
-    const result = await collectives[port.kind]?.(port, buffers[0] as Float32Array, signal);
-    const [length = 0] = port.node.resultLengths;
-    if (result?.length !== length) {
-      throw new RangeError(`port '${port.name}' expected ${length} values, got ${result?.length ?? 'none'}`);
-    }
-    return [newHandle(runtime, [length], DT.FLOAT, result)];
-  })();
-  // An abandoned run does not wait for its collective op, but the memory must stay valid until that op has ended.
+  const exchanged = runCollective(runtime, port, views, collectives, signal);
   const releaseAll = (results: readonly Pointer[] = []): void => {
     release();
     results.forEach((handle) => runtime.api.TFE_DeleteTensorHandle(handle));
@@ -156,9 +146,33 @@ async function exchange(
     port.inbound.enqueue(await unlessAborted(exchanged, signal));
     onPort({ port, leftMs, beginMs, endMs: performance.now() });
   } finally {
+    // An abort throws at once, while the op may still use the memory. So the release always waits for the op.
     released = exchanged.then(releaseAll, () => releaseAll());
   }
   await released;
+}
+
+/** Returns the handles of the op's results, which the caller must delete. */
+async function runCollective(
+  runtime: Runtime,
+  port: ServedPort,
+  views: readonly HostView[],
+  collectives: Collectives,
+  signal: AbortSignal,
+): Promise<readonly Pointer[]> {
+  signal.throwIfAborted();
+  const buffers = views.map(({ values }) => values);
+  if (port.kind === 'allReduce') {
+    // The sum is computed in place, because no other op uses this memory (port-graph.ts).
+    await collectives.allReduce(port, buffers, signal);
+    return views.map((view) => view.toHandle());
+  }
+  const result = await collectives[port.kind]?.(port, buffers[0] as Float32Array, signal);
+  const [length = 0] = port.node.resultLengths;
+  if (result?.length !== length) {
+    throw new RangeError(`port '${port.name}' expected ${length} values, got ${result?.length ?? 'none'}`);
+  }
+  return [newHandle(runtime, [length], DT.FLOAT, result)];
 }
 
 /** Settles like the promise, or rejects with the signal's reason as soon as the signal is aborted. */

@@ -1,84 +1,91 @@
 import * as tf from '@tensorflow/tfjs-core';
 import { type Matrix, type MinimalFiltering, transposed } from './cook-toom.ts';
 
-/**
- * The linear transforms before and after the matrix products of Winograd's fast 3×3 convolution, which cuts a feature
- * map into overlapping tiles. Each handles one axis, and is applied to the height and then to the width. XLA compiles
- * each into one pass over memory. A cell is one position along that axis.
- *
- * Shapes: M = outputs of a tile (`tile`), N = M + 2 = its inputs, T = tiles along the axis, K = 3 or N. The axes before
- * it are flattened into X (`outer`) and L (`lines`), with N placed between them, and those after it into Y (`inner`).
- */
+// Winograd's algorithm convolves a tile d of N = 6 pixels with a filter g of 3 taps, and gets M = 4 outputs:
+//
+//     y = A ((G g) ⊙ (B d))    with the constant matrices B [N, N], G [N, 3] and A [M, N]
+//
+// Each function here multiplies by one of these matrices along one spatial axis, or by its transpose for the gradient.
+// A 3×3 convolution calls it once for the height and once for the width.
+//
+// Tiles overlap. A padded row is cut into blocks of M pixels, and a tile is one block and two pixels of the next:
+//
+//     blocks   0 a b c | d e f g | h 0 0 0
+//     tile 0   0 a b c   d e
+//     tile 1             d e f g   h 0
+//
+// In the shapes, `outer`, `lines` and `inner` are batch axes. For the width, `outer` is the N of the height's
+// transform, `lines` counts the rows of tiles in all images, and `inner` the channels.
 
-/** Returns Σ_k matrix[:, k] · parts[k], laid out along an axis on which each part has size 1. */
-function linearCombination(matrix: Matrix, parts: readonly tf.Tensor[], axis: number): tf.Tensor {
-  const rank = parts[0]?.rank ?? 0;
-  const shape = Array.from({ length: rank }, (_, other) => (other === axis ? matrix.length : 1));
+/** Computes G g, [outer, 3, inner] → [outer, N, inner]. With Gᵀ as the matrix, it computes the gradient. */
+export function alongAxis(matrix: Matrix, x: tf.Tensor): tf.Tensor {
+  return matrixTimesVector(matrix, splitAxis1(x), 1);
+}
+
+/** Computes B d for every tile, [outer, 1, lines, tiles + 1, M·inner] → [outer, N, lines, tiles, inner]. */
+export function inputAxis({ tile: M, input: B }: MinimalFiltering, blocks: tf.Tensor): tf.Tensor {
+  const [outer = 0, , lines = 0, numBlocks = 0, blockSize = 0] = blocks.shape;
+  const inner = blockSize / M;
+  const tiles = numBlocks - 1;
+  // d[k] holds pixel k of every tile. In the example, d[1] is (a, e), and d[4] is (d, h).
+  const d = B.map((_, k) => {
+    const firstBlock = k < M ? 0 : 1;
+    const pixelInBlock = k % M;
+    return tf.slice(blocks, [0, 0, 0, firstBlock, pixelInBlock * inner], [outer, 1, lines, tiles, inner]);
+  });
+  return matrixTimesVector(B, d, 1);
+}
+
+/**
+ * Backpropagates through {@link inputAxis}, [outer, N, lines, tiles, inner] → [outer, lines, size, inner].
+ *
+ * @param size - The number of pixels without the padding, which is 8 in the example.
+ */
+export function inputGradientAxis({ tile: M, input: B }: MinimalFiltering, x: tf.Tensor, size: number): tf.Tensor {
+  const [outer = 0, , lines = 0, tiles = 0, inner = 0] = x.shape;
+  const gradients = splitAxis1(x).map((part) => tf.reshape(part, [outer, lines, tiles, 1, inner]));
+  const transposedB = transposed(B);
+  const none: [number, number] = [0, 0];
+  // A tile's first M pixels go to its own block. The last block begins no tile, and gets zeros.
+  const firstPixels = matrixTimesVector(transposedB.slice(0, M), gradients, 3);
+  const inOwnBlock = tf.pad(firstPixels, [none, none, [0, 1], none, none]);
+  // Its last two pixels are shifted to the next block, and padded to M pixels.
+  const lastPixels = matrixTimesVector(transposedB.slice(M), gradients, 3);
+  const inNextBlock = tf.pad(lastPixels, [none, none, [1, 0], [0, M - 2], none]);
+  const paddedRows = tf.reshape(tf.add(inOwnBlock, inNextBlock), [outer, lines, (tiles + 1) * M, inner]);
+  return tf.slice(paddedRows, [0, 0, 1, 0], [outer, lines, size, inner]);
+}
+
+/** Multiplies by A, [outer, N, lines, inner] → [outer, lines, M, inner]. Here each tile is a line of its own. */
+export function outputAxis({ output: A }: MinimalFiltering, x: tf.Tensor): tf.Tensor {
+  const [outer = 0, , lines = 0, inner = 0] = x.shape;
+  const products = splitAxis1(x).map((part) => tf.reshape(part, [outer, lines, 1, inner]));
+  return matrixTimesVector(A, products, 2);
+}
+
+/** Backpropagates through {@link outputAxis}, [outer, 1, lines, M·inner] → [outer, N, lines, inner]. */
+export function outputGradientAxis({ tile: M, output: A }: MinimalFiltering, blocks: tf.Tensor): tf.Tensor {
+  const [outer = 0, , lines = 0, blockSize = 0] = blocks.shape;
+  const inner = blockSize / M;
+  const dy = Array.from({ length: M }, (_, k) => tf.slice(blocks, [0, 0, 0, k * inner], [outer, 1, lines, inner]));
+  return matrixTimesVector(transposed(A), dy, 1);
+}
+
+/**
+ * Returns Σ_k matrix[:, k] · vector[k]. Each vector[k] is a tensor of size 1 on `axis`, where the result has one entry
+ * for each row of the matrix. The ops are elementwise, so XLA fuses them into one pass over memory.
+ */
+function matrixTimesVector(matrix: Matrix, vector: readonly tf.Tensor[], axis: number): tf.Tensor {
+  const rank = vector[0]?.rank ?? 0;
+  const columnShape = Array.from({ length: rank }, (_, other) => (other === axis ? matrix.length : 1));
   const columns = transposed(matrix);
-  const column = (k: number) => tf.tensor(columns[k] as number[], shape);
-  return parts.map((part, k) => tf.mul(part, column(k))).reduce((sum, term) => tf.add(sum, term));
+  const terms = vector.map((entry, k) => tf.mul(entry, tf.tensor(columns[k] as number[], columnShape)));
+  return terms.reduce((sum, term) => tf.add(sum, term));
 }
 
 /** Splits a tensor into slices of size 1 along axis 1. */
-function slices(x: tf.Tensor): tf.Tensor[] {
+function splitAxis1(x: tf.Tensor): tf.Tensor[] {
   const size = x.shape.map((length, axis) => (axis === 1 ? 1 : length));
   const beginOf = (index: number) => size.map((_, axis) => (axis === 1 ? index : 0));
   return Array.from({ length: x.shape[1] ?? 0 }, (_, index) => tf.slice(x, beginOf(index), size));
-}
-
-/** Transforms filters, [X, 3, Y] → [X, N, Y]. With the transposed matrix it transforms their gradients, [X, N, Y] → [X, 3, Y]. */
-export function alongAxis(matrix: Matrix, x_XKY: tf.Tensor): tf.Tensor {
-  return linearCombination(matrix, slices(x_XKY), 1);
-}
-
-/**
- * Transforms feature maps that are cut into blocks of M cells. A tile has the M cells of its block and the first two of
- * the next one.
- *
- * @param blocks - [X, 1, L, T + 1, M·Y]
- * @returns [X, N, L, T, Y]
- */
-export function inputAxis({ tile, input }: MinimalFiltering, blocks: tf.Tensor): tf.Tensor {
-  const [outer = 0, , lines = 0, numBlocks = 0, width = 0] = blocks.shape;
-  const inner = width / tile;
-  const cells = input.map((_, k) =>
-    tf.slice(blocks, [0, 0, 0, k < tile ? 0 : 1, (k % tile) * inner], [outer, 1, lines, numBlocks - 1, inner]),
-  );
-  return linearCombination(input, cells, 1);
-}
-
-/**
- * Computes the gradient of feature maps. It is the transpose of {@link inputAxis}, with the padding removed.
- *
- * @param x - [X, N, L, T, Y]
- * @param size - The map's length along this axis. The map starts at the second cell of the first tile.
- * @returns [X, L, size, Y]
- */
-export function inputGradientAxis({ tile, input }: MinimalFiltering, x: tf.Tensor, size: number): tf.Tensor {
-  const [outer = 0, , lines = 0, tiles = 0, inner = 0] = x.shape;
-  const parts = slices(x).map((part) => tf.reshape(part, [outer, lines, tiles, 1, inner]));
-  const cells = transposed(input);
-  const none: [number, number] = [0, 0];
-  // Tiles overlap, so a tile's first M cells go to its own block, and its last two are added to the next block.
-  const ofThisBlock = tf.pad(linearCombination(cells.slice(0, tile), parts, 3), [none, none, [0, 1], none, none]);
-  const ofNextBlock = tf.pad(linearCombination(cells.slice(tile), parts, 3), [none, none, [1, 0], [0, tile - 2], none]);
-  const blocks = tf.reshape(tf.add(ofThisBlock, ofNextBlock), [outer, lines, (tiles + 1) * tile, inner]);
-  return tf.slice(blocks, [0, 0, 1, 0], [outer, lines, size, inner]);
-}
-
-/** Turns the summed products [X, N, L, Y] into outputs [X, L, M, Y]. */
-export function outputAxis({ output }: MinimalFiltering, x: tf.Tensor): tf.Tensor {
-  const [outer = 0, , lines = 0, inner = 0] = x.shape;
-  const parts = slices(x).map((part) => tf.reshape(part, [outer, lines, 1, inner]));
-  return linearCombination(output, parts, 2);
-}
-
-/** Transforms the outputs' gradient, [X, 1, L, M·Y] → [X, N, L, Y]. It is the transpose of {@link outputAxis}. */
-export function outputGradientAxis({ tile, output }: MinimalFiltering, blocks: tf.Tensor): tf.Tensor {
-  const [outer = 0, , lines = 0, width = 0] = blocks.shape;
-  const inner = width / tile;
-  const cells = Array.from({ length: tile }, (_, cell) =>
-    tf.slice(blocks, [0, 0, 0, cell * inner], [outer, 1, lines, inner]),
-  );
-  return linearCombination(transposed(output), cells, 1);
 }

@@ -1,4 +1,4 @@
-import { DOUBTFUL_FACES_FILE, type JsonValue } from '@circlet/checkpoint';
+import type { JsonValue } from '@circlet/checkpoint';
 import {
   concatenate,
   DataChangedError,
@@ -8,25 +8,22 @@ import {
   imageLoader,
   type ImageShape,
   NO_FACE,
-  openDataset,
   type PlannedSampler,
   resumeSampler,
   type SamplerState,
-  subset,
   unusedLevelWarnings,
 } from '@circlet/data';
 import { gatherImages, type Images } from '@circlet/data/copies';
 import type { DoubtfulPhoto, FaceDataset } from '@circlet/data/faces';
 import { cachesFeatures, type Recipe, totalSteps } from '@circlet/recipe';
-import { TrainingDataError } from '../errors.ts';
 import { type RunRecord, runRecord } from '../record/run-record.ts';
 import type { FeatureExtractor } from '../trainer.ts';
-import { suggestUnlabeled } from './check-training-data.ts';
 import { type ContentHash, contentHash, type HashOptions } from './content-hash.ts';
 import { featureCaches, type FillOptions } from './feature-caches.ts';
-import { evaluationImages, type HeldOut } from './held-out.ts';
+import { type EvaluationImages, evaluationImages, type HeldOut } from './held-out.ts';
+import { openSources } from './open-sources.ts';
 import { PREFETCHED_BATCHES, type RankBatches, rankBatches } from './rank-batches.ts';
-import { augmentOptions, datasetOptionsOf, shapeOf } from './recipe-options.ts';
+import { augmentOptions, shapeOf } from './recipe-options.ts';
 import { splitForTraining } from './split-for-training.ts';
 import { type Teacher, teacherCache, type TeacherCache } from './teacher-cache.ts';
 
@@ -76,30 +73,6 @@ export interface TrainingData extends RankBatches, Pick<RunRecord, 'trainingReco
 /** A decoder process holds this many images at a time, so this many more are prefetched for each additional one. */
 const IMAGES_PER_DECODER = 64;
 
-/** Returns all images of a data set, or only its training split if it has predefined ones. */
-function trainingPart(dataset: ImageDataset): ImageDataset {
-  if (dataset.items.at(0)?.part === undefined) return dataset;
-  const trained = new Set<number>();
-  dataset.items.forEach(({ part, classIndex }) => {
-    if (part === 'train') trained.add(classIndex);
-  });
-  const classIndices = [...trained].sort((a, b) => a - b);
-  if (classIndices.length === 0) {
-    const text = `${dataset.name} has no training split. Add images to that split, or leave this data set out`;
-    throw new TrainingDataError([{ code: 'CIRCLET_DATA_TOO_FEW_IMAGES', text }], []);
-  }
-  const note = `split: only the training split of ${dataset.name} is used`;
-  return subset(dataset, classIndices, `${dataset.name} (train)`, note, ({ part }) => part === 'train');
-}
-
-function faceWarnings(dataset: ImageDataset, { data }: Recipe, found: FaceDataset | undefined): readonly string[] {
-  if (found !== undefined)
-    return [...found.warnings, ...(found.doubtful.length > 0 ? [`${DOUBTFUL_FACES_FILE} lists these photos`] : [])];
-  return data.faces === undefined && dataset.locate(0).face === 'aligned'
-    ? ['the data holds aligned faces, but without --faces the model will not align the photos that it is given']
-    : [];
-}
-
 /**
  * Opens a run's data, splits it as the recipe says, and starts the decoder processes.
  *
@@ -119,31 +92,12 @@ export async function openTrainingData(
   runFolder?: string,
   findFaces?: (photos: ImageDataset) => Promise<FaceDataset>,
 ): Promise<TrainingData> {
-  const open = (path: string): Promise<ImageDataset> =>
-    openDataset(path, {
-      ...datasetOptionsOf(recipe.data),
-      onProgress: (numDone, numAll) => onProgress(numDone / numAll),
-    }).catch((error: unknown) => suggestUnlabeled(error, recipe.teacher != null && recipe.data.unlabeled !== true));
-  const opened = await open(source);
-  // `data.more` names further data sets, which add training classes and are never evaluated.
-  const openedMore: ImageDataset[] = [];
-  for (const other of recipe.data.more ?? []) openedMore.push(await open(other.source));
-  // This trial split throws for unusable data before its faces are sought, which may take hours.
-  if (findFaces !== undefined) splitForTraining(opened, recipe, numMicroBatches, openedMore.map(trainingPart));
-  const faces = await findFaces?.(opened);
-  const dataset = faces?.dataset ?? opened;
-  const more: ImageDataset[] = [];
-  const facesOfMore: FaceDataset[] = [];
-  for (const photos of openedMore.map(trainingPart)) {
-    const found = await findFaces?.(photos);
-    more.push(found?.dataset ?? photos);
-    if (found !== undefined) facesOfMore.push(found);
-  }
+  const sources = await openSources(recipe, source, numMicroBatches, onProgress, findFaces);
+  const { dataset, more } = sources;
   const { sampler, split, validation, warnings } = splitForTraining(dataset, recipe, numMicroBatches, more);
-  const hashes: ContentHash[] = [];
-  let content: string | undefined;
-  // The lineage says which held-out classes the initial weights or the teacher were already trained on.
+  // `lineage.split` is `split`, with the held-out classes marked that the initial weights or the teacher trained on.
   const lineage = await runRecord(dataset, split, { source, recipe, runFolder, more });
+
   const { augmentation, maxBroken, resize } = recipe.data;
   const shape = shapeOf(recipe);
   const extraMicroBatches = Math.ceil(((decoders - 1) * IMAGES_PER_DECODER) / sampler.shardSize);
@@ -172,22 +126,14 @@ export async function openTrainingData(
     currentCache: () => caches.get(split.train),
     withTeacher: async (batches) => (await teacher?.addTo(batches)) ?? batches,
   });
-  /** Returns the indices of the images that any rank draws in the whole run. */
-  const drawnItems = (): Int32Array => rankLoader.itemsFrom(0, { first: 0, count: numMicroBatches });
+
   const isPartlyFrozen = cachesFeatures(recipe) && recipe.model.linearProbe !== true;
-  // Whitening prefers the images that training draws, because the frozen layers' output for them is cached anyway.
-  const trainSample = evaluated.split('train', split.train, () => [], isPartlyFrozen ? drawnItems : undefined);
-  const hasWhitening = recipe.model.whitening === true;
-  let drawn: Images | undefined;
-  // A run on a time budget may draw few of its images, and only those are searched for copies of the held-out ones.
-  const seenImages = (): Images => {
-    const drawsFewImages = recipe.validation.maxImages?.train !== undefined && lastStep < sampler.stepsPerEpoch;
-    if (!drawsFewImages) return split.train;
-    if (drawn !== undefined) return drawn;
-    const items = [...new Set([...trainSample.items, ...drawnItems()])];
-    drawn = gatherImages(items.length, (at) => [split.train, items[at] as number]);
-    return drawn;
-  };
+  const drawnItems = (): Int32Array => rankLoader.itemsFrom(0, { first: 0, count: numMicroBatches });
+  const isUnderOneEpoch = lastStep < sampler.stepsPerEpoch;
+
+  // Each data set's hash is kept, so that a later process group can reuse it.
+  const hashes: ContentHash[] = [];
+  let content: string | undefined;
   return {
     ...rankLoader,
     split: lineage.split,
@@ -195,10 +141,9 @@ export async function openTrainingData(
       ...unusedLevelWarnings(dataset, recipe.data.classLevel),
       ...warnings,
       ...lineage.warnings,
-      ...faceWarnings(dataset, recipe, faces),
-      ...facesOfMore.flatMap((found) => found.warnings),
+      ...sources.faceWarnings(),
     ],
-    doubtfulFaces: faces && [faces, ...facesOfMore].flatMap(({ doubtful }) => doubtful),
+    doubtfulFaces: sources.doubtfulFaces,
     trainingRecord: lineage.trainingRecord,
     fingerprint: concatenate(dataset, more).fingerprint,
     get content() {
@@ -212,27 +157,15 @@ export async function openTrainingData(
     shape,
     totalSteps: lastStep,
     evaluation: (items) => evaluated.loaderOf(split.unseen as ImageDataset).load({ items, augment: null }),
-    // Duplicates of seen images are not scored. The final whitening also sees the validation images.
-    test:
-      split.unseen &&
-      evaluated.split('test', split.unseen, () => [
-        seenImages(),
-        ...(validation !== null && hasWhitening ? [validation] : []),
-      ]),
-    validation: validation && evaluated.split('validation', validation, () => [seenImages()]),
-    trainSample,
+    ...evaluatedSplits(recipe, evaluated, { ...split, validation }, drawnItems, { isUnderOneEpoch, isPartlyFrozen }),
     cacheFeatures(extract, { position, ...options }) {
-      // The test scores and the threshold must come from fp32, but a partly frozen backbone caches in the training
-      // precision. The held-out caches start without `items`, and fill at their first use.
+      // The test scores must come from fp32, but a partly frozen backbone caches in the training precision.
       const canCacheTest = !isPartlyFrozen || recipe.precision === 'fp32';
-      const heldOut = [validation, canCacheTest ? split.unseen : null]
+      const filledOnUse = [validation, canCacheTest ? split.unseen : null]
         .filter((images) => images !== null)
         .map((images) => ({ images, loader: evaluated.loaderOf(images), items: new Int32Array(0) }));
-      return caches.fill(
-        [{ images: split.train, loader, items: rankLoader.itemsFrom(position) }, ...heldOut],
-        extract,
-        options,
-      );
+      const filledAhead = { images: split.train, loader, items: rankLoader.itemsFrom(position) };
+      return caches.fill([filledAhead, ...filledOnUse], extract, options);
     },
     useTeacher: (model) => void (teacher = teacherCache(split.train, model, decoders)),
     mustBeThatOf(state) {
@@ -250,7 +183,38 @@ export async function openTrainingData(
       await loader[Symbol.asyncDispose]();
       await evaluated[Symbol.asyncDispose]();
       await teacher?.[Symbol.asyncDispose]();
-      for (const each of [dataset, ...openedMore]) await each[Symbol.asyncDispose]();
+      for (const each of sources.toDispose) await each[Symbol.asyncDispose]();
     },
+  };
+}
+
+/**
+ * Prepares the splits that are embedded without augmentation. Duplicates of images that the model saw are not scored.
+ * @param drawnItems Returns the indices of the images that any rank draws in the whole run.
+ */
+function evaluatedSplits(
+  recipe: Recipe,
+  evaluated: EvaluationImages,
+  { train, validation, unseen }: DatasetSplit & { readonly validation: ImageDataset | null },
+  drawnItems: () => Int32Array,
+  { isUnderOneEpoch, isPartlyFrozen }: { readonly isUnderOneEpoch: boolean; readonly isPartlyFrozen: boolean },
+): Pick<TrainingData, 'test' | 'validation' | 'trainSample'> {
+  // Whitening prefers the images that training draws, because the frozen layers' output for them is cached anyway.
+  const preferredItems = isPartlyFrozen ? drawnItems : undefined;
+  const trainSample = evaluated.split('train', train, /* seenImages */ () => [], preferredItems);
+
+  // A short run sees only the whitening's sample and the images that it draws, so the search for duplicates is shorter.
+  const seesFewImages = isUnderOneEpoch && recipe.validation.maxImages?.train !== undefined;
+  const gatherSeen = (): Images => {
+    const items = [...new Set([...trainSample.items, ...drawnItems()])];
+    return gatherImages(items.length, (at) => [train, items[at] as number]);
+  };
+  let seen: Images | undefined;
+  const seenInTraining = (): Images => (seen ??= seesFewImages ? gatherSeen() : train);
+  const seenByFinalWhitening = validation !== null && recipe.model.whitening === true ? [validation] : [];
+  return {
+    test: unseen && evaluated.split('test', unseen, () => [seenInTraining(), ...seenByFinalWhitening]),
+    validation: validation && evaluated.split('validation', validation, () => [seenInTraining()]),
+    trainSample,
   };
 }

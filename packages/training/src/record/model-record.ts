@@ -51,15 +51,13 @@ export async function trainingRecordOf(
   const runFolder = resolve(file, isCheckpoint ? '../../..' : '..');
   const metadata = metadataOf(file);
   const inModel = metadata[METADATA_KEY];
-  // Other programs' weights have no step. Imported weights have step 0, and so does a run that has no model file yet,
-  // so at step 0 only run.json identifies a run.
-  const step = metadata['step'] ?? (existsSync(file) ? undefined : '0');
-  const isOfRun = step !== undefined && (step !== '0' || existsSync(join(runFolder, 'run.json')));
+  const isOfRun = belongsToRun(file, metadata['step'], runFolder);
   const stored = [
     isOfRun ? recordInFolder(runFolder) : null,
     inModel === undefined ? null : parseTrainingRecord(inModel),
   ].filter((record) => record !== null);
   if (stored.length > 0) return mergeRecords(stored);
+
   // No record is stored, so it is derived from the run's recipe and data, and from its initial weights in turn.
   if (!isOfRun) return (await isCircletOnnx(file)) ? UNKNOWN_TRAINING : null;
   if (!isFile(join(runFolder, 'recipe.yaml')) || depth > MAX_ANCESTOR_DEPTH) return UNKNOWN_TRAINING;
@@ -69,6 +67,15 @@ export async function trainingRecordOf(
     initialWeights !== null && !existsSync(initialWeights) && !FOREIGN_WEIGHTS.test(initialWeights);
   const ancestors = isAncestorGone ? UNKNOWN_TRAINING : await trainingRecordOf(initialWeights, source, depth + 1);
   return mergeRecords([await deriveRecord(runFolder, recipe, source), ...(ancestors === null ? [] : [ancestors])]);
+}
+
+/** Tells whether a model file is a Circlet run's. `step` is from its metadata, which other programs do not write. */
+function belongsToRun(file: string, step: string | undefined, runFolder: string): boolean {
+  const isForeign = step === undefined && existsSync(file);
+  if (isForeign) return false;
+  const isTrained = step !== undefined && step !== '0';
+  // Only run.json tells a run that has saved no step yet from imported weights.
+  return isTrained || existsSync(join(runFolder, 'run.json'));
 }
 
 /** Merges the records of the models that a run learns from: its initial weights and its teacher. Returns null if none has one. */

@@ -128,7 +128,9 @@ export function compileTrainingEmbedding(
     variables: parameters,
     body: ({ inputs, variables }) => {
       const { outputs } = forwardRun(plan, [variables], inputs);
-      return { embeddings: outputs[batchLossInputs(plan)[0] as LossInput] };
+      // The losses take either the final embeddings or the features before the neck.
+      const [input] = batchLossInputs(plan) as [LossInput];
+      return { embeddings: outputs[input] };
     },
   });
 }
@@ -139,31 +141,33 @@ const HEAD_SQUARED_NORM = 'headSquaredNorm';
  * Compiles the graph that computes the loss of the gathered embeddings, and its gradients for them, for the losses' own
  * parameters and for this rank's part of a sharded head.
  *
- * @param memory - The variables of the cross-batch memory by name, if the recipe has one.
+ * @param memoryVariables - The variables of the cross-batch memory by name, if the recipe has one.
  */
 export function compileBatchLoss(
   engine: Engine,
   plan: TrainingPlan,
   parameters: Readonly<Record<string, Variable>>,
-  memory: Readonly<Record<string, Variable>>,
+  memoryVariables: Readonly<Record<string, Variable>>,
 ): Program {
   const { recipe, model, head } = plan;
   const { global } = recipe.batch;
   const sharded = head?.sharded === true;
   const specs = specsOf(plan.losses.pairLevel);
   const trained = specs.filter(({ trainable }) => trainable).map(({ name }) => name);
+  const ranksShareWork = sharded || plan.anchors !== null; // Each then takes some of the classes or of the anchors.
   const variableNames = [...(sharded ? [HEAD] : []), ...specs.map(({ name }) => name)];
+  const lossVariables = Object.fromEntries(variableNames.map((name) => [name, parameters[name] as Variable]));
   return engine.compile({
     name: 'batch-loss',
     precision: 'fp32',
-    ports: plan.ports && (sharded || plan.anchors !== null),
+    ports: plan.ports && ranksShareWork,
     inputs: {
       embeddings: { shape: [global, model.network.embeddingDimension], dtype: 'float32' },
       labels: { shape: [global], dtype: 'int32' },
       ...headRowsInput(plan),
       ...teacherInput(plan, 'similarity'),
     },
-    variables: { ...Object.fromEntries(variableNames.map((name) => [name, parameters[name] as Variable])), ...memory },
+    variables: { ...lossVariables, ...memoryVariables },
     body: (scope) => {
       let statistics: tf.Tensor1D = tf.zeros([NUM_STATISTICS]);
       // For plots, this holds the similarities of R anchors to K partners, and each pair's mark as positive or not.
@@ -176,7 +180,7 @@ export function compileBatchLoss(
       const headShard = sharded ? (parameterInStep(plan, HEAD, scope) as tf.Tensor2D) : null;
       // This holds the gradient of each of the losses' parameters, and the change to each of their buffers.
       const updates: Record<string, tf.Tensor> = {};
-      const { value, grads } = tf.valueAndGrads(() => {
+      const computeLoss = (): tf.Tensor => {
         const lossInputs = {
           labels_B: scope.inputs['labels'] as tf.Tensor1D,
           head_RD: headShard,
@@ -191,13 +195,15 @@ export function compileBatchLoss(
         statistics = tf.keep(objective.statistics);
         sample_2RK = tf.keep(objective.sample_2RK ?? sample_2RK);
         return objective.value;
-      })([
-        ...trained.map((name) => lossTensors[name] as tf.Tensor),
-        embeddings,
-        ...(headShard === null ? [] : [headShard]),
-      ]);
+      };
+
+      // This is `torch.autograd.grad(computeLoss(), leaves)`.
+      const leaves = [...trained.map((name) => lossTensors[name] as tf.Tensor), embeddings];
+      if (headShard !== null) leaves.push(headShard);
+      const { value, grads } = tf.valueAndGrads(computeLoss)(leaves);
       trained.forEach((name, index) => (updates[name] = grads[index] as tf.Tensor));
       const [gradients, headGradient] = grads.slice(trained.length) as [tf.Tensor, tf.Tensor | undefined];
+
       const outputs: Record<string, tf.Tensor> = { loss: value, gradients, statistics, [SIMILARITIES]: sample_2RK };
       if (specs.length > 0) {
         outputs[PAIR_LOSS_UPDATES] = pack(specs.map(({ name, shape }) => updates[name] ?? tf.zeros([...shape])));
