@@ -12,7 +12,7 @@ export const imageParser: FuzzedParser = {
   name: 'image',
   reads: 'image (PNG, JPEG, PGM, PPM and what else comes)',
   sources: [
-    '/packages/data/dist/image/decode.js',
+    ...['decode', 'decode-formats', 'resize'].map((file) => `/packages/data/dist/image/${file}.js`),
     '/packages/data/dist/image/netpbm.js',
     '/packages/pixels/dist/pixels.js',
   ],
