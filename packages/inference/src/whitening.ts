@@ -57,7 +57,7 @@ export async function whitening({ mean_D, scatter_DD }: ClassScatter, shrinkage:
   // The covariance is scaled to a mean variance of 1, so that the map stays near the identity in size.
   const lower_DD = Float64Array.from(scatter_DD, (value) => ((1 - shrinkage) * dimension * value) / trace);
   const at = (row: number, column: number): number => lower_DD[row * dimension + column] as number;
-  // The Cholesky factor L replaces the lower triangle. L⁻ᵀ whitens, and gives the same cosines as C^(−1/2).
+  // First the Cholesky factor L, with L · Lᵀ = the shrunk C, overwrites the lower triangle.
   for (let row = 0; row < dimension; row++) {
     for (let column = 0; column <= row; column++) {
       const rest = at(row, column) - dot(lower_DD, row * dimension, lower_DD, column * dimension, column);
@@ -66,6 +66,7 @@ export async function whitening({ mean_D, scatter_DD }: ClassScatter, shrinkage:
     }
     if (row % ROWS_PER_TURN === 0) await yieldToEventLoop();
   }
+  // Then matrix = L⁻ᵀ, which gives the same cosines as C^(−1/2), and bias = −mean · matrix.
   const matrix_DD = new Float32Array(dimension * dimension);
   const bias_D = new Float64Array(dimension);
   const solution_D = new Float64Array(dimension);

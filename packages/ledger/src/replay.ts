@@ -45,9 +45,10 @@ type MutableHistory = { -readonly [K in keyof History]: History[K] extends reado
 export function replay(records: readonly LedgerRecord[]): History {
   const history: MutableHistory = { generations: [], surviving: [], replaced: [], refused: [], findings: [] };
   records.forEach((record, index) => {
-    // Once a generation has begun and its rollback is recorded, it must start where the surviving batches end.
-    const followsGenerationStart = records[index - 1]?.kind === 'abandoned' || records[index - 1]?.kind === 'began';
-    const resumeProblem = followsGenerationStart && record.kind !== 'abandoned' ? checkResumePosition(history) : null;
+    // Once a generation has begun and any rollback (`abandoned`) is applied, its start position can be checked.
+    const previousKind = records[index - 1]?.kind;
+    const isStartComplete = (previousKind === 'began' || previousKind === 'abandoned') && record.kind !== 'abandoned';
+    const resumeProblem = isStartComplete ? checkResumePosition(history) : null;
     for (const problem of [resumeProblem, applyRecord(history, record)]) {
       if (problem === null) continue;
       const finding = { kind: problem.kind, text: `record ${index + 1} (${record.kind}): ${problem.text}` } as const;
@@ -64,7 +65,7 @@ type Problem = Pick<Finding, 'kind' | 'text'> | null;
 function applyRecord(history: MutableHistory, record: LedgerRecord): Problem {
   if (record.kind === 'ledger') return null;
   const current = history.generations.at(-1);
-  if (record.kind === 'began') return applyBegan(history, current, record);
+  if (record.kind === 'began') return applyBegan(history, record);
   if (current === undefined) return orderProblem('expected a generation to begin first');
   if (record.run !== current.run || record.generation !== current.generation) {
     return { kind: 'foreign', text: `expected ${nameOf(current)}, got ${nameOf(record)}` };
@@ -95,11 +96,8 @@ function checkResumePosition({ generations, surviving }: MutableHistory): Proble
   return orderProblem(`${nameOf(latest)} resumed from position ${latest.position}, where the ledger reaches ${end}`);
 }
 
-function applyBegan(
-  history: MutableHistory,
-  current: GenerationHistory | undefined,
-  record: RecordOf<'began'>,
-): Problem {
+function applyBegan(history: MutableHistory, record: RecordOf<'began'>): Problem {
+  const current = history.generations.at(-1);
   const { kind: _, ...began } = record;
   const { step: endStep, position: endPosition } = record;
   history.generations.push({ ...began, endStep, endPosition, abandoned: null, ended: null });
@@ -117,6 +115,7 @@ function applyBatches(
   record: RecordOf<'trained'> | RecordOf<'refused'>,
 ): Problem {
   const { kind, run, generation, positions } = record;
+  // A refused batch uses up its positions, but does not advance the step.
   const steps: Range = record.kind === 'trained' ? record.steps : [record.step, record.step];
   const { endStep, endPosition } = current;
   appendSpan(history.surviving, { kind, run, generation, positions, steps });

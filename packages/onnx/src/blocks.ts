@@ -20,10 +20,9 @@ export function blocksOf({ steps }: Plan, input: string): Step[][] {
   let numProducts = 0;
   let lastOutput = input;
   steps.forEach((step, index) => {
-    // The norm and the activation after a product stay with it.
-    const isBoundary =
-      live.size === 1 && live.has(lastOutput) && numProducts >= 2 && !/^(BatchNorm|P?Relu)/.test(step.opType);
-    if (isBoundary || index === 0) {
+    const isOnlyLastOutputLive = live.size === 1 && live.has(lastOutput);
+    const staysWithProduct = /^(BatchNorm|P?Relu)/.test(step.opType);
+    if (index === 0 || (isOnlyLastOutputLive && numProducts >= 2 && !staysWithProduct)) {
       blocks.push([]);
       numProducts = 0;
     }
@@ -41,31 +40,46 @@ export function checkpointedSteps(plan: Plan, input: string, stages: readonly nu
   if (stages.length === 0) return plan.steps;
   const blocks = blocksOf(plan, input);
   const activations = dependentsOf(plan.steps, [input]);
-  let numBefore = 0;
+  let numEarlierSteps = 0;
   return blocks.flatMap((block, index) => {
-    const firstIndex = numBefore;
-    numBefore += block.length;
+    const firstIndex = numEarlierSteps;
+    numEarlierSteps += block.length;
     // A graph does not name its stages, so each quarter of the blocks counts as one.
     const stage = 1 + Math.floor((4 * index) / blocks.length);
     if (!stages.includes(stage)) return block;
-    const computed = block.flatMap(({ outputs }) => outputs);
-    const inputs = [...new Set(block.flatMap((step) => step.inputs))].filter(
-      (name) => name !== '' && !computed.includes(name),
-    );
-    // Later blocks may also read what this one computes from weights alone.
-    const outputs = [
-      block.at(-1)?.outputs[0] ?? '',
-      ...computed.filter((name) => plan.types.has(name) && !activations.has(name)),
-    ];
-    const run: Op['run'] = (values, { mode }) => {
+    const { inputs, outputs } = boundaryOf(block, plan, activations);
+    const op = checkpointedOp({ ...plan, steps: block }, inputs, outputs, firstIndex);
+    return [{ opType: 'Block', name: `${index}`, inputs, outputs, attributes: {}, op }];
+  });
+}
+
+/** Names a block's inputs, and what later blocks may read: its last activation, then what it computes from weights. */
+function boundaryOf(block: Step[], plan: Plan, activations: Set<string>): Pick<Step, 'inputs' | 'outputs'> {
+  const read = new Set(block.flatMap((step) => step.inputs));
+  const written = block.flatMap((step) => step.outputs);
+  // An omitted optional input has the name '', and an optional output that is never computed has no type.
+  const inputs = [...read].filter((name) => name !== '' && !written.includes(name));
+  const fromWeightsAlone = written.filter((name) => plan.types.has(name) && !activations.has(name));
+  const lastActivation = block.at(-1)?.outputs[0] ?? '';
+  return { inputs, outputs: [lastActivation, ...fromWeightsAlone] };
+}
+
+/**
+ * Returns an op that runs a block inside `recomputed`, which is like `torch.utils.checkpoint`.
+ *
+ * @param firstIndex - The index of the block's first step in the whole plan. A step's index seeds its dropout.
+ */
+function checkpointedOp(block: Plan, inputs: readonly string[], outputs: readonly string[], firstIndex: number): Op {
+  return {
+    run(values, { mode }) {
       const blockInputs = new Map(inputs.map((name, at) => [name, values[at] as Value]));
+      // `recomputed` returns one plain tensor, so the activation is unwrapped and rewrapped in the same axis order.
       let results: Value[] = [];
-      const kept = recomputed(() => {
-        results = runPlan({ ...plan, steps: block }, blockInputs, outputs, mode, firstIndex);
+      const activation = recomputed(() => {
+        results = runPlan(block, blockInputs, outputs, mode, firstIndex);
         return tensorOf(results[0] as Value, results[0]?.order);
       });
-      return results.with(0, valueOf(kept, results[0]?.order));
-    };
-    return [{ opType: 'Block', name: `${index}`, inputs, outputs, attributes: {}, op: { run } }];
-  });
+      return results.with(0, valueOf(activation, results[0]?.order));
+    },
+  };
 }

@@ -123,16 +123,16 @@ function stridedSliceGradient(dy: tf.Tensor, shape: number[], attributes: tf.Str
     const [first, stop, stride] = [begin[axis], end[axis], strides[axis]] as [number, number, number];
     const [count, step] = [Math.ceil((stop - first) / stride), Math.abs(stride)];
     if (count === size && stride === 1) return;
-    // The earlier axes already have their full size. Along this one, each value gets step − 1 zeros after it, the zeros
-    // after the last value are cut off, and both ends are padded to the input's size.
+    // The earlier axes already have their full size. For the slice 1:4:2 of 5 values, the gradient [a, b] is spaced to
+    // [a, 0, b, 0], trimmed to [a, 0, b], and padded to [0, a, 0, b, 0].
     const outer = tf.util.sizeFromShape(shape.slice(0, axis));
     const rows = tf.reshape(dx, [outer, count, 1, -1]);
     const ordered = stride < 0 ? tf.reverse(rows, 1) : rows;
     const spaced = step === 1 ? ordered : tf.pad(ordered, [[0, 0], [0, 0], [0, step - 1], [0, 0]]); // prettier-ignore
     const span = (count - 1) * step + 1;
     const before = stride < 0 ? first - span + 1 : first;
-    const spanned = tf.slice(tf.reshape(spaced, [outer, count * step, -1]), [0, 0, 0], [outer, span, -1]);
-    dx = tf.pad(spanned, [[0, 0], [before, size - before - span], [0, 0]]); // prettier-ignore
+    const trimmed = tf.slice(tf.reshape(spaced, [outer, count * step, -1]), [0, 0, 0], [outer, span, -1]);
+    dx = tf.pad(trimmed, [[0, 0], [before, size - before - span], [0, 0]]); // prettier-ignore
   });
   return tf.reshape(dx, shape);
 }

@@ -30,14 +30,10 @@ export function embedTokens(patches_BHWD: tf.Tensor4D, tables: TokenTables): tf.
       const grid = tf.reshape(tf.slice(positions, [0, 1, 0], [1, side * side, dimension]), [side, side * dimension]);
       const resizedRows_HGD = tf.reshape(tf.matMul(rows_HG, grid), [height, side, dimension]);
       const resized_HWD = tf.matMul(tf.tile(tf.expandDims(columns_WG, 0), [height, 1, 1]), resizedRows_HGD);
-      const table_1TD = tf.concat(
-        [
-          tf.add(classToken_11D, tf.slice(positions, [0, 0, 0], [1, 1, dimension])),
-          ...(registers_1RD === undefined ? [] : [registers_1RD]),
-          tf.reshape(resized_HWD, [1, height * width, dimension]),
-        ],
-        1,
-      );
+      const positionedClassToken_11D = tf.add(classToken_11D, tf.slice(positions, [0, 0, 0], [1, 1, dimension]));
+      const registers = registers_1RD === undefined ? [] : [registers_1RD];
+      const patchPositions = tf.reshape(resized_HWD, [1, height * width, dimension]);
+      const table_1TD = tf.concat([positionedClassToken_11D, ...registers, patchPositions], 1);
       // The patches get zeros in the places of the class token and the registers, so that one sum inserts those too.
       const numPrefixTokens = 1 + (registers_1RD?.shape[1] ?? 0);
       const padded_BTD = tf.pad(tf.reshape(patches_BHWD, [batch, height * width, dimension]), [[0, 0], [numPrefixTokens, 0], [0, 0]]); // prettier-ignore
@@ -78,14 +74,9 @@ export function softmax(x: tf.Tensor): tf.Tensor {
   return runKernel(SOFTMAX, { x })[0] as tf.Tensor;
 }
 
-function softmaxGradient(dy: tf.Tensor, y: tf.Tensor): tf.Tensor[] {
-  const weighted = tf.mul(dy, y);
-  return [tf.sub(weighted, tf.mul(tf.sum(weighted, -1, true), y))];
-}
-
 /**
- * On a GPU the gradient computes the softmax again, so that a fused forward pass need not write
- * its float32 result. Without XLA, TensorFlow computes it only once.
+ * This is like a `torch.autograd.Function`, whose forward pass is `composed`. `fusedLayer` runs `body` as one kernel if
+ * it can. `feedsProducts` allows a 16-bit result, because a matrix product reads it.
  */
 const SOFTMAX: KernelDefinition<'x'> = {
   name: 'CircletSoftmax',
@@ -96,11 +87,22 @@ const SOFTMAX: KernelDefinition<'x'> = {
     outputsToSave: [true],
     gradFunc: (dys, saved) => {
       const [dy, x, y] = [firstGradient(dys), ...saved] as [tf.Tensor, tf.Tensor, tf.Tensor];
-      // `compiledLayer` returns null except in a CPU graph, where it reads the saved y.
-      const gradient = (): tf.Tensor[] =>
-        compiledLayer({ name: 'softmax_gradient', inputs: [dy, y], feedsProducts: true, body: softmaxGradient }) ??
-        fp32(() => fusible(() => softmaxGradient(dy, tf.softmax(x))));
-      return { x: () => gradient()[0] as tf.Tensor };
+      return { x: () => softmaxBackward(dy, x, y)[0] as tf.Tensor };
     },
   },
 };
+
+function softmaxBackward(dy: tf.Tensor, x: tf.Tensor, y: tf.Tensor): tf.Tensor[] {
+  const layer = { name: 'softmax_gradient', inputs: [dy, y], feedsProducts: true, body: softmaxGradient };
+  const fusedOnCpu = compiledLayer(layer);
+  if (fusedOnCpu !== null) return fusedOnCpu;
+  // On a GPU, XLA fuses these ops. They recompute y, so that the forward pass need not store it in float32.
+  // Without XLA that costs nothing, because TensorFlow merges the two identical softmax ops.
+  return fp32(() => fusible(() => softmaxGradient(dy, tf.softmax(x))));
+}
+
+/** dx = dy · y − Σ(dy · y) · y. */
+function softmaxGradient(dy: tf.Tensor, y: tf.Tensor): tf.Tensor[] {
+  const weighted = tf.mul(dy, y);
+  return [tf.sub(weighted, tf.mul(tf.sum(weighted, -1, true), y))];
+}

@@ -9,6 +9,14 @@ import { foldedContext, normalise } from './step/forward.ts';
 import { disposeAll, readAndDispose } from './step/host-arrays.ts';
 import type { FeatureExtractor } from './trainer.ts';
 
+// The model is evaluated in separately compiled stages, so that callers can cache the values between them:
+//
+//   pixels ── backbone ──────────────────────────▶ features ── projection ──▶ embeddings
+//   pixels ── stem ──▶ stem output ── afterStem ──▶ features
+//
+// The stem is the backbone's frozen lower layers. Only a partly frozen backbone has the second path. The projection is
+// an optional linear layer: a linear probe or whitening. Pixels are uint8, and all other values are float32.
+
 /** The default batch size. Each size has its own compiled graph, so the last batch is padded. */
 const EMBED_BATCH = 32;
 
@@ -17,19 +25,15 @@ type Rows = Uint8Array | Float32Array;
 export interface Embedder extends Disposable {
   /** Turns [count, H, W, C] pixels, or their `features`, into [count, D] embeddings that are not normalised. */
   run(input: Rows, count: number, batchSize?: number): Promise<Float32Array>;
-  /** Turns pixels, or the frozen layers' output, into the backbone's embeddings, before any added linear layer. */
-  features(images: Rows, count: number): Promise<Float32Array>;
-  /** Turns pixels into the output of the model's frozen layers. */
+  /** Turns pixels, or the stem's output, into features. */
+  features(input: Rows, count: number): Promise<Float32Array>;
+  /** Turns pixels into the stem's output. */
   readonly stem: FeatureExtractor;
   /** Drops the cached evaluation weights; call it before weights change. `trainable` keeps a frozen backbone's. */
   invalidate(changed: 'trainable' | 'all'): void;
 }
 
-/**
- * Runs the model in evaluation mode, in separately compiled stages: the `backbone`, and then the `projection` (a linear
- * probe or whitening), if there is one. A partly frozen backbone can also run in two halves, so that the output of the
- * `lower`, frozen layers (the stem) can be cached and fed to the `upper` ones. Pixels are uint8, and features float32.
- */
+/** Runs the model in evaluation mode. */
 export function embedder(
   engine: Engine,
   recipe: Recipe,
@@ -37,64 +41,73 @@ export function embedder(
   variables: TrainingVariables,
   precision: Recipe['precision'],
 ): Embedder {
-  const { projection: linearLayer, embeddingDimension: dimension } = model.network;
-  const network = linearLayer?.backbone ?? model.network;
-  const shared = { sources: sourcesOf(variables), precision, dimension };
-  const ofPixels = { ...shared, input: { shape: network.inputShape, dtype: 'uint8' }, folded: network.folded } as const;
-  const backbone = stage(engine, {
-    ...ofPixels,
-    forward: (images, context) => network.forward(normalise(images, recipe.data.normalization), context).embeddings_BD,
-  });
-  const { stem } = model;
-  // `finish` runs the upper layers. It is undefined if the whole backbone is frozen.
-  const finish = stem?.finish;
-  // The lower layers are part of the training step, so they run in its precision.
-  const [lower, upper] =
-    stem === null || finish === undefined
-      ? []
-      : [
-          stage(engine, {
-            ...ofPixels,
-            precision: recipe.precision,
-            dimension: stem.length,
-            forward: (images, context) => stem.forward(normalise(images, recipe.data.normalization), context),
-          }),
-          stage(engine, {
-            ...ofPixels,
-            input: { shape: [stem.length], dtype: 'float32' },
-            forward: (rows, context) => finish(rows as tf.Tensor2D, context),
-          }),
-        ];
-  const projection =
-    linearLayer &&
-    stage(engine, {
-      ...shared,
-      input: { shape: [dimension], dtype: 'float32' },
-      folded: linearLayer.folded,
-      forward: (features, context) => linearLayer.project(features as tf.Tensor2D, context),
-    });
+  const { backbone, stem, afterStem, projection } = createStages(engine, recipe, model, variables, precision);
   return {
     async run(input, count, batchSize) {
       const features = input instanceof Float32Array ? input : await backbone.run(input, count, batchSize);
       return (await projection?.run(features, count, batchSize)) ?? features;
     },
-    async features(images, count) {
-      const remainingLayers = images instanceof Float32Array ? upper : backbone;
+    async features(input, count) {
+      const remainingLayers = input instanceof Float32Array ? afterStem : backbone;
       // If the stem is the whole backbone, its output already is the features.
-      return (await remainingLayers?.run(images, count)) ?? (images as Float32Array);
+      return (await remainingLayers?.run(input, count)) ?? (input as Float32Array);
     },
-    stem: (images, count, batchSize) => (lower ?? backbone).run(images, count, batchSize),
+    stem: (images, count, batchSize) => (stem ?? backbone).run(images, count, batchSize),
     invalidate(changed) {
       projection?.invalidate();
-      upper?.invalidate();
-      if (changed === 'all') lower?.invalidate();
+      afterStem?.invalidate();
+      if (changed === 'all') stem?.invalidate();
       const trainsBackbone = model.network.probe === undefined;
       if (trainsBackbone || changed === 'all') backbone.invalidate();
     },
     [Symbol.dispose]() {
-      for (const part of [backbone, lower, upper, projection]) part?.[Symbol.dispose]();
+      for (const part of [backbone, stem, afterStem, projection]) part?.[Symbol.dispose]();
     },
   };
+}
+
+function createStages(
+  engine: Engine,
+  recipe: Recipe,
+  model: Model,
+  variables: TrainingVariables,
+  precision: Recipe['precision'],
+): { backbone: Stage; projection: Stage | undefined; stem?: Stage; afterStem?: Stage } {
+  const { projection: linearLayer, embeddingDimension: dimension } = model.network;
+  const backboneNetwork = linearLayer?.backbone ?? model.network;
+  const defaults = { sources: sourcesOf(variables), folded: backboneNetwork.folded, precision, dimension };
+  const pixels: TensorSpec = { shape: backboneNetwork.inputShape, dtype: 'uint8' };
+  const normalised = (images: tf.Tensor): tf.Tensor4D => normalise(images, recipe.data.normalization);
+  const backbone = stage(engine, {
+    ...defaults,
+    input: pixels,
+    forward: (images, context) => backboneNetwork.forward(normalised(images), context).embeddings_BD,
+  });
+  const projection =
+    linearLayer &&
+    stage(engine, {
+      ...defaults,
+      input: { shape: [dimension], dtype: 'float32' },
+      folded: linearLayer.folded,
+      forward: (features, context) => linearLayer.project(features as tf.Tensor2D, context),
+    });
+
+  const frozenLayers = model.stem;
+  const runTrainedLayers = frozenLayers?.finish;
+  if (frozenLayers === null || runTrainedLayers === undefined) return { backbone, projection };
+  const stem = stage(engine, {
+    ...defaults,
+    input: pixels,
+    precision: recipe.precision, // The stem is part of the training step, so it runs in that precision.
+    dimension: frozenLayers.length,
+    forward: (images, context) => frozenLayers.forward(normalised(images), context),
+  });
+  const afterStem = stage(engine, {
+    ...defaults,
+    input: { shape: [frozenLayers.length], dtype: 'float32' },
+    forward: (stemOutput, context) => runTrainedLayers(stemOutput as tf.Tensor2D, context),
+  });
+  return { backbone, projection, stem, afterStem };
 }
 
 interface StageSpec {
@@ -114,8 +127,8 @@ interface Stage extends Disposable {
 }
 
 /**
- * Runs a stage with two graphs, which are compiled at their first use. `fold` computes the inference weights, with batch norms folded into
- * the convolutions. `embed` reuses those for every batch until the variables change.
+ * Runs a stage with two graphs, which are compiled at their first use. `fold` computes the inference weights, with
+ * batch norms folded into the convolutions. `embed` reuses those for every batch until the variables change.
  */
 function stage(engine: Engine, spec: StageSpec): Stage {
   let fold: Program | undefined;

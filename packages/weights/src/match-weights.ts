@@ -3,12 +3,16 @@ import type { NamedTensor, TensorMap } from '@circlet/checkpoint';
 import { WeightsMismatchError, WeightsStructureError } from './errors.ts';
 import { flattenedChannels, fromTorch, torchShape, withInputsReversed } from './layout.ts';
 import { candidatePrefixes, type Submodule, submoduleAt } from './module-prefixes.ts';
-import { guessNames, isTrainingOnly, nameMapOf, type WeightNames } from './name-maps.ts';
+import { guessNames, isTrainingOnly, type NameMap, nameMapOf, type WeightNames } from './name-maps.ts';
 import { fromInitializers } from './onnx/backbone-weights.ts';
 import { matchGraph } from './onnx/match-graph.ts';
 import { isOnnxBackbone } from './onnx/stored-backbone.ts';
 import type { WeightsFile } from './read-weights.ts';
 import { guessVitNames, isVit, splitVitTensors } from './vit-names.ts';
+
+// A tensor has three names. Its `key` in the file may be `model.backbone.conv1.weight`. Without the prefix `model.` of
+// its submodule, that is its `libraryName`, `backbone.conv1.weight`. A `NameMap` turns this into the network's `name`,
+// `conv1.weight`.
 
 export interface MatchedWeights {
   /** The naming scheme of the file. `graph` means that the tensors were matched by their role in an ONNX graph. */
@@ -87,7 +91,7 @@ function matchAnyPrefix(
   throw mismatches.reduce((best, mismatch) => (count(mismatch) < count(best) ? mismatch : best));
 }
 
-/** Matches by name. `inside` and `outside` the prefix, each tensor has a short name and its full key in the file. */
+/** Matches one submodule by name. @throws WeightsMismatchError */
 function matchNames(
   file: WeightsFile,
   submodule: Submodule,
@@ -98,83 +102,85 @@ function matchNames(
   const { prefix, inside } = submodule;
   const scheme = names === 'auto' ? detectScheme(file, inside.keys(), network) : names;
   const map = nameMapOf(network, scheme);
-  const isCircletLayout = scheme === 'circlet';
-  const needed = new Map([...network.parameters, ...network.buffers].map(({ name, shape }) => [name, shape]));
-  /** The network's names for the tensors under the prefix. */
-  const providedNames = new Set([...inside.keys()].map(map.toCirclet));
-  const loaded = new Map<string, NamedTensor>();
-  const isLacking = (name: string): boolean => {
-    const networkName = map.toCirclet(name);
-    return networkName !== null && needed.has(networkName) && !providedNames.has(networkName);
-  };
-  const { used, leftOut } = selectTensors(submodule, isLacking);
-  const unexpected: string[] = [];
-  /** The shape mismatches, by the network's names. */
-  const wrongShapes = new Map<string, string>();
-  for (const [name, key] of used) {
-    const { shape, values } = file.tensors.get(key) as NamedTensor;
-    const networkName = map.toCirclet(name);
-    const targets = networkName === null ? [] : targetsOf(networkName, needed, providedNames);
-    // A tensor that fills nothing is an error, unless it is known to be irrelevant, as a classifier is.
-    const isIgnorable =
-      networkName === null || (targets.length === 0 && (map.skipsMismatch(networkName) || isTrainingOnly(name)));
-    if (isIgnorable) leftOut.push(key);
-    else if (targets.length === 0 || targets.some((target) => loaded.has(target))) unexpected.push(key);
-    for (const target of targets) {
-      const targetShape = needed.get(target) as readonly number[];
-      const expected = isCircletLayout ? targetShape : torchShape(targetShape);
-      if (isShape(shape, expected)) {
-        const converted = isCircletLayout
-          ? values
-          : fromTorch(values, { shape: targetShape, channels: flattenedChannels(network, target) });
-        const tensor = { shape: targetShape, values: converted };
-        loaded.set(target, map.expectsBgr(target) ? withInputsReversed(tensor) : tensor);
-      } else if (map.skipsMismatch(target)) leftOut.push(key);
-      else wrongShapes.set(target, `${key} should be [${expected.join(', ')}], it is [${shape.join(', ')}]`);
-    }
-  }
-  const absent = [...needed.keys()].filter((name) => !loaded.has(name));
-  const missing = absent
+  const { loaded, notLoaded, leftOut, unexpected, wrongShapes } = loadTensors(file, submodule, network, map, scheme);
+  const missing = notLoaded
     .filter((name) => !map.isOptional(name) && !name.startsWith(PROBE_PREFIX) && !wrongShapes.has(name))
     .map((name) => prefix + map.toLibrary(name));
   if (missing.length > 0 || unexpected.length > 0 || wrongShapes.size > 0) {
     const differences = { missing, unexpected, shapes: [...wrongShapes.values()] };
     throw new WeightsMismatchError(file.path, network.name, scheme, differences);
   }
-  return {
-    names: scheme,
-    ...(prefix !== '' && { prefix }),
-    tensors: inOrder(network, loaded, seed),
-    leftOut,
-    initial: absent,
-    numMerged: 0,
-  };
+  const tensors = inOrder(network, loaded, seed);
+  return { names: scheme, ...(prefix !== '' && { prefix }), tensors, leftOut, initial: notLoaded, numMerged: 0 };
 }
 
-/** Selects a submodule's tensors, and those outside it that it lacks, such as a BNNeck stored beside the backbone. */
-function selectTensors(
+interface LoadResult {
+  readonly loaded: TensorMap;
+  readonly notLoaded: string[];
+  /** The keys of unused tensors that are known to be irrelevant, such as a classifier. Any other is `unexpected`. */
+  readonly leftOut: string[];
+  readonly unexpected: string[];
+  /** A message for each name whose tensor has another shape in the file. */
+  readonly wrongShapes: ReadonlyMap<string, string>;
+}
+
+/** Loads what fits and reports the rest, like `load_state_dict(strict=False)`. */
+function loadTensors(
+  file: WeightsFile,
   { inside, outside }: Submodule,
-  isLacking: (name: string) => boolean,
-): { used: Map<string, string>; leftOut: string[] } {
-  const used = new Map(inside);
+  network: Network,
+  map: NameMap,
+  scheme: WeightNames,
+): LoadResult {
+  const needed = new Map([...network.parameters, ...network.buffers].map(({ name, shape }) => [name, shape]));
+  const namesInside = new Set([...inside.keys()].map(map.toCirclet));
+
+  // A tensor outside the submodule is used only if it fills a gap, such as a BNNeck stored beside the backbone.
+  const candidates = new Map(inside);
   const leftOut: string[] = [];
-  for (const [name, key] of outside) {
-    if (isLacking(name) && !used.has(name)) used.set(name, key);
+  for (const [libraryName, key] of outside) {
+    const name = map.toCirclet(libraryName);
+    const fillsGap = name !== null && needed.has(name) && !namesInside.has(name) && !candidates.has(libraryName);
+    if (fillsGap) candidates.set(libraryName, key);
     else leftOut.push(key);
   }
-  return { used, leftOut };
+
+  const loaded = new Map<string, NamedTensor>();
+  const unexpected: string[] = [];
+  const wrongShapes = new Map<string, string>();
+  for (const [libraryName, key] of candidates) {
+    const found = file.tensors.get(key) as NamedTensor;
+    const name = map.toCirclet(libraryName);
+    const targets = name === null ? [] : targetsOf(name, needed, namesInside);
+    if (targets.length === 0) {
+      // `skipsMismatch` marks a name such as `fc.weight`, which is taken for a classifier if it does not fit.
+      const isIrrelevant = name === null || map.skipsMismatch(name) || isTrainingOnly(libraryName);
+      (isIrrelevant ? leftOut : unexpected).push(key);
+      continue;
+    }
+    const isDuplicate = targets.some((target) => loaded.has(target));
+    if (isDuplicate) unexpected.push(key);
+    for (const target of targets) {
+      const shape = needed.get(target) as readonly number[];
+      const expected = scheme === 'circlet' ? shape : torchShape(shape);
+      if (isShape(found.shape, expected)) {
+        let { values } = found;
+        if (scheme !== 'circlet') values = fromTorch(values, { shape, channels: flattenedChannels(network, target) });
+        loaded.set(target, map.expectsBgr(target) ? withInputsReversed({ shape, values }) : { shape, values });
+      } else if (map.skipsMismatch(target)) leftOut.push(key);
+      else wrongShapes.set(target, `${key} should be [${expected.join(', ')}], it is [${found.shape.join(', ')}]`);
+    }
+  }
+  const notLoaded = [...needed.keys()].filter((name) => !loaded.has(name));
+  return { loaded, notLoaded, leftOut, unexpected, wrongShapes };
 }
 
 /** The MGN and ABE backbones have these parallel branches, which all start as copies of the same pretrained layers. */
 const BRANCHES = ['b1', 'b2', 'b3', 'attention'];
 
 /** Returns the tensors that a file's tensor fills: that of its name, and its copies in branches that the file lacks. */
-function targetsOf(
-  name: string,
-  needed: ReadonlyMap<string, readonly number[]>,
-  providedNames: ReadonlySet<string | null>,
-): readonly string[] {
-  const copies = BRANCHES.map((branch) => `${branch}.${name}`).filter((target) => !providedNames.has(target));
+function targetsOf(name: string, needed: ReadonlyMap<string, unknown>, inFile: ReadonlySet<string | null>): string[] {
+  const copies = BRANCHES.map((branch) => `${branch}.${name}`).filter((target) => !inFile.has(target));
   return [name, ...copies].filter((target) => needed.has(target));
 }
 

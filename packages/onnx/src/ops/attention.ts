@@ -54,13 +54,8 @@ export const ATTENTION: Op = {
       ...(mask === undefined ? [] : [tensorOf(mask)]),
       ...(attribute(node, 'is_causal', 0) === 0 ? [] : [tf.lessEqual(diagonals(numQueries, keys_BHKD.shape[2]), 0)]),
     ].map(biasOf);
-    const weights_BHQK =
-      biases.length === 0
-        ? softmax(scores_BHQK)
-        : maskedSoftmax(
-            scores_BHQK,
-            biases.reduce((a, b) => tf.add(a, b)),
-          );
+    const bias = biases.length === 0 ? null : biases.reduce((a, b) => tf.add(a, b));
+    const weights_BHQK = bias === null ? softmax(scores_BHQK) : maskedSoftmax(scores_BHQK, bias);
     const result = valueOf(tf.matMul(weights_BHQK, values_BHKD));
     if (query.shape.length === 4) return result;
     return reshape(permute(result, [0, 2, 1, 3]), [batch, numQueries, numHeads * values_BHKD.shape[3]]);

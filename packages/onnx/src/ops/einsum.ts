@@ -19,22 +19,22 @@ function parse(equation: string): { readonly terms: string[]; readonly output: s
   return { terms: left.split(','), output: output ?? `...${once.sort().join('')}` };
 }
 
-/** The axes of an ellipsis are labelled with their distance from its end, so that they broadcast. */
-function labelsOf(term: string, numUnnamed: number): string[] {
-  const unnamed = identityOrder(numUnnamed).reverse().map(String);
+/** Numbers an ellipsis's axes from its end, so that they broadcast: `...ij` with two such axes gives 1, 0, i, j. */
+function labelsOf(term: string, ellipsisRank: number): string[] {
+  const unnamed = identityOrder(ellipsisRank).reverse().map(String);
   return (term.match(/\.\.\.|[a-z]/gi) ?? []).flatMap((label) => (label === '...' ? unnamed : [label]));
 }
 
 /** Computes ONNX's Einsum, like `torch.einsum`. A label is one letter of the equation, and names an axis. */
 function einsum(equation: string, values: readonly Value[]): Value {
   const { terms, output } = parse(equation);
-  const numUnnamed = values.map(({ shape }, index) => shape.length - labelsOf(terms[index] ?? '', 0).length);
-  const outputLabels = labelsOf(output, Math.max(...numUnnamed));
+  const ellipsisRanks = values.map(({ shape }, index) => shape.length - labelsOf(terms[index] ?? '', 0).length);
+  const outputLabels = labelsOf(output, Math.max(...ellipsisRanks));
   const sizes = new Map<string, number>();
   const shapeOf = (labels: readonly string[]): number[] => labels.map((label) => sizes.get(label) ?? 1);
   // An axis of size 1 is dropped, which broadcasts it.
   const operands = values.map((value, index): Operand => {
-    const all = labelsOf(terms[index] ?? '', numUnnamed[index] ?? 0);
+    const all = labelsOf(terms[index] ?? '', ellipsisRanks[index] ?? 0);
     if (all.length !== value.shape.length) throw new Error(`${equation} does not fit [${value.shape.join(', ')}]`);
     const labels = all.filter((_, axis) => value.shape[axis] !== 1);
     for (const label of labels) sizes.set(label, value.shape[all.indexOf(label)] as number);
@@ -44,12 +44,8 @@ function einsum(equation: string, values: readonly Value[]): Value {
   /** Returns a tensor with one axis for each group of labels, summed over all other labels. */
   function grouped({ value, labels }: Operand, groups: readonly (readonly string[])[]): tf.Tensor {
     const summed = labels.filter((label) => !groups.flat().includes(label));
-    const ordered = tensorOf(
-      permute(
-        value,
-        [...groups.flat(), ...summed].map((label) => labels.indexOf(label)),
-      ),
-    );
+    const axes = [...groups.flat(), ...summed].map((label) => labels.indexOf(label));
+    const ordered = tensorOf(permute(value, axes));
     const shape = groups.map((group) => numElements(shapeOf(group)));
     return summed.length === 0 ? tf.reshape(ordered, shape) : tf.sum(tf.reshape(ordered, [...shape, -1]), -1);
   }
@@ -67,7 +63,8 @@ function einsum(equation: string, values: readonly Value[]): Value {
     const result = tf.matMul(grouped(a, [batch, keptLabels(a), inner]), grouped(b, [batch, inner, keptLabels(b)]));
     return { value: reshape(valueOf(result), shapeOf(labels)), labels };
   });
-  return reshape(valueOf(grouped(product, [outputLabels.filter((label) => sizes.has(label))])), shapeOf(outputLabels));
+  const nonUnitLabels = outputLabels.filter((label) => sizes.has(label));
+  return reshape(valueOf(grouped(product, [nonUnitLabels])), shapeOf(outputLabels));
 }
 
 export const EINSUM: Op = {

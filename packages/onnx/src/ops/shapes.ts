@@ -14,6 +14,7 @@ import {
 } from '../value.ts';
 
 // A `Value` is a tensor or a constant with a memory format: axis i of `stored` is axis `order[i]` of ONNX's `shape`.
+// For example, the shape [N, C, H, W] with the order [0, 2, 3, 1] is stored channels-last.
 
 /** The ops that move no values: they read a shape, or see the same values under another one. */
 export const SHAPE_OPS: OpTable = {
@@ -25,12 +26,9 @@ export const SHAPE_OPS: OpTable = {
       if (name === 'value') return valueOf(value as OnnxTensor);
       const values = [value].flat() as number[];
       const shape = Array.isArray(value) ? [values.length] : [];
-      return name.includes('int')
-        ? integers(
-            values.map((each) => tf.util.clamp(-(2 ** 31), each, 2 ** 31 - 1)),
-            shape,
-          )
-        : valueOf({ dtype: 'float32', shape, values: Float32Array.from(values) });
+      if (!name.includes('int')) return valueOf({ dtype: 'float32', shape, values: Float32Array.from(values) });
+      const int32s = values.map((each) => tf.util.clamp(-(2 ** 31), each, 2 ** 31 - 1));
+      return integers(int32s, shape);
     },
   },
   Shape: {
@@ -58,10 +56,8 @@ export const SHAPE_OPS: OpTable = {
     constantInputs: [1],
     run([x, axesInput], node) {
       const axes = axesOf(axesInput, node, x.shape.length);
-      return reshape(
-        x,
-        x.shape.filter((size, axis) => (axes.length === 0 ? size !== 1 : !axes.includes(axis))),
-      );
+      const shape = x.shape.filter((size, axis) => (axes.length === 0 ? size !== 1 : !axes.includes(axis)));
+      return reshape(x, shape);
     },
   },
   Unsqueeze: {
@@ -71,10 +67,8 @@ export const SHAPE_OPS: OpTable = {
       const rank = x.shape.length + axesOf(axesInput, node, 0).length;
       const axes = axesOf(axesInput, node, rank);
       const sizes = [...x.shape];
-      return reshape(
-        x,
-        identityOrder(rank).map((axis) => (axes.includes(axis) ? 1 : (sizes.shift() as number))),
-      );
+      const shape = identityOrder(rank).map((axis) => (axes.includes(axis) ? 1 : (sizes.shift() as number)));
+      return reshape(x, shape);
     },
   },
 };
@@ -90,10 +84,8 @@ export function permute(x: Value, axes: AxisOrder): Value {
   if (new Set(axes).size !== x.shape.length) throw new Error(`[${axes.join(', ')}] does not permute its input's axes`);
   // This maps each new axis to its stored axis, and the result's order is the inverse of that.
   const stored = axes.map((axis) => storedAxis(x, axis));
-  return valueOf(
-    x.stored,
-    stored.map((_, axis) => stored.indexOf(axis)),
-  );
+  const order = stored.map((_, axis) => stored.indexOf(axis));
+  return valueOf(x.stored, order);
 }
 
 /** Reshapes a value. Like `torch.reshape`, it moves values only if it merges axes that are not stored side by side. */
@@ -104,36 +96,50 @@ export function reshape(x: Value, shape: readonly number[]): Value {
   const order = viewOrder(x, shape);
   if (order === null) return valueOf(tf.reshape(tensorOf(x), [...shape]));
   const storedShape = order.map((axis) => shape[axis] as number);
-  const { stored } = x;
-  return valueOf(
-    stored instanceof tf.Tensor ? tf.reshape(stored, storedShape) : { ...stored, shape: storedShape },
-    order,
-  );
+  if (x.stored instanceof tf.Tensor) return valueOf(tf.reshape(x.stored, storedShape), order);
+  return valueOf({ ...x.stored, shape: storedShape }, order);
 }
 
-/** Returns the order in which the stored values of `x` already have the new shape, or null if there is none. */
+/**
+ * Returns the order in which the stored values of `x` already have the new shape, or null if there is none.
+ *
+ * As in `torch.view`, each new axis must lie within one chunk: axes that are adjacent both in the shape and in memory.
+ * A channels-last [2, 3, 4, 5] has chunks of 2, 3 and 4 · 5 values. So [2, 3, 20] is a view, and [2, 60] is not.
+ */
 function viewOrder(x: Value, shape: readonly number[]): AxisOrder | null {
   if (numElements(shape) === 0) return identityOrder(shape.length);
-  // A run is a sequence of axes that follow each other both in ONNX and in memory, so it can be divided in any way.
-  // It has `size` values, and takes the places from `position` to before `end` among the stored axes.
-  const nonUnitAxes = x.order.filter((axis) => x.shape[axis] !== 1);
-  const runs: { size: number; readonly position: number; end: number }[] = [];
-  for (const axis of nonUnitAxes.toSorted((a, b) => a - b)) {
-    const size = x.shape[axis] as number;
-    const position = nonUnitAxes.indexOf(axis);
-    const last = runs.at(-1);
-    if (last?.end === position) Object.assign(last, { size: last.size * size, end: position + 1 });
-    else runs.push({ size, position, end: position + 1 });
-  }
-  // Each new axis divides its size out of the current run, and takes that run's position in memory. A run is used up at
-  // size 1. An axis of size 1 stays behind the axis before it, or comes first (−1) if there is none.
+  const chunks = chunksOf(x);
+  // The new axes divide up the chunks from left to right, and each takes its chunk's position in memory.
   const positions: number[] = [];
+  let chunk: Chunk = { size: 1, position: -1 }; // This puts leading axes of size 1 first.
   for (const size of shape) {
-    if (size !== 1 && runs[0]?.size === 1) runs.shift();
-    const [run] = runs;
-    if (run !== undefined && run.size % size !== 0) return null;
-    if (run !== undefined) run.size /= size;
-    positions.push(size === 1 ? (positions.at(-1) ?? -1) : (run?.position ?? 0));
+    const isUsedUp = chunk.size === 1;
+    if (isUsedUp && size !== 1) chunk = chunks.shift() ?? { size, position: 0 };
+    if (chunk.size % size !== 0) return null;
+    chunk.size /= size;
+    positions.push(chunk.position);
   }
   return identityOrder(shape.length).sort((a, b) => (positions[a] as number) - (positions[b] as number));
+}
+
+interface Chunk {
+  size: number;
+  /** The index of its first axis among the stored axes. */
+  readonly position: number;
+}
+
+/** Returns a value's chunks in the order of its shape. Axes of size 1 do not count. */
+function chunksOf(x: Value): Chunk[] {
+  const storedAxes = x.order.filter((axis) => x.shape[axis] !== 1);
+  const chunks: Chunk[] = [];
+  let nextPosition = 0;
+  for (const axis of storedAxes.toSorted((a, b) => a - b)) {
+    const size = x.shape[axis] as number;
+    const position = storedAxes.indexOf(axis);
+    const last = chunks.at(-1);
+    if (last !== undefined && position === nextPosition) last.size *= size;
+    else chunks.push({ size, position });
+    nextPosition = position + 1;
+  }
+  return chunks;
 }

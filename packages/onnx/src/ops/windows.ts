@@ -19,6 +19,7 @@ type Pair = [number, number];
 
 /** How a window slides along the height or the width. */
 interface Sliding {
+  /** The input's height or width. */
   readonly size: number;
   readonly kernel: number;
   readonly stride: number;
@@ -46,16 +47,13 @@ export const WINDOW_OPS: OpTable = {
       const hasEqualStrides = rows.stride === columns.stride;
       const x_BHWC = asImages(x, CHANNELS_LAST);
       const usesSamePadding = hasEqualStrides && padsLikeSame(axes);
-      const y_BHWC = conv2d(
-        usesSamePadding ? x_BHWC : pad(x_BHWC, rows.pads, columns.pads),
-        asImages(filter, FILTER_ORDER),
-        {
-          stride: hasEqualStrides ? rows.stride : 1,
-          padding: usesSamePadding ? 'same' : 'valid',
-          groups: attribute(node, 'group', 1),
-          dilation: [rows.dilation, columns.dilation],
-        },
-      );
+      const padded_BHWC = usesSamePadding ? x_BHWC : pad(x_BHWC, rows.pads, columns.pads);
+      const y_BHWC = conv2d(padded_BHWC, asImages(filter, FILTER_ORDER), {
+        stride: hasEqualStrides ? rows.stride : 1,
+        padding: usesSamePadding ? 'same' : 'valid',
+        groups: attribute(node, 'group', 1),
+        dilation: [rows.dilation, columns.dilation],
+      });
       if (hasEqualStrides) return toOutput(x, y_BHWC, bias);
       const strides = [1, rows.stride, columns.stride, 1];
       return toOutput(x, tf.stridedSlice(y_BHWC, [0, 0, 0, 0], y_BHWC.shape, strides), bias);
@@ -67,31 +65,13 @@ export const WINDOW_OPS: OpTable = {
     run([x, filter, bias], node) {
       const [rows, columns] = slidings(node, x, filter.shape.slice(2));
       const groups = attribute(node, 'group', 1);
-      const fullSize = ({ size, stride, extent }: Sliding): number => (size - 1) * stride + extent;
+      const strides: Pair = [rows.stride, columns.stride];
       const inputs = groups === 1 ? [asImages(x, CHANNELS_LAST)] : tf.split(asImages(x, CHANNELS_LAST), groups, 3);
       const parts = tf.split<tf.Tensor4D>(asImages(filter, FILTER_ORDER), groups, 3).map((filter_HWOI, group) => {
         const shape: tf.Tensor4D['shape'] = [x.shape[0] ?? 0, fullSize(rows), fullSize(columns), filter_HWOI.shape[2]];
-        return tf.conv2dTranspose(
-          inputs[group] as tf.Tensor4D,
-          filter_HWOI,
-          shape,
-          [rows.stride, columns.stride],
-          'valid',
-        );
+        return tf.conv2dTranspose(inputs[group] as tf.Tensor4D, filter_HWOI, shape, strides, 'valid');
       });
-      const outputPadding = forTwoAxes(attribute(node, 'output_padding', []), 0);
-      const outputShape = forTwoAxes(attribute(node, 'output_shape', []), 0);
-      const autoPad = attribute(node, 'auto_pad', 'NOTSET');
-      // The pads of a transposed convolution crop its result.
-      const margins = [rows, columns].map((axis, index): Pair => {
-        const added = outputPadding[index] as number;
-        // A size of 0 means that the node prescribes none, so its explicit pads apply.
-        const size = outputShape[index] || (autoPad.startsWith('SAME') ? axis.size * axis.stride : 0);
-        const [before, after] =
-          size === 0 ? axis.pads : splitPadding(fullSize(axis) + added - size, autoPad === 'SAME_UPPER');
-        // A result that is smaller than the prescribed size is padded only at its end.
-        return before < 0 ? [0, added - after - before] : [-before, added - after];
-      }) as [Pair, Pair];
+      const margins = transposedMargins(node, [rows, columns]);
       return toOutput(x, padOrCrop(tf.concat(parts, 3), [[0, 0], ...margins, [0, 0]]), bias);
     },
   },
@@ -110,17 +90,9 @@ export const WINDOW_OPS: OpTable = {
     run([x], node) {
       const { axes, kernel, strides, pads } = poolingGeometry(node, x);
       const y_BHWC = tf.avgPool(pad(asImages(x, CHANNELS_LAST), ...pads), kernel, strides, 'valid');
-      // TensorFlow divides by the whole window. These factors take the cells that do not count out of the divisor.
       const countsPads = attribute(node, 'count_include_pad', 0) === 1;
-      const [factors_H = [], factors_W = []] = axes.map(
-        ({ size, kernel: cells, stride, pads: [before, after] }, index) => {
-          const [first, end] = countsPads ? [-before, size + after] : [0, size];
-          return Array.from({ length: y_BHWC.shape[index + 1] as number }, (_, at) => {
-            const start = at * stride - before;
-            return cells / (Math.min(start + cells, end) - Math.max(start, first));
-          });
-        },
-      );
+      const factors_H = averageCorrections(axes[0], y_BHWC.shape[1], countsPads);
+      const factors_W = averageCorrections(axes[1], y_BHWC.shape[2], countsPads);
       if ([...factors_H, ...factors_W].every((factor) => factor === 1)) return toOutput(x, y_BHWC);
       const factors_HW1 = tf.mul(
         tf.tensor(factors_H, [factors_H.length, 1, 1]),
@@ -165,15 +137,7 @@ function toOutput(x: Value, y_BHWC: tf.Tensor, bias?: Value): Value {
   return x.shape.length === 3 ? reshape(y, y.shape.toSpliced(2, 1)) : y;
 }
 
-function forTwoAxes(values: readonly number[], fallback: number): Pair {
-  return [values.at(-2) ?? fallback, values.at(-1) ?? fallback];
-}
-
-function splitPadding(total: number, isLargerLast: boolean): Pair {
-  const smaller = Math.floor(total / 2);
-  return isLargerLast ? [smaller, total - smaller] : [total - smaller, smaller];
-}
-
+/** Reads how a node's window slides along the height and along the width of `x`. */
 function slidings(node: OnnxNode, x: Value, kernelShape: readonly number[]): [Sliding, Sliding] {
   const allPads = attribute(node, 'pads', []);
   const autoPad = attribute(node, 'auto_pad', 'NOTSET');
@@ -185,10 +149,8 @@ function slidings(node: OnnxNode, x: Value, kernelShape: readonly number[]): [Sl
     // ONNX lists the pads before all axes, and then the pads after them.
     const numAxes = allPads.length / 2;
     const pads: Pair = [pick(allPads.slice(0, numAxes), 0), pick(allPads.slice(numAxes), 0)];
-    return {
-      ...axis,
-      pads: autoPad.startsWith('SAME') ? splitPadding(samePadding(axis), autoPad === 'SAME_UPPER') : pads,
-    };
+    if (!autoPad.startsWith('SAME')) return { ...axis, pads };
+    return { ...axis, pads: splitPadding(samePadding(axis), autoPad === 'SAME_UPPER') };
   };
   return [along(0), along(1)];
 }
@@ -198,7 +160,7 @@ function samePadding({ size, stride, extent }: Omit<Sliding, 'pads'>): number {
   return Math.max((Math.ceil(size / stride) - 1) * stride + extent - size, 0);
 }
 
-/** TensorFlow's SAME rule spares a padded copy of the input, where it gives the same pads. */
+/** Tells whether there is padding, and it equals TensorFlow's SAME padding, which needs no padded copy of the input. */
 function padsLikeSame(axes: readonly Sliding[]): boolean {
   const usesSamePadding = axes.every((axis) => tf.util.arraysEqual(axis.pads, splitPadding(samePadding(axis), true)));
   return usesSamePadding && axes.some(({ pads }) => pads[1] > 0);
@@ -208,7 +170,7 @@ function padsLikeSame(axes: readonly Sliding[]): boolean {
 function poolingGeometry(
   node: OnnxNode,
   x: Value,
-): { axes: Sliding[]; kernel: Pair; strides: Pair; pads: [Pair, Pair] } {
+): { axes: [Sliding, Sliding]; kernel: Pair; strides: Pair; pads: [Pair, Pair] } {
   const axes = slidings(node, x, attribute(node, 'kernel_shape', []));
   const pads = axes.map(({ size, kernel, stride, pads: [before, after] }): Pair => {
     if (attribute(node, 'ceil_mode', 0) === 0) return [before, after];
@@ -220,4 +182,52 @@ function poolingGeometry(
     return [before, Math.max(0, lastWindow * stride + kernel - before - size)];
   }) as [Pair, Pair];
   return { axes, pads, kernel: [axes[0].kernel, axes[1].kernel], strides: [axes[0].stride, axes[1].stride] };
+}
+
+/**
+ * Returns a factor for each window's average, because TensorFlow divides by the whole window, and ONNX only by the
+ * cells that count. A window of 3 cells, one of which is uncounted padding, gets 3 / 2.
+ */
+function averageCorrections(axis: Sliding, numWindows: number, countsPads: boolean): number[] {
+  const { size, kernel, stride, pads } = axis;
+  const [countedStart, countedEnd] = countsPads ? [-pads[0], size + pads[1]] : [0, size];
+  return Array.from({ length: numWindows }, (_, index) => {
+    const start = index * stride - pads[0];
+    const numCounted = Math.min(start + kernel, countedEnd) - Math.max(start, countedStart);
+    return kernel / numCounted;
+  });
+}
+
+/** Returns the size of a transposed convolution's uncropped result. */
+function fullSize({ size, stride, extent }: Sliding): number {
+  return (size - 1) * stride + extent;
+}
+
+/**
+ * Returns the cells to add before and after each axis of that result. The node's pads crop it, and `output_padding`
+ * extends its end, so the pads [1, 1] with an `output_padding` of 1 give [−1, 0].
+ */
+function transposedMargins(node: OnnxNode, axes: readonly Sliding[]): Pair[] {
+  const outputPadding = forTwoAxes(attribute(node, 'output_padding', []), 0);
+  const outputShape = forTwoAxes(attribute(node, 'output_shape', []), 0);
+  const autoPad = attribute(node, 'auto_pad', 'NOTSET');
+  return axes.map((axis, index): Pair => {
+    const extension = outputPadding[index] as number;
+    // A node may prescribe the output's size instead of pads. The size is 0 if it does not.
+    const prescribedSize = outputShape[index] || (autoPad.startsWith('SAME') ? axis.size * axis.stride : 0);
+    const excess = fullSize(axis) + extension - prescribedSize;
+    const [cropBefore, cropAfter] = prescribedSize === 0 ? axis.pads : splitPadding(excess, autoPad === 'SAME_UPPER');
+    const [addBefore, addAfter] = [-cropBefore, extension - cropAfter];
+    // A result that is too small grows only at its end.
+    return addBefore > 0 ? [0, addBefore + addAfter] : [addBefore, addAfter];
+  });
+}
+
+function forTwoAxes(values: readonly number[], fallback: number): Pair {
+  return [values.at(-2) ?? fallback, values.at(-1) ?? fallback];
+}
+
+function splitPadding(total: number, isLargerLast: boolean): Pair {
+  const smaller = Math.floor(total / 2);
+  return isLargerLast ? [smaller, total - smaller] : [total - smaller, smaller];
 }

@@ -39,15 +39,12 @@ export async function findPython(env: NodeJS.ProcessEnv = process.env): Promise<
   for (const python of candidates) {
     const outcome = await maybeRun(python, ['-c', VERSION_SCRIPT], { env });
     const pip = /^pip (\d\S*)$/m.exec(outcome?.output ?? '')?.[1];
-    if (outcome?.code === 0 && pip !== undefined && compareVersions(pip, MIN_PIP) >= 0) {
-      return python;
-    }
-    if (outcome?.code === 0 && pip !== undefined) {
-      tooOld ??= new InstallError(
-        `expected pip ${MIN_PIP} or later in ${python}, got ${pip}`,
-        `update it ('${python} -m pip install --user --upgrade pip'), or name another Python in the variable PYTHON`,
-      );
-    }
+    if (outcome?.code !== 0 || pip === undefined) continue;
+    if (compareVersions(pip, MIN_PIP) >= 0) return python;
+    tooOld ??= new InstallError(
+      `expected pip ${MIN_PIP} or later in ${python}, got ${pip}`,
+      `update it ('${python} -m pip install --user --upgrade pip'), or name another Python in the variable PYTHON`,
+    );
   }
   if (tooOld !== undefined) throw tooOld;
   if (named === undefined || named === '') return null;

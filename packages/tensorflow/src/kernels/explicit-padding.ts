@@ -24,7 +24,7 @@ export function explicitPaddingKernels(): void {
       const explicit = kernelFunction(wrap(original));
       return (call) => (hasNumericPadding(call.attrs) ? explicit(call) : original(call));
     });
-  const runUnpadded = (
+  const runValid = (
     original: tf.KernelFunc,
     inputs: tf.NamedTensorInfoMap,
     attributes: tf.NamedAttrMap,
@@ -35,58 +35,48 @@ export function explicitPaddingKernels(): void {
     replace(forward, (original) => ({ x, filter }, attributes, backend) => {
       const info = convolutionPadding((x as tf.TensorInfo).shape, (filter as tf.TensorInfo).shape, attributes);
       const inputs = { x: tf.pad(x as tf.Tensor, info.padding), filter: filter as tf.TensorInfo };
-      return runUnpadded(original, inputs, attributes, backend);
+      return runValid(original, inputs, attributes, backend);
     });
     replace(inputGradient, (original) => ({ dy, filter }, attributes, backend) => {
       const shape = attributes['inputShape'] as number[];
       const { padding, paddedShape } = convolutionPadding(shape, (filter as tf.TensorInfo).shape, attributes);
       const inputs = { dy: dy as tf.TensorInfo, filter: filter as tf.TensorInfo };
-      return removePadding(
-        runUnpadded(original, inputs, { ...attributes, inputShape: paddedShape }, backend),
-        padding,
-        shape,
-      );
+      const paddedGradient = runValid(original, inputs, { ...attributes, inputShape: paddedShape }, backend);
+      return removePadding(paddedGradient, padding, shape);
     });
     replace(filterGradient, (original) => ({ x, dy }, attributes, backend) => {
       const info = convolutionPadding((x as tf.TensorInfo).shape, attributes['filterShape'] as number[], attributes);
-      return runUnpadded(
-        original,
-        { x: tf.pad(x as tf.Tensor, info.padding), dy: dy as tf.TensorInfo },
-        attributes,
-        backend,
-      );
+      const inputs = { x: tf.pad(x as tf.Tensor, info.padding), dy: dy as tf.TensorInfo };
+      return runValid(original, inputs, attributes, backend);
     });
   }
   replace(tf.MaxPool, (original) => ({ x }, attributes, backend) => {
     const { padding } = poolPadding((x as tf.TensorInfo).shape, attributes);
-    return runUnpadded(original, { x: tf.pad(x as tf.Tensor, padding, MAX_POOL_PADDING) }, attributes, backend);
+    return runValid(original, { x: tf.pad(x as tf.Tensor, padding, MAX_POOL_PADDING) }, attributes, backend);
   });
   replace(tf.MaxPoolGrad, (original) => ({ dy, input, output }, attributes, backend) => {
     const { shape } = input as tf.TensorInfo;
     const { padding } = poolPadding(shape, attributes);
-    const inputs = {
-      dy: dy as tf.TensorInfo,
-      input: tf.pad(input as tf.Tensor, padding, MAX_POOL_PADDING),
-      output: output as tf.TensorInfo,
-    };
-    return removePadding(runUnpadded(original, inputs, attributes, backend), padding, shape);
+    const padded = tf.pad(input as tf.Tensor, padding, MAX_POOL_PADDING);
+    const inputs = { dy: dy as tf.TensorInfo, input: padded, output: output as tf.TensorInfo };
+    return removePadding(runValid(original, inputs, attributes, backend), padding, shape);
   });
   // tfjs leaves the padding out of the average, like PyTorch's `count_include_pad=False`. So an average that includes
   // the zeros is divided by the fraction of its window that lies inside the image.
   replace(tf.AvgPool, (original) => ({ x }, attributes, backend) => {
     const { shape } = x as tf.TensorInfo;
     const { padding } = poolPadding(shape, attributes);
-    const average = runUnpadded(original, { x: tf.pad(x as tf.Tensor, padding) }, attributes, backend);
-    const fraction = fractionInside(shape, padding, (ones) => runUnpadded(original, { x: ones }, attributes, backend));
+    const average = runValid(original, { x: tf.pad(x as tf.Tensor, padding) }, attributes, backend);
+    const fraction = fractionInside(shape, padding, (ones) => runValid(original, { x: ones }, attributes, backend));
     return tf.div(average, fraction);
   });
   replace(tf.AvgPoolGrad, (original) => ({ dy, input }, attributes, backend) => {
     const { shape } = input as tf.TensorInfo;
     const { padding } = poolPadding(shape, attributes);
     const pool = tf.getKernel(tf.AvgPool, BACKEND_NAME).kernelFunc;
-    const fraction = fractionInside(shape, padding, (ones) => runUnpadded(pool, { x: ones }, attributes, backend));
+    const fraction = fractionInside(shape, padding, (ones) => runValid(pool, { x: ones }, attributes, backend));
     const inputs = { dy: tf.div(dy as tf.Tensor, fraction), input: tf.pad(input as tf.Tensor, padding) };
-    return removePadding(runUnpadded(original, inputs, attributes, backend), padding, shape);
+    return removePadding(runValid(original, inputs, attributes, backend), padding, shape);
   });
 }
 
@@ -101,11 +91,7 @@ interface Padded {
   readonly paddedShape: number[];
 }
 
-function convolutionPadding(
-  inputShape: readonly number[],
-  filterShape: readonly number[],
-  attributes: tf.NamedAttrMap,
-): Padded {
+function convolutionPadding(inputShape: number[], filterShape: number[], attributes: tf.NamedAttrMap): Padded {
   const info = tf.backend_util.computeConv2DInfo(
     inputShape as [number, number, number, number],
     filterShape as [number, number, number, number],
@@ -117,7 +103,7 @@ function convolutionPadding(
   return paddedBy(inputShape, info.padInfo);
 }
 
-function poolPadding(inputShape: readonly number[], attributes: tf.NamedAttrMap): Padded {
+function poolPadding(inputShape: number[], attributes: tf.NamedAttrMap): Padded {
   const info = tf.backend_util.computePool2DInfo(
     inputShape as [number, number, number, number],
     attributes['filterSize'] as [number, number],
@@ -136,10 +122,8 @@ function paddedBy(shape: readonly number[], amounts: tf.backend_util.PadInfo): P
     [amounts.left, amounts.right],
     [0, 0],
   ];
-  return {
-    padding,
-    paddedShape: shape.map((size, axis) => size + (padding[axis]?.[0] ?? 0) + (padding[axis]?.[1] ?? 0)),
-  };
+  const paddedShape = shape.map((size, axis) => size + (padding[axis]?.[0] ?? 0) + (padding[axis]?.[1] ?? 0));
+  return { padding, paddedShape };
 }
 
 function removePadding(padded: tf.Tensor, padding: Padding, shape: number[]): tf.Tensor {

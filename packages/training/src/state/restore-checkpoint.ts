@@ -58,6 +58,7 @@ export async function restoreCheckpoint(
     group === null || group.rank === 0
       ? await readAndSend(tensors, group, path, copyPiece)
       : await receive(group, sizeOf, copyPiece);
+  // Of the tensors that were not stored, an EMA starts as its weights, and optimizer state as zeros.
   const emaPrefix = averageName('');
   for (const name of missing) {
     const { values } = tensors.get(name) as StateTensor;
@@ -119,7 +120,7 @@ async function receive(group: Group, sizeOf: (name: string) => number, copyPiece
   }
 }
 
-/** Lists the tensors that a checkpoint must or may have. */
+/** Lists a checkpoint's tensors. The loss scale, the losses' own tensors and all per-parameter state are optional. */
 function expectedTensors(tensors: Tensors): ExpectedTensors {
   const modelNames = modelTensors({ tensors });
   const all = fileOrder(tensors.keys()).map((name) => ({ name, shape: fullShape(tensors.get(name) as StateTensor) }));
@@ -133,13 +134,9 @@ function expectedTensors(tensors: Tensors): ExpectedTensors {
     const isFrozen = !ownPrefixes.some((prefix) => tensors.has(prefix + name));
     for (const prefix of isFrozen ? PARAMETER_STATE_PREFIXES : ownPrefixes) optional.set(prefix + name, shape);
   }
-  return {
-    model,
-    optimizer: [
-      ...all.filter(({ name }) => !modelNames.has(name) && !optional.has(name)),
-      ...[...optional].map(([name, shape]) => ({ name, shape, isOptional: true })),
-    ],
-  };
+  const requiredState = all.filter(({ name }) => !modelNames.has(name) && !optional.has(name));
+  const optionalState = [...optional].map(([name, shape]) => ({ name, shape, isOptional: true }));
+  return { model, optimizer: [...requiredState, ...optionalState] };
 }
 
 /** Returns the kinds of per-parameter state among these names, such as `optimizer/momentum/` or `average/` (EMA). */

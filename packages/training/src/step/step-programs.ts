@@ -24,28 +24,19 @@ export interface StepPrograms {
 }
 
 /**
- * Lists the graphs that a rank needs for a step. Their cache keys contain all that changes when workers join or leave:
- * the number of micro-batches, whether there are peers and, with an all-gather, the rank and every rank's `rowCounts`.
+ * Lists the graphs that a rank needs for a step. Graphs are cached, so that few are compiled again when workers join
+ * or leave. A graph's cache key therefore has everything that shapes the graph and can change during training.
  */
 export function stepPrograms(
   engine: Engine,
   plan: TrainingPlan,
   { parameters, memory }: Pick<TrainingVariables, 'parameters' | 'memory'>,
 ): StepPrograms {
-  // `gathering` is `direct` if the graph all-gathers the embeddings, and `cached` with gradient caching. `ports` is
-  // whether it has collectives. It runs `numRuns` times a step, on `runSize` samples (`batchesInRun` micro-batches).
-  const { gathering, runSize, batchesInRun, ports, numRuns, rank, rowCounts, recipe } = plan;
-  const isSynchronised = recipe.model.batchNorm === 'synchronised';
-  const common = [gathering, runSize, batchesInRun, isRankDependent(plan) ? [rank, ...rowCounts] : []];
+  // A loss gets the global batch by an all-gather in the gradient graph (`direct`), or by gradient caching (`cached`).
+  const { gathering, numRuns, recipe, ports: hasCollectives, anchors: pairLossShard } = plan;
+  // The graph that computes that loss also reads the cross-batch memory.
   const gradients = (position: MicroBatchPosition): NeededProgram => ({
-    key: JSON.stringify([
-      position,
-      ports && position.last,
-      plan.compression !== null && position.last,
-      isSynchronised ? rowCounts.length : 0,
-      plan.model.parameters.filter(({ trainable }) => trainable).length,
-      ...common,
-    ]),
+    key: gradientsKey(plan, position),
     compile: () =>
       compileGradients(engine, plan, gathering === 'direct' ? { ...parameters, ...memory } : parameters, position),
   });
@@ -56,20 +47,30 @@ export function stepPrograms(
   if (gathering !== 'cached') return { runs, cache: null };
   const cache = {
     embedding: {
-      key: JSON.stringify(['embedding', ...common]),
+      key: JSON.stringify(['embedding', ...batchLayout(plan)]),
       compile: () => compileTrainingEmbedding(engine, plan, parameters),
     },
     batchLoss: {
-      key: JSON.stringify(['batch loss', ports, plan.anchors, ...common]),
+      key: JSON.stringify(['batch loss', hasCollectives, pairLossShard, ...batchLayout(plan)]),
       compile: () => compileBatchLoss(engine, plan, parameters, memory),
     },
   };
   return { runs, cache };
 }
 
-/** Returns whether two ranks with the same number of micro-batches need different graphs. */
-function isRankDependent({ gathering, head }: TrainingPlan): boolean {
-  return gathering === 'direct' || head?.sharded === true;
+function gradientsKey(plan: TrainingPlan, position: MicroBatchPosition): string {
+  const allReduces = plan.ports && position.last;
+  const compresses = plan.compression !== null && position.last;
+  const numSyncBatchNormRanks = plan.recipe.model.batchNorm === 'synchronised' ? plan.rowCounts.length : 0;
+  const numTrainable = plan.model.parameters.filter(({ trainable }) => trainable).length;
+  return JSON.stringify([position, allReduces, compresses, numSyncBatchNormRanks, numTrainable, ...batchLayout(plan)]);
+}
+
+/** Returns the part of every key that says how the batch is divided among graphs and ranks. */
+function batchLayout(plan: TrainingPlan): unknown[] {
+  const { gathering, rank, runSize: samplesInGraph, batchesInRun: passesInGraph, rowCounts: samplesByRank } = plan;
+  const dependsOnRank = gathering === 'direct' || plan.head?.sharded === true;
+  return [gathering, samplesInGraph, passesInGraph, dependsOnRank ? [rank, ...samplesByRank] : []];
 }
 
 /** Compiles the first of these graphs that the store lacks, and returns whether there was one. */

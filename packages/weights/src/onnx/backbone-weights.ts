@@ -1,5 +1,9 @@
-// Moves the weights of an ONNX backbone between Circlet, ONNX files and PyTorch's `state_dict`. A tensor has a `name` in
-// the ONNX graph, and a `key` in the `state_dict`. The probe is a linear layer that Circlet may append.
+// This file moves the weights of an ONNX backbone between Circlet, ONNX files and PyTorch's `state_dict`. A tensor has
+// a `name` in the graph, where it is called an initializer, and a `key` in the `state_dict`.
+//
+// `network.parameters` and `network.buffers` list all tensors, with Circlet's shapes. `network.weights` has the ONNX
+// shapes of those that the backbone computes with. It lacks the probe, a linear layer that Circlet may append, and the
+// layers after the chosen output, such as a classifier, which are kept only for exports.
 import { PROBE_PREFIX } from '@circlet/backbone';
 import type { NamedTensor, TensorMap } from '@circlet/checkpoint';
 import {
@@ -20,18 +24,16 @@ import type { OnnxBackbone } from './stored-backbone.ts';
 const PROBE_WEIGHT = `${PROBE_PREFIX}weight`;
 
 /** `toTorch` transposes a matrix, and leaves a vector as it is. */
-const transposed = (tensor: NamedTensor): NamedTensor => toTorch(tensor, 0);
+const transposed = (tensor: NamedTensor): NamedTensor => toTorch(tensor, /* flattened channels */ 0);
 
 /** Returns the network's tensors with the shapes and layouts that they have in ONNX. */
 export function toInitializers(network: OnnxBackbone, tensors: TensorMap): Map<string, NamedTensor> {
   return new Map(
     [...network.parameters, ...network.buffers].map(({ name }) => {
       const tensor = tensors.get(name) as NamedTensor;
+      if (name === PROBE_WEIGHT) return [name, transposed(tensor)];
       const shape = network.weights.get(name)?.shape ?? tensor.shape;
-      return [
-        name,
-        name === PROBE_WEIGHT ? transposed(tensor) : { shape, values: network.toOnnx(name, tensor.values) },
-      ];
+      return [name, { shape, values: network.toOnnx(name, tensor.values) }];
     }),
   );
 }
@@ -60,15 +62,16 @@ export function stateDictProblem(network: OnnxBackbone): string | null {
 }
 
 /**
- * A layer with a bias keeps the names of both its tensors when a batch norm is folded into it. Its output is then no
- * longer named after its own op, which tells a folded norm from one that the model never calls.
+ * Tells whether the exporter folded batch norms away. PyTorch records the original model's keys in the graph, so a
+ * `running_mean` without an initializer belongs to a norm that was either folded or never called. It was folded if
+ * some Conv or Gemm has taken over another op's output name, in place of its own such as `conv2d_3` or `linear`.
  */
 function hasFoldedNorms(graph: GraphProto): boolean {
   const present = new Set(graph.initializer.map(({ name }) => name));
-  if (!recordedKeys(graph).some((key) => key.endsWith('running_mean') && !present.has(key))) return false;
-  const isFolded = ({ opType, output }: GraphProto['node'][number]): boolean =>
+  const lacksNorm = recordedKeys(graph).some((key) => key.endsWith('running_mean') && !present.has(key));
+  const hasRenamedOutput = ({ opType, output }: GraphProto['node'][number]): boolean =>
     /^(Conv|Gemm)/.test(opType ?? '') && !/^(conv|linear|addmm)/.test(output?.[0] ?? '');
-  return graph.node.some(isFolded);
+  return lacksNorm && graph.node.some(hasRenamedOutput);
 }
 
 /**
@@ -89,11 +92,12 @@ export function toStateDict(
       return [key, isTransposed ? transposed(tensor) : tensor];
     }),
   );
-  const isCutOff = (name: string): boolean => initializers.has(name) && trained.has(name) && !network.weights.has(name);
+  const isAfterOutput = (name: string): boolean =>
+    initializers.has(name) && trained.has(name) && !network.weights.has(name);
   return {
     tensors: stateDict,
     missing: recordedKeys(network.proto.graph).filter((key) => !stateDict.has(key)),
-    untrained: [...keys].flatMap(([name, { key }]) => (isCutOff(name) ? [key] : [])),
+    untrained: [...keys].flatMap(([name, { key }]) => (isAfterOutput(name) ? [key] : [])),
     added: [...keys].flatMap(([name, { key }]) => (initializers.has(name) ? [] : [key])),
   };
 }
@@ -118,24 +122,19 @@ export async function fromInitializers(file: WeightsFile, network: OnnxBackbone)
   // The stored graph has the values of its constants, so the file must supply only the other initializers.
   const required = new Set(network.proto.graph.initializer.flatMap((tensor) => (hasValues(tensor) ? [] : tensor.name)));
   const loaded = new Map<string, NamedTensor>();
-  const [missing, shapes]: [string[], string[]] = [[], []];
+  const missing: string[] = [];
+  const shapes: string[] = [];
   for (const { name, shape } of [...network.parameters, ...network.buffers]) {
-    const [found, expected] = [find(name), network.weights.get(name)?.shape ?? shape];
+    const found = find(name);
+    const expected = network.weights.get(name)?.shape ?? shape;
     if (found === undefined) {
       if (required.has(name)) missing.push(name);
     } else if (found.shape.join() !== expected.join()) {
       shapes.push(`${name} should be [${expected.join(', ')}], it is [${found.shape.join(', ')}]`);
-    } else {
-      loaded.set(
-        name,
-        name === PROBE_WEIGHT ? transposed(found) : { shape, values: network.fromOnnx(name, found.values) },
-      );
-    }
+    } else if (name === PROBE_WEIGHT) loaded.set(name, transposed(found));
+    else loaded.set(name, { shape, values: network.fromOnnx(name, found.values) });
   }
   if (missing.length + shapes.length === 0) return loaded;
-  throw new WeightsMismatchError(file.path, "the recipe's ONNX graph", /* whose names */ 'its', {
-    missing,
-    unexpected: [],
-    shapes,
-  });
+  const differences = { missing, unexpected: [], shapes };
+  throw new WeightsMismatchError(file.path, "the recipe's ONNX graph", /* whose names */ 'its', differences);
 }
