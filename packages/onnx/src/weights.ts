@@ -42,8 +42,8 @@ const GENERATED_NAME =
   /^(onnx::|\/|\d+$|const|[^./]*_\d+$|(add|cat|clone|div|expand|full|masked_fill|mul|ones|permute|repeat|stack|unsqueeze|view|where|zeros)$)/i;
 
 /**
- * Returns the initializers that training changes. All others are constants. The choice does not depend on the values, so
- * a graph may be stored without those of these initializers.
+ * Returns the initializers that become parameters or buffers. All others are constants. The choice does not depend on
+ * the values, so a graph may be stored without those of these initializers.
  */
 export function onnxWeights(graph: OnnxGraph): Map<string, OnnxWeight> {
   const withBranches = (nodes: readonly OnnxNode[]): OnnxNode[] =>

@@ -3,8 +3,12 @@ import { type ImageCosts, imageCosts, type LowerLayers } from './image-costs.ts'
 import { phaseSeconds, type RunShape } from './run-phases.ts';
 import type { Mode, Situation } from './situation.ts';
 
-// This file predicts a run's duration from the trial, a short benchmark on this machine. Besides training, a run embeds
-// validation and test images to score them, and training images to fit the whitening, which decorrelates embeddings.
+// `circlet train` must fit a time budget, so it predicts a run's duration from the trial, a short benchmark. The mode
+// `probe` trains only a linear layer, `quick` fine-tunes in few steps, and `fine-tune` trains the whole network.
+//
+// Besides training, a run embeds validation and test (held-out) images to score them, and training images to fit the
+// whitening, which decorrelates embeddings. Each split gets a fraction of the time. For example, with 200 s available,
+// a fraction of 0.1 and 0.05 s for each image, at most 400 of its images are embedded.
 
 const NUM_VALIDATIONS = { probe: 10, quick: 4, 'fine-tune': 10 };
 /** A shorter quick run validates only twice. */
@@ -15,7 +19,7 @@ const FINE_TUNING_FRACTIONS = {
   cached: { train: 0.25, validation: 0.05, test: 0.1 },
   uncached: { train: 0.15, validation: 0.025, test: 0.16 },
 };
-/** Fewer images of a split would say too little, so these are embedded however short the time is. */
+/** A split's sample is never cut below this size, because its statistics would be too noisy. */
 const MIN_IMAGES = 120;
 /** Starting processes and saving take about this many times as long as the trial took to start. */
 const STARTS_PER_RUN = 3;
@@ -42,6 +46,11 @@ export interface TimeEstimate {
   secondsFor(steps: number): number;
 }
 
+/**
+ * Subtracts the fixed overhead from the budget, and chooses how many images to embed in the remaining time.
+ *
+ * @param lower - Whether the backbone's lower layers are `trained`, `frozen`, or frozen with their output `cached`.
+ */
 export function estimateTime(
   situation: Situation,
   workload: Workload,
@@ -72,11 +81,13 @@ function imagesToEmbed(
   const fractions = mode === 'probe' ? PROBE_FRACTIONS : FINE_TUNING_FRACTIONS[caching];
   const imagesWithin = (fraction: number, secondsPerImage: number): number =>
     Math.max(MIN_IMAGES, Math.floor((fraction * availableSeconds) / secondsPerImage));
-  // An image takes `cost.once` seconds in the cached layers, and `cost.pass` in the others.
+  // An image takes `cost.once` seconds in the cached layers, and `cost.pass` in the others. A test image takes
+  // `cost.heldOut`, because both the pretrained and the trained model are scored on it.
   const forwardSeconds = cost.once + cost.pass;
-  // A probe that cannot embed all training images keeps half of the time for the images that its batches draw.
-  const isSampledProbe = mode === 'probe' && imagesWithin(fractions.train, forwardSeconds) < numImages;
-  const trainFraction = isSampledProbe ? fractions.train / 2 : fractions.train;
+  // A probe trains on cached embeddings. If the whitening has no time to embed all training images, the training steps
+  // will have cache misses, so half of the split's time is reserved for those.
+  const hasCacheMisses = mode === 'probe' && imagesWithin(fractions.train, forwardSeconds) < numImages;
+  const trainFraction = hasCacheMisses ? fractions.train / 2 : fractions.train;
   return {
     train: Math.min(numImages, imagesWithin(trainFraction, forwardSeconds)),
     validation: Math.min(numSpared, imagesWithin(fractions.validation, forwardSeconds)),

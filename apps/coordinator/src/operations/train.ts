@@ -71,7 +71,7 @@ function planner(
     for (const [topic, text] of reasons) log('note', `${topic.padEnd(12)}${text}`);
     const overridden = (['lr', 'steps', 'set'] as const).some((flag) => flags[flag] !== undefined);
     if (overridden) log('note', 'Your flags override these choices; recipe.yaml holds the result.');
-    // A class level inherited from the pretrained run is dropped unless folders give the labels, to avoid a warning.
+    // `flags` may inherit the class folders' depth from the pretrained run. Without such folders, it causes a warning.
     const classLevel = isByFolders ? flags.classLevel : options.classLevel;
     return { recipeText: JSON.stringify(recipe), workers: numWorkers, classLevel, unknownLabels: flags.unknownLabels };
   };

@@ -132,7 +132,7 @@ function loadAndScore(
   return scoreFeatures(context, validationImages(context) as HeldOut, features);
 }
 
-/** Returns the best candidate that is not worse than the untouched model. Of equal ones, the first wins. */
+/** Returns the best candidate, but none that loses to the untouched model in the metric or clearly in Recall@1. */
 export function bestCandidate(context: EvaluationContext, candidates: readonly Candidate[]): Candidate | undefined {
   const untouched = candidates.find(({ name }) => name === PRETRAINED)?.scores;
   const isEligible = ({ scores }: Candidate): boolean =>

@@ -53,7 +53,7 @@ function centred(points_ND: Float32Array, numPoints: number, dimension: number):
   return Float64Array.from(points_ND, (value, index) => value - (mean_D[index % dimension] as number));
 }
 
-/** Finds by power iteration the axis of largest variance orthogonal to the previous ones, or zero if there is none. */
+/** Finds by power iteration the axis of largest variance that is orthogonal to the previous ones. */
 function leadingAxis(
   centred_ND: Float64Array,
   numPoints: number,

@@ -1,17 +1,18 @@
 // Computes a step's gradients on one rank. A "run" is one execution of a compiled forward and backward graph (a
-// program). With gradient accumulation a step has several runs, and the last one all-reduces the sum. A "port" is a
-// collective op inside a graph.
+// program), and a "port" is a collective op inside a graph. With gradient accumulation, a step has several runs.
 //
-// A loss over the global batch needs all embeddings at once. With several runs, gradient caching provides them: a first
-// pass embeds all micro-batches and computes the loss's gradient for the embeddings, which the runs then backpropagate.
+// 1. A loss over the global batch needs all embeddings at once. With several runs, a caching pass therefore embeds all
+//    micro-batches first. Its result, `cached`, has that loss and its gradient for the embeddings.
+// 2. Each run backpropagates its images and accumulates the gradients. The last run all-reduces the sum.
+// 3. The host reads the loss, the gradient norms, and a sample of pair similarities for the dashboard.
 import { defaultReducer, type Group, type Reducer } from '@circlet/collective';
 import type { Collectives, DeviceTensor, HostArray, PortTimes, Program } from '@circlet/tensorflow';
 import { BATCH_EMBEDDINGS, BATCH_LABELS } from '../objective/cross-batch-memory.ts';
 import { NUM_STATISTICS } from '../objective/objective.ts';
 import { HEAD } from '../plan/model.ts';
-import { passesOf, type RunTimes } from '../plan/passes.ts';
+import type { RunTimes } from '../plan/passes.ts';
 import { planHash, type TrainingPlan } from '../plan/training-plan.ts';
-import type { CommitFlags, ExchangeTimes, PendingStep, TrainingBatch } from '../trainer.ts';
+import type { CommitFlags, PendingStep, TrainingBatch } from '../trainer.ts';
 import { withCommitFlags } from './commit-flags.ts';
 import { type CachedGradients, gradientCache, type GradientCache, type Waited } from './gradient-cache.ts';
 import { FORWARD_SECONDS, gradientName, SIMILARITIES, SQUARED_NORMS, TOTALS } from './gradient-programs.ts';
@@ -22,12 +23,12 @@ import type { ProgramStore } from './program-store.ts';
 import { type SimilaritySampling, similaritySampling } from './similarity-sample.ts';
 import { assertFitsPlan, gatherStepInputs, inputsOfRun, type StepInputs } from './step-inputs.ts';
 import type { NeededProgram, StepPrograms } from './step-programs.ts';
+import { type StepTimings, timingsOf } from './step-timings.ts';
+
+export { exchangeTimes, overlapOf } from './step-timings.ts';
 
 /** The all-reduced gradients of a global batch, which stay on the device, and the step's measurements. */
-export interface StepGradients extends Pick<
-  PendingStep,
-  'loss' | 'seconds' | 'beginMs' | 'passes' | 'exchanges' | 'similarities'
-> {
+export interface StepGradients extends StepTimings, Pick<PendingStep, 'loss' | 'similarities'> {
   /** The gradients, and the `TOTALS` vector of the loss and its statistics, by name. The caller must dispose them. */
   readonly tensors: Readonly<Record<string, DeviceTensor>>;
   /** With Partial FC (a sampled head), the rows of the class weights that the head's gradient belongs to. */
@@ -67,7 +68,7 @@ interface StepContext {
   readonly programs: readonly Program[];
   readonly cache: GradientCache | null;
   readonly sampling: SimilaritySampling;
-  /** It adds gradients in deterministic mode. Steps share it, because creating it compiles a WebAssembly module. */
+  /** Only deterministic mode has this adder of gradients. Steps share it, because creating it compiles WebAssembly. */
   readonly reducer: Reducer | null;
   readonly collectives: Collectives | undefined;
   /** `waited` awaits an all-gather between two graphs, and adds the time to `gatherWait`. */
@@ -123,7 +124,7 @@ async function computeGradients(
   const cached = (await cache?.compute(inputs.batches, inputs, signal)) ?? null;
   const embeddedMs = cached === null ? null : performance.now();
 
-  const runs: Runs = { outputs: {}, times: [], ports: [] };
+  const runs: Runs = { outputs: {}, times: [], portTimes: [] };
   let cachedSimilarities = cached?.similarities;
   try {
     await executeRuns(context, inputs, cached, options, runs);
@@ -132,6 +133,7 @@ async function computeGradients(
     const similaritiesOnDevice = cachedSimilarities ?? removeOutput(outputs, SIMILARITIES);
     cachedSimilarities = undefined; // `sampling.take` disposes of the tensor, so the `catch` below must not.
     const similarities = await sampling.take(similaritiesOnDevice);
+    // Sharded class weights (the head) are part of the global loss, so the caching pass has computed their gradient.
     if (cached?.head != null) outputs[gradientName(HEAD)] = cached.head.gradient;
     return {
       tensors: outputs,
@@ -154,7 +156,7 @@ interface Runs {
   /** The latest run's outputs. After the last run, they hold the all-reduced gradients. */
   outputs: Record<string, DeviceTensor>;
   readonly times: RunTimes[];
-  readonly ports: PortTimes[];
+  readonly portTimes: PortTimes[];
 }
 
 /** Executes the runs in turn. It writes their results into `runs`, so that the caller can free them after an error. */
@@ -167,7 +169,7 @@ async function executeRuns(
 ): Promise<void> {
   // A single worker reports no collectives, even in deterministic mode, where its graphs contain some.
   const onPort = (times: PortTimes): void => {
-    if (plan.ranks.length > 1) runs.ports.push(times);
+    if (plan.ranks.length > 1) runs.portTimes.push(times);
   };
   // Deterministic mode sums the gradients along a fixed binary tree. Otherwise each run adds to the previous outputs.
   const tree = reducer === null ? null : microBatchTree(plan, group, reducer);
@@ -191,13 +193,14 @@ async function executeRuns(
     const [forwardSeconds = NaN] = await readAndDispose(removeOutput(outputs, FORWARD_SECONDS));
     runs.times.push({ beginMs, endMs, forwardSeconds });
   }
-  // Without collective ops there are no other ranks, so this rank's own requests to stop or save decide.
+  // `mark` records this rank's requests to stop or save. The last all-reduce calls it, unless the graphs have no ports.
   if (!plan.ports) commitFlags?.mark();
 }
 
 /**
  * Reads the loss and the gradients' squared norms, which decide whether a step is clipped or skipped. Their last bits
- * depend on the thread count and the GPU model, so all ranks adopt rank 0's norms and cached loss, in `normSyncMs`.
+ * depend on the thread count and the GPU model, so all ranks adopt rank 0's norms and cached loss. That takes
+ * `normSyncMs` milliseconds.
  */
 async function readLossAndNorms(
   outputs: Record<string, DeviceTensor>,
@@ -237,59 +240,4 @@ function removeOutput(outputs: Record<string, DeviceTensor>, name: string): Devi
 
 function flopsOf(programs: readonly Program[]): number | null {
   return programs.reduce<number | null>((sum, { flops }) => (sum === null || flops === null ? null : sum + flops), 0);
-}
-
-function timingsOf(
-  runs: Runs,
-  cached: CachedGradients | null,
-  measured: { beginMs: number; embeddedMs: number | null; gatherWaitMs: number; normSyncMs: number },
-): Pick<StepGradients, 'seconds' | 'beginMs' | 'passes' | 'exchanges'> {
-  const { beginMs, embeddedMs, gatherWaitMs, normSyncMs } = measured;
-  const endMs = runs.times.at(-1)?.endMs ?? beginMs;
-  const overlap = overlapOf(runs.ports);
-  const backwardEndMs = overlap?.backwardEndMs ?? endMs;
-  const portsInStartOrder = [...(cached?.ports ?? []), ...runs.ports.sort((a, b) => a.port.index - b.port.index)];
-  return {
-    seconds: {
-      forwardBackward: (backwardEndMs - beginMs) / 1000,
-      gatherWait: gatherWaitMs / 1000,
-      allReduceWait: (endMs - backwardEndMs + normSyncMs) / 1000,
-      allReduce: overlap?.allReduceSeconds ?? 0,
-      allReduceHidden: overlap?.hiddenSeconds ?? 0,
-    },
-    beginMs,
-    passes: passesOf({ beginMs, embeddedMs, runs: runs.times, backwardEndMs }),
-    exchanges: portsInStartOrder.map((times) => exchangeTimes(times, beginMs)),
-  };
-}
-
-/** How much of a step's gradient all-reduce overlapped with its backward pass. */
-export interface Overlap {
-  /** The time at which the last gradient was ready. */
-  readonly backwardEndMs: number;
-  /** The time in which an all-reduce was in progress, including the wait for slower ranks. */
-  readonly allReduceSeconds: number;
-  /** The part of `allReduceSeconds` before the last gradient was ready. */
-  readonly hiddenSeconds: number;
-}
-
-/**
- * Measures the overlap from the timings of a graph's collective ops ("ports"). Only the `bulk` stream counts, which
- * carries the gradient buckets in turn. The `urgent` ops block the computation, so they never overlap with it.
- */
-export function overlapOf(times: readonly PortTimes[]): Overlap | null {
-  const bulk = times.filter(({ port }) => port.lane === 'bulk');
-  if (bulk.length === 0) return null;
-  // `leftMs` is the time at which the graph had computed the op's input.
-  const backwardEndMs = Math.max(...bulk.map(({ leftMs }) => leftMs));
-  const seconds = (until: number): number =>
-    bulk.reduce((sum, { beginMs, endMs }) => sum + Math.max(0, Math.min(endMs, until) - beginMs), 0) / 1000;
-  return { backwardEndMs, allReduceSeconds: seconds(Infinity), hiddenSeconds: seconds(backwardEndMs) };
-}
-
-/** Converts a collective op's timing to seconds since the start of the step. */
-export function exchangeTimes({ port, leftMs, endMs }: PortTimes, beginMs: number): ExchangeTimes {
-  const { name, kind, lane, numElements } = port;
-  const bytes = numElements * Float32Array.BYTES_PER_ELEMENT;
-  return { name, kind, lane, bytes, readySeconds: (leftMs - beginMs) / 1000, endSeconds: (endMs - beginMs) / 1000 };
 }

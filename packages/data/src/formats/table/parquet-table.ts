@@ -12,7 +12,7 @@ import { defaultCacheDir } from '../emoji/pixel-cache.ts';
 import { asDataError } from '../folder.ts';
 import { cellsOf, type ReadOptions, type Table } from './table.ts';
 
-/** An embedded image's `name` is its file name, or else the column's. For any other cell, it is the path or ''. */
+/** If a cell embeds an image, `name` is its file name (default: the column's name). If not, it is a path or ''. */
 type ImageCell = readonly [name: string, isEmbedded: boolean];
 
 /** The cells of an image column, and the cache folder to which its embedded images were copied. */
