@@ -1,9 +1,14 @@
-// A run saves the candidate that validates best. A candidate is a backbone and the linear layer after it
-// (the projection, such as a whitening). Up to four backbones compete: the trained one, the pretrained one at the run's
-// input size, the same at its native input size, and the mean of the trained and pretrained weights.
+// Fine-tuning can make a model worse, so a run validates several candidates and saves the best. A candidate is a
+// backbone and the linear layer after it (the projection, such as a whitening). Up to four backbones compete:
 //
-// A backbone has a key, such as `step 500`, under which its weights and features are kept. A candidate has a name for
-// the user, such as `trained, whitened`. All ranks embed images, but only rank 0 gets features and candidates.
+//   key of its weights and features   name for the user
+//   stepKey(step)                     trained
+//   PRETRAINED                        pretrained (the key is also the name)
+//   PRETRAINED_INPUT                  pretrained, at its own 224×224
+//   MEAN_KEY                          half trained, half pretrained
+//
+// They are loaded into the trainer in turn, which overwrites its weights. All ranks embed images, but only rank 0 gets
+// features, candidates and a winner.
 import { isDeepStrictEqual } from 'node:util';
 import { type Embedded, putInitialWeights } from '@circlet/inference';
 import { type Recipe, whitensAgain, withPretrainedInput } from '@circlet/recipe';
@@ -46,7 +51,7 @@ export interface Choice {
 
 /** The key of the pretrained backbone at its native input size and crop (`validation.pretrainedInput`). */
 export const PRETRAINED_INPUT = 'own input';
-const INTERPOLATED_KEY = 'interpolated';
+const MEAN_KEY = 'interpolated';
 const TRAINED_NAME = 'trained';
 
 interface Selection extends EvaluationContext {
@@ -67,9 +72,11 @@ interface TrainedModel {
 
 /** Chooses, writes and evaluates the final model. Every rank must call it. Training cannot continue afterwards. */
 export async function chooseModel(context: EvaluationContext): Promise<Choice> {
+  // The trained weights are copied out of the trainer, and scored.
   const trained = await readTrainedModel(context);
   const candidates = await candidatesOf(context, TRAINED_NAME, trained.key, trained.projection, trained.features);
 
+  // The other three are scored, if the recipe asks for a comparison with the pretrained model.
   const pretrained = await loadPretrained(context, trained.backbone);
   const nativeRecipe = pretrained && withPretrainedInput(context.recipe);
   await using nativeEmbedder = nativeRecipe && context.createEmbedder(nativeRecipe);
@@ -78,12 +85,13 @@ export async function chooseModel(context: EvaluationContext): Promise<Choice> {
   if (pretrained !== null) {
     backbones.set(PRETRAINED, pretrained).set(PRETRAINED_INPUT, pretrained);
     const atRunSize = await pretrainedCandidates(context);
+    // The first of these is the untouched model, and the second is the whitened one.
     const untouchedProjection = atRunSize[0]?.projection ?? null;
     const atNativeSize = await nativeSizeCandidates(selection, untouchedProjection);
-    const interpolated = await meanCandidates(selection, pretrained, trained);
+    const averaged = await meanCandidates(selection, pretrained, trained);
     // The earlier candidate wins a tie.
     candidates.unshift(...atNativeSize, ...atRunSize);
-    candidates.push(...interpolated);
+    candidates.push(...averaged);
   }
   return await saveAndTestBest(selection, candidates, trained);
 }
@@ -101,9 +109,12 @@ async function readTrainedModel(context: EvaluationContext): Promise<TrainedMode
 function refitsWhitening({ trainer, data, recipe }: EvaluationContext): boolean {
   // A linear probe trains the projection itself, so no whitening may replace it.
   if (recipe.model.whitening !== true || recipe.model.linearProbe === true) return false;
-  if (recipe.validation.keepPretrained !== true) return true;
+  const wasWhitenedBeforeTraining = recipe.validation.keepPretrained === true;
+  if (!wasWhitenedBeforeTraining) return true;
+  // A second whitening must be cheap in comparison with the training.
+  const numTrainedImages = trainer.step * recipe.batch.global;
   const areFrozenLayersCached = trainer.stem !== undefined;
-  return whitensAgain(trainer.step * recipe.batch.global, data.trainSample.items.length, areFrozenLayersCached);
+  return whitensAgain(numTrainedImages, data.trainSample.items.length, areFrozenLayersCached);
 }
 
 async function nativeSizeCandidates(selection: Selection, projection: Weights | null): Promise<Candidate[]> {
@@ -118,18 +129,19 @@ async function nativeSizeCandidates(selection: Selection, projection: Weights | 
 
 async function meanCandidates(selection: Selection, pretrained: Weights, trained: TrainedModel): Promise<Candidate[]> {
   if (selection.recipe.validation.interpolate !== true) return [];
-  selection.backbones.set(INTERPOLATED_KEY, meanWeights(pretrained, trained.backbone));
+  selection.backbones.set(MEAN_KEY, meanWeights(pretrained, trained.backbone));
   // The mean of two nearby networks gives about the mean of their features, which saves a pass for the whitening.
   const train = meanFeatures((await backboneFeatures(selection, PRETRAINED)).train, trained.features.train);
-  const validation = await loadAndEmbed(selection, INTERPOLATED_KEY, validationImages(selection) as HeldOut);
+  const validation = await loadAndEmbed(selection, MEAN_KEY, validationImages(selection) as HeldOut);
   const name = 'half trained, half pretrained';
-  return await candidatesOf(selection, name, INTERPOLATED_KEY, trained.projection, { validation, train });
+  return await candidatesOf(selection, name, MEAN_KEY, trained.projection, { validation, train });
 }
 
 /** Writes the best candidate, and scores it on the test images beside the trained and the pretrained model. */
 async function saveAndTestBest(selection: Selection, candidates: Candidate[], trained: TrainedModel): Promise<Choice> {
   const { trainer, group, backbones } = selection;
   const winner = bestCandidate(selection, candidates);
+  // A rank without a winner falls back on the trained model, and rank 0's choice of backbone holds for all.
   const chosenKey = await broadcastJson(group, 0, winner?.backbone ?? trained.key, 'chosen model');
   const hasPretrainedWon = chosenKey === PRETRAINED || chosenKey === PRETRAINED_INPUT;
   const chosenProjection = winner === undefined ? trained.projection : await finalProjection(winner);
@@ -141,21 +153,19 @@ async function saveAndTestBest(selection: Selection, candidates: Candidate[], tr
   const projectionOf = (name: string): Weights | undefined => candidates.find((each) => each.name === name)?.projection;
   const trainedScores = hasPretrainedWon ? await testScores(selection, trained.key, projectionOf(TRAINED_NAME)) : null;
   const baselineKey = chosenKey === PRETRAINED_INPUT ? PRETRAINED_INPUT : PRETRAINED;
-  return {
-    candidates,
-    winner,
-    step: hasPretrainedWon ? 0 : trained.step,
-    trained: trainedScores && { ...trainedScores, step: trained.step },
-    chosen: await testScores(selection, chosenKey, chosenProjection),
-    pretrained: backbones.has(PRETRAINED) ? await testScores(selection, baselineKey, projectionOf(PRETRAINED)) : null,
-  };
+  const chosenScores = await testScores(selection, chosenKey, chosenProjection);
+  const hasBaseline = backbones.has(PRETRAINED);
+  const baselineScores = hasBaseline ? await testScores(selection, baselineKey, projectionOf(PRETRAINED)) : null;
+  const step = hasPretrainedWon ? 0 : trained.step;
+  const trainedWithStep = trainedScores && { ...trainedScores, step: trained.step };
+  return { candidates, winner, step, trained: trainedWithStep, chosen: chosenScores, pretrained: baselineScores };
 }
 
 async function testScores(selection: Selection, key: string, projection?: Weights): Promise<HeldOutScores | null> {
   const { trainer, data } = selection;
   if (data.test === null) return null;
   const features = await loadAndEmbed(selection, key, data.test);
-  // A rank without the projection must still embed its images, so this check comes second.
+  // Embedding is a collective op, so a rank without the projection may return only after it.
   if (projection === undefined) return null;
   trainer.loadWeights(projection);
   return await scoreFeatures(selection, data.test, features);
@@ -173,26 +183,31 @@ function loadAndEmbed(selection: Selection, key: string, images: HeldOut): Promi
 async function loadPretrained(context: EvaluationContext, trained: Weights): Promise<Weights | null> {
   const { trainer, group, recipe, log } = context;
   if (recipe.validation.keepPretrained !== true) return null;
-  const skip = (reason: string): null => {
+  const warnSkipped = (reason: string): void => {
     if (group.rank === 0)
       log('warn', `the trained model is kept without a comparison with the pretrained one: ${reason}`);
-    return null;
   };
-  const load = (): Promise<boolean | null> =>
-    putInitialWeights(trainer, recipe, () => undefined).then(
-      () => true,
-      ({ message }: Error) => skip(message),
-    );
-  const isLoaded = group.rank === 0 && (await load()) === true;
+  let isLoaded = false;
+  if (group.rank === 0) {
+    try {
+      await putInitialWeights(trainer, recipe, () => undefined);
+      isLoaded = true;
+    } catch (error) {
+      warnSkipped((error as Error).message);
+    }
+  }
   if (!(await broadcastFlag(group, 'initial weights', isLoaded))) return null;
   await copyState(trainer, group, 0);
   const pretrained = await readWeightsOf(trainer, 'backbone');
-  // All candidates share the cached output of the frozen layers, which a resumed run may have trained earlier.
+  // All candidates share the cached output of the frozen layers (`stem`), whose learning rate factor is 0. That output
+  // is wrong for the pretrained model if a resumed run trained those layers before it froze them.
   const wasTrainedBeforeFreezing = ([name, { values }]: [string, StateTensor]): boolean =>
     rateFactorOf(recipe.optimizer, name) === 0 && !isDeepStrictEqual(values, trained.get(name)?.values);
-  return trainer.stem !== undefined && [...pretrained].some(wasTrainedBeforeFreezing)
-    ? skip('some layers were trained before they were frozen. To compare, set data.cacheFeatures=false')
-    : pretrained;
+  if (trainer.stem !== undefined && [...pretrained].some(wasTrainedBeforeFreezing)) {
+    warnSkipped('some layers were trained before they were frozen. To compare, set data.cacheFeatures=false');
+    return null;
+  }
+  return pretrained;
 }
 
 function meanWeights(first: Weights, second: Weights): Weights {

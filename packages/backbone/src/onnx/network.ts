@@ -133,6 +133,6 @@ function initializerOf(initial: Float32Array | 0): Initializer {
 /** ONNX's momentum is 1 minus PyTorch's, but some exporters write PyTorch's, which is taken to be the smaller. */
 function momentumOf(batchNorm: OnnxNode): number | undefined {
   const momentum = attribute(batchNorm, 'momentum', 0.9);
-  const weight = Number(Math.min(momentum, 1 - momentum).toPrecision(4));
-  return weight > 0 ? weight : undefined;
+  const torchMomentum = Number(Math.min(momentum, 1 - momentum).toPrecision(4));
+  return torchMomentum > 0 ? torchMomentum : undefined;
 }

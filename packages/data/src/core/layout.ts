@@ -112,7 +112,7 @@ function findNamingScheme(root: string, paths: readonly string[], layout: Layout
 }
 
 function byNames(placements: Placements, readName: NameReader): Labeling {
-  const resolveSplit = splitResolver(placements);
+  const roleOfSplit = splitRoleResolver(placements);
   return {
     description: `identities in file names${describeSplits(placements)}`,
     isByFolders: false,
@@ -123,7 +123,7 @@ function byNames(placements: Placements, readName: NameReader): Labeling {
       if (name === null) return 'noMatch';
       // Re-identification data sets such as Market-1501 give unusable (junk) images the identity −1.
       if (name.identity === '-1') return 'junk';
-      return { className: name.identity, camera: name.camera, part: resolveSplit(placement.part) };
+      return { className: name.identity, camera: name.camera, part: roleOfSplit(placement.part) };
     },
   };
 }
@@ -131,7 +131,7 @@ function byNames(placements: Placements, readName: NameReader): Labeling {
 /** Labels images by their folders. `classPlacements` holds those of the `placements` that are class folders. */
 function byFolders(placements: Placements, classPlacements: Placements, readName: NameReader | null): Labeling {
   const cameraNote = readName === null ? '' : ', cameras in file names';
-  const resolveSplit = splitResolver(classPlacements);
+  const roleOfSplit = splitRoleResolver(classPlacements);
   return {
     description: `one folder per class${describeSplits(classPlacements)}${cameraNote}`,
     isByFolders: true,
@@ -141,7 +141,7 @@ function byFolders(placements: Placements, classPlacements: Placements, readName
       const { below = '', part } = classPlacements.get(folder) ?? {};
       if (below === '') return 'outsideClasses';
       if (below === '-1' && part === 'gallery') return 'junk';
-      return { className: below, part: resolveSplit(part), camera: readName?.(path)?.camera };
+      return { className: below, part: roleOfSplit(part), camera: readName?.(path)?.camera };
     },
   };
 }
@@ -172,9 +172,9 @@ function cameraReader(paths: readonly string[], readName: NameReader | null): Na
   return cameras.size > 1 ? readName : null;
 }
 
-function splitResolver(placements: Placements): (part: Part | undefined) => Part | undefined {
-  const resolveSplit = resolveSplitRoles(partsOf(placements));
-  return (part) => (part === undefined ? undefined : resolveSplit(part));
+function splitRoleResolver(placements: Placements): (part: Part | undefined) => Part | undefined {
+  const roleOfSplit = resolveSplitRoles(partsOf(placements));
+  return (part) => (part === undefined ? undefined : roleOfSplit(part));
 }
 
 function describeSplits(placements: Placements): string {

@@ -27,7 +27,7 @@ export function calibrateThreshold(options: CalibrationOptions): Threshold | nul
   const pairs: ScoredPair[] = [];
   const samePairsByClass = new Map<number, number>();
   const foldBitByClass = new Map<number, number>();
-  // Classes get cross-validation folds round-robin. Same pairs are sampled first, so their classes spread evenly.
+  // Classes get folds round-robin, as bits of a mask. Same pairs are sampled first, so their classes spread evenly.
   const foldBitOf = (label: number): number => {
     if (!foldBitByClass.has(label)) foldBitByClass.set(label, 1 << (foldBitByClass.size % NUM_FOLDS));
     return foldBitByClass.get(label) as number;

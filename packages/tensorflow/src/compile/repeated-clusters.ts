@@ -28,7 +28,7 @@ export interface Cluster {
 /** Groups the ops by scope, finds the values that are read outside each scope, and keeps the clusters that recur. */
 export function repeatedClusters(ops: ReadonlyMap<Pointer, RecordedOp>, body: FunctionBody): Cluster[] {
   const scopes = new Map<unknown, { readonly members: RecordedOp[]; readonly readOutside: Map<string, GraphNode> }>();
-  const noteRead = (node: GraphNode, readerScope?: unknown): void => {
+  const markIfReadOutside = (node: GraphNode, readerScope?: unknown): void => {
     const scope = scopeOf(ops.get(node.output.oper) as RecordedOp);
     if (scope !== readerScope) scopes.get(scope)?.readOutside.set(keyOf(node), node);
   };
@@ -36,10 +36,10 @@ export function repeatedClusters(ops: ReadonlyMap<Pointer, RecordedOp>, body: Fu
     const scope = scopeOf(op);
     if (scope !== undefined && !scopes.has(scope)) scopes.set(scope, { members: [], readOutside: new Map() });
     scopes.get(scope)?.members.push(op);
-    op.inputs.flat().forEach((node) => noteRead(node, scope));
+    op.inputs.flat().forEach((node) => markIfReadOutside(node, scope));
   }
   if (scopes.size === 0) return [];
-  body.outputs.forEach((node) => noteRead(node));
+  body.outputs.forEach((node) => markIfReadOutside(node));
   const clusters = [...scopes.values()].flatMap(
     ({ members, readOutside }) => maybeCluster(members, [...readOutside.values()], ops) ?? [],
   );
