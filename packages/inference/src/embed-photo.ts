@@ -7,7 +7,7 @@ import type { EmbeddedFace, FaceSearch } from '@circlet/index';
 import { mirrorImages } from './embed/mirror-images.ts';
 import type { photoFaces } from './photo-faces.ts';
 
-/** The size of the batches between a single image and a full batch. */
+/** The medium batch size, between one image and a full batch. */
 export const SMALL_BATCH = 4;
 
 export interface Pipeline {

@@ -14,7 +14,7 @@ const FINE_TUNING_EPOCHS = 10;
 const MIN_FINE_TUNING_STEPS = 200;
 /** Most of fine-tuning's gain comes from the first images, so the input shrinks only until this many can be trained. */
 const WANTED_IMAGES = 640;
-/** In fewer epochs, the further steps that a cache of the frozen layers allows gain more than augmentation does. */
+/** Below this many epochs, more steps help more than augmentation, so the frozen layers' output is cached. */
 const MIN_AUGMENTED_EPOCHS = 4;
 /** Fewer epochs do not overfit, so a small validation split would only prefer an earlier step by chance. */
 const MIN_EPOCHS_TO_OVERFIT = 4;

@@ -1,4 +1,6 @@
 // Resolves the flags of `launch` and `serve` in three steps: where the run starts, its hardware, and its recipe.
+// A run can continue in two ways. --resume names a checkpoint. Or a scheduler such as Slurm restarts the same command,
+// which finds its own earlier attempt (`earlier`) in --run-dir. That attempt's checkpoint wins over --resume.
 import { UsageError } from '@circlet/common';
 import type { Recipe, WrittenRecipe } from '@circlet/recipe';
 import { chooseGpus, type DeviceChoice, type Gpu } from '@circlet/tensorflow/hardware';
@@ -73,6 +75,7 @@ interface LaunchRequest {
   readonly userFlags: LaunchFlags;
   readonly command: 'launch' | 'serve';
   readonly reporter: Reporter;
+  /** This is set under a launcher such as Slurm or torchrun. */
   readonly scheduled: ScheduledJob | undefined;
   /** Whether --run-dir may hold an earlier attempt, which this job continues. */
   readonly continuesInPlace: boolean;
@@ -90,7 +93,7 @@ interface Start extends LaunchRequest {
   /** The --resume that the run began with. It is only recorded in run.json. */
   readonly resumeFlag: string | null;
   /** The recipe file of the resumed or finished run. */
-  readonly resumedRecipe: string | undefined;
+  readonly storedRecipeFile: string | undefined;
 }
 
 interface Hardware {
@@ -101,6 +104,7 @@ interface Hardware {
   readonly usualWorkers: number;
   /** What `precision: auto` means on this host. */
   readonly hostPrecision: Recipe['precision'];
+  /** Whether workers may run on other hosts, whose hardware is unknown here. */
   readonly mayTrainElsewhere: boolean;
 }
 
@@ -132,7 +136,7 @@ export async function resolveLaunch(request: LaunchRequest, planner: Planner | u
   const numWorkers = isLoneProbe ? 1 : hardware.usualWorkers;
   const isPrecisionOpen = hardware.mayTrainElsewhere && resume === null && written.precision === 'auto';
   const precision = isPrecisionOpen ? 'fp32' : hardware.hostPrecision;
-  // Applying the other flags a second time would undo what the plugins resolved.
+  // `written` already has all flags applied. Only two are passed again, as the rest would undo the plugins' changes.
   const recipe = effectiveRecipe(written, { data: flags.data, check: flags.check }, precision);
   return { ...start, ...hardware, text, written, detector, recipe, numWorkers, isPrecisionOpen };
 }
@@ -150,20 +154,22 @@ async function findStart(request: LaunchRequest, planner: Planner | undefined): 
   const plan = await planner?.(earlier);
   const group = plan?.group ?? scheduled?.group ?? null;
   const resumeFlag = originalResume(earlier, userFlags);
-  const resume =
-    earlier?.resume ?? (downloaded.resume === undefined ? null : resumePoint(downloaded.resume, downloaded.runs));
-  const resumedRecipe = resume?.recipe ?? (earlier?.finished == null ? undefined : earlier.recipe);
-  const flags = { ...downloaded, ...plan?.flags, ...inputSwitches(downloaded, resumedRecipe) };
-  return { ...request, flags, earlier, plan, group, resume, resumeFlag, resumedRecipe };
+  let resume = earlier?.resume ?? null;
+  if (resume === null && downloaded.resume !== undefined) resume = resumePoint(downloaded.resume, downloaded.runs);
+  // A finished attempt has a recipe even if its checkpoints were deleted.
+  const finishedAttempt = earlier?.finished == null ? null : earlier;
+  const storedRecipeFile = resume?.recipe ?? finishedAttempt?.recipe;
+  const flags = { ...downloaded, ...plan?.flags, ...preprocessingFlags(downloaded, storedRecipeFile) };
+  return { ...request, flags, earlier, plan, group, resume, resumeFlag, storedRecipeFile };
 }
 
-/** Returns `faces` and `bgr`. A resumed run cannot turn them off, so its stored value replaces `false`. */
-function inputSwitches(
+/** Returns --faces (face alignment) and --bgr (channel order). A resumed run cannot turn them off. */
+function preprocessingFlags(
   { faces, bgr }: LaunchFlags,
-  resumedRecipe: string | undefined,
+  storedRecipeFile: string | undefined,
 ): Pick<LaunchFlags, 'faces' | 'bgr'> {
-  if (resumedRecipe === undefined) return { faces, bgr };
-  const { data } = readStoredRecipe(resumedRecipe);
+  if (storedRecipeFile === undefined) return { faces, bgr };
+  const { data } = readStoredRecipe(storedRecipeFile);
   return {
     faces: faces === false ? data.faces : faces,
     bgr: bgr === false ? data.normalization.bgr : bgr,
@@ -172,7 +178,7 @@ function inputSwitches(
 
 async function findHardware({ flags, command, scheduled, earlier, plan, group, resume }: Start): Promise<Hardware> {
   const device = deviceChoice(flags.device);
-  // A login node, which has no GPU, may check a command for the nodes that do.
+  // --check is a dry run, which a login node without a GPU may do for the nodes that have one.
   const isForOtherHost = flags.check === true && device === 'gpu';
   const localDevice = isForOtherHost ? 'auto' : device;
   // With `serve`, this host's GPUs do not matter: each worker brings its own.
@@ -181,19 +187,20 @@ async function findHardware({ flags, command, scheduled, earlier, plan, group, r
   const isRestartedJob = earlier !== null && scheduled !== undefined;
   const usualWorkers = group?.numWorkers ?? numWorkersOf(flags.workers, isRestartedJob ? null : resume, gpus).value;
   const { value: hostPrecision } = autoPrecision(resume, gpus.slice(0, usualWorkers));
-  const mayTrainElsewhere =
-    command === 'serve' || group !== null || isForOtherHost || (flags.check === true && plan !== undefined);
+  const isDryRunOfTrain = flags.check === true && plan !== undefined;
+  const mayTrainElsewhere = command === 'serve' || group !== null || isForOtherHost || isDryRunOfTrain;
   return { device, gpus, gpuWarning, usualWorkers, hostPrecision, mayTrainElsewhere };
 }
 
 /** Reads the recipe, applies the flags, and fills in its pretrained model, teacher, plugins and face detector. */
 async function loadRecipe(start: Start): Promise<LoadedRecipe> {
-  const { flags, command, earlier, resume, resumedRecipe } = start;
+  const { flags, command, earlier, resume, storedRecipeFile } = start;
   const log = launchLog(start);
-  const recipeOfResumeFlag = flags.resume === undefined ? undefined : resume?.recipe;
-  const text = flags.recipeText ?? recipeText(flags.recipe ?? recipeOfResumeFlag ?? DEFAULT_RECIPE);
+  // Only --resume defaults to the stored recipe. A restart builds its own again, which is then compared with that.
+  const defaultRecipe = flags.resume !== undefined && resume !== null ? resume.recipe : DEFAULT_RECIPE;
+  const text = flags.recipeText ?? recipeText(flags.recipe ?? defaultRecipe);
   let draft = await recipeWithPretrained(text, flags, {
-    resumed: resumedRecipe,
+    resumed: storedRecipeFile,
     // Rank 0 loads the weights, and downloads them itself if it runs on another host.
     withWeights: command === 'launch' && flags.check !== true,
     log,

@@ -1,6 +1,6 @@
 import { commandLine } from '@circlet/common';
 import type { RunEvent } from '@circlet/dashboard';
-import { workers } from '../membership/describe.ts';
+import { workers as formatWorkers } from '../membership/describe.ts';
 
 export const COLLAPSE_ADVICE =
   'Lower the learning rate (--lr), lengthen the warm-up, or start from pretrained weights (--pretrained).';
@@ -208,7 +208,7 @@ function rankName(rank: unknown): string {
 }
 
 function withWorkers(count: unknown): string {
-  return typeof count === 'number' ? ` with ${workers(count)}` : '';
+  return typeof count === 'number' ? ` with ${formatWorkers(count)}` : '';
 }
 
 function asText(value: unknown): string {

@@ -1,3 +1,6 @@
+// Completes a recipe (training config) from its pretrained weights. With --pretrained=hf://facebook/dinov2-small, for
+// example, the model's JSON files supply the backbone, input size and normalization that the user has left out.
+// That metadata comes from an earlier run's recipe, an ONNX file or a config.json. A bare PyTorch file has none.
 import { existsSync } from 'node:fs';
 import { basename, dirname, join, sep } from 'node:path';
 import { expandHome, UsageError } from '@circlet/common';
@@ -23,8 +26,10 @@ interface FillOptions extends PretrainedOptions {
   readonly resumed?: string | undefined;
 }
 
-/** What a recipe and its flags together ask for. */
+/** What a recipe and its flags together ask for. The inherited `document` is the recipe's parsed YAML. */
 interface WeightsRequest extends RecipeInput {
+  /** Returns the recipe with its flags applied and nothing filled in. */
+  readonly asWritten: () => WrittenRecipe;
   /** The path or Hub name of the pretrained weights. */
   readonly source: string;
   readonly backbone: string | undefined;
@@ -35,9 +40,7 @@ interface WeightsRequest extends RecipeInput {
 }
 
 /**
- * Parses a recipe (training config) with its flags. If it names pretrained weights, their config fills the keys that
- * neither sets: the preprocessing, and the whole network if the recipe names no backbone. The name of a model on the
- * Hugging Face hub is pinned to its commit. The graph of an ONNX file replaces a built-in backbone that it does not match.
+ * Parses a recipe, applies its flags, and fills the unset keys. A Hugging Face Hub name is pinned to its commit.
  *
  * @param text The recipe's YAML.
  * @throws HubError, UsageError, RecipeInvalidError
@@ -48,39 +51,15 @@ export async function recipeWithPretrained(
   options: FillOptions,
 ): Promise<WrittenRecipe> {
   const { resumed } = options;
-  const asWritten = (): WrittenRecipe => writtenRecipeOf(text, flags, resumed);
   const request = parseRequest(text, flags, resumed);
-  if (request === null) return asWritten();
-  const { source, document } = request;
+  if (request === null) return writtenRecipeOf(text, flags, resumed);
   const resumedRecipe = resumed === undefined ? null : readStoredRecipe(resumed);
 
   const withEarlierGraph = fillFromOnnxRun(request, resumedRecipe);
   if (withEarlierGraph !== null) return withEarlierGraph;
-
-  // A Hub model, an existing ONNX file and a folder with one or a config.json have a config. A PyTorch file has none.
-  const hasConfig = isDescribed(source);
-  const isOnnx = isOnnxFile(source);
-  if (!hasConfig && !isOnnx) return asWritten();
-  const isMissingOnnxFile = isOnnx && !hasConfig;
-  if (isMissingOnnxFile && request.backbone === undefined) {
-    throw new UsageError(`model.initialWeights: expected an ONNX file, found none at ${source}. Check the path.`);
-  }
-
-  if (resumedRecipe !== null) {
-    // If the run began with these weights, its stored recipe fills the keys without a download.
-    const { initialWeights } = resumedRecipe.model;
-    if (initialWeights != null && isSameSource(source, initialWeights)) {
-      return filledRecipe(document, flags, pretrainedOfRun(initialWeights, resumedRecipe), resumed);
-    }
-    // The run has its weights and its preprocessing, so it does not read another local ONNX file.
-    if (isOnnx && !isHubUrl(source)) return asWritten();
-  }
-  if (isMissingOnnxFile) return asWritten();
-
-  const withWeights = resumed === undefined && options.withWeights !== false;
-  const pretrained = (await openPretrained(source, { ...options, withWeights })) as PretrainedModel;
-  if (isOnnxFile(pretrained.source)) return await fillFromOnnxFile(request, pretrained, asWritten, options);
-  return await fillFromConfig(request, pretrained, options);
+  const hasMetadata = isDescribed(request.source);
+  if (!hasMetadata) return fillWithoutMetadata(request, resumedRecipe);
+  return fillFromResumedRun(request, resumedRecipe) ?? (await fillFromMetadata(request, options));
 }
 
 /** Returns null if neither the recipe nor a flag names pretrained weights. */
@@ -93,9 +72,11 @@ function parseRequest(text: string, flags: RecipeFlags, resumed: string | undefi
   const backbone = (overrides['model.backbone'] ?? model['backbone']) as string | undefined;
   const hasNonOnnxBackbone = backbone !== undefined && backbone !== 'onnx';
   const isBackboneFixed = hasNonOnnxBackbone && ('model.backbone' in overrides || !isBuiltIn('backbone', backbone));
+  // If the recipe describes another network, an ONNX graph replaces it, and `keptModelKeys` drops its keys.
   const isReplaced = describesOtherNetwork(model, source);
   const onnxOutput = overrides['model.onnx.output'] ?? mappingOf(keptModelKeys(document, isReplaced)['onnx'])['output'];
-  return { document, flags, resumed, source, backbone, isBackboneFixed, isReplaced, onnxOutput };
+  const asWritten = (): WrittenRecipe => writtenRecipeOf(text, flags, resumed);
+  return { document, flags, resumed, source, backbone, isBackboneFixed, isReplaced, onnxOutput, asWritten };
 }
 
 /** Tells whether `model` names a backbone that is not ONNX, or has the graph of other weights than `source`. */
@@ -115,14 +96,43 @@ function fillFromOnnxRun(request: WeightsRequest, resumedRecipe: Recipe | null):
   return withGraph(pretrainedOfRun(pinnedSource, run), /* hasPreprocessing */ true, request);
 }
 
+/** Handles bare weights, which fill nothing, and an ONNX file that does not exist. */
+function fillWithoutMetadata(request: WeightsRequest, resumedRecipe: Recipe | null): WrittenRecipe {
+  const { source, backbone, asWritten } = request;
+  if (!isOnnxFile(source)) return asWritten();
+  // The missing file is needed here only if it has to define the network.
+  if (backbone === undefined) {
+    throw new UsageError(`model.initialWeights: expected an ONNX file, found none at ${source}. Check the path.`);
+  }
+  return fillFromResumedRun(request, resumedRecipe) ?? asWritten();
+}
+
+/** Fills the keys from a resumed run, which saves a download. Returns null if the weights' metadata must be read. */
+function fillFromResumedRun(request: WeightsRequest, resumedRecipe: Recipe | null): WrittenRecipe | null {
+  if (resumedRecipe === null) return null;
+  const { document, flags, resumed, source, asWritten } = request;
+  const { initialWeights } = resumedRecipe.model;
+  if (initialWeights != null && isSameSource(source, initialWeights)) {
+    return filledRecipe(document, flags, pretrainedOfRun(initialWeights, resumedRecipe), resumed);
+  }
+  // The run has its weights and its preprocessing, so it does not read another local ONNX file.
+  return isOnnxFile(source) && !isHubUrl(source) ? asWritten() : null;
+}
+
+async function fillFromMetadata(request: WeightsRequest, options: FillOptions): Promise<WrittenRecipe> {
+  const withWeights = request.resumed === undefined && options.withWeights !== false;
+  const pretrained = (await openPretrained(request.source, { ...options, withWeights })) as PretrainedModel;
+  if (isOnnxFile(pretrained.source)) return await fillFromOnnxFile(request, pretrained, options);
+  return await fillFromConfig(request, pretrained, options);
+}
+
 /** Uses an ONNX file's graph. If the recipe's backbone is fixed or fits the weights, only preprocessing is filled. */
 async function fillFromOnnxFile(
   request: WeightsRequest,
   pretrained: PretrainedModel,
-  asWritten: () => WrittenRecipe,
   options: FillOptions,
 ): Promise<WrittenRecipe> {
-  const { document, flags, resumed, source, backbone, isBackboneFixed, onnxOutput } = request;
+  const { document, flags, resumed, source, backbone, isBackboneFixed, onnxOutput, asWritten } = request;
   const { log } = options;
   if (backbone === undefined || backbone === 'onnx') return await withOnnxFile(pretrained, request, options);
   const file = pretrained.source;

@@ -39,8 +39,8 @@ export function connectToCoordinator(
   peerTimeoutMs: number,
   handlers: ConnectionHandlers,
 ): ControlConnection {
-  // ZeroMQ's own heartbeats are answered by its I/O thread, however busy the coordinator is.
   const limits = { linger: 1_000, immediate: true, maxMessageSize: MAX_CONTROL_BYTES };
+  // ZeroMQ's own heartbeats are answered by its I/O thread, however busy the coordinator is.
   const socket = new Dealer({ routingId: id, ...limits, ...heartbeat(1_000, peerTimeoutMs), ...joinKeys(token) });
   let isOpen = false;
   let isClosed = false;

@@ -8,11 +8,9 @@ import { engineSimilarity } from '@circlet/inference';
 import { type ControlBodies, REFUSED_FILE } from '@circlet/protocol';
 import { isPairLevel } from '@circlet/recipe';
 import { assignMicroBatches, createCommitFlags, type Trainer, type StepRequests } from '@circlet/training';
-import type { TrainingData } from '@circlet/training/loader';
 import type { BuiltWorker } from '../build-worker.ts';
 import type { BackgroundSaves } from '../checkpoint/background-saves.ts';
-import { generationCheckpoints } from '../checkpoint/checkpoints.ts';
-import type { RunLogger } from '../checkpoint/restore.ts';
+import { type Checkpoints, generationCheckpoints } from '../checkpoint/checkpoints.ts';
 import type { ControlLink } from '../control/control-link.ts';
 import { announceCompiling } from '../control/heartbeat-status.ts';
 import { untilRecorded } from '../control/until-recorded.ts';
@@ -21,16 +19,20 @@ import { type RankState, recordSkippedBatch } from '../elastic/rank-state.ts';
 import type { ReplicaCheck } from '../elastic/replica-check.ts';
 import { densityReporter } from '../telemetry/dashboard/density-reporter.ts';
 import { retrievals } from '../telemetry/dashboard/retrievals.ts';
-import { recordSteps } from '../telemetry/record-steps.ts';
-import { type StepObservers, stepReporting } from '../telemetry/step-reports.ts';
-import { evaluateStep, type EvaluationMemory, forgetSteps, type HeldOutScores } from './evaluation.ts';
+import { recordSteps, type StepRecord } from '../telemetry/record-steps.ts';
+import { type StepObservers, type StepReporting, stepReporting } from '../telemetry/step-reports.ts';
+import {
+  evaluateStep,
+  type EvaluationContext,
+  type EvaluationMemory,
+  forgetSteps,
+  type HeldOutScores,
+} from './evaluation.ts';
 import { finishTraining } from './finish.ts';
 import { stepPhases } from './phases.ts';
-import { train } from './train.ts';
-import { periodicValidation } from './validation.ts';
+import { type LoopExit, train, type TrainingLoop } from './train.ts';
+import { periodicValidation, type Validation } from './validation.ts';
 import { withVerification } from './verification.ts';
-
-const COMPUTING_FEATURES = 'computing features';
 
 /** `welcome` has the run's settings from the coordinator, which `link` connects to. `saves` writes checkpoints. */
 export interface GenerationOptions {
@@ -38,8 +40,10 @@ export interface GenerationOptions {
   readonly trainer: Trainer;
   readonly welcome: ControlBodies['welcome'];
   readonly link: ControlLink;
+  /** The worker's telemetry. Its flight recorder (`flight`) logs phases and progress, to diagnose hangs. */
   readonly observers: StepObservers;
   readonly rankState: RankState;
+  /** Rank 0's cache of the evaluated images' features and of the scores from before training. */
   readonly memory: EvaluationMemory;
   readonly saves: BackgroundSaves;
   readonly runFolder: RunFolder;
@@ -59,178 +63,206 @@ export interface GenerationOptions {
  * @returns The `finished` message for the coordinator, or null if the ranks left for the next generation.
  */
 export async function trainGeneration(options: GenerationOptions): Promise<ControlBodies['finished'] | null> {
-  const { worker, trainer, welcome, link, observers, rankState, saves, runFolder, group, replicas, signal } = options;
-  const { memory } = options;
-  const { data, recipe, threads, engine } = worker;
-  const { progress } = rankState;
-  const { rank, size, generation } = group;
+  const { worker, trainer, welcome, observers, rankState, memory, group, signal } = options;
   // `deal` tells the data loader which micro-batches of the global batch this rank loads.
-  const localMicroBatches = assignMicroBatches(welcome.numShards, size)[rank] ?? { first: 0, count: 0 };
-  data.deal(localMicroBatches);
+  const localMicroBatches = assignMicroBatches(welcome.numShards, group.size)[group.rank] ?? { first: 0, count: 0 };
+  worker.data.deal(localMicroBatches);
   const beginMs = performance.now();
-  const images = localMicroBatches.count * (recipe.batch.global / welcome.numShards);
-  const reporting = stepReporting(link, observers, data, recipe, { images, rank, flops: trainer.flopsPerStep ?? 0 });
-  const warn = (text: string): void => link.send('note', { level: 'warn', text });
-  // `density` sends similarity histograms to the dashboard, and `profile` collects step timings for profile.json.
-  const density = densityReporter({
-    send: (message) => link.send('density', message),
-    nowMs: () => performance.now(),
-    isRankZero: rank === 0,
-    betweenImages: recipe.losses.some(isPairLevel),
-  });
-  const profile = recordSteps({
-    recipe,
-    worldSize: size,
-    runFolder,
-    images,
-    gradientShapes: trainer.gradientShapes,
-    threads,
-    engine: engine.description,
-    now: () => new Date(),
-  });
-  // Reports the completed fraction of a long phase. `flight` is the flight recorder, by which hangs are diagnosed.
-  const onProgress = (fraction: number): void => {
-    link.setProgress(fraction);
-    observers.flight.markProgress();
-  };
-  const log: RunLogger = (level, text) => link.send('note', { level, text });
-  const { createEmbedder } = worker;
-  const evaluation = { trainer, createEmbedder, data, recipe, group, link, runFolder, memory, log, onProgress, signal };
+  const { reporting, profile } = createTelemetry(options, localMicroBatches.count);
+  const evaluation = createEvaluationContext(options);
   // An earlier generation may have had other weights at the same step, so cached features are dropped.
   forgetSteps(memory);
-  const validate = async (): Promise<HeldOutScores | null> => {
-    forgetSteps(memory, progress.best?.step);
-    const scores = await evaluateStep(evaluation, data.validation ?? data.test);
-    if (scores !== null && data.validation === null) await showRetrievals(scores);
-    return scores;
-  };
-  // Shows nearest neighbors of held-out (`unseen`) images on the dashboard. They are optional, so a failure only warns.
-  const showRetrievals = async ({ embedded }: HeldOutScores): Promise<void> => {
-    const { unseen } = data.split;
-    if (unseen === null) return;
-    using similarityBlock = engineSimilarity();
-    const shown = await retrievals(trainer.step, embedded, unseen, data, similarityBlock).catch((error: Error) => {
-      warn(`the dashboard will show no images: ${error.message}`);
-      return null;
-    });
-    if (shown !== null) link.send('retrievals', shown);
-  };
-  // The ledger is the coordinator's file that records which batches were trained or skipped.
-  const flushLedger = (batches: number): Promise<void> => untilRecorded(link, generation, batches, signal);
-  const checkpoints = generationCheckpoints({
-    trainer,
-    recipe,
-    train: data.split.train,
-    content: data.content,
-    sampler: data.sampler,
-    arithmetic: worker.arithmetic,
-    progress,
-    group,
-    ended: signal,
-    runFolder,
-    saves,
-    flushLedger,
-  });
-  if (rank === 0) await saveTrainingRecord(data, runFolder, { step: trainer.step, signal, warn });
+  const checkpoints = createCheckpoints(options);
+  if (group.rank === 0) await saveTrainingRecord(evaluation);
   if (trainer.stem !== undefined) {
-    // `stem` is the frozen first layers, whose output is computed once. `position` is the index of the next batch.
-    link.setPhase(trainer.step, COMPUTING_FEATURES);
-    observers.flight.phase(trainer.step, COMPUTING_FEATURES);
-    await data.cacheFeatures(trainer.stem, {
-      position: progress.position,
-      signal,
-      onShare: onProgress,
-      isStopped: () => link.stopRequested,
-    });
+    // The stem is the frozen lower layers, whose output is computed once. `position` is the index of the next batch.
+    reportPhase(options, trainer.step, 'computing features');
+    const { position } = rankState.progress;
+    const isStopped = (): boolean => options.link.stopRequested;
+    await worker.data.cacheFeatures(trainer.stem, { position, signal, onShare: evaluation.onProgress, isStopped });
   }
-  const heldOutValidation = periodicValidation({
-    settings: recipe.validation,
-    stepsPerEpoch: data.sampler.stepsPerEpoch,
-    group,
-    progress,
-    step: () => trainer.step,
-    startingScore: memory.firstModelScore,
-    promisingScore: memory.promisingScore,
-    evaluate: async () => reporting.onValidated(trainer.step, await validate()),
+  const validation = createValidation(options, evaluation, reporting);
+
+  const ending = await runLoop(options, reporting, { validation, checkpoints });
+  // `drained` means that the ranks stopped after a step, to form the next generation.
+  if (ending === 'drained') return null;
+
+  const trainSeconds = (performance.now() - beginMs) / 1000;
+  const { step } = trainer;
+  observers.flight.phase(step, 'evaluation');
+  if (group.rank === 0) await profile.write((text) => evaluation.log('warn', text));
+  const complete = ending === 'complete';
+  const modelPath = await finishTraining({
+    ...evaluation,
+    progress: rankState.progress,
+    complete,
+    // Once the best model's weights replace the last ones, this rank has no state to continue training from.
+    onRestore: () => (rankState.hasState = false),
+    onEvaluated: (scores) => showRetrievals(evaluation, scores),
   });
-  const ending = await train({
+  // No rank may exit while another still needs it for a collective op.
+  await group.barrier({ name: 'end', signal });
+  const skippedImages = worker.data.skipped.map(({ id, reason }) => `${id}: ${reason}`);
+  observers.timeline?.flush();
+  return { step, modelPath, trainSeconds, complete, skippedImages };
+}
+
+type PeriodicTasks = Pick<TrainingLoop, 'validation' | 'checkpoints'>;
+
+/** Runs the training loop, with its callbacks connected to the coordinator and the process group. */
+function runLoop(options: GenerationOptions, reporting: StepReporting, tasks: PeriodicTasks): Promise<LoopExit> {
+  const { worker, trainer, welcome, link, observers, rankState, group, replicas, signal } = options;
+  const { data, recipe } = worker;
+  const world = { size: group.size, numMicroBatches: welcome.numShards, hasFixedSize: recipe.head.sharded };
+  return train({
+    ...tasks,
     trainer,
     data,
-    progress,
+    progress: rankState.progress,
+    replicas,
+    signal,
     onLoaded: reporting.onLoaded,
-    onStep(result) {
-      reporting.onStep(result);
-      profile.add(result);
-      density.step(result.step, result.pending);
-    },
+    onStep: reporting.onStep,
     onSkipped(batch) {
       recordSkippedBatch(rankState, batch);
       reporting.onSkipped(batch);
     },
     maxSkipped: recipe.optimizer.maxRefused,
     async flushSkippedBatches() {
-      await flushLedger(progress.position);
+      await untilRecorded(link, group.generation, rankState.progress.position, signal);
       return join(welcome.runDirectory, REFUSED_FILE);
     },
-    precompileForResize: precompileForResize(
-      trainer,
-      { size, numMicroBatches: welcome.numShards, hasFixedSize: recipe.head.sharded },
-      signal,
-      () => announceCompiling(link, observers.flight),
-    ),
-    signal,
+    precompileForResize: precompileForResize(trainer, world, signal, () => announceCompiling(link, observers.flight)),
     onCheckpointAgreed: () => link.checkpointGranted(),
-    phases: stepPhases((step, phase) => {
-      link.setPhase(step, phase);
-      observers.flight.phase(step, phase);
-    }, observers.timeline?.phase),
+    phases: stepPhases((step, phase) => reportPhase(options, step, phase), observers.timeline?.phase),
     barrier: () => group.barrier({ name: 'drained', lane: 'urgent', signal }),
     // Each step all-reduces these flags, so that all ranks act on any rank's requests after the same step.
     nextCommitFlags: () => createCommitFlags(group.size, trainer, options.readRequests),
-    replicas,
-    validation: withVerification(heldOutValidation, worker.verificationSets, evaluation),
-    checkpoints,
   });
-  // `drained` means that the ranks stopped after a step, to form the next generation.
-  if (ending === 'drained') return null;
-  const trainSeconds = (performance.now() - beginMs) / 1000;
-  const { step } = trainer;
-  observers.flight.phase(step, 'evaluation');
-  if (rank === 0) await profile.write(warn);
-  const complete = ending === 'complete';
-  const modelPath = await finishTraining({
-    ...evaluation,
-    progress,
-    complete,
-    onRestore: () => (rankState.hasState = false),
-    onEvaluated: showRetrievals,
+}
+
+function reportPhase({ link, observers }: GenerationOptions, step: number, phase: string): void {
+  link.setPhase(step, phase);
+  observers.flight.phase(step, phase);
+}
+
+/** Reports each step to the coordinator, to profile.json and to the dashboard's similarity histogram (`density`). */
+function createTelemetry(
+  { worker, trainer, welcome, link, observers, runFolder, group }: GenerationOptions,
+  numLocalMicroBatches: number,
+): { reporting: StepReporting; profile: StepRecord } {
+  const { data, recipe, threads, engine } = worker;
+  const imagesPerStep = numLocalMicroBatches * (recipe.batch.global / welcome.numShards);
+  const workload = { images: imagesPerStep, rank: group.rank, flops: trainer.flopsPerStep ?? 0 };
+  const reporting = stepReporting(link, observers, data, recipe, workload);
+  const density = densityReporter({
+    send: (message) => link.send('density', message),
+    nowMs: () => performance.now(),
+    isRankZero: group.rank === 0,
+    betweenImages: recipe.losses.some(isPairLevel),
   });
-  // No rank may exit while another still needs it for a collective op.
-  await group.barrier({ name: 'end', signal });
-  const skippedImages = data.skipped.map(({ id, reason }) => `${id}: ${reason}`);
-  observers.timeline?.flush();
-  return { step, modelPath, trainSeconds, complete, skippedImages };
+  const profile = recordSteps({
+    recipe,
+    worldSize: group.size,
+    runFolder,
+    images: imagesPerStep,
+    gradientShapes: trainer.gradientShapes,
+    threads,
+    engine: engine.description,
+    now: () => new Date(),
+  });
+  const onStep: StepReporting['onStep'] = (result) => {
+    reporting.onStep(result);
+    profile.add(result);
+    density.step(result.step, result.pending);
+  };
+  return { reporting: { ...reporting, onStep }, profile };
+}
+
+function createEvaluationContext(options: GenerationOptions): EvaluationContext {
+  const { worker, trainer, link, observers, memory, runFolder, group, signal } = options;
+  const { createEmbedder, data, recipe } = worker;
+  const log: EvaluationContext['log'] = (level, text) => link.send('note', { level, text });
+  const onProgress = (fractionDone: number): void => {
+    link.setProgress(fractionDone);
+    observers.flight.markProgress();
+  };
+  return { trainer, createEmbedder, data, recipe, group, link, runFolder, memory, log, onProgress, signal };
+}
+
+function createCheckpoints(options: GenerationOptions): Checkpoints {
+  const { worker, trainer, link, rankState, saves, runFolder, group, signal } = options;
+  return generationCheckpoints({
+    trainer,
+    recipe: worker.recipe,
+    train: worker.data.split.train,
+    content: worker.data.content,
+    sampler: worker.data.sampler,
+    arithmetic: worker.arithmetic,
+    progress: rankState.progress,
+    group,
+    ended: signal,
+    runFolder,
+    saves,
+    // The ledger is the coordinator's file that records which batches were trained or skipped.
+    flushLedger: (batches) => untilRecorded(link, group.generation, batches, signal),
+  });
+}
+
+/** Periodically scores the validation split (or else the test split), and verification sets such as LFW. */
+function createValidation(
+  { worker, rankState }: GenerationOptions,
+  evaluation: EvaluationContext,
+  reporting: StepReporting,
+): Validation {
+  const { trainer, data, recipe, group, memory } = evaluation;
+  const validate = async (): Promise<HeldOutScores | null> => {
+    // Only the best step's features stay cached, for the final evaluation.
+    forgetSteps(memory, rankState.progress.best?.step);
+    const scores = await evaluateStep(evaluation, data.validation ?? data.test);
+    const isTestSplit = data.validation === null;
+    if (scores !== null && isTestSplit) await showRetrievals(evaluation, scores);
+    return scores;
+  };
+  const heldOutValidation = periodicValidation({
+    settings: recipe.validation,
+    stepsPerEpoch: data.sampler.stepsPerEpoch,
+    group,
+    progress: rankState.progress,
+    step: () => trainer.step,
+    // Early stopping compares with these two scores from before training.
+    startingScore: memory.firstModelScore,
+    promisingScore: memory.promisingScore,
+    evaluate: async () => reporting.onValidated(trainer.step, await validate()),
+  });
+  return withVerification(heldOutValidation, worker.verificationSets, evaluation);
+}
+
+/** Shows nearest neighbors of test (`unseen`) images on the dashboard. They are optional, so a failure only warns. */
+async function showRetrievals(evaluation: EvaluationContext, { embedded }: HeldOutScores): Promise<void> {
+  const { trainer, data, link, log } = evaluation;
+  const { unseen } = data.split;
+  if (unseen === null) return;
+  using similarityBlock = engineSimilarity();
+  const shown = await retrievals(trainer.step, embedded, unseen, data, similarityBlock).catch((error: Error) => {
+    log('warn', `the dashboard will show no images: ${error.message}`);
+    return null;
+  });
+  if (shown !== null) link.send('retrievals', shown);
 }
 
 /**
  * Saves the training record (what the run trains on) and the list of photos with no face or several. After step 0, the
  * record is saved only if this host sees that the run folder lacks it. A failed write only warns.
  */
-async function saveTrainingRecord(
-  data: TrainingData,
-  runFolder: RunFolder,
-  {
-    step,
-    signal,
-    warn,
-  }: { readonly step: number; readonly signal: AbortSignal; readonly warn: (text: string) => void },
-): Promise<void> {
+async function saveTrainingRecord({ trainer, data, runFolder, signal, log }: EvaluationContext): Promise<void> {
+  const { step } = trainer;
   const save = (name: string, json: string): Promise<string> =>
     runFolder.saveFile(name, (path) => replaceFile(path, (partial) => writeFile(partial, json)), signal);
   if (data.doubtfulFaces !== undefined && !existsSync(join(runFolder.path, DOUBTFUL_FACES_FILE))) {
     await save(DOUBTFUL_FACES_FILE, JSON.stringify(data.doubtfulFaces, null, 2)).catch((error: Error) => {
       signal.throwIfAborted();
-      warn(`the doubtful photos cannot be listed: ${error.message}`);
+      log('warn', `the doubtful photos cannot be listed: ${error.message}`);
     });
   }
   const isSeenMissing = (): boolean =>
@@ -240,6 +272,6 @@ async function saveTrainingRecord(
     await save(TRAINING_RECORD_FILE, JSON.stringify(await data.trainingRecord()));
   } catch (error) {
     signal.throwIfAborted();
-    warn(`the model will have no record of what it was trained on: ${(error as Error).message}`);
+    log('warn', `the model will have no record of what it was trained on: ${(error as Error).message}`);
   }
 }

@@ -62,16 +62,16 @@ export async function connectGroup(bound: BoundLanes, options: ConnectGroupOptio
     if (openedMemory !== null && numThreads > 0) memory = Object.assign(openedMemory, { numThreads });
     else await openedMemory?.[Symbol.asyncDispose]();
     const streamCountsToTry = options.streams == null ? [1, 2, 4] : [options.streams];
-    const streams = streamCountsToTry.map((count) => Math.min(count, transport.maxStreams));
+    const streamCounts = streamCountsToTry.map((count) => Math.min(count, transport.maxStreams));
     const useStreams = (count: number): void => transport.useStreams(count);
     // If all ranks share memory, there is no algorithm to choose.
     const hasChoice = hosts.length > 1 || memory === null;
     if (algorithm === 'auto' && size > 1 && hasChoice) {
-      const measuring = { group: setupGroup, hosts, reducer, usePlan, useStreams, streams: [...new Set(streams)] };
+      const measuring = { group: setupGroup, hosts, reducer, usePlan, useStreams, streams: [...new Set(streamCounts)] };
       const calibration = await calibrate({ ...measuring, nowMs: () => performance.now() });
       plan = choosePlan(calibration, hosts, options);
     } else {
-      plan = { ...plan, streams: streams[0] ?? 1 };
+      plan = { ...plan, streams: streamCounts[0] ?? 1 };
       useStreams(plan.streams);
     }
   } catch (error) {

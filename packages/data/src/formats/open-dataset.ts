@@ -120,7 +120,7 @@ function unusedOptionWarnings(dataset: ImageDataset, options: OpenDatasetOptions
 
 type LabelSource = 'folders' | 'file names' | 'a table' | 'its own format';
 
-/** A reader that labels images by their paths sets both fields, that of tables only `layout`, and any other neither. */
+/** Only labels from paths have `isByFolders`. Of the other data sets, only tables have a `layout`. */
 function labelSourceOf({ layout, isByFolders }: ImageDataset): LabelSource {
   if (isByFolders !== undefined) return isByFolders ? 'folders' : 'file names';
   return layout === undefined ? 'its own format' : 'a table';

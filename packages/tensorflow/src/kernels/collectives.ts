@@ -13,7 +13,7 @@ import type { Kernel } from './kernel.ts';
  * communication stream. In eager mode, or in a graph that is compiled without ports, these ops return their inputs.
  */
 export function collectiveKernels(tfjs: TfjsBackend): Record<string, Kernel> {
-  /** Returns a collective op's flattened results, or null if the graph has no ports. */
+  /** Returns a collective op's flattened results, or null without ports. `keepsType` skips the cast to float32. */
   const addCollective = (
     values: readonly tf.TensorInfo[],
     backend: KernelBackend,

@@ -125,7 +125,7 @@ function positivesAdvice(train: ImageDataset, globalBatch: number): string {
 
 /** Returns the fraction of the images in the first batches that share their batch with another image of their class. */
 function fractionWithPositive({ items }: ImageDataset, sampler: PlannedSampler, globalBatch: number): number {
-  let numAnchors = 0;
+  let numWithPositive = 0;
   // A position is a batch's index in the sampler's stream, and a shard is a micro-batch.
   for (let position = 0; position < MAX_SAMPLED_STEPS; position++) {
     const [epoch, step] = [Math.floor(position / sampler.stepsPerEpoch), position % sampler.stepsPerEpoch];
@@ -136,9 +136,9 @@ function fractionWithPositive({ items }: ImageDataset, sampler: PlannedSampler, 
         sizes.set(label, (sizes.get(label) ?? 0) + 1);
       }
     }
-    for (const size of sizes.values()) if (size >= 2) numAnchors += size;
+    for (const size of sizes.values()) if (size >= 2) numWithPositive += size;
   }
-  return numAnchors / (MAX_SAMPLED_STEPS * globalBatch);
+  return numWithPositive / (MAX_SAMPLED_STEPS * globalBatch);
 }
 
 /** Returns why these held-out images give no meaningful metric, or null if they do. */

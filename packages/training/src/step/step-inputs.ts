@@ -85,7 +85,7 @@ function cachedInputs(cached: CachedGradients, run: number, plan: TrainingPlan):
   const length = localGradients.length / plan.numRuns;
   const embeddingGradients = localGradients.slice(run * length, (run + 1) * length);
   if (lossUpdates === null) return { embeddingGradients };
-  // All ranks have the same `lossUpdates`, and the runs' results are summed, so only one run may add them.
+  // `lossUpdates` (for the losses' own parameters and buffers) is already global, so only one run adds it to the sum.
   const isFirst = plan.rank === 0 && run === 0;
   return { embeddingGradients, [PAIR_LOSS_UPDATES]: isFirst ? lossUpdates : new Float32Array(lossUpdates.length) };
 }
