@@ -82,7 +82,7 @@ function chooseFraming(
   return { resize, reason: `${seen} On some training images, mAP@R was ${scores}${caveat}.` };
 }
 
-/** Returns the pretrained model's own input, unless the run has the same or the user has set another. */
+/** Returns the pretrained model's own input, for an extra evaluation, unless the run has it or the user set another. */
 function pretrainedInputIfDifferent(
   { pretrained, fixed }: Situation,
   { inputShape }: Length,

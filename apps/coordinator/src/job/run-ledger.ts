@@ -1,3 +1,5 @@
+// The ledger is the append-only log of which samples were trained in which step. An audit reads it to find samples that
+// were lost or repeated. Its steps are grouped by generation, which is one process group with fixed workers.
 import { realpathSync } from 'node:fs';
 import { basename } from 'node:path';
 import { type FoundLedger, keepLedger, ledgerFile, type LedgerKeeper, ledgerOf, planOf, replay } from '@circlet/ledger';
@@ -12,13 +14,9 @@ import {
   type Outcome,
 } from '../membership/state.ts';
 
-/**
- * Passes a run's events to the ledger, the append-only record of which samples were trained in which step. An audit
- * reads it to find samples that were lost or repeated. A generation is one process group, and the membership state says
- * which workers form it.
- */
 export interface LedgerEvents {
   message(message: ControlMessage): void;
+  /** Records the start of a generation, if this change of the workers' membership has started one. */
   changed(before: MembershipState, after: MembershipState): void;
   /** Adds the steps that a surviving worker has trained but that were never reported. */
   account(report: ControlBodies['available']): void;
@@ -47,14 +45,22 @@ export interface RunLedgerOptions {
   readonly onPosition?: (position: number, abandonedSteps: number) => void;
 }
 
-/** Opens the run's ledger. It continues the ledger of a resumed run or of a previous coordinator. */
+/**
+ * Opens the run's ledger, which starts from the first of these that exists:
+ * 1. After a failover, the ledger that the killed coordinator wrote for this run. It includes any resumed records.
+ * 2. With --resume, the ledger of the resumed run.
+ * 3. An empty file.
+ */
 export function runLedger(options: RunLedgerOptions): RunLedger {
   const { recipe, folder, resumed, takenOver = null, nowMs, warn, onPosition = () => undefined } = options;
-  // After a failover, the killed coordinator's ledger takes precedence. It begins with the resumed run's records.
-  const predecessorLedger = takenOver === null ? null : readPredecessorLedger(folder, resumed?.ledger ?? null);
-  const isSameRun = predecessorLedger !== null;
-  const previous = isSameRun ? continueAfterFailover(predecessorLedger, warn) : continueResumedRun(options);
+  const resumedLedger = resumed?.ledger ?? null;
+  const failoverLedger = takenOver === null ? null : readFailoverLedger(folder, resumedLedger);
+  const previous = failoverLedger ?? resumedLedger;
+  const isSameRun = failoverLedger !== null;
+  if (isSameRun) warnIfDamaged(failoverLedger, warn);
+  else warnOfMissingSteps(options);
 
+  // A crash may have cut off the last record, so only the whole records are kept.
   const intactBytes = previous?.bytes.subarray(0, previous.stored.wholeBytes) ?? Buffer.alloc(0);
   // A ledger that is already in this folder is appended to, because rewriting it could lose all of it in a crash.
   const fileExists = isResumedInPlace(options) || isSameRun;
@@ -69,8 +75,7 @@ export function runLedger(options: RunLedgerOptions): RunLedger {
   };
 }
 
-/** Returns the killed coordinator's ledger, and warns if it is damaged. */
-function continueAfterFailover(ledger: FoundLedger, warn: RunLedgerOptions['warn']): FoundLedger {
+function warnIfDamaged(ledger: FoundLedger, warn: RunLedgerOptions['warn']): void {
   const { damage } = ledger.stored;
   if (damage != null) {
     warn(
@@ -78,15 +83,14 @@ function continueAfterFailover(ledger: FoundLedger, warn: RunLedgerOptions['warn
         'It continues from the records before that one.',
     );
   }
-  return ledger;
 }
 
-/** Returns the ledger of the resumed run, if there is one, and warns of steps that it lacks. */
-function continueResumedRun({ resumed, takenOver, warn }: RunLedgerOptions): FoundLedger | null {
+/** Warns of trained steps that have no record: those before a failover, and those of the resumed run. */
+function warnOfMissingSteps({ resumed, takenOver, warn }: RunLedgerOptions): void {
   if (takenOver?.hasTrained === true) {
     warn('the ledger has no record of this run, so it is rebuilt from what the workers still know');
   }
-  if (resumed === null) return null;
+  if (resumed === null) return;
   if (resumed.ledger === null) warn(`${resumed.run} has no ledger, so its steps cannot be audited`);
   const damage = resumed.ledger?.stored.damage;
   if (damage != null) {
@@ -95,7 +99,6 @@ function continueResumedRun({ resumed, takenOver, warn }: RunLedgerOptions): Fou
         'so its later steps cannot be audited',
     );
   }
-  return resumed.ledger;
 }
 
 function isResumedInPlace({ resumed, folder }: RunLedgerOptions): boolean {
@@ -111,8 +114,8 @@ export function ledgerEventHandlers(keeper: LedgerKeeper, recipe: Recipe, runNam
       else if (message.kind === 'batchRefused' && message.body.rank === 0) keeper.refused(message.body);
       else if (message.kind === 'imagesReplaced') keeper.replaced(message.body.images);
     },
-    changed(old, after) {
-      if (hasCommitted(old, after)) beginGeneration(keeper, recipe, runName, after);
+    changed(before, after) {
+      if (hasCommitted(before, after)) beginGeneration(keeper, recipe, runName, after);
     },
     account: (report) => keeper.account(report),
     tick: () => keeper.tick(),
@@ -135,10 +138,10 @@ function beginGeneration(keeper: LedgerKeeper, recipe: Recipe, runName: string, 
 }
 
 /** Returns the ledger that a killed coordinator wrote for this run, or null if no generation had started. */
-function readPredecessorLedger(folder: string, resumedLedger: FoundLedger | null): FoundLedger | null {
-  const predecessorLedger = ledgerOf(folder);
-  // A ledger numbers its runs, and each resume starts the next one.
+function readFailoverLedger(folder: string, resumedLedger: FoundLedger | null): FoundLedger | null {
+  const inFolder = ledgerOf(folder);
+  // Each resume increments the run number. Without a higher one, the folder has at most the resumed run's records.
   const lastRunNumber = (found: FoundLedger | null): number =>
     replay(found?.stored.records ?? []).generations.at(-1)?.run ?? 0;
-  return lastRunNumber(predecessorLedger) > lastRunNumber(resumedLedger) ? predecessorLedger : null;
+  return lastRunNumber(inFolder) > lastRunNumber(resumedLedger) ? inFolder : null;
 }

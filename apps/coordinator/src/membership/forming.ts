@@ -1,6 +1,10 @@
 // A generation is a process group with fixed members. Between two generations, each worker sends a `waitingReport`
 // with its step and whether it has weights (`hasState`). These functions choose the next members from those reports.
-// `hasFixedSize` means that the class weights (the head) are sharded over the ranks, so that every rank is needed.
+// For example, rank 1 of 3 crashes, and the others report steps 41 and 40. They become ranks 0 and 1 of the next
+// generation, and the second copies the weights of the first.
+// A worker may be asked to leave (`isLeaving`), or the whole run to stop (`stopping`). A slot is the index of a worker
+// that the coordinator started itself, and a rank or slot of −1 means none. `hasFixedSize` means that the class weights
+// (the head) are sharded over the ranks, so that every rank is needed.
 import { dirname } from 'node:path';
 import type { ControlBodies } from '@circlet/protocol';
 import { concludeIfFinished, fail, failureWith, onStop } from './ending.ts';
@@ -11,25 +15,29 @@ import { andThen, type Decision, isInGeneration, log, type MembershipState, type
 /** A worker that has sent its report, and waits for the next generation. */
 type Candidate = MemberState & { readonly waitingReport: NonNullable<MemberState['waitingReport']> };
 
-/** Forms the next generation once all members have left the last one. The first waits for all of the run's workers. */
+/** Forms the next generation once all members have left the last one. It returns a state and effects. */
 export function formIfPossible(state: MembershipState, nowMs: number): Decision {
-  const { settings } = state;
   const isBetweenGenerations = state.phase === 'forming' || state.phase === 'draining';
   const isAwaited = (member: MemberState): boolean => isInGeneration(member) || isDisconnectedCandidate(member);
   if (!isBetweenGenerations || state.members.some(isAwaited)) return { state, effects: [] };
   // If one worker has finished, all have done the last step, and the others were only delayed while exiting.
   if (state.members.some(({ finished }) => finished !== null)) return concludeIfFinished(state);
-  const chosen = candidatesOf(state, nowMs).slice(0, settings.maxWorkers);
+  const chosen = candidatesOf(state, nowMs).slice(0, state.settings.maxWorkers);
   const leaving = state.members.filter(({ isLeaving, waitingReport }) => isLeaving && waitingReport !== null);
-  // One worker can save the checkpoint before a stop, unless the head is sharded.
-  const minWorkersNow = state.stopping && !settings.hasFixedSize ? 1 : settings.minWorkers;
-  const required = state.hasTrained ? minWorkersNow : settings.numWorkers;
-  if (chosen.length >= required) return andThen(release(state, leaving), (next) => prepare(next, nowMs, chosen));
+  const hasEnough = chosen.length >= numRequiredWorkers(state);
+  if (hasEnough) return andThen(release(state, leaving), (next) => prepare(next, nowMs, chosen));
   if (!state.hasTrained) return onTooFewToStart(state, leaving);
   return onTooFewToContinue(state, nowMs, [...chosen, ...leaving].filter(isCandidate));
 }
 
-/** Keeps waiting for workers, unless a local one leaves: before training has started, it would not be restarted. */
+/** The first generation waits for all of the run's workers, and later ones only for the minimum. */
+function numRequiredWorkers({ hasTrained, stopping, settings }: MembershipState): number {
+  if (!hasTrained) return settings.numWorkers;
+  // One worker can save the checkpoint before a stop, unless the head is sharded.
+  return stopping && !settings.hasFixedSize ? 1 : settings.minWorkers;
+}
+
+/** Keeps waiting for workers, unless one with a slot leaves: before training starts, it would not be restarted. */
 function onTooFewToStart(state: MembershipState, leaving: readonly MemberState[]): Decision {
   if (leaving.length === 0) return { state: { ...state, phase: 'forming' }, effects: [] };
   const isIrreplaceable = state.settings.restartsWorkers && leaving.some(({ join }) => join.slot >= 0);
@@ -49,10 +57,7 @@ function onTooFewToContinue(state: MembershipState, nowMs: number, present: read
   return prepare({ ...state, stopping: true, cause: 'too few workers would stay' }, nowMs, present);
 }
 
-/**
- * Lists the workers that can join the next generation: those with weights (`hasState`) first, then by rank, slot and
- * arrival. A slot is the index of a worker that the coordinator started. A rank or slot of −1 means none.
- */
+/** Lists the workers that can join the next generation: those with weights first, then by rank, slot and arrival. */
 export function candidatesOf(state: MembershipState, nowMs: number): Candidate[] {
   const eligible = state.members
     .filter(isCandidate)
@@ -69,10 +74,10 @@ export function candidatesOf(state: MembershipState, nowMs: number): Candidate[]
     .map(({ member }) => member);
 }
 
-/** Returns whether a worker is quarantined, either itself or as a new worker on a slot or host that keeps failing. */
+/** A quarantine bans a worker for a while. One that has not trained yet also inherits the ban of its slot or host. */
 export function isQuarantined({ health }: MembershipState, member: MemberState, nowMs: number): boolean {
-  const { quarantinedUntilMs: workerUntilMs, hasTrained, join } = member;
-  return nowMs < (hasTrained ? workerUntilMs : Math.max(workerUntilMs, quarantinedUntilMs(health, placeOf(join))));
+  if (nowMs < member.quarantinedUntilMs) return true;
+  return !member.hasTrained && nowMs < quarantinedUntilMs(health, placeOf(member.join));
 }
 
 /** Dismisses workers that were asked to leave. `dismissedSlots` keeps their slots until their processes have exited. */
@@ -91,12 +96,8 @@ export function release(state: MembershipState, leaving: readonly MemberState[])
 
 /** Starts a generation: assigns the ranks, and tells each member who its peers are and where to get the weights. */
 function prepare(state: MembershipState, nowMs: number, candidates: readonly Candidate[]): Decision {
-  const { hasFixedSize, numWorkers } = state.settings;
   const generation = state.generation + 1;
-  // With a sharded head, workers keep their ranks, unless re-sharding has changed the world size.
-  const lastWorldSize = state.prepared?.members.length ?? numWorkers;
-  const keepsRanks = hasFixedSize && lastWorldSize === numWorkers;
-  const chosen = keepsRanks ? assignRanks(candidates, numWorkers).flatMap((member) => member ?? []) : candidates;
+  const chosen = inRankOrder(state, candidates);
   const peers = chosen.map(({ join: { host, pid }, waitingReport: { endpoints } }, rank) => ({
     rank,
     host,
@@ -107,9 +108,8 @@ function prepare(state: MembershipState, nowMs: number, candidates: readonly Can
   const rankOf = new Map(chosen.map(({ id }, rank) => [id, rank]));
   const members = state.members.map((member) => {
     const rank = rankOf.get(member.id) ?? -1;
-    return rank < 0
-      ? { ...member, rank }
-      : { ...member, rank, waitingReport: null, ready: null, hasSettled: false, activity: 'forming the group' };
+    if (rank < 0) return { ...member, rank };
+    return { ...member, rank, waitingReport: null, ready: null, hasSettled: false, activity: 'forming the group' };
   });
   // The ledger (the log of trained samples) gets the source rank's steps (`account`) and is flushed (`record`) before
   // this state is saved, because a coordinator that takes over will not ask for these steps again.
@@ -126,9 +126,17 @@ function prepare(state: MembershipState, nowMs: number, candidates: readonly Can
   };
 }
 
+/** With a sharded head, workers keep their ranks, unless re-sharding has changed the world size. */
+function inRankOrder({ settings, prepared }: MembershipState, candidates: readonly Candidate[]): readonly Candidate[] {
+  const lastWorldSize = prepared?.members.length ?? settings.numWorkers;
+  if (!settings.hasFixedSize || lastWorldSize !== settings.numWorkers) return candidates;
+  return assignRanks(candidates, settings.numWorkers).filter((member) => member !== undefined);
+}
+
 /**
  * Decides where training continues. The lagging ranks (`receivers`) copy the weights of the furthest one (`source`).
- * If they cannot, `source` is −1 and all start from `resumePath`. Unlike `step`, `batches` counts skipped batches too.
+ * If they cannot, `source` is −1 and all take the weights and step from the checkpoint at `resumePath`, if any.
+ * Unlike `step`, `batches` counts skipped batches too.
  */
 function startingPoint(
   state: MembershipState,

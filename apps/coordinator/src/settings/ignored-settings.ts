@@ -49,13 +49,13 @@ export function conflictWarnings(
   for (const [option, value] of Object.entries(flags)) {
     // The keys of --unlabeled are only defaults, which --set may change.
     if (option === 'unlabeled') continue;
-    const ofFlag = flagValues({ [option]: value } as RecipeFlags);
-    const lostKey = Object.keys(ofFlag).find((key) => {
+    const valuesOfFlag = flagValues({ [option]: value } as RecipeFlags);
+    const conflict = Object.keys(valuesOfFlag).find((key) => {
       const isSet = Object.keys(setValues).some((setKey) => isWithin(key, setKey));
-      return isSet && !isDeepStrictEqual(setValues[key], ofFlag[key]);
+      return isSet && !isDeepStrictEqual(setValues[key], valuesOfFlag[key]);
     });
     const flag = `--${option.replace(/[A-Z]/g, '-$&').toLowerCase()}`;
-    if (lostKey !== undefined) warnings.push(`${flag} and --set both set ${lostKey}, and --set wins. Pass only one.`);
+    if (conflict !== undefined) warnings.push(`${flag} and --set both set ${conflict}, and --set wins. Pass only one.`);
   }
   if (flags.batchSize !== undefined) {
     const used = valuesByKey({ batch: recipe.batch, data: { sampler: recipe.data.sampler } });

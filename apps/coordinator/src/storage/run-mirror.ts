@@ -57,7 +57,7 @@ export function runMirror(runDirectory: string, url: string, lock?: PrefixLock):
     }
   }
 
-  async function saveCheckpoint({ name, path }: CheckpointReference, remote?: BucketCheckpoint): Promise<void> {
+  async function uploadCheckpoint({ name, path }: CheckpointReference, remote?: BucketCheckpoint): Promise<void> {
     const manifest = `checkpoints/${name}/${MANIFEST}`;
     // The manifest marks a checkpoint as complete, so it is removed before other tensors replace the uploaded ones. It
     // stays if the tensors are the same, as when a run stops at a step that it has just saved.
@@ -81,7 +81,7 @@ export function runMirror(runDirectory: string, url: string, lock?: PrefixLock):
     for (const checkpoint of local) {
       const remote = inBucket.find(({ step }) => step === checkpoint.step);
       if (!isWanted(checkpoint.step, remote?.isComplete === true)) continue;
-      await saveCheckpoint(checkpoint, remote);
+      await uploadCheckpoint(checkpoint, remote);
       hasUploadedLatest ||=
         checkpoint.name === (await readFile(join(runDirectory, LATEST), 'utf8').catch(() => '')).trim();
     }

@@ -14,7 +14,7 @@ import { announceCompiling, sendHeartbeatStatus } from '../control/heartbeat-sta
 import type { RejectionLog } from '../control/unauthorized-peers.ts';
 import { CoordinatorGoneError } from '../errors.ts';
 import type { EvaluationMemory } from '../loop/evaluation.ts';
-import { flightRecord } from '../telemetry/flight-record.ts';
+import { type FlightRecord, flightRecord } from '../telemetry/flight-record.ts';
 import { writeLocalFlightRecord } from '../telemetry/local-flight-record.ts';
 import { type StepTimeline, stepTimeline } from '../telemetry/step-timeline.ts';
 import { runMembership } from './run-membership.ts';
@@ -26,6 +26,7 @@ export interface ParticipateOptions {
   readonly host: string | undefined;
   /** How the members of a process group authenticate each other. */
   readonly mode: SecurityMode;
+  /** Reports unauthorized peers (strangers). */
   readonly rejections: RejectionLog;
   /** A SIGTERM or Ctrl-C aborts this signal, with its name in the reason. */
   readonly leave: AbortSignal;
@@ -39,6 +40,7 @@ export interface ParticipateOptions {
  * outlives a generation: the trainer, the progress, the evaluation cache and the checkpoint writer.
  *
  * @param link - The control connection to the coordinator, whose reply to this worker's join is `welcome`.
+ * @param timeline - The profiler of a run that traces every step, or null.
  * @throws The reason why `link` ended, or any other failure. A failed collective op ends only its generation.
  */
 export async function participate(
@@ -52,12 +54,8 @@ export async function participate(
   const rankState = initialRankState();
   const memory: EvaluationMemory = { features: new Map() };
   const nowMs = (): number => performance.now();
-  // This logs the worker's last operations to diagnose hangs, like PyTorch's NCCL flight recorder.
-  const flight = flightRecord(nowMs);
-  worker.engine.onFirstRun?.(() => announceCompiling(link, flight));
-  // While a graph compiles, `override` is reported as the worker's phase.
-  link.onPhaseWanted(() => flight.override);
-  // A worker that waits for the coordinator's disk or network is not hung.
+  const flight = startFlightRecorder(worker, link, nowMs);
+  // The run's files are reached through the coordinator. Waiting for its disk or network does not count as a hang.
   const sendFileRequest = fileRequests(link, () => flight.markProgress());
   const runFolder = runFolderClient(welcome.runDirectory, sendFileRequest);
   const saves = checkpointSaves({
@@ -69,7 +67,9 @@ export async function participate(
     events: checkpointEvents(link, metrics),
   });
   const log: RunLogger = (level, text) => link.send('note', { level, text });
+  // A run that does not trace every step still profiles single steps for the dashboard.
   const dashboardTimeline = timeline === null ? sampledTimeline(link) : null;
+  // This self-test is compiled once, and can then check the all-reduce of any process group.
   using allReduceTest = allReduceCheck(worker.engine);
 
   const saveFlightRecord = (): void => {
@@ -95,7 +95,7 @@ export async function participate(
   await runGenerations(self, options);
 }
 
-/** `runMembership` follows the coordinator's orders. For each generation it calls `prepareAvailable`, then `begin`. */
+/** Follows the coordinator's orders. For each generation, `prepareAvailable` binds sockets and `begin` takes them. */
 async function runGenerations(self: Participant, { host, mode, rejections, leave }: ParticipateOptions): Promise<void> {
   const { worker, link, rankState, saves, flight } = self;
   const security = { mode, onStranger: rejections.onStranger };
@@ -105,7 +105,7 @@ async function runGenerations(self: Participant, { host, mode, rejections, leave
 
   /** Binds new sockets, and returns the message that tells the coordinator that this worker can join a generation. */
   async function prepareAvailable(): Promise<Omit<ControlBodies['available'], 'generation'> | null> {
-    // After this worker has left, another rank writes checkpoints into the same folder.
+    // A leaving worker first finishes writing its checkpoint, because another rank takes over the folder.
     if (leave.aborted) await saves.settled();
     const bound = await bindLanes({ ...(host !== undefined && { host }), security, peerTimeoutMs: link.peerTimeoutMs });
     if (isOver) {
@@ -118,6 +118,7 @@ async function runGenerations(self: Participant, { host, mode, rejections, leave
     return {
       ...trainingPosition(rankState, self.trainer),
       endpoints: [...bound.endpoints],
+      // These are the host's properties that affect rounding. A deterministic run needs them equal on all workers.
       arithmetic: [...worker.arithmetic],
       shardedHead: worker.recipe.head.sharded,
       metricsAddress: `${worker.metricsServer.origin}/metrics`,
@@ -144,31 +145,38 @@ async function runGenerations(self: Participant, { host, mode, rejections, leave
   }
 }
 
-/** A reading measures this clock's offset to the coordinator's, to align the workers' timelines. This many are kept. */
+/** Starts the log of the worker's last operations, which diagnoses hangs like PyTorch's NCCL flight recorder. */
+function startFlightRecorder(worker: BuiltWorker, link: ControlLink, nowMs: () => number): FlightRecord {
+  const flight = flightRecord(nowMs);
+  // A graph compiles in its first run. Meanwhile `flight.override` is reported as the worker's phase.
+  worker.engine.onFirstRun?.(() => announceCompiling(link, flight));
+  link.onPhaseWanted(() => flight.override);
+  return flight;
+}
+
+/** A reading measures this clock's offset to the coordinator's, as NTP does, to align the workers' timelines. */
 const MAX_READINGS = 32;
 /** An offset that jumps by more than this means that the coordinator was replaced. Clocks drift only 0.3 s an hour. */
 const OTHER_CLOCK_MS = 1_000;
 
 /** Returns a profiler timeline that sends only the steps that the dashboard requests, without their collective ops. */
 export function sampledTimeline(link: Pick<ControlLink, 'send' | 'onTimelineWanted' | 'onClockAnswer'>): StepTimeline {
-  let wanted = -1;
+  let wantedStep: number | null = null;
   let readings: ClockReading[] = [];
   link.onTimelineWanted((step) => {
-    wanted = step;
+    wantedStep = step;
     link.send('clockQuestion', { askedMs: performance.now() });
   });
   link.onClockAnswer(({ askedMs, coordinatorMs }) => {
     const next = clockReading(askedMs, coordinatorMs, performance.now());
     readings = [...readings.filter((reading) => isSameClock(reading, next)), next].slice(-MAX_READINGS);
   });
-  return stepTimeline(
-    (trace) => {
-      if (trace.step !== wanted || readings.length === 0) return;
-      wanted = -1;
-      link.send('trace', trace);
-    },
-    { take: () => readings },
-  );
+  const sendIfWanted = (trace: ControlBodies['trace']): void => {
+    if (trace.step !== wantedStep || readings.length === 0) return;
+    wantedStep = null;
+    link.send('trace', trace);
+  };
+  return stepTimeline(sendIfWanted, { take: () => readings });
 }
 
 function isSameClock(a: ClockReading, b: ClockReading): boolean {

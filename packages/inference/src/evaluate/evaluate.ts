@@ -1,9 +1,7 @@
 import { resolve } from 'node:path';
-import { type ProgressStream, WorkerUsageError } from '@circlet/common';
-import { phaseProgress } from '@circlet/common/progress';
 import { thresholdLines, unfitWarning } from '@circlet/common/threshold';
 import { type ImageDataset, type ImageLoader, imageLoader, unusedLevelWarnings } from '@circlet/data';
-import { type CopyCounts, distinctImages } from '@circlet/data/copies';
+import type { CopyCounts } from '@circlet/data/copies';
 import { curvePoints, type ReRanking, type RocCurve } from '@circlet/evaluation';
 import { locateTensorflow } from '@circlet/tensorflow';
 import type { Trainer } from '@circlet/training';
@@ -23,43 +21,32 @@ import {
   type PrecisionFlag,
   readEmbeddingTensors,
 } from '../open-model.ts';
-import { assertCalibratable, saveThreshold } from './calibrate.ts';
-import { type DataSelection, openEvaluationData, selectImages } from './evaluation-data.ts';
-import type { HeldOutStatus } from './held-out-status.ts';
+import { saveThreshold } from './calibrate.ts';
+import { openEvaluationData } from './evaluation-data.ts';
+import { inPhase, type Plan, planEvaluation, type PlanOptions, withoutCopies } from './evaluation-plan.ts';
 import { writeOutput } from './output-file.ts';
 import { type DistractorOptions, distractorShareOf, kList, reRankingOf } from './protocol-flags.ts';
 import { protocolOf } from './protocols.ts';
 import { scoreLines } from './score-lines.ts';
-import type { AnyScores, Printable, Protocol, Scoring } from './scoring.ts';
+import type { AnyScores, Printable } from './scoring.ts';
 
 /** The options of `circlet evaluate`, and the receivers of its output. */
-export interface EvaluateOptions extends DataSelection, DistractorOptions, PrecisionFlag {
+export interface EvaluateOptions extends PlanOptions, DistractorOptions, PrecisionFlag {
   /** A model file, or the folder of a run. */
   readonly model: string;
   /** The default is the data that the model was trained on. */
   readonly data?: string | undefined;
-  /** Adds the embedding of each image's mirror image. */
-  readonly flip?: boolean;
   /** Further values of K for Recall@K and CMC@K. As text, they read `1,10,100`. */
   readonly ks?: readonly number[] | string | undefined;
   /** The parameters of k-reciprocal re-ranking. As text, they read `20,6,0.3`. */
   readonly reRank?: ReRanking | string | undefined;
   /** Computes CMC over galleries with one image of each person. */
   readonly singleShot?: boolean;
-  /** Scores listed pairs by SphereFace's protocol, which appends the mirror image's embedding whatever `flip` is. */
-  readonly sphereface?: boolean;
   /** The file that receives the points of the ROC and DET curves. */
   readonly curve?: string | undefined;
-  /** Calibrates the similarity above which two images count as a match, and stores it in the model. */
-  readonly saveThreshold?: boolean;
-  /** Scores copies of images too. */
-  readonly keepCopies?: boolean;
   /** Prints the result as JSON on the last line. */
   readonly json?: boolean;
   readonly threads?: number | undefined;
-  readonly print: (line: string) => void;
-  /** Shows the progress: as one line in a terminal, and as a line every ten seconds elsewhere. */
-  readonly terminal: ProgressStream;
   readonly onProgress: (progress: EmbedProgress) => void;
 }
 
@@ -84,22 +71,11 @@ const EMBEDDING_CONVENTIONS = {
   append: 'of the image followed by that of its mirror image',
 } as const;
 
-/** What is decided before the network is loaded. */
-interface Plan {
-  /** The part of the data that is evaluated. `notes` tell the user how it was chosen. */
-  readonly dataset: ImageDataset;
-  readonly notes: readonly string[];
-  readonly scoring: Scoring;
-  /** The indices of the images to embed, without copies. */
-  readonly items: Int32Array;
-  readonly copies: CopyCounts | null;
-  readonly status: HeldOutStatus;
-}
-
 /** Shapes: N = embedded images, D = dimension. */
 interface Measurement extends Embedded {
   readonly dimension: number;
-  readonly scored: Printable<AnyScores>;
+  /** The metrics, with footnotes (`conventions`) on how they were computed. */
+  readonly result: Printable<AnyScores>;
   /** The number of unreadable images that this process skipped. */
   readonly numSkipped: number;
 }
@@ -128,12 +104,15 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
   });
   const { directory } = locateTensorflow();
   await using fullDataset = await openEvaluationData(source, recipe, options);
-  const plan = await planEvaluation(fullDataset, source, model, protocol, options);
+  const planWithCopies = await planEvaluation(fullDataset, source, model, protocol, options);
+  // An unwritable file is reported before hours of embedding.
+  if (options.curve !== undefined) writeCurve(options.curve, undefined);
+  const plan = await withoutCopies(planWithCopies, model, options);
 
   const tensors = await readEmbeddingTensors(model.path);
   await using trainer = await loadModel(model, tensors, { directory, threads });
   const { resize, maxBroken } = recipe.data;
-  // A face model first detects the faces. If the protocol embeds further images by itself, it needs those of all.
+  // A face model first detects the faces. It searches all images if scoring embeds more, such as distractors.
   const { numEmbeddedLater = 0 } = plan.scoring;
   const faceSearch = { items: numEmbeddedLater === 0 ? plan.items : undefined, print, stream: options.terminal };
   const input = await asModelInput(plan.dataset, { ...faceSearch, recipe, detector: trainer.detector });
@@ -146,55 +125,6 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
   });
   const measurement = await embedAndScore({ ...plan, dataset: input }, { ...model, tensors, trainer }, loader, options);
   return await report(measurement, plan, fullDataset, model, options);
-}
-
-/** Chooses the images to embed, and rejects the flags that cannot work with them. */
-async function planEvaluation(
-  fullDataset: ImageDataset,
-  source: string,
-  model: FoundModel,
-  protocol: Protocol,
-  options: EvaluateOptions,
-): Promise<Plan> {
-  const { print, sphereface = false, includeTrained = false } = options;
-  const { dataset, notes, statusOf, trainedImages } = await inPhase(
-    options.terminal,
-    'Looking for trained classes',
-    (onProgress) => selectImages(fullDataset, source, model, options, onProgress),
-  );
-  const scoring = protocol(dataset);
-  // `calibration` says how single images are paired: by a list or by 'labels'. A protocol without such pairs has none.
-  const { items: listed, calibration } = scoring;
-  const hasListedPairs = typeof calibration === 'object';
-  if (sphereface && !hasListedPairs) {
-    throw new WorkerUsageError('--sphereface needs listed pairs of images. Pass --pairs, or leave the flag out.');
-  }
-  const checkSaveThreshold = (status: HeldOutStatus): void => {
-    if (options.saveThreshold !== true) return;
-    const flip = mirroringOf(options) !== 'none';
-    assertCalibratable(model.path, { flip, scoresSingleImages: calibration !== undefined, includeTrained, status });
-  };
-  let status = await statusOf(listed);
-  checkSaveThreshold(status);
-  // An unwritable file is reported now, before hours of embedding.
-  if (options.curve !== undefined) writeCurve(options.curve, undefined);
-
-  const seeksCopies = calibration === 'labels' && options.keepCopies !== true;
-  const trained =
-    seeksCopies && !includeTrained ? await inPhase(options.terminal, 'Looking for training images', trainedImages) : [];
-  const distinct = seeksCopies
-    ? await inPhase(options.terminal, 'Looking for copies', (onShare) =>
-        distinctImages(dataset, { items: listed, trained, onShare }),
-      )
-    : null;
-  if (distinct?.note != null) print(`${distinct.note}.`);
-  // Copies of training images show that the classes were not held out after all.
-  if (distinct?.hasTrainedImages === true && status.heldOut !== false) {
-    status = { ...status, heldOut: false };
-    checkSaveThreshold({ ...status, warning: 'the images are copies of training images' });
-  }
-  const items = listed.filter((item) => distinct?.leftOut.has(item) !== true);
-  return { dataset, notes, scoring, items, copies: distinct?.copies ?? null, status };
 }
 
 function mirroringOf({ sphereface = false, flip = false }: EvaluateOptions): keyof typeof EMBEDDING_CONVENTIONS {
@@ -237,7 +167,7 @@ async function embedAndScore(
   };
   const { embeddings_ND, items_N } = await embed(items);
   const flipSuffix = flip ? ' with mirror images' : '';
-  const scored = await inPhase(options.terminal, 'Comparing the embeddings', (onShare) =>
+  const result = await inPhase(options.terminal, 'Comparing the embeddings', (onShare) =>
     score({
       ...{ embeddings_ND, items_N, dimension, dataset, sphereface, embed, onShare },
       // These hashes identify the model. They are getters because hashing takes a second, and few protocols need it.
@@ -249,12 +179,12 @@ async function embedAndScore(
       },
     }),
   );
-  return { embeddings_ND, items_N, dimension, scored, numSkipped: loader.skipped.length };
+  return { embeddings_ND, items_N, dimension, result, numSkipped: loader.skipped.length };
 }
 
 /** Prints the scores, and writes the curve and the threshold if they were asked for. */
 async function report(
-  { embeddings_ND, items_N, dimension, scored, numSkipped }: Measurement,
+  { embeddings_ND, items_N, dimension, result, numSkipped }: Measurement,
   { dataset, notes, scoring, items, copies, status }: Plan,
   fullDataset: ImageDataset,
   model: FoundModel,
@@ -262,7 +192,7 @@ async function report(
 ): Promise<Evaluation> {
   const { print } = options;
   // `numBrokenElsewhere` counts the unreadable images that other processes skipped in a distributed evaluation.
-  const { curve, perClass: _perClass, numBrokenElsewhere = 0, ...scores } = scored;
+  const { curve, perClass: _perClass, numBrokenElsewhere = 0, ...scores } = result;
   const embedding = EMBEDDING_CONVENTIONS[mirroringOf(options)];
   const copyRule = copies === null ? 'not looked for, and scored like other images' : 'left out';
   const scoresWithConventions = { ...scores, conventions: { ...scores.conventions, embedding, copies: copyRule } };
@@ -285,8 +215,9 @@ async function report(
   const caveats = [...fullDataset.caveats, ...unusedLevelWarnings(fullDataset, options.labels.classLevel)];
   caveats.forEach((caveat) => print(caveat));
   if (subject.skipped > 0) print(`${subject.skipped} ${skippedImages(model.recipe)} were skipped`);
-  scoreLines({ ...scored, conventions: scoresWithConventions.conventions }).forEach((line) => print(line));
+  scoreLines({ ...result, conventions: scoresWithConventions.conventions }).forEach((line) => print(line));
 
+  // The threshold is calibrated on the benchmark's list of pairs, or else on pairs that are formed by label.
   const pairs = scoring.calibration === 'labels' ? undefined : scoring.calibration;
   const evaluated = { dataset, embeddings_ND, items_N, dimension, pairs, status };
   const savedThreshold = options.saveThreshold === true ? await saveThreshold(model.path, evaluated) : undefined;
@@ -294,27 +225,17 @@ async function report(
     [...thresholdLines(savedThreshold), `The threshold is stored in ${model.path}`].forEach((line) => print(line));
   }
   // A saved threshold has its own warnings.
-  const warning = savedThreshold === undefined ? highErrorWarning(scored) : null;
+  const warning = savedThreshold === undefined ? highErrorWarning(result) : null;
   if (warning !== null) print(warning);
   const evaluation = { ...subject, ...scoresWithConventions, savedThreshold, ...(warning !== null && { warning }) };
   if (options.json === true) print(JSON.stringify(evaluation));
   return evaluation;
 }
 
-function highErrorWarning(scored: Printable<AnyScores>): string | null {
-  if (!('equalErrorRate' in scored)) return null;
-  const rate = scored.equalErrorRate as number;
+function highErrorWarning(result: Printable<AnyScores>): string | null {
+  if (!('equalErrorRate' in result)) return null;
+  const rate = result.equalErrorRate as number;
   return unfitWarning({ falseAcceptRate: rate, falseRejectRate: rate });
-}
-
-/** Runs a task under a progress line. The task reports its finished fraction to `onShare`. */
-async function inPhase<T>(
-  terminal: ProgressStream,
-  title: string,
-  run: (onShare: (share: number) => void) => Promise<T>,
-): Promise<T> {
-  using progress = phaseProgress(terminal, title);
-  return await run(progress.onShare);
 }
 
 /**

@@ -51,7 +51,7 @@ export function registerKernels(runtime: Runtime, tfjs: TfjsBackend, functions: 
     return original({ ...call, attrs: { ...attrs, strides } });
   });
   // Each of these wraps the kernels that are registered before it, so the last one sees a call first.
-  depthwiseKernels();
+  overrideDepthwiseKernel();
   stridedPointwiseKernels();
   explicitPaddingKernels();
   winogradKernels(runtime, tfjs, functions);
@@ -143,7 +143,7 @@ const unsortedSegmentSum: Kernel = ({ x, segmentIds }, attributes, backend) => {
 };
 
 /** TensorFlow's depthwise kernel ignores its `dilations`, so a dilated convolution is composed of undilated ones. */
-function depthwiseKernels(): void {
+function overrideDepthwiseKernel(): void {
   const dilated = kernelFunction(({ x, filter }, attributes) => {
     // A depthwise filter [H, W, C, multiplier] equals a filter [H, W, 1, C · multiplier] with C groups.
     const [height, width, groups] = (filter as tf.Tensor4D).shape;

@@ -103,8 +103,8 @@ export interface TrainingPlan {
 export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, place: Place | null): TrainingPlan {
   const { recipe, numClasses, numShards: numMicroBatches, network = buildNetwork(recipe.model, recipe.seed) } = options;
   const { rank, size } = place ?? { rank: 0, size: 1 };
-  const { global } = recipe.batch;
   const { embeddingDimension } = network;
+  const { global } = recipe.batch;
   const ranks = assignMicroBatches(numMicroBatches, size);
   const localMicroBatches = ranks[rank];
   if (global % numMicroBatches !== 0) {
@@ -117,57 +117,52 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
       `${size} workers need a micro-batch each, but the batch has only ${numMicroBatches}; use fewer workers or a smaller batch.shardSize`,
     );
   }
+  const microBatchSize = global / numMicroBatches;
+  const rowCounts = ranks.map(({ count }) => count * microBatchSize);
+  const split = { numMicroBatches, microBatchSize, rank, ranks, localMicroBatches, rowCounts };
+  const { accumulates, graphsDiffer, ...runs } = planRuns(recipe, split);
+
   const losses = buildLosses(recipe.losses, { numClasses, embeddingDimension, seed: recipe.seed });
   assertLossesFit(recipe, losses);
-  const memory = memoryOf(recipe);
-  if (memory !== null && numClasses > MAX_REMEMBERED_CLASSES) {
-    throw new TrainingPlanError(
-      `a cross-batch memory stores labels as float32 and supports at most ${MAX_REMEMBERED_CLASSES} classes, but the data has ${numClasses}; set the losses' memory to null`,
-    );
-  }
-  const microBatchSize = global / numMicroBatches;
-  const syncsBatchNorm = recipe.model.batchNorm === 'synchronised';
-  // Deterministic mode always runs single micro-batches, so that the bits do not depend on the world size.
-  const hasSingleRun = syncsBatchNorm || (recipe.batch.keepActivations && !recipe.deterministic);
-  const accumulates = !hasSingleRun && (recipe.deterministic || ranks.some(({ count }) => count > 1));
-  const gatheringIfNeeded = accumulates ? 'cached' : 'direct';
+  const memory = checkedMemory(recipe, numClasses);
   const weightsPerClass = losses.classLevel[0]?.loss.weightsPerClass ?? 1;
   const head = losses.classLevel.length === 0 ? null : planHead(recipe, numClasses, rank, size, weightsPerClass);
   const teacher = planDistillation(recipe);
-  const gatheredOutputs = batchLossInputs({ losses, head, teacher });
-  if (accumulates && gatheredOutputs.length > 1) {
-    throw new TrainingPlanError(
-      'with gradient accumulation, losses over the global batch cannot mix embeddings and features as inputs; choose one, give each worker one micro-batch, or set batch.keepActivations',
-    );
-  }
-  const rowCounts = ranks.map(({ count }) => count * microBatchSize);
-  // Ranks can divide the anchors of a pair loss only if their graphs hold equally many forward passes. Otherwise their
-  // collective ops, which start in the order of their depth in the graph, could start in different orders.
-  const hasPassPerMicroBatch = hasSingleRun && !syncsBatchNorm;
-  const graphsDiffer = hasPassPerMicroBatch && numMicroBatches % size !== 0;
+  const gathering = planGathering(batchLossInputs({ losses, head, teacher }), accumulates);
+
+  // Ranks can divide a pair loss's anchors only if their graphs are alike. Otherwise their collective ops, which start
+  // in the order of their depth in the graph, could start in different orders.
   const canShardAnchors = size > 1 && !graphsDiffer && losses.pairLevel.some(({ isPerAnchor }) => isPerAnchor);
   const model = buildModel(network, recipe, head, specsOf([...losses.pairLevel, ...losses.classLevel]));
-  return {
-    recipe,
-    model,
-    losses,
-    head,
-    teacher,
-    gathering: gatheredOutputs.length === 0 ? 'none' : gatheringIfNeeded,
-    memory,
-    anchors: canShardAnchors && shardsAnchors(recipe, memory?.size ?? 0) ? { rank, rowCounts } : null,
-    numMicroBatches,
-    microBatchSize,
-    rank,
-    ranks,
-    localMicroBatches,
-    numRuns: hasSingleRun ? 1 : localMicroBatches.count,
-    runSize: hasSingleRun ? localMicroBatches.count * microBatchSize : microBatchSize,
-    batchesInRun: hasPassPerMicroBatch ? localMicroBatches.count : 1,
-    rowCounts,
-    ports: size > 1 || recipe.deterministic,
-    compression: size > 1 ? planCompression(recipe, model, head) : null,
-  };
+  const anchors = canShardAnchors && shardsAnchors(recipe, memory?.size ?? 0) ? { rank, rowCounts } : null;
+  // Deterministic mode sums the gradients outside the graph, so even a single rank needs ports.
+  const ports = size > 1 || recipe.deterministic;
+  const compression = size > 1 ? planCompression(recipe, model, head) : null;
+  return { recipe, model, losses, head, teacher, gathering, memory, anchors, ...split, ...runs, ports, compression };
+}
+
+/**
+ * A rank with 3 micro-batches of 32 samples computes a step in one of three ways:
+ * - With SyncBatchNorm it runs its graph once, with one forward pass of 96 samples.
+ * - With `batch.keepActivations` it runs it once, with 3 passes of 32. A rank with 2 then has a different graph.
+ * - By default it runs it 3 times, and accumulates the gradients.
+ */
+function planRuns(
+  recipe: Recipe,
+  split: Pick<TrainingPlan, 'numMicroBatches' | 'microBatchSize' | 'ranks' | 'localMicroBatches'>,
+): Pick<TrainingPlan, 'numRuns' | 'runSize' | 'batchesInRun'> & { accumulates: boolean; graphsDiffer: boolean } {
+  const { numMicroBatches, microBatchSize, ranks } = split;
+  const { count } = split.localMicroBatches;
+  if (recipe.model.batchNorm === 'synchronised') {
+    return { numRuns: 1, runSize: count * microBatchSize, batchesInRun: 1, accumulates: false, graphsDiffer: false };
+  }
+  // Deterministic mode accumulates single micro-batches, so that the bits do not depend on the world size.
+  if (recipe.batch.keepActivations && !recipe.deterministic) {
+    const graphsDiffer = numMicroBatches % ranks.length !== 0;
+    return { numRuns: 1, runSize: count * microBatchSize, batchesInRun: count, accumulates: false, graphsDiffer };
+  }
+  const accumulates = recipe.deterministic || ranks.some((range) => range.count > 1);
+  return { numRuns: count, runSize: microBatchSize, batchesInRun: 1, accumulates, graphsDiffer: false };
 }
 
 function assertLossesFit(recipe: Recipe, losses: Losses): void {
@@ -181,6 +176,26 @@ function assertLossesFit(recipe: Recipe, losses: Losses): void {
       'freezeBackbone trains only class weights, but there is no class-level loss; set freezeBackbone.steps to 0',
     );
   }
+}
+
+function checkedMemory(recipe: Recipe, numClasses: number): MemoryRecipe | null {
+  const memory = memoryOf(recipe);
+  if (memory !== null && numClasses > MAX_REMEMBERED_CLASSES) {
+    throw new TrainingPlanError(
+      `a cross-batch memory stores labels as float32 and supports at most ${MAX_REMEMBERED_CLASSES} classes, but the data has ${numClasses}; set the losses' memory to null`,
+    );
+  }
+  return memory;
+}
+
+function planGathering(gatheredOutputs: readonly LossInput[], accumulates: boolean): Gathering {
+  if (gatheredOutputs.length === 0) return 'none';
+  if (accumulates && gatheredOutputs.length > 1) {
+    throw new TrainingPlanError(
+      'with gradient accumulation, losses over the global batch cannot mix embeddings and features as inputs; choose one, give each worker one micro-batch, or set batch.keepActivations',
+    );
+  }
+  return accumulates ? 'cached' : 'direct';
 }
 
 function planDistillation(recipe: Recipe): Distillation | null {
