@@ -1,9 +1,11 @@
 // Finds labelling mistakes in an index, which would otherwise raise its calibrated threshold:
+// - A copy is one image under two labels.
 // - A misfiled photo has the wrong label, such as a kiwi under `milk`.
 // - A double is one thing under two labels, such as `kiwi` and `kiwis`. Look-alikes (`lime`, `lemon`) are no mistake.
 //
-// A probe is an item that is used as a query. It has a score for its `own` label, and for other labels, its `rivals`.
-// Its best rival's score is what a stranger, whose label is not enrolled, would get. A distance is 1 minus a score.
+// A probe is an item that is searched among the others. A kiwi might score 0.9 for its `own` label, and 0.6 for `lime`,
+// the best of the other labels (`rivals`). If kiwis were not enrolled it would be a stranger with a best score of 0.6,
+// so the best rivals show what strangers score. A distance is 1 minus a score.
 import { median } from '@circlet/common';
 import { MIN_LABELS } from './choose-threshold.ts';
 import type { Suspect } from './contract.ts';
@@ -39,7 +41,8 @@ export async function findSuspects(
   signal?: AbortSignal,
 ): Promise<Suspect[]> {
   const sample = await store.sample(numProbes);
-  const all = await runProbes(store, model, sample, Math.max(sample.length, (await store.state()).count), signal);
+  const numItems = Math.max(sample.length, (await store.state()).count);
+  const all = await runProbes(store, model, sample, numItems, signal);
   const { probes, misfiled, typicalStranger, doubles } = screen(all);
   const sameThings = [...doubles, ...findInseparablePairs(probes, typicalStranger)];
   return [
@@ -54,10 +57,10 @@ export async function findSuspects(
 
 /** Finds the misfiled photos and then the doubles, and removes their scores from the probes. */
 export function screen(all: Probes): Screening {
-  const findings = closestFirst(all);
-  const typicalStranger = findings[Math.floor(findings.length / 2)]?.rival.similarity ?? -1;
-  const topFifthStranger = findings[Math.floor(findings.length / 5)]?.rival.similarity ?? -1;
-  const misfiled = findings.filter((finding) => isMisfiled(finding, typicalStranger, topFifthStranger));
+  const matches = closestFirst(all);
+  const typicalStranger = matches[Math.floor(matches.length / 2)]?.rival.similarity ?? -1;
+  const topFifthStranger = matches[Math.floor(matches.length / 5)]?.rival.similarity ?? -1;
+  const misfiled = matches.filter((match) => isMisfiled(match, typicalStranger, topFifthStranger));
   const misfiledProbes = new Set(misfiled.map(({ probe }) => probe));
   const wellFiled = all.filter((probe) => !misfiledProbes.has(probe));
   const numLabels = new Set(all.map(({ item }) => item.label)).size;
@@ -84,8 +87,9 @@ const INSEPARABLE_RATIO = 1.1;
 const MAX_DOUBLES_PER_LABEL = 0.03;
 
 /**
- * Finds the pairs of labels whose scores are outliers. One outlier can mask another, so the closest pairs are removed
- * one by one, as in a generalised ESD test. If the third is an outlier among the rest, the first three are doubles.
+ * Finds the pairs of labels whose scores are outliers, as a generalised ESD test does. Among 0.97, 0.96, 0.7, 0.69, …,
+ * the second outlier masks the first. So the closest pairs are removed one by one, and each is tested against the
+ * rest. Here 0.96 is the last outlier, which makes it and all pairs before it doubles.
  */
 function removeDoubles(
   probes: Probes,
@@ -94,72 +98,37 @@ function removeDoubles(
 ): Pick<Screening, 'probes' | 'doubles'> {
   const maxDoubles = Math.max(2, Math.floor(MAX_DOUBLES_PER_LABEL * numLabels));
   const candidates: Double[] = [];
-  let result = { probes, doubles: [] as Double[] };
+  let upToLastOutlier = { probes, doubles: [] as Double[] };
   let rest = probes;
   while (numLabels > MIN_LABELS && candidates.length < maxDoubles) {
     const [closest] = closestFirst(rest);
     if (closest === undefined) break;
-    const ratio = pairRatio(rest, closest, typicalStranger);
-    if (ratio !== null && ratio > DISTINCT_RATIO) break;
-    const candidate = { ...closest, isVerified: ratio !== null };
+    const separation = separationOf(rest, closest, typicalStranger);
+    if (separation !== null && separation > DISTINCT_RATIO) break;
+    const candidate = { ...closest, isVerified: separation !== null };
     candidates.push(candidate);
     rest = withoutPairs(rest, [closest]);
-    if (isOutlier(candidate, rest, numLabels)) result = { probes: rest, doubles: [...candidates] };
+    if (isOutlier(candidate, rest, numLabels)) upToLastOutlier = { probes: rest, doubles: [...candidates] };
   }
-  return result;
-}
-
-/** A score is an outlier if fewer pairs of labels than this are expected to reach it by chance. */
-const MAX_EXPECTED_PAIRS = { lenient: 0.6, strict: 0.1 };
-
-/** Tests a pair's score against a power law that is fitted to the highest scores (the tail) of the other pairs. */
-function isOutlier({ rival, isVerified }: Double, rest: Probes, numLabels: number): boolean {
-  const tail = fitWideTail(rest);
-  const expected = pairsByChance(tail, numLabels, rival.similarity);
-  const expectedForRunnerUp = pairsByChance(tail, numLabels, closestFirst(rest)[0]?.rival.similarity);
-  const limit = isVerified ? MAX_EXPECTED_PAIRS.lenient : MAX_EXPECTED_PAIRS.strict;
-  // If the next closest pair is unlikely too, both may be look-alikes, so this pair must be rarer still.
-  if (expectedForRunnerUp < MAX_EXPECTED_PAIRS.strict) return expected < limit * expectedForRunnerUp;
-  return expected < limit;
-}
-
-/** Returns the pairs of labels that the model cannot separate. They are suspects even if they are no outliers. */
-function findInseparablePairs(probes: Probes, typicalStranger: number): ProbeWithRival[] {
-  const byLabel = new Map(probes.map(({ item }) => [item.label, [] as ProbeResult[]]));
-  for (const probe of probes) byLabel.get(probe.item.label)?.push(probe);
-  const seen = new Set<string>();
-  return closestFirst(probes).filter((finding) => {
-    const labels = [finding.probe.item.label, finding.rival.label];
-    const pair = pairKey(finding.probe, finding.rival);
-    if (seen.has(pair)) return false;
-    seen.add(pair);
-    const ofPair = labels.flatMap((label) => byLabel.get(label) ?? []);
-    return (pairRatio(ofPair, finding, typicalStranger) ?? Infinity) < INSEPARABLE_RATIO;
-  });
-}
-
-/** Returns each probe with its best rival, in descending order of their scores. */
-export function closestFirst(probes: Probes): ProbeWithRival[] {
-  return probes
-    .flatMap((probe) => (probe.rivals[0] === undefined ? [] : { probe, rival: probe.rivals[0] }))
-    .sort((a, b) => b.rival.similarity - a.rival.similarity);
+  return upToLastOutlier;
 }
 
 /**
- * Returns how many times as far the photos of two labels typically are from the other label as from their own. A photo
- * that scores below `minOwn` with its own label is ignored, and the result is null if too few are left to tell.
+ * Measures how well the model separates two labels, or returns null if they have too few photos to tell. If limes are
+ * at a distance of 0.4 from the label `kiwi` and kiwis at 0.1, the ratio to `kiwi` is 4. The result is the geometric
+ * mean of the ratios to both labels, so it is about 1 for a double. Own scores below a stranger's are ignored.
  */
-function pairRatio(probes: Probes, { probe: { item }, rival }: ProbeWithRival, minOwn: number): number | null {
+function separationOf(probes: Probes, pair: ProbeWithRival, typicalStranger: number): number | null {
   const photosOf = (label: string): ProbeResult[] => probes.filter((probe) => probe.item.label === label);
   // A label with more photos gives higher scores, so a ratio compares two distances to the same label.
   function ratioTo(label: string, otherLabel: string): number | null {
-    const ownScores = photosOf(label).flatMap(({ own }) => (own !== null && own >= minOwn ? own : []));
+    const ownScores = photosOf(label).flatMap(({ own }) => (own !== null && own >= typicalStranger ? own : []));
     if (ownScores.length === 0) return null;
     const asRival = photosOf(otherLabel).map(({ rivals }) => rivals.find((one) => one.label === label));
     const otherScores = asRival.map((found) => found?.similarity ?? -1);
     return distanceOf(typicalScore(otherScores)) / distanceOf(typicalScore(ownScores));
   }
-  const ratios = [ratioTo(item.label, rival.label), ratioTo(rival.label, item.label)];
+  const ratios = [ratioTo(pair.probe.item.label, pair.rival.label), ratioTo(pair.rival.label, pair.probe.item.label)];
   const [first, second] = ratios.filter((ratio) => ratio !== null);
   if (first === undefined) return null;
   // One ratio cannot prove that the labels differ: a label's only photo may be an unusual view of the same thing.
@@ -171,14 +140,51 @@ function typicalScore(values: readonly number[]): number {
   return values.length === 0 ? -Infinity : median(values, 'upper');
 }
 
+/** A score is an outlier if fewer pairs of labels than this are expected to reach it by chance. */
+const MAX_EXPECTED_PAIRS = { lenient: 0.6, strict: 0.1 };
+
+/** Tests a pair's score against a power law that is fitted to the highest scores (the tail) of the other pairs. */
+function isOutlier({ rival, isVerified }: Double, rest: Probes, numLabels: number): boolean {
+  const tail = fitWideTail(rest);
+  const expected = pairsByChance(tail, numLabels, rival.similarity);
+  const expectedForRunnerUp = pairsByChance(tail, numLabels, closestFirst(rest)[0]?.rival.similarity);
+  const limit = isVerified ? MAX_EXPECTED_PAIRS.lenient : MAX_EXPECTED_PAIRS.strict;
+  // If the runner-up is unlikely too, both may be look-alikes. The limit is then relative: with 0.1, this pair must be
+  // ten times as rare as the runner-up.
+  if (expectedForRunnerUp < MAX_EXPECTED_PAIRS.strict) return expected < limit * expectedForRunnerUp;
+  return expected < limit;
+}
+
+/** Returns the pairs of labels that the model cannot separate. They are suspects even if they are no outliers. */
+function findInseparablePairs(probes: Probes, typicalStranger: number): ProbeWithRival[] {
+  const byLabel = new Map(probes.map(({ item }) => [item.label, [] as ProbeResult[]]));
+  for (const probe of probes) byLabel.get(probe.item.label)?.push(probe);
+  const seen = new Set<string>();
+  return closestFirst(probes).filter((match) => {
+    const labels = [match.probe.item.label, match.rival.label];
+    const pair = pairKey(match.probe, match.rival);
+    if (seen.has(pair)) return false;
+    seen.add(pair);
+    const ofPair = labels.flatMap((label) => byLabel.get(label) ?? []);
+    return (separationOf(ofPair, match, typicalStranger) ?? Infinity) < INSEPARABLE_RATIO;
+  });
+}
+
+/** Returns each probe with its best rival, in descending order of their scores. */
+export function closestFirst(probes: Probes): ProbeWithRival[] {
+  return probes
+    .flatMap((probe) => (probe.rivals[0] === undefined ? [] : { probe, rival: probe.rivals[0] }))
+    .sort((a, b) => b.rival.similarity - a.rival.similarity);
+}
+
 function pairKey({ item }: ProbeResult, rival: Rival): string {
   return JSON.stringify([item.label, rival.label].sort());
 }
 
-/** Returns the probes as if the two labels of each finding were no rivals. */
-function withoutPairs(probes: Probes, findings: readonly ProbeWithRival[]): ProbeResult[] {
-  const pairs = new Set(findings.map(({ probe, rival }) => pairKey(probe, rival)));
-  const labels = new Set(findings.flatMap(({ probe, rival }) => [probe.item.label, rival.label]));
+/** Returns the probes as if the two labels of each match were no rivals. */
+function withoutPairs(probes: Probes, matches: readonly ProbeWithRival[]): ProbeResult[] {
+  const pairs = new Set(matches.map(({ probe, rival }) => pairKey(probe, rival)));
+  const labels = new Set(matches.flatMap(({ probe, rival }) => [probe.item.label, rival.label]));
   return probes.map((probe) =>
     labels.has(probe.item.label)
       ? { ...probe, rivals: probe.rivals.filter((rival) => !pairs.has(pairKey(probe, rival))) }

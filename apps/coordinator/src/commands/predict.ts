@@ -112,7 +112,7 @@ export function scenariosOf(flags: PredictFlags): { scenarios: readonly Scenario
     laneBytesPerSecond: flags.laneRate === 'none' ? Infinity : rate('--lane-rate', flags.laneRate),
     addBytesPerSecond: rate('--add-rate', flags.addRate),
   };
-  // The profile is read last, so that a mistake on the command line is reported first.
+  // The profile is read after the cluster's flags, so that a mistake in those is reported first.
   const profile = readProfile(flags);
   const wire = flags.wire ?? profile.wire;
   if (wire !== 'fp32' && wire !== 'bf16') throw new UsageError(`--wire: expected fp32 or bf16, got '${wire}'`);

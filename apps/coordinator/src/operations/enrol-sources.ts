@@ -19,18 +19,28 @@ export interface SourceJob {
   readonly context: TaskContext;
 }
 
-/** Describes the images of all sources, and gives a table's clusters (`group-1`, …) their labels in the index. */
-export async function sourceImages(job: SourceJob, items: readonly IndexItem[]): Promise<(SourceImage | null)[]> {
-  const bySource: (SourceImage | null)[][] = [];
+/** An unreadable image is null, so that the others keep their positions. */
+type Described = (SourceImage | null)[];
+
+/** Describes the images of all sources, in order. */
+export async function sourceImages(job: SourceJob, items: readonly IndexItem[]): Promise<Described> {
+  const bySource: Described[] = [];
   for (const dataset of job.images.datasets) bySource.push(await describeImages(job, dataset, dataset.items.keys()));
-  if (job.flags.label !== undefined) return bySource.flat();
-  // Only the tables of `circlet group` are matched. In any other, `group-1` is the user's own name for a class.
-  const isTableRow = (image: SourceImage | null): image is SourceImage => image?.isByFolder === false;
-  const tables = bySource.map((images, at) =>
-    isGroupsTable(job.sources[at] as string) ? images.filter(isTableRow) : [],
-  );
-  const matches = matchGroups(items, tables);
-  const renamed = matches.flatMap((labelOf) => [...labelOf]).filter(([group, label]) => group !== label);
+  return job.flags.label === undefined ? relabelGroups(job, items, bySource) : bySource.flat();
+}
+
+/**
+ * `circlet group` clusters photos, and writes a table with placeholder labels such as `group-1`. If the index already
+ * holds photos of `group-1` as `anna`, this relabels the whole group as `anna`. Other sources keep their labels.
+ */
+function relabelGroups(job: SourceJob, items: readonly IndexItem[], bySource: readonly Described[]): Described {
+  const groupTables = bySource.map((images, at) => {
+    if (!isGroupsTable(job.sources[at] as string)) return [];
+    return images.filter((image) => image !== null).filter(({ isByFolder }) => !isByFolder);
+  });
+  // Each source gets a map such as { 'group-1' → 'anna' }.
+  const labelMaps = matchGroups(items, groupTables);
+  const renamed = labelMaps.flatMap((labelOf) => [...labelOf]).filter(([group, label]) => group !== label);
   if (renamed[0] !== undefined) {
     const [group, label] = renamed[0];
     job.context.onLine?.(
@@ -39,18 +49,19 @@ export async function sourceImages(job: SourceJob, items: readonly IndexItem[]):
   }
   return bySource.flatMap((images, at) =>
     images.map((image) => {
-      const label = image && matches[at]?.get(image.label);
-      return image && label ? { ...image, label, isUnnamed: true } : image;
+      if (image === null) return null;
+      const label = labelMaps[at]?.get(image.label);
+      return label ? { ...image, label, isUnnamed: true } : image;
     }),
   );
 }
 
-/** Reads the path, label and digest of some images of a data set. An unreadable image is null. */
+/** Reads the path, label and digest of some images of a data set. */
 async function describeImages(
   { model, flags, context }: SourceJob,
   dataset: ImageDataset,
   positions: Iterable<number>,
-): Promise<(SourceImage | null)[]> {
+): Promise<Described> {
   const { resize } = model.readRecipe().data;
   async function describe(position: number): Promise<SourceImage | null> {
     const location = dataset.locate(position);
@@ -65,18 +76,17 @@ async function describeImages(
       digest: imageDigest(bytes),
       isByFolder: dataset.isByFolders === true,
     };
-    if (!model.faces || flags.box !== undefined || photo?.box === undefined || photo.landmarks === undefined)
-      return image;
-    // A face is stored as its photo and its box, as `group --index` does. The box must refer to the upright photo.
+    // A row with a face's box and landmarks is enrolled as the whole photo with that box, and not as the crop.
+    const acceptsFaceBoxes = model.faces && flags.box === undefined;
+    if (!acceptsFaceBoxes || photo?.box === undefined || photo.landmarks === undefined) return image;
+    // The index's boxes refer to the photo after its EXIF rotation, which only the decoding `viewer` applies.
+    const isExifRotated = (location.decoding ?? 'viewer') === 'viewer';
     const [left = 0, top = 0, right = 0, bottom = 0] = photo.box;
-    const { decoding = 'viewer' } = location;
-    const isUpright = decoding === 'viewer';
-    const isTinyBox = Math.min(right - left, bottom - top) <= 1;
-    if (!isUpright || isTinyBox) return image;
+    if (!isExifRotated || Math.min(right - left, bottom - top) <= 1) return image;
     const face = { box: photo.box, landmarks: photo.landmarks, cropDigest: image.digest };
     return { ...image, path: resolve(photo.path), digest: imageDigest(photo.bytes), face };
   }
-  const found: (SourceImage | null)[] = [];
+  const found: Described = [];
   for (const position of positions) {
     context.signal.throwIfAborted();
     found.push(await describe(position));
@@ -84,16 +94,17 @@ async function describeImages(
   return found;
 }
 
-/** Describes the images that the sources left out for a label such as `unknown`. */
+/** Sources skip images with a label such as `unknown`. This reopens them to list those, as some may be enrolled. */
 export async function unknownImages(job: SourceJob): Promise<SourceImage[]> {
-  const found: (SourceImage | null)[][] = [];
+  const found: Described[] = [];
   for (const [at, { skipped = [], classes, isByFolders }] of job.images.datasets.entries()) {
     // A file that moves to a folder of unknown images is reported as gone anyway.
     if (isByFolders === true || !skipped.some(({ reason }) => reason === 'unknownLabel')) continue;
     const flags = { ...job.flags, unknownLabels: 'keep' };
-    await using all = await openImages([job.sources[at] as string], flags, { signal: job.context.signal }, true);
-    const [dataset, labels] = [all.datasets[0] as ImageDataset, new Set(classes)];
-    const positions = [...dataset.items.keys()].filter((position) => !labels.has(classOf(dataset, position)));
+    const context = { signal: job.context.signal };
+    await using reopened = await openImages([job.sources[at] as string], flags, context, /* needsLabels */ true);
+    const [dataset, known] = [reopened.datasets[0] as ImageDataset, new Set(classes)];
+    const positions = [...dataset.items.keys()].filter((position) => !known.has(classOf(dataset, position)));
     found.push(await describeImages(job, dataset, positions));
   }
   return found.flat().filter((image) => image !== null);

@@ -9,9 +9,9 @@ import { MAX_REPORT_BYTES } from '../run-folder/limits.ts';
 /**
  * The fields of report.json, a run's results, that the HTML report uses. Files of earlier releases lack some.
  *
- * `scores`, `pretrained` and `rawPixels` are the held-out metrics of the trained model, of its initial weights and of
+ * `scores`, `pretrained` and `rawPixels` are the held-out metrics of the saved model, of its initial weights and of
  * raw pixels as embeddings. `conventions` says how they were computed, `threshold` is the similarity from which two
- * images count as the same, and `modelStep` is the step of the saved weights.
+ * images match, and `modelStep` is the step of the saved weights. `trained` scores a fine-tuning that was discarded.
  */
 export type StoredReport = Pick<
   Report,

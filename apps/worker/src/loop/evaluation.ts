@@ -1,5 +1,7 @@
-// Scores a model in three stages: the backbone turns images into features, which are cached; a linear layer (a whitening
-// or a linear probe) turns those into embeddings; and those are scored. Several layers thus share one backbone pass.
+// Computes a model's retrieval metrics on validation or test images, in two stages:
+// 1. `featuresOf` runs the backbone on all ranks. This is slow, so rank 0 caches the outputs (features).
+// 2. `scoreFeatures` applies the final linear layer (a whitening or a linear probe) on rank 0, and scores the resulting
+//    embeddings. Trying another linear layer repeats only this stage.
 // Shapes: N = images, D = embedding dimension. An item is the index of an image in its data set.
 import type { RunFolder } from '@circlet/checkpoint';
 import type { Group } from '@circlet/collective';
@@ -56,22 +58,6 @@ export interface HeldOutScores extends RetrievalScores {
   readonly embedded: Embedded;
 }
 
-/** A rank sends this as its number of embeddings when it could not embed its images. */
-const FAILED = -1;
-
-/** Returns the key of the backbone's weights after a step. */
-export function stepKey(step: number): string {
-  return `step ${step}`;
-}
-
-/** Frees the features of all steps but one. */
-export function forgetSteps({ features }: EvaluationMemory, keptStep?: number): void {
-  for (const key of features.keys()) {
-    const isKept = keptStep !== undefined && key === stepKey(keptStep);
-    if (key.startsWith('step ') && !isKept) features.delete(key);
-  }
-}
-
 /** Returns the metrics of the trainer's current model on rank 0, as {@link scoreFeatures}. Every rank must call it. */
 export async function evaluateStep(context: EvaluationContext, images: HeldOut | null): Promise<HeldOutScores | null> {
   return images && scoreFeatures(context, images, await featuresOf(context, images, stepKey(context.trainer.step)));
@@ -93,30 +79,47 @@ export async function featuresOf(
   const cached = memory.features.get(backboneKey) ?? {};
   const isCachedOnRankZero = await broadcastFlag(group, 'features', images.name in cached);
   if (!isCachedOnRankZero) {
-    const embed: Trainer['features'] = (input, count) => embedder.features(input, count);
+    const backbone: Pick<Trainer, 'embed'> = { embed: (input, count) => embedder.features(input, count) };
+    const dimension = context.recipe.model.embeddingDimension;
     cached[images.name] = await embedOnAllRanks(context, images.items, (items, options) =>
-      embedItems({ embed }, (wanted) => images.load(wanted), items, context.recipe.model.embeddingDimension, options),
+      embedItems(backbone, (wanted) => images.load(wanted), items, dimension, options),
     );
     if (group.rank === 0) memory.features.set(backboneKey, cached);
   }
   return group.rank === 0 ? (cached[images.name] ?? null) : null;
 }
 
+/** Returns the cache key of the backbone's weights after a step. */
+export function stepKey(step: number): string {
+  return `step ${step}`;
+}
+
+/** Frees the features of all steps but one. */
+export function forgetSteps({ features }: EvaluationMemory, keptStep?: number): void {
+  for (const key of features.keys()) {
+    const isKept = keptStep !== undefined && key === stepKey(keptStep);
+    if (key.startsWith('step ') && !isKept) features.delete(key);
+  }
+}
+
+/** A rank sends this as its number of embeddings when it could not embed its images. */
+const FAILED = -1;
+
 /** Divides images among the ranks, and gathers their embeddings. It returns null if a rank could not embed its share. */
 export async function embedOnAllRanks(
   context: EvaluationContext,
   items: Int32Array,
-  embed: (items: Int32Array, options: EmbeddingOptions) => Promise<Embedded>,
+  embedLocally: (items: Int32Array, options: EmbeddingOptions) => Promise<Embedded>,
 ): Promise<Embedded | null> {
   const { trainer, recipe, group, link, signal, onProgress } = context;
   link.setPhase(trainer.step, 'evaluation');
   const dimension = recipe.model.embeddingDimension;
   // In a deterministic run the ranks divide batches of `BLOCK` images, so that no batch depends on the world size.
-  const unit = recipe.deterministic ? BLOCK : 1;
-  const numUnits = Math.ceil(items.length / unit);
-  const firstItemOf = (rank: number): number => unit * Math.floor((rank * numUnits) / group.size);
+  const blockSize = recipe.deterministic ? BLOCK : 1;
+  const numBlocks = Math.ceil(items.length / blockSize);
+  const firstItemOf = (rank: number): number => blockSize * Math.floor((rank * numBlocks) / group.size);
   const localItems = items.subarray(firstItemOf(group.rank), firstItemOf(group.rank + 1));
-  const embedding = embed(localItems, { signal, onShare: onProgress });
+  const embedding = embedLocally(localItems, { signal, onShare: onProgress });
   const local = await embedding.catch(skipEvaluation((error) => warnOfSkip(context, error.message)));
   const options = { name: 'evaluation', signal };
   const oneValuePerRank = Array.from({ length: group.size }, () => 1);
@@ -146,17 +149,18 @@ export async function scoreFeatures(
     .distinct({ signal, onShare: onProgress })
     .catch(skipEvaluation((error) => warnOfSkip(context, error.message)));
   if (distinct === null) return null;
-  const { note } = distinct;
+  const copiesNote = distinct.note;
   const { embeddings_ND: features_ND, items_N } = withoutCopies(features, distinct);
+  // Given features instead of pixels, `trainer.embed` skips the backbone.
   const embedded = { items_N, embeddings_ND: await trainer.embed(features_ND, items_N.length) };
   const scores = await scoreUnseen(dataset, embedded, recipe.model.embeddingDimension, { onShare: onProgress }).catch(
-    skipEvaluation(({ message }) => warnOfSkip(context, note === null ? message : `${message}. ${note}`)),
+    skipEvaluation(({ message }) => warnOfSkip(context, copiesNote === null ? message : `${message}. ${copiesNote}`)),
   );
   if (scores === null) return null;
   const sampleNote = `To save time, ${items.length} of the ${dataset.items.length} images were scored, and a sample with fewer classes scores higher. \`circlet evaluate\` scores all`;
   const conventions = {
     ...scores.conventions,
-    ...(note !== null && { [COPIES]: note }),
+    ...(copiesNote !== null && { [COPIES]: copiesNote }),
     ...(items.length < dataset.items.length && { [SAMPLE]: sampleNote }),
   };
   return { ...scores, conventions, embedded };
@@ -189,10 +193,10 @@ export async function evaluateRawPixels(data: TrainingData, test: HeldOut): Prom
 }
 
 /**
- * Builds the coordinator's `evaluation` message. Its `conventions` say how the metrics were computed.
+ * Builds the `evaluation` message for the coordinator. Its `conventions` are footnotes to the scores.
  *
- * @param what - The run's model is scored on the held-out (`unseen`) or the `validation` images. The other three are
- * what it is compared with on the held-out images.
+ * @param what - `unseen` (the test images) and `validation` are scores of the run's model. The rest are baselines on
+ * the test images, of which `trained` is the fine-tuned model of a run that kept the pretrained backbone instead.
  */
 export function scoresMessage(
   what: 'unseen' | 'validation' | 'pretrained' | 'trained' | 'raw-pixels',
@@ -201,14 +205,8 @@ export function scoresMessage(
   split: DatasetSplit,
 ): ControlBodies['evaluation'] {
   const numClasses = split.unseen?.classes.length ?? 0;
-  const numTrained = countTrainedClasses(split);
-  const where = (split.trainedBefore?.size ?? 0) > 0 ? 'by the starting model' : 'on other images';
-  const trained =
-    numTrained > 0
-      ? `${numTrained} of the ${numClasses} evaluated classes were also trained, ${where}`
-      : 'It is unknown whether the starting model was trained on the evaluated classes';
-  const mayOverlapTraining = numTrained > 0 || split.hasUnknownAncestor === true;
-  const conventions = { ...(mayOverlapTraining && { [TRAINED_CLASSES]: trained }), ...scores.conventions };
+  const overlap = classOverlapNote(split, numClasses);
+  const conventions = { ...(overlap !== null && { [TRAINED_CLASSES]: overlap }), ...scores.conventions };
   return {
     step,
     what,
@@ -218,6 +216,15 @@ export function scoresMessage(
     // If only a sample of the images was scored, only the classes with a query in it count.
     numClasses: SAMPLE in scores.conventions ? scores.perClass.mapAtR.counts.filter(Boolean).length : numClasses,
   };
+}
+
+/** Returns a footnote if the evaluated classes may have been trained on, which inflates the scores. */
+function classOverlapNote(split: DatasetSplit, numClasses: number): string | null {
+  const numTrained = countTrainedClasses(split);
+  const how = (split.trainedBefore?.size ?? 0) > 0 ? 'by the starting model' : 'on other images';
+  if (numTrained > 0) return `${numTrained} of the ${numClasses} evaluated classes were also trained, ${how}`;
+  if (split.hasUnknownAncestor !== true) return null;
+  return 'It is unknown whether the starting model was trained on the evaluated classes';
 }
 
 export function scoreList(scores: RetrievalScores): ControlBodies['evaluation']['scores'] {

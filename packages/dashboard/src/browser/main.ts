@@ -35,7 +35,7 @@ const plots = curves(colours, announce);
 const similarityPlot = circle(colours);
 const stepTimeline = timeline(colours);
 const canvasPanels = [plots, similarityPlot, stepTimeline];
-const load = async (path: string): Promise<Blob> => {
+const fetchBlob = async (path: string): Promise<Blob> => {
   // Without its leading slash, the path is relative to the page.
   const response = await fetch(path.slice(1), { headers: authorised(token.value) });
   if (!response.ok) throw new Error(`${path} answered ${response.status}`);
@@ -58,7 +58,7 @@ const panels: readonly Panel[] = [
   panel(['densities', 'boundary'], similarityPlot.show),
   panel(['edges', 'workers'], ring()),
   panel(['timeline'], stepTimeline.show),
-  panel(['gallery'], gallery(load)),
+  panel(['gallery'], gallery(fetchBlob)),
   panel(['events'], events()),
   panel(['run'], footer()),
 ];

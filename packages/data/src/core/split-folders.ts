@@ -46,8 +46,9 @@ export function findSplits(root: string, folders: readonly string[], isUserChoic
   const others = [...subtrees.keys()].filter((name) => !partByName.has(name) && !isExtra(name, partByName));
   if (others.length > 0) {
     // Among `bus`, `car` and `train`, a `train` without subfolders is just another class.
-    const areFew = partByName.size === 1 || partByName.size < others.length;
-    if (!isUserChoice && areFew && [...partByName.keys()].map(subtreeOf).every(isFlat)) return null;
+    const mayBeCoincidence = partByName.size === 1 || partByName.size < others.length;
+    const areClasses = mayBeCoincidence && [...partByName.keys()].map(subtreeOf).every(isFlat);
+    if (areClasses && !isUserChoice) return null;
     assertMaySkip(root, others, partByName, isUserChoice);
   }
   if (!isUserChoice) assertOneFolderPerSplit(root, partByName);
@@ -110,19 +111,25 @@ function assertOneFolderPerSplit(root: string, partByName: ReadonlyMap<string, P
   throw new DataLayoutError(root, found, ['--layout=splits merges them', AS_CLASSES]);
 }
 
-/** Tells whether a folder beside the splits is skipped without an error, as `val` is if `trainval` has its images. */
+/** Tells whether a folder that is not among `splits` can be skipped without an error. */
 function isExtra(name: string, splits: ReadonlyMap<string, Part>): boolean {
+  // `splits` lacks `trainval` if there is a `train`, and lacks `val` if `trainval` is the training split.
   const isTrainingCopy = isFullTrainingSet(name) || partOfName(name) === 'validation';
   return EXTRA_FOLDER.test(name) || (isTrainingCopy && [...splits.values()].includes('train'));
 }
 
-/** Places each folder in the split `top`. Its `query` and `gallery` folders become splits if it `isEvaluated`. */
+/**
+ * Places each image folder of the split folder `top`. Its path is the class, without the levels that name no class:
+ *
+ *   train/images/cat → cat in train   (a wrapper around all classes)
+ *   train/cat/images → cat in train   (a class's only subfolder)
+ *   test/query/cat   → cat in query   (beside test/gallery, if `top` is the split on which the model `isEvaluated`)
+ */
 function placeTree(top: string, part: Part, tree: Subtree, isEvaluated: boolean): [string, Placement][] {
   const children = [...new Set([...tree.values()].flatMap((below) => below.slice(0, 1)))];
   const hasChild = (childPart: Part): boolean => children.some((child) => partOfName(child) === childPart);
-  const isRetrieval = children.length === 2 && hasChild('query') && hasChild('gallery');
+  const hasQueryAndGallery = children.length === 2 && hasChild('query') && hasChild('gallery');
   const [only = ''] = children;
-  // A single child as in `train/train` or `train/images` is not a class.
   const isWrapper = children.length === 1 && (only === top || partOfName(only) === part || NOT_A_CLASS.test(only));
   const numFoldersIn = new Map<string, number>();
   for (const parent of [...tree.keys()].map(parentOf)) numFoldersIn.set(parent, (numFoldersIn.get(parent) ?? 0) + 1);
@@ -130,11 +137,10 @@ function placeTree(top: string, part: Part, tree: Subtree, isEvaluated: boolean)
   const childParts = new Map(children.map((child) => [child, partOfName(child)]));
   return [...tree].map(([folder, below]) => {
     const [child = '', ...belowChild] = below;
-    const classPath = isRetrieval || isWrapper ? belowChild : [...below];
-    // `cat/images` is the class `cat`, unless it has siblings.
-    const hasSiblings = numFoldersIn.get(parentOf(folder)) !== 1;
-    if (classPath.length > 1 && IMAGE_FOLDER.test(fileNameOf(folder)) && !hasSiblings) classPath.pop();
-    const childPart = isRetrieval && isEvaluated ? childParts.get(child) : undefined;
+    const classPath = hasQueryAndGallery || isWrapper ? belowChild : [...below];
+    const isOnlySubfolder = classPath.length > 1 && numFoldersIn.get(parentOf(folder)) === 1;
+    if (isOnlySubfolder && IMAGE_FOLDER.test(fileNameOf(folder))) classPath.pop();
+    const childPart = hasQueryAndGallery && isEvaluated ? childParts.get(child) : undefined;
     return [folder, { part: childPart ?? part, below: classPath.join('/') }];
   });
 }
@@ -156,8 +162,9 @@ function splitsWithinClasses(
   }
   if (partsOf(placements).size < 2) return null;
   const others = nested.filter((folder) => !placements.has(folder) && !isExtra(fileNameOf(folder), splits));
-  const numOutsideSplits = others.length + folders.length - nested.length;
-  if (placements.size <= numOutsideSplits) return null;
+  const numTooShallow = folders.length - nested.length;
+  const areMostInSplits = placements.size > others.length + numTooShallow;
+  if (!areMostInSplits) return null;
   if (others.length === 0 || isUserChoice) return placements;
   const found = `has split folders (${listOf(splits.keys())}) in its classes, beside other folders (${listOf(others)})`;
   throw new DataLayoutError(root, found, [SKIPPING_OTHERS, AS_CLASSES]);

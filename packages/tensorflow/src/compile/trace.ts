@@ -10,10 +10,11 @@ import {
   type TensorMetadata,
   type TensorValues,
 } from '../native-binding.ts';
+import { Autocast } from './autocast.ts';
 import { CancellationPoints } from './cancellation-points.ts';
 import { generatedConstant } from './generated-constants.ts';
 import { Graph, type GraphNode, operationOf, type Predecessor, typeAttribute, xlaCallAttributes } from './graph.ts';
-import { inputTypes, LOW_TYPE, needsInt64 } from './precision.ts';
+import { LOW_TYPE, needsInt64 } from './precision.ts';
 import { productFlops } from './product-flops.ts';
 import { type AddedOp, Recomputation } from './recomputation.ts';
 import { XlaClusters } from './xla-clusters.ts';
@@ -93,42 +94,27 @@ export class Trace implements TensorBinding {
   readonly xla: XlaClusters;
   readonly isFrozen: boolean;
   readonly directConvolutions: ReadonlySet<string>;
-  /** The convolutions so far that suit Winograd's algorithm, by their `size` joined with `x`. */
+  /** The Winograd kernel lists its candidates here for autotuning. Those that lose become `directConvolutions`. */
   readonly tileableConvolutions: Map<string, TileableConvolution> = new Map();
   /** The element types in which the convolutions so far compute. */
   readonly convolutionTypes: Set<number | undefined> = new Set();
-  /** The 16-bit type of mixed precision, or null in fp32. */
-  readonly #halfType: number | null;
-  readonly #emulatesBf16: boolean;
+  readonly #autocast: Autocast;
   readonly #callbacks: TraceCallbacks;
   readonly #symbolicById = new Map<number, GraphNode>();
-  readonly #castCache = new Map<string, GraphNode>();
   readonly #capturedById = new Map<number, GraphNode>();
   readonly #fusedCallCache = new Map<string, GraphNode[]>();
-  #fp32ScopeDepth = 0;
   #flops = 0;
   #refusedRead: TraceValueError | undefined;
 
-  constructor(
-    api: CApi,
-    {
-      precision,
-      emulatesBf16,
-      cancellable = true,
-      xla = false,
-      directConvolutions = new Set(),
-      isFrozen = false,
-    }: TraceOptions,
-    callbacks: TraceCallbacks,
-  ) {
+  constructor(api: CApi, options: TraceOptions, callbacks: TraceCallbacks) {
+    const { cancellable = true, xla = false, directConvolutions = new Set<string>(), isFrozen = false } = options;
     this.graph = new Graph(api, /* isRecorded */ xla || isFrozen);
     this.isFrozen = isFrozen;
     this.cancellation = new CancellationPoints(this.graph, cancellable);
     this.recomputation = new Recomputation((op, predecessors, original) => this.#addOp(op, predecessors, original));
     this.xla = new XlaClusters(xla);
     this.directConvolutions = directConvolutions;
-    this.#halfType = LOW_TYPE[precision];
-    this.#emulatesBf16 = emulatesBf16;
+    this.#autocast = new Autocast(this, LOW_TYPE[options.precision], options.emulatesBf16);
     this.#callbacks = callbacks;
   }
 
@@ -138,12 +124,10 @@ export class Trace implements TensorBinding {
     inputIds: readonly number[],
     numOutputs: number,
   ): TensorMetadata[] {
-    if (RANDOM_OPS.has(name)) {
-      throw new TraceRandomError(this.#callbacks.where());
-    }
+    if (RANDOM_OPS.has(name)) throw new TraceRandomError(this.#callbacks.where());
     const inputs = inputIds.map((id) => this.node(id));
     // A broadcast comparison of int32 tensors is done in int64, because TensorFlow runs int32 ops only on the host.
-    const widen = (node: GraphNode) => this.#cast(node, DT.INT64);
+    const widen = (node: GraphNode) => this.#autocast.cast(node, DT.INT64);
     const outputs = needsInt64(name, inputs)
       ? this.run(name, [typeAttribute('T', DT.INT64)], inputs.map(widen), numOutputs)
       : this.run(name, attributes, inputs, numOutputs);
@@ -161,9 +145,10 @@ export class Trace implements TensorBinding {
     originalInputs: readonly GraphNode[],
     numOutputs: number,
   ): GraphNode[] {
+    // Activations are swapped before the cast, so that the cast reads the recomputed copy too.
     const inputs = originalInputs.map((node) => this.recomputation.insteadOf(node));
     const operands = this.operands(name, inputs);
-    const outputs = this.runUncast(name, withOperandType(attributes, operands, this.#halfType), operands, numOutputs);
+    const outputs = this.runUncast(name, this.#autocast.attributesFor(operands, attributes), operands, numOutputs);
     const inputShapes = inputs.map(({ shape }) => shape);
     this.#flops += productFlops(name, inputShapes, outputs[0]?.shape ?? []);
     return outputs;
@@ -205,16 +190,14 @@ export class Trace implements TensorBinding {
     const id = nextTracedId++;
     this.#symbolicById.set(id, node);
     // tfjs has no 16-bit types, so it sees float32. `operands` casts the value wherever an op needs another type.
-    return { id, shape: [...node.shape], dtype: node.dtype === this.#halfType ? DT.FLOAT : node.dtype };
+    return { id, shape: [...node.shape], dtype: node.dtype === this.#autocast.halfType ? DT.FLOAT : node.dtype };
   }
 
   /** Returns the node of a tensor id. An eager tensor is captured, which means that it becomes a constant. */
   node(id: number): GraphNode {
     const node = this.#symbolicById.get(id) ?? this.#capturedById.get(id);
     if (node !== undefined) return node;
-    if (isTracedId(id)) {
-      throw new TraceValueError(this.#callbacks.where(), 'uses a tensor of another trace');
-    }
+    if (isTracedId(id)) throw new TraceValueError(this.#callbacks.where(), 'uses a tensor of another trace');
     const { shape, dtype, values } = this.#callbacks.readEager(id);
     const captured = this.#constant(shape, dtype, values);
     this.#capturedById.set(id, captured);
@@ -240,10 +223,8 @@ export class Trace implements TensorBinding {
   }
 
   tensorDataSync(_id: number): TensorValues {
-    this.#refusedRead = new TraceValueError(
-      this.#callbacks.where(),
-      'reads a value that exists only when the program runs',
-    );
+    const problem = 'reads a value that exists only when the program runs';
+    this.#refusedRead = new TraceValueError(this.#callbacks.where(), problem);
     throw this.#refusedRead;
   }
 
@@ -258,75 +239,13 @@ export class Trace implements TensorBinding {
     return this.graph.constant(shape, dtype, values);
   }
 
-  // The methods below implement mixed precision.
-
-  /** Keeps every op that `body` adds in fp32. */
-  fp32Scope<T>(body: () => T): T {
-    this.#fp32ScopeDepth++;
-    try {
-      return body();
-    } finally {
-      this.#fp32ScopeDepth--;
-    }
-  }
-
-  /** The type in which a matrix product that is added now would read its operands. */
+  // These members give kernels access to mixed precision, and `Autocast` documents them.
+  readonly fp32Scope: Autocast['fp32Scope'] = (body) => this.#autocast.fp32Scope(body);
+  readonly operands: Autocast['operands'] = (op, nodes) => this.#autocast.operands(op, nodes);
+  readonly castTogether: Autocast['castTogether'] = (nodes, flat) => this.#autocast.castTogether(nodes, flat);
+  readonly float32 = (id: number): GraphNode => this.#autocast.float32(this.node(id));
   get productType(): number {
-    return this.#fp32ScopeDepth > 0 ? DT.FLOAT : (this.#halfType ?? DT.FLOAT);
-  }
-
-  /** Casts an op's operands as the rules of mixed precision demand. */
-  operands(op: string, nodes: readonly GraphNode[]): readonly GraphNode[] {
-    if (this.#halfType === null) return nodes;
-    const types = inputTypes(op, nodes, this.#halfType, this.#fp32ScopeDepth > 0);
-    return nodes.map((node, index) => {
-      const type = types[index] ?? node.dtype;
-      // Emulation rounds to bf16 and widens again at once, so the elementwise ops that follow stay in fp32.
-      return this.#emulatesBf16 && type === DT.BFLOAT16
-        ? this.#cast(this.#cast(node, DT.BFLOAT16), DT.FLOAT)
-        : this.#cast(node, type);
-    });
-  }
-
-  /** Returns a tensor as float32, which outputs, variables and collective ops need. */
-  float32(id: number): GraphNode {
-    const node = this.node(id);
-    return node.dtype === this.#halfType ? this.#cast(node, DT.FLOAT) : node;
-  }
-
-  #cast(node: GraphNode, dtype: number): GraphNode {
-    if (node.dtype === dtype) return node;
-    // Each layer that XLA fuses gets its own cast to float32. If it shared the cast with its backward pass, the float32
-    // copy would be written to memory and kept.
-    const layer = dtype === DT.FLOAT ? (this.xla.layerCluster ?? '') : '';
-    const key = castKey(node, dtype) + layer;
-    const cached = this.#castCache.get(key);
-    if (cached !== undefined) {
-      return this.recomputation.insteadOf(cached);
-    }
-    const attributes = [typeAttribute('SrcT', node.dtype), typeAttribute('DstT', dtype)];
-    const [cast] = this.runUncast('Cast', attributes, [node], 1) as [GraphNode];
-    this.#castCache.set(key, cast);
-    return cast;
-  }
-
-  /**
-   * Fills the cast cache for many float32 weights with one cast of their concatenation, to save GPU kernel launches.
-   *
-   * @param concatenated - The flat buffer that holds the nodes, if there already is one.
-   */
-  castTogether(nodes: readonly GraphNode[], concatenated?: GraphNode): void {
-    const { graph } = this;
-    const halfType = this.#halfType;
-    if (halfType === null || nodes.length < 2) return;
-    const lengths = nodes.map(({ shape }) => numElements(shape));
-    const parts = graph.split(graph.cast(concatenated ?? graph.concat(nodes), halfType), lengths);
-    nodes.forEach((node, index) => {
-      // Collective ops start in the order of their depth in the graph. The slice gets the depth that a separate cast
-      // would have, so that this order does not change.
-      const cast = { ...graph.reshape(parts[index] as GraphNode, node.shape), depth: node.depth + 1 };
-      this.#castCache.set(castKey(node, halfType), cast);
-    });
+    return this.#autocast.productType;
   }
 
   // The methods below call compiled functions, and measure the graph.
@@ -334,8 +253,8 @@ export class Trace implements TensorBinding {
   /**
    * Calls a function that XLA compiles, without casting its inputs. A repeated call returns the cached results.
    *
-   * @param awaited - The call's control dependencies. The first is part of the cache key, so that a backward pass can
-   * repeat a call of the forward pass instead of keeping its results in memory.
+   * @param awaited - The nodes that must be computed first (control dependencies). A call whose first one differs is
+   * not served from the cache, so a backward pass can recompute a forward result instead of keeping it in memory.
    */
   callFused(
     { name, outputs }: FusedFunction,
@@ -357,7 +276,7 @@ export class Trace implements TensorBinding {
   #withShape(result: GraphNode, { shape, dtype }: Pick<GraphNode, 'shape' | 'dtype'>): GraphNode[] {
     const dims = this.graph.constant([shape.length], DT.INT32, Int32Array.from(shape));
     const types = [typeAttribute('T', dtype), typeAttribute('Tshape', DT.INT32)];
-    // `freeze` removes a Reshape whose input is labelled with the same shape.
+    // Giving the input the same shape makes the Reshape a no-op, which freezing removes from the graph.
     const input = this.isFrozen ? { ...result, shape } : result;
     return this.runUncast('Reshape', types, [input, dims], 1);
   }
@@ -379,21 +298,4 @@ export class Trace implements TensorBinding {
   hash(): string {
     return createHash('sha256').update(this.graph.opTypes.join(',')).digest('hex');
   }
-}
-
-/** tfjs sets an op's type attribute `T` to float32. This corrects it if the operands were cast to 16 bits. */
-function withOperandType(
-  attributes: readonly OpAttribute[],
-  operands: readonly GraphNode[],
-  halfType: number | null,
-): readonly OpAttribute[] {
-  if (halfType === null) return attributes;
-  // The first operand decides, unless it is a shape or a condition.
-  const computesIn16Bits = operands[0]?.dtype !== DT.FLOAT && operands.some(({ dtype }) => dtype === halfType);
-  if (!computesIn16Bits) return attributes;
-  return attributes.map((a) => (a.name === 'T' && a.value === DT.FLOAT ? typeAttribute('T', halfType) : a));
-}
-
-function castKey({ output }: GraphNode, dtype: number): string {
-  return `${output.oper}:${output.index}:${dtype}`;
 }

@@ -7,8 +7,9 @@ import { combineDigests, type ImageDataset, imageDigests } from '@circlet/data';
 // A checkpoint stores a hash of the images, so that a resumed run notices if they have changed. The ranks share the
 // reading: of four ranks, each digests a quarter of the images, and they all-gather the digests.
 //
-// Hosts may have their own copies of the data. With those four ranks on two such hosts, only half of each copy is read.
-// To check the copies in full, the two ranks of each host also divide all images between them.
+// Each host may have its own copy of the data set on a local disk. With ranks 0 and 1 on host A, nobody reads the
+// second half of A's copy, so a changed image there would be missed. Before a resume (`checksCopies`), a second pass
+// therefore has ranks 0 and 1 read half of A's copy each. The rank that reads a changed image gets a different hash.
 
 /** The workers together read at most this many images for a hash. A larger data set is sampled evenly. */
 const MAX_HASHED_IMAGES = 100_000;
@@ -24,9 +25,9 @@ export interface HashOptions {
 }
 
 export interface ContentHash {
-  /** A prepared set has none, since its fingerprint covers its images. Nor has a plugin's, whose reads may be slow. */
+  /** It is absent for the output of `circlet prepare`, which is already hashed, and for a plugin's data set. */
   readonly hash?: string;
-  /** Whether this rank and the others that share its copy of the data have read all hashed images from that copy. */
+  /** Whether this rank's copy of the data has been read in full, so that it needs no second pass. */
   readonly coversCopy: boolean;
 }
 
@@ -62,6 +63,7 @@ export async function contentHash(
     hash: previous?.hash ?? null,
     coversCopy: previous?.coversCopy === true,
   };
+  // The all-gather comes before any return, because the other ranks wait in it.
   const reports = await gatherReports(own, size, options);
   if (!isHashed) return { coversCopy: true };
 
@@ -69,9 +71,10 @@ export async function contentHash(
   const isSameDataset = reports.every(({ datasetId }) => datasetId === own.datasetId);
   if (!isSameDataset) return await contentHash(dataset, previous, withoutGroup);
 
+  // After a worker has joined or left, some rank usually knows the hash already.
   const earlierHash = own.hash ?? reports.map(({ hash }) => hash).find((hash) => hash !== null);
-  const mustCheckSomeCopy = checksCopies && reports.some(({ coversCopy }) => !coversCopy);
-  if (earlierHash !== undefined && !mustCheckSomeCopy) return previous ?? { hash: earlierHash, coversCopy: false };
+  const mustReadAgain = checksCopies && reports.some(({ coversCopy }) => !coversCopy);
+  if (earlierHash !== undefined && !mustReadAgain) return previous ?? { hash: earlierHash, coversCopy: false };
 
   const numHashed = Math.min(MAX_HASHED_IMAGES, dataset.items.length);
   const counts = reports.map((_, other) => partOf(numHashed, other, size).length);
@@ -79,14 +82,14 @@ export async function contentHash(
   const digests = await gatherDigests('image digests', ownDigests, counts, options);
 
   const ranksOfCopy = [...reports.keys()].filter((other) => reports[other]?.copyId === own.copyId);
-  const isOnlyCopy = ranksOfCopy.length === size;
-  if (checksCopies && !isOnlyCopy) {
-    // This copy's digests overwrite the gathered ones, so a changed image changes the hash of the rank that reads it.
+  const allShareOneCopy = ranksOfCopy.length === size;
+  if (checksCopies && !allShareOneCopy) {
+    // This is the second pass. If the copies are equal, overwriting the gathered digests changes nothing.
     const part = partOf(numHashed, ranksOfCopy.indexOf(rank), ranksOfCopy.length);
     const copyDigests = await digestPart(dataset, part, options);
     copyDigests.forEach((digest, index) => (digests[part.begin + index] = digest));
   }
-  return { hash: combineDigests(digests), coversCopy: checksCopies || isOnlyCopy };
+  return { hash: combineDigests(digests), coversCopy: checksCopies || allShareOneCopy };
 }
 
 type Part = ReturnType<typeof partOf>;
@@ -117,8 +120,8 @@ async function gatherReports(own: RankReport, numRanks: number, options: HashOpt
   const gathered = await gatherDigests('data hash', fields, counts, options);
   return counts.map((count, rank) => {
     const rankFields = gathered.slice(rank * count, (rank + 1) * count);
-    const [datasetId = null, copyId = null, hash = null, coveredCopy = null] = rankFields;
-    return { datasetId, copyId, hash, coversCopy: coveredCopy !== null };
+    const [datasetId = null, copyId = null, hash = null, checkedCopyId = null] = rankFields;
+    return { datasetId, copyId, hash, coversCopy: checkedCopyId !== null };
   });
 }
 
