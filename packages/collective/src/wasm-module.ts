@@ -70,7 +70,7 @@ const i32x4Shl = simd(0xab);
 const i32x4ShrU = simd(0xad);
 const i32x4Add = simd(0xae);
 
-/** A kernel's vector locals are numbered after its four arguments. The argument `AT` is the loop's byte offset. */
+/** `assemble` reserves the locals 0 to 3 for integers such as `AT`, the loop's byte offset. These hold vectors. */
 const [WORDS, IS_NAN, ONE, HALF, QUIET, HIGH_MASK, LOW_SUM, HIGH_SUM] = [4, 5, 6, 7, 8, 9, 10, 11];
 
 /** Pushes AT / 2, the offset of the packed terms that belong to the floats at `AT`. */

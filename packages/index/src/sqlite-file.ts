@@ -23,7 +23,7 @@ export interface SqliteFile {
   vacuum(waitsForLock: boolean): Promise<void>;
   /** Writes a consistent copy to a new file, in another thread. */
   copyTo(target: string): Promise<void>;
-  /** Returns a text that changes whenever the file does. */
+  /** Returns the file's inode, size and change time as of the last `read` or `write`. */
   stamp(): string;
   close(): void;
 }

@@ -1,4 +1,5 @@
-// Describes the network in an ONNX file in a recipe's (training config's) terms.
+// Turns an ONNX file, as in `--pretrained=model.onnx`, into keys of a recipe (training config). The graph is cut at the
+// tensor that serves as the embedding, and is stored in the recipe without its weights (`packBackbone`).
 import { readable, UsageError } from '@circlet/common';
 import { MAX_RECIPE_GRAPH_BYTES, type ModelRecipe, type OverrideValue, overrideWritten } from '@circlet/recipe';
 import { HubModel, type HubOptions, isHubUrl } from '@circlet/storage';
@@ -55,25 +56,29 @@ export async function describeOnnx(
 ): Promise<DescribedOnnx> {
   const { onnxBackbone, packBackbone, readOnnxModel, stateDictProblem } = await import('@circlet/weights');
   const file = await readOnnxModel(isHubUrl(source) ? new HubModel(source, options) : source);
-  const [height, width, channels] = declaredShape(file);
-  const chosen = choosePreprocessing(source, file, [height ?? 224, width ?? 224, channels], configured, options.log);
-  const { preprocessing } = chosen;
-  const isStated = chosen.origin !== 'ImageNet';
+
+  const chosen = choosePreprocessing(source, file, inputShapeOf(file), configured, options.log);
   assertNotNormalizedTwice(chosen, choices.overrides);
-  const usualShape = Array.isArray(choices.usualShape) ? (choices.usualShape as number[]) : preprocessing.inputShape;
-  const defaultShape = [height ?? usualShape[0] ?? 224, width ?? usualShape[1] ?? 224, channels] as const;
-  const model = validatedModel(defaultShape, choices);
-  const { inputShape } = model;
+  const isStated = chosen.origin !== 'ImageNet';
+
+  // The preprocessing keeps the size before the user's overrides, so that the caller can point out a difference.
+  const fallback = Array.isArray(choices.usualShape)
+    ? (choices.usualShape as number[])
+    : chosen.preprocessing.inputShape;
+  const preprocessing = { ...chosen.preprocessing, inputShape: inputShapeOf(file, fallback) };
+  const requested = requestedModel(preprocessing.inputShape, choices);
+  const { inputShape } = requested;
 
   // Circlet's own exports end in the embeddings, even where their last layer looks like a classifier.
   const [fileOutput] = file.graph.outputs;
   const isCircletExport = file.proto.producerName === 'circlet';
-  const requestedOutput = model.onnx?.output ?? (isCircletExport ? fileOutput : undefined);
+  const requestedOutput = requested.onnx?.output ?? (isCircletExport ? fileOutput : undefined);
   const onnx = packBackbone(file, { inputShape, output: requestedOutput });
   assertFitsInRecipe(source, onnx.graph);
   const network = onnxBackbone(onnx.graph, { inputShape, output: onnx.output });
-  const hasDimension = 'embeddingDimension' in choices.model || 'model.embeddingDimension' in choices.overrides;
-  const embeddingDimension = hasDimension ? model.embeddingDimension : network.embeddingDimension;
+
+  const userSetsDimension = 'embeddingDimension' in choices.model || 'model.embeddingDimension' in choices.overrides;
+  const embeddingDimension = userSetsDimension ? requested.embeddingDimension : network.embeddingDimension;
   // Circlet's export may hold a final whitening or linear probe, which fits only the file's own output.
   const whitening = file.hasProjection && onnx.output === fileOutput;
   const architecture = { backbone: 'onnx', inputShape, embeddingDimension, ...(whitening && { whitening }), onnx };
@@ -94,11 +99,11 @@ export async function describeOnnx(
     reportPreprocessing(chosen, isNormalizedByUser, log);
     if (!isCircletExport) reportExportProblem(stateDictProblem(network), log);
   }
-  return { architecture, preprocessing: { ...preprocessing, inputShape: defaultShape }, isStated, report };
+  return { architecture, preprocessing, isStated, report };
 }
 
 /** Applies the user's `model` keys and flags. The schema takes only whole recipes, so any preset supplies the rest. */
-function validatedModel(defaultShape: ModelRecipe['inputShape'], choices: OnnxChoices): ModelRecipe {
+function requestedModel(defaultShape: ModelRecipe['inputShape'], choices: OnnxChoices): ModelRecipe {
   const overrides = Object.entries(choices.overrides).filter(([key]) => key.startsWith('model.'));
   const model = { backbone: 'onnx', inputShape: defaultShape, ...choices.model } as unknown as ModelRecipe;
   return overrideWritten({ ...readRecipe('retrieval'), model }, Object.fromEntries(overrides)).model;
@@ -134,6 +139,12 @@ function reportExportProblem(problem: string | null, log: HubOptions['log']): vo
     'note',
     `The trained model can be exported as ONNX, but not for load_state_dict, because ${problem}. ${EXPORT_GUIDE} shows an export that keeps names and batch norms.`,
   );
+}
+
+/** Fills the sides that the file leaves free from `fallback`. [B, 3, ?, ?] and [256, 128] give [256, 128, 3]. */
+function inputShapeOf(file: OnnxModel, fallback: readonly number[] = []): ModelRecipe['inputShape'] {
+  const [height, width, channels] = declaredShape(file);
+  return [height ?? fallback[0] ?? 224, width ?? fallback[1] ?? 224, channels];
 }
 
 /** Returns the input's height, width and channels. A side that the file leaves free is null. */

@@ -1,8 +1,12 @@
+// A recipe is a run's YAML configuration. Three stages lead from its text to what is trained:
+// 1. `writtenRecipe` parses it. Values such as `precision: auto` stay.
+// 2. `overriddenRecipe` resolves each `auto`.
+// 3. `effectiveRecipe` includes stage 2, and checks the paths.
+// Each takes flags, because commands begin at different stages. A stored recipe is the file that a run has saved.
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
-import { expandHome, readTextFile, UsageError } from '@circlet/common';
+import { readTextFile, UsageError } from '@circlet/common';
 import { followLatest } from '@circlet/common/system';
-import type { LabelFlags } from '@circlet/data';
 import {
   applyOverrides,
   isBuiltIn,
@@ -15,48 +19,14 @@ import {
   presetText,
   type Recipe,
   microBatchCount,
-  valuesByKey,
   type WrittenRecipe,
 } from '@circlet/recipe';
 import { recipeDifference } from '@circlet/report';
-import { hubUrlOf, isHubUrl, isS3Url } from '@circlet/storage';
-import { absoluteSource } from './data-flags.ts';
+import { isHubUrl, isS3Url } from '@circlet/storage';
+import { type RecipeFlags, withFlags } from './recipe-overrides.ts';
 
-// A recipe has three stages: a written one may hold `auto` values, an overridden one has them resolved, and the
-// effective one also has its paths checked. A stored recipe is the file that a run has saved.
-
-/** The flags that change a recipe, a run's YAML configuration. Its schema parses and checks their values. */
-export interface RecipeFlags extends LabelFlags {
-  readonly data?: string | undefined;
-  readonly pretrained?: string;
-  /** The model to distil. With `unlabeled`, it is the only thing that the run learns from. */
-  readonly teacher?: string;
-  readonly unlabeled?: boolean;
-  readonly onnxOutput?: string;
-  /** The normalization of pixels from 0 to 1, as in torchvision. */
-  readonly mean?: readonly number[];
-  readonly std?: readonly number[];
-  readonly bgr?: boolean | undefined;
-  /** Whether symbolic links may point outside the data's folder. */
-  readonly outsideLinks?: boolean;
-  readonly lr?: number | string;
-  readonly batchSize?: number;
-  readonly optimizer?: string;
-  readonly weightDecay?: number | string;
-  readonly imageSize?: string;
-  readonly embeddingDim?: number | string;
-  readonly precision?: string;
-  readonly epochs?: number | string;
-  readonly steps?: number | string;
-  readonly seed?: number | string;
-  readonly validateEvery?: number | string;
-  readonly threads?: number | string;
-  readonly decoders?: number | string;
-  readonly set?: readonly string[];
-  readonly plugin?: readonly string[];
-  /** The recipe is only printed, so it need not name data yet. */
-  readonly check?: boolean | undefined;
-}
+export { flagValues, imageSizeOf, overridesOf, scalePixels } from './recipe-overrides.ts';
+export type { KeyValues, RecipeFlags } from './recipe-overrides.ts';
 
 /** Reads a recipe, with `auto` as the value of `precision: auto`. @throws RecipeInvalidError, RecipeNotFoundError */
 export function readRecipe(name: string, auto: Recipe['precision'] = 'fp32'): Recipe {
@@ -71,18 +41,18 @@ export function readStoredRecipe(path: string): Recipe {
 /**
  * Reads a built-in recipe (preset) or a recipe file and applies the flags. Its `auto` values stay unresolved.
  *
- * @param resumed - The recipe file of the run that is resumed. Its `data.readerVersion`, the version of the rules that
+ * @param resumedFile - The stored recipe of the resumed run. Its `data.readerVersion`, the version of the rules that
  * turn files into classes and splits, holds unless `--set` changes it.
  * @throws UsageError, RecipeInvalidError, RecipeNotFoundError
  */
-export function writtenRecipe(name: string, flags: RecipeFlags, resumed?: string): WrittenRecipe {
-  return writtenRecipeOf(recipeText(name), flags, resumed);
+export function writtenRecipe(name: string, flags: RecipeFlags, resumedFile?: string): WrittenRecipe {
+  return writtenRecipeOf(recipeText(name), flags, resumedFile);
 }
 
 /** Works like {@link writtenRecipe} on a recipe's YAML. */
-export function writtenRecipeOf(text: string, flags: RecipeFlags, resumed?: string): WrittenRecipe {
+export function writtenRecipeOf(text: string, flags: RecipeFlags, resumedFile?: string): WrittenRecipe {
   const written = parseWrittenRecipe(text, flags.plugin);
-  const stored = resumed === undefined ? null : readStoredRecipe(resumed);
+  const stored = resumedFile === undefined ? null : readStoredRecipe(resumedFile);
   const flagged = withFlags(overrideWritten(written, readerSettings(written, stored)), flags);
   const flagAddsEma = written.movingAverage === null && flagged.movingAverage !== null;
   if (!flagAddsEma) return flagged;
@@ -91,11 +61,16 @@ export function writtenRecipeOf(text: string, flags: RecipeFlags, resumed?: stri
   return overrideWritten(flagged, { movingAverage: { ...defaults, ...flagged.movingAverage } as OverrideValue });
 }
 
-/** Returns the keys that make a resumed run read its data as before. `valueRange` maps 16-bit pixels to 0–255. */
+/** New runs have `valueRange: auto` by default from this `data.readerVersion` on. */
+const FIRST_AUTO_RANGE_VERSION = 3;
+
+/** Returns the overrides for how files are read. `valueRange` says which 16-bit values are black and white. */
 function readerSettings(written: WrittenRecipe, resumed: Recipe | null): Record<string, OverrideValue> {
-  const { readerVersion, resize } = (resumed ?? written).data;
-  const defaultRange = resumed === null && readerVersion >= 3 ? 'auto' : resize.valueRange;
-  const valueRange = written.data.resize.valueRange ?? defaultRange;
+  // A resumed run must keep reading its data in the same way.
+  const { readerVersion } = (resumed ?? written).data;
+  let { valueRange } = written.data.resize;
+  if (resumed !== null) valueRange ??= resumed.data.resize.valueRange;
+  else if (readerVersion >= FIRST_AUTO_RANGE_VERSION) valueRange ??= 'auto';
   return { 'data.readerVersion': readerVersion, ...(valueRange && { 'data.resize.valueRange': valueRange }) };
 }
 
@@ -112,7 +87,7 @@ export function recipeText(name: string): string {
 export function effectiveRecipe(recipe: WrittenRecipe, flags: RecipeFlags, auto: Recipe['precision'] = 'fp32'): Recipe {
   const overridden = overriddenRecipe(recipe, flags, auto);
   if (!isBuiltIn('dataset', overridden.data.kind)) {
-    // A plugin's source may be a URL or the name of a table, or absent.
+    // A plugin's source may be a URL or a table's name, so a --data that is no path stays as it was typed.
     const source = flags.data !== undefined && !existsSync(flags.data) ? flags.data : overridden.data.source;
     return withAbsoluteWeights({ ...overridden, data: { ...overridden.data, source } });
   }
@@ -122,57 +97,7 @@ export function effectiveRecipe(recipe: WrittenRecipe, flags: RecipeFlags, auto:
 
 /** Applies the flags to a recipe and resolves every `auto`. @throws UsageError, RecipeInvalidError */
 export function overriddenRecipe(recipe: WrittenRecipe, flags: RecipeFlags, auto: Recipe['precision']): Recipe {
-  return applyOverrides(withFlags(recipe, flags), {}, auto);
-}
-
-/** Applies the flags and expands `~` in paths. --batch-size comes last, because it depends on the final sampler. */
-function withFlags(recipe: WrittenRecipe, flags: RecipeFlags): WrittenRecipe {
-  const overridden = overrideWritten(recipe, overridesOf(flags));
-  const { data, model, validation } = overridden;
-  const paths = {
-    'data.source': data.source,
-    ...Object.fromEntries((data.more ?? []).map(({ source }, index) => [`data.more.${index}.source`, source])),
-    ...Object.fromEntries(
-      (validation.verification ?? []).flatMap((set, index) =>
-        (['source', 'pairs'] as const).map((key) => [`validation.verification.${index}.${key}`, set[key]] as const),
-      ),
-    ),
-    'data.imageRoot': data.imageRoot,
-    'model.initialWeights': model.initialWeights,
-  };
-  const expanded = Object.entries(paths).flatMap(([key, path]) =>
-    path?.startsWith('~') === true ? [[key, expandHome(path)] as const] : [],
-  );
-  return overrideWritten(overridden, {
-    ...Object.fromEntries(expanded),
-    ...batchOverrides(overridden, flags.batchSize),
-  });
-}
-
-/** Applies --batch-size. A sampler of P classes × K images keeps its K and changes P. @throws UsageError */
-function batchOverrides({ data: { sampler } }: WrittenRecipe, global: number | undefined): Record<string, number> {
-  if (global === undefined) return {};
-  if (typeof sampler === 'string') return { 'batch.global': global };
-  const { K } = sampler;
-  if (global % K !== 0) {
-    throw new UsageError(
-      `--batch-size: the sampler draws ${K} images of each class (data.sampler.K), so the batch size must be a multiple of ${K}, such as --batch-size=${K * Math.max(2, Math.round(global / K))}`,
-    );
-  }
-  return { 'batch.global': global, 'data.sampler.P': global / K };
-}
-
-/** Returns the height and width that --image-size names. @throws UsageError */
-export function imageSizeOf(imageSize: string): [height: number, width: number] {
-  const [, height, width = height] = /^(\d+)(?:[x×,](\d+))?$/i.exec(imageSize) ?? [];
-  if (height === undefined)
-    throw new UsageError(`--image-size: expected a size such as 224 or 256x128, got '${imageSize}'`);
-  return [Number(height), Number(width)];
-}
-
-function imageSizeOverrides(imageSize: string): Record<string, number> {
-  const [height, width] = imageSizeOf(imageSize);
-  return { 'model.inputShape.0': height, 'model.inputShape.1': width };
+  return applyOverrides(withFlags(recipe, flags), /* further overrides */ {}, auto);
 }
 
 /**
@@ -204,84 +129,6 @@ export function changesOfOrder(resumed: Recipe, recipe: Recipe): string[] {
   return recipeDifference([resumed, recipe])
     .filter(({ key }) => SAMPLE_ORDER_KEYS.test(key))
     .map(({ key, values }) => `${key} ${values.map((value) => value ?? 'none').join(' → ')}`);
-}
-
-/** `--unlabeled` turns off all that needs classes. */
-const WITHOUT_LABELS = {
-  'data.unlabeled': true,
-  'data.sampler': 'shuffled',
-  'data.unseenEvery': 0,
-  'freezeBackbone.steps': 0,
-  losses: [],
-  head: {},
-} as const;
-
-/** Parsed but unvalidated values of a recipe, by dotted key. */
-export type KeyValues = Readonly<Record<string, unknown>>;
-
-/** Returns the values that the flags set, for code that decides by them. @throws UsageError */
-export function flagValues(flags: RecipeFlags): KeyValues {
-  return valuesByKey(overridesOf(flags));
-}
-
-/** Returns the overrides that the flags stand for. Those of `--set` are still unparsed YAML. @throws UsageError */
-export function overridesOf(flags: RecipeFlags): Record<string, OverrideValue> {
-  const { data, precision, epochs, steps, seed, validateEvery, threads, decoders } = flags;
-  const { pretrained, onnxOutput, mean, std, optimizer, lr, weightDecay, imageSize, embeddingDim } = flags;
-  const byKey: Record<string, OverrideValue | undefined> = {
-    'data.source': data === undefined ? undefined : absoluteSource(data),
-    'model.initialWeights':
-      pretrained !== undefined && hubUrlOf(pretrained) === null ? resolve(pretrained) : pretrained,
-    'teacher.model': flags.teacher,
-    ...(flags.unlabeled === true ? WITHOUT_LABELS : {}),
-    'model.onnx.output': onnxOutput,
-    'data.normalization.mean': mean === undefined ? undefined : scalePixels(mean),
-    'data.normalization.deviation': std === undefined ? undefined : scalePixels(std),
-    'data.normalization.bgr': flags.bgr,
-    'data.outsideLinks': flags.outsideLinks === true ? true : undefined,
-    'optimizer.kind': optimizer === undefined ? undefined : optimizer.toLowerCase(),
-    'optimizer.learningRate': lr,
-    'optimizer.weightDecay': weightDecay,
-    ...(imageSize === undefined ? {} : imageSizeOverrides(imageSize)),
-    'model.embeddingDimension': embeddingDim,
-    ...labelOverrides(flags),
-    precision,
-    epochs,
-    maxSteps: steps,
-    seed,
-    threads,
-    'data.decoders': decoders,
-    ...(validateEvery === undefined ? {} : { 'validation.everySteps': validateEvery, 'validation.everyEpochs': 0 }),
-  };
-  const overrides: Record<string, OverrideValue> = {};
-  for (const [key, value] of Object.entries(byKey)) if (value !== undefined) overrides[key] = value;
-  const malformed = (flags.set ?? []).filter((setting) => setting.indexOf('=') < 1);
-  if (malformed.length > 0) {
-    throw new UsageError(
-      `--set: expected key=value, for example --set=optimizer.learningRate=0.05, got ${malformed.map((text) => `'${text}'`).join(', ')}`,
-    );
-  }
-  for (const setting of flags.set ?? []) {
-    const at = setting.indexOf('=');
-    overrides[setting.slice(0, at)] = setting.slice(at + 1);
-  }
-  return overrides;
-}
-
-/** Rescales a mean or std to pixels from 0 to 255. `unit` is the pixel value that the source maps to 1. */
-export function scalePixels(values: readonly number[], unit = 255): number[] {
-  return values.map((value) => Number((value * unit).toPrecision(10)));
-}
-
-/** The values are quoted, because an override is read as YAML and a pattern or a column's name is plain text. */
-function labelOverrides(flags: LabelFlags): Record<string, string> {
-  const { layout, unknownLabels, namePattern, cameraPattern, columns } = flags;
-  // A numeric level becomes a number, and a level's name stays text.
-  const classLevel = Number(flags.classLevel) || flags.classLevel;
-  const imageRoot = flags.imageRoot && resolve(flags.imageRoot);
-  const values = { layout, classLevel, unknownLabels, namePattern, cameraPattern, columns, imageRoot };
-  const given = Object.entries(values).filter(([, value]) => value !== undefined);
-  return Object.fromEntries(given.map(([key, value]) => [`data.${key}`, JSON.stringify(value)]));
 }
 
 /** Resolves the path of the initial weights, because workers may start in another folder and `runs/latest` moves. */

@@ -74,8 +74,8 @@ export function mgn(options: MgnOptions = {}): Network {
     stage('', 2, { blocks: [0, 1, 2, 3], stride: 2 }),
     stage('', 3, { blocks: [0], stride: 2 }),
   );
-  const numPooled = width * 8 * BOTTLENECK_EXPANSION;
-  const headChannels = { inChannels: numPooled, outChannels: embeddingDimension / NUM_PARTS };
+  const pooledChannels = width * 8 * BOTTLENECK_EXPANSION;
+  const headChannels = { inChannels: pooledChannels, outChannels: embeddingDimension / NUM_PARTS };
   const branches = BRANCHES.map((branch) => ({
     ...branch,
     body: sequence(

@@ -58,7 +58,7 @@ export async function openZip(path: string, options: IndexOptions = {}): Promise
 function nameOf(entry: Entry, version: ReaderVersion): { readonly name: string; readonly isFolder: boolean } {
   const { generalPurposeBitFlag: flags, fileNameRaw: bytes, extraFields } = entry;
   if (version === 1) {
-    const name = getFileNameLowLevel(flags, bytes, extraFields, false);
+    const name = getFileNameLowLevel(flags, bytes, extraFields, /* keepsBackslashes */ false);
     return { name: name.replace(/\/+$/, ''), isFolder: name.endsWith('/') };
   }
   const decoded = decodeName(entry);

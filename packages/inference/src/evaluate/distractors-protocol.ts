@@ -73,9 +73,9 @@ function countAndSavePart(
 ): Score<CountedPart> {
   assertWritable('--counts', share.counts);
   return async (input) => {
-    const data = await imagesDigest(input.dataset, distractors, [range]);
+    const digest = await imagesDigest(input.dataset, distractors, [range]);
     const counts = await countRange(input, distractors, range);
-    writeCounts(share.counts, { model: input.model, data }, counts);
+    writeCounts(share.counts, { model: input.model, data: digest }, counts);
     const numProbes = input.items_N.length;
     return {
       protocol: 'megaface-part',

@@ -4,7 +4,7 @@ import { assertSupported, binary, filled, node, reshape } from './builders.ts';
 import type { Constant, GraphValue, Padding, Sides } from './graph.ts';
 import type { RecordedKernels, Recording } from './kernel-recording.ts';
 
-/** Records convolutions, pooling, batch norm and PReLU. Zero padding is fused into the convolution after it. */
+/** These stand in for tfjs's kernels during an export. Each computes nothing, and returns a node of the graph. */
 export const layerKernels: RecordedKernels = {
   CircletConv2d: circletConvolution,
   CircletGroupedConv2d: circletConvolution,
