@@ -7,23 +7,33 @@ import { type Segment, segmentsOf } from './segments.ts';
 import { TensorList } from './tensor-list.ts';
 import { type Hosts, ringsOf } from './topology.ts';
 
-// An all-gather and a reduce-scatter in two levels. Each rank owns one block of the buffer. A column holds the blocks of
-// the ranks with one local rank, host by host, and only those ranks move it between the hosts. So each block enters a
-// host once, after at most ⌈log₂ H⌉ hops between H hosts. If hosts differ in size, the smallest decides the number of
-// columns, and the blocks of surplus ranks join them round-robin. With two hosts of three and two ranks:
+// These ops work in two levels, within each host and across the hosts, so that data enters a host only once.
 //
-//                 column 0        column 1
-//     host A      ranks 0 and 2   rank 1        Rank 2 is a surplus rank.
-//     host B      rank 3          rank 4        Ranks 0 and 3 exchange column 0, and ranks 1 and 4 column 1.
+// Each rank has one block of the buffer. The blocks form a table with a row for each host, and as many columns as the
+// smallest host has ranks. A host's blocks fill its row round-robin:
 //
-// `local` lists the ranks of this host, and `across` those that exchange this rank's column. A cell is one entry of
-// the table: the blocks that one host has in one column.
+//                 column 0         column 1
+//     host A      blocks 0 and 2   block 1
+//     host B      block 3          block 4
+//
+// On each host, local rank c owns column c, and exchanges it with the other hosts by Bruck's algorithm. Here ranks 0
+// and 3 own column 0, and ranks 1 and 4 own column 1. Rank 2 owns none, and is called a surplus rank.
+// `local` lists the ranks of this host, and `across` the owners of this rank's column.
 
 export interface TwoLevelSetting<C extends GatherCodec> {
   readonly hosts: Hosts;
-  /** The ops within a host. */
+  /** The all-gather and reduce-scatter within a host, over shared memory or sockets. */
   readonly phases: LocalPhases;
   readonly codec: C;
+}
+
+interface Table {
+  readonly columns: readonly Column[];
+  readonly ownColumn: Column | undefined;
+  /** The columns end to end, as one buffer. */
+  readonly allColumns: TensorList;
+  /** The range of `allColumns` that each local rank owns. That of a surplus rank is empty. */
+  readonly ownedRanges: readonly Segment[];
 }
 
 interface Column {
@@ -32,7 +42,7 @@ interface Column {
   /** The memory that the ops work on: one concatenated copy of the views if `isCopy`, or else the views. */
   readonly tensors: readonly Float32Array[];
   readonly isCopy: boolean;
-  /** Each host's range of the column. */
+  /** Each host's range of the column, which is one cell of the table. */
   readonly cells: readonly Segment[];
 }
 
@@ -48,15 +58,15 @@ export async function twoLevelAllGather(
   const blockOf = (rank: number): Float32Array => buffer.subarray(blocks[rank]?.begin, blocks[rank]?.end);
   // A surplus rank exchanges no column, so it first shares its block within its host.
   if (local.length > numColumnsOf(hosts)) await gatherWithinHost(context, local, local.map(blockOf), codec);
-  const { columns, ownColumn, allColumns, columnRanges } = columnsOf(context.self, blockOf, setting);
+  const { columns, ownColumn, allColumns, ownedRanges } = tableOf(context.self, blockOf, setting);
   // Each column is gathered across the hosts, and then all columns are gathered within each host.
   if (ownColumn !== undefined)
     await bruckAllGather(context, across, new TensorList(ownColumn.tensors), ownColumn.cells, codec);
-  if (local.length > 1) await phases.allGather(hostRing(context, local), allColumns, columnRanges);
+  if (local.length > 1) await phases.allGather(hostRing(context, local), allColumns, ownedRanges);
   for (const column of columns) if (column.isCopy) copyBackToViews(column);
 }
 
-/** Returns the sum of this rank's block over all ranks, and writes only to copies of `buffer`. */
+/** Returns the sum of this rank's block over all ranks, and leaves `buffer` unchanged. */
 export async function twoLevelReduceScatter(
   context: RingContext,
   buffer: Float32Array,
@@ -66,44 +76,52 @@ export async function twoLevelReduceScatter(
   const { hosts, phases, codec } = setting;
   const { local, across } = ringsOf(hosts, context.self);
   const blockOf = (rank: number): Float32Array => buffer.subarray(blocks[rank]?.begin, blocks[rank]?.end);
-  const { ownColumn, allColumns, columnRanges } = columnsOf(context.self, blockOf, setting);
-  // Each column is summed within each host, and then across the hosts. Every host ends with its own cell of it.
-  if (local.length > 1) await phases.reduceScatter(hostRing(context, local), allColumns, columnRanges);
+  const { ownColumn, allColumns, ownedRanges } = tableOf(context.self, blockOf, setting);
   const numColumns = numColumnsOf(hosts);
   const localRank = local.indexOf(context.self);
-  // Local rank c owns column c, so it puts the sums of this host's cell into `hostCells[c]`.
-  const hostCells = local.map(
-    (_, column) => new Float32Array(lengthOf(ranksInColumn(local, column, numColumns).map(blockOf))),
-  );
+
+  // 1. Each owner gets its column, summed over the ranks of its host.
+  if (local.length > 1) await phases.reduceScatter(hostRing(context, local), allColumns, ownedRanges);
+
+  // 2. Each owner gets its host's cell of that column, summed over all hosts. A surplus rank's entry is empty.
+  const sumsByLocalRank = local.map((_, owner) => {
+    const ownedBlocks = ranksInColumn(local, owner, numColumns).map(blockOf);
+    return new Float32Array(lengthOf(ownedBlocks));
+  });
   if (ownColumn !== undefined) {
     const column = new TensorList(ownColumn.tensors);
     await bruckReduceScatter(context, across, column, ownColumn.cells, codec);
     const ownCell = ownColumn.cells[across.indexOf(context.self)] as Segment;
-    hostCells[localRank]?.set(column.at(ownCell));
+    sumsByLocalRank[localRank]?.set(column.at(ownCell));
   }
-  // Surplus ranks own no column, so they get their sums from the owners.
-  if (local.length > numColumns) await gatherWithinHost(context, local, hostCells, codec);
-  // A cell may also hold the blocks of surplus ranks, so this rank cuts out its own.
-  const earlierRanksInCell = ranksInColumn(local.slice(0, localRank), localRank % numColumns, numColumns);
-  const begin = lengthOf(earlierRanksInCell.map(blockOf));
-  return (hostCells[localRank % numColumns] as Float32Array).slice(begin, begin + blockOf(context.self).length);
+
+  // 3. The owners share their sums with the surplus ranks.
+  if (local.length > numColumns) await gatherWithinHost(context, local, sumsByLocalRank, codec);
+
+  // 4. Each rank cuts its block out of its cell. In the example, rank 2 takes what follows block 0 in rank 0's sums.
+  const cellOwner = localRank % numColumns;
+  const ranksInCell = ranksInColumn(local, cellOwner, numColumns);
+  const ranksBefore = ranksInCell.slice(0, ranksInCell.indexOf(context.self));
+  const begin = lengthOf(ranksBefore.map(blockOf));
+  return (sumsByLocalRank[cellOwner] as Float32Array).slice(begin, begin + blockOf(context.self).length);
 }
 
 /**
- * Arranges the buffer in columns. Local rank c owns column c, which is `columnRanges[c]` of `allColumns`. A surplus
- * rank owns none. A column that travels over sockets is concatenated, because each tensor is a message of its own.
+ * Arranges the blocks in columns. A column that travels over sockets is copied into one tensor, because each tensor is
+ * a message of its own. The others need no copy, since a reduce-scatter in shared memory only reads them.
  */
-function columnsOf(
+function tableOf(
   self: number,
   blockOf: (rank: number) => Float32Array,
   { hosts, phases }: TwoLevelSetting<GatherCodec>,
-) {
+): Table {
   const { local } = ringsOf(hosts, self);
   const numColumns = numColumnsOf(hosts);
   const columns = local.slice(0, numColumns).map((owner, column): Column => {
     const byHost = hosts.map((ranks) => ranksInColumn(ranks, column, numColumns).map(blockOf));
     const views = byHost.flat();
-    const usesSockets = !phases.isInMemory || owner === self;
+    const goesToOtherHosts = owner === self;
+    const usesSockets = !phases.isInMemory || goesToOtherHosts;
     const tensors = usesSockets ? [concatenated(views)] : views;
     return { views, tensors, isCopy: usesSockets, cells: segmentsOf(byHost.map(lengthOf)) };
   });
@@ -111,7 +129,7 @@ function columnsOf(
     columns,
     ownColumn: columns[local.indexOf(self)],
     allColumns: new TensorList(columns.flatMap(({ tensors }) => tensors)),
-    columnRanges: segmentsOf(local.map((_, column) => lengthOf(columns[column]?.views ?? []))),
+    ownedRanges: segmentsOf(local.map((_, localRank) => lengthOf(columns[localRank]?.views ?? []))),
   };
 }
 

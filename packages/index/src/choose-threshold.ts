@@ -4,13 +4,16 @@
 // its impostor score, is what it would score as a stranger. Photos of one label are alike, so the probes of each label
 // share a weight of 1 (Lee, Barber and Willett, "Distribution-free inference with hierarchical data", 2023).
 //
-// Suppose that 1% of strangers may pass. With 5,000 labels, the threshold is about the 99th percentile of the impostor
-// scores. With 50 labels, 1% is too rare to count, so it comes from a power law that is fitted to the highest scores
-// (the tail): rate ∝ (1 − score) ^ (1 / exponent). Look-alikes are labels that are closer than this law explains.
+// The method depends on the number of labels. Suppose that 1% of strangers may pass:
+// - With 5,000 labels, the threshold is about the 99th percentile of the impostor scores.
+// - With 500, that percentile is noisy, so the threshold comes from a curve fitted to the highest scores (the tail).
+// - With 50, it comes from the same curve, but is reported as extrapolated, because 50 labels cannot show a rate of 1%.
+// - With fewer than 5, it comes from a rule of thumb, and no rate is stated.
 import { formatCount } from '@circlet/common';
 import { formatRate, type Threshold } from '@circlet/common/threshold';
 import type { Calibration, Doubt } from './contract.ts';
-import { distanceOf, MARGIN, pairsByChance, scoreAt, type Tail, type Tails } from './stranger-tail.ts';
+import { empiricalQuantile, type Impostors, justAbove, thresholdFromTail, type Weighted } from './tail-threshold.ts';
+import type { Tails } from './stranger-tail.ts';
 
 export interface Probe {
   /** The probes of one label share this number. The label itself is not stored, so that a removal leaves no trace. */
@@ -28,7 +31,7 @@ export interface Scores {
   /** `labelProbes` score a label by all its photos. `itemProbes`, for a caller's threshold, use its nearest item. */
   readonly labelProbes: readonly Probe[];
   readonly itemProbes: readonly Probe[];
-  /** The power laws that are fitted to the highest scores of other labels, scored as in `labelProbes`. */
+  /** The curves that are fitted to the highest scores of other labels, scored as in `labelProbes`. */
   readonly tails: Tails;
   /** For each mistake that was set aside, the ids of two items that seem to be one thing under two labels. */
   readonly suspects: readonly (readonly number[])[];
@@ -44,15 +47,11 @@ export interface Scores {
 
 /** With fewer labels, the impostor scores say too little about strangers to state a rate. */
 export const MIN_LABELS = 5;
-/** A fit to fewer scores may demand a similarity that only a copy has, so its threshold is capped. */
-const MIN_TAIL_SCORES = 20;
 /** The threshold when neither the index nor the model offers anything to go by. */
 const LAST_RESORT = 0.8;
 /** The empirical quantile is used if at least this many labels may pass, or if the target exceeds this rate. */
 const MIN_PASSING_LABELS = 20;
 const MAX_FITTED_RATE = 0.1;
-/** Scores that the tail gives less than this chance are those of look-alikes. */
-const MAX_CHANCE = 0.1;
 const HIGH_MISS_RATE = 0.3;
 
 export interface ThresholdGoal {
@@ -62,21 +61,6 @@ export interface ThresholdGoal {
   readonly target: number;
   /** The model's threshold for pairs. */
   readonly pairs: Threshold | null;
-}
-
-interface Weighted {
-  readonly score: number;
-  readonly weight: number;
-}
-
-interface Impostors {
-  /** The impostor scores, highest first. */
-  readonly ranked: readonly Weighted[];
-  readonly numLabels: number;
-  /** Returns the rate of false identifications at a threshold that accepts this total weight of the scores. */
-  readonly rateAccepting: (acceptedWeight: number) => number;
-  /** The rate when every score is rejected, which is the lowest that this many labels can show. */
-  readonly lowestRate: number;
 }
 
 /** Returns the lowest threshold at which the expected rate of false identifications is at most the target. */
@@ -95,64 +79,12 @@ export function chooseThreshold(scores: Scores, goal: ThresholdGoal): Calibratio
   if (isMeasurable && manyMayPass) {
     return calibrationAt(scores, count, justAbove(empiricalQuantile(impostors, target)), 'index');
   }
-  const { threshold, falseIdentificationRate, isCapped } = thresholdFromTail(scores, impostors, goal);
+  const growth = growthOf(scores, count);
+  const { threshold, falseIdentificationRate, isCapped } = thresholdFromTail(scores.tails, impostors, target, growth);
   if (isMeasurable) return completeCalibration(scores, { threshold, basis: 'index', falseIdentificationRate }, []);
   return completeCalibration(scores, { threshold, basis: 'extrapolated', falseIdentificationRate }, [
     `The threshold is extrapolated${isCapped ? ' and may miss the target' : ''}, because ${formatCount(numLabels)} labels can only show false identification rates down to ${formatRate(lowestRate)}.`,
   ]);
-}
-
-function justAbove(score: number): number {
-  return Math.min(1, score + MARGIN); // The margin covers rounding errors.
-}
-
-/** Returns the highest impostor score that must be rejected to meet the target. */
-function empiricalQuantile({ ranked, rateAccepting }: Impostors, target: number): number {
-  let acceptedWeight = 0;
-  for (const { score, weight } of ranked) {
-    acceptedWeight += weight;
-    if (rateAccepting(acceptedWeight) > target) return score;
-  }
-  throw new Error('Accepting all scores must give a rate above 1.');
-}
-
-function thresholdFromTail(
-  scores: Scores,
-  impostors: Impostors,
-  { count, target }: ThresholdGoal,
-): { threshold: number; falseIdentificationRate: number; isCapped: boolean } {
-  const { ranked, numLabels, lowestRate } = impostors;
-  const tail = scores.tails.wide; // Of the two fits, this one uses more scores, so it is stable in a small index.
-  const highest = ranked[0]?.score as number;
-
-  // 1. The power law gives the score that the target fraction of strangers reaches.
-  let fitted = scoreAt(scores.tails, target / growthOf(scores, count));
-
-  // 2. Look-alikes raise it to the quantile. If that cannot be measured, the law is anchored at the highest score.
-  if (hasLookAlikes(ranked, tail, numLabels, fitted)) {
-    const beyondHighest = 1 - distanceOf(highest) * (target / lowestRate) ** tail.exponent;
-    fitted = Math.max(fitted, lowestRate <= target ? empiricalQuantile(impostors, target) : beyondHighest);
-  }
-
-  // 3. With few scores, it is capped halfway between the highest score and 1.
-  const capped = ranked.length < MIN_TAIL_SCORES ? Math.min(fitted, (1 + highest) / 2) : fitted;
-
-  // 4. A cap lets more strangers pass, by the power law. It still rejects every score, so `lowestRate` bounds its rate.
-  const rateByPowerLaw = target * (distanceOf(capped) / distanceOf(fitted)) ** (1 / tail.exponent);
-  const falseIdentificationRate = Math.max(target, Math.min(lowestRate, rateByPowerLaw));
-  return { threshold: justAbove(capped), falseIdentificationRate, isCapped: capped !== fitted };
-}
-
-/** Tells whether more scores lie above a threshold than the tail explains, by Chernoff's bound for a Poisson count of pairs. */
-function hasLookAlikes(ranked: readonly Weighted[], tail: Tail, numLabels: number, threshold: number): boolean {
-  let seen = 0;
-  return ranked.some(({ score, weight }) => {
-    // Both labels of a pair have its score.
-    seen += weight / 2;
-    const expected = pairsByChance(tail, numLabels, score);
-    const chanceOfSoMany = expected < seen ? (expected / seen) ** seen * Math.exp(seen - expected) : 1;
-    return score > threshold && chanceOfSoMany < MAX_CHANCE;
-  });
 }
 
 /** Each item added since the measurement is one more chance of a false match. */
@@ -189,11 +121,11 @@ function totalWeight(ranked: readonly Weighted[]): number {
 function impostorsOf(scores: Scores, probes: readonly Probe[], count: number): Impostors {
   const ranked = weighted(probes, 'impostor');
   const numLabels = Math.round(totalWeight(ranked));
-  // As in conformal prediction, the stranger counts as one more label that passes (weight 1). It would also raise the
-  // score of the probe that it comes close to, which adds a probe's mean weight.
-  const unseen = 1 + numLabels / ranked.length;
+  // The rate is the fraction of labels that pass. As in conformal prediction, the stranger counts as one more label
+  // that passes (weight 1). It would also raise the score of its nearest probe, which adds a probe's mean weight.
+  const strangerWeight = 1 + numLabels / ranked.length;
   const growth = growthOf(scores, count);
-  const rateAccepting = (acceptedWeight: number): number => (growth * (acceptedWeight + unseen)) / (numLabels + 1);
+  const rateAccepting = (weight: number): number => (growth * (weight + strangerWeight)) / (numLabels + 1);
   return { ranked, numLabels, rateAccepting, lowestRate: rateAccepting(0) };
 }
 
@@ -253,8 +185,10 @@ function completeCalibration(
   }
   let rate = point.falseIdentificationRate;
   if (rate !== null && scores.numUnverified > 0) {
-    // If they are look-alikes after all, as large a share of the strangers has a look-alike in the index.
-    rate = Math.min(1, rate + (2 * scores.numUnverified) / new Set(scores.labelProbes.map(({ group }) => group)).size);
+    // If these pairs are different things after all, strangers have look-alikes as often as the labels do.
+    const numLabels = new Set(scores.labelProbes.map(({ group }) => group)).size;
+    const fractionWithLookAlike = (2 * scores.numUnverified) / numLabels;
+    rate = Math.min(1, rate + fractionWithLookAlike);
     warnings.push(
       'The stated rate allows for the suspects being different things that look alike. Correct the labels, or enrol a second photo of each.',
     );

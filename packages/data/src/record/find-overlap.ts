@@ -36,7 +36,7 @@ export async function findOverlap(
   return overlapOf(record, dataset.classes, await findSightings(record, dataset, options));
 }
 
-/** Compares classes with a record, given the digests of some of their images. */
+/** Compares classes with a record, given `sightings`: the label and digest of some of their images. */
 export function overlapOf(record: TrainingRecord, classes: readonly string[], sightings: readonly Sighting[]): Overlap {
   const named = nameKeys(classes).map((key, index) => ({
     label: classes[index] as string,
