@@ -55,8 +55,8 @@ export async function evaluateIdentification(options: IdentificationOptions): Pr
   const wrong = fpirs.find((fpir) => !(fpir > 0 && fpir <= 1));
   if (wrong !== undefined) throw new EvaluationInputError(`fpirs must be above 0 and at most 1, got ${wrong}`);
   const mates = matesOf(options.probes.labels, options.gallery.labels);
-  const numHighest = fpirs.map((fpir) => Math.ceil(fpir * probes.count));
-  const topNonMates = topK(Math.max(1, ...numHighest));
+  const thresholdRanks = fpirs.map((fpir) => Math.ceil(fpir * probes.count));
+  const topNonMates = topK(Math.max(1, ...thresholdRanks));
   const mateSimilarities = new Float64Array(probes.count);
   const ranks = new Float64Array(probes.count);
   const scratch = new Uint8Array(gallery.count);
@@ -76,7 +76,7 @@ export async function evaluateIdentification(options: IdentificationOptions): Pr
     protocol: 'identification',
     rank: Object.fromEntries(ks.map((k) => [k, fraction(ranks, (rank) => rank <= k)])),
     tpirAtFpir: fpirs.map((fpir, index) => {
-      const threshold = nonMateScores[(numHighest[index] as number) - 1] as number;
+      const threshold = nonMateScores[(thresholdRanks[index] as number) - 1] as number;
       return { fpir, tpir: fraction(mateSimilarities, (similarity) => similarity > threshold), threshold };
     }),
     numProbes: probes.count,

@@ -167,14 +167,14 @@ function inviteWorkers({ options, predecessor, security, control, reporter, warn
 
 /** Starts the workers of this node. After a failover it adopts the predecessor's instead. */
 function startOrAdoptWorkers(job: Job): void {
-  const { options, predecessor, membership, tree } = job;
+  const { options, predecessor, membership, tree: processes } = job;
   if (options.local !== null) {
     const dependencies = { ...job, address: job.control.address };
     job.workers = startLocalWorkers(options, options.local, dependencies, predecessor?.state.processes);
     job.failover.save(membership.state);
   }
   if (predecessor !== null) {
-    const alive = predecessor.state.processes.filter((worker) => tree.isAlive(worker)).map(({ slot }) => slot);
+    const alive = predecessor.state.processes.filter((worker) => processes.isAlive(worker)).map(({ slot }) => slot);
     membership.dispatch({ kind: 'takenOver', alive, nowMs: job.timeMs() });
   }
 }

@@ -1,3 +1,6 @@
+// These are the timeouts of elastic training. A run is a sequence of generations, each a process group that waits for
+// workers (the phase `forming`), connects them (`preparing`) and trains. To admit workers, it is drained: it ends after
+// its current step. The functions are pure. A `Decision` is the next state and its effects, and `andThen` chains two.
 import { lossOfDisconnected } from './disconnected.ts';
 import { workers } from './describe.ts';
 import { drainForNewcomers, keepSpares } from './draining.ts';
@@ -20,11 +23,7 @@ import { isEvaluating } from './timeouts.ts';
 /** A worker has this long to leave a failed process group. A step ends at once, but an evaluation or save finishes. */
 const ABANDON_MS = 30_000;
 
-/**
- * Handles all that depends on time: heartbeat timeouts, restarts, admitting new workers and waiting for more. A
- * generation is one process group, which is drained (ended after its current step) to admit workers. A slot is a local
- * worker's fixed index. A `Loss` is no training loss: it says why a worker counts as dead.
- */
+/** Handles a tick of the timer: it drops dead workers, restarts and admits others, and checks that enough are left. */
 export function onTick(state: MembershipState, nowMs: number): Decision {
   for (const member of state.members) {
     const loss = whyLost(state, member, nowMs);
@@ -38,8 +37,9 @@ export function onTick(state: MembershipState, nowMs: number): Decision {
   return decision;
 }
 
+/** Returns why a worker counts as dead, or null. A timeout sets `isGone: false`, because the process may still run. */
 function whyLost(state: MembershipState, member: MemberState, nowMs: number): Loss | null {
-  const { settings, phase, generation, sinceMs } = state;
+  const { settings, phase, generation, sinceMs: phaseStartMs } = state;
   const { finished, isDisconnected, rank, lastHeartbeatMs, activity } = member;
   if (finished !== null) return null;
   if (isDisconnected) return lossOfDisconnected(state, member, nowMs);
@@ -51,12 +51,14 @@ function whyLost(state: MembershipState, member: MemberState, nowMs: number): Lo
     return { code, how: `has sent no heartbeat for ${(silentMs / 1000).toFixed(0)} s`, isGone: false };
   }
   const abandonMs = Math.max(ABANDON_MS, settings.silenceMs);
-  return phase === 'forming' && nowMs - sinceMs > abandonMs && isInGeneration(member)
-    ? { code, how: `has not left generation ${generation} within ${abandonMs / 1000} s`, isGone: false }
-    : null;
+  const isInOldGeneration = phase === 'forming' && isInGeneration(member);
+  if (isInOldGeneration && nowMs - phaseStartMs > abandonMs) {
+    return { code, how: `has not left generation ${generation} within ${abandonMs / 1000} s`, isGone: false };
+  }
+  return null;
 }
 
-/** Starts the processes of the slots whose restart is due. */
+/** Starts the local workers whose restart is due. A slot is a worker's index, which it keeps across restarts. */
 export function restart(state: MembershipState, nowMs: number): Decision {
   const isDue = ({ atMs, isStarted }: Restart): boolean => !isStarted && nowMs >= atMs;
   const due = state.restarts.filter(isDue);
@@ -71,30 +73,34 @@ export function restart(state: MembershipState, nowMs: number): Decision {
   };
 }
 
-/**
- * Ends the run when it has had too few workers for too long. Workers that are starting or will be restarted count. The
- * remaining ones first save a checkpoint. Class weights that are sharded over the ranks (`hasFixedSize`) are re-sharded
- * instead, if enough workers are left.
- */
+/** Gives a run with too few workers `waitMs` to get more. Workers that are starting or will be restarted count. */
 function checkMinWorkers(state: MembershipState, nowMs: number): Decision {
   const { settings, hasTrained, tooFewSinceMs } = state;
   const { numHere, isEnough } = countWorkers(state, nowMs);
   if (!hasTrained || isEnough) return { state: { ...state, tooFewSinceMs: null }, effects: [] };
   const sinceMs = tooFewSinceMs ?? nowMs;
-  const waited = { ...state, tooFewSinceMs: sinceMs };
+  const waiting = { ...state, tooFewSinceMs: sinceMs };
   if (nowMs - sinceMs < settings.waitMs) {
     const wait = { alive: numHere, required: settings.minWorkers, seconds: Math.round(settings.waitMs / 1000) };
-    return { state: waited, effects: tooFewSinceMs === null ? [log('waiting for workers', wait)] : [] };
+    return { state: waiting, effects: tooFewSinceMs === null ? [log('waiting for workers', wait)] : [] };
   }
+  // A run whose class weights are sharded over the ranks may continue by splitting them over fewer workers.
   if (canReshard(state, numHere)) return andThen(reshard(state, numHere), (next) => formIfPossible(next, nowMs));
-  // With a sharded head, no checkpoint can be saved, because the lost worker's class weights are missing.
-  const canSave =
-    !settings.hasFixedSize && candidatesOf(state, nowMs).some(({ waitingReport }) => waitingReport.hasState);
-  // The remaining workers are saving, or are about to.
-  if (state.stopping && (canSave || state.phase !== 'forming')) return { state: waited, effects: [] };
-  const reason = `the run has had only ${workers(numHere)} of at least ${settings.minWorkers} for ${Math.round(settings.waitMs / 1000)} s`;
+  return giveUp(waiting, numHere, nowMs);
+}
+
+/** Fails the run for lack of workers, after a last checkpoint if the remaining ones can save it. */
+function giveUp(state: MembershipState, count: number, nowMs: number): Decision {
+  const { hasFixedSize: isHeadSharded, minWorkers, waitMs } = state.settings;
+  // Saving needs a waiting worker that has the weights. A sharded head lacks those of the lost worker's classes.
+  const canSave = !isHeadSharded && candidatesOf(state, nowMs).some(({ waitingReport }) => waitingReport.hasState);
+  const hasGeneration = state.phase !== 'forming';
+  const isSaveUnderWay = state.stopping && (canSave || hasGeneration);
+  if (isSaveUnderWay) return { state, effects: [] };
+
+  const reason = `the run has had only ${workers(count)} of at least ${minWorkers} for ${Math.round(waitMs / 1000)} s`;
   const failure = failureWith(state, reason);
-  if (!canSave) return fail(waited, failure);
+  if (!canSave) return fail(state, failure);
   // The remaining workers form a last generation to save, after which the run ends with the error `givenUp`.
-  return andThen(onStop({ ...waited, givenUp: failure }, reason), (next) => formIfPossible(next, nowMs));
+  return andThen(onStop({ ...state, givenUp: failure }, reason), (next) => formIfPossible(next, nowMs));
 }

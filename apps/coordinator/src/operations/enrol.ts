@@ -1,5 +1,7 @@
 // Implements `index add`, which brings an index up to date with files, folders and data sets. An item is an
 // image that the index holds. A table is a file of paths and labels, such as the CSV that `circlet group` writes.
+// Like `rsync`, it embeds only what is new. An item whose file has moved gets the new path and label.
+// One whose file was overwritten is replaced by the new picture. One whose file is gone is reported, but stays.
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
@@ -74,15 +76,21 @@ interface Job extends SourceJob {
 interface Comparison {
   readonly items: readonly IndexItem[];
   /** The sources' images by position. An unreadable one is null. */
-  readonly found: readonly (SourceImage | null)[];
+  readonly inputs: readonly (SourceImage | null)[];
   readonly changes: FileChanges;
 }
 
-interface Additions extends Pick<Enrolment, 'added' | 'present' | 'moved' | 'warnings'> {
-  /** The items whose image is among the sources. */
-  readonly presentIds: ReadonlySet<number>;
+/** The running totals of `addNewImages`. */
+interface Tally {
+  readonly added: Enrolment['added'][number][];
+  readonly warnings: Enrolment['warnings'][number][];
+  readonly movesById: Map<number, Enrolment['moved'][number]>;
+  /** The number of images that the index had already. */
+  numPresent: number;
+  /** The items whose image is among the sources, except those that `index.enrol` has relabelled. */
+  readonly matchedIds: Set<number>;
   /** The files whose current content is in the index. */
-  readonly enrolledPaths: ReadonlySet<string | null>;
+  readonly enrolledPaths: Set<string | null>;
 }
 
 /** One write to the index copies this many files, all of which are then in memory. */
@@ -91,17 +99,15 @@ const COPIES_PER_WRITE = 64;
 /** Adds the images that the index lacks and follows the files that have changed, so repeating an interrupted call completes it. */
 export async function enrol(sources: readonly string[], flags: EnrolFlags, context: TaskContext): Promise<Enrolment> {
   const { label } = flags;
-  // Folders are read as the model's run read its own, unless the flags say otherwise.
-  const local = await withDownloads(
-    { model: await modelSource(flags, /* mayBeNew */ true), device: flags.device },
-    context,
-  );
-  const { data } = storedModel(local.model).recipe;
+  const model = await modelSource(flags, /* mayBeNew */ true);
+  const downloaded = await withDownloads({ model, device: flags.device }, context);
+  const { data } = storedModel(downloaded.model).recipe;
   if (flags.faces === true && data.faces !== true) {
     throw new UsageError(
       `--faces: ${readable(flags.model ?? "the index's model", 500)} does not look for faces. Import it with --faces, or start a new index without --model.`,
     );
   }
+  // Folder names become labels by the rules that the model was trained with, unless the flags say otherwise.
   const { classLevel = data.classLevel, unknownLabels = data.unknownLabels } = flags;
   const labelFlags = label === undefined ? { ...flags, classLevel, unknownLabels } : flags;
   await using images = await openImages(sources, labelFlags, context, /* needsLabels */ label === undefined);
@@ -118,18 +124,18 @@ export async function enrolImages(job: Job): Promise<Enrolment> {
   const comparison = await compareWithIndex(job);
   const { items, changes } = comparison;
   if (changes.moved.length > 0) await index.update(changes.moved);
-  const { added, present, moved, warnings, presentIds, enrolledPaths } = await addNewImages(job, comparison);
-  const presentItems = items.filter(({ id }) => presentIds.has(id));
-  await applyFlagsToPresent(job, presentItems);
-  const unknown = await itemsMarkedUnknown(job, comparison, presentIds);
-  const { replaced, kept } = await eraseReplaced(index, changes.replaced, enrolledPaths);
-  const missing = new Set([...changes.gone, ...unknown]);
-  // After a large addition, the next call of `identify` would otherwise have to wait for a calibration.
-  const calibration = added.length > (await index.count()) / 10 ? await index.calibrate() : null;
-  // Each photo was checked against the earlier batches only, so the whole index is checked for mistakes again.
-  const suspects = calibration !== null && (await index.count()) <= MAX_CHECKED_ITEMS ? await index.suspects() : [];
+  const tally = await addNewImages(job, comparison);
+  const matchedItems = items.filter(({ id }) => tally.matchedIds.has(id));
+  await applyFlagsToPresent(job, matchedItems);
+  const unknown = await itemsMarkedUnknown(job, comparison, tally.matchedIds);
+  const { erased, kept } = await eraseOverwritten(index, changes.replaced, tally.enrolledPaths);
+  const { calibration, suspects } = await recalibrate(index, tally.added.length);
+
+  const { added, numPresent: present, warnings } = tally;
   const broken = images.count - added.length - present;
-  return { added, present, broken, moved, replaced, gone: [...missing, ...kept], warnings, suspects, calibration };
+  const moved = [...tally.movesById.values()];
+  const gone = [...new Set([...changes.gone, ...unknown]), ...kept];
+  return { added, present, broken, moved, replaced: erased, gone, warnings, suspects, calibration };
 }
 
 async function compareWithIndex(job: Job): Promise<Comparison> {
@@ -137,98 +143,55 @@ async function compareWithIndex(job: Job): Promise<Comparison> {
   const { label, box } = job.flags;
   const items: IndexItem[] = [];
   for await (const item of allItems(index, undefined)) items.push(item);
-  const found = await sourceImages(job, items);
-  const changes = fileChanges(items, found, {
+  const inputs = await sourceImages(job, items);
+  const changes = fileChanges(items, inputs, {
     sources: sources.map((source) => resolve(source)),
     isLabelGiven: label !== undefined,
     hasBox: box !== undefined,
     exists: existsSync,
   });
-  return { items, found, changes };
+  return { items, inputs, changes };
 }
 
 /** Embeds and enrols the images that the index lacks. */
-async function addNewImages(job: Job, { items, found, changes }: Comparison): Promise<Additions> {
-  const { images, index, model, context } = job;
+async function addNewImages(job: Job, { items, inputs, changes }: Comparison): Promise<Tally> {
+  const { images, model, context } = job;
   const { box } = job.flags;
   // With `--box`, no image is skipped, because `index.enrol` tells whether it has that box already.
   const skipped = new Set(box === undefined ? changes.present : []);
-  const presentImages = [...skipped].map((position) => found[position] as SourceImage);
-  const presentIds = new Set(presentImages.flatMap(itemFinder(items)).map(({ id }) => id));
-  const enrolledPaths = new Set(presentImages.map(({ path }) => path));
-  let present = skipped.size;
-  const moved = new Map(changes.moved.map((move) => [move.id, move]));
-  const added: Enrolment['added'][number][] = [];
-  const warnings: Enrolment['warnings'][number][] = [];
-
-  const predecessors = new Map(changes.replaced.map((item) => [item.path, item]));
+  const skippedImages = [...skipped].map((position) => inputs[position] as SourceImage);
+  const tally: Tally = {
+    added: [],
+    warnings: [],
+    movesById: new Map(changes.moved.map((move) => [move.id, move])),
+    numPresent: skipped.size,
+    matchedIds: new Set(skippedImages.flatMap(itemFinder(items)).map(({ id }) => id)),
+    enrolledPaths: new Set(skippedImages.map(({ path }) => path)),
+  };
+  const overwrittenByPath = new Map(changes.replaced.map((item) => [item.path, item]));
   const batches = embedBatches(images, model, context, {
     skipped,
     // A box may select any face of a photo, so all are embedded then.
     scope: box === undefined ? 'main' : 'all',
-    faceAt: (position) => found[position]?.face,
+    faceAt: (position) => inputs[position]?.face,
   });
   for await (const batch of batches) {
-    const newItems = batch.map((image) => newItemOf(image, found[image.position], predecessors, job.flags));
-    const results = await index.enrol(newItems);
-    for (const [at, { id, isNew, isRelabelled, warnings: doubts }] of results.entries()) {
-      const [image, newItem] = [batch[at] as EmbeddedImage, newItems[at] as NewItem];
-      if (isNew) added.push({ id, label: newItem.label, image: image.name });
-      else present++;
-      if (isRelabelled === true) moved.set(id, { ...moved.get(id), id, label: newItem.label });
-      else presentIds.add(id);
-      enrolledPaths.add(image.path && resolve(image.path));
-      warnings.push(...doubts.map((warning) => ({ ...warning, id, image: image.name })));
-      for (const { message } of doubts) context.onLine?.(`${readable(image.name, 500)} (item ${id}): ${message}`);
-    }
+    const newItems = batch.map((image) => newItemOf(image, inputs[image.position], overwrittenByPath, job.flags));
+    await enrolBatch(job, batch, newItems, tally);
   }
-  return { added, present, moved: [...moved.values()], warnings, presentIds, enrolledPaths };
-}
-
-/**
- * Returns the items whose image a table labels `unknown`. `circlet group` writes that for every photo without a group,
- * so an item that the user has named counts only if the sources use that name too.
- */
-async function itemsMarkedUnknown(
-  job: Job,
-  { items, found }: Comparison,
-  presentIds: ReadonlySet<number>,
-): Promise<IndexItem[]> {
-  if (items.length === 0) return [];
-  const unknown = (await unknownImages(job)).flatMap(itemFinder(items));
-  const sourceLabels = new Set(found.map((image) => image?.label));
-  return unknown.filter(
-    (item) => !presentIds.has(item.id) && (isUncorrectedGroup(item) || sourceLabels.has(item.label)),
-  );
-}
-
-/** Takes the items whose file was overwritten, and erases those that can go safely. */
-async function eraseReplaced(
-  index: ImageIndex,
-  overwritten: readonly IndexItem[],
-  enrolledPaths: Additions['enrolledPaths'],
-): Promise<{ replaced: IndexItem[]; kept: IndexItem[] }> {
-  const kept: IndexItem[] = [];
-  const replaced: IndexItem[] = [];
-  for (const item of overwritten) {
-    // An unreadable file replaces nothing, and a picture that the index keeps may be its last copy.
-    const isReplaced = enrolledPaths.has(item.path) && (await index.image(item.id)) === null;
-    (isReplaced ? replaced : kept).push(item);
-  }
-  if (replaced.length > 0) await index.remove(replaced.map(({ id }) => id));
-  return { replaced, kept };
+  return tally;
 }
 
 /** Builds an image's item. It inherits from its predecessor, the item whose file the image has overwritten. */
 function newItemOf(
   { path, bytes, className, faces, vector }: EmbeddedImage,
   source: SourceImage | null | undefined,
-  predecessors: ReadonlyMap<string | null, IndexItem>,
+  overwrittenByPath: ReadonlyMap<string | null, IndexItem>,
   { label, metadata, keepImages, box }: EnrolFlags,
 ): NewItem {
   const face = source?.face;
   const fileLabel = source?.label ?? label ?? className;
-  const atPath = predecessors.get(path && resolve(path));
+  const atPath = overwrittenByPath.get(path && resolve(path));
   // A table may list several faces of the new photo, of which only the one with the item's label replaces it.
   const predecessor = atPath !== undefined && hasOrHadLabel(atPath, fileLabel) ? atPath : undefined;
   const isWholeImage = box === undefined && faces === undefined;
@@ -244,6 +207,23 @@ function newItemOf(
   };
 }
 
+/** Writes a batch's items to the index, prints their warnings, and adds the results to `tally`. */
+async function enrolBatch(job: Job, batch: readonly EmbeddedImage[], newItems: NewItem[], tally: Tally): Promise<void> {
+  const results = await job.index.enrol(newItems);
+  for (const [at, { id, isNew, isRelabelled, warnings }] of results.entries()) {
+    const { name, path } = batch[at] as EmbeddedImage;
+    const { label } = newItems[at] as NewItem;
+    if (isNew) tally.added.push({ id, label, image: name });
+    else tally.numPresent++;
+    // If the index held the image under a placeholder such as `group-1`, it has relabelled and updated that item.
+    if (isRelabelled === true) tally.movesById.set(id, { ...tally.movesById.get(id), id, label });
+    else tally.matchedIds.add(id);
+    tally.enrolledPaths.add(path && resolve(path));
+    tally.warnings.push(...warnings.map((warning) => ({ ...warning, id, image: name })));
+    for (const { message } of warnings) job.context.onLine?.(`${readable(name, 500)} (item ${id}): ${message}`);
+  }
+}
+
 /** Applies `--keep-images` to items that were enrolled before, and says that `--metadata` does not change them. */
 async function applyFlagsToPresent({ index, flags, context }: Job, items: readonly IndexItem[]): Promise<void> {
   const { keepImages, metadata } = flags;
@@ -256,4 +236,46 @@ async function applyFlagsToPresent({ index, flags, context }: Job, items: readon
   context.onLine?.(
     `Items that were enrolled before keep their metadata: ${formatCount(numDiffering)}. To apply --metadata to them, remove them and add them again.`,
   );
+}
+
+/**
+ * Returns the items whose image a table labels `unknown`. `circlet group` writes that for every photo without a group,
+ * so an item that the user has named counts only if the sources use that name too.
+ */
+async function itemsMarkedUnknown(
+  job: Job,
+  { items, inputs }: Comparison,
+  matchedIds: ReadonlySet<number>,
+): Promise<IndexItem[]> {
+  if (items.length === 0) return [];
+  const unknown = (await unknownImages(job)).flatMap(itemFinder(items));
+  const sourceLabels = new Set(inputs.map((image) => image?.label));
+  return unknown.filter(
+    (item) => !matchedIds.has(item.id) && (isUncorrectedGroup(item) || sourceLabels.has(item.label)),
+  );
+}
+
+/** Erases the items whose file was overwritten, if the new picture was enrolled. */
+async function eraseOverwritten(
+  index: ImageIndex,
+  overwritten: readonly IndexItem[],
+  enrolledPaths: ReadonlySet<string | null>,
+): Promise<{ erased: IndexItem[]; kept: IndexItem[] }> {
+  const kept: IndexItem[] = [];
+  const erased: IndexItem[] = [];
+  for (const item of overwritten) {
+    // An item stays if the index stores its picture (`--keep-images`), because that may be the last copy.
+    if (enrolledPaths.has(item.path) && (await index.image(item.id)) === null) erased.push(item);
+    else kept.push(item);
+  }
+  if (erased.length > 0) await index.remove(erased.map(({ id }) => id));
+  return { erased, kept };
+}
+
+/** Calibrates the threshold if over a tenth of the items are new, so that the next `identify` need not wait for it. */
+async function recalibrate(index: ImageIndex, numAdded: number): Promise<Pick<Enrolment, 'calibration' | 'suspects'>> {
+  const calibration = numAdded > (await index.count()) / 10 ? await index.calibrate() : null;
+  // Each photo was checked against the earlier batches only, so the whole index is checked for mistakes again.
+  const suspects = calibration !== null && (await index.count()) <= MAX_CHECKED_ITEMS ? await index.suspects() : [];
+  return { calibration, suspects };
 }

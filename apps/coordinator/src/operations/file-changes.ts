@@ -6,6 +6,7 @@
 // - `index move` and `split` relabel single items in the same way, and also record cat as `movedFrom`.
 // - An item with `isChosen` is a face or box that the user picked, so the label of the whole photo does not apply.
 //
+// An image's label comes from its folder's name, from `--label`, or from a table, such as a CSV of paths and labels.
 // A group is a cluster from `circlet group`, with a placeholder label such as `group-1`.
 import { dirname, sep } from 'node:path';
 import { groupNumber } from '@circlet/common/group-label';
@@ -18,7 +19,7 @@ export interface SourceImage {
   readonly digest: string;
   /** Whether the label is the name of the image's folder. */
   readonly isByFolder?: boolean;
-  /** Whether its table has only a group's number, so that `label` is the index's match for that group. */
+  /** Whether its table says only `group-1` or the like. `label` is then what the index calls that group. */
   readonly isUnnamed?: boolean;
   /** The face that a table's row selects in the file. An index may also hold that face as a crop, without its photo. */
   readonly face?: {
@@ -62,7 +63,7 @@ type ListedImage = SourceImage & { readonly position: number };
 
 /** The state that the three passes of `fileChanges` share. */
 interface Sync extends Options {
-  readonly imageAt: ReadonlyMap<string | null | undefined, SourceImage | null>;
+  readonly imageByPath: ReadonlyMap<string | null | undefined, SourceImage | null>;
   readonly itemsOf: (image: SourceImage) => IndexItem[];
   /** The items that have been matched with an image. */
   readonly claimed: Set<IndexItem>;
@@ -76,9 +77,9 @@ export function fileChanges(
   images: readonly (SourceImage | null)[],
   options: Options,
 ): FileChanges {
-  const imageAt = new Map(images.map((image) => [image?.path, image]));
+  const imageByPath = new Map(images.map((image) => [image?.path, image]));
   const itemsOf = itemFinder(items);
-  const sync: Sync = { ...options, imageAt, itemsOf, claimed: new Set(), present: [], movesById: new Map() };
+  const sync: Sync = { ...options, imageByPath, itemsOf, claimed: new Set(), present: [], movesById: new Map() };
   const unmatched = matchUnchanged(sync, images);
   matchRelabelled(sync, unmatched);
   const { replaced, gone } = classifyStaleItems(sync, items, images);
@@ -98,11 +99,13 @@ function matchUnchanged({ itemsOf, claimed, present }: Sync, images: readonly (S
   return unmatched;
 }
 
+/** Tells whether an item can keep its label, given the label of its image. */
 function agreesWith(item: IndexItem, { label, isUnnamed }: SourceImage): boolean {
   if (hasOrHadLabel(item, label)) return true;
   // A placeholder such as `group-2` may replace `group-1`, but never a label that the user has given.
   const isPlaceholder = isUnnamed === true || groupNumber(label) !== null;
-  return isPlaceholder && !isUncorrectedGroup(item);
+  const isLabelledByUser = !isUncorrectedGroup(item);
+  return isPlaceholder && isLabelledByUser;
 }
 
 /** In pass 2, an image gives its new label to an unclaimed item that has its content. */
@@ -111,13 +114,12 @@ function matchRelabelled(sync: Sync, unmatched: readonly ListedImage[]): void {
   for (const copies of groupBy(unmatched, contentAndLabel).values()) {
     const pairs = copies.flatMap((image) => sync.itemsOf(image).map((item) => ({ item, image })));
     const [match] = pairs.filter(({ item, image }) => canTakeLabel(sync, item, image));
-    if (match !== undefined) {
-      sync.claimed.add(match.item);
-      sync.movesById.set(match.item.id, moveToImage(sync, match.item, match.image));
-    }
-    // Without an item, only the first copy is enrolled.
-    const skipped = match === undefined ? copies.slice(1) : copies;
-    for (const { position } of skipped) sync.present.push(position);
+    // Without a match, the first copy needs a new item. Further copies never do.
+    const presentCopies = match === undefined ? copies.slice(1) : copies;
+    for (const { position } of presentCopies) sync.present.push(position);
+    if (match === undefined) continue;
+    sync.claimed.add(match.item);
+    sync.movesById.set(match.item.id, moveToImage(sync, match.item, match.image));
   }
 }
 
@@ -135,17 +137,28 @@ function canTakeLabel(sync: Sync, item: IndexItem, { path, face, isByFolder }: S
 }
 
 /** Tells whether an item's file is gone or has other content. */
-function isStale({ imageAt, exists }: Sync, { path, digest }: IndexItem): boolean {
+function isStale({ imageByPath, exists }: Sync, { path, digest }: IndexItem): boolean {
   if (path === null) return false;
-  return imageAt.has(path) ? imageAt.get(path)?.digest !== digest : !exists(path);
+  return imageByPath.has(path) ? imageByPath.get(path)?.digest !== digest : !exists(path);
 }
 
-function moveToImage({ exists }: Sync, item: IndexItem, { path, label }: SourceImage): Move {
+function moveToImage(sync: Sync, item: IndexItem, { path, label }: SourceImage): Move {
   const { id } = item;
   if (path === null || item.path === null) return { id, label };
   // If the user moved cat/1.jpg to dog in the index, it stays a dog when the folder cat is renamed to cats.
-  const keepsLabel = item.movedFrom !== undefined && !exists(dirname(item.path)) && leavesFormerFolder(item, path);
-  return keepsLabel ? { id, path, movedFrom: label } : { id, path, label };
+  const wasMovedByUser = item.movedFrom !== undefined;
+  if (wasMovedByUser && wasFolderRenamed(sync, item, path)) return { id, path, movedFrom: label };
+  return { id, path, label };
+}
+
+/** A folder counts as renamed if it is gone, and a former label has dropped out of the path: cat/1.jpg → cats/1.jpg. */
+function wasFolderRenamed({ exists }: Sync, { path, formerLabels = [] }: IndexItem, newPath: string): boolean {
+  if (path === null || exists(dirname(path))) return false;
+  // Nested folders give labels such as pets/cat. Names are counted, because a path may have the same one twice.
+  const names = formerLabels.flatMap((label) => label.split('/'));
+  const foldersOf = (file: string): string[] => file.normalize('NFC').split(sep);
+  const countIn = (file: string, name: string): number => foldersOf(file).filter((folder) => folder === name).length;
+  return names.some((name) => countIn(newPath, name) < countIn(path, name));
 }
 
 /** Pass 3 decides for each remaining stale item whether its file has moved, was overwritten, or is gone. */
@@ -154,26 +167,34 @@ function classifyStaleItems(
   items: readonly IndexItem[],
   images: readonly (SourceImage | null)[],
 ): Pick<FileChanges, 'replaced' | 'gone'> {
-  const { sources, isLabelGiven, hasBox = false, imageAt, movesById } = sync;
+  const { sources, imageByPath, movesById } = sync;
   const files = images.flatMap((image) => (image?.path ? image : []));
   const filesByDigest = groupBy(files, ({ digest }): string | null => digest);
   const namedPaths = new Set(sources);
+  const isInSources = (path: string): boolean =>
+    imageByPath.has(path) || sources.some((source) => path.startsWith(source + sep));
   const replaced: IndexItem[] = [];
   const gone: IndexItem[] = [];
   for (const item of items) {
     const { id, path } = item;
     if (path === null || movesById.has(id) || !isStale(sync, item)) continue;
-    const copy = filesByDigest.get(item.digest)?.find((image) => item.isChosen === true || agreesWith(item, image));
+    const sameContent = filesByDigest.get(item.digest);
+    const newPath = sameContent?.find((image) => item.isChosen === true || agreesWith(item, image))?.path;
     // `index add snapshot.jpg` keeps the earlier items, because a camera may write every photo to that path.
-    const mayBeReplaced = !namedPaths.has(path) && !hasBox && item.isChosen !== true;
-    // After a rename of cat to feline, the folder cat still means feline, whereas `--label=cat` is a new label.
-    const fileLabel = imageAt.get(path)?.label;
-    const hasSameLabel = isLabelGiven ? item.label === fileLabel : hasOrHadLabel(item, fileLabel);
-    if (copy?.path) movesById.set(id, { id, path: copy.path });
-    else if (mayBeReplaced && hasSameLabel) replaced.push(item);
-    else if (imageAt.has(path) || sources.some((source) => path.startsWith(source + sep))) gone.push(item);
+    const isNamedFile = namedPaths.has(path);
+    if (newPath) movesById.set(id, { id, path: newPath });
+    else if (!isNamedFile && hasReplacement(sync, item)) replaced.push(item);
+    else if (isInSources(path)) gone.push(item);
   }
   return { replaced, gone };
+}
+
+/** Tells whether a picture of the same label lies at a stale item's path. Chosen faces and boxes take no part. */
+function hasReplacement({ hasBox, isLabelGiven, imageByPath }: Sync, item: IndexItem): boolean {
+  if (hasBox === true || item.isChosen === true) return false;
+  const fileLabel = imageByPath.get(item.path)?.label;
+  // After a rename of cat to feline, the folder cat still means feline, whereas `--label=cat` is a new label.
+  return isLabelGiven ? item.label === fileLabel : hasOrHadLabel(item, fileLabel);
 }
 
 /**
@@ -182,6 +203,7 @@ function classifyStaleItems(
  */
 export function inheritedLabel({ label, formerLabels = [], movedFrom }: IndexItem, fileLabel: string): string {
   if (movedFrom === undefined) return label;
+  // In that example, `formerLabels` is [cat, feline], oldest first, `movedFrom` is feline, and `label` is dog.
   const labelsBeforeMove = formerLabels.slice(0, formerLabels.indexOf(movedFrom) + 1);
   return labelsBeforeMove.includes(fileLabel) ? movedFrom : label;
 }
@@ -203,15 +225,6 @@ export function isUncorrectedGroup({ label, formerLabels }: IndexItem): boolean 
 
 export function hasOrHadLabel({ label, formerLabels = [] }: IndexItem, sought: string | undefined): boolean {
   return sought !== undefined && [label, ...formerLabels].includes(sought);
-}
-
-/** Tells whether a new path takes an item's file out of a folder that is named after one of its former labels. */
-function leavesFormerFolder({ path, formerLabels = [] }: IndexItem, newPath: string): boolean {
-  const foldersOf = (file: string): string[] => file.normalize('NFC').split(sep);
-  const countIn = (file: string, name: string): number => foldersOf(file).filter((folder) => folder === name).length;
-  // The label of nested folders joins their names with slashes.
-  const names = formerLabels.flatMap((label) => label.split('/'));
-  return path !== null && names.some((name) => countIn(newPath, name) < countIn(path, name));
 }
 
 /** Works as `Map.groupBy`, which Node 20 lacks. */

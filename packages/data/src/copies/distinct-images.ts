@@ -45,7 +45,7 @@ export async function distinctImages(dataset: ImageDataset, options: DistinctOpt
   const items = options.items ?? Int32Array.from(dataset.items.keys());
   const isWholeDataset = items.length === dataset.items.length && items.every((item, at) => item === at);
   const images = isWholeDataset ? dataset : gatherImages(items.length, (at) => [dataset, items[at] as number]);
-  // `originals[at]` is the first image of the group of `images`' image `at`, and is negative for a training image.
+  // Each image's original is the index of the first image of its group. It is negative for a training image.
   // In [0, 0, 2, -1], image 1 copies image 0, image 2 is unique, and image 3 copies a training image.
   const originals = await findCopies(images, { ...options, earlier: options.trained });
   const itemAt = (at: number): Item => images.items.at(at) as Item;

@@ -45,8 +45,8 @@ export function onEqualShapes(compute: Binary): Binary {
 function divide(a: tf.Tensor, b: tf.Tensor): tf.Tensor {
   if (a.dtype === 'float32') return tf.div(a, b);
   const floor = tf.floorDiv(a, b);
-  const isRoundedDown = tf.logicalAnd(tf.less(floor, tf.zerosLike(floor)), tf.notEqual(tf.mul(floor, b), a));
-  return tf.add(floor, tf.cast(isRoundedDown, 'int32'));
+  const isNegativeInexact = tf.logicalAnd(tf.less(floor, tf.zerosLike(floor)), tf.notEqual(tf.mul(floor, b), a));
+  return tf.add(floor, tf.cast(isNegativeInexact, 'int32'));
 }
 
 /** C's `fmod` has the sign of the dividend. */

@@ -113,9 +113,9 @@ function hasGpuDeviceFile(folder: string): boolean {
   return tryOr(() => readdirSync(folder).some((name) => /^nvidia\d+$/.test(name)), false);
 }
 
-function queryFailed(fault: string, remedy = 'Repair the driver until nvidia-smi lists the GPUs'): DeviceError {
+function queryFailed(problem: string, remedy = 'Repair the driver until nvidia-smi lists the GPUs'): DeviceError {
   const error = new DeviceError(
-    `The GPUs of this host cannot be listed, because nvidia-smi ${fault.replace(/\.$/, '')}. ` +
+    `The GPUs of this host cannot be listed, because nvidia-smi ${problem.replace(/\.$/, '')}. ` +
       `${remedy}, or pass --device=cpu to compute on the CPU.`,
   );
   return Object.assign(error, { fault: 'driver' as const });

@@ -1,3 +1,9 @@
+// A network is exported by tracing it, as in `torch.onnx.export`. These kernels stand in for those of tfjs and compute
+// nothing. Each rewrites its op with the few ops of the exported graph: `tf.relu6(x)` becomes minimum(relu(x), 6).
+//
+// A `GraphValue` is a symbolic tensor. A kernel gets its input named x as `value('x')`, and its options as `attrs`.
+// `filled(6)` is a constant, and `select('Greater', a, b, x, y)` is `torch.where(a > b, x, y)`.
+// `images` is the network's input, from which a filled or tiled tensor takes its batch size at run time.
 import { numElements } from '@circlet/common';
 import * as tf from '@tensorflow/tfjs-core';
 import {
@@ -188,17 +194,16 @@ export const tensorKernels: RecordedKernels = {
   },
 };
 
-/** Adding one number for each channel to a convolution or a linear layer makes it that layer's bias. */
+/** Adds two values. A per-channel constant is fused into a convolution or linear layer that has no bias yet. */
 function add(a: GraphValue, b: GraphValue): GraphValue {
   const layer = a.kind === 'computed' && (a.op.kind === 'linear' || a.op.kind === 'convolution') ? a.op : null;
+  if (layer?.bias !== null || b.kind !== 'constant') return binary('add', a, b);
   const channels = a.shape.at(-1) ?? 1;
   const isBias = b.shape.length <= a.shape.length && b.shape.at(-1) === channels && numElements(b.shape) === channels;
-  return layer?.bias === null && b.kind === 'constant' && isBias
-    ? node({ ...layer, bias: reshape(b, [channels]) }, a.shape)
-    : binary('add', a, b);
+  return isBias ? node({ ...layer, bias: reshape(b, [channels]) }, a.shape) : binary('add', a, b);
 }
 
-/** Like `torch.full`. The graph's input `images` supplies the batch size, if the shape depends on it. */
+/** Works like `torch.full`. */
 export function filledLike(value: number, shape: readonly number[], images: GraphValue): GraphValue {
   return tile(filled(value, Array<number>(shape.length).fill(1)), shape, images);
 }
@@ -207,43 +212,46 @@ function expandDims(x: GraphValue, axis: number): GraphValue {
   return reshape(x, x.shape.toSpliced(axis < 0 ? x.shape.length + 1 + axis : axis, 0, 1));
 }
 
-/** Writes an einsum as transpositions around one matrix product. */
+/**
+ * Writes an einsum as one matrix product, [batch, rows, summed] × [batch, summed, columns], between transpositions.
+ * In `bqd,bkd->bqk`, the label b is the batch, q the rows, k the columns, and d is summed.
+ */
 function einsum({ inputs, attrs }: Recording): GraphValue {
-  const [left = '', result = ''] = (attrs['equation'] as string).replaceAll(' ', '').split('->');
+  const { first, second, output } = parseEquation(attrs['equation'] as string);
+  const [a, b] = Object.values(inputs) as [GraphValue, GraphValue | undefined];
+  if (b === undefined) return reorder(a, first, output);
+
+  const batch = output.filter((label) => first.includes(label) && second.includes(label));
+  const rows = output.filter((label) => !second.includes(label));
+  const columns = output.filter((label) => !first.includes(label));
+  const summed = first.filter((label) => !output.includes(label));
+  const sizeOf = (label: string): number => a.shape[first.indexOf(label)] ?? (b.shape[second.indexOf(label)] as number);
+  const toMatrices = (x: GraphValue, labels: string[], rowLabels: string[], columnLabels: string[]): GraphValue => {
+    const shape = [...batch.map(sizeOf), numElements(rowLabels.map(sizeOf)), numElements(columnLabels.map(sizeOf))];
+    return reshape(reorder(x, labels, [...batch, ...rowLabels, ...columnLabels]), shape);
+  };
+  const product = matMul(toMatrices(a, first, rows, summed), toMatrices(b, second, summed, columns));
+  const productLabels = [...batch, ...rows, ...columns];
+  return reorder(reshape(product, productLabels.map(sizeOf)), productLabels, output);
+}
+
+/** Returns the axis labels of an einsum's operands and output. It refuses forms such as `ii->i` and `ij->i`. */
+function parseEquation(equation: string): Record<'first' | 'second' | 'output', string[]> {
+  const [left = '', result = ''] = equation.replaceAll(' ', '').split('->');
   const [first = [], second = [], ...more] = left.split(',').map((labels) => labels.split(''));
   const output = result.split('');
-  const uses = (label: string): number => [first, second, output].filter((labels) => labels.includes(label)).length;
-  const isPlain = (labels: string[]): boolean =>
-    new Set(labels).size === labels.length && labels.every((label) => uses(label) > 1);
+  const isShared = (label: string): boolean => [first, second, output].filter((all) => all.includes(label)).length > 1;
+  const isSupported = (labels: string[]): boolean => new Set(labels).size === labels.length && labels.every(isShared);
   assertSupported(
-    more.length === 0 && isPlain(first) && isPlain(second),
+    more.length === 0 && isSupported(first) && isSupported(second),
     'of three operands, or with a label that is repeated or summed alone',
   );
-  const [a, b] = Object.values(inputs) as [GraphValue, GraphValue | undefined];
-  const ordered = (x: GraphValue, labels: string[], wanted: string[]): GraphValue =>
-    transpose(
-      x,
-      wanted.map((label) => labels.indexOf(label)),
-    );
-  if (b === undefined) return ordered(a, first, output);
-  const sizesOf = (labels: string[]): number[] =>
-    labels.map((label) => a.shape[first.indexOf(label)] ?? (b.shape[second.indexOf(label)] as number));
-  // The product is [shared, rows, summed] × [shared, summed, columns]. Both operands and the output have `shared`.
-  const shared = output.filter((label) => uses(label) === 3);
-  const [rows, columns] = [
-    output.filter((label) => !second.includes(label)),
-    output.filter((label) => !first.includes(label)),
-  ];
-  const summed = first.filter((label) => !output.includes(label));
-  const matrices = (x: GraphValue, labels: string[], down: string[], across: string[]): GraphValue =>
-    reshape(ordered(x, labels, [...shared, ...down, ...across]), [
-      ...sizesOf(shared),
-      numElements(sizesOf(down)),
-      numElements(sizesOf(across)),
-    ]);
-  const product = matMul(matrices(a, first, rows, summed), matrices(b, second, summed, columns));
-  const labels = [...shared, ...rows, ...columns];
-  return ordered(reshape(product, sizesOf(labels)), labels, output);
+  return { first, second, output };
+}
+
+function reorder(x: GraphValue, labels: string[], wantedLabels: string[]): GraphValue {
+  const permutation = wantedLabels.map((label) => labels.indexOf(label));
+  return transpose(x, permutation);
 }
 
 /** Returns an op's axes in ascending order. They may be given as one number, from the end, or not at all for every axis. */

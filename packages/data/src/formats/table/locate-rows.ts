@@ -88,10 +88,10 @@ function resolveDirectly(row: TableRow, { table, root, tableFolder, outsideLinks
 }
 
 function applyRule(rule: PathRule, row: TableRow, root: string, finder: FileFinder): string | null {
-  const parts = cleanPath(row.path, root).split('/').slice(rule.numDropped);
-  if (parts.length === 0) return null;
-  const all = [rule.base, rule.isInClassFolder ? row.label : '', ...parts];
-  return finder.find(all.filter((part) => part !== '').join('/'));
+  const names = cleanPath(row.path, root).split('/').slice(rule.numDropped);
+  if (names.length === 0) return null;
+  const all = [rule.base, rule.isInClassFolder ? row.label : '', ...names];
+  return finder.find(all.filter((name) => name !== '').join('/'));
 }
 
 /**

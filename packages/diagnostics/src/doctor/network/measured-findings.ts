@@ -31,7 +31,7 @@ export function measuredFindings(edges: readonly Edge[], names: readonly string[
   const maxRoundTripMs = Math.max(...measured.map(({ roundTripMs }) => roundTripMs));
   const slow = measured.filter(({ bytesPerSecond }) => bytesPerSecond < MIN_BANDWIDTH_FRACTION * fastest);
   const far = measured.filter(({ roundTripMs }) => roundTripMs > MAX_ROUND_TRIP_MS);
-  const link = `--link=${formatBytes(slowest).replace(' ', '')}/s,latency=${Math.max(1, Math.round((maxRoundTripMs / 2) * 1000))}us`;
+  const flag = `--link=${formatBytes(slowest).replace(' ', '')}/s,latency=${Math.max(1, Math.round((maxRoundTripMs / 2) * 1000))}us`;
   return [
     ...groupBySource(slow).map(({ label, links }) =>
       check('bandwidth').warning(
@@ -42,10 +42,10 @@ export function measuredFindings(edges: readonly Edge[], names: readonly string[
     fastest < MIN_BYTES_PER_SECOND
       ? check('bandwidth').warning(
           `the links carry ${formatRateRange(measured)}, so the all-reduce will slow training down; ` +
-            `use a faster network or one host, and estimate the cost with ${commandLine('predict')} ${link}`,
+            `use a faster network or one host, and estimate the cost with ${commandLine('predict')} ${flag}`,
         )
       : check('bandwidth').ok(
-          `the links carry ${formatRateRange(measured)}; estimate the training speed with ${commandLine('predict')} ${link}`,
+          `the links carry ${formatRateRange(measured)}; estimate the training speed with ${commandLine('predict')} ${flag}`,
         ),
     ...groupBySource(far).map(({ label, links }) =>
       check('latency').warning(
