@@ -38,17 +38,17 @@ export function rocOfScores(scores: ArrayLike<number>, same: ArrayLike<number | 
   const genuine = new Float64Array(scores.length);
   const impostor = new Float64Array(scores.length);
   // The two sorted lists are merged, with `g` and `i` as their cursors. Equal scores share one threshold.
-  let [g, i, lastThreshold] = [0, 0, -1];
+  let [g, i, lastIndex] = [0, 0, -1];
   while (g < numGenuine || i < numImpostor) {
     const threshold = Math.max(genuineScores[g] ?? -Infinity, impostorScores[i] ?? -Infinity);
     const [firstGenuine, firstImpostor] = [g, i];
     while (genuineScores[g] === threshold) g += 1;
     while (impostorScores[i] === threshold) i += 1;
-    thresholds[++lastThreshold] = threshold;
-    genuine[lastThreshold] = g - firstGenuine;
-    impostor[lastThreshold] = i - firstImpostor;
+    thresholds[++lastIndex] = threshold;
+    genuine[lastIndex] = g - firstGenuine;
+    impostor[lastIndex] = i - firstImpostor;
   }
-  const cut = (values: Float64Array): Float64Array => values.subarray(0, lastThreshold + 1);
+  const cut = (values: Float64Array): Float64Array => values.subarray(0, lastIndex + 1);
   return rocOfCounts({ thresholds: cut(thresholds), genuine: cut(genuine), impostor: cut(impostor) });
 }
 

@@ -10,7 +10,7 @@ interface Tables {
   readonly stateTable: string;
 }
 
-/** pgvector indexes float32 vectors up to the first dimension, and float16 ones up to the second. */
+/** These are the largest dimensions that pgvector can index. */
 const MAX_FLOAT32_DIMENSION = 2000;
 export const MAX_FLOAT16_DIMENSION = 4000;
 /** A migration or a change of model builds the graph, so each of its statements may take up to a day. */

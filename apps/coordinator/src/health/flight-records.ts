@@ -35,7 +35,7 @@ export interface FlightRecordsDependencies {
   ) => { readonly whereabouts: ControlBodies['whereabouts']; readonly secondsAgo: number } | null;
   /** Writes a file of the run's folder. */
   readonly store: (name: string, text: string) => void;
-  readonly onWritten: (text: string) => void;
+  readonly onWritten: (fileName: string) => void;
   readonly failed: (text: string) => void;
   /** The number of the first file. The default is 1. */
   readonly firstNumber?: number;

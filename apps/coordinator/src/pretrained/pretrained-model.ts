@@ -1,3 +1,5 @@
+// A pretrained model is loaded in one of two ways. PyTorch weights go into a built-in backbone, which the model's
+// config.json must describe. An ONNX file brings its own graph. Other JSON keys or files give the preprocessing.
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { commandLine, expandHome, UsageError } from '@circlet/common';
@@ -18,7 +20,7 @@ const ONNX_FILES = ['onnx/vision_model.onnx', 'model.onnx', 'onnx/model.onnx'];
 export interface PretrainedModel {
   /** `hf://OWNER/NAME@COMMIT`, or the folder's absolute path. If the model is an ONNX file, this names that file. */
   readonly source: string;
-  /** Null when the model has no config.json, or when that describes none of Circlet's backbones. */
+  /** The built-in backbone that the config.json describes. It is null if there is none, and for an ONNX file. */
   readonly architecture: Architecture | null;
   readonly preprocessing: Preprocessing | null;
   /** The library that wrote the config.json. */
@@ -26,7 +28,7 @@ export interface PretrainedModel {
 }
 
 export interface PretrainedOptions extends HubOptions {
-  /** False fetches only the configuration files. Default: true. */
+  /** False skips the download of PyTorch weights that have a config.json. Default: true. */
   readonly withWeights?: boolean;
 }
 
@@ -50,34 +52,31 @@ export async function pretrainedSections(
   options: PretrainedOptions,
   overrides: OnnxChoices['overrides'] = {},
 ): Promise<PretrainedSections> {
+  // PyTorch weights are downloaded last, once the network is known to be supported.
   const described = await openPretrained(source, { ...options, withWeights: false });
-  if (described === null && !existsSync(expandHome(source))) {
+  if (described === null) {
+    if (existsSync(expandHome(source))) throw unknownNetwork(source);
     throw new UsageError(
       `There is no file or folder ${source}. A model on the Hugging Face Hub is written hf://OWNER/NAME.`,
     );
   }
-  if (described !== null && isOnnxFile(described.source)) {
+  if (isOnnxFile(described.source)) {
     const onnx = await describeOnnx(described.source, described.preprocessing, { model: {}, overrides }, options);
     onnx.report();
     const { resize, normalization } = onnx.preprocessing;
     return { model: { ...onnx.architecture, initialWeights: described.source }, data: { resize, normalization } };
   }
+  const { source: initialWeights, architecture, preprocessing, library } = described;
   // A timm or transformers network that Circlet has not built in must be exported as ONNX first.
-  if (described?.architecture === null && described.library != null)
-    throw needsExport(described.library, described.source);
-  if (described?.architecture == null || described.preprocessing === null) {
-    throw new UsageError(
-      `${source} does not describe a network that Circlet can build by itself. That needs a model name such as hf://timm/resnet18.a1_in1k, or a folder, with the config.json and the preprocessing of a ResNet18, ResNet34, ResNet50, ViT or DINOv2 from timm or transformers, or any network as an ONNX file. For other weights, describe the network in a recipe and pass it to ${commandLine('launch')} or ${commandLine('import')} with --recipe.`,
-    );
-  }
-  const { source: initialWeights, architecture, preprocessing } = described;
+  if (architecture === null && library != null) throw needsExport(library, initialWeights);
+  if (architecture === null || preprocessing === null) throw unknownNetwork(source);
   if (options.withWeights !== false && hubUrlOf(source) !== null)
     await new HubModel(initialWeights, options).fetchWeights();
   const { inputShape, ...data } = preprocessing;
   return { model: { ...architecture, inputShape, initialWeights }, data };
 }
 
-/** Tells whether weights come with a description: a model on the hub, an ONNX file, or a folder with that or a config.json. */
+/** Tells whether a source is a model on the Hub, an ONNX file, or a folder with an ONNX file or a config.json. */
 export function isDescribed(source: string): boolean {
   const path = expandHome(source);
   if (hubUrlOf(source) !== null || existsSync(join(path, 'config.json'))) return true;
@@ -95,35 +94,50 @@ export async function openPretrained(source: string, options: PretrainedOptions)
   const url = hubUrlOf(source);
   if (url !== null && url !== source) options.log('note', `There is no path ${source}, so it is read as ${url}.`);
   if (url === SFACE.url) return await openSface(options);
+  return url === null ? await openOnDisk(source, options) : await openOnHub(source, url, options);
+}
 
-  // The model is in the repository `hub`, or at `path` if that is null.
-  const hub = url === null ? null : new HubModel(url, options);
+async function openOnDisk(source: string, { log }: HubOptions): Promise<PretrainedModel> {
   const path = resolve(expandHome(source));
+  const configs = new ModelConfigs(source, /* hub */ null, log);
+  const config = await configs.read('config.json');
+  const library = libraryOf(config);
+  const architecture = config === null ? null : architectureOf(config);
+  const asOnnx = async (onnxPath: string): Promise<PretrainedModel> => {
+    const preprocessing = await configs.onnxPreprocessing(config);
+    return { source: realWeightsPath(onnxPath), architecture: null, preprocessing };
+  };
+  if (isOnnxFile(source)) return asOnnx(path);
+  const file = firstExisting(path, candidateFiles(library, architecture));
+  if (file !== undefined && isOnnxFile(file)) return asOnnx(`${path}/${file}`);
+  return { source: path, architecture, preprocessing: await configs.preprocessing(config), library };
+}
+
+async function openOnHub(source: string, url: string, options: PretrainedOptions): Promise<PretrainedModel> {
+  const hub = new HubModel(url, options);
   const configs = new ModelConfigs(source, hub, options.log);
   const config = await configs.read('config.json');
   const library = libraryOf(config);
   const architecture = config === null ? null : architectureOf(config);
-  const asOnnx = async (file: string): Promise<PretrainedModel> => {
-    const preprocessing = await configs.onnxPreprocessing(config);
-    return { source: hub === null ? realWeightsPath(file) : file, architecture: null, preprocessing };
-  };
   if (isOnnxFile(source)) {
-    await hub?.fetchWeights();
-    return asOnnx(hub?.url ?? path);
+    await hub.fetchWeights();
+    return { source: hub.url, architecture: null, preprocessing: await configs.onnxPreprocessing(config) };
   }
+  // A network error is ignored here, because the download of the weights reports it.
+  const file = await hub.findFile(candidateFiles(library, architecture)).catch(() => undefined);
+  if (file !== undefined && isOnnxFile(file))
+    return { source: `${hub.url}/${file}`, architecture: null, preprocessing: await configs.onnxPreprocessing(config) };
 
-  // PyTorch's weights are preferred, unless their network is known to be none of Circlet's.
-  const isUnsupported = library !== null && architecture === null;
-  const files = isUnsupported ? ONNX_FILES : [...WEIGHTS_FILES, ...ONNX_FILES];
-  // If the hub does not answer, the download of the weights says so.
-  const file = hub === null ? firstExisting(path, files) : await hub.findFile(files).catch(() => undefined);
-  if (file !== undefined && isOnnxFile(file)) return asOnnx(`${hub?.url ?? path}/${file}`);
-
-  const isHubWithoutConfig = hub !== null && config === null;
-  const preprocessing = isHubWithoutConfig ? null : await configs.preprocessing(config);
+  const preprocessing = config === null ? null : await configs.preprocessing(config);
   // Without a config.json, only the weights show that the model exists.
-  if (options.withWeights !== false || config === null) await hub?.fetchWeights();
-  return { source: hub?.url ?? path, architecture, preprocessing, library };
+  if (options.withWeights !== false || config === null) await hub.fetchWeights();
+  return { source: hub.url, architecture, preprocessing, library };
+}
+
+/** PyTorch's weights are preferred, unless the config.json describes a network that is not built in. */
+function candidateFiles(library: Library | null, architecture: Architecture | null): readonly string[] {
+  const isUnsupported = library !== null && architecture === null;
+  return isUnsupported ? ONNX_FILES : [...WEIGHTS_FILES, ...ONNX_FILES];
 }
 
 /** SFace is the default face model. */
@@ -137,4 +151,10 @@ async function openSface(options: HubOptions): Promise<PretrainedModel> {
 
 function firstExisting(folder: string, files: readonly string[]): string | undefined {
   return files.find((file) => existsSync(join(folder, file)));
+}
+
+function unknownNetwork(source: string): UsageError {
+  return new UsageError(
+    `${source} does not describe a network that Circlet can build by itself. That needs a model name such as hf://timm/resnet18.a1_in1k, or a folder, with the config.json and the preprocessing of a ResNet18, ResNet34, ResNet50, ViT or DINOv2 from timm or transformers, or any network as an ONNX file. For other weights, describe the network in a recipe and pass it to ${commandLine('launch')} or ${commandLine('import')} with --recipe.`,
+  );
 }

@@ -11,7 +11,7 @@ interface Protocols {
   detector: { info: null; call: DetectorCall };
 }
 
-/** A worker process that holds a model or a face detector. It keeps this process alive only while a call or its own end is awaited. */
+/** A child process with a model or a face detector. It keeps its parent alive only during `call` and `close`. */
 export interface ModelProcess<Name extends keyof Protocols = 'model'> {
   readonly info: Protocols[Name]['info'];
   readonly hasEnded: boolean;
@@ -54,7 +54,7 @@ export async function startModelProcess<Name extends keyof Protocols>(
     .then((how) => {
       hasEnded = true;
       failure ??= new ModelCrashedError(how);
-      // `loadModel` starts another process and repeats the call, so a crash may cause no error.
+      // `loadModel` retries the call in a new process, so this warning may be the only sign of the crash.
       if (child.crash !== null && isNativeFault(child.crash)) process.emitWarning(failure.message, 'CircletWarning');
       for (const { reject } of pending.values()) reject(failure);
       return failure;

@@ -5,7 +5,8 @@
 // and rank 1 copies the sums out of rank 0's region (all-gather). Rank 1 does the same for values 500 to 999.
 //
 // A segment may not fit into a region, so it is cut into pieces, which pass through reusable buffers (slots). Several
-// threads (channels) take the pieces round-robin. A region has this layout:
+// threads (channels) take the pieces round-robin. Ops of different queues run concurrently, so each queue has channels
+// of its own. A region has this layout:
 //
 //     random ID | the barrier state of each channel | slots, as an array of shape [channels, DEPTH, owners]
 import { availableParallelism } from 'node:os';
@@ -21,9 +22,9 @@ export interface ChannelOptions {
   /** The address of each local rank's region, and this rank's index among them. */
   readonly endpoints: readonly string[];
   readonly rank: number;
-  /** The number of this channel (thread) among those that share an op. */
+  /** The index of this channel among those of its queue. */
   readonly index: number;
-  /** The index of its barrier state. Unlike `index`, it is unique among all channels of this rank. */
+  /** The index of its barrier state. It is unique across all queues. */
   readonly barrier: number;
   /** A flag in a SharedArrayBuffer, which the main thread sets to 1 when the group fails. */
   readonly cancelled: Int32Array;
@@ -46,19 +47,19 @@ export interface ChannelJob {
   readonly numChannels: number;
   /** Each piece passes through a slot of this many elements in a region. It is the same for all jobs of a group. */
   readonly slotLength: number;
-  /** The slots of this many channels, which serve other ops, lie before those of this job. */
+  /** The number of channels of other queues whose slots precede this job's in a region. */
   readonly channelsBefore: number;
 }
 
 /** The size of a tensor's element, and of a barrier's counter or flag. */
 const WORD_BYTES = 4;
 
-/** A round handles one piece of each segment. This many rounds are in flight at once, and each has its own slots. */
+/** A channel works on this many pieces of each segment at once, and each needs a slot. */
 const DEPTH = 3;
 
 /** The barrier states begin at byte `from`, and take `bytes` each. Their three fields lie in separate cache lines. */
 const BARRIER = { from: 128, bytes: 384, arrived: 0, isAsleep: 128, semaphore: 256 };
-/** The queues `bulk` and `gather` have up to MAX_THREADS channels each, and `urgent` has one. */
+/** Two queues have up to MAX_THREADS channels each, and the third has one. */
 const MAX_BARRIERS = 2 * MAX_THREADS + 1;
 const BARRIERS_END = BARRIER.from + MAX_BARRIERS * BARRIER.bytes;
 /** The slots begin mid-page, because copies from a multiple of 4 KiB can be slow (see wasm-module.ts). */
@@ -76,11 +77,10 @@ export function maxSlotLength(numRanks: number, numChannels: number): number {
 }
 
 /**
- * One thread's share of the collective ops between the ranks of a host, like a channel in NCCL. Its methods block, so it runs on a
- * worker thread.
+ * One thread's share of the collective ops, like a channel in NCCL. Its methods block, so it runs on a worker thread.
  *
- * WebAssembly can only address its own memory. The regions of all ranks are therefore mapped over that memory, end to end, and the
- * SIMD kernel adds the other ranks' values where they are. Each value is copied in once, read once and copied out once.
+ * A WebAssembly SIMD kernel adds the values. It can only address its own memory, so the regions of all ranks are mapped
+ * over that memory, end to end.
  */
 export class Channel implements Disposable {
   readonly #options: ChannelOptions;
@@ -88,10 +88,11 @@ export class Channel implements Disposable {
   readonly #kernels: SumExports;
   readonly #address: bigint;
   readonly #words: Int32Array;
-  /** The other ranks, in the order in which the ring adds their values. */
+  /** The other ranks, in the order in which a ring all-reduce would add their values. */
   readonly #peers: readonly number[];
   readonly #spinMs: number;
-  #numBarriers = 0;
+  /** Each rank counts its arrivals at barriers in its region, and waits for the other counters to catch up. */
+  #numArrivals = 0;
 
   /** @throws if a region is out of reach, or if the runtime has no WebAssembly SIMD */
   constructor(options: ChannelOptions) {
@@ -102,6 +103,7 @@ export class Channel implements Disposable {
     // With more ranks than CPUs, spinning only delays the rank that is waited for.
     this.#spinMs = size <= availableParallelism() ? SPIN_MS : 0;
     this.#peers = Array.from({ length: size - 1 }, (_, index) => wrap(rank + 1 + index, size));
+    // The kernel writes the sums to the last of these regions, which is this rank's.
     const regionOffsets = [...this.#peers, rank].map((writer) => writer * REGION_BYTES);
     const module = new wasm.Module(sumModule(regionOffsets, (size * REGION_BYTES) / WASM_PAGE_BYTES));
     this.#kernels = new wasm.Instance(module).exports as SumExports;
@@ -123,8 +125,12 @@ export class Channel implements Disposable {
   /**
    * Runs this channel's share of a job, and returns the milliseconds that it waited for other ranks.
    *
-   * The rounds form a pipeline, with a barrier between its stages. This channel's piece p is published in round p,
-   * summed by its owner in round p + 1, and gathered in round p + 2. Piece p + DEPTH reuses its slots.
+   * The channel numbers its pieces of each segment from 0. They pass through a pipeline, with barriers between rounds:
+   *
+   *     round            0  1  2  3  4
+   *     piece published  0  1  2
+   *     piece summed        0  1  2
+   *     piece gathered         0  1  2
    *
    * @throws if the job is cancelled while it waits
    */
@@ -132,9 +138,8 @@ export class Channel implements Disposable {
     const { reduceScatter, allGather, segments, pieceLength, numChannels } = job;
     const { rank, index } = this.#options;
     const numPieces = Math.ceil(Math.max(...segments.map(({ begin, end }) => end - begin)) / pieceLength);
-    const numOwnPieces = Math.ceil((numPieces - index) / numChannels);
-    // The last piece, numOwnPieces − 1, is summed one round later, and gathered two rounds later.
-    const lastRound = numOwnPieces + (allGather ? 1 : 0);
+    const lastPiece = Math.ceil((numPieces - index) / numChannels) - 1;
+    const lastRound = lastPiece + (allGather ? 2 : 1);
     // No slot may be overwritten until all ranks have finished the previous job.
     this.#arrive();
     let waitedMs = this.#waitForPeers();
@@ -155,14 +160,14 @@ export class Channel implements Disposable {
   }
 
   /** Copies a piece from the tensors into this rank's region (`in`), or from its owner's region to them (`out`). */
-  #copyPiece(job: ChannelJob, direction: 'in' | 'out', owner: number, round: number): void {
-    const piece = this.#pieceOf(job, owner, round);
+  #copyPiece(job: ChannelJob, direction: 'in' | 'out', owner: number, piece: number): void {
+    const range = this.#rangeOf(job, owner, piece);
     const region = direction === 'in' ? this.#options.rank : owner;
-    const slot = region * REGION_BYTES + this.#slotOf(job, owner, round);
+    const slot = region * REGION_BYTES + this.#slotOf(job, owner, piece);
     for (const tensor of job.tensors) {
-      const [begin, end] = [Math.max(piece.begin, tensor.begin), Math.min(piece.end, tensor.end)];
+      const [begin, end] = [Math.max(range.begin, tensor.begin), Math.min(range.end, tensor.end)];
       if (begin >= end) continue;
-      const shared = this.#addressOf(slot + WORD_BYTES * (begin - piece.begin));
+      const shared = this.#addressOf(slot + WORD_BYTES * (begin - range.begin));
       const local = tensor.address + BigInt(WORD_BYTES * (begin - tensor.begin));
       if (direction === 'in') this.#libc.memcpy(shared, local, WORD_BYTES * (end - begin));
       else this.#libc.memcpy(local, shared, WORD_BYTES * (end - begin));
@@ -170,35 +175,35 @@ export class Channel implements Disposable {
   }
 
   /** Sums a piece of this rank's segment over all regions, and leaves the result in its slot and in its tensors. */
-  #sumPiece(job: ChannelJob, round: number): void {
+  #sumPiece(job: ChannelJob, piece: number): void {
     const { bf16Pairs, factor } = job;
     const { rank } = this.#options;
-    const { begin, end } = this.#pieceOf(job, rank, round);
+    const { begin, end } = this.#rangeOf(job, rank, piece);
     if (begin === end) return;
-    const slot = this.#slotOf(job, rank, round);
+    const slot = this.#slotOf(job, rank, piece);
     const slotEnd = slot + WORD_BYTES * (end - begin);
-    this.#kernels[bf16Pairs ? 'sumPairs' : 'sumFloats'](slotEnd, slot);
+    this.#kernels[bf16Pairs ? 'sumPairs' : 'sumFloats'](/* end */ slotEnd, /* begin */ slot);
     if (factor !== 1) scale(new Float32Array(this.#words.buffer, rank * REGION_BYTES + slot, end - begin), factor);
-    this.#copyPiece(job, 'out', rank, round);
+    this.#copyPiece(job, 'out', rank, piece);
   }
 
-  /** Returns the range of elements of a round's piece. It is empty past the end of the owner's segment. */
-  #pieceOf({ segments, numChannels, pieceLength }: ChannelJob, owner: number, round: number): Segment {
+  /** Returns the range of elements of a piece. It is empty past the end of the owner's segment. */
+  #rangeOf({ segments, numChannels, pieceLength }: ChannelJob, owner: number, piece: number): Segment {
     const segment = segments[owner] as Segment;
-    const begin = Math.min(segment.end, segment.begin + (round * numChannels + this.#options.index) * pieceLength);
+    const begin = Math.min(segment.end, segment.begin + (piece * numChannels + this.#options.index) * pieceLength);
     return { begin, end: Math.min(segment.end, begin + pieceLength) };
   }
 
   /** Returns the byte offset of that piece's slot, which is the same in every region. */
-  #slotOf({ segments, channelsBefore, slotLength }: ChannelJob, owner: number, round: number): number {
+  #slotOf({ segments, channelsBefore, slotLength }: ChannelJob, owner: number, piece: number): number {
     const channel = channelsBefore + this.#options.index;
-    const slotIndex = (channel * DEPTH + (round % DEPTH)) * segments.length + owner;
+    const slotIndex = (channel * DEPTH + (piece % DEPTH)) * segments.length + owner;
     return SLOTS_FROM + slotIndex * WORD_BYTES * slotLength;
   }
 
   /** Arrives at the next barrier. The last rank to arrive wakes those that sleep. */
   #arrive(): void {
-    Atomics.store(this.#words, this.#offsetOf(this.#options.rank, 'arrived') / WORD_BYTES, ++this.#numBarriers);
+    Atomics.store(this.#words, this.#offsetOf(this.#options.rank, 'arrived') / WORD_BYTES, ++this.#numArrivals);
     if (!this.#haveAllArrived()) return;
     for (const peer of this.#peers) {
       const wasAsleep = Atomics.exchange(this.#words, this.#offsetOf(peer, 'isAsleep') / WORD_BYTES, 0) === 1;
@@ -229,7 +234,7 @@ export class Channel implements Disposable {
     // The counters wrap around, so their differences are compared.
     return this.#peers.every(
       (peer) =>
-        ((Atomics.load(this.#words, this.#offsetOf(peer, 'arrived') / WORD_BYTES) - this.#numBarriers) | 0) >= 0,
+        ((Atomics.load(this.#words, this.#offsetOf(peer, 'arrived') / WORD_BYTES) - this.#numArrivals) | 0) >= 0,
     );
   }
 
@@ -242,7 +247,7 @@ export class Channel implements Disposable {
     return this.#address + BigInt(offset);
   }
 
-  /** Releases the regions. They are replaced and not unmapped, because the address range belongs to V8 until it is collected. */
+  /** Releases the regions. They are replaced and not unmapped, because V8 still owns the address range. */
   [Symbol.dispose](): void {
     this.#libc.mapAt(this.#address, this.#words.byteLength, null);
   }

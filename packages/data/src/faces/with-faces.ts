@@ -189,7 +189,7 @@ function annotatedFace(location: ImageLocation): ImageLocation['face'] {
   return location.face ?? (location.kind === 'file' ? location.landmarks : undefined);
 }
 
-/** InsightFace distributes aligned faces of 112×112 pixels, in formats that are decoded as a benchmark's. */
+/** InsightFace distributes aligned faces of 112×112 pixels, in container files with the decoding `reference`. */
 async function isAlignedPack(first: ImageLocation, reader: ImageReader): Promise<boolean> {
   if (first.face === 'aligned') return true;
   if (first.decoding !== 'reference' || first.kind === 'file') return false;

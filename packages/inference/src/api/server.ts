@@ -161,7 +161,7 @@ export async function startApiServer(endpoints: readonly Endpoint[], options: Ap
     const { path, method, isWrite } = endpoint;
     resources[path] = { ...resources[path], [method]: handlerOf(endpoint), ...(isWrite && { isWritable: true }) };
   }
-  const page = await listen(options, {
+  const server = await listen(options, {
     '/': about,
     // An `open` route needs no token.
     '/health': { open: health },
@@ -170,11 +170,11 @@ export async function startApiServer(endpoints: readonly Endpoint[], options: Ap
     ...resources,
   });
   return {
-    origin: page.origin,
+    origin: server.origin,
     async [Symbol.asyncDispose]() {
       isStopping = true;
       await Promise.race([Promise.all(inFlight), sleep(DRAIN_MS, undefined, { ref: false })]);
-      await page[Symbol.asyncDispose]();
+      await server[Symbol.asyncDispose]();
     },
   };
 }

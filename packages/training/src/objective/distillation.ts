@@ -4,6 +4,8 @@ import * as tf from '@tensorflow/tfjs-core';
 import type { Distillation, TrainingPlan } from '../plan/training-plan.ts';
 import type { Objective } from './objective.ts';
 
+// These two losses teach a student to imitate a teacher's embeddings. Like every loss, they also report a mean positive
+// and a mean negative similarity. Those are only logged, and get no gradient.
 // Shapes: B = samples, D = the student's dimension, E = the teacher's.
 
 /** This input of a graph holds the teacher's embeddings. */
@@ -18,9 +20,9 @@ export function teacherInput(
   loss: Distillation['loss'],
 ): Record<string, TensorSpec> {
   if (teacher?.loss !== loss) return {};
-  return {
-    [TEACHER]: { shape: [loss === 'cosine' ? runSize : recipe.batch.global, teacher.dimension], dtype: 'float32' },
-  };
+  // The cosine loss needs only the samples of one forward pass (`runSize`).
+  const numSamples = loss === 'cosine' ? runSize : recipe.batch.global;
+  return { [TEACHER]: { shape: [numSamples, teacher.dimension], dtype: 'float32' } };
 }
 
 /** Sums 1 − cos(student, teacher) over some samples, and divides by the global batch size. */
@@ -34,10 +36,13 @@ export function cosineDistillation(
     const [student, teacher] = [normalize(student_BD), normalize(teacher_BD)];
     const [size] = student.shape;
     const positiveSum = tf.sum(tf.mul(student, teacher));
-    // An image's positive is the teacher's embedding of it, and its negatives are those of the other images.
-    const negativeSum = tf.sub(tf.sum(tf.mul(tf.sum(student, 0), tf.sum(teacher, 0))), positiveSum);
-    const means = [tf.div(positiveSum, globalBatch), tf.div(negativeSum, Math.max(1, size - 1) * globalBatch)];
-    return objective(tf.mul(tf.sub(size, positiveSum), weight / globalBatch), means, size);
+    // The logged negatives are the pairs i ≠ j. The sum of sᵢ · tⱼ over all pairs equals (Σ sᵢ) · (Σ tⱼ).
+    const allPairsSum = tf.sum(tf.mul(tf.sum(student, 0), tf.sum(teacher, 0)));
+    const negativeSum = tf.sub(allPairsSum, positiveSum);
+    const meanPositive = tf.div(positiveSum, globalBatch);
+    const meanNegative = tf.div(negativeSum, Math.max(1, size - 1) * globalBatch);
+    const loss = tf.mul<tf.Scalar>(tf.sub(size, positiveSum), weight / globalBatch);
+    return withStatistics(loss, meanPositive, meanNegative, size);
   });
 }
 
@@ -66,18 +71,20 @@ export function similarityDistillation(
     const logTargets_BB = logSoftmax(teacher_BB);
     const targets_BB = tf.mul(tf.exp(logTargets_BB), isOther_BB);
     const divergence = tf.sum(tf.mul(targets_BB, tf.sub(logTargets_BB, logSoftmax(student_BB))));
-    // An image's positives are the others as the teacher weighs them, and its negatives are all others alike.
-    const means = [targets_BB, tf.div(isOther_BB, size - 1)].map((weights_BB) =>
-      tf.div(tf.sum(tf.mul(weights_BB, student_BB)), size * numRanks),
-    );
-    return objective(tf.mul(divergence, (weight * TEMPERATURE ** 2) / size), means, size / numRanks);
+    // The logged means weigh the student's cosines by the teacher's distribution (positive) or uniformly (negative).
+    const uniform_BB = tf.div(isOther_BB, size - 1);
+    const meanPositive = tf.div(tf.sum(tf.mul(targets_BB, student_BB)), size * numRanks);
+    const meanNegative = tf.div(tf.sum(tf.mul(uniform_BB, student_BB)), size * numRanks);
+    const loss = tf.mul<tf.Scalar>(divergence, (weight * TEMPERATURE ** 2) / size);
+    return withStatistics(loss, meanPositive, meanNegative, size / numRanks);
   });
 }
 
-/** The logged statistics are the mean positive and negative similarity, 0 since there is no margin, and the anchors. */
-function objective(value: tf.Scalar, means: readonly tf.Tensor[], numAnchors: number): Objective {
-  const statistics = stopGradient(tf.stack([...means, tf.scalar(0), tf.scalar(numAnchors)])) as tf.Tensor1D;
-  return { value, statistics, sample_2RK: null };
+/** Adds the four logged statistics. Distillation has no margin, and no similarities to plot (`sample_2RK`). */
+function withStatistics(loss: tf.Scalar, meanPositive: tf.Tensor, meanNegative: tf.Tensor, count: number): Objective {
+  const fractionPastMargin = tf.scalar(0);
+  const statistics = tf.stack([meanPositive, meanNegative, fractionPastMargin, tf.scalar(count)]);
+  return { value: loss, statistics: stopGradient(statistics) as tf.Tensor1D, sample_2RK: null };
 }
 
 function cosines(x_BD: tf.Tensor2D): tf.Tensor2D {
