@@ -3,7 +3,12 @@
 // A burst of near-copies, such as the frames of a video, traps the graph's searches. So only the first of them is in the
 // graph. The others name it as their `original`, and a search that reaches it compares them too.
 //
-// `Store` documents the methods. The state table has one row, with the model and the counters of `StoreState`.
+// `Store` documents the methods. There are three tables:
+// - Items are the enrolled images. `former_label` lists an item's earlier labels. One that ends in MOVE_MARK is a label
+//   that the item was moved out of, as opposed to one that was renamed.
+// - The state is one row. It has the model, the `count` of items, and a running total of `changes` to them. It also
+//   caches the similarity `scores` from which the threshold is calibrated for a `target` rate of false matches.
+// - Photos hold what `circlet group` remembers about each file, by its hash (`digest`).
 import { IndexInputError } from './errors.ts';
 import { connectPostgres, type Row, type Sql } from './postgres-connection.ts';
 import { findNearest, ITEM_COLUMNS, vectorText } from './postgres-search.ts';
@@ -29,6 +34,7 @@ import {
   parseLabelledVector,
   type PhotoRow,
   regionJson,
+  type RowChange,
   sampleSql,
   type Selection,
   type Store,
@@ -88,13 +94,7 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
         const [condition, value] = conditionOf(which);
         await lockItems(sql, 'exclusive');
         const ids = (await sql(`DELETE FROM ${items} WHERE ${condition} RETURNING id`, value)).map(({ id }) => id);
-        // The first near-copy of a removed item takes its place in the graph.
-        await sql(
-          `UPDATE ${items} SET original = nullif(heir, id)
-            FROM (SELECT original AS removed, min(id) AS heir FROM ${items} WHERE original = ANY($1) GROUP BY original) AS heirs
-            WHERE original = removed`,
-          ids,
-        );
+        await promoteNearCopies(sql, items, ids);
         await sql(`UPDATE ${stateTable} SET count = count - $1, changes = changes + $1`, ids.length);
         return ids.length;
       }),
@@ -114,16 +114,7 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
     update: (changes) =>
       transaction(async (sql) => {
         await lockItems(sql, 'exclusive');
-        for (const { id, label = null, path = null, movedFrom, metadata, image } of changes) {
-          // A null keeps its column, except that a new label clears the former ones.
-          const formerLabel = movedFrom === undefined ? null : movedFrom + MOVE_MARK;
-          await sql(
-            `UPDATE ${items} SET label = coalesce($2, label), path = coalesce($3, path),
-              former_label = coalesce($4, CASE WHEN $2 IS NULL THEN former_label END),
-              metadata = coalesce($5, metadata), image = coalesce($6, image) WHERE id = $1`,
-            ...[id, label, path, formerLabel, metadata && JSON.stringify(metadata), image],
-          );
-        }
+        for (const change of changes) await updateItem(sql, items, change);
         const numRelabelled = changes.filter(({ label }) => label !== undefined).length;
         await sql(`UPDATE ${stateTable} SET changes = changes + $1`, numRelabelled);
       }),
@@ -165,10 +156,7 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
       const rows = await queryOnce(
         `SELECT ${ITEM_COLUMNS}, vector FROM (${sampleSql(items, size)}) AS sample JOIN ${items} USING (id) ORDER BY id`,
       );
-      return rows.map((row) => ({
-        ...parseItem(row),
-        vector: parseVector(row),
-      }));
+      return rows.map((row) => ({ ...parseItem(row), vector: parseVector(row) }));
     },
     replaceVectors: (model, vectors) =>
       transaction(async (sql) => {
@@ -250,6 +238,28 @@ async function insertItem(sql: Sql, items: string, item: NewRow): Promise<number
     ...[label, JSON.stringify(metadata), path, digest, vectorText(vector), fingerprint, image, regionJson(item)],
   );
   return Number(row?.['id']);
+}
+
+/** A field that is absent keeps its column, except that a new label clears the former ones. */
+async function updateItem(sql: Sql, items: string, change: RowChange): Promise<void> {
+  const { id, label = null, path = null, movedFrom, metadata, image } = change;
+  const formerLabel = movedFrom === undefined ? null : movedFrom + MOVE_MARK;
+  await sql(
+    `UPDATE ${items} SET label = coalesce($2, label), path = coalesce($3, path),
+      former_label = coalesce($4, CASE WHEN $2 IS NULL THEN former_label END),
+      metadata = coalesce($5, metadata), image = coalesce($6, image) WHERE id = $1`,
+    ...[id, label, path, formerLabel, metadata && JSON.stringify(metadata), image],
+  );
+}
+
+/** The oldest near-copy (heir) of each removed item enters the graph, and becomes the `original` of the others. */
+async function promoteNearCopies(sql: Sql, items: string, removedIds: readonly unknown[]): Promise<void> {
+  await sql(
+    `UPDATE ${items} SET original = nullif(heir, id)
+      FROM (SELECT original AS removed, min(id) AS heir FROM ${items} WHERE original = ANY($1) GROUP BY original) AS heirs
+      WHERE original = removed`,
+    removedIds,
+  );
 }
 
 function parseVector({ vector }: Row): Float32Array {

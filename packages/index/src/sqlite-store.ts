@@ -1,5 +1,11 @@
 // The embedded store: one SQLite file, attached as `store`, whose vectors are searched exactly in memory.
-// An item is a row in the tables `items`, `vectors` and, optionally, `images`. `Store` documents the methods.
+// `Store` documents the methods. These are the tables:
+// - `items`, `vectors` and, optionally, `images` have a row for each enrolled image (item). `former_label` lists its
+//   earlier labels. One that ends in MOVE_MARK is a label that the item was moved out of, not one that was renamed.
+// - `state` is one row, with the model, the `count` of items, and a running total of `changes` to them.
+// - `removals` logs the removed ids, so that other processes can drop them from their vector caches.
+// - `scores` caches the similarities from which the threshold is calibrated for a `target` rate of false matches.
+// - `photos` holds what `circlet group` remembers about each file, by its hash (`digest`).
 //
 // A removed item must leave no trace. `secure_delete` zeroes a row where it lies, but not the stale copies that remain
 // when a B-tree moves rows between pages. Therefore:
@@ -12,7 +18,7 @@ import { join, resolve } from 'node:path';
 import { messageOf } from '@circlet/common';
 import type { IndexItem, Match } from './contract.ts';
 import type { FlatSearch } from './flat-search.ts';
-import { openSqliteFile, type Row } from './sqlite-file.ts';
+import { openSqliteFile, type Row, type SqliteFile } from './sqlite-file.ts';
 import { assertUnused, SQLITE_FILE, writeBackup } from './sqlite-folder.ts';
 import { sqliteTables, VECTORS_TABLE } from './sqlite-tables.ts';
 import { vectorCache } from './sqlite-vector-cache.ts';
@@ -52,26 +58,18 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
   }
   const file = await openSqliteFile(path);
   const { query } = file;
-  const {
-    number: queryNumber,
-    relativeOf,
-    itemOf,
-    modelJson,
-    state,
-    isCurrent: hasCurrentFormat,
-    migrate,
-    create,
-  } = sqliteTables(file, location);
+  const tables = sqliteTables(file, location);
+  const { number: queryNumber, isCurrent: hasCurrentFormat, relativeOf, itemOf, modelJson, state } = tables;
   /** Runs a write transaction, and logs it in `history`, by which the vector caches detect a restored backup. */
   const writeRevision = <Result>(work: () => Result): Promise<Result> =>
     file.write(() => {
-      migrate();
+      tables.migrate();
       query('INSERT INTO history (token) VALUES (?)', randomUUID());
       return work();
     });
   const numRemovals = (): number => queryNumber('SELECT max(sequence) FROM removals');
   try {
-    await create(createFor);
+    await tables.create(createFor);
     await file.read(state);
   } catch (error) {
     file.close();
@@ -157,19 +155,12 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
     async remove(which) {
       const { numRemoved, mayHaveStaleCopies, isWasteful } = await writeRevision(() => {
         const ids = idsOf(which);
-        const json = JSON.stringify(ids);
-        query(
-          `UPDATE items SET label = NULL, metadata = NULL, path = NULL, digest = NULL, region = NULL,
-            former_label = NULL, relative_path = NULL WHERE ${HAS_ID}`,
-          json,
-        );
-        query(`UPDATE vectors SET vector = NULL WHERE ${HAS_ID}`, json);
-        query(`UPDATE images SET fingerprint = NULL, image = NULL WHERE ${HAS_ID}`, json);
-        query('INSERT INTO removals (id) SELECT value FROM json_each(?)', json);
+        writeTombstones(file, ids);
         query('UPDATE state SET count = count - ?1, changes = changes + ?1', ids.length);
-        const waste = numRemovals() - queryNumber('SELECT last_vacuum FROM state');
+        const removedSinceVacuum = numRemovals() - queryNumber('SELECT last_vacuum FROM state');
         const mayHaveStaleCopies = ids.length > 0 && queryNumber('SELECT edits FROM state') > 0;
-        return { numRemoved: ids.length, mayHaveStaleCopies, isWasteful: waste > MAX_WASTE * state().count };
+        const isWasteful = removedSinceVacuum > MAX_WASTE * state().count;
+        return { numRemoved: ids.length, mayHaveStaleCopies, isWasteful };
       });
       if (mayHaveStaleCopies || isWasteful) await compact(mayHaveStaleCopies);
       return numRemoved;
@@ -263,10 +254,7 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
       file.read(() =>
         query(
           `SELECT ${ITEM_COLUMNS}, vector FROM (${sampleSql('items', size)}) JOIN items USING (id) JOIN vectors USING (id) ORDER BY id`,
-        ).map((row) => ({
-          ...itemOf(row),
-          vector: new Float32Array(row['vector'] as ArrayBuffer),
-        })),
+        ).map((row) => ({ ...itemOf(row), vector: new Float32Array(row['vector'] as ArrayBuffer) })),
       ),
     async replaceVectors(model, vectors) {
       const isReplaced = await writeRevision(() => {
@@ -312,6 +300,18 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
       return Promise.resolve(file.close());
     },
   };
+}
+
+function writeTombstones({ query }: SqliteFile, ids: readonly number[]): void {
+  const json = JSON.stringify(ids);
+  query(
+    `UPDATE items SET label = NULL, metadata = NULL, path = NULL, digest = NULL, region = NULL,
+      former_label = NULL, relative_path = NULL WHERE ${HAS_ID}`,
+    json,
+  );
+  query(`UPDATE vectors SET vector = NULL WHERE ${HAS_ID}`, json);
+  query(`UPDATE images SET fingerprint = NULL, image = NULL WHERE ${HAS_ID}`, json);
+  query('INSERT INTO removals (id) SELECT value FROM json_each(?)', json);
 }
 
 function bytesOf({ buffer, byteOffset, byteLength }: Float32Array): Buffer {

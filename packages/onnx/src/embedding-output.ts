@@ -94,7 +94,7 @@ export function assertActivation(graph: OnnxGraph, output: string): void {
 type Layer = readonly [opType: string, attributes?: OnnxNode['attributes'], ...otherInputs: string[]];
 
 /**
- * Returns the nodes that pool a tensor to [batch, features]. Maps are averaged. Tokens give their class token if they
+ * Returns the nodes that pool `output` to [batch, features]. Maps are averaged. Tokens give their class token if they
  * have one, and otherwise their mean. The nodes are valid in every op set.
  *
  * @param imageSize The height and the width, which tell NCHW maps from NHWC ones.

@@ -1,8 +1,9 @@
 // This file chooses the decoder for an image file. The default is the library sharp, which wraps libvips. A `maybe…`
 // function returns null for a file that it does not handle. `Reduced` pixels have a `scale` if a huge image was halved.
-// The `decoding` mode is `viewer` (as a photo viewer shows it), `reference` (as benchmarks load it) or `version-1`.
+// The `decoding` mode is `viewer` (like a photo viewer), `reference` (like benchmarks) or `version-1` (for old runs).
 import type { Pixels } from '@circlet/pixels';
 import type { Sharp } from 'sharp';
+import type { ImageShape } from '../contract.ts';
 import type { Decoding } from '../core/image-dataset.ts';
 import { maybeDecodeBmp } from './bmp.ts';
 import { maybeReadDeepImage } from './deep-image.ts';

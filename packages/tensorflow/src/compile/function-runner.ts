@@ -132,7 +132,7 @@ export class FunctionRunner {
     void graphCall.catch(fail);
     for (const lane of lanes) {
       void lane.catch(async (error: unknown) => {
-        // An op that fails, as for lack of memory, cancels the queues. Its error is the cause, so it goes first.
+        // A graph that fails, as for lack of memory, cancels the queues. Its error is the cause, so it is reported.
         if ((error as { readonly status?: number }).status === TF_CANCELLED) await graphCall.catch(fail);
         fail(error);
       });

@@ -1,5 +1,8 @@
 // Winograd's algorithm computes a 3 × 3 convolution with fewer multiplications than the usual, direct one, by
 // transforming tiles of the image. The arithmetic is in ../winograd. This file decides when a traced graph uses it.
+//
+// The choice is autotuned, as with `cudnn.benchmark`. The first trace uses Winograd wherever it can, and lists the
+// sizes for a benchmark. A second trace then gets the sizes at which Winograd lost as `trace.directConvolutions`.
 import * as tf from '@tensorflow/tfjs-core';
 import type { TfjsBackend } from '../backend/backend-contract.ts';
 import type { FusedFunctions } from '../compile/fused-functions.ts';
@@ -13,6 +16,17 @@ import { overrideKernel } from './kernel.ts';
 /** With fewer channels or smaller feature maps, Winograd's transforms cost more than they save. */
 const MIN_CHANNELS = 64;
 const MIN_SIDE = 3;
+
+/**
+ * Makes CPU graphs compute float32 3 × 3 convolutions of stride 1 with Winograd's algorithm
+ * (docs/design-notes.md#winograd-convolutions). Eager convolutions stay direct, and are the reference in tests.
+ */
+export function winogradKernels(runtime: Runtime, tfjs: TfjsBackend, functions: FusedFunctions): void {
+  if (gpusOf(runtime).length > 0) return;
+  for (const [name, kernel] of Object.entries(KERNELS)) {
+    overrideKernel(name, (direct) => (call) => traceConvolution(tfjs, functions, kernel, call, direct) ?? direct(call));
+  }
+}
 
 type Operands = readonly [tf.Tensor4D, tf.Tensor4D];
 type Algorithm = (operands: Operands) => tf.Tensor;
@@ -67,17 +81,6 @@ function imagesOf(x: tf.Tensor4D, begin: number, size: number): tf.Tensor4D {
   return tf.slice4d(x, [begin, 0, 0, 0], [size, -1, -1, -1]);
 }
 
-/**
- * Makes CPU graphs compute float32 3 × 3 convolutions of stride 1 with Winograd's algorithm
- * (docs/design-notes.md#winograd-convolutions). Eager convolutions stay direct, and are the reference in tests.
- */
-export function winogradKernels(runtime: Runtime, tfjs: TfjsBackend, functions: FusedFunctions): void {
-  if (gpusOf(runtime).length > 0) return;
-  for (const [name, kernel] of Object.entries(KERNELS)) {
-    overrideKernel(name, (direct) => (call) => traceConvolution(tfjs, functions, kernel, call, direct) ?? direct(call));
-  }
-}
-
 /** Adds a convolution that suits Winograd's algorithm to the graph, or returns null. `direct` is tfjs's kernel. */
 function traceConvolution(
   tfjs: TfjsBackend,
@@ -97,10 +100,10 @@ function traceConvolution(
   // A frozen graph (with constant weights) prepares a direct convolution's filter once. For a single image, that beats
   // transforming the filter in every run.
   if (trace.isFrozen && images === 1) return null;
-  // Under mixed precision the operands are cast to 16 bits, which rules Winograd out.
-  const uncast = backend.getInputTensorIds(operands).map((id) => trace.node(id));
-  const nodes = trace.operands('Conv2D', uncast);
-  if (nodes.some(({ dtype }) => dtype !== DT.FLOAT)) return null;
+  // `trace.operands` applies autocast. Under mixed precision that gives 16-bit operands, which rules Winograd out.
+  const inputNodes = backend.getInputTensorIds(operands).map((id) => trace.node(id));
+  const castNodes = trace.operands('Conv2D', inputNodes);
+  if (castNodes.some(({ dtype }) => dtype !== DT.FLOAT)) return null;
 
   const size = [images, height, width, inChannels, outChannels] as const;
   listForBenchmark(trace, size, kernel);
@@ -112,21 +115,31 @@ function traceConvolution(
       attrs: { ...attrs, inputShape: [first.shape[0], height, width, inChannels] },
       backend,
     }) as tf.Tensor;
-  const awaited = nodes[kernel.awaited] as GraphNode;
+  const awaited = castNodes[kernel.awaited] as GraphNode;
   const algorithm = isDirectFaster ? computeDirect : winogradAlgorithm(tfjs, trace, functions, kernel, awaited);
 
-  // A running graph can be aborted only between ops, so both algorithms split a large batch into the same groups.
-  const computeInGroups = (): tf.Tensor => {
-    const batch = nodes.map((node) => backend.createOutputTensor(trace.register(node))) as unknown as Operands;
-    const groups = imageGroups(mapShape, filterShape);
-    if (groups.length === 1) return algorithm(batch);
-    return kernel.combine(groups.map(([begin, count]) => algorithm(kernel.sliceImages(batch, begin, count))));
+  const addOps = (): tf.Tensor => {
+    const castTensors = castNodes.map((node) =>
+      backend.createOutputTensor(trace.register(node)),
+    ) as unknown as Operands;
+    return computeInGroups(kernel, algorithm, castTensors, imageGroups(mapShape, filterShape));
   };
+  // The ops are added with autocast off. The graph's FLOP count grows by that of a direct convolution in either case.
   const directFlops = 2 * images * height * width * numElements(filterShape);
-  return tf.tidy(() => trace.countedAs(directFlops, () => trace.fp32Scope(computeInGroups)));
+  return tf.tidy(() => trace.countedAs(directFlops, () => trace.fp32Scope(addOps)));
 }
 
-/** Lists a size to be timed with both algorithms, like `cudnn.benchmark`. The result is `trace.directConvolutions`. */
+/** A running graph can be aborted only between ops, so both algorithms split a large batch into the same groups. */
+function computeInGroups(
+  kernel: ConvolutionKernel,
+  algorithm: Algorithm,
+  operands: Operands,
+  groups: ReturnType<typeof imageGroups>,
+): tf.Tensor {
+  if (groups.length === 1) return algorithm(operands);
+  return kernel.combine(groups.map(([begin, count]) => algorithm(kernel.sliceImages(operands, begin, count))));
+}
+
 function listForBenchmark(trace: Trace, size: TileableConvolution['size'], kernel: ConvolutionKernel): void {
   const key = size.join('x');
   const isGradient = kernel !== KERNELS[tf.Conv2D];

@@ -26,6 +26,7 @@ import type { OnnxModel } from './read-model.ts';
 
 export type OnnxBackboneOptions = Parameters<typeof onnxNetwork>[1];
 
+/** A parsed ONNX file, in which the description of the image input (`images`) is optional. */
 type SourceModel = Omit<OnnxModel, 'images'> & Partial<OnnxModel>;
 type Initializer = onnx.TensorProto.$Properties;
 
@@ -49,18 +50,17 @@ export function packBackbone(
   const { proto, graph, images } = model;
   const { output, weights } = onnxNetwork(graph, options);
   const needed = new Set<unknown>(nodesFor(graph.nodes, [output]));
-  const node = proto.graph.node.filter((_, index) => needed.has(graph.nodes[index]));
-  const usedNames = new Set(nodesOf({ node }).flatMap(({ input }) => input ?? []));
+  const keptNodes = proto.graph.node.filter((_, index) => needed.has(graph.nodes[index]));
+  // `nodesOf` includes subgraphs, such as the branches of an If.
+  const usedNames = new Set(nodesOf({ node: keptNodes }).flatMap(({ input }) => input ?? []));
 
-  // The numbers that scale the pixels must not train, so they become Constant nodes.
+  // A graph may normalize its input, as in (x − mean) / std. Those tensors must not train, so they become constants.
   const pixelScaling = new Set(images?.range?.constants.filter((name) => weights.has(name)));
   const scalesPixels = ({ name }: Initializer): boolean => pixelScaling.has(name ?? '');
-  for (const tensor of proto.graph.initializer.filter(scalesPixels)) {
-    const attribute = [{ name: 'value', t: tensor, type: onnx.AttributeProto.AttributeType.TENSOR }];
-    node.unshift({ opType: 'Constant', input: [], output: [tensor.name ?? ''], attribute });
-  }
+  for (const tensor of proto.graph.initializer.filter(scalesPixels)) keptNodes.unshift(constantNode(tensor));
   const otherTensors = proto.graph.initializer.filter((tensor) => !scalesPixels(tensor));
   const initializer = stripWeights(model, otherTensors, weights, usedNames);
+
   const input = proto.graph.input.filter(
     ({ name }) => usedNames.has(name ?? '') && !graph.initializers.has(name ?? ''),
   );
@@ -68,13 +68,21 @@ export function packBackbone(
   const stored = {
     irVersion,
     opsetImport,
-    graph: { ...proto.graph, node, initializer, input, output: [{ name: output }] },
+    graph: { ...proto.graph, node: keptNodes, initializer, input, output: [{ name: output }] },
   };
   const params = { [constants.BROTLI_PARAM_QUALITY]: 9, [constants.BROTLI_PARAM_LGWIN]: 24 };
   return { output, graph: brotliCompressSync(onnx.ModelProto.encode(stored).finish(), { params }).toString('base64') };
 }
 
-/** Keeps the values of used constants, and only the shapes of the network's parameters and buffers (`weights`). */
+function constantNode(tensor: Initializer): onnx.NodeProto.$Properties {
+  const attribute = [{ name: 'value', t: tensor, type: onnx.AttributeProto.AttributeType.TENSOR }];
+  return { opType: 'Constant', input: [], output: [tensor.name ?? ''], attribute };
+}
+
+/**
+ * Keeps each initializer whole, keeps only its shape, or drops it. Constants stay whole. The network's parameters and
+ * buffers (`weights`) need only their shapes, because checkpoints hold their values.
+ */
 function stripWeights(
   { proto, graph, hasProjection }: SourceModel,
   tensors: readonly Initializer[],
@@ -85,14 +93,14 @@ function stripWeights(
   const isUntrained = isConstantTensor(proto.graph);
   return tensors.flatMap((tensor): Initializer[] => {
     const name = tensor.name ?? '';
-    // A tensor such as an attention mask may look like a weight, but PyTorch neither trains nor saves it.
-    const isSmallConstant =
-      isUntrained(name) && !stateDict.has(name) && numElements(shapeOf(tensor)) <= MAX_GRAPH_CONSTANT_VALUES;
-    const isConstant = !weights.has(name) || isSmallConstant;
-    if (isConstant && usedNames.has(name)) return [tensor];
-
     const shapeOnly = { name, dims: tensor.dims ?? [], dataType: FLOAT };
-    if (weights.has(name)) return [shapeOnly];
+    if (weights.has(name)) {
+      // A tensor such as an attention mask may look like a weight, but PyTorch neither trains nor saves it.
+      const isConstant = isUntrained(name) && !stateDict.has(name);
+      const isSmallConstant = isConstant && numElements(shapeOf(tensor)) <= MAX_GRAPH_CONSTANT_VALUES;
+      return isSmallConstant && usedNames.has(name) ? [tensor] : [shapeOnly];
+    }
+    if (usedNames.has(name)) return [tensor]; // This is a constant, such as the target shape of a Reshape.
 
     // The rest is unused. With several inputs it may be a text encoder such as CLIP's, which would double the size.
     if (graph.inputs.length !== 1) return [];

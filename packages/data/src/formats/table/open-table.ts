@@ -3,21 +3,21 @@ import { relativePath } from '@circlet/common/system';
 import type { Part } from '../../contract.ts';
 import type { FoundFile, IndexOptions, Listing } from '../../core/build-index.ts';
 import { dataFolder, leadsOutside, type LinkOptions } from '../../core/data-folder.ts';
-import { similarClassWarnings, withoutZeroFraction } from '../../core/describe.ts';
+import { similarClassWarnings } from '../../core/describe.ts';
 import { FileFinder } from '../../core/file-finder.ts';
-import { isUnsupportedImageName, parentOf, printablePath } from '../../core/file-names.ts';
 import type { ImageDataset } from '../../core/image-dataset.ts';
 import { checkCameraPattern, patternReader } from '../../core/name-labels.ts';
-import { READER_VERSION, type ReaderVersion } from '../../core/reader-version.ts';
+import { READER_VERSION } from '../../core/reader-version.ts';
 import { SkipLog } from '../../core/skipped-files.ts';
-import { isFullTrainingSet, parseSplitName, partOfName, resolveSplitRoles } from '../../core/split-names.ts';
+import { parseSplitName, partOfName, resolveSplitRoles } from '../../core/split-names.ts';
 import { unknownLabelTest } from '../../core/unknown-labels.ts';
-import { DataTableError, NoImagesError } from '../../errors.ts';
+import { NoImagesError } from '../../errors.ts';
 import { listedDataset, type ListedImage } from '../listed.ts';
+import { type LocatedRow, mergeFloatLabels, partsOf, setPartsFromFolders, withoutRepeats } from './clean-rows.ts';
 import { type ColumnNames, columnNamesOf } from './columns.ts';
 import { locateRows } from './locate-rows.ts';
 import type { ReadOptions } from './table.ts';
-import { openLabelTable, readRows, type TableRow } from './table-rows.ts';
+import { openLabelTable, readRows } from './table-rows.ts';
 import { logUnusedFiles, logUnusedImages } from './unlisted-files.ts';
 
 /** `sourcePattern` finds the camera in an image's file name, and `allowLooseImages` accepts rows without a label. */
@@ -27,16 +27,6 @@ export interface TableOptions
   readonly columns?: ColumnNames | string;
   /** The folder that holds the images of a table. Default: the table's folder. */
   readonly imageRoot?: string;
-}
-
-/** A table's row, with the image file that was found for it. */
-interface LocatedRow {
-  readonly table: string;
-  readonly row: TableRow;
-  /** The path below the images' root. An image embedded in row 12 has a name such as `train.parquet#12/cat.jpg`. */
-  readonly file: string;
-  /** An image that is embedded in a Parquet file is copied to this absolute path in the cache. */
-  readonly copy: string | undefined;
 }
 
 /** These absolute paths are the same unless `imageRoot` is given. */
@@ -70,29 +60,24 @@ export async function openTables(
   const root = imageRoot === undefined ? sourceFolder : resolve(imageRoot);
   const folders = { sourceFolder, root };
   const skipLog = listing?.skipLog.copy() ?? new SkipLog();
-  const { allRows, hasSplitColumn, description, warnings } = await readTables(
-    tables,
-    folders,
-    columns,
-    options,
-    skipLog,
-  );
-  const caveats = [...(listing?.caveats ?? []), ...warnings];
+  const contents = await readTables(tables, folders, columns, options, skipLog);
+  const { allRows, hasSplitColumn, description, warnings } = contents;
 
   const isUnknown = unknownLabelTest(options);
   for (const { row } of allRows) if (isUnknown(row.label)) skipLog.add('unknownLabel', row.label);
-  const located = allRows.filter(({ row }) => !isUnknown(row.label));
-  if (located.length === 0) throw new NoImagesError(source, skipLog.lines.join('; ') || 'the table has no rows');
+  const rows = allRows.filter(({ row }) => !isUnknown(row.label));
+  if (rows.length === 0) throw new NoImagesError(source, skipLog.lines.join('; ') || 'the table has no rows');
 
   const isSplitDisabled = columns['split'] === '';
-  const needsSplits = !isSplitDisabled && !hasSplitColumn && partsOf(located).size < 2;
-  if (needsSplits) caveats.push(...takePartsFromFolders(located));
-  caveats.push(...mergeFloatLabels(located));
-  const images = imagesOfRows(located, root, options, skipLog);
+  // The folders are consulted unless the tables' names give at least two splits, as `train.csv` and `test.csv` do.
+  const needsSplits = !isSplitDisabled && !hasSplitColumn && partsOf(rows).size < 2;
+  const splitWarnings = needsSplits ? setPartsFromFolders(rows) : [];
+  const labelWarnings = mergeFloatLabels(rows);
+  const images = imagesOfRows(rows, root, options, skipLog);
   logUnlisted(tables, allRows, folders, listing, skipLog);
 
   // Embedded images are read from the cache, whose path may contain symbolic links that leave the root.
-  const isEmbedded = located.every(({ copy }) => copy !== undefined);
+  const isEmbedded = rows.every(({ cachedFile }) => cachedFile !== undefined);
   const folder = dataFolder(root, { outsideLinks: outsideLinks || isEmbedded });
   const name = basename(resolve(source));
   const dataset = listedDataset({ path: source, name, folder, images, skipLog, isLocated: true });
@@ -104,7 +89,10 @@ export async function openTables(
     notes: [...dataset.notes, `labels: ${layout}`],
     caveats: [
       ...dataset.caveats,
-      ...caveats,
+      ...(listing?.caveats ?? []),
+      ...warnings,
+      ...splitWarnings,
+      ...labelWarnings,
       ...checkCameraPattern(sourcePattern, dataset.items),
       ...similarClassWarnings(dataset.classes),
     ],
@@ -139,30 +127,30 @@ async function readTables(
     const tableFolder = leadsOutside(belowRoot) ? '' : belowRoot;
     const rowsWithFiles = rows.filter(({ row: rowNumber }) => opened.embeddedFile?.(rowNumber) === undefined);
     const files = locateRows(rowsWithFiles, { table, root, tableFolder, finder, outsideLinks });
-    let nextFile = 0;
+    let nextFile = 0; // `files` has no entries for the rows with embedded images.
     for (const row of rows) {
       const rowNumber = row.row;
-      const copy = opened.embeddedFile?.(rowNumber);
-      const file = copy === undefined ? (files[nextFile++] as string) : `${tableName}#${rowNumber}/${row.path}`;
-      allRows.push({ table, row, file, copy });
+      const cachedFile = opened.embeddedFile?.(rowNumber);
+      const file = cachedFile === undefined ? (files[nextFile++] as string) : `${tableName}#${rowNumber}/${row.path}`;
+      allRows.push({ table, row, file, cachedFile });
     }
   }
   return { allRows, hasSplitColumn, description: [...descriptions].join('; '), warnings: allWarnings };
 }
 
 function imagesOfRows(
-  located: readonly LocatedRow[],
+  rows: readonly LocatedRow[],
   root: string,
   options: TableOptions,
   skipLog: SkipLog,
 ): ListedImage[] {
   const { sourcePattern, readerVersion = READER_VERSION } = options;
   // A split may stand in for a missing one. With queries but no gallery, `test` becomes the gallery.
-  const roleOf = resolveSplitRoles(partsOf(located));
+  const roleOf = resolveSplitRoles(partsOf(rows));
   // A pattern reader returns the pattern's group as `identity`, which here is the camera.
   const readCamera = sourcePattern === undefined ? null : patternReader('--camera-pattern', sourcePattern);
-  return withoutRepeats(located, skipLog, readerVersion).map(({ row, file, copy, id }) => {
-    const fileOnDisk = copy === undefined ? file : relativePath(root, copy);
+  return withoutRepeats(rows, skipLog, readerVersion).map(({ row, file, cachedFile, id }) => {
+    const fileOnDisk = cachedFile === undefined ? file : relativePath(root, cachedFile);
     const { label, part, box, landmarks } = row;
     const camera = readCamera === null ? row.camera : readCamera(id)?.identity;
     return { id, file: fileOnDisk, className: label, source: camera, part: part && roleOf(part), box, landmarks };
@@ -194,82 +182,4 @@ function relativePaths(base: string, paths: readonly string[]): string[] {
 /** Returns the split that a table's name or folder implies, as in `train_labels.csv` or `val/metadata.csv`. */
 export function partOfTable(path: string): Part | undefined {
   return partOfName(basename(dirname(path))) ?? parseSplitName(basename(path))?.part;
-}
-
-/** Takes the rows' splits from their paths if all are in folders such as `train`, and warns if only some are. */
-function takePartsFromFolders(located: readonly LocatedRow[]): string[] {
-  const partOfFolder = new Map<string, Part | undefined>();
-  for (const folder of new Set(located.map(({ file }) => parentOf(file)))) {
-    const [part] = folder.split('/').flatMap((name) => (isFullTrainingSet(name) ? 'train' : (partOfName(name) ?? [])));
-    partOfFolder.set(folder, part);
-  }
-  const outside = located.find(({ file }) => partOfFolder.get(parentOf(file)) === undefined);
-  if (outside === undefined) {
-    for (const { row, file } of located) row.part = partOfFolder.get(parentOf(file));
-    return [];
-  }
-  if (new Set([...partOfFolder.values()].filter((part) => part !== undefined)).size < 2) return [];
-  const example = printablePath(outside.file);
-  return [
-    `the split folders in the paths are not used, because ${example} is in none. Add a split column to use them.`,
-  ];
-}
-
-/** Merges `1.0` in one split with the class `1` of another, and returns a note. Within a split they stay apart. */
-function mergeFloatLabels(located: readonly LocatedRow[]): string[] {
-  const floats = located.filter(({ row }) => withoutZeroFraction(row.label) !== row.label);
-  if (floats.length === 0) return [];
-  const keyOf = ({ table, row }: LocatedRow, label: string): string => `${row.part ?? table} ${label}`;
-  const labels = new Set(located.map(({ row }) => row.label));
-  const labelsInSplits = new Set(located.map((entry) => keyOf(entry, entry.row.label)));
-  const keptApart = new Set(
-    floats
-      .filter((entry) => labelsInSplits.has(keyOf(entry, withoutZeroFraction(entry.row.label))))
-      .map(({ row }) => row.label),
-  );
-  const merged = floats.filter(({ row }) => labels.has(withoutZeroFraction(row.label)) && !keptApart.has(row.label));
-  const example = merged[0]?.row.label;
-  if (example === undefined) return [];
-  for (const { row } of merged) row.label = withoutZeroFraction(row.label);
-  return [
-    `${merged.length} labels such as ${example} are read as the same class as ${withoutZeroFraction(example)} in another split`,
-  ];
-}
-
-/** @throws DataTableError if only some rows have a split */
-function partsOf(located: readonly LocatedRow[]): Set<Part> {
-  const parts = new Set(located.flatMap(({ row }) => row.part ?? []));
-  const without = located.find(({ row }) => row.part === undefined);
-  if (parts.size === 0 || without === undefined) return parts;
-  throw new DataTableError(without.table, `Row ${without.row.row} has no split, but others have. Add a split column.`);
-}
-
-/** Gives each row a unique id. A file may be listed again with another box or in another split, but not with another label. */
-function withoutRepeats(
-  located: readonly LocatedRow[],
-  skipLog: SkipLog,
-  version: ReaderVersion,
-): (LocatedRow & { readonly id: string })[] {
-  const rowsOfFile = new Map<string, TableRow[]>();
-  const regionOf = ({ box, landmarks }: TableRow): string => `${box?.join()} ${landmarks?.join()}`;
-  return located.flatMap(({ table, row, file, copy }) => {
-    const path = printablePath(file);
-    if (copy === undefined && isUnsupportedImageName(path, version)) {
-      skipLog.add('unsupportedImage', path);
-      return [];
-    }
-    const earlier = rowsOfFile.get(path) ?? [];
-    const sameRegion = earlier.filter((other) => regionOf(other) === regionOf(row));
-    const conflict = sameRegion.find(({ label }) => label !== row.label);
-    if (conflict !== undefined) {
-      const labels = `"${conflict.label}" in row ${conflict.row} and "${row.label}" in row ${row.row}`;
-      throw new DataTableError(table, `${path} has the label ${labels}. An image has one label, so remove one row.`);
-    }
-    if (sameRegion.some(({ part }) => part === row.part)) {
-      skipLog.add('duplicate', path);
-      return [];
-    }
-    rowsOfFile.set(path, earlier.concat(row));
-    return [{ table, row, file, copy, id: earlier.length === 0 ? path : `${path}#${earlier.length + 1}` }];
-  });
 }
