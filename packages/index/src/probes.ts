@@ -1,9 +1,10 @@
 // Evaluates an index by leave-one-out: each of its own items acts as a query (a probe) against the others.
 // Copies of a probe's image are left out too, because they would match it perfectly.
+// A label's score is the probe's cosine to a weighted mean of that label's photos. A rival is any label but its own.
 import { matchFingerprints } from '@circlet/data/copies';
 import type { IndexItem, Match } from './contract.ts';
 import { isTinyFace } from './regions.ts';
-import { type LabelScore, MIN_DISTANCE, NEIGHBOURS, scoreLabels } from './score-labels.ts';
+import { type LabelQuery, type LabelScore, MIN_DISTANCE, NEIGHBOURS, scoreLabels } from './score-labels.ts';
 import type { SampledItem, Store, StoredModel } from './store.ts';
 
 /** What an item finds when it is the query. */
@@ -35,37 +36,50 @@ export async function runProbes(
   const batchSize = Math.min(MAX_BATCH_PROBES, Math.ceil(MAX_BATCH_PRODUCTS / (count * model.dimension)));
   for (let first = 0; first < sample.length; first += batchSize) {
     const batch = sample.slice(first, first + batchSize);
-    const found = await neighboursOf(store, model, batch, { skipsOwnLabel: false });
-    // If most of a probe's neighbours have its own label, a second search leaves that label out to find its rivals.
-    const numRivals = batch.map(({ label }, at) => found[at]?.others.filter((match) => match.label !== label).length);
-    const crowded = batch.filter((_, at) => (numRivals[at] as number) < NEIGHBOURS / 2);
-    const foundRivals = await neighboursOf(store, model, crowded, { skipsOwnLabel: true });
-    const queries = batch.map((probe, at) => {
-      const { others, copies } = found[at] as Neighbours;
-      const rivals = foundRivals[crowded.indexOf(probe)];
-      const except = [probe, ...copies, ...(rivals?.copies ?? [])].map(({ id }) => id);
-      return { vector: probe.vector, label: probe.label, neighbours: [...others, ...(rivals?.others ?? [])], except };
-    });
+    const queries = await queriesFor(store, model, batch);
     const scores = await scoreLabels(store, model, queries);
-    for (const [at, { vector: _vector, ...item }] of batch.entries()) {
-      const [{ neighbours }, labels] = [queries[at] as (typeof queries)[number], scores[at] as LabelScore[]];
-      const nearestOf = (label: string): Match => neighbours.find((match) => match.label === label) as Match;
-      results.push({
-        item,
-        own: labels.find(({ label }) => label === item.label)?.similarity ?? null,
-        rivals: labels
-          .filter(({ label }) => label !== item.label)
-          .map((score) => ({ ...score, nearest: nearestOf(score.label) })),
-        nearest: neighbours[0],
-        conflict: found[at]?.copies.find(({ label }) => label !== item.label),
-      });
-    }
+    results.push(...queries.map((query, at) => resultOf(query, scores[at] as LabelScore[])));
     signal?.throwIfAborted();
   }
   return results;
 }
 
+interface ProbeQuery extends LabelQuery {
+  readonly probe: SampledItem;
+  readonly copies: readonly Match[];
+}
+
+/** Finds each probe's neighbours, whose labels will be scored, and the items to leave out of the scores (`except`). */
+async function queriesFor(store: Store, model: StoredModel, probes: readonly SampledItem[]): Promise<ProbeQuery[]> {
+  const firstSearch = await neighboursOf(store, model, probes, { skipsOwnLabel: false });
+  // A label with many photos can fill all of a probe's neighbours. A second search without it then finds the rivals.
+  const numRivals = ({ probe, others }: Neighbours): number => others.filter((one) => one.label !== probe.label).length;
+  const withFewRivals = firstSearch.filter((found) => numRivals(found) < NEIGHBOURS / 2).map(({ probe }) => probe);
+  const secondSearch = await neighboursOf(store, model, withFewRivals, { skipsOwnLabel: true });
+  return firstSearch.map(({ probe, copies, others }) => {
+    const more = secondSearch.find((found) => found.probe === probe) ?? { copies: [], others: [] };
+    const neighbours = [...others, ...more.others];
+    const except = [probe, ...copies, ...more.copies].map(({ id }) => id);
+    return { probe, copies, vector: probe.vector, label: probe.label, neighbours, except };
+  });
+}
+
+function resultOf({ probe, neighbours, copies }: ProbeQuery, scores: readonly LabelScore[]): ProbeResult {
+  const { vector: _vector, ...item } = probe;
+  const nearestOf = (label: string): Match => neighbours.find((match) => match.label === label) as Match;
+  const rivalScores = scores.filter(({ label }) => label !== item.label);
+  return {
+    item,
+    own: scores.find(({ label }) => label === item.label)?.similarity ?? null,
+    rivals: rivalScores.map((score) => ({ ...score, nearest: nearestOf(score.label) })),
+    nearest: neighbours[0],
+    conflict: copies.find(({ label }) => label !== item.label),
+  };
+}
+
+/** A probe's nearest items, divided into the copies of its image and all others. */
 interface Neighbours {
+  readonly probe: SampledItem;
   readonly copies: Match[];
   readonly others: Match[];
 }
@@ -89,6 +103,6 @@ async function neighboursOf(
     const matches = (found[at] as Match[]).filter((match) => match.id !== probe.id && !isTinyFace(match));
     const isCopy = ({ id, similarity }: Match): boolean =>
       similarity >= 1 - MIN_DISTANCE || originalOf.get(id) === original;
-    return { copies: matches.filter(isCopy), others: matches.filter((match) => !isCopy(match)) };
+    return { probe, copies: matches.filter(isCopy), others: matches.filter((match) => !isCopy(match)) };
   });
 }

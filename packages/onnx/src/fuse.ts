@@ -12,8 +12,10 @@ import { numbersOf, tensorOf, type Value, valueOf } from './value.ts';
 
 // Exporters break layers into small ops. This file puts them together again, so that an imported network runs the same
 // kernels as a built-in one. No rewriting changes the result beyond rounding.
+// A plan is an ONNX graph with known shapes and constants, and its nodes are called steps. At run time a step gets each
+// tensor as a `Value`, which also has the `order` of its axes in memory. `tensorOf` unwraps one, and `valueOf` wraps.
 
-/** Returns a faster plan (a graph's nodes, or steps, with all shapes and constants) that computes the same `output`. */
+/** Returns a faster plan that computes the same `output`. */
 export function fuse(plan: Plan, input: string, output: string): Plan {
   const passes = [
     dropCopies,
@@ -55,6 +57,7 @@ function isAllZeros(constant: Value | undefined): boolean {
 // Each rule fuses one pattern of ONNX nodes (steps). It gets the pattern's last step, and walks backwards by tensor
 // name: `match.producer('y', 'Mul')` is the Mul that computes y, and `soleProducer` also requires y to have one reader.
 // It returns steps that replace those with the same output, or undefined. A step's `op` overrides its implementation.
+// `operandOrders` tries both a + b and b + a. `liesAlong` checks that a weight is a vector along one axis of a tensor.
 
 /** Replaces normalised · scale + offset with one layer norm, along any one axis. */
 const fuseLayerNorm: Rule = (step, match) => {
@@ -135,25 +138,31 @@ const fuseLinear: Rule = (step, match) => {
   return undefined;
 };
 
-/** Moves LayerScale, and the scale of attention, to the weights of a linear layer, which are smaller than its result. */
+/** Rewrites (x @ W + b) · s as x @ (W · s) + b · s, which is cheaper. s is a LayerScale or attention's 1/√d. */
 const scaleLinear: Rule = (step, match) => {
   for (const [x, scale] of operandOrders(step, 'Mul')) {
     if (match.shapeOf(x).length < match.shapeOf(scale).length) continue;
-    // A scalar factor commutes with these ops, so the search for the linear layer continues through them.
     const isScalar = match.scalar(scale) !== undefined;
-    const transparentOps = isScalar ? ['Reshape', 'Transpose', 'MatMul'] : [];
-    let source = match.soleProducer(x, 'Linear', ...transparentOps);
-    while (source !== undefined && source.opType !== 'Linear')
-      source = match.soleProducer(source.inputs[0], 'Linear', ...transparentOps);
+    // A scalar factor commutes with these ops, so they may lie between the layer and the Mul.
+    const layer = linearBefore(match, x, isScalar ? ['Reshape', 'Transpose', 'MatMul'] : []);
     // A layer with a fourth input has a scale already.
-    if (source?.inputs.length !== 3) continue;
-    const inputs = [...source.inputs, scale];
-    // The linear layer takes the scale. The Mul then becomes an identity, or for a vector the layer takes its place.
-    if (isScalar) return [{ ...source, inputs }, identity(step, x)];
-    if (liesAlong(match, scale, x, -1)) return [{ ...source, inputs, outputs: step.outputs }];
+    if (layer?.inputs.length !== 3) continue;
+    const scaledLayer = { ...layer, inputs: [...layer.inputs, scale] };
+    // Linear → Reshape → Mul becomes Linear → Reshape → Identity.
+    if (isScalar) return [scaledLayer, identity(step, x)];
+    // Linear → Mul becomes one Linear.
+    if (liesAlong(match, scale, x, -1)) return [{ ...scaledLayer, outputs: step.outputs }];
   }
   return undefined;
 };
+
+/** Walks back from a tensor to the linear layer that computes it, passing only through `skippedOps`. */
+function linearBefore(match: Match, name: string, skippedOps: readonly string[]): Step | undefined {
+  let step = match.soleProducer(name, 'Linear', ...skippedOps);
+  while (step !== undefined && step.opType !== 'Linear')
+    step = match.soleProducer(step.inputs[0], 'Linear', ...skippedOps);
+  return step;
+}
 
 /** Removes where(isnan(weights), 0, weights) from attention without a mask. Only a fully masked query has NaNs. */
 const dropNanGuard: Rule = (step, match) => {
@@ -170,7 +179,7 @@ const fuseConvBatchNorm: Rule = (norm, match) => {
   const isFusedAlready = conv?.op !== undefined;
   if (conv === undefined || isFusedAlready) return undefined;
   const run: Op['run'] = ([x, filter, bias, ...normTensors], call) => {
-    // An original step runs with its own attributes, in the mode of this call.
+    // This runs the unfused Conv or BatchNormalization. `call` supplies the training mode, and `step` the attributes.
     const runOriginal = (step: Step, ...inputs: (Value | undefined)[]): Value =>
       opOf(step)?.run(inputs as unknown as Inputs, { ...call, ...step }) as Value;
     if (call.mode.training) return runOriginal(norm, runOriginal(conv, x, filter, bias), ...normTensors);
@@ -201,38 +210,44 @@ function vectorOf(value: Value | undefined): tf.Tensor1D {
   return tf.reshape(tensorOf(value as Value), [-1]);
 }
 
-/** Both numbers name the axis D of [batch, tokens, D]. */
-const FEATURE_AXIS = [-1, 2];
-
 /** If a ViT ends with `x[:, 0]`, the token-wise layers after its last attention compute only that class token. */
-function keepOnlyClassToken({ steps, types, constants }: Plan): Step[] {
-  const shapeOf = (name = ''): readonly number[] => types.get(name)?.shape ?? [];
-  const consumers = consumersOf(steps);
+function keepOnlyClassToken(plan: Plan): Step[] {
+  const consumers = consumersOf(plan.steps);
   const firstTokenOnly = new Set<Step>();
-  // The inputs after these are weights.
-  const tokenInputs = (step: Step): readonly string[] => step.inputs.slice(0, step.opType === 'Add' ? 2 : 1);
-  const gathersFirstToken = (step: Step): boolean => {
-    const index = step.opType === 'Gather' ? constants.get(step.inputs[1] ?? '') : undefined;
-    return index !== undefined && attribute(step, 'axis', 0) === 1 && numbersOf(index).join() === '0';
-  };
-  // Going backwards, a token-wise step on [batch, tokens, D] needs only token 0 if all its readers need only token 0.
-  for (const step of steps.toReversed()) {
+  // Going backwards, a token-wise step needs only token 0 if all its readers need only token 0.
+  for (const step of plan.steps.toReversed()) {
     const [output = ''] = step.outputs;
-    const isTokenWise =
-      /^(Add|Gelu|Identity|Linear|LayerNormalization|Swish)$/.test(step.opType) &&
-      FEATURE_AXIS.includes(attribute(step, 'axis', -1)) &&
-      tokenInputs(step).every((name) => shapeOf(name).length === 3 && shapeOf(name)[1] === shapeOf(output)[1]);
     const needsOnlyFirstToken = (reader: Step): boolean =>
-      gathersFirstToken(reader) || (firstTokenOnly.has(reader) && tokenInputs(reader).includes(output));
-    if (isTokenWise && consumers.get(output)?.every(needsOnlyFirstToken)) firstTokenOnly.add(step);
+      gathersFirstToken(reader, plan) || (firstTokenOnly.has(reader) && tokenInputs(reader).includes(output));
+    if (isTokenWise(step, plan) && consumers.get(output)?.every(needsOnlyFirstToken)) firstTokenOnly.add(step);
   }
-  return steps.map((step) => {
-    if (!firstTokenOnly.has(step)) return step;
-    const narrowed = (x: Value | undefined, index: number): Value | undefined =>
-      x && index < tokenInputs(step).length ? sliceAxis(x, 1, 0, 1) : x;
-    return {
-      ...step,
-      op: { run: (inputs, node) => (opOf(step) as Op).run(inputs.map(narrowed) as unknown as Inputs, node) },
-    };
-  });
+  return plan.steps.map((step) => (firstTokenOnly.has(step) ? onFirstToken(step) : step));
+}
+
+/** Matches `x[:, 0]`. */
+function gathersFirstToken(step: Step, { constants }: Plan): boolean {
+  const index = step.opType === 'Gather' ? constants.get(step.inputs[1] ?? '') : undefined;
+  return index !== undefined && attribute(step, 'axis', 0) === 1 && numbersOf(index).join() === '0';
+}
+
+/** Returns the inputs that hold tokens. Those after them are weights. */
+function tokenInputs(step: Step): readonly string[] {
+  return step.inputs.slice(0, step.opType === 'Add' ? 2 : 1);
+}
+
+/** Tells whether a step treats each token of [batch, tokens, D] on its own. */
+function isTokenWise(step: Step, { types }: Plan): boolean {
+  if (!/^(Add|Gelu|Identity|Linear|LayerNormalization|Swish)$/.test(step.opType)) return false;
+  const shapeOf = (name = ''): readonly number[] => types.get(name)?.shape ?? [];
+  const isAlongD = [-1, 2].includes(attribute(step, 'axis', -1));
+  const [, numTokens] = shapeOf(step.outputs[0]);
+  return isAlongD && tokenInputs(step).every((name) => shapeOf(name).length === 3 && shapeOf(name)[1] === numTokens);
+}
+
+/** Makes a step run on `x[:, 0:1]` of each input that holds tokens. */
+function onFirstToken(step: Step): Step {
+  const sliced = (x: Value | undefined, index: number): Value | undefined =>
+    x && index < tokenInputs(step).length ? sliceAxis(x, 1, 0, 1) : x;
+  const run: Op['run'] = (inputs, node) => (opOf(step) as Op).run(inputs.map(sliced) as unknown as Inputs, node);
+  return { ...step, op: { run } };
 }

@@ -40,11 +40,11 @@ export const LAUNCH_DEFAULTS = {
 
 /**
  * Turns the flags of `launch` (which starts workers) or `serve` (which waits for them) into a job, and runs its
- * coordinator in this process. `caller` is the program that uses the library, if any. `scheduled` is set under a
- * launcher such as Slurm, whose processes (tasks) form its `group` and may restart an `earlier` attempt.
+ * coordinator in this process. Returns the exit code. With --check, it only prints the recipe.
  *
- * It locks the run's folder, finds the checkpoint to resume and the hardware, and resolves the recipe. It returns early
- * if the run is finished, or after --check has printed the recipe. Otherwise it prints its warnings and trains.
+ * @param caller - The program that uses Circlet as a library, if any.
+ * @param scheduled - It is set under a launcher such as Slurm, which repeats the command after a preemption.
+ * @param planner - The callback with which `circlet train` chooses a recipe, once the hardware is known.
  */
 export async function coordinate(
   userFlags: LaunchFlags,
@@ -59,14 +59,16 @@ export async function coordinate(
   const continuesInPlace =
     scheduled !== undefined ||
     (runDir !== '' && userFlags.resume !== undefined && resolve(userFlags.resume) === resolve(runDir));
-  using _lock = continuesInPlace && !check ? await lockRun(userFlags) : null;
-  await using prefixLock = isS3Url(runDir) && !check ? lockPrefix(runDir, (line) => reporter.note(line)) : undefined;
-  await prefixLock?.confirm();
+  using _folderLock = continuesInPlace && !check ? await lockRun(userFlags) : null;
+  await using s3Lock = isS3Url(runDir) && !check ? lockPrefix(runDir, (line) => reporter.note(line)) : undefined;
+  await s3Lock?.confirm();
 
+  // This finds the checkpoint to resume, the hardware and the recipe. `flags` are `userFlags` plus the planner's.
   const launch = await resolveLaunch({ userFlags, command, reporter, scheduled, continuesInPlace }, planner);
-  const { flags, earlier, resume, recipe, written } = launch;
-  if (earlier !== null && isAlreadyDone(earlier, recipe, written)) {
-    const report = { ...earlier.finished, complete: true, directory: flags.runUrl ?? earlier.folder, page: null };
+  const { flags, earlier: earlierAttempt, resume, recipe, written: recipeWithAutoValues } = launch;
+  if (earlierAttempt !== null && isAlreadyDone(earlierAttempt, recipe, recipeWithAutoValues)) {
+    const directory = flags.runUrl ?? earlierAttempt.folder;
+    const report = { ...earlierAttempt.finished, complete: true, directory, page: null };
     reporter.note(`The run in ${report.directory} is finished. To train it further, raise --epochs or --steps.`);
     caller?.emit('report', report);
     scheduled?.onReport(report);
@@ -74,7 +76,7 @@ export async function coordinate(
   }
   if (command === 'launch' && resume === null) assertHasInitialWeights(recipe);
 
-  const { options, userValues } = buildJob(launch, prefixLock);
+  const { options, userValues } = buildJob(launch, s3Lock);
   const advice = batchAdvice(launch);
   const log = launchLog(launch);
   for (const warning of settingWarnings(launch, options, userValues))
@@ -91,24 +93,28 @@ export async function coordinate(
 /** Returns the job's options, and the recipe keys that the user has set (`userValues`). @throws UsageError */
 function buildJob(
   launch: ResolvedLaunch,
-  prefixLock: JobOptions['prefixLock'],
+  s3Lock: JobOptions['prefixLock'],
 ): { options: JobOptions; userValues: KeyValues } {
-  const { userFlags, flags, command, scheduled, group, earlier, plan, resume } = launch;
-  const { recipe, device, gpus, numWorkers } = launch;
+  const { userFlags, flags, command, scheduled, group: taskGroup, earlier: earlierAttempt, resume } = launch;
+  const { recipe, written: recipeWithAutoValues, device, gpus, numWorkers } = launch;
   const numMicroBatches = microBatchesFor(recipe, numWorkers, resume?.shards);
-  const bind = listenAddress('--bind', flags.bind ?? tcpAddress(group?.address ?? LOOPBACK, '*'));
-  const isOneHost = command === 'launch' && (group?.address ?? LOOPBACK) === LOOPBACK;
-  const earlierChoice = earlier?.resume == null ? null : earlier.chosenWith;
+  // A task group is the processes that a launcher such as Slurm has started. Without one, the default is loopback.
+  const ownAddress = taskGroup?.address ?? LOOPBACK;
+  const bind = listenAddress('--bind', flags.bind ?? tcpAddress(ownAddress, '*'));
+  const isOneHost = command === 'launch' && ownAddress === LOOPBACK;
+  const resumedAttempt = earlierAttempt?.resume == null ? null : earlierAttempt;
   const isUserRecipe = userFlags.recipeText !== undefined || (flags.recipe !== undefined && existsSync(flags.recipe));
   const userValues = userValuesOf(flags, isUserRecipe ? launch.text : null);
-  const bf16BucketMegabytes = autoBf16BucketMegabytes(resume, gpus.length > 0 || device === 'gpu', userValues);
+  const usesGpus = gpus.length > 0 || device === 'gpu';
+  const bf16BucketMegabytes = autoBf16BucketMegabytes(resume, usesGpus, userValues);
   const options: JobOptions = {
     recipe,
     detector: launch.detector,
     plugins: recipe.plugins,
+    // The precision and the head's sharding may stay `auto` until the workers have joined.
     isPrecisionOpen: launch.isPrecisionOpen,
     bf16BucketMegabytes,
-    isHeadOpen: isHeadLayoutOpen(launch.written) && suitsShardedHead(recipe, flags, numWorkers, numMicroBatches),
+    isHeadOpen: isHeadLayoutOpen(recipeWithAutoValues) && suitsShardedHead(recipe, flags, numWorkers, numMicroBatches),
     device,
     numWorkers,
     numShards: numMicroBatches,
@@ -117,15 +123,16 @@ function buildJob(
     timeouts: parseTimeouts(flags, process.env),
     runs: { root: resolve(flags.runs), path: flags.runDir === undefined ? undefined : resolve(flags.runDir) },
     runUrl: flags.runUrl,
-    prefixLock,
+    prefixLock: s3Lock,
     resumePath: resume?.checkpoint ?? '',
     resumedRun: resume?.run ?? null,
     resumeFlag: launch.resumeFlag,
-    chosenWith: plan?.chosenWith ?? earlierChoice ?? undefined,
+    // These are the flags from which `circlet train` chose the recipe, which a restart must repeat.
+    chosenWith: launch.plan?.chosenWith ?? resumedAttempt?.chosenWith ?? undefined,
     bind,
-    scheduled: scheduled && { ...scheduled, group },
-    resumesInPlace: earlier !== null,
-    local: command === 'launch' ? localWorkers(recipe, numWorkers, gpus, flags, group) : null,
+    scheduled: scheduled && { ...scheduled, group: taskGroup },
+    resumesInPlace: earlierAttempt !== null,
+    local: command === 'launch' ? localWorkers(recipe, numWorkers, gpus, flags, taskGroup) : null,
     access: accessOptions(flags, isOneHost ? null : bind),
     metrics: pageAccess(flags, flags.metricsPort),
     trace: traceOptions(flags),

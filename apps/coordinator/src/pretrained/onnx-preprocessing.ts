@@ -1,7 +1,9 @@
+// Chooses how images are normalized for a pretrained ONNX model: (pixel − mean) / deviation, with pixels from 0 to 255.
+// Some graphs scale their own input, for example by beginning with x / 255. Such a graph gets unnormalized pixels.
 import { messageOf, readable, UsageError } from '@circlet/common';
 import type { HubOptions } from '@circlet/storage';
 import type { OnnxModel } from '@circlet/weights';
-import { statedPreprocessing } from '../settings/model-metadata.ts';
+import { statedPreprocessing as circletPreprocessing } from '../settings/model-metadata.ts';
 import {
   imageNetPreprocessing,
   inGrey,
@@ -21,31 +23,30 @@ interface ChosenPreprocessing {
   readonly dropsMean?: boolean;
 }
 
-/**
- * Takes an ONNX file's preprocessing from its metadata, else from its config file (`configured`), else from ImageNet.
- * A graph that scales its own input, such as one that begins with x / 255, gets unnormalized pixels instead.
- */
+/** Takes an ONNX file's preprocessing from its metadata, else from its config file, else from ImageNet. */
 export function choosePreprocessing(
   source: string,
-  { metadata, images: { range } }: OnnxModel,
+  { metadata, images }: OnnxModel,
   inputShape: Preprocessing['inputShape'],
-  configured: Preprocessing | null,
+  inConfigFile: Preprocessing | null,
   log: HubOptions['log'],
 ): ChosenPreprocessing {
   const [, , channels] = inputShape;
   const inMetadata = preprocessingInMetadata(metadata, inputShape, log);
-  let stated = inMetadata ?? configured;
+  let stated = inMetadata ?? inConfigFile;
   if (stated !== null && channels === 1) stated = inGrey(stated);
   const preprocessing = stated ?? imageNetPreprocessing(channels);
 
-  // Circlet's own metadata already accounts for the graph's scaling.
-  const hasCircletMetadata = statedPreprocessing(metadata) !== null;
-  if (range !== null && !hasCircletMetadata) {
+  // `images.range` is set if the graph scales its own input. The metadata of Circlet's export already allows for that.
+  const isCircletExport = circletPreprocessing(metadata) !== null;
+  if (images.range !== null && !isCircletExport) {
+    const { white: maxPixel, isCentred: graphSubtractsMean, reason } = images.range;
+    const statesMean = stated !== null && stated.normalization.mean.some((each) => each !== 0);
     return {
-      preprocessing: unnormalized(preprocessing, range.white),
+      preprocessing: unnormalized(preprocessing, maxPixel),
       origin: 'graph',
-      scalingNote: `${source} scales its own input and takes pixels from 0 to ${range.white}: ${range.reason}.`,
-      dropsMean: !range.isCentred && stated?.normalization.mean.some((each) => each !== 0) === true,
+      scalingNote: `${source} scales its own input and takes pixels from 0 to ${maxPixel}: ${reason}.`,
+      dropsMean: statesMean && !graphSubtractsMean,
     };
   }
   if (stated === null) return { preprocessing, origin: 'ImageNet' };
@@ -58,7 +59,7 @@ export function preprocessingInMetadata(
   inputShape: Preprocessing['inputShape'],
   log: HubOptions['log'],
 ): Preprocessing | null {
-  const own = statedPreprocessing(metadata);
+  const own = circletPreprocessing(metadata);
   if (own !== null) return { ...own, inputShape };
   const key = ['pretrained_cfg', 'preprocessor_config'].find((each) => each in metadata);
   if (key === undefined) return null;
@@ -74,15 +75,19 @@ export function preprocessingInMetadata(
     : transformersPreprocessing(config, undefined, onProblem);
 }
 
-/** Refuses --mean and --std that a graph's own scaling rules out. Values of `--set` are text, and pass. @throws UsageError */
+/** Refuses --mean and --std if they would normalize the input of a graph that scales it itself. @throws UsageError */
 export function assertNotNormalizedTwice(
   { scalingNote, preprocessing: { normalization } }: ChosenPreprocessing,
   overrides: Readonly<Record<string, unknown>>,
 ): void {
-  if (scalingNote === undefined) return;
+  if (scalingNote === undefined) return; // The graph does not scale its input.
   const contradictsGraph = (key: 'mean' | 'deviation'): boolean => {
     const given = overrides[`data.normalization.${key}`];
-    return Array.isArray(given) && given.some((value) => Math.abs(Number(value) - (normalization[key][0] ?? 0)) > 1);
+    // --mean and --std arrive as arrays. A value of --set is still a string, and deliberately skips this check.
+    if (!Array.isArray(given)) return false;
+    const needed = normalization[key][0] ?? 0;
+    const tolerance = 1; // This is one grey level out of 255.
+    return given.some((value) => Math.abs(Number(value) - needed) > tolerance);
   };
   if (!contradictsGraph('mean') && !contradictsGraph('deviation')) return;
   throw new UsageError(
@@ -90,6 +95,7 @@ export function assertNotNormalizedTwice(
   );
 }
 
+/** Logs where the normalization comes from. It prints values from 0 to 1, as --mean and --std take them. */
 export function reportPreprocessing(
   { preprocessing: { normalization }, origin, scalingNote, dropsMean = false }: ChosenPreprocessing,
   isNormalizedByUser: boolean,

@@ -85,8 +85,8 @@ export function iresnet(options: IResNetOptions): Network {
     const outChannels = stemChannels * 2 ** stage;
     const stride = stage === 0 ? firstStageStride : 2;
     for (let block = 0; block < numBlocks; block += 1) {
-      const options = { inChannels, outChannels, stride: block === 0 ? stride : 1 };
-      const layer = improvedBlock(table, `layer${stage + 1}.${block}`, options);
+      const blockOptions = { inChannels, outChannels, stride: block === 0 ? stride : 1 };
+      const layer = improvedBlock(table, `layer${stage + 1}.${block}`, blockOptions);
       body.push(recompute.includes(stage + 1) ? checkpointed(layer) : layer);
       inChannels = outChannels;
     }

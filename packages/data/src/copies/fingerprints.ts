@@ -90,8 +90,8 @@ export async function forEachSquare(
     const batch = await loader.load(requestAt(begin));
     const numBytes = 3 * SIDE ** 2;
     batch.items.forEach((item, at) => {
-      const wasReplaced = item !== begin + at;
-      visit(begin + at, wasReplaced ? null : batch.images.subarray(at * numBytes, (at + 1) * numBytes));
+      const isUnreadable = item !== begin + at; // The loader has substituted another image.
+      visit(begin + at, isUnreadable ? null : batch.images.subarray(at * numBytes, (at + 1) * numBytes));
     });
     onShare?.((begin + batch.items.length) / length);
   }

@@ -1,5 +1,6 @@
-// An update of an embeddings file reuses the row of every image whose digest (a hash of its content and crop) is
-// unchanged, even if the image has moved. An item is an image's index in the current data set, or -1 if it is absent.
+// When `embed` runs again, its earlier output is a cache. The key of a row is its image's digest, a hash of the content
+// and the crop. So if a.jpg was renamed to b.jpg and c.jpg is new, b.jpg reuses its row and only c.jpg is embedded.
+// An item is an image's index in the current data set. Identical images share the row of the first such item.
 import { closeSync, existsSync, openSync, readdirSync, readSync } from 'node:fs';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
@@ -41,6 +42,9 @@ export interface EarlierRows extends Disposable {
   read(item: number): ArrayLike<number>;
 }
 
+/** Returns the first item with a key, such as a digest, or -1 as `indexOf` does. */
+type FindItem = (key: unknown) => number;
+
 /** The file `items` names each row's image. It is null if the embeddings are JSON lines, which name their images. */
 type RowFiles = Pick<EmbeddingFiles, 'embeddings' | 'items'> & { readonly numRows: number };
 
@@ -57,25 +61,24 @@ export async function earlierRows(
   images: DigestedImages,
   formerHash?: string,
 ): Promise<EarlierRows> {
-  const outdated = await outputToUpdate(files, settings, formerHash);
+  const finished = await outputToUpdate(files, settings, formerHash);
   // Another precision or decoder makes all rows stale, even those of unchanged images.
-  const whyNotReused = outdated === null ? null : whyRowsAreStale(outdated, settings);
+  const whyNotReused = finished === null ? null : whyRowsAreStale(finished, settings);
   const sources = setAsideRows(files, settings);
-  const isNothingToLookUp = outdated === null && sources.length === 0;
-  const numImages = isNothingToLookUp ? 0 : images.dataset.items.length;
-  const firstWithDigest = indexBy(numImages, images.digestAt);
+  // A first call has nothing to reuse, so its lookup tables stay empty.
+  const numIndexed = finished === null && sources.length === 0 ? 0 : images.dataset.items.length;
+  const firstWithDigest = indexBy(numIndexed, images.digestAt);
 
   let changes: Changes | null = null;
-  if (outdated !== null) {
-    const listsDigests = outdated.checksums !== undefined; // Older versions wrote neither checksums nor digests.
-    const onlyRetriesUnreadable = isUpToDate(outdated, settings);
-    if (listsDigests && !onlyRetriesUnreadable) changes = await changesSince(files, images, firstWithDigest);
-    assertSameImages(files, outdated, settings, changes);
-    if (whyNotReused === null) sources.push({ ...files, numRows: outdated.rows });
+  if (finished !== null) {
+    const listsDigests = finished.checksums !== undefined; // Older versions wrote neither checksums nor digests.
+    // An output that is up to date gets here only to retry its unreadable images, and has no changes to count.
+    if (listsDigests && !isUpToDate(finished, settings)) changes = await changesSince(files, images, firstWithDigest);
+    assertSameImages(files, finished, settings, changes);
+    if (whyNotReused === null) sources.push({ ...files, numRows: finished.rows });
   }
 
-  const rows = await locateRows(sources, settings, numImages, firstWithDigest);
-  // Identical images share one row, which is filed under the first of them.
+  const rows = await locateRows(sources, settings, numIndexed, firstWithDigest);
   const firstCopyOf = (item: number): number => firstWithDigest(images.digestAt(item));
   return {
     changes,
@@ -145,23 +148,25 @@ async function locateRows(
   sources: readonly RowFiles[],
   { layout, dimension }: EmbeddingSettings,
   numImages: number,
-  firstWithDigest: (digest: unknown) => number,
+  firstWithDigest: FindItem,
 ): Promise<Pick<EarlierRows, 'has' | 'read' | typeof Symbol.dispose>> {
+  // For each item, these hold its row's file, byte offset and byte size. An item without a row has the size 0.
   const sourceOf = new Int32Array(numImages);
   const offsets = new Float64Array(numImages);
   const sizes = new Int32Array(numImages);
   const rowBytes = Float32Array.BYTES_PER_ELEMENT * dimension;
-  for (const [source, { embeddings, items, numRows }] of sources.entries()) {
+  for (const [source, { embeddings, items: listFile, numRows }] of sources.entries()) {
+    if (numRows === 0) continue;
     let row = 0;
-    // A partial output may end in half a line, after its saved rows.
-    for await (const { value, offset, bytes } of numRows === 0 ? [] : placedJsonLines(items ?? embeddings)) {
+    for await (const { value, offset, bytes } of placedJsonLines(listFile ?? embeddings)) {
       const item = firstWithDigest(fieldsOf(value)['digest']);
       if (item >= 0) {
         sourceOf[item] = source;
-        // Without a separate list of `items`, the line itself holds the embedding. Otherwise rows are raw float32.
-        offsets[item] = items === null ? offset : LAYOUTS[layout].headerBytes + rowBytes * row;
-        sizes[item] = items === null ? bytes : rowBytes;
+        // Without a separate list file, the line itself holds the embedding. Otherwise rows are raw float32.
+        offsets[item] = listFile === null ? offset : LAYOUTS[layout].headerBytes + rowBytes * row;
+        sizes[item] = listFile === null ? bytes : rowBytes;
       }
+      // A partial output may end in half a line, after its saved rows.
       if (++row === numRows) break;
     }
   }
@@ -181,18 +186,18 @@ async function locateRows(
   };
 }
 
-/** Compares the images that a finished output lists with the current images. */
+/** Compares an output's images with the current ones. As in Git, a removal and an equal addition are a rename. */
 async function changesSince(
   files: EmbeddingFiles,
   { dataset, digestAt }: DigestedImages,
-  firstWithDigest: (digest: unknown) => number,
+  firstWithDigest: FindItem,
 ): Promise<Changes> {
   const numImages = dataset.items.length;
   const itemWithId = indexBy(numImages, (item) => dataset.items.at(item)?.id);
   const changes = { added: 0, removed: 0, replaced: 0, renamed: 0, relabelled: 0 };
   const isListed = new Uint8Array(numImages);
-  // This counts the removed files by content. A new file with the content of a removed one counts as renamed.
-  const numRemovedCopies = new Int32Array(numImages);
+  // This counts the removed images by digest. A digest's counter is at the index of its first current item.
+  const numRemoved = new Int32Array(numImages);
   for (const list of [files.items ?? files.embeddings, files.broken].filter((path) => existsSync(path))) {
     for await (const line of jsonLines(list)) {
       const { id, digest, class: className } = fieldsOf(line);
@@ -200,7 +205,7 @@ async function changesSince(
       if (item < 0) {
         changes.removed++;
         const copy = firstWithDigest(digest);
-        if (copy >= 0) numRemovedCopies[copy] = (numRemovedCopies[copy] as number) + 1;
+        if (copy >= 0) numRemoved[copy] = (numRemoved[copy] as number) + 1;
         continue;
       }
       isListed[item] = 1;
@@ -208,21 +213,22 @@ async function changesSince(
       else if (className !== undefined && className !== embeddedItem(dataset, item).class) changes.relabelled++;
     }
   }
-  isListed.forEach((listed, item) => {
-    if (listed === 1) return;
+  // Each image that the output does not list is either renamed or added.
+  for (let item = 0; item < numImages; item++) {
+    if (isListed[item] === 1) continue;
     const copy = firstWithDigest(digestAt(item));
-    const numLeft = numRemovedCopies[copy] ?? 0;
-    if (numLeft > 0) numRemovedCopies[copy] = numLeft - 1;
-    changes[numLeft > 0 ? 'renamed' : 'added']++;
-  });
-  return { ...changes, removed: changes.removed - changes.renamed };
+    const numUnmatched = numRemoved[copy] ?? 0;
+    if (numUnmatched > 0) {
+      numRemoved[copy] = numUnmatched - 1;
+      changes.removed--;
+      changes.renamed++;
+    } else changes.added++;
+  }
+  return changes;
 }
 
-/**
- * Returns a function that finds the first index with a key, or -1. It is a hash table of 8 bytes for each index, because a
- * `Map` takes ten times that and ends at 17 million entries.
- */
-function indexBy(length: number, keyAt: (index: number) => string | undefined): (key: unknown) => number {
+/** Builds a hash table with linear probing. A `Map` takes ten times its 8 bytes per entry, and ends at 17 million. */
+function indexBy(length: number, keyAt: (index: number) => string | undefined): FindItem {
   const slots = new Int32Array(2 * length + 1).fill(-1);
   const slotOf = (key: string): number => {
     let slot = crc32(key) % slots.length;
