@@ -159,8 +159,8 @@ async function join(
     return await joinCoordinator(coordinator, self, patienceMs, token, peerTimeoutMs, cancel);
   } catch (error) {
     if (cancel?.aborted === true) return null;
-    // The coordinator has answered before, so it is gone and the address is right.
     if (!isRejoining || !(error instanceof CoordinatorUnreachableError)) throw error;
+    // The coordinator has answered before, so the address is right and the coordinator is gone.
     throw new CoordinatorGoneError(patienceMs / 1000);
   }
 }

@@ -1,45 +1,35 @@
+// An index holds labelled embeddings (items) in a store, which is SQLite or PostgreSQL, and names new images by them.
 import { existsSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
 import { isRecord, pendingCalls } from '@circlet/common';
 import { groupLabel, nextGroupNumber } from '@circlet/common/group-label';
 import { calibrator } from './calibrator.ts';
 import type {
-  Calibration,
-  EmbeddedFace,
   EnrolmentWarning,
-  Identification,
-  IdentifiedBox,
   IdentifyImageOptions,
-  IdentifyOptions,
   ImageIndex,
   IndexModel,
   ItemChange,
-  Match,
   NewItem,
-  Query,
 } from './contract.ts';
 import { enroller } from './enrol.ts';
 import { IndexInputError } from './errors.ts';
 import { groupPhotos } from './group-photos.ts';
+import { identify, identifyBoxes, identifyFaces, nearest, vectorOf } from './identify.ts';
 import {
-  checkedBox,
   checkedChange,
   checkedIds,
   checkedInteger,
   checkedKeys,
   checkedLabel,
   checkedThreshold,
-  imageBytes,
   isVector,
-  pathOf,
-  unitVector,
 } from './inputs.ts';
 import { runJob } from './maintenance.ts';
 import { openStore } from './open-store.ts';
 import { isPostgresUrl } from './postgres-store.ts';
 import { reembed } from './reembed.ts';
-import { boxText, cropsOf, embed, faceFault, imageOf, isFaceModel, seekFacesIn } from './regions.ts';
-import { MIN_DISTANCE, NEIGHBOURS as SCORED_NEIGHBOURS, scoreLabels } from './score-labels.ts';
+import { imageOf } from './regions.ts';
 import { SQLITE_FILE } from './sqlite-folder.ts';
 import { assertSameModel, type RowChange, type Store } from './store.ts';
 
@@ -57,9 +47,6 @@ export interface OpenIndexOptions {
   readonly onWarning?: ((warning: EnrolmentWarning & { readonly id: number }) => void) | undefined;
 }
 
-type Answer = Pick<Identification, 'label' | 'similarity' | 'neighbours'>;
-
-const DEFAULT_NEIGHBOURS = 10;
 /** Each item that `suspects` checks costs a search of the whole index. */
 export const MAX_CHECKED_ITEMS = 20_000;
 
@@ -109,8 +96,10 @@ function emitWarning({ id, message }: EnrolmentWarning & { readonly id: number }
   process.emitWarning(`Item ${id}: ${message}`, 'CircletWarning');
 }
 
+/** Returns the public methods of an open index, which validate their arguments and delegate the work. */
 function indexOn(store: Store, model: IndexModel, onWarning: NonNullable<OpenIndexOptions['onWarning']>): ImageIndex {
   const thresholds = calibrator(store, model);
+  const gallery = { store, model, thresholds };
   const { run, close } = pendingCalls(
     async () => {
       await thresholds.stop();
@@ -124,134 +113,14 @@ function indexOn(store: Store, model: IndexModel, onWarning: NonNullable<OpenInd
     (...args: Args): Promise<Result> =>
       run(() => method(...args));
 
-  const enrol = enroller(store, model, { identify, threshold: async () => (await thresholds.current({})).threshold });
+  const enrol = enroller(store, model, {
+    identify: identify.bind(null, gallery),
+    threshold: async () => (await thresholds.current({})).threshold,
+  });
   async function addAll(items: readonly NewItem[]): Promise<number[]> {
     const enrolled = await enrol(items, { skipsKnown: false });
     for (const { id, warnings } of enrolled) warnings.forEach((warning) => onWarning({ ...warning, id }));
     return enrolled.map(({ id }) => id);
-  }
-  async function relabelAll(from: string, to: string, mustBeNew: boolean): Promise<number> {
-    const [label, next] = [checkedLabel(from), checkedLabel(to)];
-    const count = await store.relabel({ label }, next, mustBeNew && label !== next);
-    if (count > 0) return count;
-    throw new IndexInputError(`The index has no label '${label}'. List its labels to see how they are spelt.`);
-  }
-  async function imageById(id: number): Promise<Buffer | null> {
-    const [item] = await store.list({ after: checkedInteger('an id', id, 1) - 1, limit: 1 });
-    return item?.id === id ? await imageOf(store, item, model) : null;
-  }
-  async function update(changes: readonly ItemChange[]): Promise<void> {
-    const rows: RowChange[] = [];
-    for (const { keepImage, ...row } of changes.map(checkedChange)) {
-      const needsCopy = keepImage === true && (await store.image(row.id)) === null;
-      rows.push({ ...row, image: needsCopy ? await imageById(row.id) : null });
-    }
-    await store.update(rows);
-  }
-  async function vectorOf(query: Query): Promise<Float32Array> {
-    return isVector(query) ? unitVector(query, model) : await embed(model, pathOf(query) ?? (await imageBytes(query)));
-  }
-  async function nearest(vector: Float32Array, k: number = DEFAULT_NEIGHBOURS): Promise<Match[]> {
-    const [matches = []] = await store.nearest(model, [{ vector }], checkedInteger('k', k, 1));
-    // Rounding may carry an image's similarity to itself past 1, or leave it short of a threshold of 1.
-    return matches.map((match) => ({
-      ...match,
-      similarity: match.similarity > 1 - MIN_DISTANCE ? 1 : Math.max(-1, match.similarity),
-    }));
-  }
-  async function answerFor(query: Query, calibration: Calibration, k = DEFAULT_NEIGHBOURS): Promise<Answer> {
-    const vector = await vectorOf(query);
-    const matches = await nearest(vector, Math.max(SCORED_NEIGHBOURS, checkedInteger('k', k, 1)));
-    // A caller's threshold is one for pairs of images, so it applies to the nearest item.
-    const [[best] = []] =
-      calibration.basis === 'given'
-        ? [matches]
-        : await scoreLabels(store, model, [{ vector, neighbours: matches.slice(0, SCORED_NEIGHBOURS) }]);
-    const label = best !== undefined && best.similarity >= calibration.threshold ? best.label : null;
-    return { label, similarity: best?.similarity ?? null, neighbours: matches.slice(0, k) };
-  }
-
-  async function identify(query: Query, options: IdentifyOptions = {}): Promise<Identification> {
-    const { k } = checkedKeys(options, 'k', 'threshold', 'falseIdentificationRate');
-    if (isFaceModel(model) && !isVector(query)) {
-      return await identifyUsableFaces(await model.embedFaces(pathOf(query) ?? (await imageBytes(query))), options);
-    }
-    const calibration = await thresholds.current(options);
-    return { ...(await answerFor(query, calibration, k)), ...calibration };
-  }
-  async function answerForEachFace(
-    found: readonly EmbeddedFace[],
-    options: IdentifyOptions = {},
-  ): Promise<Identification> {
-    const { k } = checkedKeys(options, 'k', 'threshold', 'falseIdentificationRate');
-    const calibration = await thresholds.current(options);
-    const faces = await Promise.all(
-      found.map(async ({ embedding, ...face }) => ({
-        ...face,
-        ...(await answerFor(embedding, calibration, k)),
-      })),
-    );
-    const { label = null, similarity = null, neighbours = [] } = faces[0] ?? {};
-    return { label, similarity, neighbours, ...calibration, faces };
-  }
-
-  /** Identifies faces, and warns of poor ones. Tiny faces match each other, so a calibrated threshold names none. */
-  async function identifyUsableFaces(
-    found: readonly EmbeddedFace[],
-    options?: IdentifyOptions,
-  ): Promise<Identification> {
-    const answer = await answerForEachFace(found, options);
-    const faults = found.map(faceFault);
-    const isNameless = (at: number): boolean => faults[at]?.kind === 'small-face' && answer.basis !== 'given';
-    return {
-      ...answer,
-      label: isNameless(0) ? null : answer.label,
-      faces: (answer.faces ?? []).map((face, at) => (isNameless(at) ? { ...face, label: null } : face)),
-      warnings: [...answer.warnings, ...faults.flatMap((fault) => fault?.message ?? [])],
-      doubts: [
-        ...answer.doubts,
-        ...found.flatMap(({ box }, at) => {
-          const fault = faults[at];
-          return fault ? { ...fault, items: [], box } : [];
-        }),
-      ],
-    };
-  }
-  async function identifyBoxes(query: Query, given: unknown, options: IdentifyOptions): Promise<Identification> {
-    if (isVector(query) || !Array.isArray(given) || given.length === 0) {
-      throw new IndexInputError('Expected an image with a list of boxes, as in: { boxes: [[40, 10, 140, 130]] }');
-    }
-    const [boxes, bytes] = [given.map(checkedBox), await imageBytes(query)];
-    let answers: Identification[];
-    if (isFaceModel(model)) {
-      const found = await model.embedFaces(bytes);
-      const answerForBox = async (box: number[]): Promise<Identification> => {
-        const faces = (await seekFacesIn(model, bytes, found, box)).slice(0, 1);
-        const answer = await identifyUsableFaces(faces, options);
-        const missing = faces.length > 0 ? [] : [`No face was found in the box ${boxText(box)}.`];
-        return { ...answer, warnings: [...answer.warnings, ...missing] };
-      };
-      answers = await Promise.all(boxes.map(answerForBox));
-    } else {
-      const crops = await cropsOf(
-        bytes,
-        boxes.map((box) => ({ box })),
-        model,
-      );
-      answers = await Promise.all(crops.map((crop) => identify(crop, options)));
-    }
-    return {
-      ...(answers[0] as Identification),
-      ...(isFaceModel(model) && { faces: answers.flatMap(({ faces = [] }) => faces) }),
-      boxes: answers.map(({ label, similarity, neighbours }, at): IdentifiedBox => ({
-        box: boxes[at] as number[],
-        label,
-        similarity,
-        neighbours,
-      })),
-      warnings: [...new Set(answers.flatMap(({ warnings }) => warnings))],
-      doubts: [...new Map(answers.flatMap(({ doubts }) => doubts).map((doubt) => [doubt.message, doubt])).values()],
-    };
   }
 
   return {
@@ -266,17 +135,20 @@ function indexOn(store: Store, model: IndexModel, onWarning: NonNullable<OpenInd
     enrol: tracked((items) => enrol(items, { skipsKnown: true })),
     group: tracked((paths, options) => {
       if (model.embed === refuseImages) refuseImages(); // The index was opened without a model.
-      return groupPhotos(paths, model, options, { store, identify: async (vector) => (await identify(vector)).label });
+      return groupPhotos(paths, model, options, {
+        store,
+        identify: async (vector) => (await identify(gallery, vector)).label,
+      });
     }),
-    rename: tracked((from, to) => relabelAll(from, to, /* mustBeNew */ true)),
-    merge: tracked((from, into) => relabelAll(from, into, /* mustBeNew */ false)),
+    rename: tracked((from, to) => relabelAll(store, from, to, /* mustBeNew */ true)),
+    merge: tracked((from, into) => relabelAll(store, from, into, /* mustBeNew */ false)),
     move: tracked((ids, label) => store.relabel(checkedIds(ids), checkedLabel(label), /* mustBeNew */ false)),
     split: tracked(async (ids) => {
       const label = groupLabel(nextGroupNumber(await store.groupLabels()));
       if ((await store.relabel(checkedIds(ids), label, /* mustBeNew */ true)) > 0) return label;
       throw new IndexInputError('The index has none of these items. List its items to see their ids.');
     }),
-    update: tracked(update),
+    update: tracked((changes) => update(store, model, changes)),
     labels: tracked(async () => (await store.labels()).sort((a, b) => (a.label < b.label ? -1 : 1))),
     backup: tracked((folder) => {
       if (typeof folder === 'string' && folder !== '' && !folder.includes('://')) return store.backup(folder);
@@ -298,17 +170,19 @@ function indexOn(store: Store, model: IndexModel, onWarning: NonNullable<OpenInd
       });
     }),
     count: tracked(async () => (await store.state()).count),
-    image: tracked(imageById),
+    image: tracked((id) => imageById(store, model, id)),
     search: tracked(async (query, options = {}) => {
       const { k, threshold = -1 } = checkedKeys(options, 'k', 'threshold');
       checkedThreshold(threshold);
-      return (await nearest(await vectorOf(query), k)).filter(({ similarity }) => similarity >= threshold);
+      return (await nearest(gallery, await vectorOf(gallery, query), k)).filter(
+        ({ similarity }) => similarity >= threshold,
+      );
     }),
     identify: tracked((query, given: IdentifyImageOptions = {}) => {
       const { boxes, ...options } = checkedKeys(given, 'k', 'threshold', 'falseIdentificationRate', 'boxes');
-      return boxes === undefined ? identify(query, options) : identifyBoxes(query, boxes, options);
+      return boxes === undefined ? identify(gallery, query, options) : identifyBoxes(gallery, query, boxes, options);
     }),
-    identifyFaces: tracked(identifyUsableFaces),
+    identifyFaces: tracked(identifyFaces.bind(null, gallery)),
     calibrate: tracked((options = {}) =>
       thresholds.recalibrate(checkedKeys(options, 'falseIdentificationRate').falseIdentificationRate),
     ),
@@ -316,4 +190,26 @@ function indexOn(store: Store, model: IndexModel, onWarning: NonNullable<OpenInd
     close,
     [Symbol.asyncDispose]: close,
   };
+}
+
+async function relabelAll(store: Store, from: string, to: string, mustBeNew: boolean): Promise<number> {
+  const [label, next] = [checkedLabel(from), checkedLabel(to)];
+  const count = await store.relabel({ label }, next, mustBeNew && label !== next);
+  if (count > 0) return count;
+  throw new IndexInputError(`The index has no label '${label}'. List its labels to see how they are spelt.`);
+}
+
+async function imageById(store: Store, model: IndexModel, id: number): Promise<Buffer | null> {
+  // The store lists items by ascending id, so the wanted one is the first after id − 1.
+  const [item] = await store.list({ after: checkedInteger('an id', id, 1) - 1, limit: 1 });
+  return item?.id === id ? await imageOf(store, item, model) : null;
+}
+
+async function update(store: Store, model: IndexModel, changes: readonly ItemChange[]): Promise<void> {
+  const rows: RowChange[] = [];
+  for (const { keepImage, ...row } of changes.map(checkedChange)) {
+    const needsCopy = keepImage === true && (await store.image(row.id)) === null;
+    rows.push({ ...row, image: needsCopy ? await imageById(store, model, row.id) : null });
+  }
+  await store.update(rows);
 }

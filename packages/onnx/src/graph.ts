@@ -39,7 +39,7 @@ export interface OnnxGraph {
     readonly isInteger?: boolean;
   }[];
   readonly outputs: readonly string[];
-  /** The initializers that the file declares as parameters. The names of the others decide whether they train. */
+  /** The initializers that the file declares as parameters. Whether another one trains is guessed from its name. */
   readonly parameters?: ReadonlySet<string>;
 }
 

@@ -1,3 +1,6 @@
+// Workers (members) reconnect after a network break, or after a new coordinator has replaced a dead one. Either side
+// may have missed messages, so the worker resends its unacknowledged ones, and the coordinator repeats its orders.
+// Each handler is pure: it returns the next state, and the effects that its caller performs.
 import type { ControlBodies } from '@circlet/protocol';
 import { formIfPossible } from './forming.ts';
 import { welcome } from './joining.ts';
@@ -12,38 +15,24 @@ import {
   type MembershipEvent,
   type MembershipState,
   type MemberState,
+  type Restart,
   send,
   withMember,
 } from './state.ts';
 import { peerTimeoutMs } from './timeouts.ts';
 
 /**
- * Continues from the saved state of a dead coordinator. Like all handlers here, it returns the next state and the
- * effects to perform. The state was saved before its messages were sent, so workers may have missed some. All members
- * (workers) count as disconnected until they reconnect. They then resend their unacknowledged messages, and
- * get the current orders again. `alive` lists the slots (fixed indices of local workers) whose processes still run.
+ * Continues from the saved state of a dead coordinator. All members count as disconnected until they reconnect.
+ * @param alive - The slots whose processes still run. A slot is the index of a worker that the coordinator starts.
  */
 export function onTakenOver(state: MembershipState, alive: readonly number[], nowMs: number): Decision {
-  const { settings, hasTrained } = state;
   const members = state.members.map((member) => ({
     ...member,
     isDisconnected: true,
     connectionMs: nowMs,
     lastHeartbeatMs: nowMs,
   }));
-  const isAlive = (slot: number): boolean => alive.includes(slot);
-  const hasJoined = (slot: number): boolean => members.some(({ join }) => join.slot === slot);
-  // A process may have been started without being recorded, so it gets time to join before its slot is restarted.
-  const delayedRestart = { atMs: nowMs + RETURN_MS, isStarted: false };
-  const restarts = state.restarts.map((other) =>
-    other.isStarted && !isAlive(other.slot) ? { ...other, ...delayedRestart } : other,
-  );
-  // Before training starts every local slot is needed, so one without a process, member or restart gets a restart.
-  const neededSlots = settings.restartsWorkers && !hasTrained ? [...Array(settings.numWorkers).keys()] : [];
-  const missing = neededSlots.filter((slot) => !isAlive(slot) && !hasJoined(slot));
-  const unscheduled = missing.filter((slot) => !restarts.some((other) => other.slot === slot));
-  const reason = 'it was not connected when the new coordinator took over';
-  restarts.push(...unscheduled.map((slot) => ({ slot, ...delayedRestart, reason })));
+  const restarts = restartsAfterTakeover(state, alive, nowMs);
   const { generation, phase } = state;
   return {
     state: { ...state, members, sinceMs: nowMs, tooFewSinceMs: null, restarts },
@@ -51,48 +40,56 @@ export function onTakenOver(state: MembershipState, alive: readonly number[], no
   };
 }
 
-/**
- * Handles a member that reconnects, to a new coordinator or to this one before it was declared lost. It is told what
- * its generation (process group) is doing now, and the ledger (the log of trained samples) catches up.
- */
+/** Returns the schedule of worker restarts, corrected for the processes that the new coordinator cannot find. */
+function restartsAfterTakeover(state: MembershipState, alive: readonly number[], nowMs: number): Restart[] {
+  // The dead coordinator may have started a process without recording it. The delay lets such a process join first.
+  const atMs = nowMs + RETURN_MS;
+  const restarts = state.restarts.map((restart) => {
+    const isProcessMissing = restart.isStarted && !alive.includes(restart.slot);
+    return isProcessMissing ? { ...restart, atMs, isStarted: false } : restart;
+  });
+  if (!state.settings.restartsWorkers || state.hasTrained) return restarts;
+
+  // Training cannot begin without every slot, so the empty ones are scheduled too.
+  const reason = 'it was not connected when the new coordinator took over';
+  for (let slot = 0; slot < state.settings.numWorkers; slot++) {
+    const hasWorker = alive.includes(slot) || state.members.some(({ join }) => join.slot === slot);
+    const isScheduled = restarts.some((restart) => restart.slot === slot);
+    if (!hasWorker && !isScheduled) restarts.push({ slot, atMs, isStarted: false, reason });
+  }
+  return restarts;
+}
+
+/** Welcomes a member back, and tells it what its generation (process group) is doing. */
 export function onReconnected(
   state: MembershipState,
   member: MemberState,
   nowMs: number,
-  { generation, batches, refused }: ControlBodies['comeBack'],
+  comeBack: ControlBodies['comeBack'],
 ): Decision {
   // The saved state is older than the worker's, for example because the disk was full. Its orders would be wrong.
-  if (generation > state.generation) {
+  if (comeBack.generation > state.generation) {
     const reason = "the new coordinator's state is older than this worker's";
     return { state, effects: [send(member.id, 'leftBehind', { reason })] };
   }
   const reconnected = { ...member, isDisconnected: false, connectionMs: nowMs };
   const updated = withMember(state, reconnected);
-  // The effect `account` adds this report to the ledger, and `record` flushes it. Only `batches` and `refused`
-  // (non-finite batches) are read, so the other fields are placeholders.
-  const waitingReport = {
-    generation,
-    batches,
-    refused,
-    hasState: true,
-    step: 0,
-    endpoints: [],
-    arithmetic: [],
-    metricsAddress: '',
-  };
-  const welcomed: Decision = {
-    state: updated,
-    effects: [
-      send(member.id, 'welcomeBack', { sequence: member.heard, peerTimeoutMs: peerTimeoutMs(state.settings) }),
-      // The ledger gets the steps that were trained while disconnected, or that a killed coordinator had not written.
-      ...(isTraining(state) && isInGeneration(reconnected) && generation === state.generation
-        ? [{ kind: 'account', waitingReport } as const, { kind: 'record' } as const]
-        : []),
-      ...pendingOrders(updated, reconnected),
-      ...logReconnect(member),
-    ],
-  };
-  return andThen(welcomed, (next) => formIfPossible(next, nowMs));
+  const isStillTraining = isTraining(state) && isInGeneration(reconnected) && comeBack.generation === state.generation;
+  const effects = [
+    // `heard` is the sequence number of the last message received. The worker resends the later ones.
+    send(member.id, 'welcomeBack', { sequence: member.heard, peerTimeoutMs: peerTimeoutMs(state.settings) }),
+    ...(isStillTraining ? catchUpLedger(comeBack) : []),
+    ...pendingOrders(updated, reconnected),
+    ...logReconnect(member),
+  ];
+  return andThen({ state: updated, effects }, (next) => formIfPossible(next, nowMs));
+}
+
+/** Adds the batches that the ledger (the log of trained samples) has missed, and then flushes it to disk. */
+function catchUpLedger({ generation, batches, refused }: ControlBodies['comeBack']): Effect[] {
+  // The report's type requires these fields, which the ledger does not read.
+  const unused = { hasState: true, step: 0, endpoints: [], arithmetic: [], metricsAddress: '' };
+  return [{ kind: 'account', waitingReport: { generation, batches, refused, ...unused } }, { kind: 'record' }];
 }
 
 /**
@@ -105,6 +102,7 @@ function pendingOrders(state: MembershipState, member: MemberState): Effect[] {
   if (finished !== null) return [send(id, 'goodbye', {})];
   if (!isInGeneration(member) || prepared === null) return [];
   if (phase === 'preparing') return [send(id, 'prepare', { ...prepared, rank })];
+  // If the next generation is forming, the member has missed the end of its own.
   if (phase === 'forming') return [send(id, 'abandon', { generation, reason })];
   return [
     send(id, 'commit', { generation }),

@@ -140,7 +140,7 @@ async function countDistractors(
       const [numDone, numItems] = [sum('numDone'), sum('numImages')];
       display?.update({ numDone, numItems, numBroken: 0, numDuplicates: 0, numBefore: 0 });
     };
-    // A detached process does not get the terminal's Ctrl-C, which is for this one alone.
+    // `OWN_GROUP` detaches the child, so that the terminal's Ctrl-C reaches only this process.
     const spawnOptions = {
       label: [`--part=${index + 1}/${files.length}`],
       env: { ...process.env, ...gpuEnvironment(gpus[index % Math.max(1, gpus.length)]?.id) },

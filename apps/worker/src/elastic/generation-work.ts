@@ -1,17 +1,9 @@
+// A generation is one fixed set of workers, like a rendezvous round of torchelastic. In each, a worker connects to the
+// others, gets the same training state as they have, reports that it is ready, and trains.
 import type { RunFolder } from '@circlet/checkpoint';
 import { type BoundLanes, describePlan, type Group } from '@circlet/collective';
 import { type ControlBodies, reportIntervalMs } from '@circlet/protocol';
-import {
-  type AllReduceCheck,
-  copyState,
-  initializeHeadFromEmbeddings,
-  type StepRequests,
-  type Trainer,
-} from '@circlet/training';
-import { imageLoader, type Item, sampleEachClass } from '@circlet/data';
-import type { Recipe } from '@circlet/recipe';
-import type { TrainingData } from '@circlet/training/loader';
-import { putInitialWeights } from '@circlet/inference';
+import type { AllReduceCheck, StepRequests, Trainer } from '@circlet/training';
 import type { BuiltWorker } from '../build-worker.ts';
 import type { BackgroundSaves } from '../checkpoint/background-saves.ts';
 import { assertSameArithmetic, restoreAll, type RestoredState, type RunLogger } from '../checkpoint/restore.ts';
@@ -21,7 +13,6 @@ import type { EvaluationMemory } from '../loop/evaluation.ts';
 import { checkStepsRemain } from '../loop/progress.ts';
 import { trainGeneration } from '../loop/train-generation.ts';
 import { unlessAborted } from '../loop/unless-aborted.ts';
-import { saveFirstModel } from '../selection/first-model.ts';
 import type { FlightRecord } from '../telemetry/flight-record.ts';
 import type { StepTimeline } from '../telemetry/step-timeline.ts';
 import { hostLoad } from '../telemetry/step-timing/host-load.ts';
@@ -29,10 +20,13 @@ import { watchSendQueues } from '../telemetry/step-timing/send-queues.ts';
 import { reportStepTiming } from '../telemetry/step-timing/report-step-timing.ts';
 import type { GenerationWork } from './run-membership.ts';
 import { formGroup } from './generation.ts';
+import { initializeWeights } from './initial-weights.ts';
 import { type RankState, syncRankState } from './rank-state.ts';
 import { type ReplicaCheck, replicaCheck, replicaEvidence } from './replica-check.ts';
 
-/** What a worker keeps from one generation to the next. A generation is one fixed set of workers. */
+export { loadInitialWeights } from './initial-weights.ts';
+
+/** What a worker keeps from one generation to the next. */
 export interface Participant {
   readonly worker: BuiltWorker;
   /** The connection to the coordinator, whose reply to this worker's join was `welcome`. */
@@ -40,13 +34,16 @@ export interface Participant {
   readonly welcome: ControlBodies['welcome'];
   /** The trainer is replaced when the head is re-sharded. */
   trainer: Trainer;
+  /** The position in the data, and whether the trainer holds the run's current weights. */
   readonly rankState: RankState;
+  /** The cache that evaluations share. */
   readonly memory: EvaluationMemory;
   readonly runFolder: RunFolder;
   readonly saves: BackgroundSaves;
   readonly allReduceTest: AllReduceCheck;
   /** The log of the last operations, like PyTorch's NCCL flight recorder. */
   readonly flight: FlightRecord;
+  /** The profiler of every step. Without it, `dashboardTimeline` profiles single steps on request. */
   readonly timeline: StepTimeline | null;
   readonly dashboardTimeline: StepTimeline | null;
   readonly log: RunLogger;
@@ -109,7 +106,7 @@ async function synchronizeState(self: Participant, generation: Generation): Prom
   // `prepare.source` is the rank that passes its training state to `prepare.receivers`, or −1 if none has one.
   const hasStateSource = prepare.source >= 0;
   if (worker.recipe.head.sharded && !hasStateSource) {
-    // Re-sharding discards the trainer and its state, so a checkpoint that still reads them must finish first.
+    // `trainerAt` may replace the trainer to re-shard its class weights, so background saves must finish first.
     await unlessAborted(saves.settled(), signal);
     rankState.hasState = false;
   }
@@ -134,7 +131,7 @@ async function synchronizeState(self: Participant, generation: Generation): Prom
   await syncRankState(rankState, trainer, group, prepare, {
     settle: check.settle,
     restoreCheckpoint: () => restoreCheckpoint(self, generation),
-    initialize: () => initializeWeights(self, generation),
+    initialize: () => startNewRun(self, generation),
     onProgress: link.setProgress,
   });
   return check;
@@ -159,22 +156,11 @@ async function restoreCheckpoint(self: Participant, generation: Generation): Pro
   return restored;
 }
 
-async function initializeWeights(self: Participant, { prepare, group, signal }: Generation): Promise<void> {
+function startNewRun(self: Participant, { group, signal }: Generation): Promise<void> {
   const { trainer, link, runFolder, memory, log } = self;
   const { createEmbedder, data, recipe } = self.worker;
-  await loadInitialWeights(trainer, group, recipe, log);
-  const onProgress = link.setProgress;
-  const shared = { createEmbedder, data, recipe, link, runFolder, memory, log, onProgress, signal };
-  await saveFirstModel({ ...shared, trainer, group });
-  await initializeHead(trainer, group, data, recipe, {
-    signal,
-    onBegin(numImages) {
-      link.setPhase(/* step */ 0, 'initializing the class weights');
-      if (prepare.rank === 0)
-        log('note', `The class weights are initialized from the embeddings of ${numImages} images.`);
-    },
-    onProgress: link.setProgress,
-  });
+  const shared = { createEmbedder, data, recipe, link, runFolder, memory, log, onProgress: link.setProgress, signal };
+  return initializeWeights({ ...shared, trainer, group });
 }
 
 function readyMessage(self: Participant, { prepare, group }: Generation): ControlBodies['ready'] {
@@ -223,51 +209,6 @@ async function train(
   const observers = { metrics: worker.metrics, timeline: self.timeline ?? self.dashboardTimeline, flight, stepTiming };
   const parts = { worker, trainer, welcome, link, observers, rankState, memory, saves, runFolder };
   return await trainGeneration({ ...parts, group, replicas, readRequests, signal });
-}
-
-const DEFAULT_IMAGES_PER_CLASS = 4;
-
-interface InitialHeadOptions {
-  readonly signal: AbortSignal;
-  readonly onBegin: (numImages: number) => void;
-  readonly onProgress: (share: number) => void;
-}
-
-/**
- * Applies `head.init: mean-embeddings`, which sets each class weight to the mean embedding of a few of its images.
- * Every rank must call it, after the pretrained weights are loaded and only when the run does not resume.
- */
-async function initializeHead(
-  trainer: Trainer,
-  group: Group,
-  { split: { train }, shape }: Pick<TrainingData, 'split' | 'shape'>,
-  { head, seed, data: { resize, maxBroken } }: Recipe,
-  { onBegin, onProgress, signal }: InitialHeadOptions,
-): Promise<void> {
-  if (head.init !== 'mean-embeddings') return;
-  const items = sampleEachClass(train, head.initImages ?? DEFAULT_IMAGES_PER_CLASS, seed);
-  const labels = items.map((item) => (train.items.at(item) as Item).classIndex);
-  onBegin(items.length);
-  await using loader = imageLoader(train, { shape, seed, resize, maxBroken, prefetch: 0 });
-  const load = (wanted: Int32Array) => loader.load({ items: wanted, augment: null });
-  const samples = { items, labels, numClasses: train.classes.length, load };
-  await initializeHeadFromEmbeddings(trainer, group, samples, { signal, onShare: onProgress });
-}
-
-/**
- * Loads the recipe's initial weights, if it names a file, on rank 0 and broadcasts them. Every rank must call it.
- *
- * @throws WeightsError on rank 0 if the file does not match the network. The others wait until the group is aborted.
- */
-export async function loadInitialWeights(
-  trainer: Trainer,
-  group: Group,
-  recipe: Pick<Recipe, 'model' | 'seed'>,
-  log: RunLogger,
-): Promise<void> {
-  if (recipe.model.initialWeights === null) return;
-  if (group.rank === 0) await putInitialWeights(trainer, recipe, log, true);
-  await copyState(trainer, group, 0);
 }
 
 /** Returns log lines with the all-reduce algorithms (`plan`), and a warning if local workers cannot share memory. */

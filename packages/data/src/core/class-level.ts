@@ -41,7 +41,7 @@ export function classLevelOf(text: string | number): ClassLevel {
   throw new DataOptionsError([`--class-level must be auto, last, name or a level from 1, got '${text}'`]);
 }
 
-/** Warns if the level that the user gave cannot apply to a data set. Do not pass one that a model merely remembers. */
+/** Warns if `--class-level` cannot apply to a data set. Pass the user's flag, not a level from a model's recipe. */
 export function unusedLevelWarnings(dataset: ImageDataset, requested: string | number = 'auto'): string[] {
   if (requested === 'auto' || dataset.isByFolders === true) return [];
   const remedy =

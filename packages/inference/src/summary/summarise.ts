@@ -68,30 +68,35 @@ export async function summarise(options: SummariseOptions): Promise<void> {
   const input = await asModelInput(dataset, { recipe, detector: detectorOf(model, engineOptions), items });
   await using loader = imageLoader(input, { shape, seed, resize: data.resize, prefetch: 0, maxBroken: data.maxBroken });
   const load = (wanted: Int32Array) => loader.load({ items: wanted, augment: null });
+  // The baseline uses each image's pixels as its embedding. It is null if they would not fit into memory.
   const valuesPerImage = shape.height * shape.width * shape.channels;
   const rawPixels = pixelKeeper(load, items.length, valuesPerImage);
 
-  // Scoring needs the engine's tfjs backend, even if no image is embedded.
+  // Creating the engine sets up the tfjs backend, which scoring needs even if no image is embedded.
   tensorflowEngine(startTensorflow(engineOptions));
   using similarityBlock = engineSimilarity();
   const dimension = recipe.model.embeddingDimension;
   const scoresOf = ({ embeddings_ND, items_N }: Embedded, length = dimension): Promise<PairScores> =>
     pairScores(embeddings_ND, length, labelsOf(dataset, items_N), similarityBlock);
 
-  // Embed the images before and after training, unless those embeddings are cached.
+  // A run that has just ended may have cached its final embeddings, and perhaps those from before training too.
   const isFullyCached = cached?.pretrained !== undefined;
   await using trainer = isFullyCached ? null : untrainedModel(recipe, engineOptions);
-  let untrained = cached?.pretrained ? await scoresOf(subset(cached.pretrained, items)) : null;
-  let computed: Embedded | undefined;
-  if (trainer !== null) {
-    const embed = embedderOf(trainer, recipe, loader, items, print);
-    if (await loadInitialWeights(trainer, recipe, print)) untrained = await scoresOf(await embed('before training'));
-    if (cached === null) {
-      await loadWeights(trainer, model.path, tensors);
-      computed = await embed('after training');
+
+  /** Returns the scores from before training, and the embeddings from after it. */
+  async function beforeAndAfter(): Promise<{ untrained: PairScores | null; embedded: Embedded }> {
+    if (cached?.pretrained !== undefined) {
+      return { untrained: await scoresOf(subset(cached.pretrained, items)), embedded: subset(cached.final, items) };
     }
+    const network = trainer as Trainer;
+    const embed = embedderOf(network, recipe, loader, items, print);
+    const hasInitialWeights = await loadInitialWeights(network, recipe, print);
+    const untrained = hasInitialWeights ? await scoresOf(await embed('before training')) : null;
+    if (cached !== null) return { untrained, embedded: subset(cached.final, items) };
+    await loadWeights(network, model.path, tensors);
+    return { untrained, embedded: await embed('after training') };
   }
-  const embedded = cached === null ? (computed as Embedded) : subset(cached.final, items);
+  const { untrained, embedded } = await beforeAndAfter();
   await rawPixels?.load(items);
 
   const labels = labelsOf(dataset, embedded.items_N);

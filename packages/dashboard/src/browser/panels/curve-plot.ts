@@ -80,7 +80,7 @@ export function createPlot(
           stroke: () => colours.of(colour),
           width: 1.75,
           points: { show: hasPoints, size: 6, fill: () => colours.of('card'), stroke: () => colours.of(colour) },
-          fill: (u: uPlot) => fading(u, colours.of(colour)),
+          fill: (u: uPlot) => gradientFill(u, colours.of(colour)),
         },
       ],
       bands: hasBand ? [{ series: [1, 2], fill: () => withAlpha(colours.of(colour), 0.22) }] : [],
@@ -97,8 +97,8 @@ function yLimits({ range, startsAtZero }: CurveOptions, data: CurveData, min: nu
   const low = startsAtZero === true ? 0 : Math.min(min, Number.isNaN(level) ? min : level);
   const high = Math.max(max, Number.isNaN(level) ? max : level);
   // The padding is 8% of the range. A flat curve gets 10% of its value, or 1 if that is 0.
-  const room = 0.08 * (high - low) || Math.abs(high) * 0.1 || 1;
-  return [startsAtZero === true ? 0 : low - room, high + room];
+  const padding = 0.08 * (high - low) || Math.abs(high) * 0.1 || 1;
+  return [startsAtZero === true ? 0 : low - padding, high + padding];
 }
 
 /** Draws each marker as a dashed vertical line with a diamond on top, and then the level. */
@@ -161,7 +161,7 @@ export function columnsOf({ steps, values, least = [], most = [] }: CurveData, h
 }
 
 /** Returns the fill under the line, which fades toward the axis. */
-function fading(u: uPlot, colour: string): CanvasGradient {
+function gradientFill(u: uPlot, colour: string): CanvasGradient {
   const { top, height } = u.bbox;
   const gradient = u.ctx.createLinearGradient(0, top, 0, top + height);
   gradient.addColorStop(0, withAlpha(colour, 0.16));
