@@ -71,10 +71,8 @@ export async function nearest(
 ): Promise<Match[]> {
   const [matches = []] = await store.nearest(model, [{ vector }], checkedInteger('k', k, 1));
   // Rounding may carry an image's similarity to itself past 1, or leave it short of a threshold of 1.
-  return matches.map((match) => ({
-    ...match,
-    similarity: match.similarity > 1 - MIN_DISTANCE ? 1 : Math.max(-1, match.similarity),
-  }));
+  const clamp = (similarity: number): number => (similarity > 1 - MIN_DISTANCE ? 1 : Math.max(-1, similarity));
+  return matches.map((match) => ({ ...match, similarity: clamp(match.similarity) }));
 }
 
 /** Identifies each face, and warns of small or blurred ones. The top-level answer is that of the first, main face. */
@@ -129,22 +127,16 @@ export async function identifyBoxes(
     };
     answers = await Promise.all(boxes.map(answerForBox));
   } else {
-    const crops = await cropsOf(
-      bytes,
-      boxes.map((box) => ({ box })),
-      model,
-    );
+    const regions = boxes.map((box) => ({ box }));
+    const crops = await cropsOf(bytes, regions, model);
     answers = await Promise.all(crops.map((crop) => identify(gallery, crop, options)));
   }
   return {
     ...(answers[0] as Identification),
     ...(isFaceModel(model) && { faces: answers.flatMap(({ faces = [] }) => faces) }),
-    boxes: answers.map(({ label, similarity, neighbours }, at): IdentifiedBox => ({
-      box: boxes[at] as number[],
-      label,
-      similarity,
-      neighbours,
-    })),
+    boxes: answers.map(({ label, similarity, neighbours }, at): IdentifiedBox => {
+      return { box: boxes[at] as number[], label, similarity, neighbours };
+    }),
     warnings: [...new Set(answers.flatMap(({ warnings }) => warnings))],
     doubts: [...new Map(answers.flatMap(({ doubts }) => doubts).map((doubt) => [doubt.message, doubt])).values()],
   };

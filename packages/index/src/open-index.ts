@@ -135,10 +135,8 @@ function indexOn(store: Store, model: IndexModel, onWarning: NonNullable<OpenInd
     enrol: tracked((items) => enrol(items, { skipsKnown: true })),
     group: tracked((paths, options) => {
       if (model.embed === refuseImages) refuseImages(); // The index was opened without a model.
-      return groupPhotos(paths, model, options, {
-        store,
-        identify: async (vector) => (await identify(gallery, vector)).label,
-      });
+      const labelOf = async (vector: Float32Array): Promise<string | null> => (await identify(gallery, vector)).label;
+      return groupPhotos(paths, model, options, { store, identify: labelOf });
     }),
     rename: tracked((from, to) => relabelAll(store, from, to, /* mustBeNew */ true)),
     merge: tracked((from, into) => relabelAll(store, from, into, /* mustBeNew */ false)),
@@ -174,9 +172,8 @@ function indexOn(store: Store, model: IndexModel, onWarning: NonNullable<OpenInd
     search: tracked(async (query, options = {}) => {
       const { k, threshold = -1 } = checkedKeys(options, 'k', 'threshold');
       checkedThreshold(threshold);
-      return (await nearest(gallery, await vectorOf(gallery, query), k)).filter(
-        ({ similarity }) => similarity >= threshold,
-      );
+      const matches = await nearest(gallery, await vectorOf(gallery, query), k);
+      return matches.filter(({ similarity }) => similarity >= threshold);
     }),
     identify: tracked((query, given: IdentifyImageOptions = {}) => {
       const { boxes, ...options } = checkedKeys(given, 'k', 'threshold', 'falseIdentificationRate', 'boxes');
