@@ -4,7 +4,7 @@ import { usageError } from '../../../vitest.matchers.ts';
 import { parseOptions, parserOf } from '../src/cli/command.ts';
 import { command as launch } from '../src/commands/launch.ts';
 import { command as prepare } from '../src/commands/prepare.ts';
-import type { LaunchFlags } from '../src/operations/coordinate.ts';
+import type { LaunchFlags } from '../src/operations/resolve-launch.ts';
 import { withDataSets } from '../src/settings/data-flags.ts';
 import { writtenRecipe } from '../src/settings/effective-recipe.ts';
 

@@ -6,7 +6,8 @@ import { failure, usageError } from '../../../vitest.matchers.ts';
 import { resolveOptions } from '../src/call-command.ts';
 import { parseOptions, parserOf } from '../src/cli/command.ts';
 import { loadCommand } from '../src/commands.ts';
-import { overriddenRecipe, type RecipeFlags, writtenRecipe } from '../src/settings/effective-recipe.ts';
+import { overriddenRecipe, writtenRecipe } from '../src/settings/effective-recipe.ts';
+import type { RecipeFlags } from '../src/settings/recipe-overrides.ts';
 
 const launch = await loadCommand('launch');
 

@@ -7,7 +7,7 @@ import { buildNetwork, type StateTensor, type Trainer } from '@circlet/training'
 import { exportNetwork, writeWeights } from '@circlet/weights';
 import { afterAll, expect, it } from 'vitest';
 import { naming } from '../../../vitest.matchers.ts';
-import { loadInitialWeights } from '../src/elastic/generation-work.ts';
+import { loadInitialWeights } from '../src/elastic/initial-weights.ts';
 import { fakeTrainer } from './support/fake-trainer.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'circlet-initial-'));

@@ -59,12 +59,12 @@ export {
 export { type MegafaceImage, readMegafaceList } from './formats/faces/megaface.ts';
 export { type AugmentOptions, mirror } from './transforms/augment.ts';
 export { CROPPED_FACE, croppedFiles, imageFile } from './image/image-file.ts';
-export type { ResizeOptions } from './image/decode.ts';
+export type { ResizeOptions } from './image/resize.ts';
 export { type SampledRange, sampleValueRange } from './image/sample-value-range.ts';
 export { type PictureSheet, pictureSheet, type PictureSheetOptions } from './image/picture-sheet.ts';
 export { previewFile } from './image/preview-file.ts';
 export { type ImageLoader, imageLoader, type LoaderDependencies, type LoaderOptions } from './loader/image-loader.ts';
-export { type Manifest as PreparedManifest } from './formats/prepared/manifest.ts';
+export type { Manifest as PreparedManifest } from './formats/prepared/manifest.ts';
 export { fingerprintOfPrepared } from './formats/prepared/open-prepared.ts';
 export { prepareDataset } from './formats/prepared/prepare.ts';
 export { sampleClasses } from './samplers/sample-classes.ts';

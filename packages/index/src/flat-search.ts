@@ -4,8 +4,6 @@ import { assemble, wasm, WASM_PAGE_BYTES } from '@circlet/common/wasm';
 import { dotsKernel, FLOAT_BYTES, FLOATS_PER_STEP } from './dots-kernel.ts';
 import { IndexUnavailableError } from './errors.ts';
 
-export { advance } from './dots-kernel.ts';
-
 /** Memory grows by blocks of this size. The system commits a block's pages only as rows fill them. */
 const BLOCK_BYTES = 2 ** 26;
 /** A block is searched in tiles of this size. All queries visit a tile while it is in the L2 cache. */

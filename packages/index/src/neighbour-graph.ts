@@ -14,7 +14,8 @@ import {
   v128Load,
   WASM_PAGE_BYTES,
 } from '@circlet/common/wasm';
-import { advance, requireWasm } from './flat-search.ts';
+import { advance } from './dots-kernel.ts';
+import { requireWasm } from './flat-search.ts';
 
 /** The kernel multiplies a row with this many queries at once, four to a register. */
 const NUM_QUERIES = 24;

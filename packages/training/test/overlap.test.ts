@@ -1,6 +1,6 @@
 import type { Port, PortTimes } from '@circlet/tensorflow';
 import { describe, expect, it } from 'vitest';
-import { exchangeTimes, overlapOf } from '../src/step/gradient-step.ts';
+import { exchangeTimes, overlapOf } from '../src/step/step-timings.ts';
 
 function served(lane: Port['lane'], leftMs: number, beginMs: number, endMs: number): PortTimes {
   return { port: { name: 'p', kind: 'allReduce', lane, index: 0, numElements: 1 }, leftMs, beginMs, endMs };

@@ -117,7 +117,7 @@ function validationSettings(
   const mayStopEarly = !isLengthFixed(situation) && situation.fixed.validateEvery !== 0;
   const maxImages: { train?: number; validation?: number; test?: number } = {};
   if (embedded.train < workload.numImages) maxImages.train = embedded.train;
-  if (embedded.validation < workload.numSpared) maxImages.validation = embedded.validation;
+  if (embedded.validation < workload.numValidationImages) maxImages.validation = embedded.validation;
   if (embedded.test < situation.split.numHeldOut) maxImages.test = embedded.test;
   return {
     // This also spaces the checkpoints. The flags are applied later, so --validate-every replaces it for validation.

@@ -14,8 +14,6 @@ import {
 import { NothingToLearnError } from '../errors.ts';
 import { type InheritedSides, ruleByName, rulesByImage, SIDES } from './hold-out-rules.ts';
 
-export type { InheritedSides };
-
 // A class is "paired" if it has at least two images, and so a positive pair. Its "side" is the split that it is in:
 // train, validation or test. It "inherits" the side that it had when the starting model was trained.
 
@@ -42,7 +40,7 @@ export interface ValidationChoice {
   /** The number of images in each class that is left to train. */
   readonly trainSizes: Int32Array;
   /** The number of images that only validation uses. */
-  readonly numSpared: number;
+  readonly numValidationImages: number;
   readonly reason: string;
 }
 
@@ -138,7 +136,7 @@ export function chooseValidation({ rule, train, trainSizes, inherited }: SplitCh
   const found = firstUsable(train, 'validation', [...byName, ...byImage]);
   if (found === null) {
     const reason = 'These images also pick the best model, because no training image can be spared.';
-    return { classEvery: undefined, by: undefined, rule, trainSizes, numSpared: 0, reason };
+    return { classEvery: undefined, by: undefined, rule, trainSizes, numValidationImages: 0, reason };
   }
   const { unseenEvery, unseenBy, classSides } = found.rule;
   // A recipe has one list of pinned classes (`classSides`), which the test and validation rules share.
@@ -151,7 +149,7 @@ export function chooseValidation({ rule, train, trainSizes, inherited }: SplitCh
     by: unseenBy === 'name' ? 'name' : 'image',
     rule: classSides === undefined ? rule : { ...rule, classSides: merged },
     trainSizes: classSizes(found.split.train),
-    numSpared: found.split.unseen?.items.length ?? 0,
+    numValidationImages: found.split.unseen?.items.length ?? 0,
     reason: `Another ${describe(found.split.unseen)} pick the best model.`,
   };
 }

@@ -29,7 +29,7 @@ export function planRun(situation: Situation, mode: Mode): RunPlan {
   const length = chooseLength(situation, {
     mode,
     numImages: countImages(trainSizes),
-    numSpared: validation?.numSpared ?? 0,
+    numValidationImages: validation?.numValidationImages ?? 0,
     batchSize: batch.P * batch.K,
     numWorkers: batch.numWorkers,
     dimension: model.embeddingDimension ?? 0,

@@ -33,7 +33,7 @@ export interface Workload {
   readonly numWorkers: number;
   readonly dimension: number;
   /** The number of training images that are set aside for validation. With 0, validation uses the held-out images. */
-  readonly numSpared: number;
+  readonly numValidationImages: number;
 }
 
 export interface TimeEstimate {
@@ -72,7 +72,7 @@ export function estimateTime(
 
 function imagesToEmbed(
   { split }: Situation,
-  { mode, numImages, numSpared }: Workload,
+  { mode, numImages, numValidationImages }: Workload,
   lower: LowerLayers,
   cost: ImageCosts,
   availableSeconds: number,
@@ -90,7 +90,7 @@ function imagesToEmbed(
   const trainFraction = hasCacheMisses ? fractions.train / 2 : fractions.train;
   return {
     train: Math.min(numImages, imagesWithin(trainFraction, forwardSeconds)),
-    validation: Math.min(numSpared, imagesWithin(fractions.validation, forwardSeconds)),
+    validation: Math.min(numValidationImages, imagesWithin(fractions.validation, forwardSeconds)),
     test: Math.min(split.numHeldOut, imagesWithin(fractions.test, cost.heldOut)),
   };
 }

@@ -1,7 +1,7 @@
 // Reads the choices that the user has made with `--set`, which the automatic recipe must keep.
 import { UsageError } from '@circlet/common';
 import type { HoldOutRule } from '@circlet/data';
-import type { KeyValues } from '../settings/effective-recipe.ts';
+import type { KeyValues } from '../settings/recipe-overrides.ts';
 import { type Mode, MODES, type Situation } from './situation.ts';
 
 /** `model.linearProbe` sets the mode too, as the learning rate and augmentation depend on it. @throws UsageError */

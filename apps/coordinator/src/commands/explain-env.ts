@@ -1,9 +1,10 @@
 import { commandLine, type Style, styleFor } from '@circlet/common';
 import { chooseGpus, type DeviceChoice, type GpuSelection } from '@circlet/tensorflow/hardware';
 import type { Command } from '../cli/command.ts';
-import { DEFAULT_RECIPE } from '../operations/coordinate.ts';
+import { DEFAULT_RECIPE } from '../operations/resolve-launch.ts';
 import { autoPrecision, numWorkersOf, threadsOf } from '../settings/defaults.ts';
-import { overriddenRecipe, type RecipeFlags, readRecipe } from '../settings/effective-recipe.ts';
+import { overriddenRecipe, readRecipe } from '../settings/effective-recipe.ts';
+import type { RecipeFlags } from '../settings/recipe-overrides.ts';
 import { deviceChoice } from '../settings/parse-values.ts';
 import { type Derivation, explainEnvironment, type Explanation } from '../launchers/explain.ts';
 import type { LauncherHint } from '../launchers/launchers.ts';

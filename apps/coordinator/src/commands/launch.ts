@@ -14,7 +14,8 @@ import {
   THREADS,
   TIMEOUT_FLAGS,
 } from '../cli/shared-flags.ts';
-import { LAUNCH_DEFAULTS, type LaunchFlags } from '../operations/coordinate.ts';
+import { LAUNCH_DEFAULTS } from '../operations/coordinate.ts';
+import type { LaunchFlags } from '../operations/resolve-launch.ts';
 import { launch } from '../operations/launch.ts';
 import { MAX_WORKERS } from '../settings/parse-values.ts';
 

@@ -1,5 +1,5 @@
 import type { Command } from '../cli/command.ts';
-import type { LaunchFlags } from '../operations/coordinate.ts';
+import type { LaunchFlags } from '../operations/resolve-launch.ts';
 import { launch } from '../operations/launch.ts';
 import { command as launchCommand, MULTI_NODE } from './launch.ts';
 

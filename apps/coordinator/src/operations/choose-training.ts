@@ -6,13 +6,8 @@ import { chooseGpus, type Gpu } from '@circlet/tensorflow/hardware';
 import { datasetOptionsOf, suggestUnlabeled } from '@circlet/training/loader';
 import { ancestorsRecord } from '@circlet/training/record';
 import { chooseRecipe, type RecipeChoice } from '../auto-recipe/choose-recipe.ts';
-import {
-  chooseSplit,
-  type InheritedSides,
-  NO_ANCESTORS,
-  type SplitChoice,
-  unlabeledSplit,
-} from '../auto-recipe/choose-split.ts';
+import { chooseSplit, NO_ANCESTORS, type SplitChoice, unlabeledSplit } from '../auto-recipe/choose-split.ts';
+import type { InheritedSides } from '../auto-recipe/hold-out-rules.ts';
 import type { Situation } from '../auto-recipe/situation.ts';
 import { needsTrial, runTrial, timeTeacher, withoutTrial } from '../auto-recipe/trial.ts';
 import { holdOutRuleOf } from '../auto-recipe/user-choices.ts';
@@ -38,7 +33,6 @@ import {
   type TrainRequest,
 } from './train-request.ts';
 
-export type { TrainOptions };
 export const DEFAULT_MINUTES = 12;
 const ALIGNED_FACE_SIZE = { height: 112, width: 112 };
 

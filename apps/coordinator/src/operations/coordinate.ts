@@ -9,7 +9,8 @@ import type { Gpu } from '@circlet/tensorflow/hardware';
 import type { Caller } from '../caller.ts';
 import type { LocalWorkers } from '../processes/worker-processes.ts';
 import { autoBf16BucketMegabytes, threadsOf } from '../settings/defaults.ts';
-import { assertHasInitialWeights, flagValues, type KeyValues, microBatchesFor } from '../settings/effective-recipe.ts';
+import { assertHasInitialWeights, microBatchesFor } from '../settings/effective-recipe.ts';
+import { flagValues, type KeyValues } from '../settings/recipe-overrides.ts';
 import { ensureTensorflow } from '../processes/ensure-tensorflow.ts';
 import { conflictWarnings, emaWarnings, ignoredKeyWarnings, userValuesOf } from '../settings/ignored-settings.ts';
 import { listenAddress, wholeNumber } from '../settings/parse-values.ts';
@@ -24,8 +25,6 @@ import { accessOptions } from './access-flags.ts';
 import type { TraceOptions } from '../telemetry/timeline/run-timeline.ts';
 import { batchAdvice, printCheck, printStart } from './launch-messages.ts';
 import { type LaunchFlags, launchLog, type Planner, type ResolvedLaunch, resolveLaunch } from './resolve-launch.ts';
-
-export { DEFAULT_RECIPE, type LaunchFlags, type Planner } from './resolve-launch.ts';
 
 /** The default flags of `launch`, `serve` and `train`. Times without a unit are in seconds. */
 export const LAUNCH_DEFAULTS = {

@@ -51,7 +51,7 @@ function relabelGroups(job: SourceJob, items: readonly IndexItem[], bySource: re
     images.map((image) => {
       if (image === null) return null;
       const label = labelMaps[at]?.get(image.label);
-      return label ? { ...image, label, isUnnamed: true } : image;
+      return label ? { ...image, label, isLabelFromIndex: true } : image;
     }),
   );
 }

@@ -20,7 +20,7 @@ export interface SourceImage {
   /** Whether the label is the name of the image's folder. */
   readonly isByFolder?: boolean;
   /** Whether its table says only `group-1` or the like. `label` is then what the index calls that group. */
-  readonly isUnnamed?: boolean;
+  readonly isLabelFromIndex?: boolean;
   /** The face that a table's row selects in the file. An index may also hold that face as a crop, without its photo. */
   readonly face?: {
     readonly box: readonly number[];
@@ -100,10 +100,10 @@ function matchUnchanged({ itemsOf, claimed, present }: Sync, images: readonly (S
 }
 
 /** Tells whether an item can keep its label, given the label of its image. */
-function agreesWith(item: IndexItem, { label, isUnnamed }: SourceImage): boolean {
+function agreesWith(item: IndexItem, { label, isLabelFromIndex }: SourceImage): boolean {
   if (hasOrHadLabel(item, label)) return true;
   // A placeholder such as `group-2` may replace `group-1`, but never a label that the user has given.
-  const isPlaceholder = isUnnamed === true || groupNumber(label) !== null;
+  const isPlaceholder = isLabelFromIndex === true || groupNumber(label) !== null;
   const isLabelledByUser = !isUncorrectedGroup(item);
   return isPlaceholder && isLabelledByUser;
 }

@@ -16,14 +16,13 @@ import { runInWorker } from '../processes/worker-program.ts';
 import {
   overriddenRecipe,
   isOnnxFile,
-  overridesOf,
   readRecipe,
   readStoredRecipe,
-  type RecipeFlags,
   recipeText,
   writtenRecipe,
   writtenRecipeOf,
 } from '../settings/effective-recipe.ts';
+import { overridesOf, type RecipeFlags } from '../settings/recipe-overrides.ts';
 import { type FaceFlags, withDetector } from '../settings/face-detector.ts';
 import { FACES, importedThreshold } from '../settings/model-metadata.ts';
 import { withPlugins } from '../settings/recipe-plugins.ts';

@@ -9,7 +9,8 @@ import { eventReporter, jsonReporter } from '../output/json-reporter.ts';
 import type { Reporter } from '../output/reporter.ts';
 import { textReporter } from '../output/text-reporter.ts';
 import { withDataSets } from '../settings/data-flags.ts';
-import { coordinate, type LaunchFlags } from './coordinate.ts';
+import { coordinate } from './coordinate.ts';
+import type { LaunchFlags } from './resolve-launch.ts';
 
 /**
  * Trains on this host, or as one of the processes (tasks) that a launcher such as Slurm started on several nodes. With

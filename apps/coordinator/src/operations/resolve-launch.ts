@@ -6,13 +6,8 @@ import type { Recipe, WrittenRecipe } from '@circlet/recipe';
 import { chooseGpus, type DeviceChoice, type Gpu } from '@circlet/tensorflow/hardware';
 import { type ResumePoint, resumePoint } from '../settings/resume-point.ts';
 import { autoPrecision, numWorkersOf } from '../settings/defaults.ts';
-import {
-  effectiveRecipe,
-  flagValues,
-  readStoredRecipe,
-  type RecipeFlags,
-  recipeText,
-} from '../settings/effective-recipe.ts';
+import { effectiveRecipe, readStoredRecipe, recipeText } from '../settings/effective-recipe.ts';
+import { flagValues, type RecipeFlags } from '../settings/recipe-overrides.ts';
 import { type FaceFlags, withDetector } from '../settings/face-detector.ts';
 import { deviceChoice } from '../settings/parse-values.ts';
 import { withPlugins } from '../settings/recipe-plugins.ts';

@@ -1,8 +1,10 @@
 import { commandLine, expandHome, UsageError } from '@circlet/common';
 import { chooseGpus } from '@circlet/tensorflow/hardware';
 import type { Caller } from '../caller.ts';
-import { chooseTraining, type TrainOptions } from './choose-training.ts';
-import { coordinate, LAUNCH_DEFAULTS, type LaunchFlags, type Planner } from './coordinate.ts';
+import { chooseTraining } from './choose-training.ts';
+import { type TrainOptions, withRememberedLabels } from './train-request.ts';
+import { coordinate, LAUNCH_DEFAULTS } from './coordinate.ts';
+import type { LaunchFlags, Planner } from './resolve-launch.ts';
 import { verificationSettings } from '../settings/data-flags.ts';
 import { readStoredRecipe, recipeText } from '../settings/effective-recipe.ts';
 import { deviceChoice } from '../settings/parse-values.ts';
@@ -11,11 +13,10 @@ import type { EarlierAttempt } from '../launchers/restart.ts';
 import type { Reporter } from '../output/reporter.ts';
 import type { PretrainedOptions } from '../pretrained/pretrained-model.ts';
 import { launch, reporterOf, runOnNodes } from './launch.ts';
-import { withRememberedLabels } from './train-request.ts';
 
 export type { LaunchFlags };
-export { DEFAULT_MINUTES, type TrainOptions } from './choose-training.ts';
-export { DEFAULT_MODEL } from './train-request.ts';
+export { DEFAULT_MINUTES } from './choose-training.ts';
+export { type TrainOptions, DEFAULT_MODEL } from './train-request.ts';
 export { launch };
 
 /** Implements `circlet train`: chooses a training config (recipe), trains with it, and returns the exit code. */

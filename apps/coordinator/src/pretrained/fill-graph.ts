@@ -2,7 +2,7 @@
 // `model: { backbone: iresnet, depth: 50, linearProbe: true }` into `{ backbone: onnx, onnx: …, linearProbe: true }`,
 // with the graph's input shape and embedding size. `depth` is dropped, because it describes the replaced network.
 import type { WrittenRecipe } from '@circlet/recipe';
-import { overridesOf, type RecipeFlags } from '../settings/effective-recipe.ts';
+import { overridesOf, type RecipeFlags } from '../settings/recipe-overrides.ts';
 import type { Architecture } from './architecture.ts';
 import { filledRecipe, type Mapping, mappingOf, reportDifferences } from './fill-keys.ts';
 import { describeOnnx } from './onnx-backbone.ts';

@@ -2,7 +2,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isRecord } from '@circlet/common';
 import { formatRecipe, overrideWritten, pretrainedTrunk, type WrittenRecipe } from '@circlet/recipe';
-import { flagValues, type RecipeFlags, writtenRecipeOf } from '../settings/effective-recipe.ts';
+import { flagValues, type RecipeFlags } from '../settings/recipe-overrides.ts';
+import { writtenRecipeOf } from '../settings/effective-recipe.ts';
 import { cropNote, keepsWholePicture } from '../settings/framing.ts';
 import type { Preprocessing } from './preprocessing.ts';
 import type { PretrainedModel, PretrainedOptions } from './pretrained-model.ts';

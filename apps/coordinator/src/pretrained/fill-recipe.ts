@@ -8,13 +8,12 @@ import { isBuiltIn, readYaml, type Recipe, resolveAliases, type WrittenRecipe } 
 import { hubUrlOf, isHubUrl, parseHubUrl } from '@circlet/storage';
 import {
   isOnnxFile,
-  flagValues,
   readStoredRecipe,
   realWeightsPath,
-  type RecipeFlags,
   recipeText,
   writtenRecipeOf,
 } from '../settings/effective-recipe.ts';
+import { flagValues, type RecipeFlags } from '../settings/recipe-overrides.ts';
 import { needsExport } from './export-lines.ts';
 import { keptModelKeys, type RecipeInput, withGraph, withOnnxFile } from './fill-graph.ts';
 import { filledRecipe, type Mapping, mappingOf, reportDifferences } from './fill-keys.ts';

@@ -1,7 +1,7 @@
 import { isRecord, readable } from '@circlet/common';
 import type { DataRecipe, ModelRecipe } from '@circlet/recipe';
 import * as z from 'zod';
-import { scalePixels } from '../settings/effective-recipe.ts';
+import { scalePixels } from '../settings/recipe-overrides.ts';
 
 /** A pretrained network's preprocessing in a recipe's (training config's) terms: `fill` stretches, `cover` crops. */
 export interface Preprocessing extends Pick<DataRecipe, 'resize' | 'normalization'> {

@@ -1,7 +1,8 @@
 import { BF16_BUCKET_MEGABYTES, type Recipe } from '@circlet/recipe';
 import { type CgroupLimits, cgroupLimits, type Gpu, hasNativeBf16, usableCores } from '@circlet/tensorflow/hardware';
 import type { ResumePoint } from './resume-point.ts';
-import { type KeyValues, readRecipe } from './effective-recipe.ts';
+import type { KeyValues } from './recipe-overrides.ts';
+import { readRecipe } from './effective-recipe.ts';
 
 /** A default of the command `circlet launch`, which starts a training run, with the reason that is shown for it. */
 export interface Reasoned<T> {

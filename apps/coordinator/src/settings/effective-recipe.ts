@@ -25,9 +25,6 @@ import { recipeDifference } from '@circlet/report';
 import { isHubUrl, isS3Url } from '@circlet/storage';
 import { type RecipeFlags, withFlags } from './recipe-overrides.ts';
 
-export { flagValues, imageSizeOf, overridesOf, scalePixels } from './recipe-overrides.ts';
-export type { KeyValues, RecipeFlags } from './recipe-overrides.ts';
-
 /** Reads a recipe, with `auto` as the value of `precision: auto`. @throws RecipeInvalidError, RecipeNotFoundError */
 export function readRecipe(name: string, auto: Recipe['precision'] = 'fp32'): Recipe {
   return parseRecipe(recipeText(name), auto);

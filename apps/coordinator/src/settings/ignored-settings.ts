@@ -3,7 +3,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isRecord } from '@circlet/common';
 import { ignoredKeys, readYaml, type Recipe, valuesByKey } from '@circlet/recipe';
-import { flagValues, type KeyValues, readRecipe, type RecipeFlags } from './effective-recipe.ts';
+import { flagValues, type KeyValues, type RecipeFlags } from './recipe-overrides.ts';
+import { readRecipe } from './effective-recipe.ts';
 import type { FaceFlags } from './face-detector.ts';
 
 /**

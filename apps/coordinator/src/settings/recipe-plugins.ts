@@ -3,7 +3,8 @@ import { dirname, resolve } from 'node:path';
 import { UsageError } from '@circlet/common';
 import { usePlugins } from '@circlet/plugins';
 import { parseWrittenRecipe, readYaml, resolvePlugins, type WrittenRecipe } from '@circlet/recipe';
-import { recipeText, type RecipeFlags } from './effective-recipe.ts';
+import { recipeText } from './effective-recipe.ts';
+import type { RecipeFlags } from './recipe-overrides.ts';
 
 interface PluginFlags extends Pick<RecipeFlags, 'plugin' | 'set'> {
   /** The recipe that the user passed. That of a resumed run or of a stored model does not belong here. */

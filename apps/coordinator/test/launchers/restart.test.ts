@@ -5,7 +5,7 @@ import { writeCheckpoint } from '@circlet/checkpoint';
 import { formatRecipe } from '@circlet/recipe';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { usageError } from '../../../../vitest.matchers.ts';
-import type { LaunchFlags } from '../../src/operations/coordinate.ts';
+import type { LaunchFlags } from '../../src/operations/resolve-launch.ts';
 import { effectiveRecipe, writtenRecipe } from '../../src/settings/effective-recipe.ts';
 import { launch } from '../../src/operations/launch.ts';
 import { exitCodeOf } from '../../src/errors.ts';

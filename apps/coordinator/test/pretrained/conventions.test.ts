@@ -7,7 +7,7 @@ import { afterAll, beforeEach, describe, expect, it } from 'vitest';
 import { type Layer, port, standInModel } from '../../../../packages/weights/test/support/stand-in-model.ts';
 import { failure, naming, usageError } from '../../../../vitest.matchers.ts';
 import { recipeWithPretrained } from '../../src/pretrained/fill-recipe.ts';
-import type { RecipeFlags } from '../../src/settings/effective-recipe.ts';
+import type { RecipeFlags } from '../../src/settings/recipe-overrides.ts';
 
 const home = mkdtempSync(join(tmpdir(), 'circlet-conventions-'));
 afterAll(() => rmSync(home, { recursive: true }));

@@ -10,7 +10,8 @@ import { exportModel } from '../../src/commands/export.ts';
 import { convertWeights } from '../../src/operations/import-weights.ts';
 import { recipeWithPretrained } from '../../src/pretrained/fill-recipe.ts';
 import { pretrainedSections } from '../../src/pretrained/pretrained-model.ts';
-import { readStoredRecipe, type RecipeFlags } from '../../src/settings/effective-recipe.ts';
+import { readStoredRecipe } from '../../src/settings/effective-recipe.ts';
+import type { RecipeFlags } from '../../src/settings/recipe-overrides.ts';
 
 const GOLDEN = join(import.meta.dirname, '../../../../packages/weights/test/golden/imported');
 const IMAGENET = { mean: [123.675, 116.28, 103.53], deviation: [58.395, 57.12, 57.375] };

@@ -11,7 +11,8 @@ import { standInModel } from '../../../../packages/weights/test/support/stand-in
 import { pattern } from '../../../../packages/weights/test/support/values.ts';
 import { failure, naming, usageError } from '../../../../vitest.matchers.ts';
 import { exportModel } from '../../src/commands/export.ts';
-import { chooseTraining, type TrainOptions } from '../../src/operations/choose-training.ts';
+import { chooseTraining } from '../../src/operations/choose-training.ts';
+import type { TrainOptions } from '../../src/operations/train-request.ts';
 import { convertWeights, importedModel } from '../../src/operations/import-weights.ts';
 import { loadModel } from '../../src/operations/load-model.ts';
 import { enrol } from '../../src/operations/enrol.ts';

@@ -24,8 +24,6 @@ import { initializeWeights } from './initial-weights.ts';
 import { type RankState, syncRankState } from './rank-state.ts';
 import { type ReplicaCheck, replicaCheck, replicaEvidence } from './replica-check.ts';
 
-export { loadInitialWeights } from './initial-weights.ts';
-
 /** What a worker keeps from one generation to the next. */
 export interface Participant {
   readonly worker: BuiltWorker;

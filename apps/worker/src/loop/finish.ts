@@ -5,7 +5,7 @@ import { calibrateOnImages, keepForSummary } from '@circlet/inference';
 import { type ControlBodies, SELECTION } from '@circlet/protocol';
 import { restoreAll } from '../checkpoint/restore.ts';
 import { validationImages } from '../selection/candidates.ts';
-import { type Choice, chooseModel, PRETRAINED_INPUT } from '../selection/choose-model.ts';
+import { type Choice, chooseModel, NATIVE_SIZE_KEY } from '../selection/choose-model.ts';
 import { broadcastFlag } from './broadcast-scalar.ts';
 import {
   type EvaluationContext,
@@ -118,7 +118,7 @@ function choiceMessage({ candidates, winner }: Choice): NonNullable<ControlBodie
       isChosen: each === winner,
     })),
     // This is true if the pretrained backbone won at its native input size and crop.
-    hasPretrainedInput: winner?.backbone === PRETRAINED_INPUT,
+    hasPretrainedInput: winner?.backbone === NATIVE_SIZE_KEY,
   };
 }
 

@@ -4,7 +4,7 @@
 //   key of its weights and features   name for the user
 //   stepKey(step)                     trained
 //   PRETRAINED                        pretrained (the key is also the name)
-//   PRETRAINED_INPUT                  pretrained, at its own 224×224
+//   NATIVE_SIZE_KEY                  pretrained, at its own 224×224
 //   MEAN_KEY                          half trained, half pretrained
 //
 // They are loaded into the trainer in turn, which overwrites its weights. All ranks embed images, but only rank 0 gets
@@ -50,7 +50,7 @@ export interface Choice {
 }
 
 /** The key of the pretrained backbone at its native input size and crop (`validation.pretrainedInput`). */
-export const PRETRAINED_INPUT = 'own input';
+export const NATIVE_SIZE_KEY = 'own input';
 const MEAN_KEY = 'interpolated';
 const TRAINED_NAME = 'trained';
 
@@ -83,7 +83,7 @@ export async function chooseModel(context: EvaluationContext): Promise<Choice> {
   const backbones = new Map([[trained.key, trained.backbone]]);
   const selection: Selection = { ...context, backbones, nativeRecipe, nativeEmbedder };
   if (pretrained !== null) {
-    backbones.set(PRETRAINED, pretrained).set(PRETRAINED_INPUT, pretrained);
+    backbones.set(PRETRAINED, pretrained).set(NATIVE_SIZE_KEY, pretrained);
     const atRunSize = await pretrainedCandidates(context);
     // The first of these is the untouched model, and the second is the whitened one.
     const untouchedProjection = atRunSize[0]?.projection ?? null;
@@ -123,8 +123,8 @@ async function nativeSizeCandidates(selection: Selection, projection: Weights | 
   const [height, width] = nativeRecipe.model.inputShape;
   const crop = nativeRecipe.data.resize.fit === 'cover' ? ' crop' : '';
   const name = `pretrained, at its own ${height}×${width}${crop}`;
-  const validation = await loadAndEmbed(selection, PRETRAINED_INPUT, validationImages(selection) as HeldOut);
-  return await candidatesOf(selection, name, PRETRAINED_INPUT, projection, { validation, train: null });
+  const validation = await loadAndEmbed(selection, NATIVE_SIZE_KEY, validationImages(selection) as HeldOut);
+  return await candidatesOf(selection, name, NATIVE_SIZE_KEY, projection, { validation, train: null });
 }
 
 async function meanCandidates(selection: Selection, pretrained: Weights, trained: TrainedModel): Promise<Candidate[]> {
@@ -143,7 +143,7 @@ async function saveAndTestBest(selection: Selection, candidates: Candidate[], tr
   const winner = bestCandidate(selection, candidates);
   // A rank without a winner falls back on the trained model, and rank 0's choice of backbone holds for all.
   const chosenKey = await broadcastJson(group, 0, winner?.backbone ?? trained.key, 'chosen model');
-  const hasPretrainedWon = chosenKey === PRETRAINED || chosenKey === PRETRAINED_INPUT;
+  const hasPretrainedWon = chosenKey === PRETRAINED || chosenKey === NATIVE_SIZE_KEY;
   const chosenProjection = winner === undefined ? trained.projection : await finalProjection(winner);
   // `startOver` resets the step to 0, and all variables to their initial values.
   if (hasPretrainedWon) trainer.startOver();
@@ -152,7 +152,7 @@ async function saveAndTestBest(selection: Selection, candidates: Candidate[], tr
 
   const projectionOf = (name: string): Weights | undefined => candidates.find((each) => each.name === name)?.projection;
   const trainedScores = hasPretrainedWon ? await testScores(selection, trained.key, projectionOf(TRAINED_NAME)) : null;
-  const baselineKey = chosenKey === PRETRAINED_INPUT ? PRETRAINED_INPUT : PRETRAINED;
+  const baselineKey = chosenKey === NATIVE_SIZE_KEY ? NATIVE_SIZE_KEY : PRETRAINED;
   const chosenScores = await testScores(selection, chosenKey, chosenProjection);
   const hasBaseline = backbones.has(PRETRAINED);
   const baselineScores = hasBaseline ? await testScores(selection, baselineKey, projectionOf(PRETRAINED)) : null;
@@ -173,7 +173,7 @@ async function testScores(selection: Selection, key: string, projection?: Weight
 
 function loadAndEmbed(selection: Selection, key: string, images: HeldOut): Promise<Embedded | null> {
   const { trainer, backbones, nativeRecipe, nativeEmbedder } = selection;
-  const isNative = key === PRETRAINED_INPUT && nativeRecipe !== null && nativeEmbedder !== null;
+  const isNative = key === NATIVE_SIZE_KEY && nativeRecipe !== null && nativeEmbedder !== null;
   const embedder = isNative ? nativeEmbedder : trainer;
   embedder.loadWeights(backbones.get(key) as Weights);
   return featuresOf(selection, isNative ? images.preparedFor(nativeRecipe) : images, key, embedder);

@@ -1,7 +1,7 @@
 import type { ImageShape } from '../contract.ts';
 import type { Decoding } from '../core/image-dataset.ts';
 import { CorruptImageError, DecoderCrashedError } from '../errors.ts';
-import type { ResizeOptions } from '../image/decode.ts';
+import type { ResizeOptions } from '../image/resize.ts';
 import { isLargePhoto } from '../image/small-jpeg.ts';
 import { type DecoderPool, decoderPool } from './pool.ts';
 

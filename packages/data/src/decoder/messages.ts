@@ -1,7 +1,7 @@
 import type { ImageShape } from '../contract.ts';
 import type { ImageLocation } from '../core/image-dataset.ts';
 import type { TransformEntry } from '../custom/plugin-transforms.ts';
-import type { ResizeOptions } from '../image/decode.ts';
+import type { ResizeOptions } from '../image/resize.ts';
 import type { AugmentOptions } from '../transforms/augment.ts';
 
 /** These settings apply to all images of a loader. */

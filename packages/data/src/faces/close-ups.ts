@@ -12,7 +12,7 @@ export const SURE_SCORE = 0.9;
 const MAX_SCORE_DROP = 0.15;
 /** Landmarks are trusted if the face has a height in this range in its view, and less roll than `MAX_ROLL`. */
 const MIN_HEIGHT = 110;
-export const MAX_HEIGHT = 320;
+export const MAX_FACE_HEIGHT = 320;
 const MAX_ROLL = 8 * DEGREE;
 /** With more roll than this in the photo, the landmarks of a single close-up are noisy. */
 const TILTED = 20 * DEGREE;
@@ -38,7 +38,7 @@ export async function refineInCloseUps(
   const isTilted = Math.cos(rollOf(levelled)) < Math.cos(TILTED);
   const isRollConfirmed = Math.cos(rollOf(levelled) - rollOf(candidate)) > Math.cos(MAX_ROLL);
   // OpenCV detects once, in the unscaled photo. A good candidate from that view is kept, so that the results match.
-  const isUnscaled = fitsOneView && candidate.view.transform.a === 1 && squareOf(candidate).side <= MAX_HEIGHT;
+  const isUnscaled = fitsOneView && candidate.view.transform.a === 1 && squareOf(candidate).side <= MAX_FACE_HEIGHT;
   if (isUnscaled && isRollConfirmed && candidate.score >= MIN_SCORE && !isTilted) return candidate;
 
   const jittered = isTilted ? await detectWithJitter(levelled, detectIn, minScore) : [];
@@ -128,6 +128,9 @@ function penalizedScore(face: Detection | undefined): number {
 export function isClearlySeen(face: Detection): boolean {
   const height = Math.hypot(face.view.transform.a, face.view.transform.b) * squareOf(face).side;
   return (
-    face.score >= SURE_SCORE && height >= MIN_HEIGHT && height <= MAX_HEIGHT && Math.abs(rollInView(face)) < MAX_ROLL
+    face.score >= SURE_SCORE &&
+    height >= MIN_HEIGHT &&
+    height <= MAX_FACE_HEIGHT &&
+    Math.abs(rollInView(face)) < MAX_ROLL
   );
 }

@@ -3,7 +3,7 @@
 import { type Pixels, toChannels } from '@circlet/pixels';
 import type { Reduced } from '../image/sharp-input.ts';
 import { prepareSmoothWarp, smoothWarp } from '../transforms/warp.ts';
-import { hasFaceScore, isClearlySeen, MAX_HEIGHT, refineInCloseUps, SURE_SCORE } from './close-ups.ts';
+import { hasFaceScore, isClearlySeen, MAX_FACE_HEIGHT, refineInCloseUps, SURE_SCORE } from './close-ups.ts';
 import type { Detection, View } from './views.ts';
 import { centredView, DEGREE, inPhoto, isSameFace, MAX_SIDE, MIN_SIDE, sideFor, squareOf, tilesOf } from './views.ts';
 import { type Face, sharedArea } from './yunet.ts';
@@ -67,7 +67,7 @@ export async function findFaces(
   await prepareSmoothWarp(photo, scale);
   const whole = tilesOf(photo, scale);
   const overview = centredView(width / 2, height / 2, (0.75 * MIN_SIDE) / longSide, 0, MIN_SIDE);
-  const mayHaveHugeFace = Math.min(height, width) * scale > MAX_HEIGHT;
+  const mayHaveHugeFace = Math.min(height, width) * scale > MAX_FACE_HEIGHT;
   await runPass(search, mayHaveHugeFace ? [...whole, overview] : whole);
   if (found.length === 0 && !mayHaveHugeFace) await runPass(search, [overview]);
 

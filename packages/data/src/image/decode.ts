@@ -15,8 +15,6 @@ import { type Reduced, sizeOf, withShortErrors } from './sharp-input.ts';
 import { maybeJpegTraits } from './small-jpeg.ts';
 import type { RangeOptions } from './value-range.ts';
 
-export { fitPixels, type ResizeOptions };
-
 interface DecodeOptions extends ResizeOptions {
   /**
    * `viewer`, the default, applies the EXIF orientation. `reference` ignores it, as benchmarks' own loaders do.

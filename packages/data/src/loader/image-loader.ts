@@ -5,7 +5,7 @@ import type { ImageDataset } from '../core/image-dataset.ts';
 import type { TransformEntry } from '../custom/plugin-transforms.ts';
 import { decoderPool, type PoolJob } from '../decoder/pool.ts';
 import { LoaderClosedError, NO_FACE, TooManyBrokenImagesError } from '../errors.ts';
-import type { ResizeOptions } from '../image/decode.ts';
+import type { ResizeOptions } from '../image/resize.ts';
 import { fitsInCache } from '../image/image-cache.ts';
 import { checkOptions } from '../options.ts';
 import { keyedRandom, randomUse } from '../random.ts';

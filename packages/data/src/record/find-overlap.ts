@@ -15,8 +15,6 @@ import {
   type TrainingRecord,
 } from './training-record.ts';
 
-export type { Sighting };
-
 /** What a model has seen of some classes. The classes in none of these sets are new to it. */
 export interface Overlap {
   readonly trained: ReadonlySet<string>;

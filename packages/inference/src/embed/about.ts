@@ -106,7 +106,11 @@ export function metadataOf({ model, data, unitLength, mirrored }: EmbeddingSetti
  * Says why the stored embeddings belong to another job and must not be overwritten (`another model`), or returns null.
  * @param formerHash The hash that older files hold for the wanted model.
  */
-export function differenceOf(stored: EmbeddingSettings, wanted: EmbeddingSettings, formerHash?: string): string | null {
+export function describeSettingsChange(
+  stored: EmbeddingSettings,
+  wanted: EmbeddingSettings,
+  formerHash?: string,
+): string | null {
   if (![wanted.model.sha256, formerHash].includes(stored.model.sha256)) return 'another model';
   // Changed data can be updated only if content hashes tell which images have changed.
   if (wanted.data.content === undefined && stored.data.fingerprint !== wanted.data.fingerprint) return 'other data';
@@ -126,7 +130,7 @@ export function whyRowsAreStale(stored: EmbeddingSettings, wanted: EmbeddingSett
   return stored.data.decoding === wanted.data.decoding ? null : 'its images were decoded by other rules';
 }
 
-/** Whether the rows are not stale and no image has changed. The caller has already checked `differenceOf`. */
+/** Whether the rows are not stale and no image has changed. The caller has already checked `describeSettingsChange`. */
 export function isUpToDate(stored: EmbeddingSettings, wanted: EmbeddingSettings): boolean {
   const keys = ['fingerprint', 'content'] as const;
   return whyRowsAreStale(stored, wanted) === null && keys.every((key) => stored.data[key] === wanted.data[key]);

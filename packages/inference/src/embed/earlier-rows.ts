@@ -8,7 +8,7 @@ import { formatCount, WorkerUsageError } from '@circlet/common';
 import type { ImageDataset } from '@circlet/data';
 import { EmbeddingsDamagedError } from '../errors.ts';
 import {
-  differenceOf,
+  describeSettingsChange,
   type EmbeddingFiles,
   type EmbeddingsAbout,
   type EmbeddingSettings,
@@ -138,7 +138,7 @@ function setAsideRows({ unfinished, items }: EmbeddingFiles, settings: Embedding
     const [progress, embeddings] = [readProgress({ unfinished: folder }), join(folder, PARTS.embeddings)];
     if (progress === null || !existsSync(embeddings)) return [];
     const stored = progress.settings;
-    const fits = differenceOf(stored, settings) === null && whyRowsAreStale(stored, settings) === null;
+    const fits = describeSettingsChange(stored, settings) === null && whyRowsAreStale(stored, settings) === null;
     return fits ? [{ embeddings, items: items && join(folder, PARTS.items), numRows: progress.rows }] : [];
   });
 }

@@ -6,7 +6,7 @@ import { isCount, WorkerUsageError } from '@circlet/common';
 import { rename, syncFolder } from '@circlet/common/system';
 import { EmbeddingsDamagedError } from '../errors.ts';
 import {
-  differenceOf,
+  describeSettingsChange,
   type EmbeddingFiles,
   type EmbeddingsAbout,
   type EmbeddingSettings,
@@ -48,7 +48,7 @@ export async function settleOutput(
   const unpublishedAbout = join(files.unfinished, PARTS.about);
   if (existsSync(unpublishedAbout)) await publish(files, readAbout(unpublishedAbout));
   const about = await readFinishedAbout(files);
-  const difference = about && differenceOf(about, settings, formerHash);
+  const difference = about && describeSettingsChange(about, settings, formerHash);
   if (difference !== null) throw alreadyHolds(files, difference);
   await setAsideOutdated(files, settings, formerHash);
   return about;
@@ -102,7 +102,7 @@ async function setAsideOutdated(files: EmbeddingFiles, wanted: EmbeddingSettings
   const begun = readProgress(files)?.settings;
   if (begun === undefined) return;
   const isOtherData = begun.data.path !== wanted.data.path && begun.data.fingerprint !== wanted.data.fingerprint;
-  const difference = differenceOf(begun, wanted, formerHash) ?? (isOtherData ? 'other data' : null);
+  const difference = describeSettingsChange(begun, wanted, formerHash) ?? (isOtherData ? 'other data' : null);
   if (difference !== null) {
     throw new WorkerUsageError(
       `--output: the unfinished embeddings in ${files.unfinished} were started with ${difference}; run the original command to resume, choose another path, or remove that folder`,

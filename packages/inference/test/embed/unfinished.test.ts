@@ -14,7 +14,7 @@ import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { failure, naming, workerUsageError } from '../../../../vitest.matchers.ts';
-import { differenceOf } from '../../src/embed/about.ts';
+import { describeSettingsChange } from '../../src/embed/about.ts';
 import type { LayoutName } from '../../src/embed/layout.ts';
 import { openEmbeddings } from '../../src/embed/unfinished.ts';
 import { blocksFrom, settingsOf } from './support/blocks.ts';
@@ -123,8 +123,8 @@ describe('a partial embeddings file', () => {
 
   it('is refused with different messages for another model and for other data', () => {
     const settings = settingsOf('npy');
-    const model = differenceOf(settings, { ...settings, model: { ...settings.model, sha256: 'b2' } });
-    const data = differenceOf(settings, { ...settings, data: { ...settings.data, fingerprint: 'f2' } });
+    const model = describeSettingsChange(settings, { ...settings, model: { ...settings.model, sha256: 'b2' } });
+    const data = describeSettingsChange(settings, { ...settings, data: { ...settings.data, fingerprint: 'f2' } });
     expect([model, data]).toEqual([naming('model'), naming('data')]);
   });
 

@@ -25,8 +25,6 @@ import { assertFitsPlan, gatherStepInputs, inputsOfRun, type StepInputs } from '
 import type { NeededProgram, StepPrograms } from './step-programs.ts';
 import { type StepTimings, timingsOf } from './step-timings.ts';
 
-export { exchangeTimes, overlapOf } from './step-timings.ts';
-
 /** The all-reduced gradients of a global batch, which stay on the device, and the step's measurements. */
 export interface StepGradients extends StepTimings, Pick<PendingStep, 'loss' | 'similarities'> {
   /** The gradients, and the `TOTALS` vector of the loss and its statistics, by name. The caller must dispose them. */

@@ -5,7 +5,7 @@ import { drawWhenVisible } from '../draw-when-visible.ts';
 import type { PageState } from '../page-state.ts';
 import { minus, score, integer } from '../format.ts';
 import { canvasIn } from './canvas.ts';
-import { withAlpha } from './curve.ts';
+import { withAlpha } from './curve-plot.ts';
 
 const COLOR_STOPS = ['density-0', 'density-1', 'density-2', 'density-3', 'density-4'];
 /** A frame is the histogram of one step, which a slider selects. It fades into the next over this time. */

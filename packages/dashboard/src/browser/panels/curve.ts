@@ -4,8 +4,6 @@ import { drawWhenVisible } from '../draw-when-visible.ts';
 import { integer } from '../format.ts';
 import { columnsOf, createPlot, type CurveData, type CurveOptions, sizeOf } from './curve-plot.ts';
 
-export { withAlpha } from './curve-plot.ts';
-
 export interface Curve {
   readonly root: HTMLElement;
   show(data: CurveData): void;

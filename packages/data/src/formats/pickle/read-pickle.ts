@@ -88,7 +88,7 @@ type Handler = (machine: Machine) => void;
 const OPCODES: Readonly<Record<number, Handler>> = {
   /* PROTO */ 0x80: (m) => {
     const protocol = u8(m);
-    if (protocol > 5) throw new Error(`protocol ${protocol}, expected 2 to 5`);
+    if (protocol > 5) throw new Error(`protocol ${protocol}, expected at most 5`);
   },
   /* FRAME */ 0x95: (m) => void u64(m), // FRAME is only a buffering hint.
   /* MARK */ 0x28: (m) => {

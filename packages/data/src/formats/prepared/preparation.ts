@@ -11,12 +11,17 @@ import type { ImageShape } from '../../contract.ts';
 import type { ImageDataset } from '../../core/image-dataset.ts';
 import { READER_VERSION, type ReaderVersion } from '../../core/reader-version.ts';
 import { PrepareError } from '../../errors.ts';
-import type { ResizeOptions } from '../../image/decode.ts';
+import type { ResizeOptions } from '../../image/resize.ts';
 import { type Manifest, MANIFEST, readManifest } from './manifest.ts';
-import type { Preparation, Settings } from './set-writer.ts';
-import { asWriteError, closeAll, IN_PROGRESS_FILE, openSetWriter, sha256OfFile } from './set-writer.ts';
-
-export type { Preparation };
+import {
+  type Preparation,
+  type Settings,
+  asWriteError,
+  closeAll,
+  IN_PROGRESS_FILE,
+  openSetWriter,
+  sha256OfFile,
+} from './set-writer.ts';
 
 const LOCK_FILE = '.preparing.lock';
 
