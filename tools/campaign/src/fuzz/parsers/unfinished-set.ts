@@ -18,7 +18,7 @@ const bytesOf = (place: number): Buffer => Buffer.from(`P5 1 1 255\n${place === 
 export const unfinishedSetParser: FuzzedParser = {
   name: 'unfinished-set',
   reads: 'half of a prepared set, gone on with',
-  sources: ['preparation', 'recover', 'walk-shard', 'shard-writer'].map(
+  sources: ['preparation', 'set-writer', 'recover', 'walk-shard', 'shard-writer'].map(
     (file) => `/packages/data/dist/formats/prepared/${file}.js`,
   ),
   inputs: 2_000,
