@@ -4,7 +4,7 @@
 //   key of its weights and features   name for the user
 //   stepKey(step)                     trained
 //   PRETRAINED                        pretrained (the key is also the name)
-//   NATIVE_SIZE_KEY                  pretrained, at its own 224×224
+//   NATIVE_SIZE_KEY                   pretrained, at its own 224×224
 //   MEAN_KEY                          half trained, half pretrained
 //
 // They are loaded into the trainer in turn, which overwrites its weights. All ranks embed images, but only rank 0 gets
