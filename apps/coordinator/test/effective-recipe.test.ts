@@ -179,8 +179,13 @@ describe('resumePoint', () => {
     },
   );
 
+  it('names an earlier run if the latest has no checkpoint', () => {
+    symlinkSync('two', join(runs, 'latest'));
+    expect(() => resumePoint(join(runs, 'latest'), runs)).toThrow(usageError(join(runs, 'one')));
+  });
+
   it('refuses a run without a checkpoint', () => {
-    expect(() => resumePoint('two', runs)).toThrow(usageError('--resume', 'two', runs, '--runs'));
+    expect(() => resumePoint('two', 'elsewhere')).toThrow(usageError('--resume', 'two', 'elsewhere', '--runs'));
     symlinkSync('one', join(runs, 'latest'));
     expect(() => resumePoint('two', runs)).toThrow(usageError('--resume', 'two', join(runs, 'latest')));
   });

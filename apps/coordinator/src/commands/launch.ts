@@ -199,7 +199,7 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
       {
         name: 'max-failures',
         value: 'N',
-        help: 'Quarantine a host or worker for 5 minutes after N failures in 10; with 0 it always restarts after 2 s',
+        help: 'Quarantine a host or worker for 5 minutes after N failures in 10 minutes; with 0 it always restarts after 2 s',
         default: String(LAUNCH_DEFAULTS.maxFailures),
         parse: integer(0),
       },
@@ -229,7 +229,7 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
       {
         name: 'run-dir',
         value: 'FOLDER',
-        help: 'Folder or s3:// URL of this run; default: a new one, named after the time and the recipe',
+        help: 'Folder or s3:// URL of this run; a multi-node job resumes a run that is there, and other runs refuse it; default: a new one, named after the time and the recipe',
       },
     ]),
     ...section('Output', [

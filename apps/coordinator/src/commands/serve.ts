@@ -6,6 +6,7 @@ import { command as launchCommand, MULTI_NODE } from './launch.ts';
 /** These flags of `launch` mean something else here, because `serve` starts no workers and ignores its host's GPUs. */
 const OWN_HELP: Readonly<Record<string, string>> = {
   workers: 'Number of workers to wait for, on all hosts; default: 2, or the resumed run’s',
+  'skip-embeddings': 'Has no effect, because serve leaves the plots of embeddings to the command report',
   'tensorflow-log': 'Has no effect, because serve starts no workers',
 };
 

@@ -142,24 +142,35 @@ function buildJob(
 }
 
 /** Returns warnings about settings that have no effect or conflict with each other. */
-function settingWarnings(launch: ResolvedLaunch, { bf16BucketMegabytes }: JobOptions, userValues: KeyValues): string[] {
+function settingWarnings(
+  launch: ResolvedLaunch,
+  { bf16BucketMegabytes, access }: JobOptions,
+  userValues: KeyValues,
+): string[] {
   const { userFlags, flags, command, recipe, resume } = launch;
   const withBuckets = bf16BucketMegabytes === undefined ? recipe : withBf16Buckets(recipe, bf16BucketMegabytes);
   return [
     ...ignoredKeyWarnings(userValues, withBuckets),
-    ...ignoredFlagWarnings(flags, command),
+    ...ignoredFlagWarnings(flags, command, access),
     ...conflictWarnings(userFlags, recipe),
     ...(resume === null ? emaWarnings(recipe) : []),
   ];
 }
 
-function ignoredFlagWarnings({ trace, traceSteps, tensorflowLog }: LaunchFlags, command: 'launch' | 'serve'): string[] {
+function ignoredFlagWarnings(
+  { trace, traceSteps, tensorflowLog }: LaunchFlags,
+  command: 'launch' | 'serve',
+  access: JobOptions['access'],
+): string[] {
   const warnings: string[] = [];
   if (trace === undefined && traceSteps !== LAUNCH_DEFAULTS.traceSteps) {
     warnings.push('--trace-steps has no effect, because it needs --trace.');
   }
   if (command === 'serve' && tensorflowLog === true) {
     warnings.push('--tensorflow-log has no effect, because serve starts no workers.');
+  }
+  if (access.mode === 'plain' && access.tokenFile !== undefined) {
+    warnings.push('--token-file is not written, because a plain run has no token. For one, pass --security=encrypted.');
   }
   return warnings;
 }

@@ -34,11 +34,17 @@ export function resumePoint(text: string, runs: string): ResumePoint {
       return { checkpoint, run, recipe: join(run, 'recipe.yaml'), ...readRunSize(run) };
     }
   }
-  const latest = join(runs, 'latest');
-  const others = existsSync(latest)
-    ? `the newest run with a checkpoint is ${latest}`
-    : `no run in ${runs} (--runs) has a checkpoint either`;
+  const other = runWithCheckpoint(runs);
+  const others = other === undefined ? `no run in ${runs} (--runs) has a checkpoint either` : `${other} has one`;
   throw new UsageError(`--resume: expected a run with a checkpoint, found none at ${text}; ${others}`);
+}
+
+/** Prefers `latest`, and then the last name, because the default names begin with the time. */
+function runWithCheckpoint(runs: string): string | undefined {
+  const names = existsSync(runs) ? readdirSync(runs).sort().reverse() : [];
+  return ['latest', ...names]
+    .map((name) => join(runs, name))
+    .find((run) => holdsCheckpoints(join(followLatest(run), 'checkpoints')));
 }
 
 /** A checkpoint's folder has a leading dot while it is written or replaced. */

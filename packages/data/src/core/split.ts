@@ -155,7 +155,8 @@ export function splitClasses(dataset: ImageDataset, rule: SplitRule): DatasetSpl
   const heldOutSet = new Set(unseen);
   const train = all.filter((classIndex) => !heldOutSet.has(classIndex));
   if (train.length === 0 || unseen.length === 0) {
-    throw new TooFewClassesError(`split of ${dataset.name} (${describe(rule)}), on each side`, 1, 0);
+    const remedy = 'add classes, or choose another rule with --set=data.unseenBy=class or --set=data.unseenBy=image';
+    throw new TooFewClassesError(`split of ${dataset.name} (${describe(rule)}), on each side`, 1, 0, remedy);
   }
   const note = `split: ${describe(rule)}: ${train.length} classes to train, ${unseen.length} held out`;
   return {

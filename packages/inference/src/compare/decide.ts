@@ -59,8 +59,12 @@ export function decisionRule(
   const isMeasurable = target < 1 && target * stored.differentPairs >= MIN_FALSE_ACCEPTS;
   if (isMeasurable && stored.falseAcceptRate <= target) return calibrated(stored);
   const targets = stored.stricter.map(({ targetFalseAcceptRate }) => targetFalseAcceptRate);
+  const hasTooFewPairs = target > 0 && target < 1 && !isMeasurable;
+  const cause = hasTooFewPairs
+    ? `, because its ${stored.differentPairs} negative pairs are too few to measure that`
+    : '';
   throw new WorkerUsageError(
-    `The model has no threshold for a false accept rate of '${String(far).slice(0, 40)}'. ` +
+    `The model has no threshold for a false accept rate of '${String(far).slice(0, 40)}'${cause}. ` +
       (targets.length === 0 ? 'Omit the rate' : `Choose ${targets.join(' or ')}, or omit the rate`) +
       ` to use the default threshold, which has ${formatRate(stored.falseAcceptRate)} false accepts.`,
   );
