@@ -16,6 +16,11 @@ export function formatCount(value: number): string {
   return value.toLocaleString('en');
 }
 
+/** Formats a count with its noun, as in `1 step` and `4,500 steps`. */
+export function counted(count: number, singular: string, plural = `${singular}s`): string {
+  return `${formatCount(count)} ${count === 1 ? singular : plural}`;
+}
+
 /** Formats a score with the digits that the half-width of its confidence interval justifies: `0.31 ± 0.05`. */
 export function formatScore(value: number, margin?: number): string {
   if (margin === undefined || !(margin > 0)) return value.toFixed(3);

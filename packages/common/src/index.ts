@@ -18,7 +18,7 @@ export {
   UsageError,
   WorkerUsageError,
 } from './errors.ts';
-export { duration, escapeHtml, formatBytes, formatCount } from './format.ts';
+export { counted, duration, escapeHtml, formatBytes, formatCount } from './format.ts';
 export { type Flag, flagSyntax, integerParser, optionKey, section, typedOptions } from './flags.ts';
 // Released programs know `expandArgument` by its second name.
 export { expandHome, expandArgument, expandArgument as expandHomeInArgument } from './home-path.ts';

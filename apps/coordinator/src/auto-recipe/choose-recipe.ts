@@ -1,4 +1,4 @@
-import { duration } from '@circlet/common';
+import { counted, duration } from '@circlet/common';
 import { formatSpeed } from '@circlet/common/format';
 import type { Length } from './choose-length.ts';
 import { inputShapes } from './choose-resolution.ts';
@@ -183,7 +183,7 @@ function describeLength({ split, fixed }: Situation, { steps, epochs, validation
   if (stepsRun === 1) return 'one step';
   const epochsRun = Number(((epochs * stepsRun) / steps).toPrecision(2));
   const stopsEarly = validation.earlyStop !== null && split.numHeldOut > 0 && fixed.unlabeled !== true;
-  return `${stopsEarly ? 'up to ' : ''}${stepsRun} steps (${epochsRun} epoch${epochsRun === 1 ? '' : 's'})`;
+  return `${stopsEarly ? 'up to ' : ''}${counted(stepsRun, 'step')} (${counted(epochsRun, 'epoch')})`;
 }
 
 function describeTime({ speed, budgetSeconds }: Situation, { seconds, validation }: Length): string {

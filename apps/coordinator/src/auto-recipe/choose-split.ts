@@ -1,3 +1,4 @@
+import { counted } from '@circlet/common';
 import { groupNumber } from '@circlet/common/group-label';
 import {
   type ClassSides,
@@ -194,5 +195,5 @@ function trainableSizes(train: ImageDataset): Int32Array {
 }
 
 function describe(dataset: ImageDataset | null): string {
-  return `${dataset?.items.length ?? 0} images of ${dataset?.classes.length ?? 0} classes`;
+  return `${counted(dataset?.items.length ?? 0, 'image')} of ${counted(dataset?.classes.length ?? 0, 'class', 'classes')}`;
 }

@@ -1,7 +1,7 @@
 import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
-import { EXIT, readTextFile, styleFor, UsageError } from '@circlet/common';
+import { counted, EXIT, readTextFile, styleFor, UsageError } from '@circlet/common';
 import { HAS_PROC } from '@circlet/common/system';
 import {
   againWithOwnDisk,
@@ -139,7 +139,9 @@ async function runTrial(
     progress.say(
       'The weights are not compared bit for bit, because the recipe is not deterministic and faults may change them.',
     );
-  progress.say(`Injecting ${plan.length} faults into ${workers} workers over ${steps} steps, with seed ${seed}.`);
+  progress.say(
+    `Injecting ${counted(plan.length, 'fault')} into ${workers} workers over ${steps} steps, with seed ${seed}.`,
+  );
   const stop = new AbortController();
   const onSignal = (signal: NodeJS.Signals): void => stop.abort(signal);
   process.on('SIGINT', onSignal).on('SIGTERM', onSignal);

@@ -1,4 +1,4 @@
-import { commandLine, formatCount, isRecord, messageOf, readable, UsageError } from '@circlet/common';
+import { commandLine, counted, formatCount, isRecord, messageOf, readable, UsageError } from '@circlet/common';
 import { type IndexItem, MAX_CHECKED_ITEMS, openIndex, type Suspect } from '@circlet/index';
 import type { Command } from '../cli/command.ts';
 import {
@@ -276,10 +276,6 @@ function itemLine({ id, label, path, box, metadata }: Omit<IndexItem, 'digest'>)
     .filter(Boolean)
     .map((field) => readable(field, 500))
     .join('  ');
-}
-
-function counted(count: number, noun: string): string {
-  return `${formatCount(count)} ${noun}${count === 1 ? '' : 's'}`;
 }
 
 function jsonObject(flag: string, text: unknown): object {

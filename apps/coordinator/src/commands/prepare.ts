@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { DETECTOR_FILE, DOUBTFUL_FACES_FILE } from '@circlet/checkpoint';
-import { EXIT, formatCount, UsageError, writeWhole } from '@circlet/common';
+import { counted, EXIT, formatCount, UsageError, writeWhole } from '@circlet/common';
 import type { ImageDataset, ImageShape, LabelFlags, PreparedManifest, PrepareOptions } from '@circlet/data';
 import { type Plugins, usePlugins } from '@circlet/plugins';
 import { DATA_KINDS, RESIZE_KERNELS, type ResizeKernel } from '@circlet/recipe';
@@ -185,7 +185,7 @@ function preparedLines(manifest: PreparedManifest, fingerprint: string, folder: 
   const bytes = shards.reduce((sum, shard) => sum + shard.bytes, 0);
   return [
     `prepared ${formatCount(images)} images of ${formatCount(classes)} classes (${from.stored}) in ${folder}: ` +
-      `${formatCount(bytes)} bytes in ${shards.length} files`,
+      `${formatCount(bytes)} bytes in ${counted(shards.length, 'file')}`,
     `Unreadable${manifest.faces === true ? ' or faceless' : ''} images: ${formatCount(broken)}${broken > 0 ? ' (skipped, and listed in broken.jsonl)' : ''}`,
     'Duplicates: ' +
       `${formatCount(duplicates)}${duplicates > 0 ? ` (${formatCount(across)} of them in another class; duplicates.jsonl lists all)` : ''}`,

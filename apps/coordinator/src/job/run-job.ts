@@ -1,5 +1,5 @@
 import { addAbortListener } from 'node:events';
-import { commandLine, EXIT, hostForOthers } from '@circlet/common';
+import { commandLine, counted, EXIT, hostForOthers } from '@circlet/common';
 import { hostAndPort, tcpAddress } from '@circlet/protocol';
 import { lockPrefix } from '@circlet/storage';
 import type { Caller } from '../caller.ts';
@@ -159,7 +159,7 @@ function inviteWorkers({ options, predecessor, security, control, reporter, warn
     const withToken = tokenFile === null ? '' : ` --token-file=${tokenFile.path}`;
     const flags = `--coordinator=${tcpAddress(hostForOthers(host), port)}${withToken}`;
     reporter.note(
-      `The coordinator is waiting for ${options.numWorkers} workers. On each host, run: ${commandLine('join')} ${flags}`,
+      `The coordinator is waiting for ${counted(options.numWorkers, 'worker')}. On each host, run: ${commandLine('join')} ${flags}`,
     );
   }
   return tokenFile;

@@ -1,6 +1,7 @@
 // The views that manage the index: its labels, one label's items, the unnamed groups and the suspects.
 // An item is an enrolled picture, a group is an unnamed cluster such as `group-3`, and a suspect is a likely mistake.
-import { button, byId, type Child, counted, labelForm, pagedList, tag } from './dom.ts';
+import { counted } from '@circlet/common/format';
+import { button, byId, type Child, labelForm, pagedList, tag } from './dom.ts';
 import {
   countOf,
   isGroup,

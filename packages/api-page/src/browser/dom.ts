@@ -6,9 +6,6 @@ export type Child = Node | string;
 export const byId = (id: string): HTMLElement => element(id, HTMLElement);
 export const fill = (id: string, ...children: Child[]): void => byId(id).replaceChildren(...children);
 export const show = (id: string, isShown: boolean): void => void (byId(id).hidden = !isShown);
-export const counted = (count: number, noun: string): string =>
-  `${count.toLocaleString('en')} ${noun}${count === 1 ? '' : 's'}`;
-
 export function tag<Name extends keyof HTMLElementTagNameMap>(
   name: Name,
   attributes: Readonly<Record<string, string>>,

@@ -1,8 +1,9 @@
 // The view that names what a photo shows, and enrols it or one of its faces.
 // To enrol is to add a labelled picture (an item) to the index. A stranger is someone or something not enrolled.
 // `fill(id, ...children)` replaces an element's content, so `fill(id)` empties it.
+import { counted } from '@circlet/common/format';
 import { element } from './element.ts';
-import { announce, button, byId, counted, fill, show, tag } from './dom.ts';
+import { announce, button, byId, fill, show, tag } from './dom.ts';
 import { isGroup, refreshLabels, removeItems, suggest } from './labels.ts';
 import { itemTile, picturesOf, setSource, tile, tileById } from './pictures.ts';
 import { call, type Item, listItems } from './server.ts';

@@ -1,6 +1,7 @@
 // The index's labels, which all views share. A group is a cluster that nobody has named, such as `group-3`.
+import { counted } from '@circlet/common/format';
 import { groupNumber } from '@circlet/common/group-label';
-import { announce, counted, fill } from './dom.ts';
+import { announce, fill } from './dom.ts';
 import { call } from './server.ts';
 
 export interface LabelCount {

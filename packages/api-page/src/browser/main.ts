@@ -1,8 +1,9 @@
 // This is the page of `circlet api`. It connects to the server, takes photos, and shows the view that the URL's fragment names.
+import { counted } from '@circlet/common/format';
 import { camera } from './camera.ts';
 import { element } from './element.ts';
 import { groupsView, labelsView, labelView, note, suspectsView } from './collection.ts';
-import { attempt, byId, type Child, counted, fill, onUse, show } from './dom.ts';
+import { attempt, byId, type Child, fill, onUse, show } from './dom.ts';
 import { enrol, refreshAnswer, usePhoto } from './identify.ts';
 import { isGroup, namedLabels, refreshLabels, suggest } from './labels.ts';
 import { call, TOKEN_KEY } from './server.ts';
