@@ -55,8 +55,8 @@ export function listedDataset(listed: ListedImages): ImageDataset {
   if (images.length === 0) throw new NoImagesError(path, 'nothing is listed');
   const classes = [...new Set(images.map(({ className }) => className))].sort(compareNatural);
   const classIndexOf = new Map(classes.map((className, index) => [className, index]));
-  const sources = [...new Set(images.flatMap(({ source }) => source ?? []))].sort(compareNatural);
-  const sourceIndexOf = new Map(sources.map((source, index) => [source, index]));
+  const cameras = [...new Set(images.flatMap(({ source }) => source ?? []))].sort(compareNatural);
+  const cameraIndexOf = new Map(cameras.map((camera, index) => [camera, index]));
   const sizes = new Float64Array(images.length);
   const seen = new Set<string>();
   const finder = new FileFinder(folder.path);
@@ -78,7 +78,7 @@ export function listedDataset(listed: ListedImages): ImageDataset {
     return {
       id,
       classIndex: classIndexOf.get(className) as number,
-      ...(source === undefined ? {} : { sourceIndex: sourceIndexOf.get(source) as number }),
+      ...(source === undefined ? {} : { sourceIndex: cameraIndexOf.get(source) as number }),
       ...(part === undefined ? {} : { part }),
     };
   });
@@ -87,7 +87,7 @@ export function listedDataset(listed: ListedImages): ImageDataset {
     name,
     classes,
     items,
-    sources,
+    sources: cameras,
     notes: [`${name}: ${classes.length} classes, ${items.length} images${describeParts(items)}`],
     caveats: [...caveats, ...lines],
     fingerprint: fingerprintOf(classes, items, (index) => sizes[index] as number),

@@ -68,7 +68,7 @@ function imageOf(value: PickleValue, index: number, bytesOf: BytesOf): PickleByt
   throw new Error(`image ${index} is neither bytes nor an array of bytes`);
 }
 
-/** Checks an array's size against its data. Bytes that are stored as UTF-8 text take up to two bytes each. */
+/** Checks an array's size. With `isLatin1Text`, each byte is a Latin-1 character, stored as 1 or 2 bytes of UTF-8. */
 function hasAllBytes({ size, data }: PickledArray): boolean {
   return data !== null && (data.isLatin1Text ? size <= data.length : size === data.length);
 }

@@ -128,11 +128,13 @@ function labelSourceOf({ layout, isByFolders }: ImageDataset): LabelSource {
 
 async function openByKind(source: string, options: OpenDatasetOptions): Promise<ImageDataset> {
   const { kind = 'auto', allowLooseImages = false, readerVersion = READER_VERSION } = options;
-  // `circlet prepare` has already dropped or kept labels such as `unknown`. Reader version 2 drops none by default.
+  // A prepared set (the output of `circlet prepare`) has already dropped or kept labels such as `unknown`. It is
+  // filtered by version 2 of the file-reading rules, which drops only the labels that the user names.
   const preparedOptions = { ...options, readerVersion: 2 } as const;
   if (isS3Url(source) && (kind === 'auto' || kind in READERS)) {
     return withoutUnknownClasses(await openRemotePrepared(source), preparedOptions);
   }
+  // `allowLooseImages` accepts images without labels, so a single image is a data set too.
   if (allowLooseImages && kind === 'auto' && isImageName(source, readerVersion) && isFile(source)) {
     return withDecoding(await openImageFile(source, options), decodingOf('folder', readerVersion));
   }
@@ -143,7 +145,7 @@ async function openByKind(source: string, options: OpenDatasetOptions): Promise<
     return withoutUnknownClasses(await openPluginDataset(definition, source, options.pluginOptions), options);
   }
   const dataset = (await definition.open({ source, options })) as ImageDataset;
-  // A prepared set (the shard files that `circlet prepare` writes) records how its images are decoded.
+  // A prepared set records how its images are decoded.
   if (resolvedKind === 'prepared') return withoutUnknownClasses(dataset, preparedOptions);
   const isBenchmark = BENCHMARK_KINDS.includes(resolvedKind as DatasetKind);
   return withDecoding(

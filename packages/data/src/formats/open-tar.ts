@@ -36,28 +36,32 @@ const FORMAT = 'a tar archive';
  * @throws FormatError, FormatUnsupportedError, DataCacheError, NoImagesError, EmptyClassError, DataLayoutError
  */
 export async function openTar(path: string, options: TarOptions): Promise<ImageDataset> {
-  const tar = await uncompressedPathOf(path, options);
-  const dataset = (await isWebDatasetShard(tar))
-    ? await openWebDataset(tar, options)
-    : await openPackedFolder(path, tar, options).catch((error: unknown) => {
+  const plainTarPath = await uncompressedPathOf(path, options);
+  const dataset = (await isWebDatasetShard(plainTarPath))
+    ? await openWebDataset(plainTarPath, options)
+    : await openPackedFolder(path, plainTarPath, options).catch((error: unknown) => {
         // No images were found in class folders, so the archive may be a malformed WebDataset shard.
-        if (error instanceof NoImagesError) return openWebDataset(tar, options);
+        if (error instanceof NoImagesError) return openWebDataset(plainTarPath, options);
         throw error;
       });
-  if (tar === resolve(path)) return dataset;
-  return { ...dataset, notes: [...dataset.notes, `${basename(path)} is read from its uncompressed copy ${tar}`] };
+  if (plainTarPath === resolve(path)) return dataset;
+  return {
+    ...dataset,
+    notes: [...dataset.notes, `${basename(path)} is read from its uncompressed copy ${plainTarPath}`],
+  };
 }
 
-/** Indexes a tar file that holds a folder of images, without unpacking it. */
-async function openPackedFolder(path: string, tar: string, options: TarOptions): Promise<ImageDataset> {
+/** Indexes a tar file that holds a folder of images, without unpacking it. `path` only names it for the user. */
+async function openPackedFolder(path: string, plainTarPath: string, options: TarOptions): Promise<ImageDataset> {
   // A later member replaces an earlier one of the same name, as it does when the archive is unpacked.
   const files = new Map<string, TarFile>();
   const folders = new Set<string>();
   const skipLog = new SkipLog();
-  const reportProgress = walkProgress([tar], options);
-  await using window = await openWindow(tar);
+  const reportProgress = walkProgress([plainTarPath], options);
+  await using reader = await openWindow(plainTarPath);
   try {
-    for await (const member of tarMembers(window, (bytes) => printablePath(nameOfBytes(bytes.toString('latin1'))))) {
+    // A name may not be UTF-8. Latin-1 hands its raw bytes, one per character, to `nameOfBytes`, which decodes them.
+    for await (const member of tarMembers(reader, (bytes) => printablePath(nameOfBytes(bytes.toString('latin1'))))) {
       const name = cleanArchivePath(member.name);
       if (name.length > MAX_ENTRY_NAME_BYTES || name.split('/').length > MAX_FOLDER_DEPTH + 1) {
         throw new Error(`a name has more than ${MAX_ENTRY_NAME_BYTES} bytes or ${MAX_FOLDER_DEPTH} folders`);
@@ -76,10 +80,11 @@ async function openPackedFolder(path: string, tar: string, options: TarOptions):
   } catch (cause) {
     throw cause instanceof DataError ? cause : new FormatError(path, FORMAT, (cause as Error).message, { cause });
   }
+  // A benchmark such as Market-1501 must be unpacked for its own reader, because its folders are not its classes.
   assertNotArchivedBenchmark(path, FORMAT, files.keys(), folders);
   const listing = { root: path, name: basename(path), files: [...files.values()], folders, skipLog };
   return buildIndex(
-    { ...listing, locate: ({ offset, bytes }) => ({ kind: 'bytes', path: tar, offset, bytes }) },
+    { ...listing, locate: ({ offset, bytes }) => ({ kind: 'bytes', path: plainTarPath, offset, bytes }) },
     options,
   );
 }
@@ -89,8 +94,8 @@ async function uncompressedPathOf(
   path: string,
   { cacheDir = defaultCacheDir(), onProgress }: TarOptions,
 ): Promise<string> {
-  await using window = await openWindow(path);
-  const magic = (await window.read(0, 6)).toString('hex');
+  await using reader = await openWindow(path);
+  const magic = (await reader.read(0, 6)).toString('hex');
   if (/^(?:425a683[1-9]3141|fd377a585a00|28b52ffd)/.test(magic)) {
     const remedy = 'unpack it into a folder with tar -xf, or decompress it to a .tar';
     throw new FormatUnsupportedError(path, 'compressed with bzip2, xz or zstd', remedy);

@@ -14,6 +14,7 @@ import { maybeDecodeSmallJpeg, maybeJpegTraits } from './small-jpeg.ts';
 import { maybeDecodeSmallPng } from './small-png.ts';
 import { rangeFor, type RangeOptions, toEightBits } from './value-range.ts';
 
+/** Decodes an ordinary file. Callers try `maybeDecodeSpecialFormat` first, and come here if that returns null. */
 export async function decodeUsualFormat(bytes: Uint8Array, decoding: Decoding): Promise<Reduced<Pixels>> {
   return (
     (await maybeDecodeUprightJpeg(bytes, decoding)) ??

@@ -22,7 +22,7 @@ const INT16_OFFSET = 2 ** 15;
 const UNSUPPORTED = 'is not read; save it with one or three channels of 16-bit integers or 32-bit floats';
 
 /**
- * Reads the values of a PNG, TIFF, PGM or PPM file of more than 8 bits. A huge PNG or TIFF may be `Reduced` in size.
+ * Reads the values of a PNG, TIFF, PGM or PPM file of more than 8 bits. A huge PNG or TIFF may be halved (`Reduced`).
  *
  * @returns null for any other file
  * @throws Error if the file is corrupt or unsupported
@@ -46,16 +46,18 @@ async function readWithSharp(bytes: Uint8Array, decoding: Decoding): Promise<Red
   const { space, depth, channels, bitsPerSample = 16 } = await image.metadata();
   const white = WHITE_BY_SPACE[space];
   if (depth === 'uchar' || white === undefined) return null;
-  const is16BitSpace = space.endsWith('16');
+  const is16BitSpace = space.endsWith('16'); // These are grey16 and rgb16.
   const isFloat = depth === 'float';
   const integers = depth.startsWith('u') ? 'integers' : 'signed integers';
   const type = `${bitsPerSample}-bit ${isFloat ? 'floats' : integers}`;
+  // sharp casts the values of a 16-bit colour space to unsigned integers, which would destroy floats.
   if (channels > 4 || (isFloat && is16BitSpace)) throw new Error(`a TIFF of ${channels} × ${type} ${UNSUPPORTED}`);
   const offset = depth === 'short' && is16BitSpace ? INT16_OFFSET : 0;
-  // Naming the file's own colour space keeps libvips from converting the values.
+  // Naming the file's own colour space keeps libvips from converting the values. Signed 16-bit values would still be
+  // cast to unsigned ones, so they are shifted instead: `linear` adds `offset`, which is subtracted again below.
   if (offset === 0) image.pipelineColourspace(space);
   else image.linear(1, offset);
-  const scale = await halveIfHuge(image, decoding);
+  const scaleIfHalved = await halveIfHuge(image, decoding);
   const raw = image.toColourspace(space).raw({ depth: depth === 'ushort' ? 'ushort' : 'float' });
   const { data, info } = await raw.toBuffer({ resolveWithObject: true });
   const [buffer, length] = [data.buffer as ArrayBuffer, info.height * info.width * info.channels];
@@ -63,7 +65,7 @@ async function readWithSharp(bytes: Uint8Array, decoding: Decoding): Promise<Red
   if (offset !== 0) values.forEach((value, index) => (values[index] = value - offset));
   const nominalRange = [0, white] as const;
   const { height, width } = info;
-  return { height, width, channels: info.channels, values, type, isFloat, nominalRange, ...scale };
+  return { height, width, channels: info.channels, values, type, isFloat, nominalRange, ...scaleIfHalved };
 }
 
 /** NumPy's default type is float64, which libvips does not read. */

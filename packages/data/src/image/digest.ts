@@ -83,7 +83,7 @@ export async function contentDigest(
   for (let begin = 0; begin < numImages; begin += CONCURRENT_READS) {
     const length = Math.min(CONCURRENT_READS, numImages - begin);
     const digests = await Promise.all(Array.from({ length }, (_, offset) => digestAt(begin + offset)));
-    hash.update(`${digests.join('\n')}\n`);
+    hash.update(`${digests.join('\n')}\n`); // `join` writes null as '', as `combineDigests` does.
     for (const digest of digests) onDigest?.(digest);
     if (performance.now() - lastYieldMs < 100) continue;
     // Reads from the page cache are synchronous, and would starve signals and heartbeats.

@@ -62,6 +62,7 @@ export function decodeHeic(bytes: Uint8Array): Pixels {
     const values = new Uint8Array(height * rowBytes);
     for (let row = 0; row < height; row++)
       values.set(data.subarray(row * stride, row * stride + rowBytes), row * rowBytes);
+    // `flatten` blends RGBA onto a white background, which gives RGB.
     return hasAlpha ? flatten(height, width, values) : { height, width, channels: 3, values };
   } catch (error) {
     // A WebAssembly trap leaves the module's memory in an unknown state, so the next image gets a new module.

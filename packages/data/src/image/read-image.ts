@@ -49,10 +49,10 @@ export function imageReader(options: ResizeOptions, cache?: ImageCache): ImageRe
     const descriptor = containers.get(path) ?? openSync(path, 'r');
     containers.delete(path);
     containers.set(path, descriptor);
-    for (const [oldest, unused] of containers) {
+    for (const [oldestPath, oldestDescriptor] of containers) {
       if (containers.size <= MAX_OPEN_FILES) break;
-      closeSync(unused);
-      containers.delete(oldest);
+      closeSync(oldestDescriptor);
+      containers.delete(oldestPath);
     }
     return descriptor;
   };
@@ -92,6 +92,7 @@ export function imageReader(options: ResizeOptions, cache?: ImageCache): ImageRe
     const image = await stored(location);
     if (image.kind === 'pixels') return fitPixels(image.pixels, shape, options);
     const { decoding } = location;
+    // A file's list may give `landmarks` or a `box`. `cropRegion` applies either, but `decodeImage` only landmarks.
     const landmarks = location.kind === 'file' ? location.landmarks : undefined;
     const values =
       location.kind === 'file' && location.box !== undefined
@@ -104,6 +105,7 @@ export function imageReader(options: ResizeOptions, cache?: ImageCache): ImageRe
     const image = await stored(location);
     if (image.kind === 'pixels') return resizeCrop(image.pixels, shape, options, crop);
     const { decoding } = location;
+    // `decodeCrop` knows neither landmarks nor boxes, so such a region is cut out first.
     return location.kind === 'file' && (location.landmarks ?? location.box) !== undefined
       ? resizeCrop(cropRegion(await decodePixels(image.bytes, decoding, options), location), shape, options, crop)
       : decodeCrop(image.bytes, shape, { ...options, decoding }, crop);
@@ -122,7 +124,7 @@ export function imageReader(options: ResizeOptions, cache?: ImageCache): ImageRe
     stored,
     async read(location, shape, crop) {
       let values: Uint8Array;
-      // `face` is undefined unless the image is read for a face model.
+      // Only `withFaces` sets `face`, for face models. A null (no face found) also goes to `readFace`, which throws.
       if (location.face !== undefined) values = await readFace(location, shape, crop);
       else values = await (crop === undefined ? readResized(location, shape) : readCropped(location, shape, crop));
       return location.quarterTurns === undefined ? values : rotateQuarterTurns(values, shape, location.quarterTurns);
@@ -147,6 +149,7 @@ export async function photoOf(
 function readBytes(descriptor: number, location: Extract<ImageLocation, { readonly kind: 'bytes' }>): Buffer {
   assertImageSize(location.bytes);
   const bytes = readExactly(descriptor, location.offset, location.bytes);
+  // A pickle may store binary data as Python's `data.decode('latin1').encode('utf8')`, which this reverses.
   return location.isLatin1Text === true ? Buffer.from(bytes.toString('utf8'), 'latin1') : bytes;
 }
 

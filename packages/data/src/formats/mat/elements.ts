@@ -62,6 +62,7 @@ export function numbersOf({ type, data }: Element): Float64Array {
 
 export function textOf(element: Element): string {
   if ([MI_UTF8, MI_INT8, MI_UINT8].includes(element.type)) return element.data.toString('utf8');
+  // The text is cut at 4096 code units, because spreading a huge array into arguments would overflow the stack.
   return String.fromCodePoint(
     ...Array.from(numbersOf(element).subarray(0, 4096), (unit) => (unit <= 0x10ffff ? unit : 0xfffd)),
   );

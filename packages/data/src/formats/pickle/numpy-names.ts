@@ -1,3 +1,4 @@
+// A pickle of numpy arrays calls Python globals such as `numpy.dtype`. This file has JavaScript stand-ins for them.
 import { numElements } from '@circlet/common';
 import {
   type BytesOf,
@@ -104,7 +105,7 @@ const encode: PickleFunction = {
   },
 };
 
-/** Maps the Python globals that a pickle of numpy 1 or 2 arrays calls to JavaScript stand-ins, so no Python runs. */
+/** Maps the globals' names in numpy 1 and 2 to their stand-ins. */
 export const NUMPY_NAMES: PickleNames = new Map<string, PickleFunction>([
   ['numpy.ndarray', ndarray],
   ['numpy.dtype', dtype],

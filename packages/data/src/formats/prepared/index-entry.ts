@@ -52,6 +52,7 @@ export function entryTable(entries: Buffer): EntryTable {
       return source === NO_SOURCE ? undefined : source;
     },
     partOf: (index) => PARTS[entries.readUInt16LE(index * ENTRY_BYTES + 30) >> 13],
+    // MAX_PREPARED_SHARDS is 2^13, so the mask keeps bits 0 … 12.
     shardOf: (index) => entries.readUInt16LE(index * ENTRY_BYTES + 30) & (MAX_PREPARED_SHARDS - 1),
     offsetOf(index) {
       const position = index * ENTRY_BYTES + 8;

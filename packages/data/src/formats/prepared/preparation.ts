@@ -84,6 +84,7 @@ export async function openPreparation(
       await closeAll(opened);
       return finishedPreparation(folder, manifest);
     }
+    // A new folder has neither a hash nor records to compare, so it passes.
     await assertSameContent(await resumedContentDigest(folder, settings));
     const owner = { host: hostname(), process: process.pid };
     const text = `${JSON.stringify({ ...settings, owner }, null, 2)}\n`;
@@ -106,7 +107,7 @@ function settingsOf(dataset: ImageDataset, options: PrepareOptions): Omit<Settin
     fingerprint: dataset.fingerprint,
     pixels: typeof valueRange === 'object' ? `${format}, values from ${valueRange.join(' to ')}` : format,
     shardBytes,
-    decoding: dataset.locate(0).decoding ?? 'viewer',
+    decoding: dataset.locate(0).decoding ?? 'viewer', // The default applies the EXIF orientation, like a photo viewer.
     ...(faceFormat !== undefined && { faces: true }),
   };
 }
@@ -177,6 +178,7 @@ async function resumedContentDigest(folder: string, settings: Settings): Promise
     const problem = `a preparation with another ${key} was begun there (${previous} instead of ${settings[key]})`;
     throw new PrepareError(folder, problem);
   }
+  // The lock is held by now. This also catches a writer on this host that is still alive without holding it.
   const owner = begun.owner?.process ?? process.pid;
   if (begun.owner?.host === hostname() && owner !== process.pid && isAlive(owner)) {
     throw new PrepareError(folder, `process ${owner} is preparing it`);

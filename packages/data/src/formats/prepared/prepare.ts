@@ -106,16 +106,16 @@ async function imageToStore(
   options: PrepareOptions,
 ): Promise<StoredImage> {
   const { pixels: shape = null, resize = {} } = options;
-  const isFaceReady = location.face === 'aligned' && shape === null;
-  if (options.detectorSha256 !== undefined && !isFaceReady) {
-    // The reader aligns the face that the detector found.
+  const isAlignedAndKeepsSize = location.face === 'aligned' && shape === null;
+  if (options.detectorSha256 !== undefined && !isAlignedAndKeepsSize) {
+    // A detector's hash is given only for a set of aligned faces. The reader aligns the face that the detector found.
     const face = shape ?? { height: 112, width: 112, channels: 3 };
     return { kind: 'pixels', pixels: { ...face, values: await reader.read(location, face) } };
   }
   const stored = await reader.stored(location);
   const { decoding } = location;
-  const hasRegion = location.kind === 'file' && (location.landmarks ?? location.box) !== undefined;
-  if (shape !== null && stored.kind === 'encoded' && !hasRegion) {
+  const needsCrop = location.kind === 'file' && (location.landmarks ?? location.box) !== undefined;
+  if (shape !== null && stored.kind === 'encoded' && !needsCrop) {
     // Decoding and resizing in one call lets libvips shrink on load, which gives the same pixels as in training.
     return {
       kind: 'pixels',
@@ -123,11 +123,11 @@ async function imageToStore(
     };
   }
   // An image that needs no crop or resize is decoded only to check that it is not corrupt.
-  const decodeOptions = hasRegion ? resize : {};
+  const decodeOptions = needsCrop ? resize : {};
   let pixels = stored.kind === 'pixels' ? stored.pixels : await decodePixels(stored.bytes, decoding, decodeOptions);
-  if (hasRegion) pixels = cropRegion(pixels, location);
+  if (needsCrop) pixels = cropRegion(pixels, location);
   if (shape !== null) return { kind: 'pixels', pixels: { ...shape, values: await fitPixels(pixels, shape, resize) } };
-  return hasRegion ? { kind: 'pixels', pixels } : stored;
+  return needsCrop ? { kind: 'pixels', pixels } : stored;
 }
 
 /** Throws if a file has vanished or the storage or a decoder failed. That is no fault of the image, and may affect others. */

@@ -26,7 +26,7 @@ export interface RecordHeader {
   readonly imageBytes: number;
   readonly nameBytes: number;
   readonly isPixels: boolean;
-  readonly part: Part | undefined;
+  readonly part: Part | undefined; // This is the image's split, such as `train`.
   /** This is the item's index in the original data set. */
   readonly place: number;
   readonly classIndex: number;
@@ -40,7 +40,7 @@ export interface RecordHeader {
 
 export interface RecordToWrite extends Pick<RecordHeader, 'place' | 'classIndex' | 'sourceIndex' | 'part'> {
   readonly name: string;
-  readonly image: StoredImage;
+  readonly image: StoredImage; // This is an encoded file or raw pixels.
 }
 
 /** Returns a record's size, rounded up to a multiple of 8. */

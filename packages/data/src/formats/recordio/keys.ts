@@ -13,6 +13,7 @@ export interface KeysInFileOrder {
 /** @throws FormatError, DataMissingError */
 export async function keysInFileOrder(path: string): Promise<KeysInFileOrder> {
   const { keys, offsets } = await readIdx(path);
+  // `order[i]` is the .idx entry of the file's i-th record. If `order` is null, that is entry i.
   const order = argsort(offsets);
   let next = 0;
   const offsetAt = (position: number): number => offsets[order?.[position] ?? position] as number;

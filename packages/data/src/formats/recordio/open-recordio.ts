@@ -32,6 +32,7 @@ export async function openRecordIO(
   const allFiles = await recordFiles(path, options);
   // Like arcface_torch, this reads train.rec alone. Files beside it, such as val.rec, number their classes from 0 too.
   const training = allFiles.filter((file) => basename(file).toLowerCase() === 'train.rec');
+  // Older runs keep the file-reading rules before version 4, which read every .rec file.
   const files = readerVersion >= 4 && training.length > 0 ? training : allFiles;
   const { labels, ranges, numWithoutImage, numUnindexed, ...table } = await scanRecords(files, options);
   const name = basename(path);
@@ -152,7 +153,7 @@ async function recordFiles(path: string, options: LinkOptions): Promise<string[]
     const folder = dataFolder(isFile ? dirname(path) : path, options);
     const names = isFile ? [basename(path)] : (await readdir(path)).filter((file) => /\.rec$/i.test(file)).sort();
     if (names.length === 0) throw new FormatError(path, 'a folder with RecordIO files', 'no file in it ends with .rec');
-    // These files are read too if they exist, so `pathOf` checks that they are no links out of the folder.
+    // These files are read later. `pathOf` is called only because it throws for a link that leads out of the folder.
     [...names.map(idxPathOf), 'property'].forEach(folder.pathOf);
     return isFile ? [resolve(path)] : names.map(folder.pathOf);
   } catch (error) {

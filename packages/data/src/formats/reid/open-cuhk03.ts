@@ -25,20 +25,20 @@ export function openCuhk03(path: string, options: LinkOptions): ImageDataset {
   if (path.endsWith('.json')) return openCuhk03Splits(path, options);
   const folder = dataFolder(path, options);
   const root = folder.path;
-  const boxes = /^images_(labeled|detected)$/.exec(basename(root))?.[1];
-  if (boxes === undefined) {
+  const variant = /^images_(labeled|detected)$/.exec(basename(root))?.[1];
+  if (variant === undefined) {
     const found = existsSync(join(root, 'images_labeled')) ? 'it holds several' : `it is called ${basename(root)}`;
     throw new FormatError(path, FORMAT, `name its folder images_labeled or images_detected, ${found}`);
   }
-  const file = dataFolder(dirname(root), options).pathOf(`cuhk03_new_protocol_config_${boxes}.mat`);
-  const split = readMat(file);
-  const names = split.get('filelist');
-  const labels = split.get('labels');
+  const file = dataFolder(dirname(root), options).pathOf(`cuhk03_new_protocol_config_${variant}.mat`);
+  const matVariables = readMat(file);
+  const names = matVariables.get('filelist');
+  const labels = matVariables.get('labels');
   if (names?.kind !== 'cells' || labels?.kind !== 'numbers' || names.values.length !== labels.values.length) {
     throw new FormatError(file, FORMAT, 'it has no list of files with as many labels');
   }
   const images = Object.entries(PARTS).flatMap(([variable, part]) =>
-    indicesOf(file, split.get(variable), variable, names.values.length).map((index): ListedImage => {
+    indicesOf(file, matVariables.get(variable), variable, names.values.length).map((index): ListedImage => {
       const name = names.values[index];
       const id = name?.kind === 'text' ? name.text : '';
       // The fields of a name are the camera pair, the person within that pair, the camera and the image.
@@ -49,7 +49,7 @@ export function openCuhk03(path: string, options: LinkOptions): ImageDataset {
       return { id, className, source: camera, part };
     }),
   );
-  return listedDataset({ path, name: `CUHK03 ${boxes}`, folder, images });
+  return listedDataset({ path, name: `CUHK03 ${variant}`, folder, images });
 }
 
 /** Validates MATLAB's 1-based indices, and converts them to 0-based ones. */

@@ -10,7 +10,7 @@ import { FormatError } from '../../errors.ts';
 import { asDataError } from '../folder.ts';
 import { listedDataset, type ListedImage } from '../listed.ts';
 
-/** The split (`Part`) that each folder holds. */
+/** The split (`Part`) that each folder holds. `train` must come first, so that its persons are known in the others. */
 const MARKET_FOLDERS: Readonly<Record<string, Part>> = {
   bounding_box_train: 'train',
   query: 'query',
@@ -32,7 +32,7 @@ export function openMarket(path: string, options: LinkOptions & ReaderOptions): 
   const images: ListedImage[] = [];
   let numJunk = 0;
   const skipLog = new SkipLog();
-  const trained = new Set<number>();
+  const trainingPersons = new Set<number>();
   for (const [folder, part] of Object.entries(MARKET_FOLDERS)) {
     for (const fileName of filesOf(path, data.pathOf(folder), folder)) {
       const reason = reasonToSkip(fileName, readerVersion);
@@ -51,8 +51,8 @@ export function openMarket(path: string, options: LinkOptions & ReaderOptions): 
         continue;
       }
       // Version 1 of the file-reading rules, which older runs keep, never merges a training and a test person.
-      if (part === 'train' && readerVersion > 1) trained.add(person);
-      const className = `${part === 'train' || trained.has(person) ? 'train' : 'test'}/${String(person).padStart(4, '0')}`;
+      if (part === 'train' && readerVersion > 1) trainingPersons.add(person);
+      const className = `${part === 'train' || trainingPersons.has(person) ? 'train' : 'test'}/${String(person).padStart(4, '0')}`;
       images.push({ id: `${folder}/${fileName}`, className, source: String(camera), part });
     }
   }

@@ -39,17 +39,20 @@ export async function openMsmt17(path: string, options: LinkOptions): Promise<Im
     const folder = folderOf(part);
     const numBefore = images.length;
     for await (const { text, number } of textLines(list, FORMAT)) {
-      const found = /^(\S+)\s+(\d{1,9})\s*$/.exec(text);
-      const camera = found === null ? undefined : /^[^_]*_[^_]*_(\d{1,3})_/.exec(found[1] as string)?.[1];
-      if (found === null || camera === undefined) {
+      const pathAndPerson = /^(\S+)\s+(\d{1,9})\s*$/.exec(text);
+      const camera =
+        pathAndPerson === null ? undefined : /^[^_]*_[^_]*_(\d{1,3})_/.exec(pathAndPerson[1] as string)?.[1];
+      if (pathAndPerson === null || camera === undefined) {
         const expected = "expected '0000/0000_000_01_0303morning_0008_0.jpg 0'";
         throw new FormatError(list, FORMAT, `line ${number}: ${expected}, got '${text}'`);
       }
       const side = folder.includes('train') ? 'train' : 'test';
-      const className = `${side}/${(found[2] as string).padStart(4, '0')}`;
-      images.push({ id: `${folder}/${found[1]}`, className, source: String(Number(camera)), part });
+      const className = `${side}/${(pathAndPerson[2] as string).padStart(4, '0')}`;
+      // Group 1 is the path, and group 2 the person. A data set calls an image's camera its `source`.
+      images.push({ id: `${folder}/${pathAndPerson[1]}`, className, source: String(Number(camera)), part });
     }
-    // list_val.txt may be empty, because users move its lines to list_train.txt to train on them.
+    // If the last image is of another split, this list was empty.
+    // Only list_val.txt may be empty, because users move its lines to list_train.txt to train on them.
     if (part !== 'validation' && images.at(-1)?.part !== part) {
       throw new FormatError(path, FORMAT, `no image is listed for ${part}`);
     }

@@ -9,8 +9,8 @@ const FORMAT = 'Cars196';
 /** Published retrieval results split all images by class. The original train and test split is for classification. */
 const NUM_TRAIN_CLASSES = 98;
 
-/** Each layout lists its annotation files, with the folder of the images that they name. */
-const LAYOUTS: readonly (readonly (readonly [annotations: string, images: string])[])[] = [
+/** The data set comes in three layouts. Each is a list of pairs: an annotation file, and the folder of its images. */
+const LAYOUTS: readonly (readonly (readonly [annotations: string, imageFolder: string])[])[] = [
   [['cars_annos.mat', '']],
   // The labeled test annotations were published later, and copies of the data set keep them in either folder.
   ...['devkit/', ''].map((folder): [string, string][] => [
@@ -34,7 +34,9 @@ export function openCars(path: string, options: LinkOptions): ImageDataset {
     const found = 'it has neither cars_annos.mat nor devkit/cars_train_annos.mat and cars_test_annos_withlabels.mat';
     throw new FormatError(path, FORMAT, found);
   }
-  const images = layout.flatMap(([annotations, images]) => readAnnotations(folder.pathOf(annotations), images));
+  const images = layout.flatMap(([annotations, imageFolder]) =>
+    readAnnotations(folder.pathOf(annotations), imageFolder),
+  );
   return listedDataset({ path, folder, images });
 }
 

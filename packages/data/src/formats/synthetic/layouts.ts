@@ -133,8 +133,8 @@ const FIELD_NAME_BYTES = 32;
 function structsMat(variable: string, rows: readonly Readonly<Record<string, string | number>>[]): Buffer {
   const header = Buffer.alloc(128, ' ');
   header.write('MATLAB 5.0 MAT-file');
-  header.writeUInt16LE(0x0100, 124);
-  header.write('IM', 126);
+  header.writeUInt16LE(0x0100, 124); // This is the format's version.
+  header.write('IM', 126); // This marks the file as little-endian.
   const fields = Object.keys(rows[0] ?? {});
   const names = Buffer.concat(fields.map((field) => Buffer.concat([Buffer.from(field)], FIELD_NAME_BYTES)));
   const values = rows.flatMap((row) => fields.map((field) => valueOf(row[field] ?? 0)));

@@ -20,7 +20,7 @@ const LANDMARKS = [
 export const LANDMARK_ROLES: readonly string[] = LANDMARKS.flatMap(([name]) => [`${name}x`, `${name}y`]);
 
 const words = (text: string): string[] => text.split(' ');
-const boxWords = (text: string): string[] => words(text).flatMap((name) => [`bbox${name}`, `box${name}`, name]);
+const withBoxPrefixes = (text: string): string[] => words(text).flatMap((name) => [`bbox${name}`, `box${name}`, name]);
 
 /** The usual names for each role, best first, in lower case and without punctuation. */
 const USUAL_NAMES: Readonly<Record<string, readonly string[]>> = {
@@ -39,16 +39,17 @@ const USUAL_NAMES: Readonly<Record<string, readonly string[]>> = {
   istrain: words('istrain istraining istrainingimage istrainingimg'),
   isvalid: words('isvalid isval isvalidation'),
   istest: ['istest'],
-  x1: boxWords('x1 xmin left x'),
-  y1: boxWords('y1 ymin top y'),
-  x2: boxWords('x2 xmax right'),
-  y2: boxWords('y2 ymax bottom'),
-  width: boxWords('w width'),
-  height: boxWords('h height'),
+  x1: withBoxPrefixes('x1 xmin left x'),
+  y1: withBoxPrefixes('y1 ymin top y'),
+  x2: withBoxPrefixes('x2 xmax right'),
+  y2: withBoxPrefixes('y2 ymax bottom'),
+  width: withBoxPrefixes('w width'),
+  height: withBoxPrefixes('h height'),
   box: words('bbox box boundingbox'),
   xywh: words('xywh bboxxywh boxxywh'),
   xyxy: words('xyxy bboxxyxy boxxyxy'),
   landmarks: words('landmarks landmark kps keypoints lmk'),
+  // This adds the ten landmark roles, such as lefteyex: ['lefteyex', 'eyeleftx', 'landmark1x', 'lm1x'].
   ...Object.fromEntries(
     LANDMARKS.flatMap((names, index) =>
       ['x', 'y'].map((axis) => [
@@ -156,28 +157,29 @@ function matchColumns(header: readonly string[], names: ColumnNames): Columns {
     usual
       .flatMap((name) => keys.flatMap((key, index) => (key === name ? [index] : [])))
       .filter((index) => ![...byRole.values()].includes(index));
-  // This gives an unassigned role its best free column, and returns the other columns that would have fitted.
-  const assign = (role: string, usual: readonly string[]): number[] => {
-    const [column, ...others] = byRole.has(role) || explicit.has(role) ? [] : freeColumns(usual);
+  // This writes an open role's best free column to `byRole`, and returns the runners-up. Earlier claims win.
+  const claimBestColumn = (role: string, usual: readonly string[]): number[] => {
+    const [column, ...runnersUp] = byRole.has(role) || explicit.has(role) ? [] : freeColumns(usual);
     if (column !== undefined) byRole.set(role, column);
-    return others;
+    return runnersUp;
   };
   // With a fifth point, the columns x1, y1, …, x5, y5 are the landmarks, and not a box.
   if (keys.includes('x5') && keys.includes('y5')) {
     const numbered = words('x1 y1 x2 y2 x3 y3 x4 y4 x5 y5');
-    LANDMARK_ROLES.forEach((role, index) => assign(role, [numbered[index] as string]));
+    LANDMARK_ROLES.forEach((role, index) => claimBestColumn(role, [numbered[index] as string]));
   }
-  const otherLabels = assign('label', USUAL_NAMES['label'] ?? []);
-  for (const [role, usual] of Object.entries(USUAL_NAMES)) assign(role, usual);
-  assign('path', FALLBACK_NAMES.path);
-  const isLabelTentative = !byRole.has('label'); // Only a fallback name can still give a label.
-  const fallbackLabels = assign('label', FALLBACK_NAMES.label);
+  // The label is claimed before the loop, because only its runners-up are needed.
+  const labelRunnersUp = claimBestColumn('label', USUAL_NAMES['label'] ?? []);
+  for (const [role, usual] of Object.entries(USUAL_NAMES)) claimBestColumn(role, usual);
+  claimBestColumn('path', FALLBACK_NAMES.path);
+  const isLabelTentative = !byRole.has('label'); // This is read before the next line tries the ambiguous names.
+  const fallbackRunnersUp = claimBestColumn('label', FALLBACK_NAMES.label);
   const keyOfRole = (role: string): string | undefined => keys[byRole.get(role) ?? -1];
   const isPlainLabel = /^labels?$/.test(keyOfRole('label') ?? '');
   return {
     byRole,
     // A column named `label` or `labels` wins outright, unless another column has the same name.
-    rivalLabels: [...otherLabels, ...fallbackLabels].filter(
+    rivalLabels: [...labelRunnersUp, ...fallbackRunnersUp].filter(
       (index) => !isPlainLabel || keys[index] === keyOfRole('label'),
     ),
     isLabelTentative,

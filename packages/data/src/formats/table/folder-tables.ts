@@ -59,6 +59,7 @@ export async function openFolderOrTables<File extends FoundFile>(
   }
   if (isTableRequired) return await readTables(tables);
 
+  // There are tables, but nothing demands them, so the choice depends on whether the folders give classes.
   const byFolders = await datasetOrError(() => buildIndex(listing, options));
   if (byFolders instanceof DataOptionsError) throw byFolders;
   if (byFolders instanceof EmptyClassError) {
@@ -128,7 +129,7 @@ async function findTables(
 
 /** Returns the paths of the tables that may list the data set. */
 function candidateTables(files: Listing<FoundFile>['files']): string[] {
-  // `circlet embed` may have written its lists of images into this folder. `FILE.json` beside them marks them.
+  // `circlet embed` writes X.items.jsonl and X.broken.jsonl beside X.json. They are its output, not label tables.
   const jsonFiles = new Set(files.filter(({ path }) => path.endsWith('.json')).map(({ path }) => path));
   const isEmbedOutput = (path: string): boolean =>
     jsonFiles.has(`${path.replace(/\.(?:items|broken)\.jsonl$/, '')}.json`);
@@ -139,6 +140,7 @@ function candidateTables(files: Listing<FoundFile>['files']): string[] {
     // A file such as Kaggle's sample_submission.csv has placeholder labels.
     .filter((path) => !isSystemFile(path, READER_VERSION) && !/submission/i.test(fileNameOf(path)))
     .sort();
+  // All shards of a Parquet table count as one table. If there are too many, only those in the root are kept.
   const numTables = new Set(candidates.map((path) => (isParquetName(path) ? path.replace(SHARD, '') : path))).size;
   return numTables > MAX_TABLES ? candidates.filter((path) => parentOf(path) === '') : candidates;
 }

@@ -115,15 +115,16 @@ function chooseRule(rows: readonly TableRow[], { table, root, tableFolder, finde
   const grandchildren = children.flatMap((child) => subfolders(root, child, finder));
   const basesByPreference = [[tableFolder], [''], children, grandchildren];
   const depth = Math.max(...sample.map((row) => cleanPath(row.path, root).split('/').length));
+  // This is a grid search over the three fields of `PathRule`. Only bases of the same preference can tie.
   for (let numDropped = 0; numDropped < depth && maxFound < sample.length; numDropped++) {
     for (const isInClassFolder of [false, true]) {
       for (const bases of basesByPreference) {
         const rules = bases.map((base) => ({ numDropped, base, isInClassFolder }));
         const counts = rules.map(countFound);
-        const levelMax = Math.max(0, ...counts);
-        if (levelMax > maxFound) {
-          best = rules.filter((_, index) => counts[index] === levelMax);
-          maxFound = levelMax;
+        const maxFoundInBases = Math.max(0, ...counts);
+        if (maxFoundInBases > maxFound) {
+          best = rules.filter((_, index) => counts[index] === maxFoundInBases);
+          maxFound = maxFoundInBases;
         }
       }
     }

@@ -12,7 +12,7 @@ import { defaultCacheDir } from '../emoji/pixel-cache.ts';
 import { asDataError } from '../folder.ts';
 import { cellsOf, type ReadOptions, type Table } from './table.ts';
 
-/** If a cell embeds an image, `name` is its file name (default: the column's name). If not, it is a path or ''. */
+/** `name` is an embedded image's file name (default: the column's name), or else an external image's path, or ''. */
 type ImageCell = readonly [name: string, isEmbedded: boolean];
 
 /** The cells of an image column, and the cache folder to which its embedded images were copied. */
@@ -46,6 +46,7 @@ export async function parquetTable(path: string, options: ReadOptions): Promise<
       );
     }
   }
+  // Older runs keep file-reading rules before version 3, which use neither class names nor a guessed image column.
   const classNames =
     readerVersion >= 3 ? await withTableErrors(path, () => classNamesOf(metadata)) : new Map<string, string[]>();
   // `read` sets this if the path column holds embedded images, which it copies to the cache. Rows count from 1.

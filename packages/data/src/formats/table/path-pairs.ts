@@ -115,11 +115,11 @@ export function locatePathPairs(path: string, pairs: readonly PathPair[], datase
   const imagesThatFit = (wanted: string): readonly number[] => {
     const exact = byId.get(wanted);
     if (exact !== undefined) return [exact];
-    const withLongerId = bySuffix.get(wanted.toLowerCase());
-    if (withLongerId !== undefined) return withLongerId;
+    const imagesEndingWithPath = bySuffix.get(wanted.toLowerCase());
+    if (imagesEndingWithPath !== undefined) return imagesEndingWithPath;
     for (const suffix of suffixesOf(wanted).slice(1)) {
-      const withShorterId = bySuffix.get(suffix)?.filter((index) => ids[index]?.toLowerCase() === suffix) ?? [];
-      if (withShorterId.length > 0) return withShorterId;
+      const imagesWhoseIdIsSuffix = bySuffix.get(suffix)?.filter((index) => ids[index]?.toLowerCase() === suffix) ?? [];
+      if (imagesWhoseIdIsSuffix.length > 0) return imagesWhoseIdIsSuffix;
     }
     return [];
   };

@@ -125,6 +125,7 @@ function alphabet(name: string, letters: string): Encoding {
   const isLatin = /\p{Script=Latin}/u.test(letters);
   // Accented Latin letters stand near ASCII letters, and the letters of other scripts never stand beside one.
   const letterSoonAfter = '(?=[\\x80-\\xff]{0,2}[A-Za-z])';
+  // The lookbehind follows the matched byte and counts it too, so {1,3} allows the same gap as {0,2} above.
   const letterShortlyBefore = '(?<=[A-Za-z][\\x80-\\xff]{1,3})';
   const inContext = (byte: string): string =>
     isLatin ? `${byte}(?:${letterSoonAfter}|${letterShortlyBefore})` : `(?<![A-Za-z])${byte}(?![A-Za-z])`;

@@ -100,6 +100,7 @@ function isBetter(candidate: HeaderCandidate, best: HeaderCandidate): boolean {
   if (!candidate.isMadeUp) return true;
   // Made-up names must not displace a real header above the data, even one with unknown names such as `foo,bar`.
   const isBestUseless = best.score <= 0 && !looksLikeHeader(best);
+  // If the best header so far is at or below this candidate's first data row, it is data split by a wrong delimiter.
   const isBestWithinData = best.lastHeaderRow > candidate.lastHeaderRow;
   return isBestUseless || isBestWithinData;
 }

@@ -87,11 +87,12 @@ export class SplitColumns {
 }
 
 function assertConsistentQueryRoles(path: string, rows: Rows): void {
-  const undecided = rows.find(({ part }) => part === 'validation');
-  if (undecided === undefined || !rows.some(({ part }) => part === 'query' || part === 'gallery')) return;
+  // `partOf` leaves a row in the validation split only if its `is_query` and `is_gallery` are equal.
+  const bothOrNeither = rows.find(({ part }) => part === 'validation');
+  if (bothOrNeither === undefined || !rows.some(({ part }) => part === 'query' || part === 'gallery')) return;
   throw new DataTableError(
     path,
-    `Row ${undecided.row} is both query and gallery or neither, and other rows are only one. Give each image one role, ` +
+    `Row ${bothOrNeither.row} is both query and gallery or neither, and other rows are only one. Give each image one role, ` +
       'or search every image among all others with --columns=is_query=,is_gallery=',
   );
 }

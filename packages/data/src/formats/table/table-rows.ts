@@ -43,6 +43,7 @@ const LIST_OF_ONE = /^\['?([^\s,']*)'?\]$/;
 
 /** Opens a table and finds its header. @throws DataTableError, DataMissingError, DataUnreadableError, FormatError */
 export function openLabelTable(path: string, names: ColumnNames, options: ReadOptions): Promise<Table> {
+  // A header scores a point each for a path and a label column. `headerForData` makes one up if the file has none.
   return openTableFile(path, (cells) => countRequired(cells, names), headerForData, options);
 }
 
@@ -195,7 +196,8 @@ function coordinateReader(
 
 /**
  * Returns a parser for the numbers of one table, which accepts a decimal comma. A number that could also have a
- * thousands separator gives NaN: `1,234` always does, and `1.234` does once the table has shown a decimal comma.
+ * thousands separator gives NaN: `1,234` always does. Once the table has shown both a comma and a number like `1.234`,
+ * in either order, every number does.
  */
 function numberReader(): (text: string) => number {
   let [sawComma, sawThousandsPoint] = [false, false];

@@ -77,6 +77,7 @@ function forEachField(
     const wireType = tag & 7;
     const length = wireType === LENGTH_DELIMITED ? reader.uint32() : null;
     const start = reader.pos;
+    // Skipping the value finds its end. The reader then rewinds to `start` for `visit`.
     if (length !== null) reader.skip(length);
     else if (wireType === VARINT || wireType === FIXED64 || wireType === FIXED32) reader.skipType(wireType);
     else throw new Error(`a field of wire type ${wireType}`);
