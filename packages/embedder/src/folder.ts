@@ -24,6 +24,7 @@ export function folder(path: string): io.IOHandler {
         return await readArtifacts(path);
       } catch (cause) {
         if (cause instanceof EmbedderModelError) throw cause;
+        // The error's message first names `circlet export`, which "it wrote" refers to.
         const remedy = 'name the folder that it wrote, or export it again';
         throw new EmbedderModelError(path, (cause as Error).message, remedy, { cause });
       }

@@ -39,6 +39,7 @@ function handlerOf(source: ModelSource, location: string): io.IOHandler {
   const weights = source.filter(({ name }) => name.endsWith('.bin'));
   if (model === undefined || weights.length === 0) {
     const problem = model === undefined ? 'none named model.json' : 'no weights (*.bin)';
+    // The error's message first names `circlet export`, which "it wrote" refers to.
     throw new EmbedderModelError(location, problem, 'give all files of the folder that it wrote');
   }
   return io.browserFiles([model, ...weights]);

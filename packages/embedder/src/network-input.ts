@@ -53,7 +53,7 @@ export function networkInput(signature: unknown, metadata: unknown): NetworkInpu
 
 /** Resizes and crops an image to the network's [height, width, channels], without normalizing it. */
 export function inputPixels(image: Pixels, input: NetworkInput): Pixels {
-  return fitPixels(image, input, input);
+  return fitPixels(image, /* shape */ input, /* options */ input);
 }
 
 /** Writes an image's normalized pixels into a batch, from `offset` on. */
@@ -61,6 +61,7 @@ export function normalizeInto(batch: Float32Array, offset: number, { values }: P
   const { channels, mean, deviation, bgr } = input;
   for (let at = 0; at < values.length; at++) {
     const channel = at % channels;
+    // The pixel starts at `at - channel`, and the reversed channel is `channels - 1 - channel`.
     const place = bgr === true ? at + channels - 1 - 2 * channel : at;
     batch[offset + place] = ((values[at] as number) - (mean[channel] as number)) / (deviation[channel] as number);
   }

@@ -13,7 +13,7 @@ export async function takeWebpOrientation(file: Blob): Promise<{ readonly file: 
   if (textOf(await file.slice(8, 16).arrayBuffer()) !== 'WEBPVP8X') return { file, orientation: 1 };
   const bytes = await file.arrayBuffer();
   const view = new DataView(bytes);
-  // A RIFF chunk is a name, a size, and a payload that is padded to an even size.
+  // After the 12-byte file header, each chunk has a 4-byte name, a 4-byte size, and a payload padded to an even size.
   for (let at = 12; at + 8 <= bytes.byteLength; at += 8 + 2 * Math.ceil(view.getUint32(at + 4, true) / 2)) {
     if (textOf(bytes.slice(at, at + 4)) !== 'EXIF') continue;
     // Some writers put JPEG's six-byte prefix 'Exif\0\0' before the TIFF data.
@@ -30,9 +30,10 @@ export async function takeWebpOrientation(file: Blob): Promise<{ readonly file: 
 
 /** Sets the orientation in the first directory of TIFF-structured EXIF data to 1, and returns what it was. */
 function resetOrientation(tiff: DataView): number {
-  const isLittleEndian = tiff.getUint8(0) === 0x49;
+  const isLittleEndian = tiff.getUint8(0) === 0x49; // The data starts with 'II' (0x49) or, if big-endian, 'MM'.
   const directory = tiff.getUint32(4, isLittleEndian);
   for (let index = 0; index < tiff.getUint16(directory, isLittleEndian); index++) {
+    // A 2-byte count precedes the 12-byte entries, each with its tag at byte 0 and its value at byte 8.
     const entry = directory + 2 + 12 * index;
     if (tiff.getUint16(entry, isLittleEndian) !== ORIENTATION_TAG) continue;
     const orientation = tiff.getUint16(entry + 8, isLittleEndian);

@@ -6,7 +6,7 @@ import { escapeHtml } from '@circlet/common/format';
 import type { io } from '@tensorflow/tfjs-core';
 import { PageNotBuiltError, PageWriteError } from './errors.ts';
 
-// Released programs import this function from here.
+// This re-export keeps code working that was written for earlier releases.
 export { recognitionPage } from '@circlet/api-page';
 
 /** Weights are inlined in chunks, because browsers limit a string's length. A multiple of 3 needs no base64 padding. */
@@ -24,8 +24,8 @@ export interface PageOptions {
 }
 
 /** Checks that the page is built, so that an export fails before it writes anything. @throws PageNotBuiltError */
-export function mustHavePage(parts: URL = BUILT_PAGE_FOLDER): void {
-  if (!existsSync(new URL('page.js', parts))) throw new PageNotBuiltError(parts);
+export function mustHavePage(assetFolder: URL = BUILT_PAGE_FOLDER): void {
+  if (!existsSync(new URL('page.js', assetFolder))) throw new PageNotBuiltError(assetFolder);
 }
 
 /**
@@ -33,10 +33,13 @@ export function mustHavePage(parts: URL = BUILT_PAGE_FOLDER): void {
  * content security policy forbids all network requests.
  * @throws PageNotBuiltError, PageWriteError
  */
-export async function writePage(path: string, { parts = BUILT_PAGE_FOLDER, ...options }: PageOptions): Promise<void> {
-  mustHavePage(parts);
+export async function writePage(
+  path: string,
+  { parts: assetFolder = BUILT_PAGE_FOLDER, ...options }: PageOptions,
+): Promise<void> {
+  mustHavePage(assetFolder);
   try {
-    await write(path, { parts, ...options });
+    await write(path, { parts: assetFolder, ...options });
   } catch (cause) {
     await rm(path, { force: true });
     throw new PageWriteError(path, (cause as Error).message, { cause });
@@ -44,8 +47,11 @@ export async function writePage(path: string, { parts = BUILT_PAGE_FOLDER, ...op
 }
 
 /** Writes the page that compares two images as one HTML file, with its script, styles and model inlined. */
-async function write(path: string, { folder, name, colours, parts }: Required<PageOptions>): Promise<void> {
-  const read = (fileName: string): string => readFileSync(new URL(fileName, parts), 'utf8');
+async function write(
+  path: string,
+  { folder, name, colours, parts: assetFolder }: Required<PageOptions>,
+): Promise<void> {
+  const read = (fileName: string): string => readFileSync(new URL(fileName, assetFolder), 'utf8');
   const [program, style] = [read('page.js'), `${colours}\n${read('page.css')}`];
   const side = (id: string, title: string): string =>
     read('side.html').replaceAll('{side}', id).replaceAll('{title}', title);

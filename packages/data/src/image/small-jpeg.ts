@@ -3,10 +3,10 @@ import { type Pixels, toChannels } from '@circlet/pixels';
 import { maybeOpenTurboJpeg, type NativeJpegDecoder } from './turbojpeg.ts';
 
 /**
- * Images up to 256×256 are decoded without libvips, because it spends a millisecond before its first pixel. WebAssembly
+ * Images up to 256×256 are decoded without sharp (libvips), which spends a millisecond before its first pixel. WebAssembly
  * takes a third of libvips' CPU time at 112×112, half at 256×256, and the same at 512×512.
  */
-const MAX_PIXELS = 2 ** 16;
+const MAX_FAST_PATH_PIXELS = 2 ** 16;
 
 /** This limits the time that tables and scans can take. A 256×256 image has 150 kB at quality 100. */
 const MAX_FILE_BYTES = 2 ** 18;
@@ -48,7 +48,7 @@ let native: NativeJpegDecoder | null | undefined;
  */
 export async function maybeDecodeSmallJpeg(bytes: Uint8Array, size?: Size): Promise<Pixels | null> {
   const frame = maybeBaselineFrame(bytes);
-  if (frame === null || frame.height * frame.width > MAX_PIXELS) return null;
+  if (frame === null || frame.height * frame.width > MAX_FAST_PATH_PIXELS) return null;
   if (size !== undefined && (size.height !== frame.height || size.width !== frame.width)) return null;
   if (native === undefined) native = maybeOpenTurboJpeg();
   if (native === null) return await maybeDecodeInWasm(bytes, frame);
@@ -69,13 +69,13 @@ export async function maybeDecodeSandboxed(bytes: Uint8Array): Promise<Pixels | 
   return await maybeDecodeInWasm(bytes, frame);
 }
 
-/** A small photo has at most a webcam's pixels. Formats other than JPEG are judged by the size of their file. */
-const [MAX_SMALL_PHOTO_PIXELS, MAX_SMALL_PHOTO_BYTES] = [1280 * 960, 2 ** 19];
+/** A large photo has more pixels than a webcam's. Formats other than JPEG are judged by the size of their file. */
+const [LARGE_PHOTO_PIXELS, LARGE_PHOTO_BYTES] = [1280 * 960, 2 ** 19];
 
 /** Tells, without decoding it, whether a photo takes so long that small ones should not wait for it. */
 export function isLargePhoto(bytes: Uint8Array): boolean {
   const jpeg = maybeJpegTraits(bytes);
-  return jpeg === null ? bytes.length > MAX_SMALL_PHOTO_BYTES : jpeg.numPixels > MAX_SMALL_PHOTO_PIXELS;
+  return jpeg === null ? bytes.length > LARGE_PHOTO_BYTES : jpeg.numPixels > LARGE_PHOTO_PIXELS;
 }
 
 /** Decodes a baseline JPEG on a system without libturbojpeg. It returns null for a damaged file. */

@@ -40,6 +40,7 @@ function maybeSimpleHeader(bytes: Uint8Array): Header | null {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   if (bytes.length < FIRST_CHUNK + 8 + HEADER_BYTES || bytes.length > MAX_FILE_BYTES) return null;
   if (view.getBigUint64(0) !== SIGNATURE) return null;
+  // A chunk has 8 bytes (length and type) before its data and a 4-byte checksum after it, which makes 12.
   for (let offset = FIRST_CHUNK; offset + 8 <= bytes.length; offset += 12 + view.getUint32(offset)) {
     const type = String.fromCharCode(...bytes.subarray(offset + 4, offset + 8));
     if (!ALLOWED_CHUNKS.includes(type)) return null;

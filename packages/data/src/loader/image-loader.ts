@@ -81,15 +81,16 @@ export function imageLoader(
   const poolOptions = { shape, seed, resize, augment, ...custom, processes, threads, cachesImages, decodeTimeoutMs };
   const pool = decoderPool(entry === undefined ? poolOptions : { ...poolOptions, entry });
   const imageBytes = shape.height * shape.width * shape.channels;
-  const corrupt = new Set<number>();
+  const unusableItems = new Set<number>();
   const skipped: { readonly id: string; readonly reason: string }[] = [];
   let byClass: ClassIndex | null = null;
-  let numBroken = 0;
+  let numCorrupt = 0;
   let isClosed = false;
 
   const itemAt = (itemIndex: number): Item => dataset.items.at(itemIndex) as Item;
 
-  // A slot is an index in the batch. `position` is the epoch, step and micro-batch (`shard`), or null for evaluation.
+  // A request's `augment` is the position in training that seeds augmentation: the epoch, step and micro-batch
+  // (`shard`). It is null for evaluation. A slot is an index in the batch.
   async function decodeBatch({ items: requested, augment: position }: LoadRequest): Promise<ImageBatch> {
     if (isClosed) throw new LoaderClosedError();
     const items = requested.slice();
@@ -100,19 +101,19 @@ export function imageLoader(
     while (slots.length > 0) {
       const jobs: PoolJob[] = [];
       for (const slot of slots) {
-        while (corrupt.has(items[slot] as number)) {
+        while (unusableItems.has(items[slot] as number)) {
           const attempt = numDraws[slot] as number;
           numDraws[slot] = attempt + 1;
           items[slot] = drawReplacement(requested[slot] as number, position, slot, attempt);
         }
-        const key = position === null ? null : ([position.epoch, position.step, position.shard, slot] as const);
+        const randomKey = position === null ? null : ([position.epoch, position.step, position.shard, slot] as const);
         const itemIndex = items[slot] as number;
-        jobs.push({ slot, position: key, item: itemAt(itemIndex), location: dataset.locate(itemIndex) });
+        jobs.push({ slot, position: randomKey, item: itemAt(itemIndex), location: dataset.locate(itemIndex) });
       }
       const localJobs = jobs.some(isRemote) ? await Promise.all(jobs.map(withDownloadedRecord)) : jobs;
       // The pool writes each image into its slot of `images`.
       const failed = await pool.decode(localJobs, images);
-      for (const { slot, reason } of failed) markCorrupt(items[slot] as number, reason);
+      for (const { slot, reason } of failed) markUnusable(items[slot] as number, reason);
       slots = failed.map(({ slot }) => slot);
     }
     return { images, labels: items.map((itemIndex) => itemAt(itemIndex).classIndex), items };
@@ -125,10 +126,10 @@ export function imageLoader(
   function drawReplacement(itemIndex: number, position: LoadRequest['augment'], slot: number, attempt: number): number {
     if (attempt >= MAX_REPLACEMENT_DRAWS) throw new TooManyBrokenImagesError(maxBroken, skipped);
     byClass ??= indexByClass(dataset);
-    const key = position === null ? [itemIndex] : [position.epoch, position.step, position.shard, slot];
+    const randomKey = position === null ? [itemIndex] : [position.epoch, position.step, position.shard, slot];
     const sameClass = itemsOfClass(byClass, itemAt(itemIndex).classIndex);
     const candidates = attempt < DRAWS_FROM_SAME_CLASS && sameClass.length > 1 ? sameClass : byClass.items;
-    const drawn = keyedRandom(seed, randomUse.replacement, ...key, attempt).below(candidates.length);
+    const drawn = keyedRandom(seed, randomUse.replacement, ...randomKey, attempt).below(candidates.length);
     const candidateAt = (offset: number): number => candidates[(drawn + offset) % candidates.length] as number;
     // Most photos of a collection may show no face, so those are passed over without using up the draws.
     let offset = 0;
@@ -136,13 +137,13 @@ export function imageLoader(
     return candidateAt(offset);
   }
 
-  function markCorrupt(itemIndex: number, reason: string): void {
-    if (corrupt.has(itemIndex)) return;
-    corrupt.add(itemIndex);
+  function markUnusable(itemIndex: number, reason: string): void {
+    if (unusableItems.has(itemIndex)) return;
+    unusableItems.add(itemIndex);
     skipped.push({ id: itemAt(itemIndex).id, reason });
     if (reason === NO_FACE) return;
-    numBroken++;
-    if (numBroken <= maxBroken) return;
+    numCorrupt++;
+    if (numCorrupt <= maxBroken) return;
     throw new TooManyBrokenImagesError(
       maxBroken,
       skipped.filter((image) => image.reason !== NO_FACE),

@@ -1,5 +1,6 @@
 // Searches a data set for the images in a model's training record. Each hit is a sighting. For each class, the record
 // has a `name`, which is stored as a hash, the digests (hashes) of some images, and perhaps a thumbnail of the first.
+// A thumbnail is also called a fingerprint. `images` concatenates the digests, of HASH_DIGITS characters each.
 import { type DecodingOptions, FINGERPRINT_BYTES, gatherImages } from '../copies/fingerprints.ts';
 import { matchFingerprints } from '../copies/match-fingerprints.ts';
 import { indexByClass, itemsOfClass } from '../core/class-index.ts';
@@ -23,7 +24,7 @@ export interface Sighting {
 /** At most this many images are decoded in search of resized copies. Beyond it, the class names must match too. */
 const MAX_DECODED = 10_000;
 
-/** Searches in three passes, the cheapest first. Each pass skips the classes that are already decided. */
+/** Searches in three passes, the cheapest first. Each pass skips the classes that an earlier one has identified. */
 export async function findSightings(
   record: TrainingRecord,
   dataset: ImageDataset,
@@ -40,10 +41,12 @@ export async function findSightings(
   // Pass 1 hashes the first image of each class, which is enough for a trained class that has not changed.
   const firstItems = classes.flatMap(({ items }) => [...items.subarray(0, 1)]);
   const firstCopies = await findExactCopies(recordedDigests, dataset, firstItems, progressBetween(0, 0.1));
-  const decided = trainedUnderSameName(record, classes, firstCopies);
+  const knownTrained = trainedUnderSameName(record, classes, firstCopies);
 
   // Pass 2 hashes the other images.
-  const otherItems = classes.filter(({ label }) => !decided.has(label)).flatMap(({ items }) => [...items.subarray(1)]);
+  const otherItems = classes
+    .filter(({ label }) => !knownTrained.has(label))
+    .flatMap(({ items }) => [...items.subarray(1)]);
   const otherCopies = await findExactCopies(recordedDigests, dataset, otherItems, progressBetween(0.1, 0.6));
   const exactCopies = firstCopies.concat(otherCopies);
 

@@ -2,7 +2,7 @@
 // hashes, so it names no class, and it depends on no path or position (docs/file-formats.md).
 import { createHash } from 'node:crypto';
 import { isRecord } from '@circlet/common';
-import { type DecodingOptions, FINGERPRINT_BYTES, gatherImages, imageFingerprints } from '../copies/fingerprints.ts';
+import { type DecodingOptions, FINGERPRINT_BYTES, gatherImages, imageFingerprints } from '../copies/thumbnails.ts';
 import { indexByClass, itemsOfClass } from '../core/class-index.ts';
 import { wrapperDepth } from '../core/class-level.ts';
 import { looseClassKey } from '../core/describe.ts';
@@ -54,9 +54,9 @@ export async function recordTraining(
   const heldOut = unseen === null ? [] : await recordClasses(unseen, new Set(sharedClasses(train, unseen)), options);
   const withThumbnail = [...pickEvenly(trained, MAX_THUMBNAILS), ...pickEvenly(heldOut, MAX_THUMBNAILS)];
   const images = gatherImages(withThumbnail.length, (at) => (withThumbnail[at] as SampledClass).firstImage);
-  const fingerprints = await thumbnailsOf(images, options);
+  const thumbnails = await thumbnailsOf(images, options);
   withThumbnail.forEach((sampled, at) => {
-    sampled.thumbnail = fingerprints.toString('base64', at * FINGERPRINT_BYTES, (at + 1) * FINGERPRINT_BYTES);
+    sampled.thumbnail = thumbnails.toString('base64', at * FINGERPRINT_BYTES, (at + 1) * FINGERPRINT_BYTES);
   });
   const withoutFirstImage = ({ firstImage: _, ...recorded }: SampledClass): RecordedClass => recorded;
   const run = {
@@ -67,7 +67,7 @@ export async function recordTraining(
   return { format: 1, runs: [run], isComplete: true };
 }
 
-/** Returns the images' perceptual fingerprints, which are blank if hardly any image can be decoded. */
+/** Returns the images' thumbnails (perceptual fingerprints), which are blank if hardly any image can be decoded. */
 export async function thumbnailsOf(images: Images, options: DecodingOptions): Promise<Buffer> {
   try {
     return Buffer.from(await imageFingerprints(images, options));
@@ -96,10 +96,10 @@ async function recordClasses(
   );
   const digests = await imageDigests(dataset, { ...options, items: samples.flat() });
   const names = nameKeys(classes).map(hashOfName);
-  let position = 0;
+  let nextDigestIndex = 0;
   return samples.flatMap((sample, index) => {
     const readable = sample.flatMap((item) => {
-      const digest = digests[position++]?.slice(0, HASH_DIGITS);
+      const digest = digests[nextDigestIndex++]?.slice(0, HASH_DIGITS);
       return digest === undefined ? [] : [{ item, digest }];
     });
     if (readable[0] === undefined) return [];

@@ -55,6 +55,7 @@ export function classBalancedSampler(
     const { classIndex, turn } = turns[orderOf(epoch)[position] as number] as (typeof turns)[number];
     const numImages = itemsOfClass(byClass, classIndex).length;
     const numEarlierPermutations = Math.floor(position / turns.length);
+    // Each earlier permutation has visited this class as many times as its weight.
     const visit = numEarlierPermutations * weightOfClass(plan, classIndex) + turn;
     // A class of 3 images has the visits 0 to 2 in pass 0, and after a reshuffle the visits 3 to 5 in pass 1.
     const pass = Math.floor(visit / numImages);

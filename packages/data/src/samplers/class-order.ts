@@ -37,7 +37,7 @@ export interface Visits {
 export function maxSteps(numVisits: Int32Array, classesPerBatch: number): number {
   // A class fills at most one slot per step, so fewer steps leave fewer usable visits. This iterates to a fixed point.
   const slotsIn = (steps: number): number => numVisits.reduce((sum, count) => sum + Math.min(count, steps), 0);
-  let steps = Infinity;
+  let steps = Infinity; // The first iteration thus counts every visit.
   while (!Number.isFinite(steps) || slotsIn(steps) < steps * classesPerBatch) {
     steps = Math.floor(slotsIn(steps) / classesPerBatch);
   }
@@ -69,13 +69,13 @@ export function proportionalOrder(
       const column = Math.floor(numFilled / numSteps);
       const numInColumn = numFilled % numSteps;
       if (numInColumn === 0) {
-        const stepsWithThisClass = steps.subarray(steps.length - visit); // They end the previous column.
+        const stepsWithThisClass = steps.subarray(steps.length - visit); // Its visits so far end the last column.
         steps = shuffle(arange(numSteps), random);
         swapOutExcluded(steps, stepsWithThisClass, count - visit);
       }
-      const slot = (steps[numInColumn] as number) * classesPerBatch + column;
-      classes[slot] = classIndex;
-      visits[slot] = visit;
+      const flatIndex = (steps[numInColumn] as number) * classesPerBatch + column;
+      classes[flatIndex] = classIndex;
+      visits[flatIndex] = visit;
     }
   }
   return { classes, visits };

@@ -10,10 +10,10 @@ import { checkBatch, type PkPlan, type PlannedSampler, plannedSampler, memoizeEp
  * Creates a sampler with P classes of K images each in every global batch (Hermans et al., 2017), so that pair-level
  * losses find positives. A class's images are adjacent, so a micro-batch holds whole classes if K divides `shardSize`.
  *
- * - A visit takes K images of a class, and a round is one pass over its n shuffled images. A round has ⌊n/K⌋ visits and
+ * - A visit is one appearance of a class in a batch. A pass over the class's n shuffled images takes ⌊n/K⌋ visits and
  * drops n mod K images. If n < K, each image appears ⌊K/n⌋ or ⌈K/n⌉ times in a visit.
  * - The P classes of a batch are distinct, and all classes are visited equally often, give or take one (`classOrder`).
- * - With `everyImage`, an epoch is one round of every class instead, as in reid-strong-baseline (`proportionalOrder`).
+ * - With `everyImage`, an epoch is one pass over every class instead, as in reid-strong-baseline (`proportionalOrder`).
  * - With `acrossSources`, a visit's images come from as many cameras as possible, so that re-identification embeddings
  * do not learn to tell cameras apart.
  * - `weights` multiply a class's visits, but it appears at most once in a batch.
@@ -39,33 +39,34 @@ export function pkSampler(dataset: Pick<Dataset, 'name' | 'classes' | 'items'>, 
   const sizeOf = (c: number): number =>
     plan.everyImage === true ? itemsOfClass(byClass, c).length : numImages / usable.length;
   const hasEqualVisits = plan.everyImage !== true && plan.weights === undefined;
-  const visitsPerEpoch = (c: number): number => weightOfClass(plan, c) * visitsPerRound(sizeOf(c), imagesPerClass);
-  const numVisits = hasEqualVisits ? null : usable.map(visitsPerEpoch);
-  const stepsPerEpoch = numVisits === null ? defaultSteps : maxSteps(numVisits, classesPerBatch);
+  const visitsPerEpoch = (c: number): number => weightOfClass(plan, c) * visitsPerPass(sizeOf(c), imagesPerClass);
+  const unequalVisitCounts = hasEqualVisits ? null : usable.map(visitsPerEpoch);
+  const stepsPerEpoch = unequalVisitCounts === null ? defaultSteps : maxSteps(unequalVisitCounts, classesPerBatch);
   const orderOf = memoizeEpochs((epoch): Visits => {
     const random = keyedRandom(seed, randomUse.classOrder, epoch);
-    if (numVisits !== null) return proportionalOrder(numVisits, classesPerBatch, stepsPerEpoch, random);
+    if (unequalVisitCounts !== null)
+      return proportionalOrder(unequalVisitCounts, classesPerBatch, stepsPerEpoch, random);
     const classes = classOrder(usable.length, classesPerBatch, stepsPerEpoch, random);
-    // Every cycle of the order visits every class once, so the cycle's number is the number of the visit.
-    return { classes, visits: classes.map((_, slot) => Math.floor(slot / usable.length)) };
+    // The order concatenates permutations of the classes, so a class's n-th visit lies in the n-th permutation.
+    return { classes, visits: classes.map((_, orderIndex) => Math.floor(orderIndex / usable.length)) };
   });
   /** Returns the K images of a class's `visit`-th visit in an epoch. */
   const imagesOfVisit = (classIndex: number, visit: number, epoch: number): Int32Array => {
     const images = itemsOfClass(byClass, classIndex).slice();
-    const perRound = visitsPerRound(images.length, imagesPerClass);
-    const round = Math.floor(visit / perRound);
-    const from = (visit % perRound) * imagesPerClass;
-    shuffle(images, keyedRandom(seed, randomUse.imagesOfClass, epoch, classIndex, round));
+    const numVisitsInPass = visitsPerPass(images.length, imagesPerClass);
+    const pass = Math.floor(visit / numVisitsInPass);
+    const from = (visit % numVisitsInPass) * imagesPerClass;
+    shuffle(images, keyedRandom(seed, randomUse.imagesOfClass, epoch, classIndex, pass));
     const order = sources === null ? images : acrossSources(images, sources, imagesPerClass);
     return Int32Array.from({ length: imagesPerClass }, (_, k) => order[(from + k) % order.length] as number);
   };
   const globalBatchOf = (epoch: number, step: number): Int32Array => {
     const batch = new Int32Array(globalBatch);
-    const { classes, visits } = orderOf(epoch);
+    const { classes: indicesInUsable, visits } = orderOf(epoch);
     for (let p = 0; p < classesPerBatch; p++) {
-      const slot = step * classesPerBatch + p;
-      const classIndex = usable[classes[slot] as number] as number;
-      batch.set(imagesOfVisit(classIndex, visits[slot] as number, epoch), p * imagesPerClass);
+      const orderIndex = step * classesPerBatch + p;
+      const classIndex = usable[indicesInUsable[orderIndex] as number] as number;
+      batch.set(imagesOfVisit(classIndex, visits[orderIndex] as number, epoch), p * imagesPerClass);
     }
     return batch;
   };
@@ -77,6 +78,6 @@ export function pkSampler(dataset: Pick<Dataset, 'name' | 'classes' | 'items'>, 
   return plannedSampler({ kind: 'pk', ...plan, stepsPerEpoch }, globalBatch, stepsPerEpoch, [note], globalBatchOf);
 }
 
-function visitsPerRound(numImages: number, imagesPerClass: number): number {
+function visitsPerPass(numImages: number, imagesPerClass: number): number {
   return Math.max(1, Math.floor(numImages / imagesPerClass));
 }

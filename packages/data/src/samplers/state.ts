@@ -9,8 +9,9 @@ import { shuffledSampler } from './shuffled.ts';
 /** This plain data is all that is needed to resume a sampler. Batches that were prefetched but not trained do not count. */
 export interface SamplerState {
   readonly format: 1;
-  /** The sampler's kind, seed and batch sizes. `fingerprint` is a hash that identifies the data set. */
+  /** The sampler's kind, seed and batch sizes. */
   readonly plan: SamplerPlan;
+  /** This hash identifies the data set. */
   readonly fingerprint: string;
   /** A hash of the images' bytes and crops, which a training run adds. */
   readonly content?: string | undefined;

@@ -34,7 +34,7 @@ export interface AugmentOptions {
   readonly grey?: number;
   /** Random erasing fills a random rectangle (Zhong et al., AAAI 2020). The default ranges are fast-reid's. */
   readonly erase?: {
-    /** The probability of erasing. */
+    /** This is the probability of erasing, that is, the share of images that get a rectangle. */
     readonly share: number;
     /** Area of the rectangle relative to the image. Default: 0.02 to 0.4. */
     readonly minArea?: number;
@@ -101,14 +101,14 @@ export function trainingCrop({ resizedCrop }: AugmentOptions, [seed, ...indices]
 
 /**
  * Augments one image of [height, width, channels] in place. The result depends only on the image, options and key.
- * Each augmentation has its own random stream, so enabling one does not change the others.
+ * Each augmentation has its own random stream, with an ID from `randomUse`, so enabling one changes no other.
  */
 export function augmentImage(values: Uint8Array, shape: ImageShape, options: AugmentOptions, key: PositionKey): void {
   const { colorJitter, warp: warpOptions, padCrop, flip = 0, grey = 0, erase } = options;
   const [seed, ...indices] = key;
   const image = { ...shape, data: values };
-  const apply = <Options>(transform: TransformDefinition<Options>, use: number, transformOptions: Options): void =>
-    void transform.apply(image, { options: transformOptions, random: keyedRandom(seed, use, ...indices) });
+  const apply = <Options>(transform: TransformDefinition<Options>, streamId: number, transformOptions: Options): void =>
+    void transform.apply(image, { options: transformOptions, random: keyedRandom(seed, streamId, ...indices) });
   if (colorJitter !== undefined) apply(COLOR_JITTER, randomUse.colorJitter, colorJitter);
   if (warpOptions !== undefined && (warpOptions.degrees > 0 || warpOptions.scale > 0))
     apply(WARP, randomUse.warp, warpOptions);

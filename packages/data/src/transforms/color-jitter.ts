@@ -106,6 +106,7 @@ function shiftHue(values: Uint8Array, shift: number): void {
     const middle = Math.round(
       value * (1 - (sector % 2 === 0 ? saturation * (1 - fraction) : fround(saturation * fraction))),
     );
+    // From highest to lowest, the channels in sectors 0 to 5 are RGB, GRB, GBR, BGR, BRG and RBG.
     values[offset] = sector === 0 || sector === 5 ? value : sector === 1 || sector === 4 ? middle : low;
     values[offset + 1] = sector === 1 || sector === 2 ? value : sector === 0 || sector === 3 ? middle : low;
     values[offset + 2] = sector === 3 || sector === 4 ? value : sector === 2 || sector === 5 ? middle : low;

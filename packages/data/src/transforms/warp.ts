@@ -23,8 +23,8 @@ export function warp(
   const { channels } = image;
   const values = new Uint8Array(height * width * channels).fill(fill);
   const squaredScale = a * a + b * b;
-  // Each output pixel (x', y') is sampled at the inverse transform: (x, y) = (c, s; −s, c) · (x' − tx, y' − ty).
-  const [c, s] = [a / squaredScale, b / squaredScale];
+  // Each output pixel (x', y') is sampled at the inverse transform, which undoes the shift, rotation and scale.
+  const [cosOverScale, sinOverScale] = [a / squaredScale, b / squaredScale];
   const isWholePixelShift = a === 1 && b === 0 && Number.isInteger(tx) && Number.isInteger(ty);
   if (isWholePixelShift) {
     const [firstCol, endCol] = [Math.max(0, tx), Math.min(width, image.width + tx)];
@@ -37,19 +37,35 @@ export function warp(
     }
   } else {
     for (let row = 0; row < height; row++) {
-      warpRow(image, values.subarray(row * width * channels, (row + 1) * width * channels), c, s, tx, row - ty, fill);
+      warpRow(
+        image,
+        values.subarray(row * width * channels, (row + 1) * width * channels),
+        cosOverScale,
+        sinOverScale,
+        tx,
+        row - ty,
+        fill,
+      );
     }
   }
   return { height, width, channels, values };
 }
 
 /** Samples the output row y' = ty + dy. RGB pixels away from the border take a fast path without bounds checks. */
-function warpRow(image: Pixels, target: Uint8Array, c: number, s: number, tx: number, dy: number, fill: number): void {
+function warpRow(
+  image: Pixels,
+  target: Uint8Array,
+  cosOverScale: number,
+  sinOverScale: number,
+  tx: number,
+  dy: number,
+  fill: number,
+): void {
   const { height, width, channels, values } = image;
   const rowLength = 3 * width;
   for (let col = 0, to = 0; to < target.length; col++, to += channels) {
-    const x = c * (col - tx) + s * dy;
-    const y = -s * (col - tx) + c * dy;
+    const x = cosOverScale * (col - tx) + sinOverScale * dy;
+    const y = -sinOverScale * (col - tx) + cosOverScale * dy;
     if (channels !== 3 || !(x >= 0 && y >= 0 && x < width - 1 && y < height - 1)) {
       if (x > -1 && y > -1 && x < width && y < height) writePixelWithFill(image, x, y, target, to, fill);
       continue;
@@ -134,19 +150,19 @@ export async function prepareSmoothWarp(image: Pixels, scale: number): Promise<v
     halveRows(image, half, row, Math.min(half.height, row + ROWS_PER_YIELD));
     await setImmediate();
   }
-  halves.set(image, half);
+  halvedImageCache.set(image, half);
   await prepareSmoothWarp(half, 2 * scale);
 }
 
-const halves = new WeakMap<Pixels, Pixels>();
+const halvedImageCache = new WeakMap<Pixels, Pixels>();
 
 /** Averages each 2×2 block. The result is remembered, since a search for faces takes many views of one photo. */
 function halved(image: Pixels): Pixels {
-  const cached = halves.get(image);
+  const cached = halvedImageCache.get(image);
   if (cached !== undefined) return cached;
   const half = blankHalf(image);
   halveRows(image, half, 0, half.height);
-  halves.set(image, half);
+  halvedImageCache.set(image, half);
   return half;
 }
 
@@ -160,6 +176,7 @@ function halveRows(image: Pixels, { width, values }: Pixels, firstRow: number, e
   const rowLength = image.width * channels;
   for (let row = firstRow, to = firstRow * width * channels; row < endRow; row++) {
     for (let col = 0; col < width; col++) {
+      // `from` runs over the channels of the upper left pixel of the 2×2 block.
       for (let from = 2 * (row * rowLength + col * channels), end = from + channels; from < end; from++) {
         const upper = (source[from] as number) + (source[from + channels] as number);
         const lower = (source[from + rowLength] as number) + (source[from + rowLength + channels] as number);

@@ -13,7 +13,7 @@ export function formatFault({ planned, step, result, ...recovery }: FaultOutcome
       const times = [
         ['noticed', recovery.noticedMs],
         ['next step', recovery.resumedMs],
-        ['all together', recovery.wholeMs],
+        ['all together', recovery.wholeMs], // The group is whole once all workers are back.
       ] as const;
       const durations = times.flatMap(([name, ms]) => (ms === null ? [] : [`${name} ${milliseconds(ms)}`]));
       return `${what}: ${durations.join(', ')}`;
@@ -34,7 +34,7 @@ export function formatFault({ planned, step, result, ...recovery }: FaultOutcome
  * leaks of memory or threads, and `leftovers` lists the processes and files that outlived the run.
  */
 export function formatTrial(result: TrialResult, broken: readonly string[], style: Style): string {
-  const { outcomes, audit, bits, growth, series, leftovers } = result;
+  const { outcomes, audit, bits: comparison, growth, series, leftovers } = result;
   const recovered = outcomes.filter((outcome) => outcome.result.kind === 'recovered');
   const impossible = outcomes.flatMap(({ result }) => (result.kind === 'impossible' ? [result.reason] : []));
   return [
@@ -68,9 +68,9 @@ export function formatTrial(result: TrialResult, broken: readonly string[], styl
     ),
     row(
       'bits',
-      bits === null
+      comparison === null
         ? 'not compared'
-        : `${bits.bits} of weights and optimizer state compared: ${bits.differing.length === 0 ? 'equal' : 'they differ'}`,
+        : `${comparison.bits} of weights and optimizer state compared: ${comparison.differing.length === 0 ? 'equal' : 'they differ'}`,
     ),
     ...growth.map((entry) => row(entry.who, growthLine(entry))),
     row('/metrics', `${series.first} series at the start, ${series.last} at the end`),

@@ -6,7 +6,7 @@ const MIB = 1_048_576;
 /**
  * The resources that are checked for leaks, each with the growth that is tolerated (`slack`). Freed memory is not
  * always returned at once. Also, a TensorFlow graph that was compiled for an earlier world size keeps views of shared
- * memory that is already unmapped. These count as 32 MiB outside the heap for each worker.
+ * memory that is already unmapped. These count as 32 MiB outside the heap for each worker, so that slack covers 16.
  */
 const QUANTITIES = [
   { name: 'resident memory', key: 'residentBytes', unit: 'MiB', slack: 24 * MIB },

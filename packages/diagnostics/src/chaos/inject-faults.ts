@@ -32,7 +32,7 @@ export interface InjectionOptions {
   readonly report: (outcome: FaultOutcome) => Promise<void>;
 }
 
-/** The times until the fault was noticed, the remaining workers trained again, and all did (`wholeMs`). */
+/** A fault that was never injected has no times to report. */
 const NO_RECOVERY_TIMES: Recovery = { noticedMs: null, resumedMs: null, wholeMs: null };
 
 /** Injects each planned fault into a training run at its step. Returns the outcomes, at the latest when it ends. */

@@ -13,7 +13,7 @@ export interface LaunchOptions {
   readonly args: readonly string[];
   /** The run's folder. */
   readonly runFolder: string;
-  /** The folder of the sockets through which faults are injected. The run's processes are recognized by it. */
+  /** The fault listener inside each process has its socket in this folder, whose path also marks those processes. */
   readonly inside: string;
   /** The TMPDIR of the run's processes. */
   readonly temporary: string;
@@ -56,7 +56,13 @@ export interface RunEnd {
 /** Node preloads this script in every process of the run, where it listens for requests to inject faults. */
 const FAULT_LISTENER_SCRIPT = join(import.meta.dirname, 'inside.js');
 
-export function launchRun({ args, runFolder, inside, temporary, environment }: LaunchOptions): LaunchedRun {
+export function launchRun({
+  args,
+  runFolder,
+  inside: faultSocketFolder,
+  temporary,
+  environment,
+}: LaunchOptions): LaunchedRun {
   const listeners = new Set<(event: RunEvent, view: RunView) => void>();
   let view = initialView();
   let isOver = false;
@@ -111,7 +117,7 @@ export function launchRun({ args, runFolder, inside, temporary, environment }: L
       if (isOver) return;
       coordinator.kill('SIGKILL');
       // The workers would otherwise wait for another coordinator.
-      for (const { pid } of processesWith(inside)) sendSignal(pid, 'SIGKILL');
+      for (const { pid } of processesWith(faultSocketFolder)) sendSignal(pid, 'SIGKILL');
       await ended;
     },
   };
@@ -127,7 +133,7 @@ export function launchRun({ args, runFolder, inside, temporary, environment }: L
         ...environment,
         NODE_OPTIONS:
           `${process.env['NODE_OPTIONS'] ?? ''} --import=${pathToFileURL(FAULT_LISTENER_SCRIPT).href}`.trim(),
-        [INSIDE_FOLDER]: inside,
+        [INSIDE_FOLDER]: faultSocketFolder,
         TMPDIR: temporary,
       },
     });

@@ -28,8 +28,9 @@ const FAULTS: readonly { readonly form: string; readonly make: (args: FaultArgum
 ];
 
 interface FaultArguments {
-  /** The index of the worker to hit, or `any`. A slowed worker runs for the fraction `share` of the time. */
+  /** The index of the worker to hit, or `any`. */
   readonly victim: Victim;
+  /** A slowed worker runs for this fraction of the time. */
   readonly share: number;
   readonly forMs: number;
 }

@@ -14,7 +14,7 @@ export interface PlannedFault {
 /** A random stop is long enough for the other ranks to notice it, and short enough that the worker is not replaced. */
 const STOP_MS = { min: 1_000, max: 5_000 };
 const SLOW_MS = { min: 500, max: 3_000 };
-const FILL_MS = { min: 500, max: 3_000 };
+const FULL_DISK_MS = { min: 500, max: 3_000 };
 
 /** Expands a schedule into single faults, sorted by step. The same seed gives the same plan. */
 export function planFaults(
@@ -58,9 +58,10 @@ function drawFault(kind: FaultKind, random: Random): Fault {
     case 'stop':
       return { kind, victim, forMs: between(STOP_MS) };
     case 'slow':
+      // The slowed worker runs for a share of 10 to 50% of the time.
       return { kind, victim, share: 0.1 + 0.1 * random.below(5), forMs: between(SLOW_MS) };
     case 'fill':
-      return { kind, forMs: between(FILL_MS) };
+      return { kind, forMs: between(FULL_DISK_MS) };
     default:
       return { kind, victim };
   }

@@ -81,11 +81,11 @@ export async function holdTrial(options: TrialOptions): Promise<TrialResult | nu
   if (stop.aborted) return null;
   const before = snapshotHost();
   // Each process of the run takes fault requests on a socket in this folder.
-  const inside = join(folder, 'inside');
+  const faultSocketFolder = join(folder, 'inside');
   const temporary = join(folder, 'tmp');
   const runFolder = join(ownDisk ?? folder, DISTURBED);
-  [inside, temporary].forEach((path) => mkdirSync(path));
-  await using run = launchRun({ ...options, runFolder, inside, temporary });
+  [faultSocketFolder, temporary].forEach((path) => mkdirSync(path));
+  await using run = launchRun({ ...options, runFolder, inside: faultSocketFolder, temporary });
   using _cancellation = killOnAbort(stop, run);
   const pids = new Set<number>();
   run.onEvent((event, view) => {
@@ -97,9 +97,9 @@ export async function holdTrial(options: TrialOptions): Promise<TrialResult | nu
   const vitals: Vitals[] = [];
   const series: number[] = [];
   const sampleResources = async (): Promise<void> => {
-    const { members, workers, steps, metrics } = run.view;
-    if (workers !== options.workers) return;
-    const samples = await takeVitals(inside, run.pid, members, steps);
+    const { members, workers: numActiveWorkers, steps, metrics } = run.view;
+    if (numActiveWorkers !== options.workers) return; // Samples are comparable only at the full world size.
+    const samples = await takeVitals(faultSocketFolder, run.pid, members, steps);
     series.push(await countSeries(metrics));
     vitals.push(...samples);
     progress.vitals(samples);
@@ -110,7 +110,7 @@ export async function holdTrial(options: TrialOptions): Promise<TrialResult | nu
     ...options,
     run,
     target: {
-      inside,
+      inside: faultSocketFolder,
       ownDisk,
       processOf: (slot) => run.view.members.find((pid) => slotOf(pid) === slot) ?? null,
       replaceCoordinator: () => run.replaceCoordinator(),
@@ -126,8 +126,8 @@ export async function holdTrial(options: TrialOptions): Promise<TrialResult | nu
   const { code, signal, errors } = await run.ended;
   if (stop.aborted) return null;
   const seconds = (performance.now() - beginMs) / 1000;
-  // The run's processes are recognized by the path `inside` in their environment (`mark`).
-  const leftovers = await leftoversOf({ mark: inside, temporary, before, pids });
+  // The run's processes are recognized by the socket folder's path in their environment (`mark`).
+  const leftovers = await leftoversOf({ mark: faultSocketFolder, temporary, before, pids });
   const seriesCounts = series.filter((count) => !Number.isNaN(count));
   return {
     outcomes,
@@ -150,11 +150,11 @@ const FIRST_SAMPLE_STEP = 10;
 
 /** Trains the reference run without faults and returns its folder. @throws Error if it fails. */
 async function trainUndisturbed({ folder, args, environment, progress, stop }: TrialOptions): Promise<string> {
-  const [inside, temporary] = [join(folder, 'inside-undisturbed'), join(folder, 'tmp-undisturbed')];
+  const [faultSocketFolder, temporary] = [join(folder, 'inside-undisturbed'), join(folder, 'tmp-undisturbed')];
   const path = join(folder, UNDISTURBED);
-  [inside, temporary].forEach((made) => mkdirSync(made));
+  [faultSocketFolder, temporary].forEach((made) => mkdirSync(made));
   progress.say('Training a reference run without faults first, to compare the weights bit for bit.');
-  await using run = launchRun({ args, runFolder: path, inside, temporary, environment });
+  await using run = launchRun({ args, runFolder: path, inside: faultSocketFolder, temporary, environment });
   using _cancellation = killOnAbort(stop, run);
   run.onEvent((event, { steps }) => {
     if (event.event === 'step') progress.step('undisturbed', steps);

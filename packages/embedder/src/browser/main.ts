@@ -17,6 +17,7 @@ async function start(): Promise<void> {
   let waiting: Promise<unknown> = Promise.resolve();
   const embed = (image: Parameters<typeof embedder.seen>[0]) => {
     const work = waiting.then(async () => {
+      // `seen` returns the resized pixels that the network receives, which the page displays.
       const seen = await embedder.seen(image);
       const [embedding] = await embedder.embed([image]);
       return { seen, embedding: embedding as Float32Array };
@@ -24,10 +25,12 @@ async function start(): Promise<void> {
     waiting = work.catch(() => undefined);
     return work;
   };
-  const sides = ['first', 'second'].map((name) => imageSide(name, { aspect: width / height, embed, changed: compare }));
+  const imagePanels = ['first', 'second'].map((name) =>
+    imageSide(name, { aspect: width / height, embed, changed: compare }),
+  );
 
   function compare(): void {
-    const [one, other] = sides.map(({ embedding }) => embedding());
+    const [one, other] = imagePanels.map(({ embedding }) => embedding());
     const isKnown = one != null && other != null;
     element('result', HTMLElement).hidden = !isKnown;
     element('hint', HTMLElement).hidden = isKnown;

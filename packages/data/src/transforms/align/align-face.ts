@@ -16,7 +16,7 @@ export function alignFace(image: Pixels, landmarks: readonly number[], height = 
 }
 
 /**
- * Returns a face as the input of a face model of any size. Unlike {@link alignFace}, it does not alias a large face.
+ * Works like {@link alignFace}, but for any model's input shape, and antialiases a large face while shrinking it.
  *
  * @param face The landmarks in pixels of the image file, or `aligned` if the image follows the template of its own size.
  * @throws Error if the landmarks coincide or are not finite

@@ -16,13 +16,13 @@ const MAX_USED_FRACTION = 0.1;
  */
 export function gpuFindings(
   gpus: readonly GpuFacts[],
-  failure: string | null,
+  nvidiaSmiError: string | null,
   visible: Pick<GpuSelection, 'gpus' | 'problem'>,
 ): Finding[] {
-  if (failure !== null) return [gpu.error(failure)];
+  if (nvidiaSmiError !== null) return [gpu.error(nvidiaSmiError)];
   if (gpus.length === 0 && visible.problem !== null) return [gpu.warning(visible.problem)];
   if (gpus.length === 0) return [gpu.ok('there is no NVIDIA GPU, so training uses the CPU')];
-  const used = gpus.filter(({ index }) => visible.gpus.some(({ board }) => board.index === index));
+  const used = gpus.filter(({ index }) => visible.gpus.some(({ board: physicalGpu }) => physicalGpu.index === index));
   const problems = visible.problem === null ? [] : [gpu.error(visible.problem)];
   if (used.length + problems.length === 0)
     return [gpu.ok(`none of ${gpus.length} GPUs is visible, so training uses the CPU`)];

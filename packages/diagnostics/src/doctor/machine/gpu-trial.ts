@@ -38,9 +38,9 @@ export interface GpuTrial {
 const TIMEOUT_MS = 30 * 60_000;
 
 /**
- * These bound the relative errors. The order of sums alone stays far below them, and one of two ranks contributing a wrong
- * gradient is far above them. On a Zen 3 CPU, loss and update differed by 1.1e-7 and 4.4e-6 between correct fp32 runs, by 1.5e-3 and
- * 0.05 in bf16, and by 0.086 and 0.66 when one of two micro-batches was replaced by the other.
+ * These bounds on the relative errors lie between rounding noise and a real fault, as measured on a Zen 3 CPU.
+ * Noise changed the loss by 1.1e-7 (fp32) or 1.5e-3 (bf16), and the update by 4.4e-6 (fp32) or 0.05 (bf16).
+ * One wrong micro-batch out of two changed the loss by 0.086 and the update by 0.66.
  */
 const TOLERANCES = {
   fp32: { loss: 1e-3, update: 0.03 },
@@ -59,9 +59,9 @@ const VOLTA_COMPUTE_CAPABILITY = 7;
 export async function runGpuTrial(devices: readonly (Gpu | null)[]): Promise<GpuTrial> {
   const gpus = devices.filter((device) => device !== null);
   const hasFp16 = gpus.every(({ capability }) => (capability ?? 0) >= VOLTA_COMPUTE_CAPABILITY);
-  const fallbackPrecision = hasFp16 ? 'fp16' : null;
-  const mixedPrecision = gpus.length === 0 || hasNativeBf16(gpus) ? 'bf16' : fallbackPrecision;
-  // This starts a worker for each target, and gives their results by rank (`found`) or the first error (`failed`).
+  const precisionWithoutBf16 = hasFp16 ? 'fp16' : null;
+  const mixedPrecision = gpus.length === 0 || hasNativeBf16(gpus) ? 'bf16' : precisionWithoutBf16;
+  // This starts a worker for each target, and gives all results (`found`) or the first error and its `rank`.
   const train = (
     targets: readonly (Gpu | null)[],
     { isReference }: { isReference: boolean },
@@ -75,16 +75,16 @@ export async function runGpuTrial(devices: readonly (Gpu | null)[]): Promise<Gpu
     const failure = `${device ? `GPU ${device.id}` : 'The CPU'} could not train: ${message}`;
     return { passed: false, runtime: null, comparisons: [], failure };
   };
-  const [ranks, reference] = await Promise.all([
+  const [groupResult, reference] = await Promise.all([
     train(devices, { isReference: false }),
     train([null], { isReference: true }),
   ]);
-  if ('failed' in ranks) return failed(devices[ranks.rank ?? 0], ranks.failed.message);
+  if ('failed' in groupResult) return failed(devices[groupResult.rank ?? 0], groupResult.failed.message);
   if ('failed' in reference) return failed(null, reference.failed.message);
-  const invisibleGpu = devices.find((device, rank) => device !== null && ranks.found[rank]?.gpus === 0);
+  const invisibleGpu = devices.find((device, rank) => device !== null && groupResult.found[rank]?.gpus === 0);
   if (invisibleGpu !== undefined) return failed(invisibleGpu, 'TensorFlow does not see it');
-  const comparisons = compareTrials(ranks.found, reference.found[0] as TrainingProbe);
-  const { trials: _trials, ...runtime } = ranks.found[0] as TrainingProbe;
+  const comparisons = compareTrials(groupResult.found, reference.found[0] as TrainingProbe);
+  const { trials: _trials, ...runtime } = groupResult.found[0] as TrainingProbe;
   return { passed: comparisons.every(({ passed }) => passed), runtime, comparisons, failure: null };
 }
 

@@ -21,6 +21,7 @@ export interface MachineInfo {
   readonly memoryBytes: number;
   /** The memory that a new process could allocate. */
   readonly availableBytes: number;
+  /** A process may have at most this many files open. */
   readonly openFiles: number | null;
   /** Circlet's cache folder, and the folder in which training runs are saved. */
   readonly cache: FolderInfo;
@@ -41,7 +42,7 @@ export function machineInfo({ cache, runs, clock }: { cache: string; runs: strin
     limits: cgroupLimits(),
     memoryBytes: totalmem(),
     availableBytes: availableMemory(),
-    openFiles: openFiles(),
+    openFiles: openFileLimit(),
     cache: folderInfo(cache),
     runs: folderInfo(runs),
     zeromq: { version, hasCurve: capability.curve === true },
@@ -50,7 +51,7 @@ export function machineInfo({ cache, runs, clock }: { cache: string; runs: strin
 }
 
 /** Reads the limit of open files. Node raises it to the hard limit at startup, and the workers inherit that. */
-function openFiles(): number | null {
+function openFileLimit(): number | null {
   try {
     const limit = /^Max open files\s+(\S+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1];
     if (limit === undefined) return null;

@@ -15,7 +15,7 @@ export interface DeviceProbe {
 export function tensorflowFindings(probes: readonly DeviceProbe[]): Finding[] {
   const tensorflow = check('tensorflow');
   const working = probes.flatMap(({ gpu, probed }) =>
-    'found' in probed && isUsed(gpu, probed.found) ? probed.found : [],
+    'found' in probed && seesDevice(gpu, probed.found) ? probed.found : [],
   );
   const problems = grouped(
     probes.flatMap(({ gpu, probed }) => {
@@ -24,15 +24,15 @@ export function tensorflowFindings(probes: readonly DeviceProbe[]): Finding[] {
     }),
   );
   return [
-    ...[...problems].map(([problem, gpus]) =>
-      tensorflow.error(gpus[0] === null ? problem : `GPU ${gpus.join(', ')}: ${problem}`),
+    ...[...problems].map(([problem, gpuIds]) =>
+      tensorflow.error(gpuIds[0] === null ? problem : `GPU ${gpuIds.join(', ')}: ${problem}`),
     ),
     ...(working[0] === undefined ? [] : [tensorflow.ok(describe(working[0], working))]),
   ];
 }
 
-function isUsed(gpu: string | null, { gpus }: TensorflowProbe): boolean {
-  return gpu === null || gpus > 0;
+function seesDevice(gpu: string | null, { gpus: numGpus }: TensorflowProbe): boolean {
+  return gpu === null || numGpus > 0;
 }
 
 /** Describes a device's problem and its remedy, or returns null if the device works. */
@@ -47,14 +47,14 @@ function problemOf(gpu: string | null, probed: Probed<TensorflowProbe>, othersWo
     if (code.startsWith('CIRCLET_')) return oneSentence(message);
     return `TensorFlow does not compute: ${oneSentence(message)}; ${remedy(`install it again with ${commandLine('install')}`)}`;
   }
-  return isUsed(gpu, probed.found)
+  return seesDevice(gpu, probed.found)
     ? null
     : 'TensorFlow does not see the GPUs that nvidia-smi shows; ' +
         `${remedy(`install the libraries for GPUs with ${commandLine('install')} --flavour=gpu`)}`;
 }
 
-function describe({ version, directory, gpus }: TensorflowProbe, all: readonly TensorflowProbe[]): string {
-  const device = gpus === 0 ? 'the CPU' : `${all.length} GPU${all.length === 1 ? '' : 's'}`;
+function describe({ version, directory, gpus: numGpus }: TensorflowProbe, all: readonly TensorflowProbe[]): string {
+  const device = numGpus === 0 ? 'the CPU' : `${all.length} GPU${all.length === 1 ? '' : 's'}`;
   const seconds = Math.max(...all.map((one) => one.seconds)).toFixed(1);
   const isBf16Native = all.every((one) => one.isBf16Native);
   return `TensorFlow ${version} computes on ${device} after ${seconds} s, bf16 ${isBf16Native ? 'native' : 'emulated'}, from ${directory}`;

@@ -14,9 +14,10 @@ export interface RuntimeFacts {
 }
 
 export interface TensorflowProbe extends RuntimeFacts {
-  /** The folder of TensorFlow's libraries. `seconds` is the time from loading them to the first matrix product. */
+  /** The folder of TensorFlow's libraries. */
   readonly directory: string;
   readonly isBf16Native: boolean;
+  /** This is the time from loading the libraries to the first matrix product. */
   readonly seconds: number;
 }
 

@@ -25,14 +25,14 @@ export function edgeFindings(edges: readonly Edge[], names: readonly string[]): 
     }),
   );
   return [
-    ...[...untestedBySource].map(([from, to]) =>
+    ...[...untestedBySource].map(([sourceIndex, targetNames]) =>
       reach.error(
-        `${nameOf(from)} stopped answering while it tried to reach ${listSome(to)}; check that its doctor still runs`,
+        `${nameOf(sourceIndex)} stopped answering while it tried to reach ${listSome(targetNames)}; check that its doctor still runs`,
       ),
     ),
-    ...[...failuresByTarget].flatMap(([to, failures]) =>
-      [...grouped(failures.map(({ from, failure }) => [failure, from]))].map(([failure, from]) =>
-        FINDINGS[failure](listSome(from), nameOf(to)),
+    ...[...failuresByTarget].flatMap(([targetIndex, failures]) =>
+      [...grouped(failures.map(({ from, failure }) => [failure, from]))].map(([failure, sourceNames]) =>
+        FINDINGS[failure](listSome(sourceNames), nameOf(targetIndex)),
       ),
     ),
   ];

@@ -22,8 +22,9 @@ export interface Guest extends Host {
   readonly id: string;
   /** Delivers the guest's answer to the pending `try`. */
   tried(attempt: Attempt): void;
-  /** Records that the guest has received the final results of the checks, which resolves `heard`. */
+  /** The leader calls this when the guest acknowledges the final results, which is its last message. */
   leave(): void;
+  /** This resolves on `leave()`, so the leader can wait until every guest has the results. */
   readonly heard: Promise<void>;
 }
 
@@ -33,7 +34,7 @@ export function guestOf(
   { card, echoPort, dialled }: { readonly card: HostCard; readonly echoPort: number; readonly dialled: string },
   ask: (address: string) => Promise<void>,
 ): Guest {
-  let answered: (attempt: Attempt) => void = () => undefined;
+  let resolvePendingTry: (attempt: Attempt) => void = () => undefined;
   let leave: () => void = () => undefined;
   const heard = new Promise<void>((resolve) => (leave = resolve));
   let isSilent = false;
@@ -44,13 +45,13 @@ export function guestOf(
     echoFor: () => tcpAddress(card.address, echoPort),
     async try(address) {
       if (isSilent) return null;
-      const attempt = new Promise<Attempt>((resolve) => (answered = resolve));
+      const attempt = new Promise<Attempt>((resolve) => (resolvePendingTry = resolve));
       await ask(address);
       const outcome = await within(attempt, TRY_MS, null);
       isSilent = outcome === null;
       return outcome;
     },
-    tried: (attempt) => answered(attempt),
+    tried: (attempt) => resolvePendingTry(attempt),
     leave,
     heard,
   };

@@ -18,7 +18,7 @@ export interface LeadOptions {
   readonly numHosts: number;
   /** How long to wait for the other hosts to join. */
   readonly patienceMs: number;
-  /** This host's name, versions, devices and local findings, which are compared between hosts. */
+  /** This host's name, versions, devices and local findings, which are compared. `leaderAsHost` adds the rest. */
   readonly card: Omit<HostCard, keyof OwnAddress | 'isGiven'>;
   /** Prints a line for the user. */
   readonly say: (text: string) => void;
@@ -61,7 +61,7 @@ export async function leadExamination(options: LeadOptions): Promise<readonly Fi
       } else if (message.kind === 'tried') {
         guests.get(id)?.tried(message.attempt);
       } else if (message.kind === 'heard') {
-        guests.get(id)?.leave(); // This resolves the guest's promise `heard`.
+        guests.get(id)?.leave(); // The guest has the findings and is done. `allAcknowledged` below waits for this.
       }
     }
   };

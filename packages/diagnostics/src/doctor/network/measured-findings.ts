@@ -31,7 +31,7 @@ export function measuredFindings(edges: readonly Edge[], names: readonly string[
   const maxRoundTripMs = Math.max(...measured.map(({ roundTripMs }) => roundTripMs));
   const slow = measured.filter(({ bytesPerSecond }) => bytesPerSecond < MIN_BANDWIDTH_FRACTION * fastest);
   const far = measured.filter(({ roundTripMs }) => roundTripMs > MAX_ROUND_TRIP_MS);
-  const flag = `--link=${formatBytes(slowest).replace(' ', '')}/s,latency=${Math.max(1, Math.round((maxRoundTripMs / 2) * 1000))}us`;
+  const predictOption = `--link=${formatBytes(slowest).replace(' ', '')}/s,latency=${Math.max(1, Math.round((maxRoundTripMs / 2) * 1000))}us`;
   return [
     ...groupBySource(slow).map(({ label, links }) =>
       check('bandwidth').warning(
@@ -42,10 +42,10 @@ export function measuredFindings(edges: readonly Edge[], names: readonly string[
     fastest < MIN_BYTES_PER_SECOND
       ? check('bandwidth').warning(
           `the links carry ${formatRateRange(measured)}, so the all-reduce will slow training down; ` +
-            `use a faster network or one host, and estimate the cost with ${commandLine('predict')} ${flag}`,
+            `use a faster network or one host, and estimate the cost with ${commandLine('predict')} ${predictOption}`,
         )
       : check('bandwidth').ok(
-          `the links carry ${formatRateRange(measured)}; estimate the training speed with ${commandLine('predict')} ${flag}`,
+          `the links carry ${formatRateRange(measured)}; estimate the training speed with ${commandLine('predict')} ${predictOption}`,
         ),
     ...groupBySource(far).map(({ label, links }) =>
       check('latency').warning(
@@ -67,10 +67,11 @@ function groupBySource(edges: readonly MeasuredEdge[]): { label: string; links: 
 }
 
 function skewFindings(measured: readonly MeasuredEdge[]): Finding[] {
-  const off = measured.filter(({ aheadMs, uncertaintyMs }) => aheadMs - uncertaintyMs > MAX_SKEW_MS);
+  // Each pair is measured in both directions, so a clock that is behind shows as the other one being ahead.
+  const skewed = measured.filter(({ aheadMs, uncertaintyMs }) => aheadMs - uncertaintyMs > MAX_SKEW_MS);
   const maxOffsetMs = Math.max(...measured.map(({ aheadMs, uncertaintyMs }) => Math.abs(aheadMs) + uncertaintyMs));
-  if (off.length === 0) return [check('clock').ok(`wall clocks agree within ${milliseconds(maxOffsetMs)}`)];
-  return [...grouped(off.map((edge) => [edge.target, edge]))].map(([ahead, links]) => {
+  if (skewed.length === 0) return [check('clock').ok(`wall clocks agree within ${milliseconds(maxOffsetMs)}`)];
+  return [...grouped(skewed.map((edge) => [edge.target, edge]))].map(([ahead, links]) => {
     const { aheadMs, uncertaintyMs } = links.reduce((a, b) => (b.aheadMs > a.aheadMs ? b : a));
     const behind = listSome(links.map(({ source }) => source));
     return check('clock').warning(

@@ -12,7 +12,7 @@ const PROTOCOL_VERSION = 1;
 /** Each host runs `circlet doctor`, a check of the setup, and sends this description of itself to the first host. */
 export interface HostCard extends OwnAddress {
   readonly name: string;
-  /** Whether the user chose the address. */
+  /** This is true if the address was given on the command line, and false if it was detected. */
   readonly isGiven: boolean;
   /** The versions of Circlet and Node. */
   readonly circlet: string;
@@ -71,7 +71,7 @@ const card: z.ZodType<HostCard> = z.object({
   address: name,
   interfaceName: text,
   mtu: z.number().nullable(),
-  virtual: z.array(text).max(256),
+  virtual: z.array(text).max(256), // These are the host's interfaces for containers or virtual machines.
   isGiven: z.boolean(),
   circlet: text,
   node: text,

@@ -16,7 +16,11 @@ export function networkFindings(cards: readonly HostCard[], edges: readonly Edge
     attendanceFinding(names, numExpected),
     ...cards.flatMap((card, index) => [
       addressFinding(card, names[index] as string),
-      ...card.findings.map(({ check, severity, text }) => ({ check, severity, text: `${names[index]}: ${text}` })),
+      ...card.findings.map(({ check: checkName, severity, text }) => ({
+        check: checkName,
+        severity,
+        text: `${names[index]}: ${text}`,
+      })),
     ]),
     ...versionFindings(cards, names),
     ...sharedGpuFindings(cards, names),

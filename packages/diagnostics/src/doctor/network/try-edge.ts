@@ -44,6 +44,7 @@ const IN_FLIGHT = 8;
 /** Tests one network link (an edge): connects to an echo server, and measures latency, clock offset and bandwidth. */
 export async function tryEdge(address: string): Promise<Attempt> {
   // Like a worker's socket, this one queues nothing for a peer that is not connected.
+  // Replies have the same size limit as the messages of a host that joins the doctor (a guest).
   const socket = new Dealer({
     ipv6: isIPv6Address(address),
     ...{ linger: 0, immediate: true, sendHighWaterMark: IN_FLIGHT, maxMessageSize: MAX_GUEST_BYTES },
@@ -73,7 +74,7 @@ async function measure(socket: Dealer): Promise<Attempt> {
     await socket.send([kind, '', payload]);
     return receiveTime(socket);
   };
-  // In a clock reading, `workerMs` is this host's time, and `coordinatorMs` the other host's at the same moment.
+  // `clockReading` names its fields for training. Here `workerMs` is the local time and `coordinatorMs` the remote one.
   let best = { uncertaintyMs: Infinity, workerMs: 0, coordinatorMs: 0 };
   const queriesBeginMs = performance.now();
   for (let query = 0; query < NUM_CLOCK_QUERIES && performance.now() - queriesBeginMs < CLOCK_QUERIES_MS; query++) {
