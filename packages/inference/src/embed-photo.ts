@@ -7,7 +7,7 @@ import type { EmbeddedFace, FaceSearch } from '@circlet/index';
 import { mirrorImages } from './embed/mirror-images.ts';
 import type { photoFaces } from './photo-faces.ts';
 
-/** The medium batch size, between one image and a full batch. */
+/** A graph is compiled for this batch size too, so that a few waiting images can share a forward pass. */
 export const SMALL_BATCH = 4;
 
 export interface Pipeline {
@@ -48,6 +48,7 @@ export async function embedPhoto(
   const { face, signal } = options;
   const decoding = decodingOf(options);
   if (findFaces === undefined) return embedPixels(pipeline, await decoder.decode(bytes, name, decoding), options);
+  // Only the embedding is returned, so the time to measure how sharp each face is can be saved.
   const [main, ...others] = await findFaces(
     { bytes, name, decoding, scope: 'main', face, skipsSharpness: true },
     signal,

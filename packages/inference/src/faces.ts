@@ -14,7 +14,7 @@ type Run = (image: Pixels) => Promise<Float32Array>;
 
 /**
  * Returns the detector of a file. It compiles a graph for each size of view, at its first use.
- * @param concurrency - The number of views of one size that may run at the same time. More than one needs a CPU.
+ * @param concurrency - The number of views of one size that may run at the same time. It must be 1 on a GPU.
  * @throws DetectorError
  */
 export function faceDetector({ bytes, sha256 }: DetectorFile, engine: Engine, concurrency: number = 1): Detector {
@@ -43,6 +43,7 @@ export function faceDetector({ bytes, sha256 }: DetectorFile, engine: Engine, co
     // For a graph of a fixed size, the view is shrunk to fit, and the coordinates of its faces are scaled back.
     const size = network.fixedSize ?? view;
     const scale = Math.min(1, size.height / view.height, size.width / view.width);
+    // The warp's matrix is [[a, −b, tx], [b, a, ty]], so this one only scales.
     const input = size === view ? view : smoothWarp(view, { a: scale, b: 0, tx: 0, ty: 0 }, size);
     return yunetFaces(await run(input), input, minScore).map(({ box, landmarks, score }) => ({
       box: box.map((at) => at / scale),

@@ -102,6 +102,7 @@ export const THREADS: Flag = {
   help: 'CPU threads for each process; default: an equal share of the cores',
 };
 
+/** The commands in this file take `--threads` as a checked integer, whereas `THREADS` leaves its value unparsed. */
 export const TASK_THREADS: Flag = { ...THREADS, parse: integer(1) };
 
 export const EVALUATE_FLAGS: readonly Flag[] = [

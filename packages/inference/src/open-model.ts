@@ -56,6 +56,7 @@ export function findModel(fileOrFolder: string, { precision = 'fp32' }: Precisio
   const { faces, detectorSha256 } = recipe.data;
   const detectorPath = join(dirname(recipeFile), DETECTOR_FILE);
   const remedy = "Copy it there from the run's folder.";
+  // No file's SHA-256 equals 'missing hash', so a recipe without the detector's hash fails the check.
   const detectorFile =
     faces === true ? readDetector(detectorPath, detectorSha256 ?? 'missing hash', remedy) : undefined;
   return { path, recipe, detectorFile, caveats: isEdited ? [editedWarning] : [] };
@@ -95,7 +96,7 @@ export function divideThreads(
   const numWeights = [...tensors.values()].reduce((sum, { values }) => sum + values.length, 0);
   const isSmall = numWeights <= MAX_SMALL_WEIGHTS && height * width <= MAX_SMALL_PIXELS;
   const device = selectedDevice();
-  // `gpu` is null on a CPU, and `device` may be missing, which counts like a GPU here.
+  // The threads are divided only on a known CPU, which is a selected device whose `gpu` is null.
   if (!isSmall || recipe.precision !== 'fp32' || device?.gpu !== null) return { threads };
   return { threads: 1, concurrency: threads || device.cores };
 }

@@ -63,6 +63,7 @@ export function photoFaces(
     try {
       numWaiting++;
       const pixels = numWaiting > MAX_DECODED_PHOTOS ? null : await maybeDecodeSandboxed(photo.bytes);
+      // This trial in the child process only shows that the file is safe to decode. `search` decodes it at full size.
       if (pixels === null) await decoder.decode(photo.bytes, photo.name, photo.decoding);
       const enqueue = isLargePhoto(photo.bytes) ? largeQueue : smallQueue;
       return await enqueue({ ...photo, pixels }, signal);

@@ -76,7 +76,7 @@ export interface ResidentModel extends AsyncDisposable {
   /** The model's file and recipe. */
   readonly found: FoundModel;
   readonly tensors: EmbeddingTensors;
-  /** The loaded network, which can only run forward, and the detector of a face model. */
+  /** The frozen network and any face detector. It cannot train, but stands in for a `Trainer` that only embeds. */
   readonly trainer: Pick<LoadedNetwork, 'embed' | 'detector'>;
   /**
    * Returns an L2-normalised embedding for each image, which is the bytes or the path of a file. Concurrent calls share
@@ -123,9 +123,9 @@ export async function openResidentModel(options: ResidentModelOptions): Promise<
 
   // Batches are never padded, and each size needs its own compiled graph, so only a few sizes are used. A small network
   // on a CPU takes any size, because it runs the graph for one image on `concurrency` threads.
-  const takesAnySize = runtime.concurrency !== undefined;
+  const takesAnyBatchSize = runtime.concurrency !== undefined;
   const compiledSizes = [maxBatch, ...[SMALL_BATCH, 1].filter((size) => size < maxBatch)];
-  const forward = batchedForward(network, takesAnySize ? sizesUpTo(maxBatch) : compiledSizes, dimension, onBatch);
+  const forward = batchedForward(network, takesAnyBatchSize ? sizesUpTo(maxBatch) : compiledSizes, dimension, onBatch);
   const findFaces =
     network.detector && photoFaces(network.detector, decoder, shape, recipe.data.resize, options.minFaceSize);
   const pipeline = { shape, dimension, decoder, findFaces, forward };
@@ -144,7 +144,7 @@ export async function openResidentModel(options: ResidentModelOptions): Promise<
     embedFaces: (images, scope, settings = {}) =>
       forEachImage(images, settings, (file) => embedPhotoFaces(pipeline, file, scope, settings)),
     async warmUp(largest) {
-      if (takesAnySize) return;
+      if (takesAnyBatchSize) return;
       for (const size of compiledSizes) if (size > 1 && size <= largest) await embedBlankBatch(network, shape, size);
     },
     async [Symbol.asyncDispose]() {

@@ -41,7 +41,7 @@ export function centerCrop(image: Pixels, { height, width }: Size): Pixels {
   return cropWithOffset(image, height, width, (excess) => roundHalfEven(excess / 2));
 }
 
-/** An odd excess loses its extra pixel at the top or left, as in sharp's CalculateCrop. Trained models rely on this. */
+/** Rounds up as the image library sharp does, whereas torchvision rounds to even. Trained models rely on this. */
 function sharpCropOffset(excess: number): number {
   return Math.floor((excess + 1) / 2);
 }
@@ -55,6 +55,7 @@ function resize(image: Pixels, { height, width }: Size, { fit, kernel }: FitOpti
       return vipsResize(image, Math.min(shrinkX, image.width), Math.min(shrinkY, image.height), kernel);
     // The smaller factor covers the target, and no side shrinks below one pixel.
     const shrink = Math.min(shrinkX, shrinkY, image.width, image.height);
+    // libvips computes only the pixels that the crop keeps, so its rounding depends on where the crop starts.
     const corner = {
       top: sharpCropOffset(shrunkSide(image.height, shrink) - height),
       left: sharpCropOffset(shrunkSide(image.width, shrink) - width),

@@ -27,8 +27,9 @@ export function shrunkSide(length: number, shrink: number): number {
  */
 export function shrinkWidth(image: Pixels, shrink: number, kernel: VipsKernel, left: number): Pixels {
   const { height, width, channels, values } = image;
+  // Each row is one line to filter (see `Lines`). Rows are `stride` values apart, and their pixels `step` values.
   const lines = { count: height, stride: width * channels, length: width, step: channels, numValues: channels };
-  const isTileStart: IsTileStart = (position) => position === left;
+  const isTileStart: IsTileStart = (position) => position === left; // One tile spans all kept columns.
   const { length, values: result } = shrinkAxis(lines, values, shrink, kernel, isTileStart);
   return { height, width: length, channels, values: result };
 }
@@ -39,6 +40,7 @@ export function shrinkWidth(image: Pixels, shrink: number, kernel: VipsKernel, l
  */
 export function shrinkHeight(image: Pixels, shrink: number, kernel: VipsKernel, top: number): Pixels {
   const { height, width, channels, values } = image;
+  // The whole image is one line, whose positions are its rows.
   const lines = { count: 1, stride: 0, length: height, step: width * channels, numValues: width * channels };
   const isTileStart: IsTileStart = (position) => (position - top) % STRIP_ROWS === 0;
   const { length, values: result } = shrinkAxis(lines, values, shrink, kernel, isTileStart);
@@ -116,7 +118,8 @@ function kernelShrink(
   const numTapsBefore = Math.ceil(numTaps / 2) - 1;
   const result = new Uint8Array(count * outLength * step);
   const tapOffsets = new Int32Array(numTaps);
-  // This is libvips's offset, which spreads the extra pixels evenly over both ends.
+  // This is extraPixels / 2 − 0.5, in libvips's order of operations. Its −0.5 cancels the one below, so an output
+  // pixel's centre maps to (position + 0.5) · shrink − extraPixels / 2, and each end gets half of the extra pixels.
   const offset = (1 + extraPixels) / 2 - 1;
   let sourceCoordinate = 0;
   for (let position = 0; position < outLength; position++, sourceCoordinate += shrink) {

@@ -51,9 +51,9 @@ export function vipsWeights(kernel: VipsKernel, shrink: number): VipsWeights {
 function coefficients(kernel: VipsKernel, shrink: number): VipsWeights {
   const { support, weight } = KERNELS[kernel];
   const numPoints = 2 * roundHalfEven(support * shrink) + 1;
-  const weights = Array.from({ length: SUBPIXELS + 1 }, (_, phase) => {
-    const half = phase / SUBPIXELS + numPoints / 2 - 1;
-    const exact = Array.from({ length: numPoints }, (_point, i) => weight((i - half) / shrink));
+  const weights = Array.from({ length: SUBPIXELS + 1 }, (_, subpixelOffset) => {
+    const kernelCentre = subpixelOffset / SUBPIXELS + numPoints / 2 - 1;
+    const exact = Array.from({ length: numPoints }, (_point, i) => weight((i - kernelCentre) / shrink));
     const sum = exact.reduce((total, value) => total + value, 0);
     return Int32Array.from(exact, (value) => Math.trunc((value / sum) * 2 ** SHIFT));
   });

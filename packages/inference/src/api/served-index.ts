@@ -40,18 +40,18 @@ export async function openServedIndex(
   return readOnlyGallery(await loadResidentEmbeddings(location, { ...options, ...model, model: model.found }));
 }
 
-function readOnlyGallery(index: ResidentEmbeddings): ReadOnlyGallery {
+function readOnlyGallery(embeddings: ResidentEmbeddings): ReadOnlyGallery {
   // One matrix product over the index serves all waiting queries.
   const nearest = batcher(SEARCH_BATCH_SIZES, async (queries: readonly { vector: Float32Array; k: number }[]) => {
     const queries_QD = Float32Array.from(queries.flatMap(({ vector }) => [...vector]));
-    const found = await index.search(queries_QD, Math.max(...queries.map(({ k }) => k)));
+    const found = await embeddings.search(queries_QD, Math.max(...queries.map(({ k }) => k)));
     return queries.map(({ k }, at) => found[at]?.slice(0, k) ?? []);
   });
   return {
-    like: index,
-    count: () => Promise.resolve(index.rows),
+    like: embeddings, // Queries are decoded and mirrored like these.
+    count: () => Promise.resolve(embeddings.rows),
     search: (vector: Float32Array, { k = 10 } = {}) => nearest({ vector, k }),
-    [Symbol.asyncDispose]: () => Promise.resolve(index[Symbol.dispose]()),
+    [Symbol.asyncDispose]: () => Promise.resolve(embeddings[Symbol.dispose]()),
   };
 }
 

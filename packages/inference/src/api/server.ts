@@ -127,6 +127,7 @@ export async function startApiServer(endpoints: readonly Endpoint[], options: Ap
       const route = endpoint.path;
       const stopTimer = metrics.requestSeconds.startTimer({ route });
       const clientLeft = new AbortController();
+      // A request is in flight until it is answered and its response has closed. An early close cancels the work.
       const closed = new Promise((resolve) => response.once('close', resolve)).then(() => clientLeft.abort());
       const answered = compute(endpoint, request, response, clientLeft.signal)
         .then((result) => {

@@ -56,6 +56,7 @@ export function decisionRule(
   if (point !== undefined) return calibrated(point);
   // A good model's balanced threshold is stricter than some targets, which then have no threshold of their own.
   const target = Number(far);
+  // A rate is measurable if it allows enough false accepts among the calibration's negative (different-class) pairs.
   const isMeasurable = target < 1 && target * stored.differentPairs >= MIN_FALSE_ACCEPTS;
   if (isMeasurable && stored.falseAcceptRate <= target) return calibrated(stored);
   const targets = stored.stricter.map(({ targetFalseAcceptRate }) => targetFalseAcceptRate);
@@ -70,7 +71,7 @@ export function decisionRule(
   );
 }
 
-/** Compares two embeddings of length 1. */
+/** Compares two L2-normalised embeddings by their cosine similarity. */
 export function decide(first: Float32Array, second: Float32Array, rule: DecisionRule): Comparison {
   const product = first.reduce((sum, value, at) => sum + value * (second[at] as number), 0);
   // An image compared with itself must pass a threshold of 1, even if its dot product rounds to less.

@@ -24,7 +24,7 @@ export interface EmbeddingSettings {
     /** `kind` is the data set's format, and `fingerprint` is a hash of its file names, sizes and classes. */
     readonly kind: string;
     readonly fingerprint: string;
-    /** The `contentDigest` of the images. Older files have none, and their rows have no digests. */
+    /** The `contentDigest` of the images. `circlet embed` always sets it, but older files and their rows lack digests. */
     readonly content?: string;
     /** The rules by which files became pixels, which depend on the kind of data set. */
     readonly decoding?: string | undefined;
@@ -138,6 +138,7 @@ export function isUpToDate(stored: EmbeddingSettings, wanted: EmbeddingSettings)
 
 /** Whether a finished file is up to date, and has no unreadable images to retry with a newly installed decoder. */
 export function needsNoWork(about: EmbeddingsAbout, wanted: EmbeddingSettings): boolean {
+  // A retry keeps the other rows by their digests, so it is not made for a caller that gives no `content`.
   return isUpToDate(about, wanted) && (about.broken === 0 || wanted.data.content === undefined);
 }
 

@@ -66,6 +66,7 @@ export interface EmbedDatasetOptions extends Pick<ModelInputOptions, 'print' | '
 /** Decodes and embeds a data set, preprocessed as in the model's training recipe. @throws as `embeddedBlocks` */
 export async function* embedDataset(images: ImageDataset, options: EmbedDatasetOptions): AsyncGenerator<EmbeddedBlock> {
   const { recipe, trainer, items, unitLength, mirrored, maxBroken } = options;
+  // For a face model, this replaces each photo with its aligned main face.
   const dataset = await asModelInput(images, { ...options, detector: trainer.detector });
   const shape = shapeOf(recipe);
   const processes = decodersThatFit({ cores: usableCores(), memoryBytes: usableMemoryBytes() });
@@ -88,7 +89,7 @@ export async function* embedDataset(images: ImageDataset, options: EmbedDatasetO
   });
 }
 
-/** Returns the words for the images that a model skips. */
+/** Returns the noun phrase for a message such as "3 unreadable images were skipped". */
 export function skippedImages({ data }: Recipe): string {
   return data.faces === true ? 'unreadable or faceless images' : 'unreadable images';
 }

@@ -143,6 +143,7 @@ async function writeEmbeddings(job: EmbedJob, dependencies: EmbedDependencies): 
   if (changes !== null) print(`updating ${path}: ${changesText(changes)}`);
   if (whyNotReused !== null) print(`every row of ${path} is computed again, because ${whyNotReused}`);
 
+  // `output.next` is the first image that an interrupted call left unprocessed, or 0 for a new output.
   const remaining = Int32Array.from(images.dataset.items.keys()).subarray(output.next);
   const toCompute = remaining.filter((item) => !reusable.has(item));
   const reusesRows = toCompute.length < remaining.length;
@@ -154,8 +155,8 @@ async function writeEmbeddings(job: EmbedJob, dependencies: EmbedDependencies): 
 
   const { rows, dimension, broken } = metadata;
   // An unreadable image has no row to reuse, so every update retries it. That does not count as embedding it.
-  const numFailedRetries = reusesRows ? broken - brokenBefore : 0;
-  const embedded = toCompute.length - numFailedRetries;
+  const numStillUnreadable = reusesRows ? broken - brokenBefore : 0;
+  const embedded = toCompute.length - numStillUnreadable;
   const imagesPerSecond = embedded === 0 ? null : embedded / Math.max(1e-3, seconds);
   const reuseNote = reusesRows ? `, ${formatCount(embedded)} computed and the others reused` : '';
   const speed =
@@ -201,6 +202,7 @@ async function appendRows(
 /** Returns the label flags as the metadata stores them. Folders are read as those of the training data were. */
 function labelsOf(flags: LabelFlags, { data }: Recipe): LabelFlags {
   const remembered = rememberedLabels(data);
+  // This `layout` says where labels come from (folders or file names), and is not the output's file format.
   const { layout, namePattern, cameraPattern, columns, imageRoot } = flags;
   const { classLevel = remembered.classLevel, unknownLabels = remembered.unknownLabels } = flags;
   const paths = { imageRoot: imageRoot && resolve(imageRoot) };

@@ -48,6 +48,7 @@ export async function settleOutput(
   const unpublishedAbout = join(files.unfinished, PARTS.about);
   if (existsSync(unpublishedAbout)) await publish(files, readAbout(unpublishedAbout));
   const about = await readFinishedAbout(files);
+  // The difference is null if there is no finished file, or if it has the same model and options.
   const difference = about && describeSettingsChange(about, settings, formerHash);
   if (difference !== null) throw alreadyHolds(files, difference);
   await setAsideOutdated(files, settings, formerHash);
@@ -108,6 +109,7 @@ async function setAsideOutdated(files: EmbeddingFiles, wanted: EmbeddingSettings
       `--output: the unfinished embeddings in ${files.unfinished} were started with ${difference}; run the original command to resume, choose another path, or remove that folder`,
     );
   }
+  // The job is the same, but it can resume only if its images, decoding and precision are unchanged too.
   if (isUpToDate(begun, wanted)) return;
   const folder = await mkdtemp(join(files.unfinished, SET_ASIDE));
   // The progress file moves first, so that a call after a crash here does not try to resume from the other files.

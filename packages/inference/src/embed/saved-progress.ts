@@ -41,8 +41,8 @@ function isProgress(value: unknown): value is SavedProgress {
 /** Checks that every processed image has a row or is corrupt, and that the file's size fits its rows. */
 function isConsistent({ settings, next, rows, broken, bytes }: SavedProgress): boolean {
   const { layout, dimension, data } = settings;
-  const ofRows = LAYOUTS[layout].headerBytes + 4 * rows * dimension;
-  return rows + broken === next && next <= data.images && (layout === 'jsonl' || bytes.embeddings === ofRows);
+  const expectedBytes = LAYOUTS[layout].headerBytes + 4 * rows * dimension; // A float32 has 4 bytes.
+  return rows + broken === next && next <= data.images && (layout === 'jsonl' || bytes.embeddings === expectedBytes);
 }
 
 export async function writeProgress(files: EmbeddingFiles, progress: SavedProgress): Promise<void> {

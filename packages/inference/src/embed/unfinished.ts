@@ -57,6 +57,7 @@ export async function openEmbeddings(
 ): Promise<UnfinishedEmbeddings> {
   const files = embeddingFiles(output);
   return await withWriteErrors(output, async () => {
+    // This cleans up after a killed call, and returns the metadata of a finished file if there is one.
     const finished = await settleOutput(files, settings, formerHash);
     if (finished !== null && needsNoWork(finished, settings)) {
       await rm(files.unfinished, { recursive: true, force: true }); // A call that was killed at its very end leaves it.
@@ -96,7 +97,7 @@ async function openWriter(
   begun: SavedProgress,
   saveEveryMs: number,
 ): Promise<UnfinishedEmbeddings> {
-  const { settings, owner } = begun;
+  const { settings, owner } = begun; // The owner identifies the writing process, which keeps others out.
   const layout = LAYOUTS[settings.layout];
   const handles = await openParts(files, begun);
   let { next, rows, broken } = begun;
@@ -149,7 +150,7 @@ async function openWriter(
         const size = { rows, broken, bytes: bytes.embeddings };
         const about: EmbeddingsAbout = { format: ABOUT_FORMAT, ...size, checksums, ...settings };
         await writeJson(files, PARTS.about, about);
-        await publish(files, about);
+        await publish(files, about); // This moves the files to their final names.
         return about;
       }),
     async [Symbol.asyncDispose]() {
@@ -164,7 +165,7 @@ async function openParts(
   { rows, bytes }: SavedProgress,
 ): Promise<Record<keyof Bytes, FileHandle>> {
   // The file is empty before its first row, because the header is written last.
-  const written = { ...bytes, embeddings: rows === 0 ? 0 : bytes.embeddings };
+  const minFileSizes = { ...bytes, embeddings: rows === 0 ? 0 : bytes.embeddings };
   const handles: Partial<Record<keyof Bytes, FileHandle>> = {};
   try {
     for (const part of ['embeddings', 'items', 'broken'] as const) {
@@ -172,8 +173,8 @@ async function openParts(
       const handle = await open(path, existsSync(path) ? 'r+' : 'w');
       handles[part] = handle;
       const { size } = await handle.stat();
-      if (size < written[part]) {
-        throw new EmbeddingsDamagedError(path, `it should have ${written[part]} bytes at least, it has ${size}`);
+      if (size < minFileSizes[part]) {
+        throw new EmbeddingsDamagedError(path, `it should have ${minFileSizes[part]} bytes at least, it has ${size}`);
       }
     }
   } catch (error) {

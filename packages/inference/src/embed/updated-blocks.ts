@@ -21,6 +21,7 @@ const CLOCK_SLACK_MS = 60_000;
 
 export interface UpdateOptions {
   readonly images: ReadImages;
+  /** Reads the reusable rows that an earlier call wrote. */
   readonly earlier: Pick<EarlierRows, 'read'>;
   /** The embeddings of all images from `first` on that `earlier` lacks. */
   readonly computed: AsyncIterable<EmbeddedBlock> | Iterable<EmbeddedBlock>;

@@ -74,7 +74,7 @@ export function assertCalibratable(
       `--save-threshold would break the checksum of the checkpoint ${dirname(model)}. Copy its model.safetensors and the run's recipe.yaml to a new folder, and name that with --model.`,
     );
   }
-  // `heldOut` is null if it is unknown whether the model was trained on these classes. Its own training data is then suspect.
+  // `heldOut` is true for unseen classes, false for trained ones, and null if that is unknown.
   const { heldOut, isOwnData, warning } = flags.status;
   const mayBeTrainedOn = heldOut === false || (heldOut === null && isOwnData);
   if (!mayBeTrainedOn || flags.includeTrained) return;

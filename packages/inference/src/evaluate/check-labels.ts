@@ -60,13 +60,13 @@ export async function checkLabels(options: LabelCheckOptions, terminal: Progress
   const { seed, data, model: network } = model.recipe;
   const dimension = network.embeddingDimension;
   const settings = { shape: shapeOf(model.recipe), seed, resize: data.resize, prefetch: 0, maxBroken: items.length };
-  const input = await asModelInput(dataset, {
+  const imagesOrFaceCrops = await asModelInput(dataset, {
     recipe: model.recipe,
     detector: trainer.detector,
     items,
     stream: terminal,
   });
-  await using loader = imageLoader(input, settings);
+  await using loader = imageLoader(imagesOrFaceCrops, settings);
   const progress = progressLine(terminal);
   const numImages = items.length;
   const onShare = (fraction: number): void =>
@@ -75,7 +75,7 @@ export async function checkLabels(options: LabelCheckOptions, terminal: Progress
   const embedded = await embedItems(trainer, load, items, dimension, { onShare });
   progress.end();
 
-  using similarityBlock = engineSimilarity();
+  using similarityBlock = engineSimilarity(); // This computes blocks of the cosine matrix on TensorFlow.
   const doubtful = await findWrongLabels({ ...labelled(dataset, embedded, dimension), similarityBlock });
   const images = doubtful.map(({ row, suggestedLabel, ...similarities }): WrongLabel => {
     const { id, class: own } = imageAt(dataset, embedded, row);
@@ -115,7 +115,7 @@ async function pageOf(
       const neighbours = await Promise.all(
         [suggestedLabel, labels[row] as number].map((label) => nearestOfClass(row, label)),
       );
-      return { query: { ...image, id: caption }, neighbours: neighbours.flat() };
+      return { query: { ...image, id: caption }, neighbours: neighbours.flat() }; // The page prints each `id`.
     }),
   );
   const shown = results.flatMap(({ query, neighbours }) => [query, ...neighbours].map(({ item }) => item));
@@ -128,6 +128,7 @@ async function pageOf(
   return galleryPage({ title, results, facts, queryPictures: pictures, indexPictures: pictures });
 }
 
+/** Returns the image of a row of the embeddings. Its `item` is its index in the data set, where none is skipped. */
 function imageAt({ items, classes }: ImageDataset, { items_N }: Embedded, row: number): EmbeddedItem {
   const item = items_N[row] as number;
   const { id = '', classIndex = -1 } = items.at(item) ?? {};

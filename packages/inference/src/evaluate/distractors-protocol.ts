@@ -51,6 +51,7 @@ export function distractorsProtocol(share: DistractorShare | undefined): Protoco
           'give a folder with facescrub_lst and megaface_lst',
       );
     }
+    // The caller embeds only `items`. `score` embeds the distractors itself, and `numEmbeddedLater` is their number.
     if (share?.kind === 'merge') return { items: probes, score: mergeCounts(share.files, dataset, distractors) };
     if (share === undefined) {
       const all = { first: 0, count: distractors.length };
@@ -126,11 +127,11 @@ function mergeCounts(
   mustCountAll(all.ranges, numDistractors);
   return async (input) => {
     // An older file identifies its data only by the data set's fingerprint, without the images' contents.
-    const isLegacyDigest = (data: string): boolean => data === dataset.fingerprint;
-    for (const [file, { model, data, ranges }] of origins) {
-      if (!isLegacyDigest(data) && data !== (await imagesDigest(dataset, distractors, ranges)))
+    const isLegacyDigest = (digest: string): boolean => digest === dataset.fingerprint;
+    for (const [file, { model: modelHash, data: digest, ranges }] of origins) {
+      if (!isLegacyDigest(digest) && digest !== (await imagesDigest(dataset, distractors, ranges)))
         throw otherDataError(file);
-      const isSameModel = model === input.model || (isLegacyDigest(data) && model === input.legacyModelHash);
+      const isSameModel = modelHash === input.model || (isLegacyDigest(digest) && modelHash === input.legacyModelHash);
       if (!isSameModel) {
         throw new WorkerUsageError(
           `--merge: the counts in ${file} come from another model or --flip setting; count that part again with the same model and flags`,
@@ -138,8 +139,9 @@ function mergeCounts(
       }
     }
     const scores = scoresOf(input, all);
-    const isUnchecked = [...origins.values()].some(({ data }) => isLegacyDigest(data));
+    const isUnchecked = [...origins.values()].some(({ data: digest }) => isLegacyDigest(digest));
     const conventions = { ...scores.conventions, ...(isUnchecked && { warning: LEGACY_COUNTS_WARNING }) };
+    // The distractors that the counts lack were unreadable in the processes that counted the parts.
     return { ...scores, conventions, numBrokenElsewhere: numDistractors - scores.numDistractors };
   };
 }

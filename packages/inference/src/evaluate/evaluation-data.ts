@@ -62,6 +62,7 @@ export function openEvaluationData(source: string, recipe: Recipe, selection: Da
   const isTrainingData = isSameSource(source, data.source);
   if (kind === undefined && isTrainingData) mustBeDefined(recipe, activePlugins(), 'dataset', data.kind);
   return openDataset(source, {
+    // Other data inherits only the recipe's `classLevel` and `unknownLabels`.
     ...(isTrainingData ? datasetOptionsOf(data) : rememberedLabels(data)),
     ...labelOptionsOf(labels),
     ...(needsNewReader(data, labels) && { readerVersion: READER_VERSION }),
@@ -123,6 +124,7 @@ export async function selectImages(
 
 function imagesOfParts(whole: ImageDataset, parts: readonly Part[], isTrainingSource: boolean): ImageDataset {
   const isEvaluated = ({ part }: Item): boolean => part !== undefined && parts.includes(part);
+  // The model's own data gets a name which tells the user that its training split is left out.
   if (isTrainingSource) return imagesWhere(whole, `${whole.name} (unseen)`, isEvaluated);
   // The protocols pick the test, query and gallery images by themselves, so only `validation` needs a subset.
   return isOnlyPart(parts, 'validation') ? imagesWhere(whole, whole.name, isEvaluated) : whole;
@@ -188,7 +190,7 @@ function changesLabels(data: Recipe['data'], labels: LabelFlags): boolean {
   if (needsNewReader(data, labels)) return true;
   return LABEL_KEYS.some((key) => {
     const flag = labels[key];
-    // A flag such as `--class-level=2` may arrive as text, whereas the recipe holds a number.
+    // A flag such as `--class-level=2` is compared as a number, any other as text, and an absent one changes nothing.
     const value = Number(flag) || (flag ?? data[key]);
     return value !== data[key];
   });

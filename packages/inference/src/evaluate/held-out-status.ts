@@ -16,6 +16,7 @@ export interface HeldOutStatus {
 /** What is known about a model's training, and about the data at hand. */
 export interface Evidence {
   readonly record: TrainingRecord;
+  /** The classes of the data at hand that were trained on, were held out, or only share a trained class's name. */
   readonly overlap: Overlap;
   /** Whether the data lies where the model's training data lay. */
   readonly isTrainingSource: boolean;
@@ -45,8 +46,11 @@ export async function heldOutStatus(
     );
   }
   // The images of a list of pairs may have no class.
-  const { size } = await findTrainedImages(record, dataset, { items: items.filter((item) => labelOf(item) === '') });
-  if (size > 0) return status(false, `the model was trained on ${size} of these images, so they are not held out`);
+  const { size: numTrainedImages } = await findTrainedImages(record, dataset, {
+    items: items.filter((item) => labelOf(item) === ''),
+  });
+  if (numTrainedImages > 0)
+    return status(false, `the model was trained on ${numTrainedImages} of these images, so they are not held out`);
   if (!record.isComplete) {
     const why = isTrainingSource
       ? 'the record of the training data is missing or damaged, and the data cannot be found as it was'

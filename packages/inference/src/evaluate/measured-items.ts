@@ -7,7 +7,7 @@ import { rowsAt } from '../embed/rows-at.ts';
 
 /** Returns the images to evaluate: those outside the training split if the data set has splits, and otherwise all. */
 export function measuredItems(dataset: ImageDataset): Int32Array {
-  const parts = evaluatedParts(dataset, 'test');
+  const parts = evaluatedParts(dataset, /* preferred split */ 'test');
   return itemsWhere(dataset, (part) => part === undefined || parts.includes(part));
 }
 

@@ -39,8 +39,10 @@ export interface ProtocolOptions {
 const protocols: Readonly<Record<string, (options: ProtocolOptions) => Protocol>> = {
   retrieval: ({ ks = [] }) =>
     onAllImages(async (input) => ({
+      // `onShare` is the progress callback, which receives the fraction that is done.
       ...(await scoreUnseen(input.dataset, input, input.dimension, { ks, onShare: input.onShare })),
     })),
+  // Verification has no options. It scores the data set's own list of pairs, or else all pairs of its images.
   verification: () => (dataset) =>
     dataset.pairs === undefined
       ? onAllImages(async (input) => ({ ...(await evaluateVerification(metricInput(input))) }))(dataset)
@@ -48,7 +50,7 @@ const protocols: Readonly<Record<string, (options: ProtocolOptions) => Protocol>
   're-identification': (options) => onAllImages((input) => reIdentification(input, options)),
   templates: ({ data }) => templatesProtocol(data),
   identification: ({ data }) => identificationProtocol(data),
-  megaface: ({ share }) => distractorsProtocol(share),
+  megaface: ({ share: jobOfProcess }) => distractorsProtocol(jobOfProcess),
 };
 
 const PROTOCOLS_WITH_CURVE: readonly string[] = ['verification', 'templates', 'megaface'];

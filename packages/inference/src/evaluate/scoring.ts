@@ -30,9 +30,9 @@ export interface ProtocolInput extends Embedded {
   readonly embed: (items: Int32Array) => Promise<Embedded>;
   /** Receives the fraction of the comparisons that are done. */
   readonly onShare?: (share: number) => void;
-  /** Identifies the model. Embeddings are comparable only if this is equal. */
+  /** The model's hash. Embeddings are comparable only if this is equal. */
   readonly model: string;
-  /** The same without the source of a backbone's plugin, as older files have it. The default is `model`. */
+  /** The model's hash as older files hold it, which does not cover a plugin's source code. The default is `model`. */
   readonly legacyModelHash?: string;
 }
 

@@ -38,6 +38,7 @@ export async function openVerificationSets(
   for (const { source, pairs: pairsFile, kind = 'auto' } of recipe.validation.verification ?? []) {
     // A list of pairs says which images match, so they need no labels.
     const opened = await openDataset(source, { kind, outsideLinks, allowLooseImages: true, allowEmptyClasses: true });
+    // The pairs come from the named file, or else from the data set itself, which may have none.
     const scoring =
       pairsFile === undefined ? opened.pairs && builtInPairs(opened, opened.pairs) : pairsProtocol(pairsFile)(opened);
     if (scoring === undefined) {
@@ -67,6 +68,7 @@ export async function openVerificationSets(
       warnings: (faces?.warnings ?? []).map((warning) => `${name}: ${warning}`),
       items: scoring.items,
       embed,
+      // Scoring pairs does not use the model's hash, so `model` is left empty.
       score: async (embedded) => await scoring.score({ ...embedded, dimension, dataset, model: '', embed: unused }),
       [Symbol.asyncDispose]: () => opened[Symbol.asyncDispose](),
     });

@@ -16,16 +16,17 @@ import type { Scoring } from './scoring.ts';
  */
 export function videoPairs(list: PairList, dataset: ImageDataset): Scoring<ListedPairsScores> {
   const ids = dataset.items.map(({ id }) => id);
-  const { images, videos, pairs, same } = locateVideoPairs(list, ids, dataset.name);
-  const videoOf = new Map(Array.from(images, (item, row) => [item, videos[row] as number]));
+  // `frames` has each frame's index in the data set, `videoOfFrame` its video, and `pairs` two videos for each pair.
+  const { images: frames, videos: videoOfFrame, pairs, same } = locateVideoPairs(list, ids, dataset.name);
+  const videoOf = new Map(Array.from(frames, (frame, at) => [frame, videoOfFrame[at] as number]));
   return {
-    items: images,
-    score({ embeddings_ND, items_N, dimension }) {
+    items: frames,
+    score({ embeddings_ND, items_N: intactFrames_N, dimension }) {
       const { embeddings, templates } = templateEmbeddings({
         embeddings: embeddings_ND,
         dimension,
-        templates: items_N.map((item) => videoOf.get(item) as number),
-        media: new Uint8Array(items_N.length), // All frames are in one group, so they have equal weight.
+        templates: intactFrames_N.map((frame) => videoOf.get(frame) as number),
+        media: new Uint8Array(intactFrames_N.length), // All frames are in one group, so they have equal weight.
         keepNorms: false,
       });
       assertAllEmbedded(list, pairs, templates);
@@ -39,9 +40,9 @@ export function videoPairs(list: PairList, dataset: ImageDataset): Scoring<Liste
 /** A pair cannot be skipped, because the folds would shift and the score would not be comparable. */
 function assertAllEmbedded(list: PairList, pairs: Int32Array, embedded: Int32Array): void {
   const embeddedVideos = new Set(embedded);
-  const position = pairs.findIndex((video) => !embeddedVideos.has(video));
-  const pair = list.pairs[Math.floor(position / 2)];
-  if (pair === undefined) return;
-  const { name, number } = position % 2 === 0 ? pair.first : pair.second;
+  const firstMissing = pairs.findIndex((video) => !embeddedVideos.has(video));
+  const pair = list.pairs[Math.floor(firstMissing / 2)];
+  if (pair === undefined) return; // No video is missing, so `findIndex` gave -1.
+  const { name, number } = firstMissing % 2 === 0 ? pair.first : pair.second;
   throw new PairListError(pair.line, `all frames of the video ${name}/${number} are unreadable; repair one of them`);
 }

@@ -8,7 +8,7 @@ export interface GradientMaps {
   readonly format: 1;
   /** The grid values of the positive (s_p) and negative (s_n) cosine: the centers of equal intervals from 0 to 1. */
   readonly cosines: readonly number[];
-  /** The named points (s_n, s_p) whose gradients are listed. */
+  /** A state is a point (s_n, s_p) of the plot. The gradients at these named ones are listed in `atStates`. */
   readonly states: readonly (State & { readonly name: string })[];
   readonly losses: readonly GradientMap[];
 }
@@ -36,7 +36,7 @@ const GAMMA = 32;
  * Point A (good s_p, bad s_n) is from the paper's Fig. 2, whose point B has no coordinates. T and T′ are from Fig. 1,
  * and have the same s_p − s_n.
  */
-const STATES: GradientMaps['states'] = [
+const NAMED_POINTS: GradientMaps['states'] = [
   { name: 'A', negative: 0.8, positive: 0.8 },
   { name: 'T', negative: 0.2, positive: 0.5 },
   { name: 'T′', negative: 0.4, positive: 0.7 },
@@ -68,13 +68,13 @@ export async function gradientMaps({ out, threads, print }: GradientMapOptions):
   print(`gradients of ${maps.losses.length} losses at ${GRID_SIZE ** 2} states each, ${seconds} s`);
 }
 
-/** Computes the gradients on a grid with `numParts` points on each axis. */
-export async function computeGradientMaps(engine: Engine, numParts: number): Promise<GradientMaps> {
-  const cosines = Array.from({ length: numParts }, (_, index) => (index + 0.5) / numParts);
+/** Computes the gradients on a grid with `gridSize` points on each axis. */
+export async function computeGradientMaps(engine: Engine, gridSize: number): Promise<GradientMaps> {
+  const cosines = Array.from({ length: gridSize }, (_, index) => (index + 0.5) / gridSize);
   const grid = cosines.flatMap((positive) => cosines.map((negative): State => ({ positive, negative })));
   const losses: GradientMap[] = [];
   for (const [name, gradients] of Object.entries(LOSSES)) {
-    losses.push({ name, map: await gradients(engine, grid), atStates: await gradients(engine, STATES) });
+    losses.push({ name, map: await gradients(engine, grid), atStates: await gradients(engine, NAMED_POINTS) });
   }
-  return { format: 1, cosines, states: STATES, losses };
+  return { format: 1, cosines, states: NAMED_POINTS, losses };
 }

@@ -5,7 +5,7 @@ import * as tf from '@tensorflow/tfjs-core';
 // This file computes loss gradients for the Circle loss paper's Fig. 2. `ports: false` compiles without collective ops.
 // Shapes: B = states, which are the points (s_p, s_n) of the plot. A digit is an axis of that size: `_23` is [2, 3].
 
-/** The two cosines of an anchor that has one positive and one negative. */
+/** A point of the plot: the two cosines of an anchor that has one positive and one negative. */
 export interface State {
   /** s_p, the cosine to the positive. */
   readonly positive: number;
@@ -68,13 +68,13 @@ export async function pairGradients(
       const anchor_13 = tf.tensor2d([1, 0, 0], [1, 3]);
       const labels_3 = tf.tensor1d([0, 0, 1], 'int32');
       const planes_23 = tf.tensor2d([0, 1, 0, 0, 0, 1], [2, 3]);
-      const ofAnchor = (cosines_2: tf.Tensor): tf.Tensor => {
+      const anchorLoss = (cosines_2: tf.Tensor): tf.Tensor => {
         const cosines_21 = tf.reshape(cosines_2, [2, 1]);
         const sines_21 = tf.sqrt(tf.sub(1, tf.square(cosines_21)));
         const others_23 = tf.add<tf.Tensor2D>(tf.mul(cosines_21, anchor_13), tf.mul(sines_21, planes_23));
         return tf.sum(tf.slice1d(loss(tf.concat2d([anchor_13, others_23], 0), labels_3).losses_B, 0, 1));
       };
-      return { gradient: tf.grad(ofAnchor)(state_2!) };
+      return { gradient: tf.grad(anchorLoss)(state_2!) };
     },
   });
   const positives: number[] = [];

@@ -31,8 +31,9 @@ export async function loadResidentEmbeddings(
   path: string,
   options: IndexOptions & LinkFlags,
 ): Promise<ResidentEmbeddings> {
-  const isEmbeddingsFile = maybeLayoutOf(path) !== null;
-  const stored = isEmbeddingsFile ? openEmbeddingsFile(path, BLOCK_VALUES) : null;
+  const hasEmbeddingsExtension = maybeLayoutOf(path) !== null;
+  const stored = hasEmbeddingsExtension ? openEmbeddingsFile(path, BLOCK_VALUES) : null;
+  // This throws unless the file records the hash of this model.
   if (stored !== null) mustHaveMade(stored, options.model, options.tensors);
   const index = stored ?? (await embedFolder(path, options));
   const { rows, dimension, mirrored } = index.about;

@@ -24,6 +24,7 @@ export interface Queries {
   readonly embeddings_QD: Float32Array;
 }
 
+/** Concatenates the blocks of embedded queries into one matrix. */
 export async function collect(blocks: AsyncIterable<EmbeddedBlock>): Promise<Queries> {
   const items: EmbeddedItem[] = [];
   const rows: Float32Array[] = [];
@@ -50,7 +51,7 @@ export async function searchQueries(
   async function* blocks(): AsyncGenerator<Float32Array> {
     for await (const block of index.blocks()) {
       yield block;
-      // Freeing the finished block means that the device needs room for only one.
+      // Disposing frees the finished block on the device, and leaves `similarityBlock` usable for the next one.
       similarityBlock[Symbol.dispose]();
     }
   }

@@ -74,7 +74,7 @@ interface Search extends EmbedDependencies {
  * @throws WorkerUsageError, EmbeddingsDamagedError, and the errors of the data and the model
  */
 export async function search(flags: SearchFlags, dependencies: EmbedDependencies): Promise<SearchResults> {
-  const k = whole('--k', flags.k, 1);
+  const k = whole('--k', flags.k, 1); // This parses an integer of at least 1.
   const threads = optionalInteger('--threads', flags.threads, 1);
   const hasEmbeddingsExtension = maybeLayoutOf(flags.index) !== null;
   const index = hasEmbeddingsExtension ? openEmbeddingsFile(flags.index) : null;
@@ -97,10 +97,10 @@ async function searchEmbeddingsFile(index: EmbeddingsFile, request: Search): Pro
   const model = findModel(flags.model ?? index.about.model.path, flags);
   model.caveats.forEach((caveat) => request.print(caveat));
   const tensors = await readEmbeddingTensors(model.path);
-  mustHaveMade(index, model, tensors);
+  mustHaveMade(index, model, tensors); // This throws if another model made the index.
   await using images = flags.gallery === undefined ? null : await imagesOf(index, flags, model);
-  await using trainer = await startModel(model, tensors, request);
-  return await runQueries(index, images, { recipe: model.recipe, trainer }, request);
+  await using network = await startModel(model, tensors, request);
+  return await runQueries(index, images, { recipe: model.recipe, trainer: network }, request);
 }
 
 async function embedAndSearchImages(request: Search): Promise<SearchResults> {
@@ -118,9 +118,9 @@ async function embedAndSearchImages(request: Search): Promise<SearchResults> {
   });
   images.caveats.forEach((caveat) => print(`${images.name}: ${caveat}`));
   const tensors = await readEmbeddingTensors(model.path);
-  await using trainer = await startModel(model, tensors, request);
-  const index = await embedIndex(flags.index, images, { model, tensors, trainer, print, stream });
-  return await runQueries(index, images, { recipe: model.recipe, trainer }, request);
+  await using network = await startModel(model, tensors, request);
+  const index = await embedIndex(flags.index, images, { model, tensors, trainer: network, print, stream });
+  return await runQueries(index, images, { recipe: model.recipe, trainer: network }, request);
 }
 
 function startModel(model: FoundModel, tensors: EmbeddingTensors, { flags, runtime }: Search): Promise<LoadedNetwork> {

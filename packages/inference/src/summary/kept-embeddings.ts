@@ -8,13 +8,14 @@ import { rowsAt } from '../embed/rows-at.ts';
 import { itemsOfWholeClasses } from './sampled-items.ts';
 
 // A run's final evaluation passes its embeddings to the process that draws the report's plots, in a file that the
-// coordinator deletes afterwards.
+// coordinator deletes afterwards. `items_N` has the index in the data set of each of the N embedded images.
 
 /** All pairs of this many images are compared in seconds. A larger set is sampled by classes. */
 export const MAX_PLOTTED_IMAGES = 12_000;
 
 export interface KeptEmbeddings {
   readonly final: Embedded;
+  /** The embeddings before fine-tuning, if the run started from pretrained weights. */
   readonly pretrained: Embedded | undefined;
 }
 
