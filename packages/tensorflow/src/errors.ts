@@ -36,7 +36,7 @@ export class OperationError extends TensorFlowError {
   readonly status: number;
 
   constructor(operation: string, status: number, message: string) {
-    // The remedy comes first, because long messages are cut on their way to the coordinator.
+    // Only a failed kernel compilation has a remedy. It comes first, because long messages are cut in transit.
     const remedy = compilerRemedy(message);
     super(`${remedy === null ? '' : `${remedy} `}${operation}: ${message}`);
     this.operation = operation;

@@ -35,6 +35,7 @@ export function startTensorflow({ directory, threads, deterministic, tf32 }: Sta
   const device = selectedDevice();
   const gpu = device?.gpu ?? null;
   // By default TensorFlow starts a thread for every core that it may run on, whatever the cgroup's quota.
+  // That default (undefined) is kept only if this process's share is all of those cores.
   const intraOpThreads = threads ?? (device?.cores === availableParallelism() ? undefined : device?.cores);
   let runtime: Runtime;
   try {
@@ -55,8 +56,8 @@ export function startTensorflow({ directory, threads, deterministic, tf32 }: Sta
 }
 
 /**
- * Whether the GPU has TF32 and NVIDIA_TF32_OVERRIDE allows it. Once TensorFlow has started, this says whether TF32 is in use,
- * because `startRuntime` turns it off through that variable.
+ * Tells whether the GPU has TF32 and NVIDIA_TF32_OVERRIDE allows it. Unless TF32 was requested, `startRuntime` gives
+ * that variable the default 0, which forbids it.
  */
 export function mayUseTf32(): boolean {
   // The GPUs that have bf16 are the ones that have TF32.

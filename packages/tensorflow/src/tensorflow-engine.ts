@@ -12,6 +12,7 @@ export function tensorflowEngine(runtime: Runtime): Engine {
   // All engines of a process share one eager context, so their functions, variables and queues need a name prefix.
   const prefix = `circlet${numEngines++}`;
   let numNames = 0;
+  // This listener is called when a program's first run begins. Disposing of its result tells it that the run has ended.
   let onFirstRun: (() => Disposable) | undefined;
   return {
     description: describe(runtime),

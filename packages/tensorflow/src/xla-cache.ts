@@ -36,6 +36,7 @@ export function enableXlaCache(version: string, cache: string = cacheDirectory()
   const cpuDescription = [cpus()[0]?.model, ...(processorFlags() ?? [])].join(' ');
   const description = gpu === undefined ? cpuDescription : `${cpuDescription} ${describeGpu(gpu)}`;
   const hash = createHash('sha256').update(description).digest('hex').slice(0, 12);
+  // The folder is named after the fused loops that XLA compiles.
   const directory = join(cache, 'tensorflow', `loops-${version}-${process.arch}-${hash}`);
   const isUsable = createAndPrune(directory);
   if (isUsable) {

@@ -73,7 +73,8 @@ export function expressionsOf(graph: Graph, frozen: ReadonlyMap<Pointer, Pointer
   for (const { operation, type, inputs: groups, attributes, values } of graph.recorded) {
     const inputs = groups.flat().map(expressionOf);
     const handle = frozen.get(operation);
-    // Calls of XLA functions are not folded: the filters that they make for Winograd convolutions are 4 times as large.
+    // A `PartitionedCall` runs a compiled function. It is never precomputed, because it may expand a 3×3 filter to
+    // 6×6 for a fast (Winograd) convolution, and storing that would take 4 times the memory.
     const isFoldable = inputs.length > 0 && type !== 'PartitionedCall' && inputs.every(({ op }) => op.isConstant);
     const isConstant = isFoldable || values !== undefined || handle !== undefined;
     const numOutputs = graph.api.TF_OperationNumOutputs(operation);
@@ -105,35 +106,35 @@ export type Rule = (y: Expression, isShared: (x: Expression) => boolean) => Expr
 /** Applies the rules, one after the other, to each op that is not constant, from the inputs to the outputs. */
 export function rewrite(outputs: readonly Expression[], rules: readonly Rule[]): Expression[] {
   const order = inOrder(outputs, ({ isConstant }) => !isConstant);
-  const numReaders = countReaders(outputs, order);
-  const replacements = new Map<Op, Expression>();
-  // Rules apply only to ops with one output. An output of any other op keeps its index and shape.
-  const replacementOf = (x: Expression): Expression => {
-    const result = replacements.get(x.op) ?? x;
+  const numReadersByOriginalOp = countReaders(outputs, order);
+  const rewrittenByOriginalOp = new Map<Op, Expression>();
+  // An op's only output is replaced whole. One of several outputs keeps its index and shape, and gets the new op.
+  const rewrittenTensorOf = (x: Expression): Expression => {
+    const result = rewrittenByOriginalOp.get(x.op) ?? x;
     return x.index === 0 && x.op.numOutputs === 1 ? result : { ...x, op: result.op };
   };
-  // These rewritten ops have several readers. An op is entered here before the rules reach any of its readers.
-  const shared = new Set<Op>();
-  const isShared = ({ op }: Expression): boolean => shared.has(op);
+  // Rules see the new ops, which have no counts. So the loop adds each op with several readers before it visits them.
+  const sharedRewrittenOps = new Set<Op>();
+  const isShared = ({ op }: Expression): boolean => sharedRewrittenOps.has(op);
   for (const y of order.filter(({ op }) => op.inputs.length > 0)) {
-    let result: Expression = { ...y, op: { ...y.op, inputs: y.op.inputs.map(replacementOf) } };
+    let result: Expression = { ...y, op: { ...y.op, inputs: y.op.inputs.map(rewrittenTensorOf) } };
     if (y.op.numOutputs === 1) {
       for (const rule of rules) result = rule(result, isShared) ?? result;
     }
-    replacements.set(y.op, result);
-    if (numReaders.get(y.op) === 1) continue;
+    rewrittenByOriginalOp.set(y.op, result);
+    if (numReadersByOriginalOp.get(y.op) === 1) continue;
     // Rules look through a Reshape, so the input of a shared Reshape is shared too.
-    shared.add(result.op);
-    if (result.op.type === 'Reshape') shared.add(inputOf(result).op);
+    sharedRewrittenOps.add(result.op);
+    if (result.op.type === 'Reshape') sharedRewrittenOps.add(inputOf(result).op);
   }
-  return outputs.map(replacementOf);
+  return outputs.map(rewrittenTensorOf);
 }
 
 /** Counts how often each op's results are read, as an output of the graph or as an input of `readers`. */
 function countReaders(outputs: readonly Expression[], readers: readonly Expression[]): Map<Op, number> {
-  const numReaders = new Map<Op, number>();
+  const numReadersByOriginalOp = new Map<Op, number>();
   for (const { op } of [...outputs, ...readers.flatMap((y) => y.op.inputs)]) {
-    numReaders.set(op, (numReaders.get(op) ?? 0) + 1);
+    numReadersByOriginalOp.set(op, (numReadersByOriginalOp.get(op) ?? 0) + 1);
   }
-  return numReaders;
+  return numReadersByOriginalOp;
 }

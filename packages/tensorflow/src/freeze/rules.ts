@@ -100,7 +100,7 @@ const fuseIntoConvolution: Rule = (y, isShared) => {
     const [addend] = others;
     // A constant that is added right after the bias becomes part of the bias. Any other op is appended to `fused_ops`.
     if (name === 'Add' && addend && afterBias.length === 0 && isPerChannel(addend, conv)) {
-      const bias = inputOf(conv, 2);
+      const bias = inputOf(conv, 2); // The inputs are the images, the filter and the bias.
       const sum = apply('AddV2', [bias, reshaped(addend, [numElements(addend.shape)])], bias.shape);
       return reshaped(withInputs(conv, conv.op.inputs.with(2, sum)), y.shape);
     }

@@ -63,6 +63,7 @@ export async function listGpus(environment: NodeJS.ProcessEnv, options?: QueryOp
 
 /** Finds the GPU that one entry of CUDA_VISIBLE_DEVICES names, by its index, the start of its UUID or a MIG slice's name. */
 function findGpu(entry: string, installed: readonly Gpu[], environment: NodeJS.ProcessEnv): Gpu | undefined {
+  // A `board` is a physical GPU, which all of its MIG slices share.
   // The older form of a MIG slice's name, MIG-<GPU's UUID>/<GPU instance>/<compute instance>, is not in nvidia-smi's listing.
   const [, boardUuid] = /^MIG-(GPU-[^/]+)\/\d+\/\d+$/.exec(entry) ?? [];
   if (boardUuid !== undefined) {

@@ -42,6 +42,7 @@ export async function selectDevice(choice: string, { training, warn }: SelectOpt
   const { gpus, numInstalled, problem } = await chooseGpus(choice, process.env);
   if (problem !== null) warn(problem);
   const [first = null] = gpus;
+  // By default a process takes the first GPU and the whole host. A training worker narrows that below.
   selected = { gpu: first, cores: usableCores(), memoryBytes: usableMemoryBytes(), numaNode: null };
   if (first !== null && training !== undefined) {
     // If CUDA_VISIBLE_DEVICES names a single GPU, that one is used even if another worker has claimed it.
@@ -49,12 +50,13 @@ export async function selectDevice(choice: string, { training, warn }: SelectOpt
     const { gpu } = await (isAssigned ? claimAssignedGpu(first) : claimFreeGpu(gpus));
     // A scheduler such as Slurm may already have limited this process to its share. So what the process may use is
     // divided only by its visible GPUs, and the host's total by all GPUs. The smaller result counts.
-    const shareOf = (usable: number, ofHost: number): number => Math.min(usable / gpus.length, ofHost / numInstalled);
-    const cores = Math.max(1, Math.floor(shareOf(selected.cores, cpus().length)));
+    const sharePerGpu = (usable: number, ofHost: number): number =>
+      Math.min(usable / gpus.length, ofHost / numInstalled);
+    const cores = Math.max(1, Math.floor(sharePerGpu(selected.cores, cpus().length)));
     const { bindToCpus, numaBindingOf } = await import('./numa.ts');
     const binding = numaBindingOf(gpu.board.busId, training.threads ?? cores);
     const numaNode = binding !== null && bindToCpus(binding.cpus) ? binding.node : null;
-    selected = { gpu, cores, memoryBytes: shareOf(selected.memoryBytes, totalmem()), numaNode };
+    selected = { gpu, cores, memoryBytes: sharePerGpu(selected.memoryBytes, totalmem()), numaNode };
   }
   Object.assign(process.env, gpuEnvironment(selected.gpu?.id));
 }

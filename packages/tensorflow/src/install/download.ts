@@ -65,6 +65,7 @@ export async function downloadPinnedWheel(
       { fault: 'damaged' },
     );
   } catch (cause) {
+    // A full disk (`isFull`) is no network failure, so the caller reports it.
     throw cause instanceof InstallError || isFull(cause) ? cause : explainFailure(wheel, index.url, cause);
   } finally {
     await agent?.destroy();

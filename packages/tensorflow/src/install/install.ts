@@ -56,13 +56,14 @@ export async function installTensorflow(options: InstallOptions): Promise<string
   if (isInstalled(installation)) {
     return libraryDirectory(installation);
   }
-  // On Windows, TensorFlow links to a Python's DLL. `python` runs pip, and is null if Circlet must download by itself.
+  // `windowsPython` has the DLL that TensorFlow links to on Windows. `python` runs pip, and is null without pip.
   const windowsPython = machine.platform === 'win32' ? findWindowsPython() : null;
   const python = windowsPython === null ? await findPython() : windowsPython.withPip;
   // `packageIndex` throws if pip's settings forbid a download. It is called here to fail before anything is created.
   if (python === null) packageIndex(pipSettings(process.env));
   const parent = dirname(installation);
   makeWritable(parent);
+  // A draft is the work folder of any installer. Those of installers that died are removed.
   const draftPrefix = `.${basename(installation)}-`;
   const workFolder = join(parent, draftPrefix + ownerTag());
   const removeLeftovers = async (): Promise<void> => {

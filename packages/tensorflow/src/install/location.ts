@@ -71,8 +71,8 @@ export function locateRuntime(
     const remedy = `choose another with --dir, or go back to the downloaded ones: '${commandLine('install')} --download'`;
     return { directory: assertHasLibraries(choice.directory, 'circlet install --dir', remedy), source: 'chosen' };
   }
-  const flavoursForGpu: readonly Flavour[] = choice === null ? ['gpu', 'cpu'] : [choice.flavour];
-  const flavours: readonly Flavour[] = forCpu ? ['cpu', 'gpu'] : flavoursForGpu;
+  const chosenOrGpuFirst: readonly Flavour[] = choice === null ? ['gpu', 'cpu'] : [choice.flavour];
+  const flavours: readonly Flavour[] = forCpu ? ['cpu', 'gpu'] : chosenOrGpuFirst;
   const installation = flavours.map((flavour) => installDirectory(flavour, cache)).find(isInstalled);
   if (installation === undefined) {
     throw new RuntimeMissingError(`TensorFlow ${TENSORFLOW_VERSION} is not installed in ${cache}`);

@@ -103,6 +103,7 @@ export function explainPipFailure(requirement: string, output: string): InstallE
   const reason = error.replace(/^ERROR:\s*/, '');
   const [, httpError, repeatedHttpError] =
     /\b(\d{3} (?:Client|Server) Error: [^\n]*?) for url|too many (\d{3} error)/.exec(output) ?? [];
+  // This matches messages such as "No space left on device".
   if (isFullText(output)) {
     return diskFull();
   }

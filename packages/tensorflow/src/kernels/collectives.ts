@@ -13,19 +13,21 @@ import type { Kernel } from './kernel.ts';
  * communication stream. In eager mode, or in a graph that is compiled without ports, these ops return their inputs.
  */
 export function collectiveKernels(tfjs: TfjsBackend): Record<string, Kernel> {
-  /** Returns a collective op's flattened results, or null without ports. `keepsType` skips the cast to float32. */
+  /** Returns a collective op's flattened results, or null without ports. */
   const addCollective = (
     values: readonly tf.TensorInfo[],
     backend: KernelBackend,
     addPort: (ports: PortGraph, nodes: readonly GraphNode[]) => readonly GraphNode[],
-    keepsType = false,
+    skipsFloat32Cast = false,
   ): tf.Tensor[] | null => {
     const program = tfjs.activeProgram();
     if (program?.ports === undefined) {
       return null;
     }
     const { trace } = program;
-    const nodes = backend.getInputTensorIds(values).map((id) => (keepsType ? trace.node(id) : trace.float32(id)));
+    const nodes = backend
+      .getInputTensorIds(values)
+      .map((id) => (skipsFloat32Cast ? trace.node(id) : trace.float32(id)));
     // XLA must not fuse ops from both sides of a collective op, because the fused kernel would wait for itself.
     trace.xla.cutAtPort();
     return addPort(program.ports, nodes).map((node) => backend.createOutputTensor(trace.register(node)));
@@ -36,7 +38,12 @@ export function collectiveKernels(tfjs: TfjsBackend): Record<string, Kernel> {
     const request = requestOf(attributes);
     const reduced =
       attributes['bf16'] === true
-        ? addCollective(values, backend, (ports, nodes) => ports.allReduceInBf16(request, nodes), /* keepsType */ true)
+        ? addCollective(
+            values,
+            backend,
+            (ports, nodes) => ports.allReduceInBf16(request, nodes),
+            /* skipsFloat32Cast */ true,
+          )
         : addCollective(values, backend, (ports, nodes) => ports.allReduce(request, nodes));
     return values.map((value, index) =>
       reduced === null ? tf.clone(value) : tf.reshape(reduced[index] as tf.Tensor, value.shape),

@@ -19,7 +19,8 @@ const CONVOLUTIONS = [
  * which is slow on CPUs.
  */
 export function explicitPaddingKernels(): void {
-  const replace = (kernelName: string, wrap: (original: tf.KernelFunc) => Kernel): void =>
+  // `wrap` takes tfjs's original kernel, and returns the kernel that handles the calls with numeric padding.
+  const overrideIfPadded = (kernelName: string, wrap: (original: tf.KernelFunc) => Kernel): void =>
     overrideKernel(kernelName, (original) => {
       const explicit = kernelFunction(wrap(original));
       return (call) => (hasNumericPadding(call.attrs) ? explicit(call) : original(call));
@@ -32,29 +33,29 @@ export function explicitPaddingKernels(): void {
   ) => original({ inputs, attrs: { ...attributes, pad: 'valid' }, backend }) as tf.Tensor;
 
   for (const [forward, inputGradient, filterGradient] of CONVOLUTIONS) {
-    replace(forward, (original) => ({ x, filter }, attributes, backend) => {
+    overrideIfPadded(forward, (original) => ({ x, filter }, attributes, backend) => {
       const info = convolutionPadding((x as tf.TensorInfo).shape, (filter as tf.TensorInfo).shape, attributes);
       const inputs = { x: tf.pad(x as tf.Tensor, info.padding), filter: filter as tf.TensorInfo };
       return runValid(original, inputs, attributes, backend);
     });
-    replace(inputGradient, (original) => ({ dy, filter }, attributes, backend) => {
+    overrideIfPadded(inputGradient, (original) => ({ dy, filter }, attributes, backend) => {
       const shape = attributes['inputShape'] as number[];
       const { padding, paddedShape } = convolutionPadding(shape, (filter as tf.TensorInfo).shape, attributes);
       const inputs = { dy: dy as tf.TensorInfo, filter: filter as tf.TensorInfo };
       const paddedGradient = runValid(original, inputs, { ...attributes, inputShape: paddedShape }, backend);
       return removePadding(paddedGradient, padding, shape);
     });
-    replace(filterGradient, (original) => ({ x, dy }, attributes, backend) => {
+    overrideIfPadded(filterGradient, (original) => ({ x, dy }, attributes, backend) => {
       const info = convolutionPadding((x as tf.TensorInfo).shape, attributes['filterShape'] as number[], attributes);
       const inputs = { x: tf.pad(x as tf.Tensor, info.padding), dy: dy as tf.TensorInfo };
       return runValid(original, inputs, attributes, backend);
     });
   }
-  replace(tf.MaxPool, (original) => ({ x }, attributes, backend) => {
+  overrideIfPadded(tf.MaxPool, (original) => ({ x }, attributes, backend) => {
     const { padding } = poolPadding((x as tf.TensorInfo).shape, attributes);
     return runValid(original, { x: tf.pad(x as tf.Tensor, padding, MAX_POOL_PADDING) }, attributes, backend);
   });
-  replace(tf.MaxPoolGrad, (original) => ({ dy, input, output }, attributes, backend) => {
+  overrideIfPadded(tf.MaxPoolGrad, (original) => ({ dy, input, output }, attributes, backend) => {
     const { shape } = input as tf.TensorInfo;
     const { padding } = poolPadding(shape, attributes);
     const padded = tf.pad(input as tf.Tensor, padding, MAX_POOL_PADDING);
@@ -63,14 +64,14 @@ export function explicitPaddingKernels(): void {
   });
   // tfjs leaves the padding out of the average, like PyTorch's `count_include_pad=False`. So an average that includes
   // the zeros is divided by the fraction of its window that lies inside the image.
-  replace(tf.AvgPool, (original) => ({ x }, attributes, backend) => {
+  overrideIfPadded(tf.AvgPool, (original) => ({ x }, attributes, backend) => {
     const { shape } = x as tf.TensorInfo;
     const { padding } = poolPadding(shape, attributes);
     const average = runValid(original, { x: tf.pad(x as tf.Tensor, padding) }, attributes, backend);
     const fraction = fractionInside(shape, padding, (ones) => runValid(original, { x: ones }, attributes, backend));
     return tf.div(average, fraction);
   });
-  replace(tf.AvgPoolGrad, (original) => ({ dy, input }, attributes, backend) => {
+  overrideIfPadded(tf.AvgPoolGrad, (original) => ({ dy, input }, attributes, backend) => {
     const { shape } = input as tf.TensorInfo;
     const { padding } = poolPadding(shape, attributes);
     const pool = tf.getKernel(tf.AvgPool, BACKEND_NAME).kernelFunc;

@@ -50,7 +50,7 @@ export function registerKernels(runtime: Runtime, tfjs: TfjsBackend, functions: 
     const strides = attrs['strides'] ?? (attrs['begin'] as number[]).map(() => 1);
     return original({ ...call, attrs: { ...attrs, strides } });
   });
-  // Each of these wraps the kernels that are registered before it, so the last one sees a call first.
+  // Each of these calls registers wrappers around the kernels so far, so the last one's wrappers run first.
   overrideDepthwiseKernel();
   stridedPointwiseKernels();
   explicitPaddingKernels();
@@ -71,6 +71,7 @@ function secondsUntilKernel(runtime: Runtime, tfjs: TfjsBackend): Kernel {
     const [begin] = graph.add('Timestamp', [], [], 1);
     const [end] = graph.add('Timestamp', [], [], 1, [operationOf(trace.node(id as number))]);
     // The subtraction needs float64, because float32 resolves the time since 1970 only to minutes.
+    // `add1` adds an op that has one output to the graph.
     const seconds = graph.add1('Sub', [end, begin] as GraphNode[], [typeAttribute('T', DT.DOUBLE)]);
     return backend.createOutputTensor(trace.register(graph.cast(seconds, DT.FLOAT)));
   };

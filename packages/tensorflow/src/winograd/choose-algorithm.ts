@@ -25,7 +25,7 @@ const MIN_CONVOLUTION_FLOPS = 0.5e9;
  */
 export function traceForThisCpu(runtime: Runtime, tfjs: TfjsBackend, definition: ProgramDefinition): TracedProgram {
   const mode = modeOf(runtime);
-  // The first trace uses Winograd's algorithm wherever it can, and lists those convolutions.
+  // The first trace uses Winograd's algorithm wherever it can, and lists those as `tileableConvolutions`.
   const first = traceProgram(runtime, tfjs, definition);
   const direct = [...first.tileableConvolutions].filter(([key, convolution]) => {
     if (mode !== 'auto') return mode === 'direct';

@@ -23,9 +23,11 @@ export function isDirectFaster(runtime: Runtime, tfjs: TfjsBackend, convolution:
   const { api, context, configProto } = runtime;
   const definition = trialOf(convolution);
   // Each algorithm gets its own graph. The second one lists the convolution's size among those to compute directly.
-  const trials = [[], [convolution.size.join('x')]].map((direct, index) => {
+  const trials = [/* Winograd */ [], /* direct */ [convolution.size.join('x')]].map((directSizes, index) => {
     const name = `circlet_convolution_trial_${convolution.size.join('x')}_${Number(convolution.hasGradients)}_${index}`;
-    const { graph, inputs, outputs } = traceProgram(runtime, tfjs, definition, { directConvolutions: new Set(direct) });
+    const { graph, inputs, outputs } = traceProgram(runtime, tfjs, definition, {
+      directConvolutions: new Set(directSizes),
+    });
     addFunction(runtime, name, { graph, inputs, outputs: outputs.map(({ node }) => node), effects: [] });
     graph.delete();
     return { name, numOutputs: outputs.length, wall: Infinity, cpu: Infinity };
