@@ -70,12 +70,13 @@ function windowsReader(): Reader {
     try {
       const hasEnded = wait(handle, 0) === 0;
       if (hasEnded) return null;
+      // PROCESS_BASIC_INFORMATION takes 48 bytes, and a FILETIME 8.
       const [basics, creation, unused] = [Buffer.alloc(48), Buffer.alloc(8), Buffer.alloc(8)];
       query(handle, /* ProcessBasicInformation */ 0, basics, basics.length, null);
       getTimes(handle, creation, unused, unused, unused);
       // The command line is in the process's own memory: environment block (PEB) → parameters → command line.
       const parameters = read(basics.readBigUInt64LE(OFFSETS.peb), OFFSETS.parameters, 8).readBigUInt64LE();
-      // A UNICODE_STRING holds the text's length and its address.
+      // A UNICODE_STRING takes 16 bytes, with the text's length at byte 0 and its address at byte 8.
       const text = read(parameters, OFFSETS.commandLine, 16);
       const command = read(text.readBigUInt64LE(8), 0, text.readUInt16LE()).toString('utf16le');
       return {

@@ -21,16 +21,16 @@ const MAX_RETRY_MS = 5_000;
  */
 export function connect({ token, onMessage, onLink }: ConnectionDependencies): { readonly reconnect: () => void } {
   let retryMs = FIRST_RETRY_MS;
-  let timer: number | undefined;
-  let current: AbortController | null = null;
+  let retryTimer: number | undefined;
+  let activeController: AbortController | null = null;
 
   const run = async (): Promise<void> => {
     const controller = new AbortController();
-    current = controller;
-    let silence: number | undefined;
+    activeController = controller;
+    let silenceTimer: number | undefined;
     const resetSilenceTimer = (): void => {
-      clearTimeout(silence);
-      silence = window.setTimeout(() => controller.abort(), SILENCE_MS);
+      clearTimeout(silenceTimer);
+      silenceTimer = window.setTimeout(() => controller.abort(), SILENCE_MS);
     };
     let isLocked = false;
     try {
@@ -44,7 +44,7 @@ export function connect({ token, onMessage, onLink }: ConnectionDependencies): {
       if (response.ok && response.body !== null) {
         for await (const data of eventData(response.body, resetSilenceTimer)) {
           // A call of `reconnect` has replaced this connection.
-          if (current !== controller) return;
+          if (activeController !== controller) return;
           onMessage(JSON.parse(data) as FeedMessage);
           retryMs = FIRST_RETRY_MS;
           onLink('live');
@@ -53,18 +53,18 @@ export function connect({ token, onMessage, onLink }: ConnectionDependencies): {
     } catch {
       // The coordinator or the network is down. The code below retries.
     } finally {
-      clearTimeout(silence);
+      clearTimeout(silenceTimer);
     }
-    if (current !== controller) return;
+    if (activeController !== controller) return;
     onLink(isLocked ? 'locked' : 'lost');
     if (isLocked) return;
-    timer = window.setTimeout(() => void run(), retryMs);
+    retryTimer = window.setTimeout(() => void run(), retryMs);
     retryMs = Math.min(MAX_RETRY_MS, 2 * retryMs);
   };
   const reconnect = (): void => {
-    clearTimeout(timer);
-    current?.abort();
-    current = null;
+    clearTimeout(retryTimer);
+    activeController?.abort();
+    activeController = null;
     retryMs = FIRST_RETRY_MS;
     onLink('connecting');
     void run();

@@ -42,13 +42,13 @@ export function bytes(value: number): string {
 }
 
 export function duration(seconds: number): string {
-  const all = Math.max(0, Math.round(seconds));
-  const minutes = Math.floor(all / 60);
+  const wholeSeconds = Math.max(0, Math.round(seconds));
+  const minutes = Math.floor(wholeSeconds / 60);
   const hours = Math.floor(minutes / 60);
   const days = Math.floor(hours / 24);
   if (days > 0) return `${days}${THIN}d ${hours % 24}${THIN}h`;
   if (hours > 0) return `${hours}${THIN}h ${minutes % 60}${THIN}min`;
-  return minutes > 0 ? `${minutes}${THIN}min ${all % 60}${THIN}s` : `${all}${THIN}s`;
+  return minutes > 0 ? `${minutes}${THIN}min ${wholeSeconds % 60}${THIN}s` : `${wholeSeconds}${THIN}s`;
 }
 
 export function milliseconds(value: number): string {

@@ -27,8 +27,9 @@ const CONNECTION_TEXTS: Readonly<Record<LinkState | 'over', string>> = {
 
 const page = pageState();
 const token = pageToken(location, history, sessionStorage);
+// Screen readers read out whatever is written to the element `spoken`.
 const announce = (text: string): void => setText(byId('spoken'), text);
-// The callback runs when the theme changes.
+// The callback runs only when the theme changes, by which time `canvasPanels` below is defined.
 const colours = pageColours(() => canvasPanels.forEach((one) => one.repaint()));
 const plots = curves(colours, announce);
 // This panel plots the density of same-class and different-class similarities, with Circle loss's decision boundary.
@@ -50,6 +51,7 @@ interface Panel {
 }
 
 const panel = (parts: readonly Part[], show: (state: PageState) => void): Panel => ({ parts, show: () => show(page) });
+// `rawPixels` is the baseline Recall@1 without a network. `ring` draws the all-reduce ring, whose links are `edges`.
 const panels: readonly Panel[] = [
   panel(['run', 'status', 'workers', 'steps', 'scores', 'rawPixels'], headline()),
   panel(['run', 'status'], buttons.show),
@@ -104,6 +106,7 @@ const connection = connect({
     const state = linkState === 'lost' && hasEnded ? 'over' : linkState;
     setText(link, CONNECTION_TEXTS[state]);
     setAttribute(link, 'data-state', state);
+    // The element `rescue` tells the user how to replace a lost coordinator.
     setText(byId('rescue'), state === 'lost' ? failoverAdvice() : '');
     document.documentElement.classList.toggle('is-stale', state === 'lost');
     if (state !== 'locked') return;

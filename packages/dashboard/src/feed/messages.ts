@@ -201,7 +201,7 @@ export interface LiveState {
   readonly gallery: GalleryFacts | null;
 }
 
-/** These parts have a row for each worker, and only their changed rows are sent. */
+/** These lists grow with the world size, so only their changed rows are sent. */
 export type LongParts = Pick<LiveState, 'workers' | 'edges'>;
 
 /** A JSON message from the coordinator to the page. Every connection begins with `hello`. */
@@ -219,6 +219,7 @@ export type FeedMessage =
   | {
       readonly type: 'changed';
       readonly state: Partial<Omit<LiveState, keyof LongParts>>;
+      /** This type expands to `{ workers?: ChangedRows<WorkerFacts>, edges?: ChangedRows<EdgeFacts> }`. */
       readonly rows: { readonly [P in keyof LongParts]?: ChangedRows<LongParts[P][number]> };
     }
   | { readonly type: 'steps'; readonly rows: readonly StepRow[] }

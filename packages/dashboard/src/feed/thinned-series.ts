@@ -36,15 +36,15 @@ export interface ThinnedSeries<C extends Columns> {
 export function thinnedSeries<C extends Columns>(
   columns: C,
   maxRows: number,
-  from: SeriesData<C> | null = null,
+  initialData: SeriesData<C> | null = null,
 ): ThinnedSeries<C> {
   type Name = keyof C & string;
   const names = Object.keys(columns) as Name[];
   const [keyColumn] = names as [Name];
-  const entries = names.map((name) => [name, [...(from?.columns[name] ?? [])]]);
+  const entries = names.map((name) => [name, [...(initialData?.columns[name] ?? [])]]);
   const values = Object.fromEntries(entries) as Record<Name, number[]>;
-  let stride = from?.stride ?? 1;
-  let lastCount = from?.lastCount ?? stride;
+  let stride = initialData?.stride ?? 1;
+  let lastCount = initialData?.lastCount ?? stride;
   const valuesOf = (name: Name): number[] => values[name];
   /** Merges two values of a column, which cover `numA` and `numB` original rows. */
   const merged = (name: Name, a: number, numA: number, b: number, numB: number): number => {
@@ -61,6 +61,7 @@ export function thinnedSeries<C extends Columns>(
       const column = valuesOf(name);
       for (let index = 0; index < length; index += 2) {
         const isUnpaired = index + 1 >= length;
+        // The pair's second row covers `stride` original rows, unless it is the last one, which may not be full.
         const numB = index + 1 === length - 1 ? lastCount : stride;
         column[index / 2] = isUnpaired
           ? (column[index] as number)

@@ -29,9 +29,9 @@ export function circle(colours: Colours): { show(page: PageState): void; repaint
   const from = element('span', {}, '');
   const to = element('span', {}, '');
   const scrub = element('div', { class: 'scrub' }, from, slider, to);
-  const kind = element('span');
+  const pairTypeText = element('span');
   const [positiveText, negativeText] = [element('span'), element('span')];
-  const caption = element('p', { class: 'aside' }, kind, symbol('p'), positiveText, symbol('n'), negativeText);
+  const caption = element('p', { class: 'aside' }, pairTypeText, symbol('p'), positiveText, symbol('n'), negativeText);
   const empty = element('p', { class: 'empty' }, 'No pairs have been sampled yet.');
   byId('circle').append(caption, picture, scrub, empty);
   const previousLayer = element('canvas', { class: 'density' });
@@ -90,7 +90,7 @@ export function circle(colours: Colours): { show(page: PageState): void; repaint
       path = pathOfMeans(steps);
       const [negative = NaN, positive = NaN] = path.at(-1) ?? [];
       const between = selectedFrame()?.between === 'classes' ? 'images and class weights' : 'images';
-      setText(kind, `Pairs of ${between}: `);
+      setText(pairTypeText, `Pairs of ${between}: `);
       setText(positiveText, ` ${score(positive)}, `);
       const remark = boundary === null ? ' This loss has no decision boundary.' : '';
       setText(negativeText, ` ${score(negative)} on average.${remark}`);

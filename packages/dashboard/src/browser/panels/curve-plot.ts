@@ -45,7 +45,7 @@ export function createPlot(
   onCursor: () => void,
 ): uPlot {
   const { colour, colours, hasPoints = false, hasBand = false } = options;
-  const paint = colours.of(colour);
+  const cursorColour = colours.of(colour);
   const axis: uPlot.Axis = {
     stroke: () => colours.of('muted'),
     font: '11px Inter, system-ui, sans-serif',
@@ -61,7 +61,7 @@ export function createPlot(
       legend: { show: false },
       cursor: {
         y: false,
-        points: { size: 7, fill: paint, stroke: () => colours.of('card') },
+        points: { size: 7, fill: cursorColour, stroke: () => colours.of('card') },
         drag: { setScale: false },
       },
       scales: {
@@ -72,7 +72,7 @@ export function createPlot(
         { ...axis, grid: { show: false }, size: 26, space: 70, values: (_u, ticks) => ticks.map(integer) },
         { ...axis, size: 46, space: 34, values: (_u, ticks) => ticks.map(shortTick) },
       ],
-      // Series 0 is the x axis. With a band, series 1 and 2 are its upper and lower edge.
+      // Series 0 is the x axis. With a band, series 1 and 2 are its upper and lower edge, which are invisible.
       series: [
         {},
         ...(hasBand ? [BAND_EDGE, BAND_EDGE] : []),
@@ -93,7 +93,7 @@ export function createPlot(
 
 function yLimits({ range, startsAtZero }: CurveOptions, data: CurveData, min: number, max: number): uPlot.Range.MinMax {
   if (range !== null) return [range[0], range[1]];
-  const level = data.level?.value ?? NaN;
+  const level = data.level?.value ?? NaN; // NaN means that there is no horizontal line to keep in view.
   const low = startsAtZero === true ? 0 : Math.min(min, Number.isNaN(level) ? min : level);
   const high = Math.max(max, Number.isNaN(level) ? max : level);
   // The padding is 8% of the range. A flat curve gets 10% of its value, or 1 if that is 0.

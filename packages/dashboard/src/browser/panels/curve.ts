@@ -86,8 +86,8 @@ export function curve(options: CurveOptions): Curve {
 
 /** Copies the arrays, because the series keeps growing after it was drawn. */
 function copied(data: CurveData): CurveData {
-  const { steps, values, least = [], most = [] } = data;
-  return { ...data, steps: [...steps], values: [...values], least: [...least], most: [...most] };
+  const { steps, values, least: minima = [], most: maxima = [] } = data;
+  return { ...data, steps: [...steps], values: [...values], least: [...minima], most: [...maxima] };
 }
 
 function nearbyMarkerText(data: CurveData, step: number): string {
@@ -98,8 +98,8 @@ function nearbyMarkerText(data: CurveData, step: number): string {
 
 /** Returns whether the new data would move nothing by a whole pixel, as is usual for one more step of a long run. */
 function looksUnchanged({ scales, width }: uPlot, drawn: CurveData, next: CurveData, hasPoints: boolean): boolean {
-  const { markers, level, span, steps, values } = next;
-  if (markers !== drawn.markers || level?.value !== drawn.level?.value) return false;
+  const { markers, level: baseline, span, steps, values } = next;
+  if (markers !== drawn.markers || baseline?.value !== drawn.level?.value) return false;
   const [step = NaN, value = NaN, drawnStep = NaN] = [steps.at(-1), values.at(-1), drawn.steps.at(-1)];
   const { x, y } = scales as Readonly<Record<'x' | 'y', { readonly min: number; readonly max: number }>>;
   const isWithinPixel = (a: number, b: number): boolean => Math.abs(a - b) < (x.max - x.min) / width;

@@ -4,7 +4,7 @@ import type { PageState } from '../page-state.ts';
 import { figure, score } from '../format.ts';
 import { type Curve, curve } from './curve.ts';
 
-/** Plots the loss, validation scores, throughput and learning rate. `rawPixels` is Recall@1 without a network. */
+/** Plots the loss, validation scores, throughput and learning rate. */
 export function curves(
   colours: Colours,
   announce: (text: string) => void,
@@ -21,13 +21,13 @@ export function curves(
   });
   const speed = curve({ ...shared, title: 'Images per second', colour: 'speed', format: figure, startsAtZero: true });
   const rate = curve({ ...shared, title: 'Learning rate', colour: 'rate', format: figure, startsAtZero: true });
-  const all: readonly Curve[] = [loss, recall, speed, rate];
-  byId('curves').append(...all.map(({ root }) => root));
+  const fixedCurves: readonly Curve[] = [loss, recall, speed, rate];
+  byId('curves').append(...fixedCurves.map(({ root }) => root));
   /** A verification set gets its curve with its first score. */
   const accuracies = new Map<string, Curve>();
   const show = ({ live, steps }: PageState): void => {
     if (live === null) return;
-    const { markers, scores, verifications, rawPixels, run, status } = live;
+    const { markers, scores, verifications, rawPixels: rawPixelRecallAt1, run, status } = live;
     // Once a tenth of the run is done, the axis extends to its last step.
     const total = run?.totalSteps ?? 0;
     const trained = steps.column('step');
@@ -36,7 +36,7 @@ export function curves(
     const xAxis = { steps: trained, markers, span: [first, Math.max(first + 1, last)] as const };
     // In a long run each point merges `stride` steps, whose lowest and highest loss are drawn as a band.
     const band = steps.stride > 1 ? { least: steps.column('lossLeast'), most: steps.column('lossMost') } : {};
-    const level = rawPixels === null ? {} : { level: { value: rawPixels, name: 'raw pixels' } };
+    const level = rawPixelRecallAt1 === null ? {} : { level: { value: rawPixelRecallAt1, name: 'raw pixels' } };
     const { step, recallAt1 } = scores.columns;
     loss.show({ ...xAxis, values: steps.column('loss'), ...band });
     recall.show({ ...xAxis, steps: step, values: recallAt1, ...level });
@@ -54,5 +54,5 @@ export function curves(
       plot.show({ ...xAxis, steps: points.map((point) => point.step), values: points.map(({ value }) => value) });
     }
   };
-  return { show, repaint: () => [...all, ...accuracies.values()].forEach((plot) => plot.repaint()) };
+  return { show, repaint: () => [...fixedCurves, ...accuracies.values()].forEach((plot) => plot.repaint()) };
 }

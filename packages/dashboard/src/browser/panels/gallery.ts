@@ -4,35 +4,36 @@ import type { PageState } from '../page-state.ts';
 import { integer } from '../format.ts';
 
 /** Shows held-out query images with their nearest neighbors, each marked as a correct or wrong match. */
-export function gallery(load: (path: string) => Promise<Blob>): (page: PageState) => void {
+export function gallery(fetchBlob: (path: string) => Promise<Blob>): (page: PageState) => void {
   const caption = element('p', { class: 'aside' });
   const list = element('ul', { class: 'lookups' });
   const empty = element('p', { class: 'empty' }, 'No validation has run yet.');
   byId('gallery').append(caption, element('div', { class: 'shown' }, list), empty);
-  let shown = '';
+  // The sheet is one image file that holds all thumbnails, like a sprite sheet.
+  let shownSheetPath = '';
   let url = '';
   return ({ live }) => {
     const retrievals = live?.gallery ?? null;
     empty.hidden = retrievals !== null;
-    if (retrievals === null || retrievals.sheet === shown) return;
-    shown = retrievals.sheet;
-    load(retrievals.sheet)
+    if (retrievals === null || retrievals.sheet === shownSheetPath) return;
+    shownSheetPath = retrievals.sheet;
+    fetchBlob(retrievals.sheet)
       .then((blob) => {
         const next = URL.createObjectURL(blob);
         list.replaceChildren(...retrievals.queries.map((_query, row) => lookup(retrievals, row, next)));
         URL.revokeObjectURL(url);
         url = next;
-        const all = retrievals.queries.flatMap(({ neighbours }) => neighbours.slice(0, 1));
-        const right = all.filter(({ isRight }) => isRight).length;
+        const topMatches = retrievals.queries.flatMap(({ neighbours }) => neighbours.slice(0, 1));
+        const right = topMatches.filter(({ isRight }) => isRight).length;
         setText(
           caption,
           `After step ${integer(retrievals.step)}, ` +
-            `the nearest neighbour is right for ${right} of these ${all.length} queries. ` +
+            `the nearest neighbour is right for ${right} of these ${topMatches.length} queries. ` +
             'Each query is followed by its five nearest neighbours.',
         );
       })
       // If the images cannot be loaded, the next update tries again.
-      .catch(() => (shown = ''));
+      .catch(() => (shownSheetPath = ''));
   };
 }
 

@@ -162,6 +162,7 @@ function drawNodes({ numRanks, isNumbered, radius, nodeRadius }: Layout, ranks: 
   }
   // Many elements are slow to lay out, so the ranks of one state share a path. Each is a dot of two half circles.
   const halfCircle = `a${r} ${r} 0 1 1`;
+  // In SVG's relative commands, `m` moves from the centre to the right edge, and the arcs (`a`) go left and back.
   const dot = `m${r} 0${halfCircle} ${-2 * Number(r)} 0${halfCircle} ${2 * Number(r)} 0`;
   const paths = new Map<WorkerState, string>();
   for (const { state, x, y } of nodes) paths.set(state, `${paths.get(state) ?? ''}M${x} ${y}${dot}`);

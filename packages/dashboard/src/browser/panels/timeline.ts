@@ -48,6 +48,7 @@ export function timeline(colours: Colours): { show(page: PageState): void; repai
 
   const rowHeight = (): number => {
     const numRows = shownStep?.rows.length ?? 0;
+    // A tall row is 36 pixels high. Thin rows share 420 pixels, but each gets from 3 to 14.
     return numRows <= MAX_TALL_ROWS ? 36 : Math.max(3, Math.min(14, 420 / numRows));
   };
   const draw = (): void => {
@@ -72,7 +73,7 @@ export function timeline(colours: Colours): { show(page: PageState): void; repai
     }
     rows.forEach(({ rank, spans }, index) => {
       const top = index * rowPx;
-      const rowsPerLabel = Math.ceil(14 / rowPx);
+      const rowsPerLabel = Math.ceil(14 / rowPx); // A label needs 14 pixels.
       if (isTall || index % rowsPerLabel === 0) {
         context.fillStyle = colours.of('muted');
         context.textAlign = 'right';
@@ -166,7 +167,7 @@ function describeRank({ rank, spans }: StepTimelineFacts['rows'][number]): strin
   return `Rank ${rank}: ${sums.join(', ')}.`;
 }
 
-/** Formats a tick in the unit of the whole axis, without trailing zeros. */
+/** Formats a tick in the unit of the whole axis, without trailing zeros. `THIN` is a narrow space. */
 function tickText(ms: number, lengthMs: number): string {
   const [unit, name] = lengthMs >= 1_000 ? [1_000, 's'] : [1, 'ms'];
   return `${Number((ms / unit).toPrecision(3))}${THIN}${name}`;

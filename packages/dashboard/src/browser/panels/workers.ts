@@ -69,6 +69,7 @@ export function workers(onDrain: (worker: WorkerFacts) => void): (page: PageStat
     for (const { target, isIntersecting } of entries) visibleGroups[isIntersecting ? 'add' : 'delete'](target);
     updateVisible();
   });
+  // Each update drops the rows of departed workers, puts the others in order, and then refreshes cells and counts.
   return ({ live }) => {
     if (live === null) return;
     const latest = live.workers;
