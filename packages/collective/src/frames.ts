@@ -10,7 +10,7 @@ export interface RingContext {
   /** This rank's position on the ring, and the ring's size. The ring is the whole group or a `subRing` of it. */
   readonly rank: number;
   readonly size: number;
-  /** This rank's number in the whole group, which frames and errors use. */
+  /** The global rank, which frames and errors use. On the sub-ring [4, 5, 6], `self` 5 has `rank` 1. */
   readonly self: number;
   /** Returns the two-way connection to another rank, for algorithms that need more than the ring's neighbors. */
   readonly direct: (peer: number) => Edge;
@@ -30,7 +30,7 @@ export interface RingContext {
   readonly setPosition: (step: number, chunk: number) => void;
   /** Aborts when the group fails, with the failure as its reason. */
   readonly signal: AbortSignal;
-  /** Runs a shared-memory op, and records the milliseconds that `run` returns as a wait for this host's other ranks. */
+  /** Wraps a shared-memory op for the metrics. `run` returns how many ms it waited for this host's other ranks. */
   readonly trackLocalWait: (run: () => Promise<number>) => Promise<void>;
 }
 

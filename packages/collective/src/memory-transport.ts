@@ -45,8 +45,8 @@ export function memoryTransports(size: number): MemoryTransport[] {
     setImmediate(() => failRank(successor, new GroupAbortedError(origin, reason)));
   };
 
-  /** Returns a connection that sends to one inbox of `receiver`, and receives from the inbox `source` of `rank`. */
-  const edge = (rank: number, receiver: number, receiverInbox: string, source: string): Edge => ({
+  /** Returns a connection that sends to `receiverInbox` of `receiver`, and receives from `ownInbox` of `rank`. */
+  const edge = (rank: number, receiver: number, receiverInbox: string, ownInbox: string): Edge => ({
     send(header, payload) {
       // The payload is copied late, as by a network card, which exposes an algorithm that overwrites it too early.
       setImmediate(() => {
@@ -57,8 +57,9 @@ export function memoryTransports(size: number): MemoryTransport[] {
       });
       return Promise.resolve();
     },
-    receive: () => inboxOf(rank, source).take(),
+    receive: () => inboxOf(rank, ownInbox).take(),
   });
+  // A ring's inbox is named after its lane on both ends. A direct link's inbox also names the rank that sends to it.
   const onRing = (rank: number, lane: Lane): Edge => edge(rank, wrap(rank + 1, size), lane, lane);
 
   return Array.from({ length: size }, (_, rank) => ({

@@ -56,13 +56,13 @@ const ALL_REDUCE = { sum: OPERATION.ALL_REDUCE_SUM, mean: OPERATION.ALL_REDUCE_M
  * Implements the collective ops over a transport, which carries frames (messages) between ranks. Each op is queued on a
  * lane, an ordered stream like CUDA's. A group of one rank only checks its arguments.
  */
-export function ringGroup(transport: Transport, options: RingGroupOptions): Group {
+export function ringGroup(transport: Transport, groupOptions: RingGroupOptions): Group {
   const { rank, size } = transport;
-  const { generation, reducer = defaultReducer(), silenceMs, onCollective, onWait, onBegin } = options;
-  const { sharedMemory = () => null, sharedMemoryFromBytes = SHARED_MEMORY_FROM_BYTES } = options;
-  const { hosts = oneHost(size) } = options;
-  const defaultPlan = fixedPlan(hosts, options);
-  const { plan = () => defaultPlan } = options;
+  const { generation, reducer = defaultReducer(), silenceMs, onCollective, onWait, onBegin } = groupOptions;
+  const { sharedMemory = () => null, sharedMemoryFromBytes = SHARED_MEMORY_FROM_BYTES } = groupOptions;
+  const { hosts = oneHost(size) } = groupOptions;
+  const defaultPlan = fixedPlan(hosts, groupOptions);
+  const { plan = () => defaultPlan } = groupOptions;
   const codecs = { fp32: float32Codec(reducer), bf16: bfloat16Codec(reducer) };
   const pairReducer = bfloat16PairReducer(reducer);
   // An op's `busFraction` is the multiple of its buffer that each rank sends, as in NCCL's bus bandwidth.
@@ -85,8 +85,9 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
     // Shared memory moves 32-bit words.
     const memory = codec.bytesPerElement === 4 ? memoryFor(bytes, lane) : null;
     const isRingOnly = plan().rules.every(({ algorithm }) => algorithm === 'ring');
-    const usesOneRing = hosts.length === 1 ? memory === null : isRingOnly || !gathersInTwoLevels(hosts);
-    if (usesOneRing) return null;
+    // Several hosts use one flat ring if the plan allows only rings, or if two levels would save no hops between them.
+    const usesFlatRing = hosts.length === 1 ? memory === null : isRingOnly || !gathersInTwoLevels(hosts);
+    if (usesFlatRing) return null;
     const phases =
       memory === null
         ? localPhasesInFrames(codecs.fp32, codec)
@@ -114,7 +115,7 @@ export function ringGroup(transport: Transport, options: RingGroupOptions): Grou
       let combiner = reducer;
       if (bf16Pairs) combiner = pairReducer;
       else if (operation === 'max') combiner = maxReducer(reducer);
-      // Only a float32 sum or mean can be rounded for the wire. Pairs and maxima travel as unchanged 32-bit words.
+      // Only a float32 sum or mean keeps the plain `reducer` and may be rounded. Pairs and maxima travel unchanged.
       const codec = combiner === reducer ? codecs[wire] : float32Codec(combiner);
       const parts = new TensorList(buffer instanceof Float32Array ? [buffer] : buffer);
       const bytes = FLOAT_BYTES * parts.length;

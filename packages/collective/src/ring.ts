@@ -146,13 +146,14 @@ function gatherWithBarrier(
   return {
     send(step, chunk) {
       const values = parts.at(chunk);
+      // Encoding to bfloat16 also rounds `values` in place, so that this rank holds the same bits as the receivers.
       outgoing.push({ step, chunk, payload: () => holdUntilBarrier(codec.roundAndEncode(values)) });
     },
     receive({ payload, free }, chunk, nextStep) {
       const values = parts.at(chunk);
       codec.decodeInto(values, payload);
       if (nextStep !== null) {
-        // `keep` returns the same bytes in borrowed memory, so the frame can be freed at once.
+        // `keep` returns the payload's bytes as a view of `values` or a pooled copy, so the frame can be freed at once.
         const kept = holdUntilBarrier(codec.keep(values, payload));
         outgoing.push({ step: nextStep, chunk, payload: () => kept });
       }

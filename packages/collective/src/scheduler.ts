@@ -184,7 +184,7 @@ export class Scheduler {
       edge: this.#monitored(this.#transport.lanes[laneName], wrap(rank - 1, size), wrap(rank + 1, size), activity),
       direct: (peer) => this.#monitored(this.#transport.direct(laneName, peer), peer, peer, activity),
       rank,
-      self: rank,
+      self: rank, // A sub-ring renumbers `rank`, while `self` stays the global rank.
       size,
       generation: this.#options.generation,
       sequence,

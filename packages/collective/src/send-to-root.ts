@@ -47,6 +47,7 @@ export async function sendToRoot(context: RingContext, buffer: Uint8Array, sourc
 function routeToRoot(source: number, size: number): number[] {
   const route = [source];
   for (let rank = source; rank !== 0;) {
+    // Only the schedule's peers are needed, and they do not depend on the buffer's length.
     const { sendAllTo, receiveAllFrom, exchanges } = halvingDoublingSchedule(rank, size, /* length */ 0);
     const lowerPeers = exchanges.map(({ peer }) => peer).filter((peer) => peer < rank);
     // If the size is not a power of two, the first ranks form pairs, whose even rank is connected only to the odd one.

@@ -35,7 +35,7 @@ export async function countTraffic(
     },
     async receive() {
       const frame = await edge.receive();
-      // The rank's own sends of this step are queued already, and do not depend on the frame.
+      // Yielding lets the rank's queued sends go out before its clock advances, as they do not depend on this frame.
       await new Promise((resolve) => setImmediate(resolve));
       clocks[rank] = Math.max(clocks[rank] as number, arrivals.get(frame.header) ?? 0);
       return frame;

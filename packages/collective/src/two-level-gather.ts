@@ -9,8 +9,9 @@ import { type Hosts, ringsOf } from './topology.ts';
 
 // These ops work in two levels, within each host and across the hosts, so that data enters a host only once.
 //
-// Each rank has one block of the buffer. The blocks form a table with a row for each host, and as many columns as the
-// smallest host has ranks. A host's blocks fill its row round-robin:
+// Block r is the slice of the buffer that rank r contributes to an all-gather, or gets from a reduce-scatter.
+// The blocks form a table with a row for each host, and as many columns as the smallest host has ranks.
+// A host's blocks fill its row round-robin, so one cell of the table may hold several blocks:
 //
 //                 column 0         column 1
 //     host A      blocks 0 and 2   block 1
@@ -46,7 +47,7 @@ interface Column {
   readonly cells: readonly Segment[];
 }
 
-/** Fills in the other ranks' blocks. An all-gather only copies, so `buffer` may be any typed array that `codec` fits. */
+/** Fills in the other ranks' blocks. It only copies bytes, so callers may cast other typed arrays to Float32Array. */
 export async function twoLevelAllGather(
   context: RingContext,
   buffer: Float32Array,
@@ -108,7 +109,7 @@ export async function twoLevelReduceScatter(
 
 /**
  * Arranges the blocks in columns. A column that travels over sockets is copied into one tensor, because each tensor is
- * a message of its own. The others need no copy, since a reduce-scatter in shared memory only reads them.
+ * a message of its own. Other columns stay views, as a shared-memory reduce-scatter writes only this rank's column.
  */
 function tableOf(
   self: number,
@@ -118,12 +119,12 @@ function tableOf(
   const { local } = ringsOf(hosts, self);
   const numColumns = numColumnsOf(hosts);
   const columns = local.slice(0, numColumns).map((owner, column): Column => {
-    const byHost = hosts.map((ranks) => ranksInColumn(ranks, column, numColumns).map(blockOf));
-    const views = byHost.flat();
+    const blocksByHost = hosts.map((ranks) => ranksInColumn(ranks, column, numColumns).map(blockOf));
+    const views = blocksByHost.flat();
     const goesToOtherHosts = owner === self;
     const usesSockets = !phases.isInMemory || goesToOtherHosts;
     const tensors = usesSockets ? [concatenated(views)] : views;
-    return { views, tensors, isCopy: usesSockets, cells: segmentsOf(byHost.map(lengthOf)) };
+    return { views, tensors, isCopy: usesSockets, cells: segmentsOf(blocksByHost.map(lengthOf)) };
   });
   return {
     columns,

@@ -50,13 +50,14 @@ export function replaceFileSync(path: string, write: (partial: string) => void):
   }
 }
 
-/** The name is random because process IDs repeat among the hosts and containers that share a disk. */
+/** Returns a temporary name for `replaceFile`. It is random, because writers on two hosts may have the same PID. */
 function partialOf(path: string): string {
   return `${path}.${randomInt(2 ** 40)}.partial`;
 }
 
 /** Writes and flushes the partial file of `path`, and returns its name. The caller renames or links it. */
 export function writePartial(path: string, bytes: Buffer, mode = 0o644): string {
+  // Unlike `replaceFile`, this names the file by PID, so it assumes that concurrent writers of `path` differ in PID.
   const partial = `${path}.${process.pid}.partial`;
   rmSync(partial, { force: true });
   const file = openSync(partial, 'wx', mode);
@@ -74,7 +75,7 @@ export function writePartial(path: string, bytes: Buffer, mode = 0o644): string 
   return partial;
 }
 
-/** Removes the partial files that killed processes left. A process that is still writing one fails, as on a full disk. */
+/** Removes all partial files, to clean up after killed processes. A live writer's rename then fails with ENOENT. */
 export function removePartials(folder: string): void {
   readdirSync(folder, { withFileTypes: true })
     .filter((entry) => entry.isFile() && /\.\d+\.partial$/.test(entry.name))

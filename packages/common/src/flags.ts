@@ -12,7 +12,7 @@ export interface Flag {
   readonly section?: string;
   /** The value of an absent flag. A default that depends on other things is described in `help` instead. */
   readonly default?: string;
-  /** A program's `false` is passed on, to turn off a setting that is inherited. Otherwise it counts as absent. */
+  /** Keeps a `false` given through the library API, to turn off an inherited setting. By default it is dropped. */
   readonly keepsFalse?: true;
   readonly isRepeatable?: true;
   readonly isRequired?: true;

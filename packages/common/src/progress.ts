@@ -78,7 +78,7 @@ export function progressBar(fraction: number, cells: number): string {
 
 /**
  * Shows the progress of a phase, such as `Looking for copies: 40%, 1 min 5 s left`. A short phase shows nothing, and
- * disposing of it erases the line in a terminal. Call `onShare` with the fraction that is done, from 0 to 1.
+ * disposing of it erases the line in a terminal. `onShare` takes the share of the work that is done, from 0 to 1.
  */
 export function phaseProgress(
   stream: ProgressStream,
@@ -87,7 +87,7 @@ export function phaseProgress(
 ): Disposable & { readonly onShare: (fraction: number) => void } {
   const display = progressDisplay(stream, nowMs);
   const startMs = nowMs();
-  // This starts the throttle's interval, so that the first line appears only after it.
+  // `isDue(0)` always restarts the throttle's timer, so the first line appears only after one full interval.
   display.isDue(0);
   return {
     onShare(fraction) {

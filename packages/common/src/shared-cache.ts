@@ -71,10 +71,10 @@ export async function tryLock(path: string): Promise<AsyncDisposable | null> {
   const text = `process ${process.pid} on ${hostname()}\n${ownerTag()}\n`;
   await mkdir(dirname(path), { recursive: true });
   while (!(await createFile(path, text))) {
-    const holder = await readLock(path);
-    if (!(await isAbandoned(path, holder))) return null;
+    const lockText = await readLock(path);
+    if (!(await isAbandoned(path, lockText))) return null;
     // Another process may have replaced the abandoned lock already.
-    if ((await readLock(path)) !== holder) return null;
+    if ((await readLock(path)) !== lockText) return null;
     await rm(path, { force: true });
   }
   const heartbeat = keepAlive(path);
@@ -88,14 +88,14 @@ export async function tryLock(path: string): Promise<AsyncDisposable | null> {
 
 /** Repeats {@link tryLock} until it succeeds. @throws The file system's error, and an AbortError. */
 export async function acquireLock(path: string, { onWait, signal }: LockOptions = {}): Promise<AsyncDisposable> {
-  let holder = '';
+  let reportedLockText = '';
   for (;;) {
     const lock = await tryLock(path);
     if (lock !== null) return lock;
-    // The holder is reported once. A lock reads as empty if it has just been created or removed.
-    if (holder === '') {
-      holder = await readLock(path);
-      if (holder !== '') onWait?.(holder.split('\n')[0] ?? '');
+    // The lock's first line names its holder, and is reported once. A lock just created or removed reads as empty.
+    if (reportedLockText === '') {
+      reportedLockText = await readLock(path);
+      if (reportedLockText !== '') onWait?.(reportedLockText.split('\n')[0] ?? '');
     }
     await sleep(POLL_MS, undefined, signal && { signal });
   }

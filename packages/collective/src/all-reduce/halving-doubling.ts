@@ -63,23 +63,24 @@ export function halvingDoublingSchedule(rank: number, size: number, length: numb
  * then, returns the result. Results are sent as copies, because the caller may overwrite the buffer as soon as the op
  * ends.
  */
-export const halvingDoublingAllReduce: AllReduce = async (context, parts, { codec, factor }) => {
-  const { sendAllTo, receiveAllFrom, exchanges } = halvingDoublingSchedule(context.self, context.size, parts.length);
+export const halvingDoublingAllReduce: AllReduce = async (context, buffer, { codec, factor }) => {
+  // `buffer` presents the caller's tensors as one flat array, so its `length` counts elements.
+  const { sendAllTo, receiveAllFrom, exchanges } = halvingDoublingSchedule(context.self, context.size, buffer.length);
   // An extra rank sends its buffer in step 0 and gets the result in the last step. Halving and doubling lie between.
   const lastStep = 2 * Math.floor(Math.log2(context.size)) + 1;
-  const wholeBuffer: Segment = { begin: 0, end: parts.length };
-  const { to: linkTo, drained } = linksOf(context, parts);
+  const wholeBuffer: Segment = { begin: 0, end: buffer.length };
+  const { to: linkTo, drained } = linksOf(context, buffer);
   const sendSums = (peer: number, step: number, segment: Segment): void =>
-    linkTo(peer).send(step, segment, (chunk) => codec.encodeInPlace(parts.at(chunk)));
+    linkTo(peer).send(step, segment, (chunk) => codec.encodeInPlace(buffer.at(chunk)));
   const sendResult = (peer: number, step: number, segment: Segment): void =>
-    linkTo(peer).send(step, segment, (chunk) => codec.roundAndEncodeCopy(parts.at(chunk)));
+    linkTo(peer).send(step, segment, (chunk) => codec.roundAndEncodeCopy(buffer.at(chunk)));
   const add = (peer: number, step: number, segment: Segment): Promise<void> =>
     linkTo(peer).receive(step, segment, codec.bytesPerElement, (chunk, payload) =>
-      codec.addInto(parts.at(chunk), payload),
+      codec.addInto(buffer.at(chunk), payload),
     );
   const receiveResult = (peer: number, step: number, segment: Segment): Promise<void> =>
     linkTo(peer).receive(step, segment, codec.bytesPerElement, (chunk, payload) =>
-      codec.decodeInto(parts.at(chunk), payload),
+      codec.decodeInto(buffer.at(chunk), payload),
     );
 
   context.setPhase('halving');
@@ -96,7 +97,7 @@ export const halvingDoublingAllReduce: AllReduce = async (context, parts, { code
     await add(peer, 1 + index, kept);
   }
   // The range that this rank kept last is fully summed. `factor` scales it, as for a mean, before it is sent.
-  if (factor !== 1) parts.slices(exchanges.at(-1)?.kept ?? wholeBuffer).forEach((sums) => scale(sums, factor));
+  if (factor !== 1) buffer.slices(exchanges.at(-1)?.kept ?? wholeBuffer).forEach((sums) => scale(sums, factor));
 
   context.setPhase('doubling');
   for (const [index, { peer, sent, kept }] of [...exchanges.entries()].reverse()) {

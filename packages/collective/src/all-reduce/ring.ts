@@ -11,7 +11,7 @@ export const MIN_WINDOW_BYTES = 8_388_608;
 /**
  * The ring all-reduce: a reduce-scatter and then an all-gather. With N ranks it takes 2(N − 1) steps, in which each
  * rank sends 2(N − 1)/N of the buffer. It adds in the order of `ringReduceScatter`, and likewise sends from the
- * caller's memory. The tensors in `parts` count as one buffer, and end up as `factor` times their sum.
+ * caller's memory. `buffer` presents the tensors as one flat array, which ends up as `factor` times the sum.
  * With 3 ranks, segment 0 travels 1 → 2 → 0 while each rank adds its values, and the sum then travels 0 → 1 → 2.
  *
  * The buffer is split into one segment for each rank, a segment into windows, and a window into chunks, each of which
@@ -19,42 +19,43 @@ export const MIN_WINDOW_BYTES = 8_388_608;
  * for each one that it receives. This keeps the link busy between the two phases, forwards values while they are in the
  * cache, and keeps frames from piling up at a slow rank.
  */
-export const ringAllReduce: AllReduce = async (context, parts, { codec, factor }) => {
+export const ringAllReduce: AllReduce = async (context, buffer, { codec, factor }) => {
   const { rank, size, chunkLength } = context;
-  const segments = evenSegments(parts.length, size);
+  const segments = evenSegments(buffer.length, size);
   const windowLength = Math.max(WINDOW_CHUNKS * chunkLength, MIN_WINDOW_BYTES / codec.bytesPerElement);
   const numWindows = Math.max(1, Math.ceil((segments[0] as Segment).end / windowLength));
   // Steps count from 0, and each of the two phases has size − 1 of them.
   const lastSumStep = size - 2;
   const lastStep = 2 * size - 3;
   const outgoing = new Sender(context);
-  const gather = allGatherPhase(context, outgoing, parts, codec);
+  const gather = allGatherPhase(context, outgoing, buffer, codec);
 
-  /** Returns the chunks that this rank sends in a step. It receives them in the step before. */
-  const chunksAt = (window: number, step: number): Segment[] => {
+  /** Returns the chunks that this rank sends in a step. */
+  const chunksSentAt = (window: number, step: number): Segment[] => {
     const segment = segments[wrap(rank - step - 1, size)] as Segment;
     const begin = Math.min(segment.end, segment.begin + window * windowLength);
-    return parts.chunksOf({ begin, end: Math.min(segment.end, begin + windowLength) }, chunkLength);
+    return buffer.chunksOf({ begin, end: Math.min(segment.end, begin + windowLength) }, chunkLength);
   };
   const start = (chunk: Segment): void =>
-    outgoing.push({ step: 0, chunk, payload: () => codec.encodeInPlace(parts.at(chunk)) });
+    outgoing.push({ step: 0, chunk, payload: () => codec.encodeInPlace(buffer.at(chunk)) });
 
-  chunksAt(0, 0).forEach(start);
+  chunksSentAt(0, 0).forEach(start);
   for (let window = 0; window < numWindows; window++) {
-    const nextWindow = window + 1 < numWindows ? chunksAt(window + 1, 0) : [];
+    const nextWindow = window + 1 < numWindows ? chunksSentAt(window + 1, 0) : [];
     for (let step = 0; step <= lastStep; step++) {
       context.setPhase(step <= lastSumStep ? 'reduce-scatter' : 'all-gather');
-      const incoming = chunksAt(window, step + 1);
+      // The chunks that arrive in this step are those that this rank would forward in the next.
+      const incoming = chunksSentAt(window, step + 1);
       for (const chunk of incoming) {
         const frame = await expectFrame(context, step, chunk, codec.bytesPerElement);
         if (step < lastSumStep) {
-          const payload = codec.addAndEncode(parts.at(chunk), frame.payload);
+          const payload = codec.addAndEncode(buffer.at(chunk), frame.payload);
           outgoing.push({ step: step + 1, chunk, payload: () => payload });
           frame.free();
         } else if (step === lastSumStep) {
-          codec.addInto(parts.at(chunk), frame.payload);
+          codec.addInto(buffer.at(chunk), frame.payload);
           frame.free();
-          if (factor !== 1) scale(parts.at(chunk), factor);
+          if (factor !== 1) scale(buffer.at(chunk), factor);
           gather.send(step + 1, chunk);
         } else {
           // Each chunk of the last step starts one chunk of the next window, so that the link never idles.

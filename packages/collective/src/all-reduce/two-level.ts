@@ -22,7 +22,7 @@ export interface LocalPhases {
   allGather(context: RingContext, parts: TensorList, segments: readonly Segment[]): Promise<void>;
 }
 
-/** Runs the phases on these queues of the host's shared memory. With `bf16Pairs`, a word holds two bfloat16 values. */
+/** Runs the phases in shared memory, where a queue is a set of threads. `bf16Pairs` packs two bfloat16s in a word. */
 export function localPhasesInMemory(
   memory: SharedMemory,
   bf16Pairs: boolean,
@@ -77,8 +77,8 @@ export function twoLevelAllReduce(hosts: Hosts, phases: LocalPhases): readonly A
   const stepsAcross = 2 * (hosts.length - 1);
   // `local` lists the ranks of this host, and `across` the ranks that own the same segment, one on each host.
   const segmentsFor = (local: readonly number[], { length }: TensorList): Segment[] => {
-    const owned = evenSegments(length, numSegments);
-    return local.map((_, localRank) => owned[localRank] ?? { begin: length, end: length });
+    const segmentsByOwner = evenSegments(length, numSegments);
+    return local.map((_, localRank) => segmentsByOwner[localRank] ?? { begin: length, end: length });
   };
   const withinHost =
     (phase: 'reduceScatter' | 'allGather', stepsBefore: number): AllReduce =>
@@ -91,16 +91,17 @@ export function twoLevelAllReduce(hosts: Hosts, phases: LocalPhases): readonly A
     const { local, across } = ringsOf(hosts, context.self);
     if (across.length === 0) return; // A surplus rank owns no segment.
     const ownSegment = segmentsFor(local, parts)[local.indexOf(context.self)] as Segment;
-    const owned = new TensorList(parts.slices(ownSegment));
+    const ownValues = new TensorList(parts.slices(ownSegment));
+    // `ring.rank` is this rank's position in `across`, whereas `context.self` is its global rank.
     const ring = subRing(context, across, stepsWithin);
-    if (isRingAcross(hosts.length, owned.length * codec.bytesPerElement)) {
-      return ringAllReduce(ring, owned, { codec, factor });
+    if (isRingAcross(hosts.length, ownValues.length * codec.bytesPerElement)) {
+      return ringAllReduce(ring, ownValues, { codec, factor });
     }
     // Bruck's algorithm sends as many bytes as the ring, in fewer and larger steps.
-    const segments = evenSegments(owned.length, across.length);
-    await bruckReduceScatter(ring, across, owned, segments, codec);
-    if (factor !== 1) owned.slices(segments[ring.rank] as Segment).forEach((sums) => scale(sums, factor));
-    await bruckAllGather(ring, across, owned, segments, codec);
+    const segments = evenSegments(ownValues.length, across.length);
+    await bruckReduceScatter(ring, across, ownValues, segments, codec);
+    if (factor !== 1) ownValues.slices(segments[ring.rank] as Segment).forEach((sums) => scale(sums, factor));
+    await bruckAllGather(ring, across, ownValues, segments, codec);
   };
   return [withinHost('reduceScatter', 0), betweenHosts, withinHost('allGather', stepsWithin + stepsAcross)];
 }

@@ -60,6 +60,7 @@ export async function calibrate(dependencies: CalibrationDependencies): Promise<
 
   const [target, source] = [new Float32Array(SUMMED_LENGTH), new Float32Array(SUMMED_LENGTH)];
   const sum = (): Promise<void> => Promise.resolve(reducer.add(target, source));
+  // The extra trial serves as a warm-up, because the first one touches the new arrays' pages.
   const secondsPerSummedByte = (await fastestOf(dependencies, NUM_TRIALS + 1, sum)) / target.byteLength;
 
   const rates = { secondsPerByte, secondsPerFrame, secondsPerSummedByte, localSecondsPerByte: 0 };
@@ -67,7 +68,7 @@ export async function calibrate(dependencies: CalibrationDependencies): Promise<
   // A two-level all-reduce sums within hosts, then between them. The time beyond the network's is the local cost.
   if (!hasTwoLevels(hosts)) return measured;
   usePlan(fixedPlan(hosts, { algorithm: 'two-level' }));
-  // The buffer has a segment for every four ranks, because with many ranks fixed costs would dominate a single one.
+  // The buffer is about a quarter of the ring trial's. It grows with the group, or fixed costs would dominate.
   const buffer = new Float32Array((segmentBytes / Float32Array.BYTES_PER_ELEMENT) * Math.ceil(size / 4));
   const twoLevelSeconds = await fastestOf(dependencies, NUM_TRIALS, () => group.allReduce(buffer, OPTIONS));
   const crossHostSeconds = predictSeconds('two-level', buffer.byteLength, DEFAULT_CHUNK_BYTES, measured, hosts);

@@ -5,17 +5,17 @@ import type { Hosts } from '../topology.ts';
 
 /** A group's measurements of its network and CPUs. All ranks hold those of the slowest rank. */
 export interface Calibration {
-  /** α is the time that a small message (frame) takes from one rank to the next. */
+  /** The time that a small message (frame) takes from one rank to the next. */
   readonly latencySeconds: number;
-  /** β is the time per byte from a rank to its successor, while all ranks send. */
+  /** The time per byte from a rank to its successor, while all ranks send. */
   readonly secondsPerByte: number;
-  /** φ is the fixed cost of a frame. */
+  /** The fixed cost of a frame. */
   readonly secondsPerFrame: number;
-  /** γ is the time to add one byte. */
+  /** The time to add one byte. */
   readonly secondsPerSummedByte: number;
-  /** λ is the time per byte of the reduce-scatter and all-gather within a host, or 0 if no host has several ranks. */
+  /** The time per byte of the reduce-scatter and all-gather within a host, or 0 if no host has several ranks. */
   readonly localSecondsPerByte: number;
-  /** The number of parallel connections with which β was measured. */
+  /** The number of parallel connections with which `secondsPerByte` was measured. */
   readonly streams: number;
 }
 
@@ -89,9 +89,10 @@ function twoLevelSeconds(bytes: number, chunkBytes: number, calibration: Calibra
   const numSegments = Math.min(...hosts.map((ranks) => ranks.length));
   // On each host, `numSegments` ranks all-reduce one segment each, and share the host's bandwidth.
   const sharedLink = { ...calibration, secondsPerByte: calibration.secondsPerByte * numSegments };
+  // `isRingAcross` is the rule by which the real all-reduce picks its algorithm between hosts.
   const allReduceSeconds = isRingAcross(hosts.length, bytes / numSegments) ? ringSeconds : bruckSeconds;
   const acrossHosts = allReduceSeconds(hosts.length, bytes / numSegments, chunkBytes, sharedLink);
-  // Each host adds two barriers and its two local phases.
+  // Each of the two local phases adds a barrier, which takes about `perHost` hops around the host's ring.
   return acrossHosts + 2 * perHost * calibration.latencySeconds + bytes * calibration.localSecondsPerByte;
 }
 

@@ -111,7 +111,7 @@ export class SharedMemory implements AsyncDisposable {
     // A signal registers the same function only once, so each of several overlapping ops needs its own wrapper.
     const cancel = (): void => this.#cancel();
     signal.addEventListener('abort', cancel);
-    // The threads hold only addresses, so this reference keeps the tensors from being collected.
+    // The threads hold only addresses, so this module-level set keeps the tensors from being garbage-collected.
     tensorsInUse.add(parts);
     try {
       // The longest wait of any thread goes into the metrics.
@@ -138,6 +138,7 @@ export class SharedMemory implements AsyncDisposable {
     const channelsBefore = countChannels(queues.slice(0, queues.indexOf(queue)));
     const slotLength = Math.min(PIECE_LENGTH, maxSlotLength(size, countChannels(queues)));
 
+    // A piece must fit its slot, and also respects the op's chunk size. All three lengths count 32-bit words.
     const pieceLength = Math.min(chunkLength, slotLength);
     const longestSegment = Math.max(...segments.map(({ begin, end }) => end - begin));
     const numPieces = Math.ceil(longestSegment / pieceLength);

@@ -69,6 +69,7 @@ async function treeReduceScatter(
     const startRank = rank - (step + 1);
     const visitedLeaves = Array.from({ length: step + 1 }, (_, back) => leaves[wrap(rank - 1 - back, size)] as Leaves);
     const incomingSubtrees = subtreesOf(numLeaves, visitedLeaves);
+    // As above, the segment that started at `startRank` has the index `startRank - 1`.
     for (const chunk of chunksAt(startRank - 1)) {
       const received: SubtreeSum<Piece>[] = [];
       for (const subtree of incomingSubtrees) {

@@ -109,7 +109,7 @@ async function threadPoolAead(openSsl: OpenSsl, message: AeadMessage, output: Bu
   // OpenSSL stores the number of bytes that each call has output here.
   const written = new Int32Array(new ArrayBuffer(4));
   const context = openSsl.create();
-  if (context === null) check(STATUS.failed);
+  if (context === null) check(STATUS.failed); // This throws, because OpenSSL could not allocate the context.
   try {
     check(init(context, openSsl.types[cipher], null, key, nonce, tag === null ? DIRECTION.encrypt : DIRECTION.decrypt));
     check(update(context, null, written, associatedData, associatedData.length));
@@ -118,15 +118,15 @@ async function threadPoolAead(openSsl: OpenSsl, message: AeadMessage, output: Bu
       update.async(context, output, written, payload, bulkBytes, done);
     });
     check(written[0] === bulkBytes ? status : STATUS.failed);
-    written[0] = 0;
+    written[0] = 0; // `final` writes at this offset, which must be 0 if the next update is skipped.
     if (rest.length > 0) check(update(context, restOutput, written, rest, rest.length));
     if (tag !== null) check(control(context, SET_TAG, TAG_BYTES, tag));
     if (final(context, restOutput.subarray(written[0]), written) !== STATUS.ok) return null;
     // Reading `payload` here also keeps it from being collected while the thread uses it.
-    const tailBytes = restOutput.copy(output, bulkBytes, 0, payload.length - bulkBytes);
+    const numTailBytesCopied = restOutput.copy(output, bulkBytes, 0, payload.length - bulkBytes);
     const result = {
       payload: output,
-      header: restOutput.subarray(tailBytes, rest.length),
+      header: restOutput.subarray(numTailBytesCopied, rest.length),
       tag: tag ?? Buffer.alloc(TAG_BYTES),
     };
     if (tag === null) check(control(context, GET_TAG, TAG_BYTES, result.tag));

@@ -121,12 +121,12 @@ async function exchangeSettings(group: Group, overrides: PlanOverrides, numThrea
   // The thread count is shifted, because version 0.1.0 sends 1 here and lays out its shared memory differently. Each
   // version then concludes that the other has no shared memory.
   const settings = Int32Array.of(numThreads << 1, algorithmIndex, chunkBytes ?? 0, streams ?? 0);
-  const counts = new Array<number>(size).fill(settings.length);
-  const all = await group.allGather(settings, counts, { name: 'agreement', lane: 'urgent' });
+  const lengthsByRank = new Array<number>(size).fill(settings.length);
+  const all = await group.allGather(settings, lengthsByRank, { name: 'agreement', lane: 'urgent' });
   const settingsOf = (member: number): Int32Array =>
     all.subarray(member * settings.length, (member + 1) * settings.length);
   // Only the first word, the thread count, may differ between ranks.
-  const differingRank = counts.findIndex((_, member) =>
+  const differingRank = lengthsByRank.findIndex((_, member) =>
     settingsOf(member).some((word, index) => index > 0 && word !== settings[index]),
   );
   if (differingRank >= 0) {
@@ -134,7 +134,7 @@ async function exchangeSettings(group: Group, overrides: PlanOverrides, numThrea
       `rank ${rank} was given algorithm, chunkBytes and streams ${describe(settings)}, rank ${differingRank} ${describe(settingsOf(differingRank))}; give all ranks the same`,
     );
   }
-  return counts.map((_, member) => (settingsOf(member)[0] ?? 0) >> 1);
+  return lengthsByRank.map((_, member) => (settingsOf(member)[0] ?? 0) >> 1);
 }
 
 function describe([, algorithm = -1, chunkBytes, streams]: Int32Array): string {

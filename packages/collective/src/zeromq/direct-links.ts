@@ -22,7 +22,7 @@ export interface DirectLinksOptions {
   readonly sends: PendingSends;
   /** The first message on each connection (HELLO), which identifies this rank. */
   readonly hello: FrameHeader;
-  /** Authenticates or encrypts the messages (frames) of each connection. */
+  /** Authenticates or encrypts each message (frame), whereas `bound.guard` decides who may connect at all. */
   readonly groupGuard: GroupGuard;
   /** Counts messages on both ends, to detect an attacker who drops some. It is null unless they are encrypted. */
   readonly liveness: Liveness | null;
@@ -68,7 +68,7 @@ export function directLinks(bound: BoundLanes, options: DirectLinksOptions): Dir
       keys,
       protect: groupGuard.sender(peer, endpointIndex),
       onQueued: () => liveness?.sent(peer, endpointIndex),
-      // An idle connection repeats its HELLO once, so that the receiver notices if the last frame was lost.
+      // The probe is sent once when the connection falls idle, so that the receiver notices a lost last frame.
       probe: bound.guard.mode === 'authenticated' ? hello : undefined,
     });
     linkOf.set(`${lane} ${peer}`, { push, inbox: new Inbox() });
@@ -100,6 +100,7 @@ export function directLinks(bound: BoundLanes, options: DirectLinksOptions): Dir
         // The ABORT message of a failed group travels only around the ring.
         aborted: () => undefined,
         failed(problem) {
+          // `stranger` describes an unexpected sender, such as "rank 3 of job 'x' with 8 ranks".
           const error =
             problem instanceof Error
               ? problem

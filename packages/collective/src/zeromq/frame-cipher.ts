@@ -11,8 +11,8 @@ const PREFIX_BYTES = 8;
 /** A key encrypts this many frames, at most 64 GiB, which is far below the limits of both ciphers. */
 export const FRAMES_PER_KEY = 4_096;
 
-/** The two parts of a ZeroMQ message. */
-export type Parts = [head: Uint8Array, payload: Uint8Array];
+/** The two parts of a ZeroMQ message. An encrypted frame's envelope is its prefix, header and tag. */
+export type Parts = [envelope: Uint8Array, payload: Uint8Array];
 
 /**
  * Protects the frames of one connection in the order they leave. Small frames are returned at once. Each frame must be in the
@@ -21,11 +21,11 @@ export type Parts = [head: Uint8Array, payload: Uint8Array];
 export type ProtectFrame = (header: Uint8Array, payload: Uint8Array) => Parts | Promise<Parts>;
 
 /** Decrypts the frames of one connection in order, large ones in place. It returns null for anything but the sender's next frame. */
-export type DecryptFrame = (head: Uint8Array, payload: Uint8Array) => Promise<AeadResult | null>;
+export type DecryptFrame = (envelope: Uint8Array, payload: Uint8Array) => Promise<AeadResult | null>;
 
 /** @param secret - It must belong to one direction of one connection, and must not be given to a second encryptor. */
 export function frameEncryptor(secret: Uint8Array, rank: number, cipher: Cipher = fastestCipher()): ProtectFrame {
-  const next = keySchedule(secret);
+  const nextKeyAndNonce = keySchedule(secret);
   const nextBuffer = sendBuffers();
   return (header, payload) => {
     const prefix = Buffer.alloc(PREFIX_BYTES);
@@ -36,7 +36,7 @@ export function frameEncryptor(secret: Uint8Array, rank: number, cipher: Cipher 
       if (result === null) throw new Error('OpenSSL failed to encrypt a frame.');
       return [Buffer.concat([prefix, result.header, result.tag]), result.payload];
     };
-    const { key, nonce } = next(cipher);
+    const { key, nonce } = nextKeyAndNonce(cipher);
     const message = { cipher, key, nonce, associatedData: prefix, header, payload, tag: null };
     const result = runAead(message, () => nextBuffer(payload.length));
     return result instanceof Promise ? result.then(partsOf) : partsOf(result);
@@ -45,26 +45,26 @@ export function frameEncryptor(secret: Uint8Array, rank: number, cipher: Cipher 
 
 /** The frame's number is not sent, so a replayed, reordered or missing frame makes the tag wrong. */
 export function frameDecryptor(secret: Uint8Array): DecryptFrame {
-  const next = keySchedule(secret);
-  return async (head, payload) => {
-    const cipher = senderOf(head) === null ? undefined : CIPHERS[viewOf(head).getUint16(6, true)];
+  const nextKeyAndNonce = keySchedule(secret);
+  return async (envelope, payload) => {
+    const cipher = senderOf(envelope) === null ? undefined : CIPHERS[viewOf(envelope).getUint16(6, true)];
     if (cipher === undefined) return null;
-    const { key, nonce } = next(cipher);
-    const [associatedData, header] = [head.subarray(0, PREFIX_BYTES), head.subarray(PREFIX_BYTES, -TAG_BYTES)];
-    const message = { cipher, key, nonce, associatedData, header, payload, tag: head.subarray(-TAG_BYTES) };
+    const { key, nonce } = nextKeyAndNonce(cipher);
+    const [associatedData, header] = [envelope.subarray(0, PREFIX_BYTES), envelope.subarray(PREFIX_BYTES, -TAG_BYTES)];
+    const message = { cipher, key, nonce, associatedData, header, payload, tag: envelope.subarray(-TAG_BYTES) };
     return await runAead(message, () => Buffer.from(payload.buffer, payload.byteOffset, payload.length));
   };
 }
 
-/** Returns the rank that an encrypted frame claims to come from, or null if `head` is malformed. */
-export function senderOf(head: Uint8Array): number | null {
-  const headerBytes = head.length - PREFIX_BYTES - TAG_BYTES;
-  const prefix = viewOf(head);
+/** Returns the rank that an encrypted frame claims to come from, or null if `envelope` is malformed. */
+export function senderOf(envelope: Uint8Array): number | null {
+  const headerBytes = envelope.length - PREFIX_BYTES - TAG_BYTES;
+  const prefix = viewOf(envelope);
   return headerBytes >= 0 && prefix.getUint16(4, true) === headerBytes ? prefix.getUint32(0, true) : null;
 }
 
-function viewOf(head: Uint8Array): DataView {
-  return new DataView(head.buffer, head.byteOffset, head.length);
+function viewOf(envelope: Uint8Array): DataView {
+  return new DataView(envelope.buffer, envelope.byteOffset, envelope.length);
 }
 
 /** Returns the key and nonce of each frame in turn. The nonce is the frame's number, and no key serves two ciphers. */

@@ -72,14 +72,15 @@ export async function laneGuard({ mode, onStranger }: LaneSecurity): Promise<Lan
   // Passwords travel unencrypted, so in the mode `encrypted` each is single-use and worthless to an eavesdropper.
   const passwords = await passwordList({ keys: localKeys, admit: isMember, onUnproven, isSingleUse: isEncrypted });
   const curveList = isEncrypted ? await allowList(isMember) : null;
-  let numConnections = 0;
+  let nextConnectionId = 0;
   const usedSenderIds = new Set<string>();
   return {
     mode,
     publicKey: localKeys.publicKey,
     onStranger,
     pullOptions: passwords.socketOptions,
-    pushOptions: (peerKey) => passwordOptions(localKeys, peerKey, isEncrypted ? numConnections++ : undefined),
+    // The connection's ID goes into its password, so that no two connections share one.
+    pushOptions: (peerKey) => passwordOptions(localKeys, peerKey, isEncrypted ? nextConnectionId++ : undefined),
     curve: curveList && {
       pullOptions: { curveSecretKey: localKeys.secretKey, ...curveList.socketOptions },
       pushOptions: (peerKey) => ({

@@ -79,7 +79,7 @@ export interface BindOptions {
 export async function bindLanes(options: BindOptions = {}): Promise<BoundLanes> {
   const { host, maxFrameBytes = MAX_FRAME_BYTES, sharedMemory = true, peerTimeoutMs = PEER_TIMEOUT_MS } = options;
   const { maxStreams = Math.min(4, Math.max(1, Math.floor(availableParallelism() / 4))) } = options;
-  keepFreedMemory();
+  keepFreedMemory(); // This makes malloc reuse the memory of freed messages, which avoids page faults.
   // Each connection runs on one of these threads. The setting has no effect once the process has opened a socket.
   if (context.ioThreads < maxStreams) context.ioThreads = maxStreams;
   const guard = await laneGuard(options.security ?? { mode: 'plain', onStranger: () => undefined });
@@ -102,6 +102,7 @@ export async function bindLanes(options: BindOptions = {}): Promise<BoundLanes> 
   const streams: LaneSocket[] = [];
   // `bulk` is connection 1, so the additional ones are named from 2.
   while (streams.length < maxStreams - 1) streams.push(await open(`bulk-${streams.length + 2}`));
+  // `guard.curve` has the options of ZeroMQ's own encryption (CURVE), and is set only in the mode `encrypted`.
   const liveness = guard.curve === null ? null : (await open('liveness', guard.curve.pullOptions)).pull;
   const region = sharedMemory ? createRegion() : null;
   const addressOf = ({ pull }: LaneSocket): string => pull.lastEndpoint ?? '';

@@ -54,6 +54,7 @@ export function watchLiveness(options: LivenessOptions): Liveness {
     incoming.set(`${peer} ${endpointIndex}`, connection);
     return connection;
   };
+  // With `immediate`, a send waits until the connection is up, so the first sent report shows that it is.
   const socketOptions = { linger: 0, immediate: true, reconnectInterval: -1 };
   const { heartbeatInterval, heartbeatTimeout } = heartbeat(HEARTBEAT_MS, peerTimeoutMs);
   const links = new Map(

@@ -13,7 +13,7 @@ export interface Senders {
   readonly job: string;
   readonly generation: number;
   readonly size: number;
-  /** `mode` is `plain`, `authenticated` or `encrypted`. `onStranger` reports why a message was rejected. */
+  /** `mode` is `plain`, `authenticated` or `encrypted`. `onStranger` only reports a rejected message, and stops nothing. */
   readonly guard: Pick<LaneGuard, 'mode' | 'onStranger'>;
   /** Returns the verifier of a rank's authentication tags, or null if its frames have none. */
   readonly inspector: (rank: number) => SealInspector | null;
@@ -29,7 +29,7 @@ export interface PullListeners {
   frame(frame: Frame): void;
   /** The rank `origin` has failed the process group, which an ABORT message announces. */
   aborted(origin: number, reason: string): void;
-  /** An unexpected peer has connected, or a message is malformed. Reading stops. */
+  /** An unexpected peer, which `stranger` describes, has connected, or a message is malformed. Reading stops. */
   failed(error: Error | { readonly stranger: string }): void;
 }
 
@@ -39,14 +39,14 @@ export interface PullListeners {
  */
 export async function readLane(socket: Pull, expected: Senders, listeners: PullListeners): Promise<void> {
   const greeted = new Set<number>();
-  const inspectors = new Map(expected.ranks.map((rank) => [rank, expected.inspector(rank)]));
+  const tagVerifiers = new Map(expected.ranks.map((rank) => [rank, expected.inspector(rank)]));
   const decryptors = new Map(expected.ranks.map((rank) => [rank, expected.decryptor?.(rank)]));
   const isEncrypted = expected.guard.mode === 'encrypted';
   try {
     for await (const received of socket) {
       const parts = isEncrypted ? await decrypt(received, expected, decryptors) : (received as Buffer[]);
       if (isEncrypted) listeners.decrypted?.(senderOf(received[0] as Buffer) as number);
-      const header = acceptedHeader(parts, expected, inspectors);
+      const header = acceptedHeader(parts, expected, tagVerifiers);
       const [, payload] = parts;
       if (header === null) continue;
       // An ABORT has its reason in `name`. A HELLO has the job in `name`, and the world size in `total`.
@@ -91,17 +91,18 @@ async function decrypt(
  * Returns a frame's header, or null to drop the frame. Frames of other generations are dropped, and in the mode
  * `authenticated` so is everything without a member's valid tag.
  *
- * @throws FramesLostError, or ProtocolError for a malformed message in the other modes
+ * @throws FramesLostError, or ProtocolMessageError for a malformed message in the other modes
  */
 function acceptedHeader(
   parts: readonly Buffer[],
   { ranks, generation, guard: { mode, onStranger } }: Senders,
-  inspectors: ReadonlyMap<number, SealInspector | null>,
+  tagVerifiers: ReadonlyMap<number, SealInspector | null>,
 ): FrameHeader | null {
   const [headerBytes = EMPTY, payload = EMPTY] = parts;
   let header: FrameHeader;
   try {
     if (parts.length !== 2) throw new ProtocolMessageError(`expected a frame of 2 parts, got ${parts.length}`);
+    // `unsealed` strips the authentication tag (the seal) from the header. The tag is verified below.
     header = decodeFrame(mode === 'authenticated' ? unsealed(headerBytes) : headerBytes);
   } catch (error) {
     if (mode !== 'authenticated') throw error;
@@ -116,7 +117,7 @@ function acceptedHeader(
   // A forwarded ABORT names the rank that it started from, and not its sender. It travels only on the ring, where a
   // socket has one possible sender.
   const sender = ranks.length === 1 ? (ranks[0] as number) : header.rank;
-  const verdict = inspectors.get(sender)?.inspect(headerBytes, payload) ?? 'forged';
+  const verdict = tagVerifiers.get(sender)?.inspect(headerBytes, payload) ?? 'forged';
   // `next` is the expected frame. `lost` is a valid frame that shows that earlier ones are missing.
   if (verdict === 'next') return header;
   if (verdict === 'lost') throw new FramesLostError(sender);
@@ -132,7 +133,7 @@ function isHello(header: FrameHeader, { ranks, job, size }: Senders): boolean {
 
 function frameOf(header: FrameHeader, received: Buffer): Frame {
   // Small payloads share a block of Node's buffer pool, at any offset. Large ones are in ZeroMQ's own aligned memory.
-  const ownsBuffer = received.byteLength === received.buffer.byteLength;
+  const spansWholeArrayBuffer = received.byteLength === received.buffer.byteLength;
   const payload = received.byteOffset % Float32Array.BYTES_PER_ELEMENT === 0 ? received : Uint8Array.from(received);
-  return { header, payload, free: () => (ownsBuffer ? freePayload(received) : undefined) };
+  return { header, payload, free: () => (spansWholeArrayBuffer ? freePayload(received) : undefined) };
 }

@@ -40,20 +40,19 @@ export function pushLane({ lingerMs, peerTimeoutMs, keys, protect, onQueued, pro
     immediate: true,
     // A broken connection has lost frames, so the group must fail instead of reconnecting.
     reconnectInterval: -1,
-    // This socket receives only answers to heartbeats, so its receive queue needs no setting.
     heartbeatInterval: HEARTBEAT_MS,
     heartbeatTimeout: peerTimeoutMs,
     ...keys,
   });
-  let last: Promise<void> = Promise.resolve();
+  let previousSend: Promise<void> = Promise.resolve();
   const send: PushLane['send'] = (header, payload) => {
     // A ZeroMQ socket takes one pending send at a time; a second call would throw EBUSY.
-    const sent = last.then(() => {
+    const sent = previousSend.then(() => {
       const parts = protect(encodeFrame(header), payload);
       // A small frame is queued at once, so that a failing rank's ABORT message leaves before the socket closes.
       return parts instanceof Promise ? parts.then((ready) => socket.send(ready)) : socket.send(parts);
     });
-    last = sent.then(onQueued, () => undefined);
+    previousSend = sent.then(onQueued, () => undefined);
     return sent;
   };
   let probeTimer: NodeJS.Timeout | undefined;

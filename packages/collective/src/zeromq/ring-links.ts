@@ -69,6 +69,7 @@ export class RingLinks {
     const extraSockets = bound.streams.slice(0, this.maxStreams - 1);
     const extraBulk = extraSockets.map((socket, index) => this.#open(socket, STREAMS_FROM + index));
     this.#connections = [bulk, this.#urgent, ...extraBulk];
+    // `sends` tracks unfinished sends, and rejects them if the group fails.
     const edge = ({ push, inbox }: RingConnection): Edge => ({
       send: (header, payload) => sends.send(push, header, payload),
       receive: () => inbox.take(),
@@ -103,8 +104,9 @@ export class RingLinks {
     const push = pushLane({
       lingerMs,
       peerTimeoutMs,
+      // `guard` authenticates the connection with the successor's public key, which is listed among its endpoints.
       keys: guard.pushOptions(endpoints[this.successor]?.[KEY_INDEX] ?? ''),
-      protect: groupGuard.sender(this.successor, endpointIndex),
+      protect: groupGuard.sender(this.successor, endpointIndex), // This signs or encrypts each frame.
       onQueued: () => onSent(this.successor, endpointIndex),
       // An idle connection repeats its HELLO once, so that the receiver notices if the last frame was lost.
       probe: guard.mode === 'authenticated' ? hello : undefined,

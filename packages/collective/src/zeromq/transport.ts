@@ -20,7 +20,7 @@ export interface ZeromqTransportOptions {
   /** The number of the process group, which increases whenever workers join or leave. */
   readonly generation: number;
   readonly rank: number;
-  /** The `endpoints` from every rank's `bindLanes`, in rank order. */
+  /** The `endpoints` from every rank's `bindLanes`, in rank order. Each lists addresses and the rank's public key. */
   readonly endpoints: readonly (readonly string[])[];
   /** The ranks to connect to besides the ring's neighbors, by default none. Each must list this rank too. */
   readonly peers?: readonly number[];
@@ -98,6 +98,7 @@ class GroupLinks {
       onFailed: (error) => this.fail(error),
     });
 
+    // These peers get the successor's longer grace period, because an ABORT may have to travel around the whole ring.
     const onDisconnect = (peer: number): void => this.#reportLostAfter(peer, ABORT_GRACE_MS.successor);
     const linked = [...new Set([this.ring.successor, this.ring.predecessor, ...peers])].filter((peer) => peer !== rank);
     this.#liveness =
@@ -112,6 +113,7 @@ class GroupLinks {
         })),
         peerTimeoutMs: bound.peerTimeoutMs,
         onDisconnect,
+        // The peer reports that it has sent frames, but they have not arrived.
         onWithheld: (peer) => this.fail(new FramesLostError(peer)),
       });
 

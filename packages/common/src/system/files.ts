@@ -72,24 +72,24 @@ export function renameSync(from: string, to: string): void {
  * that has neither, such as exFAT, gets a file with the folder's name, which {@link followLatest} reads.
  */
 export function linkFolder(folder: string, link: string): void {
-  const draft = `${link}.${process.pid}`;
+  const temporaryLink = `${link}.${process.pid}`;
   const tryLink = (target: string, type: 'dir' | 'junction'): boolean => {
-    fs.rmSync(draft, { force: true, recursive: true });
+    fs.rmSync(temporaryLink, { force: true, recursive: true });
     try {
-      fs.symlinkSync(target, draft, type);
-      return isLink(draft);
+      fs.symlinkSync(target, temporaryLink, type);
+      return isLink(temporaryLink);
     } catch {
       return false;
     }
   };
   if (!tryLink(basename(folder), 'dir') && !tryLink(resolve(folder), 'junction')) {
-    fs.writeFileSync(draft, basename(folder));
+    fs.writeFileSync(temporaryLink, basename(folder));
   }
-  // Windows cannot rename onto a link to a folder.
+  // Two things would block the final rename. On Windows an old link does, so it is removed. A real folder, which a
+  // copy between systems may have made of the link, is moved aside.
   if (isWindows && isLink(link)) fs.unlinkSync(link);
-  // A copy between systems may have turned the link into a folder, which is kept.
   else if (!isLink(link) && isFolder(link)) renameSync(link, `${link}-copy-${Date.now()}`);
-  renameSync(draft, link);
+  renameSync(temporaryLink, link);
 }
 
 const MAX_NAME_BYTES = 255;

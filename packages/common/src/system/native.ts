@@ -12,6 +12,7 @@ let openedLibC: LibraryHandle | undefined;
 
 /** Opens the C library that native libraries use. On Windows, Node itself has another, which is linked into it. */
 export function cLibrary(): LibraryHandle {
+  // Loading null opens the running program's own symbols, which include libc's.
   return (openedLibC ??= koffi().load(isWindows ? 'ucrtbase.dll' : null));
 }
 
@@ -74,5 +75,6 @@ export function tryFileLock(descriptor: number): boolean {
   const lock = kernel.func('int LockFile(void *file, uint32, uint32, uint32 numBytes, uint32)');
   const lastError = kernel.func('uint32 GetLastError()');
   const handle: unknown = node.func('void *uv_get_osfhandle(int descriptor)')(descriptor);
+  // This locks the first byte. LockFile takes the offset (0, 0) and the length (1, 0) as low and high 32-bit halves.
   return lock(handle, 0, 0, /* numBytes */ 1, 0) !== 0 || lastError() !== ERROR_LOCK_VIOLATION;
 }
