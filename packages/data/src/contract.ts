@@ -41,7 +41,7 @@ export interface Item {
  */
 export interface Sampler {
   readonly stepsPerEpoch: number;
-  /** Returns the item indices of one micro-batch. `step` counts from 0 within the epoch. */
+  /** Returns the item indices of shard number `microBatch` of a step. `step` counts from 0 within the epoch. */
   shard(epoch: number, step: number, microBatch: number): Int32Array;
 }
 

@@ -43,30 +43,33 @@ const BENCHMARK_NOTE =
 export async function distinctImages(dataset: ImageDataset, options: DistinctOptions = {}): Promise<DistinctImages> {
   if (isBenchmark(dataset)) return { leftOut: new Set(), copies: null, hasTrainedImages: false, note: BENCHMARK_NOTE };
   const items = options.items ?? Int32Array.from(dataset.items.keys());
-  const isWholeDataset = items.length === dataset.items.length && items.every((item, at) => item === at);
-  const images = isWholeDataset ? dataset : gatherImages(items.length, (at) => [dataset, items[at] as number]);
-  // Each image's original is the index of the first image of its group. It is negative for a training image.
+  // A `position` counts among the evaluated images, and `items[position]` is that image's index in the data set.
+  const isWholeDataset = items.length === dataset.items.length && items.every((item, position) => item === position);
+  const images = isWholeDataset
+    ? dataset
+    : gatherImages(items.length, (position) => [dataset, items[position] as number]);
+  // Each image's original is the position of the first image of its group. It is negative for a training image.
   // In [0, 0, 2, -1], image 1 copies image 0, image 2 is unique, and image 3 copies a training image.
   const originals = await findCopies(images, { ...options, earlier: options.trained });
-  const itemAt = (at: number): Item => images.items.at(at) as Item;
+  const itemAt = (position: number): Item => images.items.at(position) as Item;
   const isTrainingImage = (original: number): boolean => original < 0;
-  const keptByOriginal = keptImageOfGroups(originals, (at) => itemAt(at).part === 'query');
+  const keptByOriginal = keptImageOfGroups(originals, (position) => itemAt(position).part === 'query');
   const untrainedLabels = [...keptByOriginal]
     .filter(([original]) => !isTrainingImage(original))
     .map(([, kept]) => itemAt(kept).classIndex);
   const canLeaveOutTrained = hasPositiveAndNegativePairs(untrainedLabels);
   const leftOut = new Set<number>();
   const counts = { withinClass: 0, acrossClasses: 0, ofTrainingImages: 0 };
-  originals.forEach((original, at) => {
+  originals.forEach((original, position) => {
     const kept = keptByOriginal.get(original) as number;
-    const isExtraCopy = kept !== at;
+    const isExtraCopy = kept !== position;
     if (isTrainingImage(original)) {
       counts.ofTrainingImages++;
-      if (isExtraCopy || canLeaveOutTrained) leftOut.add(items[at] as number);
+      if (isExtraCopy || canLeaveOutTrained) leftOut.add(items[position] as number);
     } else if (isExtraCopy) {
-      if (itemAt(kept).classIndex === itemAt(at).classIndex) counts.withinClass++;
+      if (itemAt(kept).classIndex === itemAt(position).classIndex) counts.withinClass++;
       else counts.acrossClasses++;
-      leftOut.add(items[at] as number);
+      leftOut.add(items[position] as number);
     }
   });
   const copies = { ...counts, leftOut: leftOut.size };

@@ -38,7 +38,7 @@ export async function findCopies(images: Images, options: CopyOptions = {}): Pro
   // This holds the index of each image's closest match among the images before it, or −1 if there is none.
   const nearest_N = await nearestEarlier(fingerprints_NF);
 
-  const toVerify: number[] = [];
+  const toVerify: number[] = []; // This is a flat list of index pairs: [match, image, match, image, …].
   for (let index = numEarlier; index < nearest_N.length; index++) {
     const match = nearest_N[index] as number;
     if (match === -1) continue;

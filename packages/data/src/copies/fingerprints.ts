@@ -13,8 +13,8 @@ const SQUARE = { height: SIDE, width: SIDE, channels: 3 } as const;
 const RESIZE = { averagesAreas: true, isPreview: true };
 /** A fingerprint has 16×16 grey values, then 4×4 RGB values, then the CRC-32 of the square. */
 export const GREY_BYTES = 256;
-export const CHECKSUM_OFFSET = 304;
-export const FINGERPRINT_BYTES = 308;
+export const CHECKSUM_OFFSET = 304; // This is 256 + 4 · 4 · 3.
+export const FINGERPRINT_BYTES = 308; // The checksum adds 4 bytes.
 /** A grey value weights red, green and blue by these factors. */
 const LUMA = [0.299, 0.587, 0.114];
 
@@ -119,9 +119,9 @@ function fingerprintOf(square: Uint8Array): Uint8Array {
       for (let y = 4 * row; y < 4 * row + 4; y++) {
         for (let x = 4 * column; x < 4 * column + 4; x++) sum += square[3 * (y * SIDE + x) + channel] as number;
       }
-      const coarse = GREY_BYTES + 3 * coarseCell + channel;
+      const coarseRgbOffset = GREY_BYTES + 3 * coarseCell + channel;
       means[cell] = (means[cell] as number) + ((LUMA[channel] as number) * sum) / 16;
-      means[coarse] = (means[coarse] as number) + sum / 256;
+      means[coarseRgbOffset] = (means[coarseRgbOffset] as number) + sum / 256;
     }
   }
   const fingerprint = Buffer.alloc(FINGERPRINT_BYTES);

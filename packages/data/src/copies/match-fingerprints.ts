@@ -123,6 +123,7 @@ function distanceOf(fingerprints_NF: Uint8Array, first: number, second: number, 
   const distance = Math.sqrt(differenceStats(0, GREY_BYTES, 1).variance);
   if (distance > slack * MAX_DISTANCE * contrast) return Infinity;
   const channels = [0, 1, 2].map((channel) => differenceStats(GREY_BYTES + channel, CHECKSUM_OFFSET, 3));
+  // A faint image may shift by only half its contrast, so that flat images of similar colours are told apart.
   const maxShift = slack * Math.min(MAX_COLOUR_SHIFT, contrast / 2);
   if (channels.some(({ mean }) => Math.abs(mean) > maxShift)) return Infinity;
   // The errors of resizing and compression average out over large cells, and the differences between two shots do not.

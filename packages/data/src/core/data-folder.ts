@@ -50,7 +50,7 @@ export function dataFolder(path: string, { outsideLinks = false }: LinkOptions):
   };
   const pathOf = (name: string): string => {
     try {
-      statsOf(name);
+      statsOf(name); // This is called only because it throws for a link that leads outside.
     } catch (error) {
       // Other errors recur when the file is read, and are reported then.
       if (error instanceof DataError) throw error;

@@ -42,7 +42,7 @@ const composed = (name: string): string => printablePath(name).normalize('NFC');
 const folded = (name: string): string => composed(name).toLowerCase();
 
 /** These comparisons go from strict to loose. Each has a key function for names on disk, and one for names in the list. */
-const SPELLINGS: readonly (readonly [(name: string) => string, (listedName: string) => string])[] = [
+const SPELLINGS: readonly (readonly [diskKey: (name: string) => string, listKey: (name: string) => string])[] = [
   [composed, composed],
   [folded, folded],
   [(name) => folded(isImageName(name, READER_VERSION) ? name.slice(0, name.lastIndexOf('.')) : name), folded],
@@ -55,6 +55,7 @@ class FolderNames {
 
   constructor(path: string) {
     try {
+      // Latin-1 keeps every byte of a name, also if it is not UTF-8. `nameOfBytes` then decodes those bytes.
       this.exact = new Set(readdirSync(systemPath(path), 'latin1').map(nameOfBytes));
     } catch {
       this.exact = new Set();

@@ -22,6 +22,7 @@ const SYSTEM_NAMES: ReadonlySet<string> = new Set([
   ...['@eadir', '@tmp', '@sharebin', '#recycle', '#snapshot', '@recycle', '@recently-snapshot', '@__thumb'],
   ...['@transcode', '~snapshot', '__pycache__', 'node_modules', 'wandb', 'mlruns', 'lightning_logs'],
 ]);
+/** Examples are `.git`, `~$labels.xlsx`, `albumartsmall.jpg`, `found.000`, `paxheader` and `a.jpg:zone.identifier`. */
 const SYSTEM_NAME_PATTERN = /^(?:\.|~\$|albumart(?:small|_\{).*\.jpg$|found\.\d{3}$|paxheaders?\b)|:zone\.identifier$/;
 
 export function isImageName(path: string, version: ReaderVersion): boolean {

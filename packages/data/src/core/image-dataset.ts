@@ -19,8 +19,8 @@ export type ImageLocation = StoredAt & {
   /** Default: `viewer`. */
   readonly decoding?: Decoding;
   /**
-   * A face model gets the face with these five landmarks, aligned to its input. With `aligned` the image is such a face
-   * already, and with null it shows none. Unlike a data set's own `landmarks`, this is no part of the image's identity.
+   * `withFaces` sets this for face models: five landmarks to align by, `aligned` if that is done, or null for no face.
+   * It usually comes from the detector, whereas `landmarks` are the data set's own and count in the image's digest.
    */
   readonly face?: readonly number[] | 'aligned' | null | undefined;
 };

@@ -13,6 +13,7 @@ import type { SkipLog } from './skipped-files.ts';
 import { resolveSplitRoles } from './split-names.ts';
 import { type UnknownLabelOptions, unknownLabelTest } from './unknown-labels.ts';
 
+/** `allowLooseImages` makes labels optional: it accepts images outside any class folder. */
 type Options = ReaderOptions & LayoutOptions & UnknownLabelOptions & { readonly allowLooseImages?: boolean };
 
 const NEEDS_NEW_READER =

@@ -83,6 +83,7 @@ function labelWithoutSplits(root: string, paths: readonly string[], placements: 
     if (layout === 'names' || !hasClassFolders) return byNames(placements, readName);
     if (layout === 'auto') assertNamesMatchFolders(root, paths, readName, 'classes');
   }
+  // Without splits, every folder is a class folder, so the same placements are passed twice.
   return byFolders(placements, placements, cameraReader(paths, readName));
 }
 
@@ -172,6 +173,7 @@ function cameraReader(paths: readonly string[], readName: NameReader | null): Na
   return cameras.size > 1 ? readName : null;
 }
 
+/** Maps each split to its role in evaluation. For example, `test` may stand in for a missing gallery. */
 function splitRoleResolver(placements: Placements): (part: Part | undefined) => Part | undefined {
   const roleOfSplit = resolveSplitRoles(partsOf(placements));
   return (part) => (part === undefined ? undefined : roleOfSplit(part));

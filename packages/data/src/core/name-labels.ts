@@ -45,6 +45,7 @@ export function patternReader(option: string, pattern: string | RegExp): NameRea
   return (path) => {
     const match = expression.exec((matchesFullPath ? path : fileNameOf(path)).normalize('NFC'));
     if (match === null) return null;
+    // The identity's group may be named `identity`, `id` or `label`, and the camera's `camera` or `cam`.
     const { id, label, identity = id ?? label, cam, camera = cam } = match.groups ?? {};
     if (identity !== undefined) return { identity, camera };
     return match[1] === undefined ? null : { identity: match[1], camera: match[2] };

@@ -70,6 +70,7 @@ export class SkipLog {
     this.#byReason.set(reason, entry);
     const { examples } = entry;
     entry.count++;
+    // For `unknownLabel`, `name` is the label, which many images share, so it is kept only once.
     if (examples.length >= MAX_EXAMPLES || (reason === 'unknownLabel' && examples.includes(name))) return;
     if (examples.length < MIN_EXAMPLES || examples.every((other) => extname(other) !== extname(name))) {
       examples.push(name);

@@ -79,14 +79,14 @@ export function evaluatedParts(dataset: ImageDataset, preferred: EvaluationSplit
 }
 
 /**
- * Holds out images by a rule, and ignores the data set's parts.
+ * Holds out images by a recipe's `HoldOutRule`, which becomes a `SplitRule` for whole classes. Parts are ignored.
  * @param side - What they are held out for. Names are hashed differently for validation and test.
  * @throws TooFewClassesError
  */
 export function holdOut(dataset: ImageDataset, rule: HoldOutRule, side: HeldOutSide): DatasetSplit {
-  const { unseenEvery: every, unseenBy: by, classSides: sides } = rule;
+  const { unseenEvery: every, unseenBy: by, classSides: pinnedClasses } = rule;
   if (every === 0) return splitClasses(dataset, { kind: 'none' });
-  if (by === 'name') return splitClasses(dataset, { kind: 'by-name', every, side, sides });
+  if (by === 'name') return splitClasses(dataset, { kind: 'by-name', every, side, sides: pinnedClasses });
   return by === 'image' ? splitImages(dataset, every) : splitClasses(dataset, { kind: 'every-nth', every, by });
 }
 
@@ -156,7 +156,12 @@ export function splitClasses(dataset: ImageDataset, rule: SplitRule): DatasetSpl
   const train = all.filter((classIndex) => !heldOutSet.has(classIndex));
   if (train.length === 0 || unseen.length === 0) {
     const remedy = 'add classes, or choose another rule with --set=data.unseenBy=class or --set=data.unseenBy=image';
-    throw new TooFewClassesError(`split of ${dataset.name} (${describe(rule)}), on each side`, 1, 0, remedy);
+    throw new TooFewClassesError(
+      `split of ${dataset.name} (${describe(rule)}), on each side`,
+      /* needed */ 1,
+      /* found */ 0,
+      remedy,
+    );
   }
   const note = `split: ${describe(rule)}: ${train.length} classes to train, ${unseen.length} held out`;
   return {
@@ -202,7 +207,8 @@ function imagesWhere(
   });
   const classIndices = [...hasImages.keys()].filter((classIndex) => hasImages[classIndex] === 1);
   const remedy = 'add images to that split, or use other data';
-  if (classIndices.length === 0) throw new TooFewClassesError(`${name} images of ${dataset.name}`, 1, 0, remedy);
+  if (classIndices.length === 0)
+    throw new TooFewClassesError(`${name} images of ${dataset.name}`, /* needed */ 1, /* found */ 0, remedy);
   return subset(dataset, classIndices, `${dataset.name} (${name})`, noteFor(classIndices.length), isKept);
 }
 

@@ -33,7 +33,7 @@ interface FolderFile extends FoundFile {
  */
 export async function walkFolder(path: string, options: LinkOptions & ReaderOptions): Promise<Listing<FolderFile>> {
   const { readerVersion = READER_VERSION } = options;
-  // `pathOf` throws if a link leaves the folder without `outsideLinks`.
+  // `pathOf` serves only as a check here: it throws if a link leaves the folder without `outsideLinks`.
   const { path: root, pathOf: assertLinkIsAllowed } = dataFolder(path, options);
   const files: FolderFile[] = [];
   const folders: string[] = [];
@@ -55,30 +55,30 @@ export async function walkFolder(path: string, options: LinkOptions & ReaderOpti
         .map((name) => (subfolder === '' ? name : `${subfolder}/${name}`));
       const entries = await Promise.all(children.map((child) => entryAt(root, child)));
       for (const { child, isLink, stats } of entries) {
-        const shown = printablePath(child);
-        const isUtf8 = shown === child;
+        const displayPath = printablePath(child);
+        const isUtf8 = displayPath === child;
         const isLinkToData = (): boolean =>
           !isSystemFile(child, readerVersion) && (isImageName(child, readerVersion) || stats?.isDirectory() === true);
-        // Older runs keep version 1 of the rules, which skips names that are not UTF-8.
+        // Older runs keep version 1 of the rules, which skips non-UTF-8 names as needing a newer reader.
         if (!isUtf8 && readerVersion === 1) {
-          skipLog.add('newerReader', shown);
+          skipLog.add('newerReader', displayPath);
           continue;
         }
         if (isLink && isLinkToData()) assertLinkIsAllowed(child);
         if (stats === null) {
-          skipLog.add('brokenLink', shown);
+          skipLog.add('brokenLink', displayPath);
         } else if (stats.isFile()) {
-          files.push({ path: shown, bytes: stats.size, ...(!isUtf8 && { pathOnDisk: child }) });
+          files.push({ path: displayPath, bytes: stats.size, ...(!isUtf8 && { pathOnDisk: child }) });
         } else if (!stats.isDirectory()) {
-          skipLog.add('specialFile', shown);
+          skipLog.add('specialFile', displayPath);
         } else if (isSystemFile(child, readerVersion)) {
-          systemFolders.push(shown);
+          systemFolders.push(displayPath);
         } else {
           const key = await inodeKey(join(root, child), stats);
           if (ancestors.includes(key)) continue;
           const numVisits = (visitCounts.get(key) ?? 0) + 1;
           visitCounts.set(key, numVisits);
-          assertWalkIsBounded(root, shown, ancestors.length, numVisits);
+          assertWalkIsBounded(root, displayPath, ancestors.length, numVisits);
           await enter(child, [...ancestors, key]);
         }
       }

@@ -72,6 +72,7 @@ function nameOf(entry: Entry, version: ReaderVersion): { readonly name: string; 
 
 /** By the specification, a name without the UTF-8 flag is code page 437. macOS and Linux write raw bytes instead. */
 function decodeName({ generalPurposeBitFlag: flags, fileNameRaw: bytes, extraFields, versionMadeBy }: Entry): string {
+  // The upper byte of `versionMadeBy` names the operating system that wrote the entry.
   const isRawName = isUtf8(bytes) || (flags & UTF8_FLAG) !== 0 || versionMadeBy >> 8 === MADE_ON_UNIX;
   const hasUnicodeField = extraFields.some(({ id }) => id === UNICODE_PATH_FIELD);
   // Latin-1 only carries the bytes to `nameOfBytes`, which decodes UTF-8 and escapes anything else.

@@ -67,7 +67,7 @@ export async function openPluginDataset(
  */
 export async function readPluginImage(location: Extract<ImageLocation, { kind: 'plugin' }>): Promise<StoredImage> {
   const { dataset, id, path, options } = location;
-  const definition = findDefinition<DatasetDefinition>('dataset', dataset, []);
+  const definition = findDefinition<DatasetDefinition>('dataset', dataset, /* built-in definitions */ []);
   const image: unknown = await definition.read?.(id, { source: path, options });
   if (image instanceof Uint8Array)
     return { kind: 'encoded', bytes: Buffer.from(image.buffer, image.byteOffset, image.length) };

@@ -38,12 +38,13 @@ function main(): void {
   let settings: DecoderSettings | null = null;
   let reader: ImageReader | null = null;
   // This puts pixels into shared memory if it can, and returns what the reply carries. `configure` replaces it.
-  let packPixels = pixelSender(0, null);
+  let packPixels = pixelSender(/* imageBytes */ 0, /* descriptor */ null);
   let previousTask: Promise<void> = Promise.resolve();
   process.on('message', (message: ToDecoder) => {
     if (message.kind === 'configure') {
       settings = message.settings;
       reader = imageReader({ ...settings.resize, onRangeNote }, settings.cachesImages ? imageCache() : undefined);
+      // With `hasMemory`, this process has inherited a shared-memory file as the file descriptor CHILD_DESCRIPTOR.
       packPixels = pixelSender(imageBytesOf(settings), message.hasMemory ? CHILD_DESCRIPTOR : null);
       return;
     }

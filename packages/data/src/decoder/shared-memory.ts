@@ -54,7 +54,7 @@ export function pixelSender(
   let numSent = 0;
   return (pixels) => {
     if (descriptor === null) return pixels;
-    // The parent reads a task's pixels before it sends the second task after it, so the buffers can alternate.
+    // The parent never has more than TASKS_IN_FLIGHT unread tasks here, so a ring of that many buffers is enough.
     const offset = (numSent++ % TASKS_IN_FLIGHT) * IMAGES_PER_TASK * imageBytes;
     try {
       const numBytes = writeSync(descriptor, pixels, 0, pixels.length, offset);

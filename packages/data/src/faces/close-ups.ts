@@ -38,6 +38,7 @@ export async function refineInCloseUps(
   const isTilted = Math.cos(rollOf(levelled)) < Math.cos(TILTED);
   const isRollConfirmed = Math.cos(rollOf(levelled) - rollOf(candidate)) > Math.cos(MAX_ROLL);
   // OpenCV detects once, in the unscaled photo. A good candidate from that view is kept, so that the results match.
+  // `transform.a` is the view's scale · cos(angle), which is 1 for the photo as it is.
   const isUnscaled = fitsOneView && candidate.view.transform.a === 1 && squareOf(candidate).side <= MAX_FACE_HEIGHT;
   if (isUnscaled && isRollConfirmed && candidate.score >= MIN_SCORE && !isTilted) return candidate;
 
@@ -110,7 +111,7 @@ async function closeUp(
 }
 
 function isTurned(view: View): boolean {
-  return view.transform.b !== 0;
+  return view.transform.b !== 0; // `b` is the view's scale · sin(angle).
 }
 
 export function hasFaceScore({ score, view }: Detection): boolean {

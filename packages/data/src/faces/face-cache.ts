@@ -47,6 +47,7 @@ export function faceCache(cacheDir: string, detectorSha256: string): FaceCache &
     },
     claim(keys, work) {
       if (!isWritable) return work().then(() => true);
+      // This is a general file lock, which the emoji cache uses too. Its name is a hash of the keys.
       return tryUnderLock(join(folder, createHash('sha256').update(keys.join()).digest('hex')), work);
     },
   };

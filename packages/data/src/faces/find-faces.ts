@@ -66,6 +66,7 @@ export async function findFaces(
   let scale = Math.min(1, MAX_SIDE / longSide);
   await prepareSmoothWarp(photo, scale);
   const whole = tilesOf(photo, scale);
+  // A view's side has MIN_SIDE to MAX_SIDE pixels. The photo fills 75% of the overview, which leaves a margin.
   const overview = centredView(width / 2, height / 2, (0.75 * MIN_SIDE) / longSide, 0, MIN_SIDE);
   const mayHaveHugeFace = Math.min(height, width) * scale > MAX_FACE_HEIGHT;
   await runPass(search, mayHaveHugeFace ? [...whole, overview] : whole);
@@ -97,7 +98,7 @@ export async function findFaces(
 /** Appends the new faces in these views to `search.found`, the most prominent first. */
 async function runPass(search: Search, views: readonly View[]): Promise<void> {
   const { photo, scope, minFaceSide, found } = search;
-  const fitsOneView = Math.max(photo.height, photo.width) <= MAX_SIDE;
+  const needsNoTiles = Math.max(photo.height, photo.width) <= MAX_SIDE;
   const accepted: Face[] = [];
   const isNew = (face: Face): boolean =>
     isInside(face, photo) && ![...found, ...accepted].some((other) => isSameFace(face, other));
@@ -109,7 +110,7 @@ async function runPass(search: Search, views: readonly View[]): Promise<void> {
     let face: Face | undefined;
     if (!isClearlySeen(candidate) && !isBystander && numCloseUps < MAX_CLOSE_UPS) {
       numCloseUps++;
-      face = await refineInCloseUps(candidate, (view) => detectIn(search, view), fitsOneView);
+      face = await refineInCloseUps(candidate, (view) => detectIn(search, view), needsNoTiles);
     } else if (hasFaceScore(candidate)) {
       face = candidate;
     }

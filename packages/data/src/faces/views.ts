@@ -67,7 +67,7 @@ export function inPhoto(face: Face, view: View): Detection {
 
 /** Returns a face's roll in the photo. It averages the left-to-right and the eyes-to-mouth directions. */
 export function rollOf({ landmarks }: Face): number {
-  // The eyes start at 0 and 2, and the mouth's corners at 6 and 8. Axis 0 is x, and axis 1 is y.
+  // `landmarks` holds (x, y) pairs: the eyes at 0 and 2, the mouth's corners at 6 and 8. Axis 0 is x, and 1 is y.
   const at = (index: number): number => landmarks[index] as number;
   const across = (axis: number): number => at(2 + axis) - at(axis) + at(8 + axis) - at(6 + axis);
   const down = (axis: number): number => at(6 + axis) - at(axis) + at(8 + axis) - at(2 + axis);
@@ -86,6 +86,7 @@ export function angleOf({ transform: { a, b } }: View): number {
   return Math.atan2(-b, a);
 }
 
+/** Returns the centre and the side of the smallest square around a face's box. */
 export function squareOf({ box: [left = 0, top = 0, right = 0, bottom = 0] }: Face): {
   x: number;
   y: number;

@@ -132,6 +132,7 @@ async function detectBlock(
 ): Promise<(Detection | undefined)[] | null> {
   const read = async (location: ImageLocation) => {
     const image = await reader.stored(location);
+    // The decoding is in the key because it moves landmarks: only `viewer`, the default, applies the EXIF orientation.
     const identity = [imageDigest(image, location), location.decoding ?? 'viewer', valueRange ?? 'auto'].join();
     const key = createHash('sha256').update(identity).digest('hex').slice(0, 32);
     return { key, decode: (): Promise<Pixels> => photoOf(image, location, { valueRange }) };
@@ -189,7 +190,7 @@ function annotatedFace(location: ImageLocation): ImageLocation['face'] {
   return location.face ?? (location.kind === 'file' ? location.landmarks : undefined);
 }
 
-/** InsightFace distributes aligned faces of 112×112 pixels, in container files with the decoding `reference`. */
+/** InsightFace packs aligned 112×112 faces in container files. The decoding `reference` marks a benchmark's format. */
 async function isAlignedPack(first: ImageLocation, reader: ImageReader): Promise<boolean> {
   if (first.face === 'aligned') return true;
   if (first.decoding !== 'reference' || first.kind === 'file') return false;

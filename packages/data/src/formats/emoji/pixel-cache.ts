@@ -44,6 +44,7 @@ export async function cachedPixels(
 /** Hashes the versions of the icon sets and the renderer, because they determine the pixels. */
 function cacheKey(): string {
   const sets = emojiSets.map((set) => `${set.name}@${set.version}`);
+  // `draw-1` is the version of the function `draw` below. Increase it when that gives other pixels.
   const parts = [...sets, `rsvg@${loadSharp().versions.rsvg ?? '?'}`, 'draw-1'];
   return createHash('sha256').update(parts.join('\n')).digest('hex').slice(0, 16);
 }

@@ -53,7 +53,7 @@ async function appendImages(list: string, images: ListedImage[]): Promise<IndexB
 async function readFolds(
   folder: DataFolder,
   protocol: CfpProtocol,
-  sides: readonly [IndexByNumber, IndexByNumber],
+  indexMapsByColumn: readonly [IndexByNumber, IndexByNumber],
   images: readonly ListedImage[],
 ): Promise<DatasetPairs> {
   const [items, same]: [number[], number[]] = [[], []];
@@ -66,7 +66,7 @@ async function readFolds(
         const lineError = (expected: string): FormatError =>
           new FormatError(list, FORMAT, `line ${line}: expected ${expected}, got '${readable(text, 100)}'`);
         const numbers = /^(\d{1,9})\s*,\s*(\d{1,9})$/.exec(text.trim())?.slice(1) ?? [];
-        const [first, second] = sides.map((side, at) => side.get(Number(numbers[at])));
+        const [first, second] = indexMapsByColumn.map((indexMap, column) => indexMap.get(Number(numbers[column])));
         if (first === undefined || second === undefined) throw lineError("two listed images' numbers, such as '5,1'");
         const isSame = images[first]?.className === images[second]?.className;
         if (isSame !== (kind === 'same')) throw lineError(isSame ? 'two people' : 'two images of one person');
