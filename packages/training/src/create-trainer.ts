@@ -51,6 +51,7 @@ export function createTrainer(options: TrainerOptions): Trainer {
   // The engine compiles and runs graphs. Views let it treat the parts of a flat buffer as separate parameters.
   const engine = withViews(options.engine);
   // The plan holds what follows from the recipe (training config) and the world size, such as this rank's classes.
+  // Until there is a process group, `place` gives the expected rank and world size.
   let plan = planTraining(options, group ?? options.place ?? null);
   // A trainer that only embeds has one placeholder class, and lacks the parameters of a plugin's loss.
   if (options.numClasses > 1) assertRateFactorsNameLayers(recipe.optimizer, plan.model);
@@ -158,6 +159,7 @@ export function createTrainer(options: TrainerOptions): Trainer {
       const { headRows, batch, lossScale, learningRate, gradientNorm, backboneNorm } = pending as Pending;
       // PowerSGD keeps its new state from the step's tensors, and the rest goes to the optimizer.
       const tensors = compression.commit((pending as Pending).tensors);
+      // The embedder caches weights for evaluation. Those of the trainable layers are about to become stale.
       embed.invalidate('trainable');
       await optimizer.run({ ...tensors, ...headRows, ...batch }, { step, learningRate, gradientNorm, backboneNorm });
       scaling.applied(lossScale);
@@ -192,6 +194,7 @@ export function createTrainer(options: TrainerOptions): Trainer {
       embed.invalidate('all');
       variables.reset();
       compression.reset();
+      // The loss scaler keeps a copy of its variable, [scale, steps since it changed], which must be reset too.
       scaling.restored(new Map([[LOSS_SCALING, { shape: [2], values: Float32Array.from(INITIAL_SCALING) }]]));
       step = 0;
     },

@@ -47,7 +47,12 @@ export async function frozenEmbedder(
       precision: 'fp32',
       inputs: floatSpecs(specs),
       body: ({ inputs }) =>
-        Object.fromEntries(computed.map(({ name, value }) => [name, value((source) => inputs[source] as tf.Tensor)])),
+        Object.fromEntries(
+          computed.map(({ name, value: computeFrom }) => [
+            name,
+            computeFrom((storedName) => inputs[storedName] as tf.Tensor),
+          ]),
+        ),
     });
     Object.assign(weights, await fold.run(Object.fromEntries(specs.map(({ name }) => [name, valuesOf(name)]))));
   }

@@ -42,6 +42,7 @@ export interface Trainer extends AsyncDisposable {
   apply(pending: PendingStep): Promise<void>;
   discard(pending: PendingStep): void;
   /**
+   * The network's stages are pixels → `stem` (frozen layers) → `features` (backbone) → `embed` (final embeddings).
    * Returns the [B, D] embeddings of images in evaluation mode, from the EMA of the weights if the recipe keeps one.
    * @param batchSize - The images in one forward pass; the last one is padded. Each size compiles its own graph. Default: 32.
    */
@@ -97,7 +98,7 @@ export interface TrainingBatch extends Omit<ImageBatch, 'images'> {
 /** A rank's flags for one step, such as "stop after it". The all-reduce combines them with a logical OR. */
 export interface CommitFlags {
   /**
-   * Each flag is 0 or 1, and all ranks have equally many. After the all-reduce, a flag is above 0 if any rank set it.
+   * This holds the flags as 0 or 1, equally many on all ranks. After the all-reduce, one is above 0 if a rank set it.
    * The sums are not counts, because bf16 rounds them and the deterministic mode adds the flags once for each
    * micro-batch.
    */

@@ -41,11 +41,11 @@ export function compressionState(engine: Engine, seed: number): CompressionState
     },
     commit(outputs) {
       const entries = Object.entries(outputs);
-      const next = entries.filter(([name]) => state !== null && name in state);
+      const newStateEntries = entries.filter(([name]) => state !== null && name in state);
       // After an uncompressed step nothing is kept: a worker that trained alone for a while must not replay old errors.
       reset();
-      if (next.length > 0) state = Object.fromEntries(next);
-      return Object.fromEntries(entries.filter((entry) => !next.includes(entry)));
+      if (newStateEntries.length > 0) state = Object.fromEntries(newStateEntries);
+      return Object.fromEntries(entries.filter((entry) => !newStateEntries.includes(entry)));
     },
     reset,
     [Symbol.dispose]: reset,

@@ -16,7 +16,7 @@ export interface Compression {
 
 type Tensors = Readonly<Record<string, tf.Tensor>>;
 
-/** Names the graph's scalar input 1 / world size. It is an input so that a change of world size needs no new graph. */
+/** Names a worker's share of a mean, 1 / world size. It is an input so that a resize needs no new graph. */
 export const INVERSE_WORLD_SIZE = 'powersgd/share';
 
 /** Names the input and output that holds a stack's error buffer, [K, M, N]: the part of the gradients not yet sent. */
@@ -53,6 +53,7 @@ export function powerSGD(
   inputs: Tensors,
 ): { readonly sums: Tensors; readonly state: Tensors } {
   return fp32(() => {
+    // This array and all arrays of Ps and Qs below have one entry for each stack, in the same order.
     const local = stacks.map(({ names, rows, columns }, index) => {
       const gradients = names.map(gradientOf);
       const stacked_KMN = tf.reshape(pack(gradients), [names.length, rows, columns]);
@@ -66,6 +67,7 @@ export function powerSGD(
     const localQs = local.map(({ target_KMN }, index) => tf.matMul(ps[index] as tf.Tensor, target_KMN, false, true));
     // The last bits of P depend on a worker's threads and device. Its mean over workers does not, so replicas stay equal.
     const scaledPs = tf.mul(pack(ps), inputs[INVERSE_WORLD_SIZE] as tf.Tensor);
+    // `allReduceBucket` sums several tensors in one collective op.
     const [meanPs, ...qs] = allReduceBucket([scaledPs, ...localQs], { name: 'powersgd/q' });
     const commonPs = unpack(meanPs as tf.Tensor1D, ps);
     const sums: Record<string, tf.Tensor> = {};
@@ -104,7 +106,7 @@ export function reproducibleProduct(q_KRM: tf.Tensor, p_KRN: tf.Tensor): tf.Tens
 
 /** Rounds each column to a fixed-point grid with `bits` bits, by adding and subtracting a large offset. */
 function roundColumns(x_KRN: tf.Tensor, bits: number): tf.Tensor {
-  // float32 keeps 24 bits, so numbers near this offset are at least max · 2^−bits apart.
+  // float32 values near this offset are at least offset · 2^−25 = max · 2^−bits apart, even just below it.
   const offset_K1N = tf.mul(tf.max(tf.abs(x_KRN), 1, true), 2 ** (25 - bits));
   return tf.sub(tf.add(x_KRN, offset_K1N), offset_K1N);
 }

@@ -5,7 +5,7 @@ import type { TrainingBatch } from '../trainer.ts';
 import type { FeatureCaches } from './feature-caches.ts';
 import { shapeOf } from './recipe-options.ts';
 
-/** A split whose images are embedded without augmentation. */
+/** A split that is embedded without augmentation: held-out images, or `train` images to fit the whitening. */
 export interface HeldOut {
   readonly name: 'train' | 'validation' | 'test';
   readonly dataset: ImageDataset;
@@ -25,13 +25,13 @@ export interface EvaluationImages extends AsyncDisposable {
   loaderOf(images: ImageDataset): ImageLoader;
   /**
    * @param seenImages - Returns the images that the model has seen. Their duplicates in this split are not scored.
-   * @param preferred - Returns the images from which a sample is taken first, if they suffice.
+   * @param itemsToSampleFirst - Returns the images from which a sample is taken first, if they suffice.
    */
   split(
     name: HeldOut['name'],
     images: ImageDataset,
     seenImages: () => readonly Images[],
-    preferred?: () => Int32Array,
+    itemsToSampleFirst?: () => Int32Array,
   ): HeldOut;
 }
 
@@ -61,12 +61,13 @@ export function evaluationImages(recipe: Recipe, decoders: number, caches: Featu
       return opened.map(({ loader }) => loader);
     },
     loaderOf,
-    split(name, dataset, seenImages, preferred) {
+    split(name, dataset, seenImages, itemsToSampleFirst) {
       const maxImages = recipe.validation.maxImages?.[name] ?? (name === 'train' ? MAX_WHITENING_IMAGES : Infinity);
+      // These two are computed at their first use, and shared by all versions of the split that `preparedFor` makes.
       let sample: Int32Array | undefined;
       let distinct: DistinctImages | undefined;
       const takeSample = (): Int32Array => {
-        const preferredItems = preferred?.().slice(0, maxImages);
+        const preferredItems = itemsToSampleFirst?.().slice(0, maxImages);
         return preferredItems?.length === maxImages
           ? preferredItems.sort()
           : sampleClasses(dataset, maxImages, recipe.seed);

@@ -24,6 +24,7 @@ interface RankBatchesOptions {
   readonly train: ImageDataset;
   readonly sampler: PlannedSampler;
   readonly globalBatch: number;
+  /** The run ends before this position. */
   readonly lastStep: number;
   readonly loader: ImageLoader;
   /** This many micro-batches are prefetched beyond {@link PREFETCHED_BATCHES}, to keep additional decoders busy. */
@@ -35,7 +36,16 @@ interface RankBatchesOptions {
 }
 
 export function rankBatches(options: RankBatchesOptions): RankBatches {
-  const { train, sampler, globalBatch, lastStep, loader, extraMicroBatches, currentCache, withTeacher } = options;
+  const {
+    train,
+    sampler,
+    globalBatch,
+    lastStep: endPosition,
+    loader,
+    extraMicroBatches,
+    currentCache,
+    withTeacher,
+  } = options;
   let assignedRange: MicroBatchRange = { first: 0, count: 0 };
   const requests = (position: number, { first, count } = assignedRange) => {
     const { epoch, step } = placeOfStep(sampler, position);
@@ -44,42 +54,46 @@ export function rankBatches(options: RankBatchesOptions): RankBatches {
       return { items: sampler.shard(epoch, step, microBatch), augment: { epoch, step, shard: microBatch } };
     });
   };
-  let lastPrefetched = -1;
+  let prefetchedUpTo = -1;
   /** The last batch is kept, so that a retried step need not load it again. */
-  let last: { readonly position: number; readonly batches: TrainingBatch[] } | null = null;
+  let latestLoaded: { readonly position: number; readonly batches: TrainingBatch[] } | null = null;
   let replaced: ReplacedImage[] = [];
   return {
     deal(range) {
       assignedRange = range;
-      lastPrefetched = -1;
-      last = null;
+      prefetchedUpTo = -1;
+      latestLoaded = null;
       // These replacements belong to abandoned steps.
       replaced = [];
     },
     async batches(position) {
-      if (last?.position === position) return last.batches;
+      if (latestLoaded?.position === position) return latestLoaded.batches;
       const cache = currentCache();
-      const ahead =
+      const numStepsToPrefetch =
         cache !== undefined ? 0 : PREFETCHED_BATCHES + Math.ceil(extraMicroBatches / Math.max(1, assignedRange.count));
-      for (let next = Math.max(position, lastPrefetched + 1); next < Math.min(position + ahead, lastStep); next++) {
+      for (
+        let next = Math.max(position, prefetchedUpTo + 1);
+        next < Math.min(position + numStepsToPrefetch, endPosition);
+        next++
+      ) {
         requests(next).forEach((request) => loader.prefetch(request));
-        lastPrefetched = next;
+        prefetchedUpTo = next;
       }
       const rangeAtStart = assignedRange;
       const requested = requests(position);
       let loaded: TrainingBatch[] = [];
+      // The loader works in parallel. The cache does not, because a miss runs the frozen layers, one batch at a time.
       if (cache === undefined) loaded.push(...(await Promise.all(requested.map((request) => loader.load(request)))));
-      // A cache miss runs the frozen layers, which take one batch at a time.
       else for (const { items } of requested) loaded.push(await cache.load(items));
       loaded = await withTeacher(loaded);
-      // `deal` was called during the load, so this step was abandoned and nothing is recorded.
+      // The rank got a new range during the load, so this step was abandoned and nothing is recorded.
       if (rangeAtStart !== assignedRange) return loaded;
       requested.forEach(({ items, augment: { shard: microBatch } }, index) => {
         const firstSample = position * globalBatch + microBatch * sampler.shardSize;
         const loadedItems = loaded[index]?.items ?? items;
         replaced.push(...replacedImages(firstSample, items, loadedItems, train.items, loader.skipped));
       });
-      last = { position, batches: loaded };
+      latestLoaded = { position, batches: loaded };
       return loaded;
     },
     takeReplaced() {
@@ -89,7 +103,7 @@ export function rankBatches(options: RankBatchesOptions): RankBatches {
     },
     itemsFrom(position, range) {
       const planned = new Set<number>();
-      for (let next = position; next < lastStep && planned.size < train.items.length; next++) {
+      for (let next = position; next < endPosition && planned.size < train.items.length; next++) {
         for (const { items } of requests(next, range)) items.forEach((item) => planned.add(item));
       }
       return Int32Array.from(planned);

@@ -33,16 +33,22 @@ export function splitForTraining(
   const { validation, ...mainSplit } = withValidation(splitDataset(dataset, recipe.data), recipe);
   const withRotations = (images: ImageDataset): ImageDataset =>
     recipe.data.quarterTurns ? withQuarterTurns(images) : images;
-  const [first, others] = [withRotations(mainSplit.train), more.map(withRotations)];
+  const [mainTrain, extraTrains] = [withRotations(mainSplit.train), more.map(withRotations)];
   const dataRecipes = [recipe.data, ...(recipe.data.more ?? [])];
-  const sets = [first, ...others].map((images, index) => ({ images, weight: dataRecipes[index]?.weight ?? 1 }));
-  const train = concatenate(first, others);
-  const notes = sets.map(
+  const weightedSets = [mainTrain, ...extraTrains].map((images, index) => ({
+    images,
+    weight: dataRecipes[index]?.weight ?? 1,
+  }));
+  const allTrain = concatenate(mainTrain, extraTrains);
+  const notes = weightedSets.map(
     ({ images: { name, items, classes }, weight }, index) =>
       `data set ${index + 1} is ${name}, which trains ${items.length} images of ${classes.length} classes with the weight ${weight}`,
   );
-  const split = { ...mainSplit, train: more.length === 0 ? train : { ...train, notes: [...train.notes, ...notes] } };
-  const weights = sets.map(({ images, weight }) => ({ numClasses: images.classes.length, weight }));
+  const split = {
+    ...mainSplit,
+    train: more.length === 0 ? allTrain : { ...allTrain, notes: [...allTrain.notes, ...notes] },
+  };
+  const weights = weightedSets.map(({ images, weight }) => ({ numClasses: images.classes.length, weight }));
   const plan = samplerPlan(recipe, recipe.batch.global / numMicroBatches, weights);
   const checked = checkTrainingData(recipe, split, () => createSampler(split.train, plan));
   const warnings = [
@@ -117,6 +123,7 @@ function withValidation(
   { data: { classSides }, validation: { classEvery: every, by = 'class' } }: Recipe,
 ): DatasetSplit & { readonly validation: ImageDataset | null } {
   if (every === undefined) return { ...split, validation: null };
+  // `classSides` lists the classes that the recipe pins to training, validation or test.
   const { train, unseen: validation } = holdOut(
     split.train,
     { unseenEvery: every, unseenBy: by, classSides },

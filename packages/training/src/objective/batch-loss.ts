@@ -51,17 +51,18 @@ export function batchObjective(
 
 /** Each rank compares all samples with its own classes, and all-reduces only a few numbers per sample. */
 function shardedClassObjective(
-  { losses, head, rank, ranks, rowCounts, recipe }: TrainingPlan,
+  { losses, head, rank, ranks, rowCounts: samplesByRank, recipe }: TrainingPlan,
   gathered: Readonly<Partial<Record<LossInput, tf.Tensor2D>>>,
   labels_B: tf.Tensor1D,
   head_RD: tf.Tensor2D,
   numRanks: number,
 ): Objective {
-  const { rowsInStep, weightsPerClass } = head as HeadPlan;
+  const { rowsInStep: headRowsByRank, weightsPerClass } = head as HeadPlan;
   const total = (rows: readonly number[]): number => rows.reduce((sum, count) => sum + count, 0);
   const shard: ClassShard = {
-    firstClass: total(rowsInStep.slice(0, rank)) / weightsPerClass,
-    numClasses: total(rowsInStep) / weightsPerClass,
+    firstClass: total(headRowsByRank.slice(0, rank)) / weightsPerClass,
+    numClasses: total(headRowsByRank) / weightsPerClass,
+    // 'head/parts' labels the exchange of the ranks' partial results. It is unrelated to a loss's `parts`.
     gather: (row: tf.Tensor2D): tf.Tensor2D => allGather(row, { name: 'head/parts', counts: ranks.map(() => 1), rank }),
     allReduce: (values, operation) => (operation === 'max' ? allReduceMax : allReduce)(values, { name: 'head/parts' }),
   };
@@ -71,12 +72,13 @@ function shardedClassObjective(
       // Each rank's classes contribute to the gradient of every embedding, so that gradient is summed over ranks.
       const embeddings_BD = withScatteredGradient(gathered[input] as tf.Tensor2D, {
         name: 'head/embeddings',
-        counts: rowCounts,
+        counts: samplesByRank,
         rank,
       });
       const result = headOfParts(shardedClassHead(loss, shard), parts)(embeddings_BD, head_RD, labels_B);
       return { value: tf.mul<tf.Scalar>(tf.sum(result.losses_B), weight / recipe.batch.global), result };
     });
+    // This sums the losses, and divides only their statistics by the number of ranks.
     return shareOfRanks(results, numRanks);
   });
 }

@@ -29,7 +29,7 @@ export interface LossContext<Options> {
   readonly embeddingDimension: number;
 }
 
-interface LossSpecOf<Options, Inputs, Ready extends PairLevelLoss | ShardableLoss> {
+interface LossSpecOf<Options, Inputs, LibraryLoss extends PairLevelLoss | ShardableLoss> {
   /** A recipe selects the loss with `losses: [{ kind: NAME }]`. */
   readonly name: string;
   /** A default or a schema for each key that a recipe may set beside `kind`. */
@@ -39,8 +39,10 @@ interface LossSpecOf<Options, Inputs, Ready extends PairLevelLoss | ShardableLos
    * `circlet/loss`. A `tf.variable` that is created here is trained. One that is not trainable is a buffer, which the
    * function may `assign`.
    */
-  // With the call signature of `Ready` in the union, TypeScript would not infer the types of a function's inputs.
-  build(context: LossContext<Options>): ((inputs: Inputs) => Tensor) | nn.Module<Inputs> | Pick<Ready, 'kind' | 'name'>;
+  // With the call signature of `LibraryLoss` in the union, TypeScript would not infer a function's input types.
+  build(
+    context: LossContext<Options>,
+  ): ((inputs: Inputs) => Tensor) | nn.Module<Inputs> | Pick<LibraryLoss, 'kind' | 'name'>;
 }
 
 /** A loss that compares the samples of the global batch with each other. */

@@ -16,8 +16,8 @@ export interface HeadSample {
  * @param labels - The labels of the global batch.
  */
 export function sampleHead(head: HeadPlan, rank: number, labels: Int32Array, seed: number, step: number): HeadSample {
-  const { firstRow, numRows, numClasses, rowsInStep } = head;
-  const size = rowsInStep[rank] as number;
+  const { firstRow, numRows, numClasses, rowsInStep: sampleSizeByRank } = head;
+  const size = sampleSizeByRank[rank] as number;
   const isPositiveRow = new Uint8Array(numRows);
   let numPositive = 0;
   for (const label of labels) {
@@ -42,15 +42,15 @@ export function sampleHead(head: HeadPlan, rank: number, labels: Int32Array, see
     if (isPositive) sampledIndexOf.set(row, numSampled);
     if (isPositive || isDrawn) rows[numSampled++] = row;
   }
-  const rankOffset = rowsInStep.slice(0, rank).reduce((sum, count) => sum + count, 0);
+  const rankOffset = sampleSizeByRank.slice(0, rank).reduce((sum, count) => sum + count, 0);
   // Only the rank that holds a class needs its exact index. On other ranks, any index outside their own range will do.
-  const remoteLabel = rankOffset > 0 ? 0 : rankOffset + size;
+  const indexOutsideThisRank = rankOffset > 0 ? 0 : rankOffset + size;
   return {
     rows,
     labels: labels.map((label) => {
       if (label < 0 || label >= numClasses) return -1;
       const index = sampledIndexOf.get(label - firstRow);
-      return index === undefined ? remoteLabel : rankOffset + index;
+      return index === undefined ? indexOutsideThisRank : rankOffset + index;
     }),
   };
 }

@@ -38,6 +38,7 @@ export function collectVariables<T>(path: string, build: () => T): { readonly bu
     const { shape, trainable } = variable;
     const values = Float32Array.from(variable.dataSync());
     overrideMethods(variable, name, values.every(Number.isFinite));
+    // The role decides on weight decay. As is usual in PyTorch, scalars and vectors are treated like biases.
     const role = shape.length > 1 ? 'weight' : 'bias';
     return { name, shape, role, trainable, initializer: { kind: 'values', values } };
   });

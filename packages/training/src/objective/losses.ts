@@ -46,7 +46,7 @@ export function buildLosses(
     weight: recipe.weight,
     input: recipe.input,
     remembers: 'memory' in recipe && recipe.memory !== null,
-    // The kinds of loss that accept a cross-batch memory are means over anchors, unless `reduction` says otherwise.
+    // Losses with a `memory` key, even a null one, are means over anchors, unless `reduction` says otherwise.
     isPerAnchor: 'reduction' in recipe ? recipe.reduction === 'anchor-mean' : 'memory' in recipe,
     parts: partsOf(recipe),
   }));

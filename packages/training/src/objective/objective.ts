@@ -46,9 +46,9 @@ export function classObjective(
   globalBatch: number,
 ): Objective {
   return fp32(() => {
-    // `head` is the function that computes a loss from the embeddings and the class weights, `head_CD`.
-    const results = losses.map(({ loss, head = classHead(loss), weight, input, parts }) => {
-      const result = headOfParts(head, parts)(outputs[input], head_CD, labels_B);
+    // `input` names the network output that a loss takes, and `head_CD` holds the class weights.
+    const results = losses.map(({ loss, head: computeLoss = classHead(loss), weight, input, parts }) => {
+      const result = headOfParts(computeLoss, parts)(outputs[input], head_CD, labels_B);
       return { value: tf.mul<tf.Scalar>(tf.sum(result.losses_B), weight / globalBatch), result };
     });
     // Means are weighted by the micro-batch's fraction of the global batch, and the number of anchors is a plain sum.
@@ -88,6 +88,7 @@ export function pairObjective(
           : loss(gathered_BD, labels_B, lossMemory);
       return { value: tf.mul<tf.Scalar>(result.loss, weight), result };
     });
+    // This sums the losses, and divides only their statistics by the number of ranks.
     return shareOfRanks(results, numRanks);
   });
 }

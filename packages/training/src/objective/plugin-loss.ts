@@ -70,7 +70,9 @@ export function pluginLoss(recipe: LossEntry, findDefinition: () => LossDefiniti
 function pairLevelLoss(name: string, getBuilt: () => BuiltLoss): PairLevelLoss {
   const loss = (embeddings: tf.Tensor2D, labels: tf.Tensor1D): LossResult => {
     const built = getBuilt();
-    if (built.formula.kind !== undefined) return callFormula(built, embeddings, labels, undefined) as LossResult;
+    // Only a complete loss has a `kind`, and it needs no adapting.
+    if (built.formula.kind !== undefined)
+      return callFormula(built, embeddings, labels, /* memory */ undefined) as LossResult;
     const value = callFormula(built, pairInputs(embeddings, labels));
     const statistics = (): LossResult => unifiedLoss({ gamma: 1, margin: 0 })(stopGradient(embeddings), labels);
     return toLossResult(built, value, labels.shape[0], statistics);
@@ -120,7 +122,7 @@ function toLossResult(built: BuiltLoss, value: unknown, size: number, statistics
 }
 
 /** Calls a plugin's loss, whose ops read the trainer's current tensors in place of the loss's own `tf.variable`s. */
-function callFormula({ definition, formula, names }: BuiltLoss, ...inputs: unknown[]): unknown {
+function callFormula({ definition, formula, names: nameByVariable }: BuiltLoss, ...inputs: unknown[]): unknown {
   const call = (): unknown => {
     try {
       return formula(...inputs);
@@ -132,7 +134,7 @@ function callFormula({ definition, formula, names }: BuiltLoss, ...inputs: unkno
     }
   };
   return callTraced(definition, call, (variable) => {
-    const name = names.get(variable);
+    const name = nameByVariable.get(variable);
     if (name !== undefined) return lossTensor(name);
     if (!variable.trainable) return variable;
     throw new Error(
@@ -159,6 +161,7 @@ function build(definition: LossDefinition, { level = 'pair', options }: LossEntr
     using _seeded = seedMathRandom(seed);
     return callPlugin(definition, () => definition.build({ ...sizes, options: optionsFor(definition, options) }));
   });
+  // Both functions and `nn.module`s are module-like.
   if (!isModuleLike(built)) {
     const problem = `returned ${describeValue(built)} from build. Return a function of the loss's inputs.`;
     throw pluginFailure(definition, problem);
@@ -178,6 +181,7 @@ function moduleLoss(definition: LossDefinition, module: nn.Module, path: string,
   const table = networkTable();
   const scope = moduleScope(table);
   const forward = callPlugin(definition, () => scope.add(module, path));
+  // A batch norm declares buffers, and each dropout layer takes a random index, counting from 0.
   const hasBatchNormOrDropout = table.buffers.length > 0 || scope.nextRandomIndex() > 0;
   if (hasBatchNormOrDropout) {
     throw pluginFailure(definition, 'has a batch norm or dropout, which only a backbone can have. Move it there.');

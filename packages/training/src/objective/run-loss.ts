@@ -23,7 +23,7 @@ import { classObjective, NUM_STATISTICS, type Objective, sumOfObjectives } from 
 // Shapes: B = samples, D = embedding dimension, E = the teacher's, R = this rank's rows of the head.
 
 type Tensors = Readonly<Record<string, tf.Tensor>>;
-type Outputs = Readonly<Record<LossInput, tf.Tensor2D>>;
+type NetworkOutputs = Readonly<Record<LossInput, tf.Tensor2D>>;
 
 /** A loss's value and statistics, with the changes to its buffers. */
 interface Term {
@@ -70,7 +70,7 @@ export function lossOfRun(
     objectives.push(cosineDistillation(outputs.embeddings, teacher_BD, teacher.weight, recipe.batch.global));
   }
   // A penalty is the network's auxiliary loss for one forward pass, so it is weighted by that share of the batch.
-  const samplesPerForward = plan.runSize / plan.batchesInRun;
+  const samplesPerForward = plan.runSize / plan.batchesInRun; // A run makes `batchesInRun` forward passes.
   const batchFraction = samplesPerForward / recipe.batch.global;
   for (const penalty of penalties) objectives.push(fp32(() => withoutStatistics(tf.mul(penalty, batchFraction))));
   const bufferChanges = model.lossBuffers.map(
@@ -84,9 +84,14 @@ export function lossOfRun(
  * Computes the class-level losses. If they have buffers, each micro-batch of the run is evaluated separately from the
  * step's old values, so that the result does not depend on the world size. A buffer changes by the micro-batches' mean.
  */
-function localClassLosses(plan: TrainingPlan, outputs: Outputs, parameters: Tensors, labels_B: tf.Tensor1D): Term {
+function localClassLosses(
+  plan: TrainingPlan,
+  outputs: NetworkOutputs,
+  parameters: Tensors,
+  labels_B: tf.Tensor1D,
+): Term {
   const { losses, recipe, runSize, microBatchSize, numMicroBatches } = plan;
-  const evaluate = (batch: Outputs, labels: tf.Tensor1D): Term =>
+  const evaluate = (batch: NetworkOutputs, labels: tf.Tensor1D): Term =>
     withLossTensors(parameters, () =>
       classObjective(losses.classLevel, batch, parameters[HEAD] as tf.Tensor2D, labels, recipe.batch.global),
     );
@@ -112,7 +117,7 @@ function localClassLosses(plan: TrainingPlan, outputs: Outputs, parameters: Tens
  * and the same buffer changes, so the all-reduce would count them once per rank. All ranks but 0 therefore multiply
  * them by 0, which keeps the ops of all graphs equal.
  */
-function directGlobalLoss(plan: TrainingPlan, outputs: Outputs, parameters: Tensors, inputs: Tensors): Term {
+function directGlobalLoss(plan: TrainingPlan, outputs: NetworkOutputs, parameters: Tensors, inputs: Tensors): Term {
   const onlyOnRank0 = (x: tf.Tensor): tf.Tensor => fp32(() => tf.mul(x, plan.rank === 0 ? 1 : 0));
   const gradOnlyOnRank0 = tf.customGrad((x) => ({ value: tf.clone(x as tf.Tensor), gradFunc: onlyOnRank0 }));
   const lossTensors = specsOf(plan.losses.pairLevel).map(
@@ -125,7 +130,12 @@ function directGlobalLoss(plan: TrainingPlan, outputs: Outputs, parameters: Tens
 }
 
 /** All-gathers the embeddings, and evaluates the global losses on them. */
-function allGatheredObjective(plan: TrainingPlan, outputs: Outputs, parameters: Tensors, inputs: Tensors): Objective {
+function allGatheredObjective(
+  plan: TrainingPlan,
+  outputs: NetworkOutputs,
+  parameters: Tensors,
+  inputs: Tensors,
+): Objective {
   const { head, rank, rowCounts, ranks } = plan;
   return fp32(() => {
     const gathered = Object.fromEntries(
@@ -151,7 +161,8 @@ function allGatheredObjective(plan: TrainingPlan, outputs: Outputs, parameters: 
 }
 
 /** Backpropagates the gradients that an earlier pass cached, like `embeddings.backward(gradient)`. The value is 0. */
-function cachedGlobalLoss(plan: TrainingPlan, outputs: Outputs, parameters: Tensors, inputs: Tensors): Term {
+function cachedGlobalLoss(plan: TrainingPlan, outputs: NetworkOutputs, parameters: Tensors, inputs: Tensors): Term {
+  // Under gradient caching, all global losses take the same network output, so the list has one entry.
   const local_BD = outputs[batchLossInputs(plan)[0] as LossInput];
   return fp32(() => {
     // The gradient of Σ x · g with respect to x is g.
@@ -168,7 +179,7 @@ function cachedGlobalLoss(plan: TrainingPlan, outputs: Outputs, parameters: Tens
   });
 }
 
-/** Wraps a term of the loss that has no statistics, and no sample of similarities to plot. */
+/** Wraps a term of the loss that has no statistics, and no sample of similarities to plot (`sample_2RK`). */
 function withoutStatistics(value: tf.Scalar): Objective {
   return { value, statistics: tf.zeros([NUM_STATISTICS]), sample_2RK: null };
 }

@@ -4,7 +4,7 @@ import type { Recipe } from '@circlet/recipe';
 import * as tf from '@tensorflow/tfjs-core';
 
 // Shapes: B = samples of the global batch, A = this rank's samples (its anchors), M = all other samples that they are
-// compared with, D = embedding dimension.
+// compared with, D = embedding dimension, R = anchors that are sampled for plots, K = their partners.
 
 /** Names the rows of the global batch for which a rank computes the pair-level loss. */
 export interface AnchorShard {
@@ -70,19 +70,19 @@ function averageOverRanks({ loss, statistics, sample_2RK }: LossResult, { rank, 
   const { meanPositive, meanNegative, pastBoundary, validAnchors, zeroVectors } = statistics;
   const weighted = [loss, meanPositive, meanNegative, pastBoundary].map((mean) => tf.mul(mean, validAnchors));
   const row = stackWithGradientOfFirst([...weighted, validAnchors, zeroVectors]);
-  // The ranks' rows [1, 6] are gathered and added. `sum` and `mean` take an index into that row.
+  // The ranks' rows [1, 6] are gathered and added. Columns 0 to 3 are `weighted`, and 4 and 5 are the two counts.
   const sums = tf.sum(allGather(row, { name: 'anchors/sums', counts: rowCounts.map(() => 1), rank }), 0);
-  const sum = (index: number): tf.Scalar => tf.reshape(tf.slice(sums, index, 1), []);
-  const numValid = sum(4);
-  const mean = (index: number): tf.Scalar => tf.div(sum(index), tf.maximum(numValid, 1));
+  const sumOfColumn = (index: number): tf.Scalar => tf.reshape(tf.slice(sums, index, 1), []);
+  const numValid = sumOfColumn(4);
+  const meanOfColumn = (index: number): tf.Scalar => tf.div(sumOfColumn(index), tf.maximum(numValid, 1));
   return {
-    loss: mean(0),
+    loss: meanOfColumn(0),
     statistics: {
-      meanPositive: mean(1),
-      meanNegative: mean(2),
-      pastBoundary: mean(3),
+      meanPositive: meanOfColumn(1),
+      meanNegative: meanOfColumn(2),
+      pastBoundary: meanOfColumn(3),
       validAnchors: numValid,
-      zeroVectors: sum(5),
+      zeroVectors: sumOfColumn(5),
     },
     sample_2RK,
   };

@@ -40,7 +40,10 @@ export interface OptimizerStep extends Disposable {
   run(inputs: Readonly<Record<string, DeviceTensor | HostArray>>, values: StepValues): Promise<void>;
 }
 
-/** The numbers that change from step to step are one input vector, which costs one copy to the device and needs no new graph. */
+/**
+ * The numbers that change from step to step are one input vector, which costs one copy and needs no new graph.
+ * `step` is Adam's update count t, and its bias corrections are 1 / (1 − β₁ᵗ) and √(1 − β₂ᵗ).
+ */
 const SCALARS = ['learningRate', 'gradientScale', 'step', 'firstCorrection', 'secondCorrection'] as const;
 
 /** PyTorch's default: running ← 0.9 · running + 0.1 · batch. */
@@ -112,12 +115,12 @@ function compileUpdate(
   const { model, recipe } = plan;
   const float32 = (shape: readonly number[]): TensorSpec => ({ shape, dtype: 'float32' });
   const xla = usesXla(recipe, engine);
-  // TensorFlow's fused Adam kernel rounds differently, so deterministic runs avoid it. XLA does its own fusion.
+  // The fused Adam kernel is used only on CPUs without XLA. It rounds differently, so deterministic runs avoid it.
   const allowsFusedAdam = engine.usesGpu !== true && !recipe.deterministic && !xla;
   return engine.compile({
     name,
     precision: 'fp32',
-    ports: false,
+    ports: false, // The graph has no collective ops.
     xla,
     inputs: {
       // The classifier's scalars come first, and then the backbone's.
@@ -214,7 +217,7 @@ function compileEma(
   return engine.compile({
     name: 'average',
     precision: 'fp32',
-    ports: false,
+    ports: false, // The graph has no collective ops.
     inputs: warmup === true ? { factors: { shape: [2], dtype: 'float32' } } : {},
     variables: variables.storage([...names, ...names.map(averageName)]),
     body(scope) {

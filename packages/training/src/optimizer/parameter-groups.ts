@@ -29,10 +29,12 @@ export function parameterGroups({ parameters }: Model, optimizer: OptimizerRecip
   const canFlatten = optimizer.kind === 'sgd' || engine.usesGpu === true;
   const groups = new Map<string, ParameterGroup & { parameters: ModelParameter[] }>();
   for (const parameter of parameters.filter(({ trainable }) => trainable)) {
+    // A parameter's own `group` is its role, such as 'weight' or 'bias', and not one of the groups made here.
     const { name, shape, group: role } = parameter;
     const rateFactor = rateFactorOf(optimizer, name);
     const weightDecay = optimizer.decayed.includes(role) ? optimizer.weightDecay : 0;
     const isFlat = canFlatten && name !== HEAD && isSmall(parameter, engine);
+    // Aligned 16-bit parameters get their own vector, which a GPU casts with one op and splits without copying.
     const key = isFlat
       ? JSON.stringify([rateFactor, weightDecay, isAligned(parameter), isUsedIn16Bits(parameter)])
       : name;

@@ -47,6 +47,8 @@ export function updateGroup(optimizer: OptimizerRecipe, update: Update, scope: P
   fusible(() => {
     const gradient = optimizer.clipNorm === null ? update.gradient : tf.mul(update.gradient, scalars.gradientScale);
     const clipped = { ...update, gradient };
+    // `decayFloor` exempts tiny rows of the class weights from decay, because their gradient grows as they shrink.
+    // The fused op has one decay for all rows.
     const canFuseAdam = update.allowsFusedAdam && group.decayFloor === undefined && gradient.size % SIMD_VALUES === 0;
     if (optimizer.kind === 'sgd') (inPlace ? sgdInPlace : sgd)(optimizer, clipped, scope);
     else if (inPlace && canFuseAdam) adamInPlace(optimizer, clipped, scope);

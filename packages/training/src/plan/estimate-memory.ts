@@ -46,6 +46,7 @@ function activationBytes(engine: Engine, plan: TrainingPlan): number {
     images: imagesSpec(plan),
     labels: { shape: [recipe.batch.global], dtype: 'int32' },
     dropoutSeeds: { shape: [batchesInRun, 2], dtype: 'int32' },
+    // At most one of these adds an input: the one that names the plan's distillation loss.
     ...teacherInput(plan, 'cosine'),
     ...teacherInput(plan, 'similarity'),
   };
@@ -65,6 +66,7 @@ function activationBytes(engine: Engine, plan: TrainingPlan): number {
     variables: {},
     body({ inputs: tensors }) {
       const weights = trainableNames.map((name) => tensors[name] as tf.Tensor);
+      // `withLossTensors` makes the losses read their own parameters from `tensors`.
       const loss = (): tf.Scalar => withLossTensors(tensors, () => totalLoss(plan, tensors)).result;
       return { loss: weights.length === 0 ? loss() : tf.valueAndGrads(loss)(weights).value };
     },
@@ -82,7 +84,7 @@ function totalLoss(plan: TrainingPlan, tensors: Tensors): tf.Scalar {
   const labels_B = tensors['labels'] as tf.Tensor1D;
   const head_CD = tensors[HEAD] as tf.Tensor2D;
   const terms = [...penalties];
-  // Some loss needs the embeddings of the whole global batch.
+  // Pair losses and a sharded head need the global batch. An unsharded head, below, needs only this graph's samples.
   if (plan.gathering !== 'none') {
     const pad = (rows: tf.Tensor2D): tf.Tensor2D => tf.concat([rows, tf.zeros([global - runSize, rows.shape[1]])]);
     const gathered = fp32(() => ({ embeddings: pad(outputs.embeddings), features: pad(outputs.features) }));

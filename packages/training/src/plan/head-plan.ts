@@ -45,8 +45,8 @@ export function planHead(
     );
   }
   const ranges = Array.from({ length: numRanks }, (_, other) => {
-    const { firstClass, numRows } = classRange(numClasses, other, numRanks);
-    return { firstRow: firstClass * weightsPerClass, numRows: numRows * weightsPerClass };
+    const { firstClass, numRows: numClassesOfRank } = classRange(numClasses, other, numRanks);
+    return { firstRow: firstClass * weightsPerClass, numRows: numClassesOfRank * weightsPerClass };
   });
   const rowsInStep = ranges.map(({ numRows }) => sampleSize(numRows, sampleRate, recipe.batch.global));
   const localRange = ranges[rank] as (typeof ranges)[number];

@@ -39,17 +39,17 @@ export function numValues(tensors: readonly { readonly shape: readonly number[] 
  * Lists a network's parameters and adds the class weights. The initial values depend only on the seed, so all ranks start equal.
  *
  * @param head - It is null if no loss has class weights.
- * @param ofLosses - The losses' own parameters and buffers.
+ * @param lossSpecs - The losses' own parameters and buffers.
  */
 export function buildModel(
   network: Network,
   recipe: Pick<Recipe, 'seed' | 'model' | 'optimizer' | 'data' | 'deterministic'>,
   head: HeadPlan | null,
-  ofLosses: readonly ParameterSpec[] = [],
+  lossSpecs: readonly ParameterSpec[] = [],
 ): Model {
   const { seed, optimizer } = recipe;
   const dimension = network.embeddingDimension;
-  const specs = [...network.parameters, ...ofLosses];
+  const specs = [...network.parameters, ...lossSpecs];
   const parameters: ModelParameter[] = specs.map((spec) => ({
     name: spec.name,
     shape: spec.shape,
@@ -60,6 +60,7 @@ export function buildModel(
   // `probe` is set for linear probing, in which the whole backbone is frozen.
   const areStatisticsFrozen = recipe.model.batchNorm === 'frozen' || network.probe !== undefined;
   if (areStatisticsFrozen) {
+    // Every parameter needs a role. These take that of their norm's scale, although they are never decayed.
     parameters.push(...statistics.map((each) => ({ ...each, group: 'norm-scale' as const, trainable: false })));
   }
   if (head !== null) {
@@ -75,7 +76,7 @@ export function buildModel(
     stem: cachesFrozenLayers ? (network.stem?.(isFrozen) ?? null) : null,
     parameters,
     buffers: areStatisticsFrozen ? [] : statistics,
-    lossBuffers: ofLosses.filter(({ trainable }) => !trainable),
+    lossBuffers: lossSpecs.filter(({ trainable }) => !trainable),
     *initialValues() {
       yield* drawParameters({ parameters: specs }, seed);
       yield* initialBuffers(network);

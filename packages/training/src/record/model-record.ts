@@ -73,7 +73,7 @@ export async function trainingRecordOf(
 function belongsToRun(file: string, step: string | undefined, runFolder: string): boolean {
   const isForeign = step === undefined && existsSync(file);
   if (isForeign) return false;
-  const isTrained = step !== undefined && step !== '0';
+  const isTrained = step !== undefined && step !== '0'; // Imported weights are written with step 0.
   // Only run.json tells a run that has saved no step yet from imported weights.
   return isTrained || existsSync(join(runFolder, 'run.json'));
 }
@@ -91,7 +91,7 @@ export async function ancestorsRecord(
 /** Records are cached, because a search index needs one at every calibration, and deriving it reads the data. */
 const recordsOfLoadedModels = new Map<string, Promise<TrainingRecord | null>>();
 
-/** Returns those labels of some items that a model was trained on, judged by their names and the digests of their images. */
+/** Returns the labels that a model was trained on. Each item (a `Sighting`) is a label and its image's digest. */
 export async function trainedLabels(weights: string, items: readonly Sighting[]): Promise<string[]> {
   const key = `${statSync(weights, { throwIfNoEntry: false })?.mtimeMs} ${weights}`;
   const reading = recordsOfLoadedModels.get(key) ?? trainingRecordOf(weights);

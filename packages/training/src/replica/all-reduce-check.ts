@@ -33,6 +33,7 @@ export function allReduceCheck(engine: Engine): AllReduceCheck {
     ports: true,
     inputs: { values: spec },
     variables: {},
+    // The `bulk` lane is the communication stream that carries the gradients.
     body: ({ inputs }) => ({ sums: allReduce(inputs['values'] as Tensor, { name: 'check', lane: 'bulk' }) }),
   });
   return {
@@ -61,6 +62,7 @@ export function allReduceCheck(engine: Engine): AllReduceCheck {
   };
 }
 
+/** Returns a test pattern whose nonzero slope and offset depend on the rank, so that misplaced values show. */
 function inputOf(rank: number, index: number): number {
   return (index * (1 + (rank % (PERIOD - 1))) + rank + 1) % PERIOD;
 }

@@ -71,11 +71,11 @@ export function withViews(engine: Engine): Engine {
     compile(definition) {
       const entries = Object.entries(definition.variables);
       const variables = Object.fromEntries(entries.filter(([, variable]) => !(variable instanceof VariableView)));
-      const nameInBody = new Map(entries.map(([name, variable]) => [variable, name]));
+      const graphNameByVariable = new Map(entries.map(([name, variable]) => [variable, name]));
       // The graph gets each flat vector in place of its views. `parts` splits it, with a null name for an unused view.
       const parts = flatVariablesOf(Object.values(definition.variables)).map(({ storage, views }) => {
         variables[storage.name] = storage;
-        const tensors = views.map((view) => ({ name: nameInBody.get(view) ?? null, shape: view.spec.shape }));
+        const tensors = views.map((view) => ({ name: graphNameByVariable.get(view) ?? null, shape: view.spec.shape }));
         return [storage.name, tensors] as const;
       });
       return engine.compile({ ...definition, variables, parts: Object.fromEntries(parts) });

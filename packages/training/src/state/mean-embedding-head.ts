@@ -73,6 +73,7 @@ export async function initializeHeadFromEmbeddings(
     if (!hasDirection) sum.set(rowOf(head.values, row, dimension));
   }
   const initialized = new Map(tensors);
+  // The head's moving average (EMA), if there is one, starts from the same values.
   for (const name of [HEAD, averageName(HEAD)]) {
     if (tensors.has(name)) initialized.set(name, { ...head, values: sums_RD });
   }

@@ -86,7 +86,7 @@ async function readAndSend(
   const state = await scanCheckpoint(path, expectedTensors(tensors), async ({ name, pieces }) => {
     stored.push(name);
     if (name === LOSS_SCALING || !tensors.has(name)) {
-      // The loss scale is broadcast later. A tensor that the trainer lacks is read to its end, and dropped.
+      // The loss scale is copied here and broadcast later. For a tensor that the trainer lacks, `?.` drops the pieces.
       for await (const piece of pieces) tensors.get(name)?.values.set(piece);
       return;
     }
@@ -125,17 +125,18 @@ function expectedTensors(tensors: Tensors): ExpectedTensors {
   const modelNames = modelTensors({ tensors });
   const all = fileOrder(tensors.keys()).map((name) => ({ name, shape: fullShape(tensors.get(name) as StateTensor) }));
   const model = all.filter(({ name }) => modelNames.has(name));
-  const ownPrefixes = statePrefixesOf([...tensors.keys()]);
-  const optional = new Map<string, readonly number[]>([[LOSS_SCALING, [2]]]);
-  const ofLosses = all.filter(({ name }) => name.startsWith(LOSS_PREFIX));
-  for (const { name, shape } of ofLosses) optional.set(name, shape);
-  for (const { name, shape } of [...model, ...ofLosses]) {
+  const trainerStatePrefixes = statePrefixesOf([...tensors.keys()]);
+  const optionalShapes = new Map<string, readonly number[]>([[LOSS_SCALING, [2]]]); // It is [scale, step count].
+  const lossTensors = all.filter(({ name }) => name.startsWith(LOSS_PREFIX));
+  for (const { name, shape } of lossTensors) optionalShapes.set(name, shape);
+  for (const { name, shape } of [...model, ...lossTensors]) {
     // A tensor without optimizer state is frozen. Its stored state is skipped, so that may be of any kind.
-    const isFrozen = !ownPrefixes.some((prefix) => tensors.has(prefix + name));
-    for (const prefix of isFrozen ? PARAMETER_STATE_PREFIXES : ownPrefixes) optional.set(prefix + name, shape);
+    const isFrozen = !trainerStatePrefixes.some((prefix) => tensors.has(prefix + name));
+    for (const prefix of isFrozen ? PARAMETER_STATE_PREFIXES : trainerStatePrefixes)
+      optionalShapes.set(prefix + name, shape);
   }
-  const requiredState = all.filter(({ name }) => !modelNames.has(name) && !optional.has(name));
-  const optionalState = [...optional].map(([name, shape]) => ({ name, shape, isOptional: true }));
+  const requiredState = all.filter(({ name }) => !modelNames.has(name) && !optionalShapes.has(name));
+  const optionalState = [...optionalShapes].map(([name, shape]) => ({ name, shape, isOptional: true }));
   return { model, optimizer: [...requiredState, ...optionalState] };
 }
 

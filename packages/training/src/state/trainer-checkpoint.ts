@@ -150,18 +150,25 @@ export async function saveModel(trainer: Trainer, group: Group | null, path: str
   const evaluated = [...modelTensors(held)].map(
     ([name, tensor]) => [name, tensors.get(averageName(name)) ?? tensor] as const,
   );
+  // The other ranks only send their rows of the sharded tensors to rank 0.
   if (!isWriter(group)) {
-    await drainShardedRows(new Map(evaluated), (_name, tensor) => rowsOf(tensor, group));
+    await gatherAndDropShardedRows(new Map(evaluated), (_name, tensor) => rowsOf(tensor, group));
     return;
   }
   const model: TensorSources = new Map(
-    evaluated.map(([name, tensor]) => [name, { shape: fullShape(tensor), values: resumable(rowsOf(tensor, group)) }]),
+    evaluated.map(([name, tensor]) => [
+      name,
+      { shape: fullShape(tensor), values: keepOpenAcrossLoops(rowsOf(tensor, group)) },
+    ]),
   );
   try {
     await replaceFile(path, (partial) => writeSafetensors(partial, model, { format: 'circlet', step: String(step) }));
   } catch (cause) {
     // The other ranks send their rows even though the write has failed.
-    await drainShardedRows(new Map(evaluated), (name) => model.get(name)?.values as AsyncIterable<Float32Array>);
+    await gatherAndDropShardedRows(
+      new Map(evaluated),
+      (name) => model.get(name)?.values as AsyncIterable<Float32Array>,
+    );
     throw new CheckpointWriteError(path, cause);
   }
 }
@@ -176,7 +183,7 @@ async function* rowsOf({ shape, part, read }: HeldTensor, group: Group | null): 
 }
 
 /** Takes part in gathering all sharded tensors, in the file's order, and drops the rows. Iterating transfers them. */
-async function drainShardedRows(
+async function gatherAndDropShardedRows(
   tensors: ReadonlyMap<string, HeldTensor>,
   rows: (name: string, tensor: HeldTensor) => AsyncIterable<Float32Array>,
 ): Promise<void> {
@@ -188,6 +195,6 @@ async function drainShardedRows(
 }
 
 /** Leaving a `for await` loop ends a generator. This wrapper lets a second loop continue where the first stopped. */
-function resumable<T>(generator: AsyncGenerator<T>): AsyncIterable<T> {
+function keepOpenAcrossLoops<T>(generator: AsyncGenerator<T>): AsyncIterable<T> {
   return { [Symbol.asyncIterator]: () => ({ next: () => generator.next() }) };
 }

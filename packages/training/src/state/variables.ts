@@ -63,23 +63,24 @@ export const PARAMETER_STATE_PREFIXES: readonly string[] = [
 export function createVariables(engine: Engine, model: Model, recipe: Recipe): TrainingVariables {
   const groups = parameterGroups(model, recipe.optimizer, engine);
   const flats = createFlatVariables(engine, model, recipe, groups);
+  // `storage` has the variables that own memory, and `views` the ranges of flat ones. A checkpoint has both kinds.
   const views = new Map(flats.flatMap((flat) => flat.views.map((view) => [view.name, view])));
   const storage = new Map(flats.map((flat) => [flat.storage.name, flat.storage]));
-  const byName = new Map<string, Variable>();
+  const checkpointVariables = new Map<string, Variable>();
   const viewValues: [Variable, Float32Array][] = [];
   for (const { name, shape, values } of initialValues(model, recipe)) {
     // A tensor that no flat vector holds gets its own variable. The views' values are uploaded together afterwards.
     const view = views.get(name);
     if (view === undefined) storage.set(name, engine.createVariable(name, { shape, dtype: 'float32' }, values));
     else viewValues.push([view, values]);
-    byName.set(name, view ?? (storage.get(name) as Variable));
+    checkpointVariables.set(name, view ?? (storage.get(name) as Variable));
   }
   writeAll(viewValues);
 
   const named = (tensors: readonly { readonly name: string }[]): Variables =>
-    Object.fromEntries(tensors.map(({ name }) => [name, byName.get(name) as Variable]));
+    Object.fromEntries(tensors.map(({ name }) => [name, checkpointVariables.get(name) as Variable]));
   const matching = (test: (name: string) => boolean): Variables =>
-    Object.fromEntries([...byName].filter(([name]) => test(name)));
+    Object.fromEntries([...checkpointVariables].filter(([name]) => test(name)));
   const byKind = {
     parameters: named(model.parameters),
     buffers: named(model.buffers),
@@ -89,7 +90,8 @@ export function createVariables(engine: Engine, model: Model, recipe: Recipe): T
     scaling: matching((name) => name === LOSS_SCALING),
   };
   function* resetValues(): Generator<[Variable, Float32Array]> {
-    for (const { name, values } of initialValues(model, recipe)) yield [byName.get(name) as Variable, values];
+    for (const { name, values } of initialValues(model, recipe))
+      yield [checkpointVariables.get(name) as Variable, values];
   }
   return {
     ...byKind,
@@ -110,7 +112,7 @@ function createFlatVariables(
 ): FlatVariable[] {
   const prefixes = [
     '', // The parameters themselves have no prefix.
-    ...slotNames(recipe.optimizer, ''),
+    ...slotNames(recipe.optimizer, ''), // An empty name leaves the prefix, such as `optimizer/momentum/`.
     ...(recipe.movingAverage === null ? [] : [averageName('')]),
   ];
   const flats = groups

@@ -42,7 +42,7 @@ export async function createCommitFlags(
   readRequests: () => StepRequests,
 ): Promise<StepCommitFlags> {
   const bits = worldSize === 1 ? [] : bitsOf(step, ...(await replica.hash(step % replica.numSlices)));
-  const marks = new Float32Array(NUM_REQUESTS + 2 * bits.length);
+  const marks = new Float32Array(NUM_REQUESTS + 2 * bits.length); // These are the flags, as numbers to sum.
   return {
     marks,
     mark() {
@@ -51,6 +51,7 @@ export async function createCommitFlags(
     },
     outcome() {
       const [stop = false, regroup = false, save = false, ...bitFlags] = Array.from(marks, (sum) => sum > 0);
+      // If the ranks agree, exactly one flag of each bit is set. Any more means that some bit has both.
       return { stop, regroup, save, differ: bitFlags.filter(Boolean).length > bits.length };
     },
   };

@@ -33,7 +33,7 @@ export function imagesSpec({ model: { network, stem }, runSize }: TrainingPlan):
 }
 
 /**
- * Runs the network in training mode on a graph's input. That is usually one micro-batch. If it holds several, each goes
+ * Computes the forward pass of one graph execution (a run), usually on one micro-batch. If it has several, each goes
  * through the network separately, with its own batch statistics and dropout mask.
  *
  * @param parameters - One set of parameters for each micro-batch.
@@ -96,6 +96,7 @@ function forwardTraining(
 
 /** Runs the layers after the frozen ones (the stem): the rest of the backbone and the linear layer, if they exist. */
 function forwardAfterStem({ network, stem }: Model, stem_BS: tf.Tensor2D, context: ForwardContext): ForwardResult {
+  // `finish` is the backbone's trainable rest. `projection` is a final linear layer: a linear probe or a whitening.
   const features_BD = stem?.finish?.(stem_BS, context) ?? stem_BS;
   const embeddings_BD = network.projection?.project(features_BD, context) ?? features_BD;
   // With a linear probe the backbone is frozen, so a loss on its features would train nothing.
@@ -104,5 +105,6 @@ function forwardAfterStem({ network, stem }: Model, stem_BS: tf.Tensor2D, contex
 
 /** Returns the context of a forward pass in evaluation mode, whose weights have the batch norms folded in. */
 export function foldedContext(folded: Tensors): ForwardContext {
+  // 'per-shard' is ordinary batch norm, as opposed to SyncBatchNorm.
   return { parameters: folded, buffers: folded, folded: true, training: false, batchNorm: 'per-shard' };
 }

@@ -128,7 +128,7 @@ export function compileTrainingEmbedding(
     variables: parameters,
     body: ({ inputs, variables }) => {
       const { outputs } = forwardRun(plan, [variables], inputs);
-      // The losses take either the final embeddings or the features before the neck.
+      // All of these losses take the same output: either the final embeddings or the features before the neck.
       const [input] = batchLossInputs(plan) as [LossInput];
       return { embeddings: outputs[input] };
     },
@@ -187,6 +187,7 @@ export function compileBatchLoss(
           memory,
           teacher_BE: scope.inputs[TEACHER],
         };
+        // These statistics are not all-reduced later, so they are not divided by the number of ranks.
         const { result: objective, changes } = withLossTensors(lossTensors, () =>
           batchObjective(plan, { [input]: embeddings }, lossInputs, /* numRanks */ 1),
         );
@@ -197,7 +198,7 @@ export function compileBatchLoss(
         return objective.value;
       };
 
-      // This is `torch.autograd.grad(computeLoss(), leaves)`.
+      // This is `torch.autograd.grad(computeLoss(), leaves)`. tfjs tracks the leaves that the closure captures.
       const leaves = [...trained.map((name) => lossTensors[name] as tf.Tensor), embeddings];
       if (headShard !== null) leaves.push(headShard);
       const { value, grads } = tf.valueAndGrads(computeLoss)(leaves);

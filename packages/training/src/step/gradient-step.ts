@@ -68,8 +68,9 @@ interface StepContext {
   readonly sampling: SimilaritySampling;
   /** Only deterministic mode has this adder of gradients. Steps share it, because creating it compiles WebAssembly. */
   readonly reducer: Reducer | null;
+  /** These carry out a graph's collective ops over the process group. A rank that trains alone has none. */
   readonly collectives: Collectives | undefined;
-  /** `waited` awaits an all-gather between two graphs, and adds the time to `gatherWait`. */
+  /** This awaits an all-gather between two graphs, and adds the time to `gatherWait`. */
   readonly waited: Waited;
   readonly gatherWait: { ms: number };
 }
@@ -86,17 +87,17 @@ export function gradientStep(
   const cachePrograms =
     needed.cache === null ? null : { embedding: take(needed.cache.embedding), batchLoss: take(needed.cache.batchLoss) };
   const gatherWait = { ms: 0 };
-  const waited: Waited = async (gathered) => {
+  const awaitAndTime: Waited = async (gathered) => {
     const beginMs = performance.now();
     const values = await gathered;
     gatherWait.ms += performance.now() - beginMs;
     return values;
   };
-  const cache = cachePrograms === null ? null : gradientCache(plan, cachePrograms, group, waited);
+  const cache = cachePrograms === null ? null : gradientCache(plan, cachePrograms, group, awaitAndTime);
   const sampling = similaritySampling(() => performance.now());
   const reducer = plan.recipe.deterministic ? defaultReducer() : null;
   const collectives = plan.ports && group !== null ? groupCollectives(group, plan.recipe.collective.wire) : undefined;
-  const context = { plan, group, programs, cache, sampling, reducer, collectives, waited, gatherWait };
+  const context = { plan, group, programs, cache, sampling, reducer, collectives, waited: awaitAndTime, gatherWait };
   return {
     planHash: planHash(plan, programs.at(-1) as Program),
     flops: flopsOf([
@@ -178,6 +179,8 @@ async function executeRuns(
     if (isLast) Object.assign(values, compressionInputs);
 
     const beginMs = performance.now();
+    // In deterministic mode, every run hands its gradients to the tree. Otherwise only the last run communicates, as
+    // with DDP's `no_sync`. Either way, `withCommitFlags` only appends the flags to the last gradient bucket.
     const runCollectives = tree?.collectives(index) ?? (isLast ? collectives : undefined);
     const program = programs[index] as Program;
     const outputs = await program.run(values, {
@@ -191,7 +194,7 @@ async function executeRuns(
     const [forwardSeconds = NaN] = await readAndDispose(removeOutput(outputs, FORWARD_SECONDS));
     runs.times.push({ beginMs, endMs, forwardSeconds });
   }
-  // `mark` records this rank's requests to stop or save. The last all-reduce calls it, unless the graphs have no ports.
+  // `mark()` writes this rank's stop and save requests into the flags. Without an all-reduce, nothing has called it.
   if (!plan.ports) commitFlags?.mark();
 }
 
@@ -220,6 +223,7 @@ async function readLossAndNorms(
   return {
     normSyncMs: performance.now() - beginMs,
     loss: (totals[0] as number) + cachedLoss,
+    // Losses add up, but the statistics describe only one loss: the one over the global batch, if there is one.
     statistics: [...(cached?.statistics ?? totals.subarray(1, 1 + NUM_STATISTICS))],
     squaredNorms: { backbone, head },
   };

@@ -19,16 +19,17 @@ export interface StepInputs extends CacheInputs {
 
 /** All-gathers the labels and the teacher's embeddings, if a loss over the global batch needs them. */
 export async function gatherStepInputs(
-  { plan, group, waited }: { plan: TrainingPlan; group: Group | null; waited: Waited },
+  { plan, group, waited: awaitAndTime }: { plan: TrainingPlan; group: Group | null; waited: Waited },
   microBatches: readonly TrainingBatch[],
   step: number,
   signal: AbortSignal | undefined,
 ): Promise<StepInputs> {
+  // The step blocks on these all-gathers, so they take the urgent stream. `rowCounts` has each rank's sample count.
   const options = { lane: 'urgent' as const, ...(signal && { signal }) };
   const batches = plan.runSize === plan.microBatchSize ? microBatches : [joinedBatch(microBatches)];
   let labels = concatenatedLabels(batches);
   if (plan.gathering !== 'none' && group !== null) {
-    labels = await waited(group.allGather(labels, plan.rowCounts, { name: 'labels', ...options }));
+    labels = await awaitAndTime(group.allGather(labels, plan.rowCounts, { name: 'labels', ...options }));
   }
 
   // Partial FC draws the rows of the class weights that this step uses, and maps the labels to them.
@@ -45,7 +46,7 @@ export async function gatherStepInputs(
     const local = teacherEmbeddings(batches);
     const counts = plan.rowCounts.map((rows) => rows * dimension);
     teacher[TEACHER] =
-      group === null ? local : await waited(group.allGather(local, counts, { name: TEACHER, ...options }));
+      group === null ? local : await awaitAndTime(group.allGather(local, counts, { name: TEACHER, ...options }));
   }
   return { batches, labels, headRows, teacher, dropoutSeeds: (run) => dropoutSeedsOf(plan, step, run) };
 }
@@ -56,7 +57,7 @@ export async function gatherStepInputs(
  */
 function dropoutSeedsOf(plan: TrainingPlan, step: number, run: number): Int32Array {
   const firstMicroBatch = step * plan.numMicroBatches + plan.localMicroBatches.first + run * plan.batchesInRun;
-  return Int32Array.from({ length: 2 * plan.batchesInRun }, (_, index) =>
+  return Int32Array.from({ length: 2 * plan.batchesInRun /* forward passes */ }, (_, index) =>
     index % 2 === 0 ? plan.recipe.seed : firstMicroBatch + Math.floor(index / 2),
   );
 }
@@ -81,11 +82,12 @@ export function inputsOfRun(
 
 /** Returns a run's share of what gradient caching has computed. */
 function cachedInputs(cached: CachedGradients, run: number, plan: TrainingPlan): Record<string, HostArray> {
+  // `lossUpdates` has the gradients and buffer changes of the losses' own tensors, or is null if they have none.
   const { localGradients, lossUpdates } = cached;
   const length = localGradients.length / plan.numRuns;
   const embeddingGradients = localGradients.slice(run * length, (run + 1) * length);
   if (lossUpdates === null) return { embeddingGradients };
-  // `lossUpdates` (for the losses' own parameters and buffers) is already global, so only one run adds it to the sum.
+  // The updates already cover the global batch, so only one run adds them to the sum.
   const isFirst = plan.rank === 0 && run === 0;
   return { embeddingGradients, [PAIR_LOSS_UPDATES]: isFirst ? lossUpdates : new Float32Array(lossUpdates.length) };
 }
