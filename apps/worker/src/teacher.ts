@@ -21,7 +21,7 @@ export async function attachTeacher(
   engine: Engine,
 ): Promise<Disposable & { readonly warning: string | null }> {
   await using files = await runFolder.openTeacher(student.teacher?.sha256);
-  // An fp16 student gets an fp32 teacher, because only training has a loss scale that keeps fp16 in range.
+  // The teacher never runs in fp16, whose range is narrow: it uses bf16 if the student does, and otherwise fp32.
   const precision = student.precision === 'bf16' ? 'bf16' : 'fp32';
   const recipe: Recipe = { ...parseStoredRecipe(files.recipe), precision };
   const network = await frozenEmbedder(engine, recipe, await readEmbeddingTensors(files.path), files.path);

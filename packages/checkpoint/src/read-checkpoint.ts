@@ -24,9 +24,9 @@ export interface ExpectedTensors {
  * @throws CheckpointMissingError, CheckpointDamagedError, CheckpointVersionError
  */
 export async function readCheckpoint(path: string): Promise<StoredCheckpoint> {
-  const { state, files } = await readState(path);
-  const { tensors: model } = await readSafetensors(join(path, MODEL), files[MODEL]);
-  const { tensors: optimizer } = await readSafetensors(join(path, OPTIMIZER), files[OPTIMIZER]);
+  const { state, files: digests } = await readState(path);
+  const { tensors: model } = await readSafetensors(join(path, MODEL), digests[MODEL]);
+  const { tensors: optimizer } = await readSafetensors(join(path, OPTIMIZER), digests[OPTIMIZER]);
   return { ...state, model, optimizer };
 }
 
@@ -41,12 +41,12 @@ export async function scanCheckpoint(
   tensors: ExpectedTensors,
   onTensor: (tensor: StoredTensor) => Promise<void>,
 ): Promise<CheckpointState> {
-  const { state, files } = await readState(path);
+  const { state, files: digests } = await readState(path);
   for (const group of ['model', 'optimizer'] as const) {
     const name = `${group}.safetensors` as const;
     const file = join(path, name);
     const inspect = (found: readonly ExpectedTensor[]): void => mustMatchTensors(file, tensors[group], found);
-    await scanSafetensors(file, onTensor, { expected: files[name], inspect });
+    await scanSafetensors(file, onTensor, { expected: digests[name], inspect });
   }
   return state;
 }

@@ -21,7 +21,7 @@ export interface StoredTensor {
   readonly pieces: AsyncIterable<Float32Array>;
 }
 
-/** This is the number of values in a chunk. 4 MiB of float32 is efficient for the disk, and blocks the event loop only briefly. */
+/** Tensors are read in pieces of this many values. 4 MiB suits the disk, and blocks the event loop only briefly. */
 export const PIECE_VALUES: number = 2 ** 20;
 
 export interface ScanOptions {
@@ -59,7 +59,7 @@ export async function readSafetensors(
 }
 
 /**
- * Streams the tensors of a safetensors file in chunks, so that little memory is needed.
+ * Streams the tensors of a safetensors file in pieces, so that little memory is needed.
  * @param onTensor Receives each tensor. Discard the values if this throws, because the checksum is verified last.
  * @returns The file's metadata.
  * @throws CheckpointMissingError, CheckpointDamagedError, and the errors of `onTensor` and `inspect`
@@ -85,7 +85,7 @@ export async function scanSafetensors(
   const [json, dataBytes] = await readHeader(path, size, read);
   const header = decodeHeader(path, json, dataBytes);
   inspect?.(header.entries);
-  for (const entry of header.entries) await onTensor({ ...entry, pieces: readChunks(entry, read) });
+  for (const entry of header.entries) await onTensor({ ...entry, pieces: readPieces(entry, read) });
   const sha256 = hash.digest('hex');
   if (expected !== undefined && sha256 !== expected.sha256) {
     throw new CheckpointDamagedError(path, `its SHA-256 should be ${expected.sha256}, it is ${sha256}`);
@@ -113,7 +113,7 @@ async function readHeader(path: string, size: number, read: Read): Promise<[json
   return [json, size - 8 - length];
 }
 
-async function* readChunks({ dtype, shape, begin, end }: TensorEntry, read: Read): AsyncGenerator<Float32Array> {
+async function* readPieces({ dtype, shape, begin, end }: TensorEntry, read: Read): AsyncGenerator<Float32Array> {
   const count = numElements(shape);
   const bytesPerValue = count === 0 ? 0 : (end - begin) / count;
   for (let offset = 0; offset < count; offset += PIECE_VALUES) {

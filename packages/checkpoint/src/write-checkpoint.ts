@@ -26,7 +26,7 @@ export interface CheckpointContent extends CheckpointState {
 export interface CheckpointDraft {
   /** Keeps a chunk of a tensor on disk until `complete` writes that tensor. @throws CheckpointWriteError */
   stage(name: string, piece: Float32Array): Promise<void>;
-  /** Returns a tensor's staged chunks, or undefined if it has none. */
+  /** Returns a tensor's staged chunks, if any. The caller passes them to `complete` as that tensor's values. */
   staged(name: string): AsyncIterable<Float32Array> | undefined;
   /**
    * Writes and flushes the files, verifies their checksums, and then gives the folder its final name.
@@ -73,8 +73,8 @@ export async function draftCheckpoint(directory: string, step: number): Promise<
     } catch (error) {
       await discard();
       // Damage to what was just written is a failure to write it.
-      const isExplained = error instanceof CheckpointError && error.code !== 'CIRCLET_CHECKPOINT_DAMAGED';
-      throw isExplained ? error : new CheckpointWriteError(path, error);
+      const shouldRethrowAsIs = error instanceof CheckpointError && error.code !== 'CIRCLET_CHECKPOINT_DAMAGED';
+      throw shouldRethrowAsIs ? error : new CheckpointWriteError(path, error);
     }
   };
   await discardOnError(async () => {

@@ -115,17 +115,18 @@ export async function train({
     value === undefined ? [] : `${key}=${JSON.stringify(value)}`,
   );
   const options = { ...rest, set: overrides };
-  const listener = (event: string, fields: object): void => {
+  const callUserCallbacks = (event: string, fields: object): void => {
     if (event === 'step') onProgress?.(fields as TrainProgress);
     if (onEvent !== undefined) onEvent({ ...fields, event });
     else if (event === 'warning') process.emitWarning((fields as { text: string }).text, 'CircletWarning');
   };
   let report: TrainResult | undefined;
-  // If the user's callback throws, `guardedListener` aborts `signal`, and the error is rethrown after the run.
-  await withListener(options.signal, listener, async (signal, guardedListener) => {
+  // If the user's callback throws, `notifyOrAbort` aborts `signal`, and the error is rethrown after the run.
+  await withListener(options.signal, callUserCallbacks, async (signal, notifyOrAbort) => {
+    // The run sends every event to `emit`, which keeps the final report as this function's result.
     const emit = (event: string, fields: object): void => {
       if (event === 'report') report = fields as TrainResult;
-      guardedListener(event, fields);
+      notifyOrAbort(event, fields);
     };
     const caller = { signal, emit, handlesSignals: options.signal === undefined };
     if (recipe === 'auto') return core.train(await optionsOf('train', options), caller);

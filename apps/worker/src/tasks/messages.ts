@@ -98,6 +98,7 @@ export type ModelCall = { readonly images: readonly (Uint8Array | string)[] } & 
 
 /** A call to a face detector. */
 export interface DetectorCall {
+  /** The RGB image to search for faces. Its sides are multiples of 32. */
   readonly view: Pixels;
   readonly minScore: number;
 }

@@ -11,6 +11,7 @@ const SAME_PRESS_MS = 500;
 
 const print = (line: string): void => void process.stdout.write(`${line}\n`);
 const warn = (line: string): void => void process.stderr.write(`${line}\n`);
+/** Tasks draw their progress bars on this stream. */
 const stream = process.stderr;
 
 type Task<Name extends TaskName> = (options: TaskOptions<Name>, onProgress: OnProgress) => Promise<TaskResult<Name>>;
@@ -66,6 +67,7 @@ export function endWithParent(): void {
 async function join(options: TaskOptions<'join'>): Promise<number> {
   const { coordinator, tokenFile, host, data, threads, decoders, slot = -1, peerTimeoutMs } = options;
   // Only a worker that a coordinator started has a slot, which is its index among those workers.
+  // Who started the worker decides how it logs, and which signals make it leave.
   let starter: Starter = 'user';
   if (slot >= 0) starter = options.supervised === true ? 'job-node' : 'coordinator';
   // A coordinator's own worker outlives it, to wait for a successor.

@@ -10,8 +10,8 @@ export interface CollectiveMetrics {
   readonly waiting: Counter;
 }
 
-/** The buckets grow fourfold, from 0.1 ms (a barrier within a host) to 13 s (a large gradient on a slow network). */
-const BUCKETS = [0.0001, 0.0004, 0.0016, 0.0064, 0.0256, 0.1024, 0.4096, 1.6384, 6.5536, 13.1072];
+/** The bounds grow fourfold, from 0.1 ms (a barrier within a host) to 13 s (a large gradient on a slow network). */
+const HISTOGRAM_BOUNDS_SECONDS = [0.0001, 0.0004, 0.0016, 0.0064, 0.0256, 0.1024, 0.4096, 1.6384, 6.5536, 13.1072];
 
 /** Registers the metrics. `rank` returns the worker's current rank, which can change when workers join or leave. */
 export function collectiveMetrics(registry: Registry, rank: () => number): CollectiveMetrics {
@@ -22,7 +22,7 @@ export function collectiveMetrics(registry: Registry, rank: () => number): Colle
     name: 'circlet_collective_duration_seconds',
     help: 'Duration of one collective op by bucket or op name, including the wait for peers.',
     labelNames: ['bucket', 'lane'],
-    buckets: BUCKETS,
+    buckets: HISTOGRAM_BOUNDS_SECONDS,
     registers,
   });
   const bytes = new Counter({

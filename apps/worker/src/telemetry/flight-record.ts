@@ -31,7 +31,7 @@ export interface FlightRecord {
 interface PhaseActivity {
   readonly phase: string;
   readonly beginMs: number;
-  /** The time of the last progress. */
+  /** The time at which the phase last made progress (moved), from which its idle time is counted. */
   movedMs: number;
   endMs: number | null;
 }
@@ -132,6 +132,7 @@ function pendingWaits({ waits }: Readonly<CollectiveActivity>) {
   });
 }
 
+/** An op's `phase` is a part of its algorithm, such as `reduce-scatter`, and not a phase of the training step. */
 function waitMessage(
   { name, lane, sequence, phase, chunk }: Readonly<CollectiveActivity>,
   { kind, peer, sinceMs }: PendingWait,

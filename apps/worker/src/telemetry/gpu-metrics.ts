@@ -13,6 +13,7 @@ export interface GpuReading {
 }
 
 export interface GpuMetrics {
+  /** Takes in nvidia-smi's readings, and sets the gauges below to them. */
   read(gpus: readonly GpuReading[]): void;
   readonly utilization: Gauge;
   readonly memory: Gauge;
@@ -27,7 +28,7 @@ const QUERY_TIMEOUT_MS = 4_000;
 /** `parseGpuReadings` expects these columns in this order. */
 const QUERY = 'index,utilization.gpu,memory.used,memory.total,temperature.gpu,power.draw';
 
-/** Registers the Prometheus gauges of the GPUs. `read` updates them from nvidia-smi's readings. */
+/** Registers the Prometheus gauges of the GPUs. */
 export function gpuMetrics(registry: Registry): GpuMetrics {
   const gauge = (name: string, help: string, labelNames = ['gpu']): Gauge =>
     new Gauge({ name, help, labelNames, registers: [registry] });

@@ -8,7 +8,7 @@ export interface WorkerMetrics extends Pick<CollectiveMetrics, 'collective' | 'w
   readonly registry: Registry;
   /** The rank in the most recent generation (one fixed set of workers), or −1 before the first. */
   readonly rank: number;
-  /** The metrics that are also sent to the coordinator process, to be summed. `hardwareLimit` is the peak FLOP/s. */
+  /** This worker's parts of the run's totals, which the coordinator sums. `hardwareLimit` is the peak FLOP/s. */
   readonly parts: {
     readonly phases: Histogram;
     readonly waiting: Counter;
@@ -16,7 +16,7 @@ export interface WorkerMetrics extends Pick<CollectiveMetrics, 'collective' | 'w
     readonly flops: Counter;
     readonly hardwareLimit: Gauge;
     readonly brokenImages: Gauge;
-    /** The count of `countRejection`. */
+    /** Counts the connections, messages and requests that were rejected as unauthorized or malformed. */
     readonly strangers: Counter;
     readonly collectives: CollectiveMetrics;
     readonly gpus: GpuMetrics;
@@ -48,7 +48,7 @@ export interface StepMetrics {
   readonly learningRate: number;
   /** The number of images that this worker trained on in the step. */
   readonly images: number;
-  /** The number of unreadable images so far. */
+  /** The number of images (not batches) that were skipped so far because they are unreadable. */
   readonly skipped: number;
   /** The floating-point operations of this worker's convolutions and matrix products in the step. */
   readonly flops: number;

@@ -39,7 +39,7 @@ export function recordSteps(options: StepRecordOptions): StepRecord {
         dataSeconds: seconds['waiting for data'] ?? 0,
         gradientSeconds: seconds['gradients'] ?? 0,
         applySeconds: seconds['apply'] ?? 0,
-        exchanges: pending.exchanges,
+        exchanges: pending.exchanges, // These are the sizes and timings of the step's collective ops.
       });
     },
     async write(warn) {
@@ -48,6 +48,7 @@ export function recordSteps(options: StepRecordOptions): StepRecord {
       const profile: StepProfile | null = recorder.profile({
         name: `${recipe.name}: ${backbone} ${depth}, ${inputShape.slice(0, 2).join('×')}, ${images} images, ${recipe.precision}`,
         images,
+        // `wire` is the dtype in which gradients are sent. Buckets that are kept in bfloat16 also travel in it.
         wire: recipe.collective.bf16Buckets == null ? recipe.collective.wire : 'bf16',
         ...(gradientShapes === undefined ? {} : { matrices: gradientMatrices(gradientShapes) }),
         measured: {

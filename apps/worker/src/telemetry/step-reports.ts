@@ -57,8 +57,16 @@ export function stepReporting(
     onStep({ step, batch, pending, seconds }: StepResult) {
       // `pending` is the result of the step's forward and backward pass.
       const { loss, learningRate, gradientNorm, statistics, similarities } = pending;
-      const skipped = data.skipped.length;
-      metrics.step({ ...communicationTimes(pending), seconds, loss, learningRate, images, skipped, flops });
+      const numUnreadableImages = data.skipped.length;
+      metrics.step({
+        ...communicationTimes(pending),
+        seconds,
+        loss,
+        learningRate,
+        images,
+        skipped: numUnreadableImages,
+        flops,
+      });
       timeline?.applied(step, pending);
       stepTiming.step(step, seconds, pending);
       if (!isRankZero) return;

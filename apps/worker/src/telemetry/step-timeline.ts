@@ -38,6 +38,7 @@ export function stepTimeline(send: (trace: Trace) => void, readings: Pick<ClockR
   let spans: Span[] = [];
   let phases: PhaseTimes[] = [];
   let step = 0;
+  // `overlaps` marks a span that may run at the same time as others on its track.
   const add = (track: string, name: string, beginMs: number, endMs: number, overlaps = false): void => {
     spans.push({ track, name, beginMs, endMs, overlaps });
   };
@@ -75,7 +76,7 @@ export function stepTimeline(send: (trace: Trace) => void, readings: Pick<ClockR
       for (const { name, beginSeconds, endSeconds } of passes) add('step', name, toMs(beginSeconds), toMs(endSeconds));
       const gradients = stepPhases.findLast(({ phase }) => phase === 'gradients');
       const backward = passes.at(-1);
-      // The `bulk` lane carries the gradient all-reduce. This span is the part that outlasts the backward pass.
+      // The `bulk` lane sums the gradients. This span is the part that outlasts (is not hidden by) backward.
       if (gradients !== undefined && backward !== undefined && exchanges.some(({ lane }) => lane === 'bulk')) {
         add('step', 'sums not hidden', toMs(backward.endSeconds), gradients.endMs);
       }

@@ -8,12 +8,12 @@ export interface CameraOptions {
   failed(reason: string): void;
 }
 
-/** Wires up the camera preview of an image panel. `side` is the prefix of its element IDs. */
-export function camera(side: string, { facingMode = 'user', taken, failed }: CameraOptions): void {
-  const open = element(`${side}-camera`, HTMLButtonElement);
-  const live = element(`${side}-live`, HTMLDivElement);
-  const video = element(`${side}-video`, HTMLVideoElement);
-  const switchButton = document.getElementById(`${side}-switch`);
+/** Wires up the camera preview of an image panel. `panelId` is the prefix of its element IDs. */
+export function camera(panelId: string, { facingMode = 'user', taken, failed }: CameraOptions): void {
+  const open = element(`${panelId}-camera`, HTMLButtonElement);
+  const live = element(`${panelId}-live`, HTMLDivElement);
+  const video = element(`${panelId}-video`, HTMLVideoElement);
+  const switchButton = document.getElementById(`${panelId}-switch`);
   let wanted: MediaTrackConstraints = { facingMode };
   let cameras: MediaDeviceInfo[] = [];
   let stream: MediaStream | null = null;
@@ -42,7 +42,7 @@ export function camera(side: string, { facingMode = 'user', taken, failed }: Cam
       if (switchButton !== null) switchButton.hidden = cameras.length < 2;
       live.hidden = false;
       open.hidden = true;
-      element(`${side}-take`, HTMLButtonElement).focus();
+      element(`${panelId}-take`, HTMLButtonElement).focus();
     } catch (error) {
       wanted = { facingMode };
       close();
@@ -56,7 +56,7 @@ export function camera(side: string, { facingMode = 'user', taken, failed }: Cam
   open.hidden = !('mediaDevices' in navigator);
   open.addEventListener('click', () => void start());
   switchButton?.addEventListener('click', () => {
-    // A phone lists each of its lenses, so it switches by side. A computer's cameras have none.
+    // A phone lists each of its lenses, so it flips between front and back. A computer cycles through its devices.
     const { facingMode: facing, deviceId } = settings();
     const next = cameras[(cameras.findIndex((device) => device.deviceId === deviceId) + 1) % cameras.length];
     wanted = facing
@@ -64,11 +64,11 @@ export function camera(side: string, { facingMode = 'user', taken, failed }: Cam
       : { deviceId: { exact: next?.deviceId ?? '' } };
     void start();
   });
-  element(`${side}-take`, HTMLButtonElement).addEventListener('click', () => {
+  element(`${panelId}-take`, HTMLButtonElement).addEventListener('click', () => {
     createImageBitmap(video)
       .then(taken)
       .catch((error: unknown) => failed(`The camera gave no picture: ${(error as Error).message}`))
       .finally(close);
   });
-  element(`${side}-close`, HTMLButtonElement).addEventListener('click', close);
+  element(`${panelId}-close`, HTMLButtonElement).addEventListener('click', close);
 }

@@ -88,7 +88,8 @@ export async function suspectsView(): Promise<Child[]> {
     // No button offers to merge a named label into an unnamed group, which would lose the name.
     const merge = ({ label: from }: Item, { label: to }: Item): HTMLElement[] =>
       isGroup(to) && !isGroup(from) ? [] : [action(`Merge into “${to}”`, () => renameOrMerge(from, to))];
-    const [text = '', ...actions] = {
+    // Each kind of suspect maps to its explanation, followed by the buttons that resolve it.
+    const [explanation = '', ...actions] = {
       misfiled: [
         'The first picture fits the other label better.',
         action(`Move to “${other.label}”`, () => moveItems([item.id], other.label)),
@@ -98,7 +99,12 @@ export async function suspectsView(): Promise<Child[]> {
       copy: ['One picture has two labels.', remove(item), remove(other)],
     }[kind];
     const pair = tag('div', { class: 'evidence' }, itemTile(item), itemTile(other));
-    const row = tag('li', {}, pair, tag('div', {}, tag('p', {}, text), tag('div', { class: 'sources' }, ...actions)));
+    const row = tag(
+      'li',
+      {},
+      pair,
+      tag('div', {}, tag('p', {}, explanation), tag('div', { class: 'sources' }, ...actions)),
+    );
     return row;
   }
   return [...uncheckedNote, pagedList('rows suspects', suspects, ROWS_PER_PAGE, rowOf)];

@@ -97,6 +97,7 @@ export async function enrol(): Promise<void> {
   const [item] = (await listItems({ after: id - 1, limit: 1 })).items;
   labelInput.value = '';
   announce(`Enrolled as “${item?.label ?? label}”.`);
+  // Only the enrolment's warnings that name another label (a match or a similar spelling) are carried over.
   await Promise.all([refreshLabels(), identify(doubts.filter((doubt) => doubt.label !== undefined))]);
 }
 
@@ -173,11 +174,11 @@ function showAnswer(
 ): void {
   fill('reason', reasonFor(answer, threshold));
   // A warning about a face shows only for that face, and one about items only if enrolment has not given it already.
-  const applies = ({ box, items }: Doubt): boolean =>
+  const shouldShow = ({ box, items }: Doubt): boolean =>
     box === undefined
       ? !enrolmentDoubts.some((told) => told.items.some((id) => items.includes(id)))
       : box.join() === answer.box?.join();
-  fill('warnings', ...[...enrolmentDoubts, ...doubts.filter(applies)].map(warningOf));
+  fill('warnings', ...[...enrolmentDoubts, ...doubts.filter(shouldShow)].map(warningOf));
   suggest(answer.neighbours);
   const tiles = answer.neighbours.map((item) => {
     const remove = button('Remove', async () => {

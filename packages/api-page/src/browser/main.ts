@@ -1,4 +1,5 @@
-// This is the page of `circlet api`. It connects to the server, takes photos, and shows the view that the URL's fragment names.
+// This is the page of `circlet api`. It connects to the server, takes photos, and shows the view that the URL names.
+// `attempt` runs an action and shows its error on the page. `onUse` does so on a form's submit or a button's click.
 import { counted } from '@circlet/common/format';
 import { camera } from './camera.ts';
 import { element } from './element.ts';

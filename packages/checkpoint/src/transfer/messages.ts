@@ -82,8 +82,8 @@ export const EMBEDDINGS_FILE = 'held-out.safetensors';
 export const CHECKPOINT_FILES: readonly string[] = ['model.safetensors', 'optimizer.safetensors', 'state.json'];
 
 /**
- * This is the maximum file content in one message. It stays under 128 KiB, because the receiver refuses a protobuf
- * message of more than 65,536 fields, and its count can mistake every two bytes of content for a field.
+ * One message carries at most this many bytes of a file. The receiver refuses a protobuf message of over 65,536 fields,
+ * and at worst counts every 2 bytes of file data as a field. So the data must stay under 2 × 65,536 bytes = 128 KiB.
  */
 export const CHUNK_BYTES: number = 120 * 1024;
 

@@ -114,14 +114,14 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
   let detected: ReturnType<typeof detectStorage> | undefined;
   const storage = (): ReturnType<typeof detectStorage> => (detected ??= detectStorage(path, request));
   /** Has the coordinator copy a saved file to object storage, if the run is kept there. Returns the path or URL to show to the user. */
-  const mirror = async (name: string, fields: RequestFields, signal?: AbortSignal): Promise<string> => {
+  const mirror = async (relativePath: string, fields: RequestFields, signal?: AbortSignal): Promise<string> => {
     const { url } = await storage();
-    if (url === '') return join(path, name);
+    if (url === '') return join(path, relativePath);
     await abortable(request, signal)('mirror', fields).catch((error: unknown) => {
       signal?.throwIfAborted();
-      throw new CheckpointWriteError(join(path, name), error, 'mirror');
+      throw new CheckpointWriteError(join(path, relativePath), error, 'mirror');
     });
-    return `${url}/${name}`;
+    return `${url}/${relativePath}`;
   };
   const throwUnreadable = (error: unknown): never => {
     const { code = '' } = error as NodeJS.ErrnoException;
@@ -166,8 +166,9 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
             await request('commit', { ...target, sha256 });
           } catch (error) {
             await discard();
-            const isExplained = error instanceof CheckpointError && !(error instanceof RemoteCheckpointError);
-            throw isExplained ? error : new CheckpointWriteError(join(checkpoints, name), error);
+            const isLocalCheckpointError =
+              error instanceof CheckpointError && !(error instanceof RemoteCheckpointError);
+            throw isLocalCheckpointError ? error : new CheckpointWriteError(join(checkpoints, name), error);
           }
           await staging[Symbol.asyncDispose]();
           return await mirrorCheckpoint(onDisk);
@@ -263,7 +264,7 @@ function abortable(request: RequestFunction, signal: AbortSignal | undefined): R
     });
 }
 
-/** Hashes a file, which may be read from the page cache. */
+/** Hashes a file. `fromDisk` would bypass the OS's page cache, which only the verification of a write needs. */
 async function sha256Of(path: string): Promise<string> {
   return (await fileDigest(path, /* fromDisk */ false)).sha256;
 }
@@ -272,7 +273,7 @@ function randomId(): number {
   return randomInt(1, 2 ** 32);
 }
 
-/** If the folder cannot be created, the first write into it fails and reports why. */
+/** Makes a temporary folder that disposal removes. If it cannot be created, the first write into it reports why. */
 async function stagingFolder(): Promise<LocalCheckpoint> {
   const path = join(tmpdir(), `circlet-transfer-${process.pid}-${randomId()}`);
   await mkdir(path, { mode: 0o700 }).catch(() => undefined);

@@ -103,6 +103,8 @@ export function runFolderServer(options: RunFolderServerOptions): RunFolderServe
     return found.path;
   }
 
+  // An upload is `begin` (for checkpoints only), a `write` for each chunk, and then `commit` or `discard`.
+  // A download is `resume` or `find`, and then a `read` for each chunk.
   const operations: Readonly<Record<FileOperation, (request: FileRequest) => Promise<FileAnswer | void>>> = {
     // The worker has just created this folder. If it can be removed here, both see the same disk.
     async probe({ upload = 0 }) {
@@ -113,6 +115,7 @@ export function runFolderServer(options: RunFolderServerOptions): RunFolderServe
       return mirror === null ? { isShared } : { isShared, path: mirror.url };
     },
     async resume() {
+      // This deletes the half-written checkpoints of earlier writers, and returns an error that describes each.
       const unfinished = await becomeWriter(checkpoints);
       const notes = unfinished.map(({ message }) => ({ level: 'warn', text: `skipped a checkpoint: ${message}` }));
       const source = (await listCheckpoints(checkpoints)).length > 0 ? checkpoints : resumePath;
@@ -140,6 +143,7 @@ export function runFolderServer(options: RunFolderServerOptions): RunFolderServe
       if (offered?.step !== step) offered = { step, path: await locate(step) };
       return await readChunk(join(offered.path, allowedName(name, 'checkpoint')), offset);
     },
+    // This serves the ONNX file of the run's face detector.
     detector: ({ offset = 0 }) => readChunk(join(runDirectory, DETECTOR_FILE), offset),
     async teacher({ name, offset = 0 }) {
       if (teacher === undefined) throw new Error('this run has no teacher');

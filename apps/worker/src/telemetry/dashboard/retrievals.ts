@@ -45,6 +45,7 @@ export async function retrievals(
   });
   const rows = found.flatMap(({ query, nearest }) => [query, ...nearest]);
   const wanted = [...new Set(rows)].map((row) => items_N[row] as number);
+  // `evaluation` loads these held-out images with the evaluation's preprocessing.
   const batch = await data.evaluation(Int32Array.from(wanted));
   const positionInBatch = new Map(wanted.map((item, index) => [item, index]));
   const sheet = await pictureSheet(batch.images, data.shape, {

@@ -9,10 +9,10 @@ type TimingReport = ControlBodies['pace'];
 
 /** Reports this rank's step timings regularly, from which the coordinator finds stragglers and their causes. */
 export interface StepTimingReporter {
-  /** Adds an optimizer step. `seconds` has its time by phase, and `pending` the timings of its gradient computation. */
+  /** Adds an optimizer step. `pending` has the timings of its gradient computation. */
   step(
     step: number,
-    seconds: Readonly<Record<string, number>>,
+    secondsByPhase: Readonly<Record<string, number>>,
     pending: Pick<PendingStep, 'seconds' | 'exchanges'>,
   ): void;
 }
@@ -33,18 +33,19 @@ export function reportStepTiming(dependencies: StepTimingDependencies): StepTimi
   let sums = ZERO_SUMS;
   let lastMs = nowMs();
   return {
-    step(step, seconds, pending) {
+    step(step, secondsByPhase, pending) {
       const { exchanges } = pending;
       const { forwardBackward, gatherWait } = pending.seconds;
       // `exchanges` are the step's collective ops, and those on the `bulk` stream all-reduce the gradients.
-      // `gatherWait` is the wait for other ranks' embeddings, and `apply` is the optimizer's update.
+      // `gatherWait` is the wait for other ranks' embeddings between two graphs, and `secondsWaited` the wait in
+      // blocking ops inside a graph, such as SyncBatchNorm's. `apply` is the optimizer's update.
       const bulk = exchanges.filter(({ lane }) => lane === 'bulk');
       const computeSeconds =
-        Math.max(0, forwardBackward - gatherWait - secondsWaited(exchanges)) + (seconds['apply'] ?? 0);
+        Math.max(0, forwardBackward - gatherWait - secondsWaited(exchanges)) + (secondsByPhase['apply'] ?? 0);
       sums = {
         steps: sums.steps + 1,
-        seconds: sums.seconds + STEP_PHASES.reduce((sum, phase) => sum + (seconds[phase] ?? 0), 0),
-        dataSeconds: sums.dataSeconds + (seconds['waiting for data'] ?? 0),
+        seconds: sums.seconds + STEP_PHASES.reduce((sum, phase) => sum + (secondsByPhase[phase] ?? 0), 0),
+        dataSeconds: sums.dataSeconds + (secondsByPhase['waiting for data'] ?? 0),
         computeSeconds: sums.computeSeconds + computeSeconds,
         exchangedBytes: sums.exchangedBytes + bulk.reduce((sum, { bytes }) => sum + bytes, 0),
       };

@@ -26,7 +26,7 @@ export function watchSendQueues({ endpoints, rank, intervalMs, tables = readTcpT
   endpoints.forEach((rankEndpoints, other) => {
     if (other !== rank) rankEndpoints.forEach((endpoint) => rankAt.set(connectionKey(endpoint), other));
   });
-  rankAt.delete('');
+  rankAt.delete(''); // Endpoints other than IPv4 TCP all got the empty key, and cannot be watched.
   let busy = new Map<number, number>();
   let numSamples = 0;
   const sample = (): void => {
