@@ -71,12 +71,12 @@ export async function countDistractors(options: CountDistractorsOptions): Promis
   const ahead_MS = new Uint32Array(probes.numPairs * sizes.length);
   const impostors = scoreCounter();
   const { dimension } = probes.unit;
-  let [position, numZero] = [first, 0];
+  let [nextPosition, numZero] = [first, 0];
   for await (const { embeddings, positions } of distractors) {
-    const unit = unitEmbeddings(embeddings, dimension, 'distractor', positions?.[0] ?? position);
+    const unit = unitEmbeddings(embeddings, dimension, 'distractor', positions?.[0] ?? nextPosition);
     numZero += unit.numZero;
-    const begin = position;
-    const positionOf = (row: number): number => positions?.[row] ?? begin + row;
+    const blockStart = nextPosition;
+    const positionOf = (row: number): number => positions?.[row] ?? blockStart + row;
     // The distractors act as the queries, so that a GPU can keep the probes while the blocks stream through.
     await forEachQuery(unit, probes.unit, blockOptions, (row, similarities) => {
       const firstSizeIndex = sizes.findIndex((size) => positionOf(row) < size);
@@ -88,10 +88,16 @@ export async function countDistractors(options: CountDistractorsOptions): Promis
       impostors.countAll(similarities);
       countAhead(probes, similarities, { ahead_MS, firstSizeIndex, numSizes: sizes.length });
     });
-    if (unit.count > 0) position = positionOf(unit.count - 1) + 1;
+    if (unit.count > 0) nextPosition = positionOf(unit.count - 1) + 1;
   }
   accumulateCounts(ahead_MS, probes, sizes.length);
-  return { sizes, ahead_MS, impostors: impostors.histogram(), ranges: [{ first, count: position - first }], numZero };
+  return {
+    sizes,
+    ahead_MS,
+    impostors: impostors.histogram(),
+    ranges: [{ first, count: nextPosition - first }],
+    numZero,
+  };
 }
 
 /**

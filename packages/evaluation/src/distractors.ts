@@ -71,13 +71,14 @@ export function evaluateDistractors(options: DistractorOptions): DistractorScore
     sizes.map((size, index) => [size, Object.fromEntries(ks.map((k) => [k, rankKRate(index, k)]))]),
   );
   const mateHistogram = emptyHistogram();
-  // The M pairs are grouped by probe, and `starts` holds each probe's first. `unit` holds the normalized probes.
+  // Probe p has the pairs from `starts[p]` up to `starts[p + 1]`. `unit` holds the probes' unit-length embeddings.
   for (let probe = 0; probe < probes.unit.count; probe += 1) {
     for (let pair = probes.starts[probe] as number; pair < (probes.starts[probe + 1] as number); pair += 1) {
       // Each pair is listed in both orders, and verification counts it once.
       if ((probes.mates[pair] as number) > probe) countScore(mateHistogram, probes.similarities[pair] as number);
     }
   }
+  // The caller's histogram is copied, because the curve is computed in place.
   const curve = rocOfHistograms(mateHistogram, counts.impostors.slice());
   return {
     protocol: 'megaface',

@@ -78,12 +78,13 @@ export function evaluateFoldVerification(options: FoldVerificationOptions): Fold
   return {
     protocol: 'fold-verification',
     accuracy: mean(foldAccuracies),
-    accuracyDeviation: deviation(foldAccuracies),
-    accuracyStandardError: deviation(foldAccuracies) / Math.sqrt(numFolds - 1),
+    accuracyDeviation: populationDeviation(foldAccuracies),
+    // The population deviation / √(n − 1) equals the sample deviation / √n.
+    accuracyStandardError: populationDeviation(foldAccuracies) / Math.sqrt(numFolds - 1),
     foldAccuracies,
     foldThresholds,
     validationRate: mean(rates),
-    validationRateDeviation: deviation(rates),
+    validationRateDeviation: populationDeviation(rates),
     falseAcceptRate: mean(validation.map(({ falseAcceptRate }) => falseAcceptRate)),
     conventions: {
       distance: 'squared Euclidean distance of unit vectors, accepted when strictly below the threshold',
@@ -179,7 +180,7 @@ function assertValidFolds({ distances, same }: FoldVerificationOptions, numFolds
 
 const mean = (values: readonly number[]): number => values.reduce((sum, value) => sum + value, 0) / values.length;
 
-function deviation(values: readonly number[]): number {
+function populationDeviation(values: readonly number[]): number {
   const centre = mean(values);
   return Math.sqrt(mean(values.map((value) => (value - centre) ** 2)));
 }

@@ -82,10 +82,13 @@ export async function evaluateReIdentification(options: ReIdentificationOptions)
     // These are the positives' ascending ranks, from 1, in a gallery without the junk and the same camera's matches.
     const ranks = positiveRanks(similarities, positives, [...junk, ...sameCamera], scratch);
     numValid += 1;
-    // In a single-shot gallery the rank is random, and `chances[r]` is the probability of rank r + 1.
-    const chances = singleShot ? rankChances(similarities, positives, imagesOfOtherPeople(label), highestK) : null;
+    // In a single-shot gallery the rank is random, and entry r is the probability of rank r + 1.
+    const singleShotChances = singleShot
+      ? rankChances(similarities, positives, imagesOfOtherPeople(label), highestK)
+      : null;
+    // This is the probability of a match in the top k. With the full gallery, it is 0 or 1.
     const hitWithin = (k: number): number =>
-      chances?.subarray(0, k).reduce((sum, chance) => sum + chance) ?? Number((ranks[0] as number) <= k);
+      singleShotChances?.subarray(0, k).reduce((sum, chance) => sum + chance) ?? Number((ranks[0] as number) <= k);
     const { plain, trapezoid } = averagePrecision(ranks);
     tally.add(label, {
       ...Object.fromEntries(ks.map((k) => [`cmc${k}`, hitWithin(k)])),

@@ -86,7 +86,7 @@ export async function evaluateRetrieval(options: RetrievalOptions): Promise<Retr
   }
 
   const tally = queryTally<string>();
-  const scratch = new Uint8Array(gallery.count);
+  const rankingWorkspace = new Uint8Array(gallery.count);
   let numQueries = 0;
   await forEachQuery(queries, gallery, options, (query, similarities) => {
     const sameClass = byLabel.get(options.labels[query] ?? NaN) ?? [];
@@ -95,13 +95,13 @@ export async function evaluateRetrieval(options: RetrievalOptions): Promise<Retr
     const positives = sameClass.filter((index) => !isLeftOut(index));
     if (positives.length === 0) return;
     // These are the positives' ascending ranks, from 1, in a gallery without the entries that are left out.
-    const ranks = positiveRanks(similarities, positives, sameClass.filter(isLeftOut), scratch);
+    const ranks = positiveRanks(similarities, positives, sameClass.filter(isLeftOut), rankingWorkspace);
     numQueries += 1;
     const r = positives.length;
     const ranksInTopR = ranks.filter((rank) => rank <= r);
     tally.add(options.labels[query] as number, {
       ...Object.fromEntries(ks.map((k) => [`recallAt${k}`, Number((ranks[0] as number) <= k)])),
-      map: averagePrecision(ranks).plain,
+      map: averagePrecision(ranks).plain, // This is the usual AP, as opposed to the trapezoidal one.
       // The i-th match has rank ranks[i − 1], at which the precision is i / rank.
       mapAtR: ranksInTopR.reduce((total, rank, index) => total + (index + 1) / rank, 0) / r,
       rPrecision: ranksInTopR.length / r,

@@ -21,7 +21,7 @@ export interface SearchOptions extends BlockOptions {
   readonly dimension: number;
   /** The number K of neighbors per query, at least 1. */
   readonly numNeighbours: number;
-  /** The gallery in consecutive blocks of [G, D]. The matmul, `similarityBlock`, need cache only the current one. */
+  /** The gallery arrives in consecutive blocks of [G, D], each of which is searched once. */
   readonly blocks: AsyncIterable<Float32Array> | Iterable<Float32Array>;
   /** Whether the blocks' rows have length 1 already. They then reach `similarityBlock` uncopied, so it can keep them between searches. */
   readonly isNormalized?: boolean;

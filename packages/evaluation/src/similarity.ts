@@ -18,8 +18,8 @@ export interface BlockOptions {
   readonly similarityBlock?: SimilarityBlock;
   /** The number of similarities in memory at a time, but at least one row. Default: 2^24, or 64 MiB. */
   readonly blockValues?: number;
-  /** Receives the fraction of the queries that are done, after each block. */
-  readonly onShare?: ((share: number) => void) | undefined;
+  /** This progress callback receives the fraction of the queries that are done, after each block. */
+  readonly onShare?: ((fractionDone: number) => void) | undefined;
 }
 
 const DEFAULT_BLOCK_VALUES = 2 ** 24;

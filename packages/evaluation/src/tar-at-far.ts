@@ -36,23 +36,23 @@ export function tarAtFar(curve: RocCurve, far: number, rule: FarRule = 'at-most'
   if (!(far > 0 && far <= 1))
     throw new EvaluationInputError(`a false-accept rate lies above 0 and not above 1, got ${far}`);
   const { thresholds, genuineAccepted, impostorAccepted, numGenuine, numImpostor } = curve;
-  // Point −1 is the threshold above all scores, which accepts nothing.
+  // The points ascend in FAR, and `left` and `right` bracket the target. Point −1 accepts nothing.
   const farAt = (k: number): number => (k < 0 ? 0 : (impostorAccepted[k] as number) / numImpostor);
   const tarAt = (k: number): number => (k < 0 ? 0 : (genuineAccepted[k] as number) / numGenuine);
-  const below = lastAtMost(impostorAccepted, numImpostor, far);
-  const last = rule === 'nearest-corner' ? corner(curve, below, -1) : below;
-  const next = rule === 'nearest-corner' ? corner(curve, below + 1, 1) : last + 1;
+  const lastWithinFar = lastAtMost(impostorAccepted, numImpostor, far);
+  const left = rule === 'nearest-corner' ? corner(curve, lastWithinFar, -1) : lastWithinFar;
+  const right = rule === 'nearest-corner' ? corner(curve, lastWithinFar + 1, 1) : left + 1;
   const resolvable = far * numImpostor >= 1;
-  if (rule === 'linear' && next < thresholds.length && farAt(last) < far) {
-    const fraction = (far - farAt(last)) / (farAt(next) - farAt(last));
+  if (rule === 'linear' && right < thresholds.length && farAt(left) < far) {
+    const fraction = (far - farAt(left)) / (farAt(right) - farAt(left));
     const between = (a: number, b: number): number => a + fraction * (b - a);
     const threshold =
-      last < 0 ? (thresholds[next] as number) : between(thresholds[last] as number, thresholds[next] as number);
-    return { far, tar: between(tarAt(last), tarAt(next)), achievedFar: far, threshold, resolvable };
+      left < 0 ? (thresholds[right] as number) : between(thresholds[left] as number, thresholds[right] as number);
+    return { far, tar: between(tarAt(left), tarAt(right)), achievedFar: far, threshold, resolvable };
   }
-  const takesNext = rule.startsWith('nearest') && next < thresholds.length && farAt(next) - far <= far - farAt(last);
+  const takesNext = rule.startsWith('nearest') && right < thresholds.length && farAt(right) - far <= far - farAt(left);
   // Later points may have the same FAR as the next one, and the last of them accepts the most.
-  const point = takesNext ? lastAtMost(impostorAccepted, numImpostor, farAt(next)) : last;
+  const point = takesNext ? lastAtMost(impostorAccepted, numImpostor, farAt(right)) : left;
   const threshold = point < 0 ? null : (thresholds[point] as number);
   return { far, tar: tarAt(point), achievedFar: farAt(point), threshold, resolvable };
 }

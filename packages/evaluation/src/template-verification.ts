@@ -3,7 +3,7 @@ import { rowProduct } from './embeddings.ts';
 import { EvaluationInputError } from './errors.ts';
 import { rocAuc, type RocCurve, rocOfScores } from './roc.ts';
 import { type FarRule, type TarAtFar, tarAtFar } from './tar-at-far.ts';
-import { type TemplateEmbeddings, templateEmbeddings, type TemplateOptions } from './templates.ts';
+import { type TemplateEmbeddings, templateEmbeddings, type TemplateOptions } from './pooled.ts';
 
 // A template is a set of images of one person (subject), pooled into one embedding; a medium is one photo or video.
 
@@ -50,18 +50,19 @@ export function evaluateTemplatePairs(options: TemplateVerificationOptions): Tem
       `every pair needs two templates and an answer: ${pairs.length} templates, ${same.length} answers`,
     );
   }
-  const templates = templateEmbeddings(options);
-  const curve = rocOfScores(pairCosines(templates, dimension, pairs), same);
+  const pooled = templateEmbeddings(options);
+  const curve = rocOfScores(pairCosines(pooled, dimension, pairs), same);
   return {
     protocol: 'templates',
     rocAuc: rocAuc(curve),
     equalErrorRate: equalErrorRate(curve).rate,
     tarAtFar: fars.map((far) => tarAtFar(curve, far, rule)),
-    numTemplates: templates.templates.length,
+    numTemplates: pooled.templates.length, // This array holds the template IDs.
     numGenuine: curve.numGenuine,
     numImpostor: curve.numImpostor,
-    numZeroTemplates: templates.numZero,
+    numZeroTemplates: pooled.numZero,
     conventions: {
+      // InsightFace's IJB results mark the use of norms as N0 or N1, and that of detector scores as D0 or D1.
       template: `sum over media of the mean over their images, ${options.keepNorms === false ? 'images of length 1 (N0)' : 'lengths kept (N1)'}, ${
         options.detectorScores === undefined ? 'no detector scores (D0)' : 'times detector scores (D1)'
       }`,
@@ -74,9 +75,9 @@ export function evaluateTemplatePairs(options: TemplateVerificationOptions): Tem
 }
 
 /** Returns the cosine similarity of each pair of templates, in double precision. */
-function pairCosines(templates: TemplateEmbeddings, dimension: number, pairs: ArrayLike<number>): Float64Array {
-  const rows = { values: templates.embeddings, dimension };
-  const rowOf = new Map([...templates.templates].map((id, row) => [id, row]));
+function pairCosines(pooled: TemplateEmbeddings, dimension: number, pairs: ArrayLike<number>): Float64Array {
+  const rows = { values: pooled.embeddings, dimension };
+  const rowOf = new Map([...pooled.templates].map((id, row) => [id, row]));
   const row = (offset: number): number => {
     const found = rowOf.get(pairs[offset] ?? NaN);
     if (found !== undefined) return found;

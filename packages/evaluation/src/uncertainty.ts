@@ -1,6 +1,7 @@
 // The images of one class succeed and fail together, so a score's uncertainty is computed over classes, not images.
 // A margin is the half-width of a 95% confidence interval. Shapes: C = classes.
 
+/** Reports include this sentence to explain their margins of error. */
 export const MARGINS = '± is half the 95% confidence interval over classes';
 
 /** The sums of a metric over each class's queries. */

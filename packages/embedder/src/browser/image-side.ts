@@ -46,7 +46,7 @@ export function imageSide(side: string, { aspect, embed, changed }: ImageSideOpt
 
   function loadImage(image: EmbedderImage, name: string, prepare: (decoded: Pixels) => Pixels): void {
     problem.textContent = '';
-    imagePixels(image, 0)
+    imagePixels(image, /* index for error messages */ 0)
       .then(async (decoded) => {
         pixels = prepare(decoded);
         crop = NO_CROP;

@@ -27,7 +27,8 @@ export function calibrateThreshold(options: CalibrationOptions): Threshold | nul
   const pairs: ScoredPair[] = [];
   const samePairsByClass = new Map<number, number>();
   const foldBitByClass = new Map<number, number>();
-  // Classes get folds round-robin, as bits of a mask. Same pairs are sampled first, so their classes spread evenly.
+  // A pair's `folds` is a bit mask, in which bit f is set if one of its images is in fold f.
+  // Classes get folds round-robin. Same pairs are sampled first, so their classes spread evenly.
   const foldBitOf = (label: number): number => {
     if (!foldBitByClass.has(label)) foldBitByClass.set(label, 1 << (foldBitByClass.size % NUM_FOLDS));
     return foldBitByClass.get(label) as number;
@@ -93,6 +94,7 @@ function withMethodAndWarnings(chosen: ReturnType<typeof chooseThreshold>, leftO
     ? `Each pair was judged by a threshold that was chosen without ${leftOut}.`
     : 'The error rates were measured on the pairs that chose it.';
   const method = `The threshold balances false accepts and false rejects. ${measured}`;
+  // One more warning is added if the error rates are too high for the threshold to be useful.
   return withUnfitWarning({ ...chosen, method, warnings });
 }
 
