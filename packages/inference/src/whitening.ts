@@ -60,7 +60,8 @@ export async function whitening({ mean_D, scatter_DD }: ClassScatter, shrinkage:
   // First the Cholesky factor L, with L · Lᵀ = the shrunk C, overwrites the lower triangle.
   for (let row = 0; row < dimension; row++) {
     for (let column = 0; column <= row; column++) {
-      const rest = at(row, column) - dot(lower_DD, row * dimension, lower_DD, column * dimension, column);
+      // This is C[row, column] − Σ L[row, k] · L[column, k], over k < column.
+      const rest = at(row, column) - dotOfSlices(lower_DD, row * dimension, lower_DD, column * dimension, column);
       // The term shrinkage · I is added here, on the diagonal.
       lower_DD[row * dimension + column] = column < row ? rest / at(column, column) : Math.sqrt(rest + shrinkage);
     }
@@ -73,7 +74,7 @@ export async function whitening({ mean_D, scatter_DD }: ClassScatter, shrinkage:
   for (let row = 0; row < dimension; row++) {
     // This row of L⁻ᵀ solves L · x = e by forward substitution, where e is the row's unit vector.
     for (let column = row; column < dimension; column++) {
-      const solvedTerms = dot(lower_DD, column * dimension + row, solution_D, row, column - row);
+      const solvedTerms = dotOfSlices(lower_DD, column * dimension + row, solution_D, row, column - row);
       const value = (Number(column === row) - solvedTerms) / at(column, column);
       matrix_DD[row * dimension + column] = solution_D[column] = value;
       bias_D[column] = (bias_D[column] as number) - (mean_D[row] as number) * value;
@@ -88,7 +89,7 @@ function normalised(values: Float32Array): Float32Array {
   return values.map((value) => value / norm);
 }
 
-function dot(a: Float64Array, firstOfA: number, b: Float64Array, firstOfB: number, length: number): number {
+function dotOfSlices(a: Float64Array, firstOfA: number, b: Float64Array, firstOfB: number, length: number): number {
   let sum = 0;
   for (let k = 0; k < length; k++) sum += (a[firstOfA + k] as number) * (b[firstOfB + k] as number);
   return sum;

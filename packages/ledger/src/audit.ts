@@ -114,6 +114,7 @@ function coverageFindings(recipe: Recipe, plan: PositionPlan, history: History):
   return [
     ...findingsOf('gap', gaps, 'were trained by no surviving step'),
     ...findingsOf('duplicate', duplicates, 'were trained more than once'),
+    // A `foreign` finding is about positions that do not belong to the plan, or to the generation that reports them.
     ...findingsOf('foreign', beyond, 'are not in the plan'),
     ...stepFindings(surviving),
     ...replacementFindings(plan, history),

@@ -22,7 +22,7 @@ export interface LedgerKeeper {
    * it. Repeats are ignored.
    */
   begin(beginning: Beginning): void;
-  /** Records a step that a rank has applied. Further reports of the same step are ignored. */
+  /** Records an applied step, and ignores further reports of it. `batch` is the index of its batch in the stream. */
   trained(step: Pick<ControlBodies['progress'], 'step' | 'batch'>): void;
   /** Records a batch that was skipped because its loss or gradient was not finite. */
   refused(step: Pick<ControlBodies['batchRefused'], 'step' | 'batch' | 'loss' | 'gradientNorm'>): void;
@@ -55,7 +55,7 @@ export interface LedgerKeeperDependencies {
   /** Whether `previous` is from this same run, whose coordinator was killed. By default it is from an earlier one. */
   readonly isSameRun?: boolean;
   readonly nowMs: () => number;
-  /** Called with the ledger's new position, and the number of applied steps that have just been rolled back. */
+  /** This progress callback gets the new position, and the number of steps that have just been rolled back. */
   readonly told?: (position: number, abandonedSteps: number) => void;
 }
 

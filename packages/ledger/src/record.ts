@@ -32,10 +32,10 @@ export interface PositionPlan {
   readonly totalSteps: number;
 }
 
-/** Names what was NaN or infinite in a skipped batch. */
+/** Names what was NaN or infinite in a refused batch. */
 export type NotFinite = 'loss' | 'gradient';
 
-/** Returns which of the loss and the gradient made a batch be skipped. */
+/** Returns which of the loss and the gradient made a batch be refused. */
 export function notFiniteOf(skipped: { readonly loss: number; readonly gradientNorm: number }): NotFinite[] {
   return [
     ...(Number.isFinite(skipped.loss) ? [] : (['loss'] as const)),
@@ -59,17 +59,18 @@ export type LedgerRecord =
   /** A generation starts to train from the weights after `step` steps. Its first batch begins at `position`. */
   | (RecordOrigin & {
       readonly kind: 'began';
+      /** The name of the run's output folder. */
       readonly folder: string;
       readonly workers: number;
       readonly step: number;
       readonly position: number;
       readonly plan: PositionPlan;
     })
-  /** These steps and positions were rolled back. The range of steps is empty if all their batches had been skipped. */
+  /** These steps and positions were rolled back. The range of steps is empty if all their batches had been refused. */
   | (RecordOrigin & { readonly kind: 'abandoned'; readonly steps: Range; readonly positions: Range })
   /** At least one rank applied these steps, after all ranks had agreed to each. */
   | (RecordOrigin & { readonly kind: 'trained'; readonly steps: Range; readonly positions: Range })
-  /** All ranks skipped this batch, because its loss or gradient was not finite. */
+  /** All ranks refused (skipped) this batch, because its loss or gradient was not finite. */
   | (RecordOrigin & {
       readonly kind: 'refused';
       readonly step: number;
@@ -100,7 +101,7 @@ export function checkRecord(value: unknown): LedgerRecord | { readonly problem: 
   const result = record.safeParse(value);
   if (result.success) return result.data;
   const [issue] = result.error.issues;
-  return { problem: readable(`${issue?.path.join('.') ?? ''}: ${issue?.message ?? 'no record'}`, 300) };
+  return { problem: readable(`${issue?.path.join('.') ?? ''}: ${issue?.message ?? 'no record'}`, /* maxLength */ 300) };
 }
 
 const nonNegative = z.int().min(0);
@@ -129,7 +130,7 @@ const plan = z.strictObject({
   totalSteps: positive,
 });
 
-/** A skipped batch must give a reason, or such a record could hide any gap. */
+/** A refused batch must give a reason, or such a record could hide any gap. */
 const notFinite = z
   .array(z.enum(['loss', 'gradient']))
   .min(1)

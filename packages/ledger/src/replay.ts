@@ -29,11 +29,11 @@ export interface GenerationHistory {
 
 export interface History {
   readonly generations: readonly GenerationHistory[];
-  /** The batches whose updates are in the weights, and the skipped ones that were not retried, in ledger order. */
+  /** The batches whose updates are in the weights, and the refused ones that were not retried, in ledger order. */
   readonly surviving: readonly BatchSpan[];
   /** The corrupt images in whose place another image was trained. */
   readonly replaced: readonly RecordOf<'replaced'>[];
-  /** All batches that were skipped for a non-finite loss or gradient, including those that were rolled back. */
+  /** All batches that were refused (skipped) for a non-finite loss or gradient, including those that were rolled back. */
   readonly refused: readonly RecordOf<'refused'>[];
   /** The records that are inconsistent with those before them. */
   readonly findings: readonly Finding[];
@@ -115,7 +115,7 @@ function applyBatches(
   record: RecordOf<'trained'> | RecordOf<'refused'>,
 ): Problem {
   const { kind, run, generation, positions } = record;
-  // A refused batch uses up its positions, but does not advance the step.
+  // A refused batch uses up its positions, but does not advance the step, so its range [begin, end) is empty.
   const steps: Range = record.kind === 'trained' ? record.steps : [record.step, record.step];
   const { endStep, endPosition } = current;
   appendSpan(history.surviving, { kind, run, generation, positions, steps });

@@ -118,12 +118,18 @@ function circleExponents(parameters: CircleFive, detach: boolean): Exponents {
   };
 }
 
-/** `scale` is −γ for positives and γ for negatives. With `detach`, α is a constant in the gradient, as in Eq. 9 and 10. */
-function circleLogits<S extends tf.Tensor>(s: S, scale: number, optimum: number, delta: number, detach: boolean): S {
-  const isPositivePair = scale < 0;
+/** Computes the logits in exp(·). `signedGamma` is −γ for positives and γ for negatives. `detach` holds α constant. */
+function circleLogits<S extends tf.Tensor>(
+  s: S,
+  signedGamma: number,
+  optimum: number,
+  delta: number,
+  detach: boolean,
+): S {
+  const isPositivePair = signedGamma < 0;
   return withGradient<S>([s], () => {
-    // relu(scale · (s − O)) is γα for either sign of `scale`, and the logit is γα · violation.
-    const gammaAlpha = tf.relu(tf.sub(tf.mul(s, scale), scale * optimum));
+    // relu(±γ · (s − O)) is γα for both kinds of pair, and the logit is γα · violation.
+    const gammaAlpha = tf.relu(tf.sub(tf.mul(s, signedGamma), signedGamma * optimum));
     const violation = isPositivePair ? tf.sub(delta, s) : tf.sub(s, delta);
     return {
       value: tf.mul<S>(gammaAlpha, violation),
@@ -131,7 +137,7 @@ function circleLogits<S extends tf.Tensor>(s: S, scale: number, optimum: number,
       gradient: (dy, [savedGammaAlpha, savedViolation]) => {
         const throughViolation = tf.mul(dy, isPositivePair ? tf.neg(savedGammaAlpha!) : savedGammaAlpha!);
         if (detach) return [throughViolation];
-        const throughAlpha = tf.mul(tf.mul(tf.step(savedGammaAlpha!), savedViolation!), scale);
+        const throughAlpha = tf.mul(tf.mul(tf.step(savedGammaAlpha!), savedViolation!), signedGamma);
         return [tf.add(throughViolation, tf.mul(dy, throughAlpha))];
       },
     };
@@ -146,9 +152,9 @@ export function pairLevel(
   mining: PairMining | undefined,
 ): MemoryLoss {
   return pairLoss(name, (embeddings_BD, labels_B, memory) => {
-    const stored = normalizeMemory(name, memory, embeddings_BD);
-    const { cosines_BR, nonzero_B } = batchCosines(embeddings_BD, stored);
-    const masks = pairMasks(labels_B, nonzero_B, stored);
+    const normalizedMemory = normalizeMemory(name, memory, embeddings_BD);
+    const { cosines_BR, nonzero_B } = batchCosines(embeddings_BD, normalizedMemory);
+    const masks = pairMasks(labels_B, nonzero_B, normalizedMemory);
     const mined = minePairs(masks, cosines_BR, mining);
     const positiveLogits_BR = exponents.positive(cosines_BR);
     const negativeLogits_BR = exponents.negative(cosines_BR);

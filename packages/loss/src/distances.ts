@@ -31,6 +31,7 @@ export function batchGeometry(
   memory?: NormalizedMemory,
 ): BatchGeometry {
   const cosines = batchCosines(embeddings_BD, memory);
+  // Unit vectors have d² = ‖a‖² + ‖b‖² − 2 a·b = 2 (1 − cosine).
   if (normalize) return { ...cosines, distances_BR: root(tf.mul(tf.sub(1, cosines.cosines_BR), 2)) };
   const partners_RD = memory === undefined ? embeddings_BD : tf.concat2d([embeddings_BD, memory.embeddings_MD], 0);
   const products_BR = tf.matMul(embeddings_BD, partners_RD, false, true);
@@ -60,13 +61,13 @@ export function maskedMax(x: tf.Tensor, mask: tf.Tensor): tf.Tensor {
   return withGradient([x], () => {
     const kept = tf.sub(x, tf.mul(tf.sub(1, mask), EXCLUDED));
     const value = tf.max(kept, -1);
-    const chosen = tf.mul(tf.cast(tf.equal(kept, tf.expandDims(value, -1)), 'float32'), mask);
+    const isMax = tf.mul(tf.cast(tf.equal(kept, tf.expandDims(value, -1)), 'float32'), mask);
     return {
       value,
-      saved: [chosen],
-      gradient: (dy, [picked]) => {
-        const numPicked = tf.maximum(tf.sum(picked!, -1, true), 1);
-        return [tf.mul(picked!, tf.div(tf.expandDims(dy, -1), numPicked))];
+      saved: [isMax],
+      gradient: (dy, [savedIsMax]) => {
+        const numTies = tf.maximum(tf.sum(savedIsMax!, -1, true), 1);
+        return [tf.mul(savedIsMax!, tf.div(tf.expandDims(dy, -1), numTies))];
       },
     };
   });

@@ -45,6 +45,7 @@ export function hdcLoss(options: HdcLossOptions = {}): PairLevelLoss {
 
   const levelLoss = (level_BE: tf.Tensor2D, labels_B: tf.Tensor1D, fraction: number): LossResult => {
     const { cosines_BR, nonzero_B } = batchCosines(level_BE);
+    // Each pair has its own loss, so an anchor counts even if it has only positives or only negatives.
     const masks = withAnyPair(pairMasks(labels_B, nonzero_B));
     // Unit vectors have d² = 2 (1 − cosine), which is also a positive pair's loss. `hinge` is max(x, 0).
     const squaredDistances_BR = hinge(tf.mul<tf.Tensor2D>(tf.sub(1, cosines_BR), 2));
@@ -54,8 +55,8 @@ export function hdcLoss(options: HdcLossOptions = {}): PairLevelLoss {
     const losses_BR = tf.add(tf.mul(squaredDistances_BR, hardPositive_BR), tf.mul(negativeLosses_BR, hardNegative_BR));
     const divisor = tf.maximum(tf.add(tf.sum(hardPositive_BR), tf.mul(tf.sum(hardNegative_BR), 2)), 1);
 
-    // L is a sum, but the result is averaged over anchors and levels, so the scale multiplies by both counts. It halves
-    // twice: for the ½ in L, and because a pair's loss goes to both its samples, its row and its column.
+    // L is a sum, but the result is averaged over anchors and levels, so the scale multiplies by both counts. The ¼ is
+    // the ½ in L, times ½ because a pair's loss is counted twice below, in its row and in its column.
     const numAnchors = tf.sum(masks.valid_B);
     const numLevels = hardShares.length;
     const scale = tf.div(tf.mul(numAnchors, numLevels / 4), divisor);

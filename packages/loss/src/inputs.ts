@@ -57,12 +57,12 @@ function isTensor(value: unknown): value is Tensor {
   return typeof value === 'object' && value !== null && 'dataId' in value;
 }
 
-/** Errors call this mask of nonzero embeddings `directed`. @throws LossInputError unless it has a float32 per label */
+/** @throws LossInputError unless the mask of nonzero embeddings has one float32 for each label */
 export function checkNonzeroMask(loss: string, nonzero_B: Tensor1D, labels_B: Tensor1D): void {
   if (nonzero_B.rank !== 1 || nonzero_B.size !== labels_B.size || nonzero_B.dtype !== 'float32') {
     throw new LossInputError(
       loss,
-      'directed',
+      'directed', // This is the mask's name in messages, because only a nonzero embedding has a direction.
       `must be float32 of shape [${labels_B.size}], got ${nonzero_B.dtype} of ${shapeOf(nonzero_B)}`,
     );
   }

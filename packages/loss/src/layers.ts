@@ -16,6 +16,7 @@ export function layersLoss(
 ): (targets: tf.Tensor, outputs: tf.Tensor) => tf.Scalar {
   return (targets, outputs) =>
     tf.tidy(() => {
+      // Each of the B rows holds K copies of its sample's label, where K is 1 or the width of the model's output.
       const targets_BK = tf.reshape<tf.Rank.R2>(targets, [targets.shape[0] ?? 1, -1]);
       assertIntegerTargets(loss.name, targets_BK);
       const labels_B = tf.cast(tf.reshape<tf.Rank.R1>(tf.slice2d(targets_BK, [0, 0], [-1, 1]), [-1]), 'int32');

@@ -74,13 +74,13 @@ function evaluate(
   // `logSumExp` leaves out the entries that its mask marks, which here are the targets.
   const local: Terms = { target_B: localTarget_B, logSumExp_B: logSumExp(negative_BC, oneHot_BC) };
   const maxima = shard === undefined ? local : allReduceMaxima(local, oneHot_BC, inRange_B, shard);
-  const { target_B } = maxima;
-  const positive_B = exponents.positive(target_B);
+  const { target_B } = maxima; // Only one rank holds a sample's class, so the maximum is that rank's logit.
+  const negatedTargetLogit_B = exponents.positive(target_B);
 
   // The statistic `pastBoundary` counts the negatives that the target beats by the margin. It shares an all-reduce
   // with the terms of the loss, so it must have no gradient.
-  const separated_BC = noGrad([negative_BC, positive_B], () =>
-    tf.cast(tf.less(negative_BC, tf.expandDims(tf.neg(positive_B), 1)), 'float32'),
+  const separated_BC = noGrad([negative_BC, negatedTargetLogit_B], () =>
+    tf.cast(tf.less(negative_BC, tf.expandDims(tf.neg(negatedTargetLogit_B), 1)), 'float32'),
   );
   const localSums: Sums = {
     logSumExp_B: local.logSumExp_B,
@@ -94,7 +94,7 @@ function evaluate(
   const used_B = tf.mul<tf.Tensor1D>(nonzero_B, inRange_B);
   const valid_B = tf.mul<tf.Tensor1D>(used_B, numClasses > 1 ? 1 : 0);
 
-  let losses_B = tf.add<tf.Tensor1D>(logSumExp_B, positive_B);
+  let losses_B = tf.add<tf.Tensor1D>(logSumExp_B, negatedTargetLogit_B);
   if (includesTarget) losses_B = softplus(losses_B);
   if (labelSmoothing !== 0) {
     // Smoothing by ε adds ε · (target logit − mean logit) to the cross-entropy.

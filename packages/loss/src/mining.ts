@@ -37,6 +37,7 @@ export function minePairs(
 ): Pick<PairMasks, 'positive_BR' | 'negative_BR'> {
   if (mining === undefined) return { positive_BR, negative_BR };
   const s = similarities_BR;
+  // The conditions are functions so that their ops run inside `noGrad`, which works like `torch.no_grad`.
   const kept = (mask_BR: tf.Tensor2D, chosen: () => tf.Tensor): tf.Tensor2D =>
     noGrad([s, mask_BR], () => tf.mul<tf.Tensor2D>(tf.cast(chosen(), 'float32'), mask_BR));
   const hardestPositive = (): tf.Tensor => tf.expandDims(maskedMin(s, positive_BR), 1);

@@ -40,14 +40,15 @@ export function multiSimilarityLoss(options: MultiSimilarityOptions = {}): Memor
   throwIfAny(name, [...positiveProblems({ alpha, beta }), ...numberProblems({ base, epsilon: epsilon ?? 0 })]);
   const mining = epsilon === null ? undefined : ({ kind: name, epsilon } as const);
   return pairLoss(name, (embeddings_BD, labels_B, memory) => {
-    const stored = normalizeMemory(name, memory, embeddings_BD);
-    const { cosines_BR, nonzero_B } = batchCosines(embeddings_BD, stored);
-    const masks = pairMasks(labels_B, nonzero_B, stored);
+    const normalizedMemory = normalizeMemory(name, memory, embeddings_BD);
+    const { cosines_BR, nonzero_B } = batchCosines(embeddings_BD, normalizedMemory);
+    const masks = pairMasks(labels_B, nonzero_B, normalizedMemory);
     const { positive_BR, negative_BR } = minePairs(masks, cosines_BR, mining);
-    const above_BR = tf.sub<tf.Tensor2D>(cosines_BR, base);
-    const side = (scale: number, mask_BR: tf.Tensor2D): tf.Tensor1D =>
-      tf.div(softplus(logSumExp(tf.mul(above_BR, scale), tf.sub(1, mask_BR))), Math.abs(scale));
-    const losses_B = tf.add<tf.Tensor1D>(side(-alpha, positive_BR), side(beta, negative_BR));
+    const cosinesMinusBase_BR = tf.sub<tf.Tensor2D>(cosines_BR, base);
+    // This is one of the two terms of L. `logSumExp` takes the mask of the pairs to leave out, which is 1 − mask.
+    const lossTerm = (scale: number, mask_BR: tf.Tensor2D): tf.Tensor1D =>
+      tf.div(softplus(logSumExp(tf.mul(cosinesMinusBase_BR, scale), tf.sub(1, mask_BR))), Math.abs(scale));
+    const losses_B = tf.add<tf.Tensor1D>(lossTerm(-alpha, positive_BR), lossTerm(beta, negative_BR));
     const separated_BR = tf.less<tf.Tensor2D>(detached(cosines_BR), base);
     const tallies = pairTallies(masks, cosines_BR, separated_BR, nonzero_B);
     return lossResult(tf.mul(losses_B, masks.valid_B), masks.valid_B, tallies);

@@ -43,10 +43,13 @@ export function nPairLoss(options: NPairOptions = {}): PairLevelLoss {
     const products_BB = normalize ? cosines_BB : tf.matMul<tf.Tensor2D>(embeddings_BD, embeddings_BD, false, true);
     const masks = anchorsAndPositives(labels_B, nonzero_B);
     const target_B = tf.sum<tf.Tensor1D>(tf.mul(products_BB, masks.positive_BR), 1);
-    const others_B = logSumExp(products_BB, tf.sub(1, masks.negative_BR));
+    const others_B = logSumExp(products_BB, /* excluded */ tf.sub(1, masks.negative_BR));
     const squares_B = tf.sum<tf.Tensor1D>(tf.square(embeddings_BD), 1);
-    const pairNorms_B = tf.add(squares_B, tf.sum(tf.mul(tf.expandDims(squares_B, 0), masks.positive_BR), 1));
-    const losses_B = tf.add<tf.Tensor1D>(softplus(tf.sub(others_B, target_B)), tf.mul(pairNorms_B, normWeight / 4));
+    const pairSquaredNorms_B = tf.add(squares_B, tf.sum(tf.mul(tf.expandDims(squares_B, 0), masks.positive_BR), 1));
+    const losses_B = tf.add<tf.Tensor1D>(
+      softplus(tf.sub(others_B, target_B)),
+      tf.mul(pairSquaredNorms_B, normWeight / 4),
+    );
     const separated_BB = tf.less<tf.Tensor2D>(detached(products_BB), tf.expandDims(detached(target_B), 1));
     const tallies = pairTallies(masks, cosines_BB, separated_BB, nonzero_B);
     return lossResult(tf.mul(losses_B, masks.valid_B), masks.valid_B, tallies);

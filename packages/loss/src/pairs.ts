@@ -64,7 +64,7 @@ const MIN_ANCHORS = 8;
 /**
  * Sums up a batch's statistics for the logs. `separated_BR` is true for negatives that already satisfy the loss's
  * margin, which `pastBoundary` counts. `sample` is for plots: the first rows of the cosines, and whether each pair is
- * positive (1), negative (−1) or neither (0). Only in its suffix `_RK` does R mean rows, and K partners.
+ * positive (1), negative (−1) or neither (0). Its two `_RK` fields have the shape [plotted anchors, partners].
  */
 export function pairTallies(
   masks: PairMasks,

@@ -10,7 +10,7 @@ import { meanOverAnchors, tidyResult } from './result.ts';
 
 /** The layout of an embedding that concatenates several parts, such as the body stripes of a re-ID network. */
 export interface EmbeddingParts {
-  /** The number of equally long parts. */
+  /** The number of equally long parts, as in "the first 3 of 8". */
   readonly of: number;
   /** Uses only this many leading parts. Default: all. */
   readonly first?: number;
@@ -56,23 +56,34 @@ export function pairLossOfParts(loss: PairLevelLoss, parts: EmbeddingParts): Mem
   });
 }
 
-function assertParts({ of, first = of }: EmbeddingParts): void {
-  const areCounts = Number.isInteger(of) && Number.isInteger(first) && first >= 1 && first <= of;
-  throwIfAny('parts', areCounts ? [] : [`expected 1 to \`of\` parts, as integers, got the first ${first} of ${of}`]);
+function assertParts({ of: numParts, first = numParts }: EmbeddingParts): void {
+  const areCounts = Number.isInteger(numParts) && Number.isInteger(first) && first >= 1 && first <= numParts;
+  throwIfAny(
+    'parts',
+    areCounts ? [] : [`expected 1 to \`of\` parts, as integers, got the first ${first} of ${numParts}`],
+  );
 }
 
 /** Splits the columns into equal parts. @throws LossInputError */
-export function splitEqually(argument: string, x_ND: tf.Tensor2D, { of, first = of }: EmbeddingParts): tf.Tensor2D[] {
-  return splitBySizes(argument, x_ND, new Array<number>(of).fill(1)).slice(0, first);
+export function splitEqually(
+  nameInErrors: string,
+  x_ND: tf.Tensor2D,
+  { of: numParts, first = numParts }: EmbeddingParts,
+): tf.Tensor2D[] {
+  return splitBySizes(nameInErrors, x_ND, new Array<number>(numParts).fill(1)).slice(0, first);
 }
 
 /** Splits the columns into parts with these relative integer sizes. @throws LossInputError */
-export function splitBySizes(argument: string, x_ND: tf.Tensor2D, sizes: readonly number[]): tf.Tensor2D[] {
+export function splitBySizes(nameInErrors: string, x_ND: tf.Tensor2D, sizes: readonly number[]): tf.Tensor2D[] {
   const [numRows, dimension] = x_ND.shape;
   const sumOf = (some: readonly number[]): number => some.reduce((sum, size) => sum + size, 0);
   const columnsPerUnit = dimension / sumOf(sizes);
   if (!Number.isInteger(columnsPerUnit)) {
-    throw new LossInputError('parts', argument, `must have a multiple of ${sumOf(sizes)} dimensions, got ${dimension}`);
+    throw new LossInputError(
+      'parts',
+      nameInErrors,
+      `must have a multiple of ${sumOf(sizes)} dimensions, got ${dimension}`,
+    );
   }
   return sizes.map((size, part) =>
     tf.slice2d(x_ND, [0, columnsPerUnit * sumOf(sizes.slice(0, part))], [numRows, columnsPerUnit * size]),

@@ -111,10 +111,10 @@ function proxyAnchor(
     zeroVectors: tf.sub(labels_B.shape[0], tf.sum(nonzero_B)),
     sample: sampleOfClasses(
       detached_BC,
-      tf.sum<tf.Tensor1D>(tf.mul(detached_BC, oneHot_BC), 1),
+      /* target logits */ tf.sum<tf.Tensor1D>(tf.mul(detached_BC, oneHot_BC), 1),
       oneHot_BC,
       used_B,
-      // Only the rank that holds a sample's class knows its target logit.
+      // This masks the target logits, which only the rank that holds a sample's class knows.
       tf.mul<tf.Tensor1D>(used_B, tf.sum(oneHot_BC, 1)),
     ),
   });

@@ -16,6 +16,7 @@ export interface Tallies {
   readonly pastBoundary: Tally;
   /** The number of embeddings with a norm near 0, which the loss ignores. */
   readonly zeroVectors: tf.Scalar;
+  /** A few rows of the similarity matrix for plots, and not a training sample. */
   readonly sample: Sample;
 }
 

@@ -36,9 +36,9 @@ export function tripletLoss(options: TripletOptions = {}): MemoryLoss {
   const name = `triplet-${mining}`;
   throwIfAny('triplet', [...enumProblems('mining', mining, ['hard', 'semi-hard']), ...numberProblems({ margin })]);
   return pairLoss(name, (embeddings_BD, labels_B, memory) => {
-    const stored = normalizeMemory(name, memory, embeddings_BD);
-    const { cosines_BR, distances_BR, nonzero_B } = batchGeometry(embeddings_BD, normalize, stored);
-    const masks = pairMasks(labels_B, nonzero_B, stored);
+    const normalizedMemory = normalizeMemory(name, memory, embeddings_BD);
+    const { cosines_BR, distances_BR, nonzero_B } = batchGeometry(embeddings_BD, normalize, normalizedMemory);
+    const masks = pairMasks(labels_B, nonzero_B, normalizedMemory);
     const losses_B = (mining === 'hard' ? batchHard : semiHard)(distances_BR, masks, margin);
     const separated_BR = beyondHardestPositive(distances_BR, masks.positive_BR, margin);
     return lossResult(

@@ -94,12 +94,13 @@ export function assertActivation(graph: OnnxGraph, output: string): void {
 type Layer = readonly [opType: string, attributes?: OnnxNode['attributes'], ...otherInputs: string[]];
 
 /**
- * Returns the nodes that pool `output` to [batch, features]. Maps are averaged. Tokens give their class token if they
+ * Returns nodes that pool a graph's `output` to [batch, features]. Maps are averaged. Tokens give a class token if they
  * have one, and otherwise their mean. The nodes are valid in every op set.
  *
+ * @param imageInput The name of the graph's input.
  * @param imageSize The height and the width, which tell NCHW maps from NHWC ones.
  */
-export function poolingNodes(plan: Plan, input: string, output: string, imageSize: readonly number[]): OnnxNode[] {
+export function poolingNodes(plan: Plan, imageInput: string, output: string, imageSize: readonly number[]): OnnxNode[] {
   const shape = plan.types.get(output)?.shape ?? [];
   const average: Layer[] = [['GlobalAveragePool'], ['Flatten']];
   if (shape.length === 2) return [];
@@ -114,7 +115,7 @@ export function poolingNodes(plan: Plan, input: string, output: string, imageSiz
   }
   // Three axes are either features [N, D, 1] or tokens [N, T, D].
   if (shape[2] === 1) return chain(output, [['Flatten']]);
-  if (!hasClassToken(plan, input, output)) return chain(output, [['Transpose', { perm: [0, 2, 1] }], ...average]);
+  if (!hasClassToken(plan, imageInput, output)) return chain(output, [['Transpose', { perm: [0, 2, 1] }], ...average]);
   const zero = { dtype: 'int32', shape: [], values: Int32Array.of(0) } as const;
   const index = `${output}/embedding.index`;
   return [

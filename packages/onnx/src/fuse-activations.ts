@@ -28,7 +28,7 @@ interface Formula {
 /**
  * Finds activations that are spelled out in several steps (nodes), and replaces the last step with the fused op. In
  * `s = Sigmoid(x); y = Mul(x, s)`, the second step becomes `y = Swish(x)`. Exporters order the factors in many ways, so
- * a formula is recognized by its values at `POINTS` instead of by its form.
+ * a formula is recognized by its values at `POINTS` instead of by its form. The earlier steps stay in the list.
  */
 export function fuseActivations({ steps, constants, types, opset }: Plan): Step[] {
   const references = ACTIVATIONS.map((activation) => ({
@@ -60,7 +60,7 @@ export function fuseActivations({ steps, constants, types, opset }: Plan): Step[
   });
 }
 
-/** Runs one step, unseen by gradients and traces, and returns the values of its output. */
+/** Runs one step in eval mode, unseen by gradients and traces, and returns the values of its output. */
 function evaluate(step: Step, opset: number, inputOf: (name: string) => Value | undefined): Values {
   return onShapeBackend(/* computes */ true, () => {
     const [output] = runStep(step, opset, EVALUATION, /* index */ 0, inputOf);

@@ -80,6 +80,7 @@ function whiteOf([mean, std]: Scaling): InputRange['white'] | null {
   // A graph that only divides, and not by 255, expects its caller to subtract a mean, as Caffe's `scale: 0.017` does.
   const minStd = mean === 0 ? 254 : MIN_PIXEL_LEVELS;
   if (isInside(MIN_PIXEL_LEVELS, mean, 255) || (isInside(minStd, std, 256) && mean >= 0)) return 255;
+  // These limits surround the usual statistics of pixels from 0 to 1, such as ImageNet's mean 0.45 and std 0.23.
   const normalizesUnitRange = isInside(0.25, mean, 0.75) && isInside(0, std, 0.6);
   const multipliesBy255 = mean === 0 && isInside(254, 1 / std, 256);
   return normalizesUnitRange || multipliesBy255 ? 1 : null;
@@ -88,7 +89,7 @@ function whiteOf([mean, std]: Scaling): InputRange['white'] | null {
 /** Returns the scaling of the pixels wherever a layer reads them. The channels may be split and joined on their way. */
 function scalingsOfFirstLayers(graph: OnnxGraph): { scalings: Scaling[]; constants: string[] } {
   const constants: string[] = [];
-  const operands = constantReader(graph, constants);
+  const operands = constantReader(graph, constants); // Each read appends its tensor's name to `constants`.
   // A batch norm's statistics belong to that layer. They have their own reader, which keeps them out of `constants`.
   const statistics = constantReader(graph);
   // These tensors still hold scaled pixels. The graph's input starts with mean 0 and std 1.

@@ -24,7 +24,7 @@ export interface EmbeddingSettings {
     /** `kind` is the data set's format, and `fingerprint` is a hash of its file names, sizes and classes. */
     readonly kind: string;
     readonly fingerprint: string;
-    /** The `contentDigest` of the images. `circlet embed` always sets it, but older files and their rows lack digests. */
+    /** The `contentDigest` of the images. `circlet embed` always sets it, but older files have no digests. */
     readonly content?: string;
     /** The rules by which files became pixels, which depend on the kind of data set. */
     readonly decoding?: string | undefined;

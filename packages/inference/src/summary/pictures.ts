@@ -57,13 +57,13 @@ export interface PictureSource {
   readonly seed: number;
 }
 
-/** A plot of about 640 pixels has room for this many thumbnails. The `_PIXELS` limit the side of a thumbnail. */
+/** A plot of about 640 pixels has room for this many thumbnails. */
 const MAP_IMAGES = 350;
 const MAP_COLUMNS = 20;
-const MAP_PIXELS = 32;
+const MAX_MAP_TILE_SIDE = 32;
 const QUERIES = 8;
 const NEIGHBOURS = 5;
-const GALLERY_PIXELS = 64;
+const MAX_GALLERY_TILE_SIDE = 64;
 
 export async function imageMap({ embedded, dimension, dataset, data, seed }: PictureSource): Promise<ImageMap> {
   const items = itemsOfWholeClasses(dataset, embedded.items_N, MAP_IMAGES);
@@ -72,7 +72,7 @@ export async function imageMap({ embedded, dimension, dataset, data, seed }: Pic
   const umap_S2 = await neighbourMap(points_SD, dimension, seed);
   return {
     classes: [...items].map((item) => classNameOf(dataset, item)),
-    sheet: await sheetOf(data, [...items], MAP_COLUMNS, MAP_PIXELS),
+    sheet: await sheetOf(data, [...items], MAP_COLUMNS, MAX_MAP_TILE_SIDE),
     pca: { ...coordinates(pca_S2), shares },
     umap: coordinates(umap_S2),
   };
@@ -106,7 +106,7 @@ export async function gallery(
     })),
   });
   return {
-    sheet: await sheetOf(data, embeddingRows.map(itemOf), 1 + NEIGHBOURS, GALLERY_PIXELS),
+    sheet: await sheetOf(data, embeddingRows.map(itemOf), 1 + NEIGHBOURS, MAX_GALLERY_TILE_SIDE),
     best: best.map(toGalleryRow),
     worst: worst.map(toGalleryRow),
   };
@@ -125,8 +125,8 @@ async function sheetOf(
   const distinctItems = [...new Set(items)];
   const { images } = await evaluation(Int32Array.from(distinctItems));
   const indexOf = new Map(distinctItems.map((item, index) => [item, index]));
-  const pictures = items.map((item) => indexOf.get(item) as number);
-  const { jpeg, tile } = await pictureSheet(images, shape, { pictures, columns, mostPixels });
+  const imageIndices = items.map((item) => indexOf.get(item) as number);
+  const { jpeg, tile } = await pictureSheet(images, shape, { pictures: imageIndices, columns, mostPixels });
   return { jpeg: jpeg.toString('base64'), tile, columns };
 }
 

@@ -13,7 +13,7 @@ const { AttributeType } = onnx.AttributeProto;
 /** These values of TensorProto.DataType are uint8, int32 and int64, in which graphs take pixels. */
 const INTEGER_TYPES: readonly unknown[] = [2, 6, 7];
 
-/** For each of the reader's methods for packed lists, this many bytes decode to about the memory of one field. */
+/** The keys are protobufjs's methods that read packed lists. This many bytes of a list count as one decoded field. */
 const BYTES_PER_FIELD = { int64s: 1, int32s: 16, floats: 64, doubles: 128 };
 
 /** Decodes an untrusted file's messages within a limit on their memory. @throws Error that says what is wrong */

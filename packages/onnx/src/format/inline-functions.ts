@@ -47,6 +47,7 @@ export function inlineFunctions(model: onnx.ModelProto.$Properties, count: (size
         ...(called.input ?? []).map((formal, index) => [formal, input[index] ?? ''] as const),
         ...(called.output ?? []).map((formal, index) => [formal, output[index] || prefix + formal] as const),
       ]);
+      // `attributeProto` holds the function's default attributes. They come last, so that the call's own take priority.
       count(actual.size + (called.attributeProto?.length ?? 0));
       return expand(called.node, {
         depth: scope.depth + 1,
@@ -58,17 +59,21 @@ export function inlineFunctions(model: onnx.ModelProto.$Properties, count: (size
 
   /** Replaces a reference to a function's attribute with the value that the call has for it, or drops it if none. */
   function resolve(attribute: Attribute, scope: Scope): Attribute[] {
-    const { name = '', refAttrName, g } = attribute;
+    const { name = '', refAttrName, g: subgraph } = attribute;
     if (refAttrName) {
       const passed = scope.attributes.find((each) => each.name === refAttrName);
       return passed === undefined ? [] : [{ ...passed, name }];
     }
-    if (g == null) return [attribute];
+    if (subgraph == null) return [attribute];
     const renamed = <T extends { name?: string | null }>(values: readonly T[] | null | undefined): T[] => {
       count(FIELDS_PER_COPY * (values?.length ?? 0));
       return (values ?? []).map((value) => ({ ...value, name: scope.rename(value.name) }));
     };
-    const parts = { input: renamed(g.input), output: renamed(g.output), initializer: renamed(g.initializer) };
-    return [{ ...attribute, g: { ...g, ...parts, node: expand(g.node, scope) } }];
+    const parts = {
+      input: renamed(subgraph.input),
+      output: renamed(subgraph.output),
+      initializer: renamed(subgraph.initializer),
+    };
+    return [{ ...attribute, g: { ...subgraph, ...parts, node: expand(subgraph.node, scope) } }];
   }
 }

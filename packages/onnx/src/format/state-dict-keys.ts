@@ -19,6 +19,7 @@ const CONSTANT_NAME = /^constant_\d+/;
 function signatureOf({ metadataProps }: GraphProto): Map<string, { kind: string; isSaved: boolean }> {
   const text =
     metadataProps?.find(({ key }) => key === 'pkg.torch.export.ExportedProgram.graph_signature')?.value ?? '';
+  // A line reads, for example: b_bn_running_mean: BUFFER target='bn.running_mean' persistent=True
   const specs = text.matchAll(/^\w+: (PARAMETER|BUFFER|CONSTANT_TENSOR) target='([^'\n]+)'( persistent=True)?/gm);
   return new Map(
     Array.from(specs, ([, kind = '', name = '', persistent]) => [
@@ -50,9 +51,9 @@ export function stateDictKeys(graph: GraphProto): Map<string, StateDictKey> {
     signature.size > 0
       ? signature.get(name)?.isSaved === true
       : !GENERATED_NAME.test(name) && !CONSTANT_NAME.test(name);
-  const ranks = new Map(graph.initializer.map(({ name, dims }) => [name ?? '', dims?.length]));
+  const rankByName = new Map(graph.initializer.map(({ name, dims }) => [name ?? '', dims?.length]));
   const keys = new Map<string, StateDictKey>();
-  for (const name of ranks.keys()) {
+  for (const name of rankByName.keys()) {
     if (isKey(originalName(name))) keys.set(name, { key: originalName(name), isTransposed: false });
   }
   // `nn.Linear` is exported as Add(MatMul(x, unnamed), 'fc.bias'), so the unnamed matrix must be 'fc.weight'.
@@ -65,8 +66,8 @@ export function stateDictKeys(graph: GraphProto): Map<string, StateDictKey> {
   for (const { opType, input, output } of graph.node) {
     const weight = input?.[1] ?? '';
     const key = biasAddedTo.get(output?.[0] ?? '')?.replace(/bias$/, 'weight');
-    const isUnnamed = opType === 'MatMul' && ranks.get(weight) === 2 && !keys.has(weight);
-    if (isUnnamed && key !== undefined && !ranks.has(key)) keys.set(weight, { key, isTransposed: true });
+    const isUnnamed = opType === 'MatMul' && rankByName.get(weight) === 2 && !keys.has(weight);
+    if (isUnnamed && key !== undefined && !rankByName.has(key)) keys.set(weight, { key, isTransposed: true });
   }
   return keys;
 }

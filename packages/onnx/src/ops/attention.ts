@@ -22,7 +22,7 @@ function repeatHeads(x: tf.Tensor4D, numHeads: number): tf.Tensor {
   return tf.reshape(tf.tile(x, [1, 1, numHeads / numSharedHeads, 1]), [batch, numHeads, length, features]);
 }
 
-/** Turns a mask of the allowed keys into a term for the scores. */
+/** Turns a boolean mask into a term to add to the scores: log 1 = 0 for an allowed key, and log 0 = −∞ otherwise. */
 function biasOf(mask: tf.Tensor): tf.Tensor {
   return mask.dtype === 'bool' ? tf.log(tf.cast(mask, 'float32')) : mask;
 }
@@ -33,7 +33,7 @@ function maskedSoftmax(scores_BHQK: tf.Tensor, bias: tf.Tensor): tf.Tensor {
   return tf.mul(softmax(tf.add(scores_BHQK, tf.where(seesKeys, bias, 0))), tf.cast(seesKeys, 'float32'));
 }
 
-/** `scaled_dot_product_attention` becomes this op from op set 23 on. */
+/** `scaled_dot_product_attention` becomes this op from op set 23 on. `refuses` names an unsupported feature. */
 export const ATTENTION: Op = {
   refuses(node) {
     if (node.inputs.slice(4).some(Boolean)) return 'a key-value cache';
@@ -52,6 +52,7 @@ export const ATTENTION: Op = {
     const scores_BHQK = cap > 0 ? tf.mul(tf.tanh(tf.div(products_BHQK, cap)), cap) : products_BHQK;
     const biases = [
       ...(mask === undefined ? [] : [tensorOf(mask)]),
+      // `diagonals` is the key's position minus the query's, so a causal query sees the keys up to its own position.
       ...(attribute(node, 'is_causal', 0) === 0 ? [] : [tf.lessEqual(diagonals(numQueries, keys_BHKD.shape[2]), 0)]),
     ].map(biasOf);
     const bias = biases.length === 0 ? null : biases.reduce((a, b) => tf.add(a, b));

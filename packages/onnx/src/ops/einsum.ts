@@ -21,7 +21,7 @@ function parse(equation: string): { readonly terms: string[]; readonly output: s
 
 /** Numbers an ellipsis's axes from its end, so that they broadcast: `...ij` with two such axes gives 1, 0, i, j. */
 function labelsOf(term: string, ellipsisRank: number): string[] {
-  const unnamed = identityOrder(ellipsisRank).reverse().map(String);
+  const unnamed = identityOrder(ellipsisRank).reverse().map(String); // `identityOrder(n)` is 0, 1, …, n − 1.
   return (term.match(/\.\.\.|[a-z]/gi) ?? []).flatMap((label) => (label === '...' ? unnamed : [label]));
 }
 
@@ -63,6 +63,7 @@ function einsum(equation: string, values: readonly Value[]): Value {
     const result = tf.matMul(grouped(a, [batch, keptLabels(a), inner]), grouped(b, [batch, inner, keptLabels(b)]));
     return { value: reshape(valueOf(result), shapeOf(labels)), labels };
   });
+  // `grouped` orders the output's axes and sums over the rest, and the reshape restores the dropped axes of size 1.
   const nonUnitLabels = outputLabels.filter((label) => sizes.has(label));
   return reshape(valueOf(grouped(product, [nonUnitLabels])), shapeOf(outputLabels));
 }

@@ -18,6 +18,7 @@ export function unary(compute: (x: tf.Tensor, node: OpCall) => tf.Tensor): Op {
 
 /** Combines any number of values from left to right, with broadcasting. */
 export function combine(values: readonly (Value | undefined)[], compute: Binary): Value {
+  // `aligned` gives all tensors the same order of axes, so that they broadcast against each other.
   const { tensors, order } = aligned(values.filter((value) => value !== undefined));
   return valueOf(
     tensors.reduce((a, b) => compute(a, b)),

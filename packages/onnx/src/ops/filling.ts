@@ -19,11 +19,12 @@ function range(start: number, limit: number, delta: number): Value {
 
 function tile(x: Value, repeats: readonly number[]): Value {
   if (repeats.every((count) => count === 1)) return x;
+  // The axes may be stored permuted, like `channels_last`. Stored axis i is ONNX's axis `x.order[i]`.
   const repeatsInMemoryOrder = x.order.map((axis) => repeats[axis] as number);
   return mapValue(x, (tensor) => tf.tile(tensor, repeatsInMemoryOrder));
 }
 
-/** The ops that make a tensor of a given shape, from nothing or from copies of their input's values. */
+/** These ops fill or copy into a new shape. `constantInputs` lists the inputs that must be known at compile time. */
 export const FILLING_OPS: OpTable = {
   ConstantOfShape: {
     constantInputs: [0],
@@ -73,6 +74,7 @@ export const FILLING_OPS: OpTable = {
     constantInputs: [1],
     run([x, targetShape]) {
       const shape = tf.backend_util.assertAndGetBroadcastShape([...x.shape], numbersOf(targetShape));
+      // Shapes align at their ends, so [3, 4] becomes [1, 3, 4] for rank 3. A negative index reads undefined.
       const withLeadingOnes = shape.map((_, axis) => x.shape[axis - shape.length + x.shape.length] ?? 1);
       return tile(
         reshape(x, withLeadingOnes),

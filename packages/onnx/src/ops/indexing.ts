@@ -15,11 +15,12 @@ import {
 import { reshape } from './shapes.ts';
 
 // A `Value` is a tensor or a constant whose axes may be stored in another `order` than ONNX's, like `channels_last`.
+// `tensorOf(x, x.order)` is the tensor as stored, and `tensorOf(x)` transposes it to ONNX's order.
 // Shapes: B = batch, K = indices, R = rows of the data, D = values in a row.
 
 /** Converts an axis that may count from the end to one that counts from the start. It throws if there is none. */
 export function positiveAxis(x: Value, axis: number): number {
-  return x.order[storedAxis(x, axis)] as number;
+  return x.order[storedAxis(x, axis)] as number; // `storedAxis` wraps and checks it, and `order` maps it back.
 }
 
 /** Takes `start:end:step` of one axis, with Python's rules for negative and excessive limits. */
@@ -125,7 +126,7 @@ function scatterOp(rowsOf: (indices: Value, x: Value, node: OpCall) => tf.Tensor
   };
 }
 
-/** Divides `size` into parts of `length`, of which the last may be shorter. */
+/** Divides `size` into parts of `length`, of which the last may be shorter. `identityOrder` is Python's `range`. */
 export function chunks(size: number, length: number): number[] {
   if (!(length > 0)) throw new Error(`it cannot split into parts of ${length}`);
   return identityOrder(Math.ceil(size / length)).map((part) => Math.min(length, size - part * length));
