@@ -8,7 +8,7 @@ const WRAPPERS = /(?<=^|\.)(module|_orig_mod|_fsdp_wrapped_module|_checkpoint_wr
 /** A second copy of the network: an EMA, or the key encoder of MoCo. It is taken only if no other copy fits. */
 const SECOND_COPY = /(^|[._])(ema|momentum|teacher|swa|k)([._]|$)/;
 
-/** At most this many name prefixes are tried when a PyTorch state dict is searched for the backbone. */
+/** This bounds the search of an untrusted file: the first layers tried, their names' depth, and the prefixes. */
 const MAX_PREFIXES = 16;
 
 /** The children of torchvision's ResNet by their index in `nn.Sequential(*resnet.children())`. */
@@ -47,6 +47,7 @@ export function candidatePrefixes(tensors: TensorMap, network: Network): string[
   return [...new Set(['', ...prefixes])].slice(0, MAX_PREFIXES);
 }
 
+/** Divides a file's tensor names at a prefix. A ResNet in an `nn.Sequential` gets its layers' usual names back. */
 export function submoduleAt(prefix: string, names: readonly string[]): Submodule {
   const isSequential = ['0.weight', '1.running_var', '4.0.conv1.weight'].every((name) => names.includes(prefix + name));
   const inside = new Map<string, string>();

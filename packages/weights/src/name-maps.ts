@@ -32,7 +32,10 @@ export interface NameMap {
 /** Batch norms of PyTorch count the batches they have seen. */
 const COUNTER = /(^|\.)num_batches_tracked$/;
 
-/** The usual names of a classifier or a margin head, of a loss with parameters, and of the constants that trainers keep beside a network. */
+/**
+ * Matches the first segment of a name: a classifier (`fc_cls`), a margin head (`arcface`), a loss's parameters
+ * (`proxies`), or a constant that trainers keep beside a network (`pixel_mean`).
+ */
 const TRAINING_ONLY =
   /^(classif\w*|cls(_\w+)?|(fc|id|aux)_?(cls|class\w*|id)|head|logits?|last_linear|(arc|cos|ada|mag|sphere)_?(face|margin)\w*|margin\w*|(metric|partial|softmax)_fc|\w*(loss|criterion)\w*|proxies|centers|n_averaged|(pixel_)?(mean|std))(\.|$)/i;
 

@@ -45,11 +45,11 @@ export async function readWeights(source: WeightsSource): Promise<WeightsFile> {
 /** Merges the shards that `save_pretrained` writes for a large model. */
 async function readShards(index: string, shards: readonly string[]): Promise<TensorMap> {
   const tensors = new Map<string, NamedTensor>();
-  const count = weightCounter(index, 'sharded model');
+  const countAgainstLimits = weightCounter(index, 'sharded model');
   for (const shard of shards) {
     for (const [name, tensor] of (await readWeights(shard)).tensors) {
       if (tensors.has(name)) throw new WeightsFormatError(index, 'sharded model', `two shards hold ${name}`);
-      count(tensor.shape);
+      countAgainstLimits(tensor.shape);
       tensors.set(name, tensor);
     }
   }
@@ -71,5 +71,6 @@ async function readSafetensors(path: string): Promise<Pick<WeightsFile, 'tensors
     },
     { inspect: (entries) => assertWithinLimits(path, 'safetensors file', entries) },
   );
+  // `withoutWrappers` strips name segments such as DDP's `module.` and torch.compile's `_orig_mod.`.
   return { tensors: metadata['format'] === 'circlet' ? tensors : withoutWrappers(tensors), metadata };
 }

@@ -51,16 +51,16 @@ export function guessVitNames(names: readonly string[]): 'transformers' | 'dinov
   return names.includes('mask_token') || names.includes('register_tokens') ? 'dinov2' : 'timm';
 }
 
-/** Returns the name translation for the library `names`. It expects `qkv` layers to be split already. */
+/** Returns the name translation for a library. It expects `qkv` layers to be split already. */
 export function vitNameMap(
   network: Network,
-  names: string,
+  library: string,
 ): { readonly toCirclet: (name: string) => string | null; readonly toLibrary: (name: string) => string } {
   const unlessUnused = (name: string): string | null => (UNUSED.test(name) ? null : name);
-  if (names !== 'transformers') {
+  if (library !== 'transformers') {
     return {
       toCirclet: (name) => unlessUnused(name === 'reg_token' ? 'register_tokens' : name),
-      toLibrary: (name) => (name === 'register_tokens' && names === 'timm' ? 'reg_token' : name),
+      toLibrary: (name) => (name === 'register_tokens' && library === 'timm' ? 'reg_token' : name),
     };
   }
   const theirsToOurs: Renames = [...TRANSFORMERS_VIT, ...TRANSFORMERS_IN_MEMORY].map(([ours, theirs]) => [
@@ -98,7 +98,7 @@ export function splitVitTensors(tensors: TensorMap): TensorMap {
 }
 
 /** The reverse of {@link splitVitTensors}, for tensors in PyTorch's layout. The result loads strictly into the model of that library. */
-export function joinVitTensors(network: Network, tensors: TensorMap, names: string): TensorMap {
+export function joinVitTensors(network: Network, tensors: TensorMap, library: string): TensorMap {
   const joined = new Map(tensors);
   const take = (name: string): NamedTensor => {
     joined.delete(name);
@@ -114,8 +114,8 @@ export function joinVitTensors(network: Network, tensors: TensorMap, names: stri
   }
   const dimension = network.parameters.find(({ name }) => name === 'cls_token')?.shape[2] ?? 0;
   // A strict load into DINOv2 needs the mask token, which Circlet does not keep.
-  if (names === 'dinov2' || (names === 'transformers' && isDinov2(network))) {
-    joined.set(vitNameMap(network, names).toLibrary('mask_token'), {
+  if (library === 'dinov2' || (library === 'transformers' && isDinov2(network))) {
+    joined.set(vitNameMap(network, library).toLibrary('mask_token'), {
       shape: [1, dimension],
       values: new Float32Array(dimension),
     });

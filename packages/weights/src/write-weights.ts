@@ -34,8 +34,10 @@ export async function writeWeights(
     const converted = names === 'circlet' ? tensor : toTorch(tensor, flattenedChannels(network, name));
     return [map.toLibrary(name), converted] as const;
   });
+  // Other libraries store some of a ViT's tensors differently. For example, timm fuses q, k and v into one layer.
   const written =
     names !== 'circlet' && isVit(network) ? joinVitTensors(network, new Map(renamed), names) : new Map(renamed);
+  // Circlet's model files record their training step, which is 0 for weights that no run has saved.
   const metadata = { ...(names === 'circlet' ? { format: 'circlet', step: '0' } : { format: 'pt' }), ...extraMetadata };
   await writeAtomically(path, async (partial) => void (await writeSafetensors(partial, written, metadata)));
 }

@@ -59,6 +59,7 @@ function foldedOp(op: GraphOp, soleUseOp: (value: GraphValue) => GraphOp | null)
   if (op.kind === 'linear') {
     const before = soleUseOp(op.x);
     // The pattern is norm → linear, or norm → flatten → linear.
+    // The flatten's operand is already folded, so `opOf` reads it directly. Any other consumer keeps the norm.
     const norm = before?.kind === 'flatten' ? opOf(before.x) : before;
     if (norm?.kind !== 'batchNorm') return null;
     const x: GraphValue =

@@ -75,7 +75,7 @@ export type GraphOp =
   /** This reshapes a feature map to [B, H · W · C]. */
   | { readonly kind: 'flatten'; readonly x: GraphValue }
   | { readonly kind: 'linear'; readonly x: GraphValue; readonly weight: Constant; readonly bias: Constant | null }
-  /** `sides` is the new shape, with -1 for the size that depends on the batch. */
+  /** Here `sides` is not a padding but the new shape, with -1 for the size that depends on the batch. */
   | { readonly kind: 'reshape'; readonly x: GraphValue; readonly sides: readonly number[] }
   | { readonly kind: 'transpose'; readonly x: GraphValue; readonly order: readonly number[] }
   /** The softmax is over the last axis. */
@@ -93,6 +93,7 @@ export type Comparison = 'Greater' | 'Equal';
 /** The operands are broadcast as in NumPy. */
 export type Elementwise = 'add' | 'subtract' | 'multiply' | 'divide' | 'maximum' | 'minimum' | 'power';
 
+/** A window's size, stride or dilation along the two spatial axes. The `sides` fields of ops are not of this type. */
 export type Sides = readonly [height: number, width: number];
 
 export type Padding = readonly [top: number, bottom: number, left: number, right: number];

@@ -15,21 +15,21 @@ export const layerKernels: RecordedKernels = {
     return tfjsConvolution(call, { ...filter, shape: [height, width, 1, numIn * multiplier] });
   },
   MaxPool(call) {
-    const { x, size, stride, sides, shape } = poolingWindow(call);
-    const [padding] = sides;
-    const uneven = sides.every((pixels) => pixels === padding) ? {} : { sides };
+    const { x, size, stride, sides: edgePadding, shape } = poolingWindow(call);
+    const [padding] = edgePadding;
+    const uneven = edgePadding.every((pixels) => pixels === padding) ? {} : { sides: edgePadding };
     return node({ kind: 'maxPool', x, size, stride, padding, ...uneven }, shape);
   },
   AvgPool(call) {
-    const { x, size, stride, sides, shape } = poolingWindow(call);
-    assertSupported(Math.max(...sides) === 0, 'with padding');
+    const { x, size, stride, sides: edgePadding, shape } = poolingWindow(call);
+    assertSupported(Math.max(...edgePadding) === 0, 'with padding');
     return node({ kind: 'averagePool', x, size, stride }, shape);
   },
   CircletBatchNormInference({ value, constant, attrs }) {
     const input = value('x');
     // Features [B, C] arrive reshaped to [B, 1, 1, C]. The norm is recorded on the features themselves.
-    const source = input.kind === 'computed' && input.op.kind === 'reshape' ? input.op.x : input;
-    const x = source.shape.length === 2 && source.shape[1] === input.shape[3] ? source : input;
+    const beforeReshape = input.kind === 'computed' && input.op.kind === 'reshape' ? input.op.x : input;
+    const x = beforeReshape.shape.length === 2 && beforeReshape.shape[1] === input.shape[3] ? beforeReshape : input;
     const affine = { scale: constant('scale'), offset: constant('offset') };
     const statistics = { mean: constant('mean'), variance: constant('variance') };
     const epsilon = attrs['epsilon'] as number;
@@ -66,13 +66,13 @@ function tfjsConvolution({ value, attrs }: Recording, filter: Constant): GraphVa
 function convolution(input: GraphValue, filter: Constant, stride: number, pad: unknown, rates: unknown): GraphValue {
   const dilation = pairOf(rates ?? 1);
   const [height = 0, width = 0, inputsPerGroup = 1, numOut = 0] = filter.shape;
-  const { sides, shape } = windowsOf(input, [height, width], [stride, stride], dilation, pad);
+  const { sides: edgePadding, shape } = windowsOf(input, [height, width], [stride, stride], dilation, pad);
   const precedingPad = input.kind === 'computed' && input.op.kind === 'pad' ? input.op : null;
   // A pad op becomes part of the convolution if it leaves the batch (axis 0) and the channels (axis 3) alone.
   const isAbsorbed =
     precedingPad !== null && [precedingPad.paddings[0], precedingPad.paddings[3]].flat().every((size) => size === 0);
   const absorbed = isAbsorbed ? precedingPad.paddings.slice(1, 3).flat() : [];
-  const padding = sides.map((pixels, side) => pixels + (absorbed[side] ?? 0)) as unknown as Padding;
+  const padding = edgePadding.map((pixels, side) => pixels + (absorbed[side] ?? 0)) as unknown as Padding;
   const groups = (input.shape[3] as number) / inputsPerGroup;
   const x = isAbsorbed ? precedingPad.x : input;
   const optional = { ...(groups === 1 ? {} : { groups }), ...(Math.max(...dilation) === 1 ? {} : { dilation }) };

@@ -41,12 +41,13 @@ export async function matchGraph(
   const tensors = new Map<string, NamedTensor>();
   const visited = new Map<GraphValue, OnnxNode | undefined>();
   const output = await recordNetwork(network, placeholders);
+  // The walk starts before any final classifier. Failing that, it starts at the output and reports the mismatch.
   const theirs = embeddingsOf(graph, output) ?? producerOf(graph, graph.output);
   const stack: Pair[] = [{ ours: output, theirs, merged: null }];
   let numMerged = 0;
   for (let pair = stack.pop(); pair !== undefined; pair = stack.pop()) {
-    const { theirs, merged } = pair;
-    const ours = unflattened(pair.ours);
+    const { theirs, merged: foldedNorm } = pair;
+    const ours = unflattened(pair.ours); // Flatten ops have no weights, and are skipped in both graphs.
     if (visited.has(ours) && visited.get(ours) === theirs) continue;
     // A branch ends at the images, which no node computes. Both graphs must reach them together.
     if (ours.kind !== 'computed' && theirs === undefined) continue;
@@ -65,7 +66,7 @@ export async function matchGraph(
       continue;
     }
     if (!isSameOp(op, theirs)) refuse(ours, theirs);
-    takeWeights(op, theirs, merged);
+    takeWeights(op, theirs, foldedNorm);
     const [first, second] = theirs.inputs.map((name) => producerOf(graph, name));
     if (op.kind === 'add') {
       const isInOrder = isAlike(graph, op.a, first) && isAlike(graph, op.b, second);
@@ -76,15 +77,15 @@ export async function matchGraph(
   return { tensors, numMerged };
 
   /** Copies a node's weights into `tensors`. A node's input 0 is x, input 1 its weight, and input 2 its bias. */
-  function takeWeights(op: GraphOp, node: OnnxNode, merged: Norm | null): void {
+  function takeWeights(op: GraphOp, node: OnnxNode, foldedNorm: Norm | null): void {
     switch (op.kind) {
       case 'convolution':
         take(op.filter, node, 1);
-        takeBias(op.bias ?? merged?.offset, node);
+        takeBias(op.bias ?? foldedNorm?.offset, node);
         break;
       case 'linear':
         take(op.weight, node, 1, channelsBeforeFlatten(op.x));
-        takeBias(op.bias ?? merged?.offset, node);
+        takeBias(op.bias ?? foldedNorm?.offset, node);
         break;
       case 'prelu':
         take(op.slope, node, 1);
@@ -109,7 +110,7 @@ export async function matchGraph(
     take(bias, node, 2);
   }
 
-  /** Loads a constant from the initializer that is this input of the node. */
+  /** Loads a constant from an input of the node. `channels` is 0 unless a linear layer reads a flattened map. */
   function take({ name, shape }: Constant, node: OnnxNode, input: number, channels: number = 0): void {
     const found = initializers.get(node.inputs[input] ?? '');
     const expected = torchShape(shape);

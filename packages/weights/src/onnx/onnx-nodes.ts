@@ -70,6 +70,7 @@ class NodeWriter {
   /** Returns the name of a value in the traced layout, and first adds its transpose or deferred flatten if needed. */
   nhwcName(value: GraphValue): string {
     if (value.kind === 'constant') return this.#constant(value);
+    // The recursion with `#nchwName` ends at once, because `add` has cached the name in the value's own layout.
     return cached(this.#nhwcNames, value, () =>
       this.#computedInNchw.has(value)
         ? this.#addNode('Transpose', [this.#nchwName(value)], integers('perm', TO_NHWC))
@@ -102,7 +103,7 @@ class NodeWriter {
     const axisOf = (axis: number): number => (isNchw ? (TO_NHWC[axis] as number) : axis);
     switch (op.kind) {
       case 'convolution': {
-        const filter = this.#constant(op.filter, 'filter', () => toTorch(op.filter, 0));
+        const filter = this.#constant(op.filter, 'filter', () => toTorch(op.filter, /* flattened channels: none */ 0));
         return this.#addNode(
           'Conv',
           [this.#nchwName(op.x), filter, ...(op.bias === null ? [] : [this.#constant(op.bias)])],
@@ -129,7 +130,7 @@ class NodeWriter {
         return this.#addNode(
           'MaxPool',
           [this.#nchwName(op.x)],
-          ...windowAttributes(op.size, op.stride, op.sides ?? Array<number>(4).fill(op.padding)),
+          ...windowAttributes(op.size, op.stride, /* padding by edge */ op.sides ?? Array<number>(4).fill(op.padding)),
         );
       case 'averagePool':
         return this.#addNode('AveragePool', [this.#nchwName(op.x)], ...windowAttributes(op.size, op.stride));
@@ -166,7 +167,7 @@ class NodeWriter {
           : this.#addNode(`Reduce${op.name}`, [nameOf(op.x)], integers('axes', axes), keepDims);
       }
       case 'reshape':
-        return this.#addNode('Reshape', [this.nhwcName(op.x), this.#int64s(op.sides)]);
+        return this.#addNode('Reshape', [this.nhwcName(op.x), this.#int64s(/* new shape */ op.sides)]);
       case 'transpose':
         return this.#addNode('Transpose', [this.nhwcName(op.x)], integers('perm', op.order));
       case 'softmax':

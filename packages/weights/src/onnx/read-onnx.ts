@@ -46,10 +46,10 @@ export async function readOnnxFile<Result>(
   try {
     const proto = decodeModel(await readFile(path));
     prepare?.(proto.graph);
-    const [count, initializers] = [weightCounter(path, ONNX_FORMAT), new Set(proto.graph.initializer)];
+    const [countAgainstLimits, initializers] = [weightCounter(path, ONNX_FORMAT), new Set(proto.graph.initializer)];
     const dataFiles = new Set<string>();
     for (const tensor of tensorsOf(proto.graph)) {
-      if (tensor.dataLocation === EXTERNAL || initializers.has(tensor)) count(shapeOf(tensor));
+      if (tensor.dataLocation === EXTERNAL || initializers.has(tensor)) countAgainstLimits(shapeOf(tensor));
       if (tensor.dataLocation !== EXTERNAL) continue;
       const { bytes, dataPath } = await externalBytes(path, tensor, fetchBeside);
       dataFiles.add(dataPath);
@@ -67,7 +67,8 @@ export async function readOnnxFile<Result>(
 
 /**
  * Reads the initializers, the metadata and the graph of an ONNX file. The graph identifies the tensors if the exporter
- * dropped their names. It is null if it has no output. @throws WeightsFormatError, WeightsUnsupportedError
+ * dropped their names. `graph` is null for a file that declares no outputs and so only stores tensors.
+ * @throws WeightsFormatError, WeightsUnsupportedError
  */
 export function readOnnx(file: OnnxFile): Promise<{ tensors: TensorMap; metadata: Metadata; graph: OnnxGraph | null }> {
   return readOnnxFile(file, null, (proto, { metadata }) => {

@@ -38,26 +38,27 @@ export function isSameOp(op: GraphOp, { opType, attributes }: OnnxNode): boolean
   if (OP_TYPES[op.kind]?.includes(opType) !== true) return false;
   const integers = (key: string): number[] | undefined =>
     attributes[key] === undefined ? undefined : [attributes[key]].flat().filter((value) => typeof value === 'number');
-  const isAll = (key: string, wanted: number, onnxDefault = 1): boolean =>
+  const attributeEquals = (key: string, wanted: number, onnxDefault = 1): boolean =>
     (integers(key) ?? [onnxDefault]).every((value) => value === wanted);
-  if (op.kind === 'linear') return integers('transB')?.[0] === 1 && isAll('alpha', 1) && isAll('beta', 1);
+  if (op.kind === 'linear')
+    return integers('transB')?.[0] === 1 && attributeEquals('alpha', 1) && attributeEquals('beta', 1);
   if (opType === 'AveragePool')
     return op.kind === 'mean' && integers('kernel_shape')?.join() === op.x.shape.slice(1, 3).join();
   if (op.kind === 'maxPool') {
     return (
       integers('kernel_shape')?.join() === op.size.join() &&
       (integers('strides') ?? [1, 1]).join() === op.stride.join() &&
-      isAll('pads', op.padding, 0) &&
-      isAll('ceil_mode', 0, 0)
+      attributeEquals('pads', op.padding, /* onnxDefault */ 0) &&
+      attributeEquals('ceil_mode', 0, /* onnxDefault */ 0)
     );
   }
   if (op.kind !== 'convolution') return true;
   const [top = 0, left = 0, bottom = 0, right = 0] = integers('pads') ?? [];
   const padding: Padding = [top, bottom, left, right];
   return (
-    isAll('strides', op.stride) &&
+    attributeEquals('strides', op.stride) &&
     (integers('dilations') ?? [1, 1]).join() === (op.dilation ?? [1, 1]).join() &&
-    isAll('group', op.groups ?? 1) &&
+    attributeEquals('group', op.groups ?? 1) &&
     op.padding.join() === padding.join()
   );
 }
@@ -109,5 +110,6 @@ export function isAlike(
   const matchesInputs = (a: GraphValue, b: GraphValue): boolean =>
     isAlike(graph, a, first, steps - 1) && isAlike(graph, b, second, steps - 1);
   if (op.kind === 'add') return matchesInputs(op.a, op.b) || matchesInputs(op.b, op.a);
+  // Every other op in `OP_TYPES` has the single input `x`. The `in` test only narrows the type.
   return !('x' in op) || isAlike(graph, op.x, first, steps - 1);
 }

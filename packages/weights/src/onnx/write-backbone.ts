@@ -58,6 +58,7 @@ export function encodeBackbone(
     if (!usedNames.has(name.slice(RENAMED.length))) renameTensor(graph, name, name.slice(RENAMED.length));
   }
 
+  // The rest declares the graph's input, in its original layout, and its output, and gives both their standard names.
   const [height, width, channels] = network.inputShape;
   const [batch = {}, ...sides] = graph.input[0]?.type?.tensorType?.shape?.dim ?? [];
   const isChannelsLast = Number(sides[0]?.dimValue) !== channels && Number(sides[2]?.dimValue) === channels;
@@ -104,7 +105,7 @@ function nodeProto({ opType, name, inputs, outputs, attributes }: OnnxNode): Nod
 /** Computes `n + n·Wᵀ + b` from the normalized features n, in the form that `readOnnxModel` recognizes. */
 function projectionNodes(features: string, hasAxesInput: boolean): NodeProto[] {
   // All names get the prefix, except for this placeholder of the features.
-  const x = '';
+  const featuresMarker = '';
   const node = (
     name: string,
     opType: string,
@@ -113,18 +114,18 @@ function projectionNodes(features: string, hasAxesInput: boolean): NodeProto[] {
   ) => ({
     opType,
     name: PROBE_PREFIX + name,
-    input: inputs.map((input) => (input === x ? features : PROBE_PREFIX + input)),
+    input: inputs.map((input) => (input === featuresMarker ? features : PROBE_PREFIX + input)),
     output: [PROBE_PREFIX + name],
     attribute,
   });
   return [
-    node('squares', 'Mul', [x, x]),
+    node('squares', 'Mul', [featuresMarker, featuresMarker]),
     hasAxesInput
       ? node('sum', 'ReduceSum', ['squares', 'axes'])
       : node('sum', 'ReduceSum', ['squares'], integers('axes', [1])),
     node('clamped', 'Max', ['sum', 'epsilon']),
     node('scale', 'Pow', ['clamped', 'exponent']),
-    node('normalized', 'Mul', [x, 'scale']),
+    node('normalized', 'Mul', [featuresMarker, 'scale']),
     node('linear', 'Gemm', ['normalized', 'weight', 'bias'], integer('transB', 1)),
     node('output', 'Add', ['normalized', 'linear']),
   ];

@@ -23,10 +23,10 @@ export async function readPytorch(
   assertWithinLimits(path, FORMAT, tensors.values());
   const read = new Map<string, NamedTensor>();
   // A tensor is a view of a storage. Consecutive tensors may share one, so the last storage is cached.
-  let last: { readonly key: string; readonly values: Float32Array } | undefined;
+  let cachedStorage: { readonly key: string; readonly values: Float32Array } | undefined;
   for (const [name, tensor] of tensors) {
     const { key, dtype, bytesPerValue, numValues } = tensor.storage;
-    if (last?.key !== key) {
+    if (cachedStorage?.key !== key) {
       const found = file.sizeOf(key);
       const expected = numValues * bytesPerValue;
       if (found !== expected) {
@@ -37,9 +37,9 @@ export async function readPytorch(
           `${name} needs ${expected} bytes in storage ${key}, which ${actual}`,
         );
       }
-      last = { key, values: decodeValues(dtype as string, await file.read(key)) };
+      cachedStorage = { key, values: decodeValues(dtype as string, await file.read(key)) };
     }
-    read.set(name, { shape: tensor.shape, values: valuesOf(tensor, last.values) });
+    read.set(name, { shape: tensor.shape, values: valuesOf(tensor, cachedStorage.values) });
   }
   return { tensors: read, entry };
 }

@@ -68,6 +68,7 @@ export function stateDictIn(value: PickleValue): CheckpointEntry & { readonly te
     tensors.set(name, tensor);
   }
   const skipped = keys.length === 0 ? [] : topKeys.filter((key) => key !== keys[0]);
+  // `withoutWrappers` strips name segments such as DDP's `module.` and torch.compile's `_orig_mod.`.
   return { tensors: withoutWrappers(tensors), keys, skipped };
 }
 
@@ -91,7 +92,7 @@ function findWeights(value: PickleValue, keys: readonly string[], search: Search
   }
   const foundUnder = (key: string): Found | undefined => inner.find((found) => found.keys[keys.length] === key);
   const usual = USUAL_KEYS.map(foundUnder).find((found) => found !== undefined);
-  // A checkpoint may have a few tensors of its own beside the weights, such as the last loss.
+  // The candidate with the most tensors wins. This level's own compete too, but may be just a few, like the last loss.
   return (usual === undefined ? inner : [usual]).reduce(
     (best, found) => (found.tensors.size > best.tensors.size ? found : best),
     { keys, tensors },

@@ -45,6 +45,7 @@ async function unpickle(path: string, zip: ZipFile, entry: Entry): Promise<Pickl
     throw new WeightsFormatError(path, FORMAT, `${expected}, got ${size}`);
   }
   const pickle = memorySource(Buffer.from((await contentOf(path, zip, entry)).buffer));
+  // If the pickle cannot be read, the error advises saving only `model.state_dict()`.
   return withStateDictRemedy(
     path,
     () => readPickle(pickle, { names: TORCH_NAMES, unknownNames: 'opaque', load: loadStorage }).value,

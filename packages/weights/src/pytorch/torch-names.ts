@@ -80,7 +80,7 @@ export class StorageReference implements PickleObject {
   }
 }
 
-/** Each storage class has its own stand-in object, by which `loadStorage` looks up its dtype and bytes per element. */
+/** The keys look alike, but each is a distinct object: the stand-in that a pickle passes to `loadStorage`. */
 const STORAGES: ReadonlyMap<PickleFunction, readonly [dtype: string | null, bytes: number, name: string]> = new Map(
   (
     [

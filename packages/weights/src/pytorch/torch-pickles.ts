@@ -32,6 +32,7 @@ export async function openTorchPickles(path: string): Promise<TorchFile> {
     };
     let end = 0;
     const nextPickle = (): PickleValue => {
+      // If the pickle cannot be read, the error advises saving only `model.state_dict()`.
       const pickle = withStateDictRemedy(path, () =>
         readPickle(source, { names: TORCH_NAMES, unknownNames: 'opaque', load, offset: end }),
       );
@@ -64,7 +65,7 @@ async function locateStorages(
   offset: number,
   stored: readonly (TorchStorage | undefined)[],
 ): Promise<Map<string, ByteRange>> {
-  const maxStorages = 2 * MAX_WEIGHTS_TENSORS;
+  const maxStorages = 2 * MAX_WEIGHTS_TENSORS; // This leaves room for other tensors, such as an optimizer's.
   if (stored.length > maxStorages) {
     throw new WeightsFormatError(path, FORMAT, `expected at most ${maxStorages} storages in it, got ${stored.length}`);
   }

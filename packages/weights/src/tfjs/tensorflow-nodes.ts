@@ -100,6 +100,7 @@ export function tensorflowNodes(output: Computed, dialect: Dialect): TensorflowG
     const outputsPerGroup = numOut / groups;
     // The filter's layout [kernel position (`cell`), input, group, output] becomes [cell, group, input, output].
     const values = filter.values.map((_, at) => {
+      // This unravels at = ((cell · groups + group) · inputsPerGroup + input) · outputsPerGroup + outputInGroup.
       const outputInGroup = at % outputsPerGroup;
       const input = Math.floor(at / outputsPerGroup) % inputsPerGroup;
       const group = Math.floor(at / (inputsPerGroup * outputsPerGroup)) % groups;

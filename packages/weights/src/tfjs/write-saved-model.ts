@@ -18,6 +18,7 @@ const MAX_STRUCTURE_BYTES = 2 ** 22;
  * Writes a network as a TensorFlow SavedModel folder. Its signature `serving_default` (tag `serve`) maps `images`
  * [N, H, W, C], normalised as in training, to `embeddings` [N, D]. Weights are graph constants, so there are no
  * variables to restore, and the file is limited to 2 GiB. `assets.extra/circlet.json` has the metadata.
+ * @param output - The last node of the traced network, from which all others are reached.
  * @throws WeightsWriteError
  */
 export async function writeSavedModel(folder: string, output: Computed, { metadata }: OnnxOptions): Promise<void> {
@@ -48,6 +49,7 @@ function encodeSavedModel(output: Computed, { nodes, constants }: TensorflowGrap
       },
     ],
   });
+  // The `Const` nodes have only types and shapes, because tfjs stores values apart. A SavedModel needs them inline.
   for (const { name, attr } of model.metaGraphs[0]?.graphDef?.node ?? []) {
     const tensor = attr?.['value']?.tensor;
     const content = values.get(name ?? '');
