@@ -51,9 +51,9 @@ export interface Network {
   readonly buffers: readonly BufferSpec[];
   /** Evaluation reads these precomputed tensors, with batch norms folded into convolutions and linear layers. */
   readonly folded: readonly FoldedSpec[];
-  /** This is set if the network is a backbone plus one linear layer, so that each can run alone. */
+  /** The network's two parts, if it is a backbone plus one linear layer, whether or not the backbone is trained. */
   readonly projection?: LinearProbe;
-  /** This equals `projection` in linear probing, where the backbone is frozen and only that layer is trained. */
+  /** The same two parts, but set only if the backbone is frozen and the linear layer alone trains (linear probing). */
   readonly probe?: LinearProbe;
   /** Cuts the backbone after its frozen lower layers. It returns null if there is no such cut. */
   stem?(isFrozen: (parameter: string) => boolean): Stem | null;

@@ -55,18 +55,19 @@ export function convertLayer(
     reject('draws random numbers that a compiled step cannot repeat; use a dropout layer instead');
   if (config['noiseShape'] != null) reject('has a noiseShape, which is not supported; leave it out');
   const isBatchNorm = kind === 'BatchNormalization';
-  const readers = new Map<LayerWeight, (context: ForwardContext) => tf.Tensor>();
-  const byKey = new Map<string, LayerWeight>();
+  // Each tfjs weight gets a function that looks up its tensor in the current forward pass.
+  const tensorGetters = new Map<LayerWeight, (context: ForwardContext) => tf.Tensor>();
+  const weightsByTfjsName = new Map<string, LayerWeight>();
   for (const weight of layer.weights) {
     if (weight.constraint != null) reject('has a weight constraint, which the optimizer would not apply; remove it');
     const key = weight.originalName.split('/').at(-1) ?? '';
     const values = Float32Array.from(weight.read().dataSync());
-    byKey.set(key, weight);
+    weightsByTfjsName.set(key, weight);
     if (isBatchNorm && key in STATISTICS) {
       // In tfjs, `momentum` weights the old running statistic. In PyTorch it weights the new batch's.
       const momentum = 1 - Number(config['momentum']);
       const name = scope.table.buffer(`${path}.${STATISTICS[key]}`, weight.shape, values, momentum);
-      readers.set(weight, (context) => bufferOf(context, name));
+      tensorGetters.set(weight, (context) => bufferOf(context, name));
     } else {
       const [torchName, role] = WEIGHTS[key] ?? [key, weight.shape.length > 1 ? 'weight' : 'bias'];
       const options = { trainable: trainable.has(weight) };
@@ -77,18 +78,18 @@ export function convertLayer(
         { kind: 'values', values },
         options,
       );
-      readers.set(weight, (context) => parameterOf(context, name));
+      tensorGetters.set(weight, (context) => parameterOf(context, name));
     }
   }
-  const weightOf: WeightOf = (key, context) => readers.get(byKey.get(key) as LayerWeight)?.(context);
+  const weightOf: WeightOf = (key, context) => tensorGetters.get(weightsByTfjsName.get(key) as LayerWeight)?.(context);
   // While `body` runs, the layer reads the tensors of this forward pass in place of its own variables.
   const withWeights = <T>(context: ForwardContext, body: () => T): T => {
-    for (const [weight, read] of readers) weight.read = () => read(context);
+    for (const [weight, read] of tensorGetters) weight.read = () => read(context);
     try {
       return body();
     } finally {
       // The method lives on the prototype; the own property only shadowed it.
-      for (const weight of readers.keys()) delete (weight as Partial<LayerWeight>).read;
+      for (const weight of tensorGetters.keys()) delete (weight as Partial<LayerWeight>).read;
     }
   };
   // `forward` stays null for a layer that runs its own `call`.

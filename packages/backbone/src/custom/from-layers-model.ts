@@ -52,7 +52,7 @@ export function fromLayersModel(model: LayersModelLike): Network {
     embeddingDimension: output.shape[1] as number,
     parameters: table.parameters,
     buffers: table.buffers,
-    folded: table.folded(),
+    folded: table.folded(), // Evaluation reads these. No batch norm is folded here, so they are the plain tensors.
     forward(images_BHWC, context) {
       const [embeddings_BD] = runModel(root, [images_BHWC], converted, context) as [tf.Tensor2D];
       const result = { embeddings_BD, features_BD: embeddings_BD };

@@ -113,14 +113,14 @@ export function batchNorm<X extends Tensor2D | Tensor4D = Tensor4D>(
 /**
  * Builds a PReLU with one slope for each channel, initialized to 0.25 as in PyTorch.
  *
- * @param mirrored Whether the convolutions around it, once their batch norms are folded in for evaluation, negate the
- * channels whose slope is above 1. The PReLU is then the faster max(x, slope · x).
+ * @param isSignFolded Whether the convolutions around it, once their batch norms are folded in for evaluation, negate the
+ * channels whose slope is above 1. For those, PReLU(x) = −max(−x, −slope · x), so one fast max serves all channels.
  */
-export function prelu(table: NetworkTable, path: string, channels: number, mirrored: boolean = false): Layer {
+export function prelu(table: NetworkTable, path: string, channels: number, isSignFolded: boolean = false): Layer {
   const slope = table.parameter(`${path}.weight`, [channels], 'prelu', constant(0.25));
   return (x_BHWC, context) => {
     const slope_C = parameterOf(context, slope) as Tensor1D;
-    return mirrored && context.folded === true
+    return isSignFolded && context.folded === true
       ? tf.maximum(x_BHWC, tf.mul(x_BHWC, slope_C))
       : ops.prelu(x_BHWC, slope_C);
   };

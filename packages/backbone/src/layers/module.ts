@@ -11,7 +11,7 @@ export interface Module<Input = Tensor> {
   declare(scope: ModuleScope, path: string): (x: Input, context: ForwardContext) => Tensor;
 }
 
-/** A module, or a function of tfjs ops without parameters. The method syntax makes TypeScript accept a Tensor4D one. */
+/** A module, or a function without parameters. It is typed as a method so that `(x: Tensor4D) => …` also fits. */
 export type ModuleLike = Module | { forward(this: void, x: Tensor): Tensor }['forward'];
 
 /** The state that the modules of one network share while they are declared. */

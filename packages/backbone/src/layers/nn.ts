@@ -19,7 +19,7 @@ export interface Conv2dOptions {
   readonly kernelSize: number;
   /** Default: 1. */
   readonly stride?: number;
-  /** The zero padding on each side. Default: half the dilated kernel's size, rounded down, so an odd kernel keeps the size at stride 1. */
+  /** The zeros on each side. Default: ⌈dilation · (kernelSize − 1) / 2⌉, which is "same" padding for an odd kernel. */
   readonly padding?: number;
   /** The spacing of the kernel's cells. Default: 1. */
   readonly dilation?: number;

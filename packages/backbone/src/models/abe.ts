@@ -29,28 +29,33 @@ export type AbeOptions = Partial<InceptionOptions>;
  */
 export function abe(options: AbeOptions = {}): Network {
   const { inputShape = [224, 224, 3], embeddingDimension = 512, widthMultiplier = 1, recompute = [] } = options;
-  const trunk = { inputShape, embeddingDimension, widthMultiplier, recompute };
-  const problems = [...inceptionProblems(trunk), ...partsProblems(embeddingDimension, NUM_LEARNERS, 'learner')];
+  const trunkOptions = { inputShape, embeddingDimension, widthMultiplier, recompute };
+  const problems = [...inceptionProblems(trunkOptions), ...partsProblems(embeddingDimension, NUM_LEARNERS, 'learner')];
   if (problems.length > 0) throw new BackboneOptionsError('abe', problems);
 
   const table = networkTable();
   const name = networkName('abe', widthMultiplier);
-  const stem = inceptionStem(table, trunk);
-  const head = inceptionModules(table, trunk, { inChannels: stem.channels, first: '3a', last: '3c' });
-  const inChannels = head.channels;
-  const tail = inceptionModules(table, trunk, { inChannels, first: '4a', last: '5b' });
-  const project = linear(table, 'fc', tail.channels, embeddingDimension / NUM_LEARNERS);
-  const attention = inceptionModules(table, trunk, { inChannels, first: '4a', last: '4d', prefix: 'attention.' });
+  const stem = inceptionStem(table, trunkOptions);
+  const earlyModules = inceptionModules(table, trunkOptions, { inChannels: stem.channels, first: '3a', last: '3c' });
+  const inChannels = earlyModules.channels;
+  const lateModules = inceptionModules(table, trunkOptions, { inChannels, first: '4a', last: '5b' });
+  const project = linear(table, 'fc', lateModules.channels, embeddingDimension / NUM_LEARNERS);
+  const attention = inceptionModules(table, trunkOptions, {
+    inChannels,
+    first: '4a',
+    last: '4d',
+    prefix: 'attention.',
+  });
   const masks = Array.from({ length: NUM_LEARNERS }, (_, m) =>
     maskLayer(table, `masks.${m}`, attention.channels, inChannels),
   );
 
   return networkOf(table, { name, inputShape, embeddingDimension }, (images_BHWC, context) => {
-    const map_BHWC = head.layer(stem.layer(images_BHWC, context), context);
+    const map_BHWC = earlyModules.layer(stem.layer(images_BHWC, context), context);
     const attention_BHWC = attention.layer(map_BHWC, context);
     const views = masks.map((mask) => tf.mul<Tensor4D>(map_BHWC, mask(attention_BHWC, context)));
     const embed = (view_BHWC: Tensor4D): Tensor2D =>
-      l2Normalize(project(tf.mean(tail.layer(view_BHWC, context), [1, 2]), context));
+      l2Normalize(project(tf.mean(lateModules.layer(view_BHWC, context), [1, 2]), context));
     // Training runs the eight masked maps as one batch, so that each batch norm updates its statistics once. Evaluation
     // runs them one by one, because an exported graph cannot change its batch size.
     const learners = context.training ? tf.split(embed(tf.concat(views)), NUM_LEARNERS) : views.map(embed);

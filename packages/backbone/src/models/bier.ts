@@ -45,6 +45,7 @@ export function bier(options: BierOptions = {}): Network {
     const [path, dimension] = [`fc.${m}`, fraction * embeddingDimension];
     return { fraction, path, dimension, project: linear(table, path, modules.channels, dimension) };
   });
+  // Each regressor has 512 hidden units at full width.
   const diversity =
     diversityWeight === 0 ? null : adversarialDiversity(table, learners, 512 * widthMultiplier, normWeight);
 
@@ -63,6 +64,7 @@ export function bier(options: BierOptions = {}): Network {
 export const bierBackbone: BuiltInBackbone = defineBuiltIn({
   name: 'bier',
   options: {
+    // A recipe defaults to plain BIER (0), whereas a direct call of `bier()` defaults to A-BIER (5e-5).
     diversityWeight: z
       .number()
       .min(0)

@@ -36,16 +36,16 @@ export type HdcOptions = Partial<InceptionOptions>;
  */
 export function hdc(options: HdcOptions = {}): Network {
   const { inputShape = [224, 224, 3], embeddingDimension = 384, widthMultiplier = 1, recompute = [] } = options;
-  const trunk = { inputShape, embeddingDimension, widthMultiplier, recompute };
-  const problems = [...inceptionProblems(trunk), ...partsProblems(embeddingDimension, LEVELS.length, 'level')];
+  const trunkOptions = { inputShape, embeddingDimension, widthMultiplier, recompute };
+  const problems = [...inceptionProblems(trunkOptions), ...partsProblems(embeddingDimension, LEVELS.length, 'level')];
   if (problems.length > 0) throw new BackboneOptionsError('hdc', problems);
 
   const table = networkTable();
   const name = networkName('hdc', widthMultiplier);
-  const stem = inceptionStem(table, trunk);
+  const stem = inceptionStem(table, trunkOptions);
   const parts: InceptionPart[] = [];
   for (const range of LEVELS) {
-    parts.push(inceptionModules(table, trunk, { inChannels: (parts.at(-1) ?? stem).channels, ...range }));
+    parts.push(inceptionModules(table, trunkOptions, { inChannels: (parts.at(-1) ?? stem).channels, ...range }));
   }
   const levels = parts.map(({ layer, channels }, level) => ({
     layer,

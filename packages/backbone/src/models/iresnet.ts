@@ -131,6 +131,7 @@ export const iresnetBackbone: BuiltInBackbone = defineBuiltIn({
 });
 
 function assertOptions(options: Required<IResNetOptions>): void {
+  // `reduction` is the network's total stride: that of stage 1, times 2 for each of the other three stages.
   const problems = sharedProblems({ ...options, reduction: 8 * options.firstStageStride });
   if (!(options.depth in STAGE_BLOCKS)) {
     problems.unshift(`depth must be one of ${Object.keys(STAGE_BLOCKS).join(', ')}, got ${String(options.depth)}`);
@@ -150,14 +151,15 @@ const CONV_INITIALIZER: Initializer = { kind: 'normal', standardDeviation: 0.1 }
  */
 function improvedBlock(table: NetworkTable, path: string, { inChannels, outChannels, stride }: BlockOptions): Layer {
   const initializer = CONV_INITIALIZER;
-  // In evaluation, both convolutions negate (mirror) the channels whose slope is above 1, for a faster PReLU.
+  // Evaluation computes the PReLU as the faster max(x, slope · x), which holds only for slopes up to 1. For the other
+  // channels PReLU(x) = −max(−x, −slope · x), so the two convolutions fold those minus signs into their weights.
   const slopes = `${path}.prelu.weight`;
   const conv1 = { inChannels, outChannels, kernelSize: 3, stride: 1, initializer, followingPRelu: slopes };
   const conv2 = { inChannels: outChannels, outChannels, kernelSize: 3, stride, initializer, precedingPRelu: slopes };
   const residual = sequence(
     batchNorm(table, `${path}.bn1`, inChannels),
     convBatchNorm(table, `${path}.conv1`, `${path}.bn2`, conv1),
-    prelu(table, `${path}.prelu`, outChannels, /* mirrored */ true),
+    prelu(table, `${path}.prelu`, outChannels, /* isSignFolded */ true),
     convBatchNorm(table, `${path}.conv2`, `${path}.bn3`, conv2),
   );
   if (stride === 1 && inChannels === outChannels) return (x_BHWC, context) => tf.add(residual(x_BHWC, context), x_BHWC);

@@ -137,6 +137,7 @@ function partHead(
 
 function assertOptions(options: Required<MgnOptions>): void {
   const { inputShape, embeddingDimension } = options;
+  // `reduction` is the total stride of the striped branches, and so the smallest side that an image may have.
   const problems = sharedProblems({ ...options, dropout: 0, reduction: 16 });
   if (inputShape[0] % 96 !== 0) {
     problems.push(

@@ -87,13 +87,14 @@ export function mobileFaceNet(options: MobileFaceNetOptions = {}): Network {
     channels = outChannels;
   });
   const globalKernel = [stridedSize(inputShape[0], TOTAL_STRIDE), stridedSize(inputShape[1], TOTAL_STRIDE)] as const;
-  // The kernel covers the whole map. The square root of its area only sets the scale of the initial weights.
+  // `globalKernel` sets the real kernel, h × w. The size √(h · w) only gives Kaiming initialization the same area.
   const depthwise = kaimingConv(HEAD_CHANNELS, HEAD_CHANNELS, Math.sqrt(globalKernel[0] * globalKernel[1]));
   const convolutions = sequence(
     ...body,
     convBnPrelu(table, 'conv_sep', kaimingConv(channels, HEAD_CHANNELS, 1)),
     convBn(table, 'features.layers.0', { ...depthwise, groups: HEAD_CHANNELS, globalKernel }),
   );
+  // The linear layer is initialized like a convolution with a kernel size of 1.
   const initializer = kaimingNormal(1, embeddingDimension);
   const weight = table.parameter(
     'features.layers.2.weight',

@@ -72,6 +72,7 @@ export const pcbBackbone: BuiltInBackbone = defineBuiltIn({
 
 function assertOptions(options: Required<PcbOptions>): void {
   const { inputShape, embeddingDimension } = options;
+  // `reduction` is the trunk's total stride. Six stripes ("strips" in messages) thus need a multiple of 6 · 16 pixels.
   const problems = sharedProblems({ ...options, reduction: 16 });
   if (inputShape[0] % 96 !== 0) {
     problems.push(

@@ -76,10 +76,10 @@ function resnet(depth: ResNetDepth, options: ResNetOptions): Network {
   const numPooled = trunkChannels(depth, widthMultiplier);
   const embeddingDimension = options.embeddingDimension ?? numPooled;
   const trunkOptions = { inputShape, widthMultiplier, lastStride, stemPool, recompute };
-  // Only a dimension that the caller gave is checked. The stand-in 1 always passes.
+  // An absent dimension is checked as 1, which is valid, so that a bad `widthMultiplier` is not reported twice.
   assertOptions(depth, { ...trunkOptions, bnNeck, pooling, embeddingDimension: options.embeddingDimension ?? 1 });
 
-  const table = networkTable();
+  const table = networkTable(); // The layers register their parameters and buffers here, by name.
   const name = networkName(`resnet${depth}`, widthMultiplier);
   const trunk = resnetTrunk(table, depth, trunkOptions);
   const pool = globalPool(table, pooling);
@@ -131,6 +131,7 @@ export function resnetFeatures(model: { readonly backbone: string; readonly widt
 }
 
 function assertOptions(depth: ResNetDepth, options: Required<ResNetOptions>): void {
+  // `reduction` is the network's total stride, and so the smallest side that an image may have.
   const problems = sharedProblems({ ...options, dropout: 0, reduction: 16 * options.lastStride });
   if (![1, 2].includes(options.lastStride)) problems.push(`lastStride must be 1 or 2, got ${options.lastStride}`);
   if (!['padded', 'ceil'].includes(options.stemPool)) {

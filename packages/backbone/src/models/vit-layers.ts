@@ -28,7 +28,7 @@ const ONES: Initializer = { kind: 'constant', value: 1 };
 
 /** Returns each image's first token, [B, D], as the mean of that one token. */
 export function classTokenOf(x_MD: Tensor2D, batch: number): Tensor2D {
-  return ops.meanOfTokens(x_MD, batch, 0, 1);
+  return ops.meanOfTokens(x_MD, batch, /* first */ 0, /* count */ 1);
 }
 
 /** Embeds the patches. Learned tokens and positions have the role `bias`, so weight decay treats them as biases. */
@@ -53,6 +53,7 @@ export function tokenEmbedding(
       classToken_11D: parameterOf(context, classToken),
       ...(registerTokens === null ? {} : { registers_1RD: parameterOf(context, registerTokens) }),
       positions: parameterOf(context, positions),
+      // These two matrices resize the stored G × G position embeddings to the image's H × W patches.
       rows_HG: resampling(height),
       columns_WG: resampling(width),
     });
@@ -118,6 +119,7 @@ function linear(
   if (scale === undefined) return (x, context) => apply(x, context, weight, bias);
 
   if ('parameter' in scale) table.parameter(scale.parameter, [outFeatures], 'norm-scale', ONES);
+  // Evaluation (`context.folded`) reads a weight and a bias that are already multiplied by the scale.
   const foldedWeight = foldScale(table, weight, [inFeatures, outFeatures], scale);
   const foldedBias = foldScale(table, bias, [outFeatures], scale);
   return (x, context) => {

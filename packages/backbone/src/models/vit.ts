@@ -65,11 +65,12 @@ export function vit(options: VitOptions = {}): Network {
   const name = networkName(`vit-${size}-patch${patchSize}`, settings.widthMultiplier);
   const embeddingDimension = pooling === 'class' ? dimension : 2 * dimension;
   const network = networkOf(table, { name, inputShape, embeddingDimension }, (images_BHWC, context) => {
-    const cut = SIZES[size].depth / 2; // The encoder runs in two parts. Where it is cut matters only for caching.
+    const cut = SIZES[size].depth / 2; // This pass runs both halves. The encoder is split only for `stem` below.
     const hidden = encoder.runUpTo(cut, images_BHWC, context);
     const embeddings_BD = encoder.runFrom(cut, hidden, images_BHWC.shape[0], context);
     return { embeddings_BD, features_BD: embeddings_BD };
   });
+  // The stem is the frozen lower blocks, whose output training can compute once for each image and cache.
   const stem = (isFrozen: (parameter: string) => boolean): Stem | null => {
     const trained = table.parameters.map((spec) => spec.name).filter((parameter) => !isFrozen(parameter));
     return frozenStem(encoder, settings, trained);

@@ -98,6 +98,7 @@ function inputTypes(
 ): Map<string, TensorType> {
   const types = new Map<string, TensorType>();
   for (const [name, { shape }] of weights) types.set(name, { shape, dtype: 'float32' });
+  // NHWC axis i is ONNX axis `order[i]`, so `indexOf` finds each ONNX axis in the NHWC shape.
   const onnxShape = images.order.map((_, axis) => nhwcShape[images.order.indexOf(axis)] as number);
   return types.set(images.name, { shape: onnxShape, dtype: 'float32' });
 }
@@ -117,7 +118,7 @@ function imageInput(
       `the graph must take one batch of images [N, C, H, W], but takes ${readable(shown.join(', '), 400) || 'nothing'}. Export the image encoder alone`,
     ]);
   }
-  // Circlet stores images as NHWC, so only an NCHW input is permuted.
+  // Circlet stores images as NHWC, so an NCHW input needs the permutation CHANNELS_LAST, [0, 2, 3, 1].
   const isNhwc = input.shape[3] === channels && input.shape[1] !== channels;
   return { name: input.name, batch: input.shape[0] ?? null, order: isNhwc ? [0, 1, 2, 3] : CHANNELS_LAST };
 }

@@ -80,6 +80,7 @@ export function onnxNetwork(file: OnnxGraph, options: OnnxNetworkOptions): OnnxN
 /** Registers the weights that the embeddings depend on, in the order of their first use, and returns them. */
 function registerWeights(table: NetworkTable, graph: EmbeddingGraph, source: OnnxGraph): Map<string, OnnxWeight> {
   const used = new Map<string, OnnxWeight>();
+  // `filePlan.steps` lists the nodes that compute the embeddings, in execution order.
   for (const node of graph.filePlan.steps) {
     for (const name of node.inputs) {
       const weight = graph.weights.get(name);

@@ -20,7 +20,7 @@ import * as tf from '@tensorflow/tfjs-core';
 import { bufferOf, parameterOf } from '../layers/layers.ts';
 import type { ForwardContext, Stem } from '../network.ts';
 
-/** A tensor whose first axis is the batch, and the order in which its axes are passed. */
+/** A tensor whose first axis is the batch. It is held as `permute(order)` of ONNX's layout, such as NHWC for NCHW. */
 export interface Endpoint {
   readonly name: string;
   readonly order: AxisOrder;
@@ -33,7 +33,7 @@ export interface PlannedNetwork {
   readonly weights: ReadonlyMap<string, OnnxWeight>;
   /** The stages that use activation checkpointing. */
   readonly recompute: readonly number[];
-  /** A batch size at which the graph runs as it is written, and the plan for it. */
+  /** A batch size at which the ONNX file runs unchanged, such as the one it was exported with, and the plan for it. */
   readonly fileBatch: number;
   readonly filePlan: Plan;
   /** Returns null if the graph cannot be rewritten for this batch size. */
