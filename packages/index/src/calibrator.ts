@@ -98,8 +98,8 @@ class ScoreCache {
 
   #load(json: string | null, version: number): void {
     const stored = JSON.parse(json ?? '{}') as Partial<Scores>;
-    const hasCurrentFormat = stored.tails !== undefined;
-    const isRestoredBackup = version < this.#version;
+    const hasCurrentFormat = stored.tails !== undefined; // Earlier releases stored no fit of the highest scores.
+    const isRestoredBackup = version < this.#version; // Otherwise the version only grows.
     if (hasCurrentFormat) this.#scores = stored as Scores;
     else if (isRestoredBackup) this.#scores = null;
     this.#version = version;
@@ -108,9 +108,10 @@ class ScoreCache {
   /** Measures, caches and stores the scores. A `newTarget` of null keeps the stored target. */
   async measure({ target }: StoreState, newTarget: number | null): Promise<Scores> {
     const [store, model] = [this.#store, this.#model];
-    const wanted = Math.ceil(20 / (newTarget ?? target ?? DEFAULT_TARGET));
-    const numProbes = Math.min(MAX_PROBES, Math.max(MIN_PROBES, wanted));
+    const probesFor20Errors = Math.ceil(20 / (newTarget ?? target ?? DEFAULT_TARGET));
+    const numProbes = Math.min(MAX_PROBES, Math.max(MIN_PROBES, probesFor20Errors));
     const { probed: probedItems, ...found } = await runJob('scores', store, model, numProbes, this.#stopping.signal);
+    // Labels that the model was trained on are counted, because they make the error rates optimistic.
     const trainedLabels = (await model.trainedLabels?.(probedItems)) ?? [];
     const measured = { ...found, numTrained: trainedLabels.length };
     this.#scores = measured;

@@ -87,7 +87,7 @@ export interface EnrolmentWarning {
   readonly label?: string;
 }
 
-/** A warning of `identify` with the pictures that it means. */
+/** This is a warning of `identify`, with the items or the face that it is about. */
 export interface Doubt {
   readonly kind: 'look-alike' | 'same-thing' | 'copy' | EnrolmentWarning['kind'];
   readonly message: string;
@@ -114,7 +114,10 @@ export interface ItemChange {
   readonly id: number;
   readonly label?: string | undefined;
   readonly path?: string | undefined;
-  /** The new label of the file of a moved item, which keeps its own label. It replaces the former labels. */
+  /**
+   * This replaces the item's `movedFrom` and `formerLabels`, but not its label. If an item was moved from `Ann` to
+   * `Bea`, and its file's folder `Ann` is then renamed to `Anna`, pass `Anna`.
+   */
   readonly movedFrom?: string | undefined;
   /** Whether the index copies the item's file, or its face or box, unless it has a copy. */
   readonly keepImage?: boolean | undefined;

@@ -17,7 +17,7 @@ export interface PhotoFile {
 
 interface IndexContents {
   readonly records: ReadonlyMap<string, PhotoRecord>;
-  /** The items of each digest. */
+  /** The enrolled items are keyed by their photo's digest. This file looks up no numeric keys. */
   readonly items: ReadonlyMap<string | number, readonly Pick<Part, 'box'>[]>;
   /** Adds to `records`. It is called after each batch, so that an interrupted run loses little. */
   save(records: (readonly [digest: string, PhotoRecord])[]): Promise<void>;
@@ -49,8 +49,8 @@ export async function embedPhotos(
     const parts = await partsOf(bytes, model);
     numEmbedded++;
     const enrolled = enrolledBefore.map((item) => enrolledPart(item, parts));
-    const alone = parts.filter((part) => !enrolled.some((other) => isSamePart(part, other)));
-    return { ...record, alone, enrolled, fingerprint: await fingerprintOfFile(bytes) };
+    const unlabelledParts = parts.filter((part) => !enrolled.some((other) => isSamePart(part, other)));
+    return { ...record, alone: unlabelledParts, enrolled, fingerprint: await fingerprintOfFile(bytes) };
   }
 
   for (let first = 0; first < paths.length; first += IMAGES_PER_BATCH) {

@@ -30,6 +30,7 @@ interface Plan {
   readonly results: (Omit<EnrolledItem, 'id'> & ({ id: number } | { position: number }))[];
 }
 
+/** `identifier` predicts a vector's label from the stored items, which reveals a row that matches another label. */
 export function enroller(store: Store, model: IndexModel, identifier: Index['identifier']): Enrol {
   let lastInLine: Promise<unknown> = Promise.resolve();
   return async (items, { skipsKnown }) => {
@@ -63,7 +64,8 @@ async function checkAndAdd(index: Index, rows: readonly CheckedRow[], skipsKnown
   const { added, relabelled, results } = await planChanges(index, rows, neighbours, skipsKnown);
   const ids = await store.add(model, added);
   await relabelItems(store, relabelled, neighbours.flat());
-  const conflicts = await conflictsAmong(index, added, ids).catch((error: unknown) => {
+  // The new rows are now compared with each other, to warn of those that match under different labels.
+  const conflictsById = await conflictsAmong(index, added, ids).catch((error: unknown) => {
     if (!(error instanceof IndexError)) throw error;
     // The items are stored, so the call must not fail.
     process.emitWarning(
@@ -72,12 +74,14 @@ async function checkAndAdd(index: Index, rows: readonly CheckedRow[], skipsKnown
     );
     return undefined;
   });
-  return results.map(({ isNew, isRelabelled, box, warnings, ...place }) => {
-    const id = 'id' in place ? place.id : (ids[place.position] as number);
+  return results.map(({ isNew, isRelabelled, box, warnings, ...idOrPosition }) => {
+    const id = 'id' in idOrPosition ? idOrPosition.id : (ids[idOrPosition.position] as number);
     const result = { id, isNew, ...(isRelabelled && { isRelabelled }), box, warnings };
-    const conflict = conflicts?.get(id);
-    const isWarned = warnings.some(({ kind }) => kind === 'other-label');
-    return isNew && !isWarned && conflict !== undefined ? { ...result, warnings: [...warnings, conflict] } : result;
+    const conflict = conflictsById?.get(id);
+    const hasLabelWarning = warnings.some(({ kind }) => kind === 'other-label');
+    return isNew && !hasLabelWarning && conflict !== undefined
+      ? { ...result, warnings: [...warnings, conflict] }
+      : result;
   });
 }
 

@@ -35,6 +35,7 @@ export function unitVector(vector: Float32Array | readonly number[], { sha256, d
   const makerSha256 = modelOfEmbedding.get(vector) ?? sha256;
   if (makerSha256 !== sha256 || vector.length !== dimension) {
     const given = makerSha256 === sha256 ? `of ${vector.length} numbers` : `of model ${makerSha256.slice(0, 12)}`;
+    // The error's class depends on the fault: a wrong length is bad input, and another model is a model mismatch.
     throw new (makerSha256 === sha256 ? IndexInputError : IndexModelError)(
       `Expected an embedding of ${dimension} numbers by model ${sha256.slice(0, 12)}, got one ${given}. Embed the image with the index's model.`,
     );

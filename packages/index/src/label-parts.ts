@@ -58,14 +58,14 @@ export async function labelParts(
   const newSingletons = points.filter((point) => point.isNew && !clustered.has(point)).map((point) => [point]);
 
   const labels = new Map<PhotoPart, string>();
-  const photoLabelPairs = new Set<string>();
+  const labelsTakenInPhotos = new Set<string>();
   function labelCopies({ copies, photoId }: Point, label: string): void {
-    photoLabelPairs.add(`${photoId} ${label}`);
+    labelsTakenInPhotos.add(`${photoId} ${label}`);
     for (const copy of copies) if (copy.label === undefined) labels.set(copy, label);
   }
   /** Two faces of one photo are never the same person, so the second gets no label. */
   function labelOncePerPhoto(point: Point, label: string): void {
-    if (!photoLabelPairs.has(`${point.photoId} ${label}`)) labelCopies(point, label);
+    if (!labelsTakenInPhotos.has(`${point.photoId} ${label}`)) labelCopies(point, label);
   }
   // A new copy of an enrolled part takes that part's label.
   for (const point of points) if (point.label !== undefined) labelCopies(point, point.label);
@@ -95,7 +95,7 @@ export async function labelParts(
   return labels;
 }
 
-/** Returns the label whose parts together fit the query best. */
+/** Returns the label with the highest cosine between the query and a weighted mean of its parts (`similarityTo`). */
 export function nearestLabel(query: Float32Array, labelled: readonly PhotoPart[]): string {
   const labels = [...new Set(labelled.map(({ label }) => label as string))];
   if (labels.length === 1) return labels[0] as string;

@@ -33,7 +33,7 @@ export async function conflictsAmong(
   if (labels.size < 2) return warnings;
   const items = rows.map((row, at) => ({ ...row, id: ids[at] as number }));
   const probes = await runProbes(store, model, items, (await store.state()).count);
-  let threshold: number | undefined;
+  let threshold: number | undefined; // It is fetched on first use, because that may calibrate the index.
   // A probe queries the index with an item. A copy of its image under another label is always a conflict. Any other
   // label (a rival) must beat the score of the item's own label and reach the threshold.
   for (const { item, own: ownScore, rivals, conflict: copy } of probes) {

@@ -28,10 +28,10 @@ export function liveLabels(
   store: Store,
   items: readonly SampledItem[],
   changesAtRead: number,
-  chosen: ReadonlyMap<Part, string>,
+  pendingLabels: ReadonlyMap<Part, string>,
 ): LiveLabels {
-  const stored: StoredParts = new Map(items.map((item) => [item, item]));
-  const pending = new Map(chosen);
+  const stored: StoredParts = new Map(items.map((item) => [item, item])); // An item is a part with an id and a label.
+  const pending = new Map(pendingLabels);
   let expectedChanges = changesAtRead;
 
   return {
@@ -70,6 +70,7 @@ function renumberNewGroups(pending: Map<Part, string>, stored: StoredParts, take
 /** Gives the stored parts their current labels, drops the removed ones, and returns what has changed. */
 function updateStored(stored: StoredParts, labelById: ReadonlyMap<number, string>): Edits {
   const edits: Edits = new Map();
+  // The edited labels are found first, so that the second loop also lists their items that have not changed.
   for (const { id, label } of stored.values()) if (labelById.get(id) !== label) edits.set(label, []);
   for (const [part, { id, label: oldLabel }] of stored) {
     const label = labelById.get(id);

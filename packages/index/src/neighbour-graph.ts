@@ -60,7 +60,7 @@ export async function neighbourGraph(
     vectors.map((_, row) =>
       Array.from(values_NK.subarray(row * k, row * k + Math.min(k, count - 1)), (value) => value / divisor),
     );
-  return { neighbours: listsOf(best.rows_NK, 1), similarities: listsOf(best.products_NK, SCALE ** 2) };
+  return { neighbours: listsOf(best.rows_NK, /* divisor */ 1), similarities: listsOf(best.products_NK, SCALE ** 2) };
 }
 
 /** Offers each product to both of its vectors. Only queries before the row count, so that each pair counts once. */
@@ -133,6 +133,7 @@ function dotsKernel(numWords: number): Code {
   // Locals have numbers, and END and AT are 0 and 1. QUERY is a byte offset. WORD and the sums are SIMD registers.
   const [OUTPUT, QUERY, WORD] = [2, 3, 4];
   const sums = Array.from({ length: NUM_QUERIES / 4 }, (_, at) => WORD + 1 + at);
+  // The hex numbers are WebAssembly opcodes. A load or store is followed by log2 of its alignment, and its offset.
   const [i32x4Dot, i32x4Add, load32Splat, i32LtU] = [simd(0xba), simd(0xae), simd(0x09, 2, 0), 0x49];
   const v128Zero = simd(0x0c, ...new Uint8Array(16));
   const v128Store = (offset: number): Code => simd(0x0b, 4, offset);

@@ -37,11 +37,11 @@ export async function newRow(item: NewItem, position: number, model: IndexModel)
   const [path, bytes] = [pathOf(image), await imageBytes(image)];
   const givenVector = item.vector === undefined ? undefined : unitVector(item.vector, model);
 
-  // A box or a vector chooses among a photo's faces. Otherwise the main face is taken.
-  const isChosen = box !== undefined || givenVector !== undefined;
+  // The caller can choose a face by a box or a vector. All faces are then detected, and narrowed to those that fit.
+  const isChosenByCaller = box !== undefined || givenVector !== undefined;
   let faces: readonly EmbeddedFace[] = [];
   if (isFaceModel(model)) {
-    const scope = isChosen ? 'all' : 'main';
+    const scope = isChosenByCaller ? 'all' : 'main';
     faces = item.faces ?? (await model.embedFaces(path ?? bytes, { scope }));
     if (box !== undefined) faces = await seekFacesIn(model, bytes, faces, box);
     else if (givenVector !== undefined) faces = facesLike(faces, givenVector);
@@ -62,7 +62,7 @@ export async function newRow(item: NewItem, position: number, model: IndexModel)
   return {
     ...fields,
     ...region,
-    ...(region !== undefined && isChosen && { isChosen }),
+    ...(region !== undefined && isChosenByCaller && { isChosen: isChosenByCaller }),
     vector: givenVector ?? (face ? unitVector(face.embedding, model) : await embed(model, crop ?? path ?? bytes)),
     path: path && resolve(path),
     // The digest is a hash of the exact file. The fingerprint is a thumbnail, by which copies are recognised.

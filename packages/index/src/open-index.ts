@@ -68,6 +68,7 @@ export async function openIndex(location: string, options: OpenIndexOptions = {}
   if (typeof location !== 'string' || location === '' || (/^[\w+]+:\/\//.test(location) && !isPostgresUrl(location))) {
     throw new IndexInputError('Expected the location of an index to be a local folder or a postgres:// URL.');
   }
+  // A missing store is created for the model in the second argument. With null, it is an error.
   const store = await openStore(location, create ? (model ?? null) : null);
   try {
     const stored = (await store.state()).model;

@@ -20,6 +20,7 @@ export interface PhotoRecord {
   readonly isNew: boolean;
   /** The path and the fingerprint are stored only while a part is alone, so that a removed item leaves neither. */
   readonly path: string | null;
+  /** This tiny thumbnail also matches resized copies, whereas a digest is the hash of the exact file. */
   readonly fingerprint: Uint8Array | null;
 }
 

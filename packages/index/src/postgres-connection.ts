@@ -35,7 +35,7 @@ export async function connectPostgres(
   async function transaction<Result>(work: (sql: Sql) => Promise<Result>, deadlineMs = timeoutMs): Promise<Result> {
     let client: PoolClient | undefined;
     try {
-      const connection = (client = await pool.connect());
+      const connection = (client = await pool.connect()); // `catch` needs `client`, and the closure needs a const.
       const send = (text: string, values: unknown[], waitMs: number): Promise<{ rows: Row[] }> =>
         connection.query<Row>({ text, values, query_timeout: waitMs } as QueryConfig);
       const begin = `BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = ${Math.ceil(0.8 * deadlineMs)};
@@ -85,6 +85,7 @@ const OTHER_REMEDY = 'Check the server, the login and the URL, in which special 
 function postgresError(location: string, error: unknown): IndexError {
   const { code = '' } = error as { code?: string };
   const start = `Cannot use ${location}: ${messageOf(error) || code}.`;
+  // 55P03 is lock_not_available, 40P01 is deadlock_detected, and 53100 is disk_full.
   if (code === '55P03' || code === '40P01') return new IndexBusyError(`${start} Try again.`);
   if (code === '53100') return new IndexStorageError(`${start} Nothing was changed. Free some space on the server.`);
   const [, remedy = OTHER_REMEDY] = REMEDIES.find(([pattern]) => pattern.test(`${code} ${messageOf(error)}`)) ?? [];

@@ -1,5 +1,6 @@
 // The tables of an index in PostgreSQL: their creation, their migration and their HNSW graph.
-// Near-copies, such as video frames, stay out of the graph. Their column `original` names their stand-in there.
+// Near-copies, such as video frames, stay out of the graph, where they would crowd out each other's links to the rest.
+// Their column `original` names their stand-in there.
 import { IndexUnavailableError } from './errors.ts';
 import type { Row, Sql, Transaction } from './postgres-connection.ts';
 import { FORMAT_VERSION, noIndexError, parseState, type StoredModel, type StoreState } from './store.ts';

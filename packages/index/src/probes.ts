@@ -95,8 +95,8 @@ async function neighboursOf(
   const found = await store.nearest(model, queries, NEIGHBOURS);
   // A fingerprint is a tiny thumbnail. Items whose fingerprints match get the same number in `originalOf`.
   const fingerprints = await store.fingerprints([...probes, ...found.flat()].map(({ id }) => id));
-  const originals = await matchFingerprints(Buffer.concat([...fingerprints.values()]));
-  const originalOf = new Map([...fingerprints.keys()].map((id, at) => [id, originals[at]]));
+  const firstMatchIndices = await matchFingerprints(Buffer.concat([...fingerprints.values()]));
+  const originalOf = new Map([...fingerprints.keys()].map((id, at) => [id, firstMatchIndices[at]]));
   return probes.map((probe, at) => {
     // A probe without a fingerprint gets -1, which matches no other item.
     const original = originalOf.get(probe.id) ?? -1;

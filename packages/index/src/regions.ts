@@ -59,6 +59,7 @@ export async function seekFacesIn(
   const edges = [left - margin, top - margin, right + margin, bottom + margin];
   const paddedBox = edges.map((edge) => Math.max(0, Math.round(edge)));
   const [closeUp] = await cropsOf(bytes, [{ box: paddedBox }], model);
+  // Each x (even index) is shifted by the close-up's left edge, and each y by its top edge.
   const toPhotoCoordinates = (points: Box): number[] =>
     points.map((value, at) => value + (paddedBox[at % 2] as number));
   const faces = await model.embedFaces(closeUp as Buffer);
@@ -88,7 +89,7 @@ export function faceFault({
   return sharpness < MIN_SHARPNESS ? { kind: 'blurred-face', message } : null;
 }
 
-/** Tiny faces match each other, so scoring and calibration skip them. Only a face has landmarks. */
+/** Tiny faces match each other, so scoring and calibration skip them. Given no sharpness, `faceFault` checks size. */
 export function isTinyFace({ box, landmarks }: Region): boolean {
   return box !== undefined && landmarks !== undefined && faceFault({ box }) !== null;
 }
@@ -99,9 +100,9 @@ export function boxText(box: Box): string {
 
 /** Returns the kept copy of an item's image or crop, or else the file at its path if that still has the same content. */
 async function fileOf(store: Store, item: IndexItem): Promise<{ bytes: Buffer; isCrop: boolean } | null> {
-  const kept = await store.image(item.id);
-  if (kept !== null && item.box !== undefined) return { bytes: kept, isCrop: true };
-  const bytes = kept ?? (item.path === null ? null : await imageBytes(item.path).catch(() => null));
+  const storedCopy = await store.image(item.id);
+  if (storedCopy !== null && item.box !== undefined) return { bytes: storedCopy, isCrop: true };
+  const bytes = storedCopy ?? (item.path === null ? null : await imageBytes(item.path).catch(() => null));
   return bytes !== null && imageDigest(bytes) === item.digest ? { bytes, isCrop: false } : null;
 }
 

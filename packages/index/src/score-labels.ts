@@ -39,10 +39,11 @@ export async function scoreLabels(
   model: StoredModel,
   queries: readonly LabelQuery[],
 ): Promise<LabelScore[][]> {
-  const candidates = queries.map(({ neighbours, label: own }) => {
+  const candidates = queries.map(({ neighbours, label: queryLabel }) => {
+    // Faces of very few pixels are ignored, because they resemble each other more than their owners.
     const usable = neighbours.filter((near) => !isTinyFace(near));
-    const others = [...new Set(usable.map(({ label }) => label))].filter((label) => label !== own);
-    return [...others.slice(0, MAX_LABELS), ...(own === undefined ? [] : [own])];
+    const others = [...new Set(usable.map(({ label }) => label))].filter((label) => label !== queryLabel);
+    return [...others.slice(0, MAX_LABELS), ...(queryLabel === undefined ? [] : [queryLabel])];
   });
   const nearIds = queries.flatMap(({ neighbours }) => neighbours.map(({ id }) => id));
   const labels = [...new Set(candidates.flat())];

@@ -19,11 +19,11 @@ export interface SqliteFile {
   read<Result>(work: () => Result): Promise<Result>;
   /** Runs `work` as one transaction, which is on the disk when the promise resolves. */
   write<Result>(work: () => Result): Promise<Result>;
-  /** Rewrites the file without its unused space, in another thread. Other calls wait. It fails if the file is locked. */
-  vacuum(waitsForLock: boolean): Promise<void>;
+  /** Rewrites the file without its unused space, in another thread. Other calls wait. */
+  vacuum(waitsForLock: boolean): Promise<void>; // On a locked file, it fails after 60 s if it waits, else after 20 ms.
   /** Writes a consistent copy to a new file, in another thread. */
   copyTo(target: string): Promise<void>;
-  /** Returns the file's inode, size and change time as of the last `read` or `write`. */
+  /** Returns the file's inode, size and change time that the last `read` or `write` saw, without a new `stat`. */
   stamp(): string;
   close(): void;
 }
@@ -77,7 +77,7 @@ export async function openSqliteFile(path: string): Promise<SqliteFile> {
 
   let queueTail: Promise<unknown> = Promise.resolve();
   /** Calls wait in line, so that they keep their order, and only the first blocks the event loop with its attempts. */
-  function whenUnlocked<Result>(attempt: () => Result): Promise<Result> {
+  function enqueueWithRetries<Result>(attempt: () => Result): Promise<Result> {
     const deadlineMs = performance.now() + LOCK_TIMEOUT_MS;
     return enqueue(() => repeatWhileLocked(attempt, deadlineMs));
   }
@@ -134,7 +134,7 @@ export async function openSqliteFile(path: string): Promise<SqliteFile> {
     },
     // `read` and `write` take their lock first, so that no later statement waits. The PRAGMA takes the read lock.
     read: (work) =>
-      whenUnlocked(() =>
+      enqueueWithRetries(() =>
         transaction('BEGIN; PRAGMA store.schema_version', () => {
           const result = work();
           // A copy over the file ignores the lock, and the result may then mix the old file with the new one.
@@ -144,7 +144,7 @@ export async function openSqliteFile(path: string): Promise<SqliteFile> {
         }),
       ),
     write: (work) =>
-      whenUnlocked(() => {
+      enqueueWithRetries(() => {
         const result = transaction('BEGIN EXCLUSIVE', work);
         const currentStamp = stampOf(path);
         // This connection's own write needs no new ATTACH, but a file that was replaced meanwhile does.

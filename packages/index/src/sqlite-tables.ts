@@ -43,7 +43,7 @@ interface SqliteTables {
 /** @param location - The folder of the file. */
 export function sqliteTables(file: SqliteFile, location: string): SqliteTables {
   const { query } = file;
-  const number = (sql: string): number => Number(Object.values(query(sql)[0] as Row)[0]);
+  const queryNumber = (sql: string): number => Number(Object.values(query(sql)[0] as Row)[0]);
   const relativeOf = (to: string | null | undefined): string | null =>
     typeof to === 'string' && isAbsolute(to) ? relativePath(location, to) : null;
   const itemOf = (row: Row): IndexItem =>
@@ -57,8 +57,8 @@ export function sqliteTables(file: SqliteFile, location: string): SqliteTables {
     return { ...parsed, model: { ...model, source: currentPath(location, model.source, relativeSource) } };
   }
 
-  const isEmpty = (): boolean => number('SELECT count(*) FROM store.sqlite_schema') === 0;
-  const isCurrent = (): boolean => number('SELECT version FROM state') === FORMAT_VERSION;
+  const isEmpty = (): boolean => queryNumber('SELECT count(*) FROM store.sqlite_schema') === 0;
+  const isCurrent = (): boolean => queryNumber('SELECT version FROM state') === FORMAT_VERSION;
 
   function migrate(): void {
     const { model } = state();
@@ -82,13 +82,14 @@ export function sqliteTables(file: SqliteFile, location: string): SqliteTables {
     await file.write(() => {
       if (!isEmpty()) return; // Another process has created the tables meanwhile.
       for (const table of TABLES) query(`CREATE TABLE store.${table}`);
+      // The state starts at version 1, with the model, no target, and all counters at 0.
       query('INSERT INTO state VALUES (1, ?, 0, 0, 0, NULL, 0)', modelJson(model));
       query('INSERT INTO scores VALUES (NULL)');
       migrate();
     });
   }
 
-  return { number, relativeOf, itemOf, modelJson, state, isCurrent, migrate, create };
+  return { number: queryNumber, relativeOf, itemOf, modelJson, state, isCurrent, migrate, create };
 }
 
 /** Chooses between a file's two stored paths. Unless both are present, it returns `absolute` as it is. */

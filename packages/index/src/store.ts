@@ -79,7 +79,7 @@ export interface Store {
   groupLabels(): Promise<string[]>;
   /** Returns the `k` nearest items of each query, nearest first. */
   nearest(model: StoredModel, queries: readonly StoreQuery[], k: number): Promise<Match[][]>;
-  /** Returns the `limit` newest items of each label, and its items among `ids`. The newest comes first. */
+  /** Returns the vectors of these labels, newest first: each label's `limit` newest, plus older ones listed in `ids`. */
   ofLabels(
     model: StoredModel,
     labels: readonly string[],

@@ -64,6 +64,7 @@ function fitTail(probes: readonly ProbeResult[], numRivals: number, weightPerLab
     sumOfLogs += weight * Math.log(distanceOf(similarity));
   }
   const edge = distanceOf(scores[tailLength]?.similarity);
+  // MARGIN also serves as an epsilon that keeps the exponent positive, since the power law divides by it.
   if (tailLength === 0) return { edge, numWithin: 1, exponent: MARGIN, numSamples: 1 };
   return {
     edge,
@@ -81,7 +82,7 @@ export function pairsByChance({ edge, numWithin, exponent }: Tail, numLabels: nu
   return (numLabels / 2) * numWithin * (distanceOf(score) / edge) ** (1 / exponent);
 }
 
-/** Returns the score that the fraction `rate` of strangers reaches. Both fits overestimate it, so the lower is used. */
+/** Returns the score that `rate` of all strangers reach. The wide and narrow fits err high, so the lower wins. */
 export function scoreAt({ wide, narrow }: Tails, rate: number): number {
   const narrowScore = narrow.numSamples < MIN_NARROW_SAMPLES ? 1 : solveForScore(narrow, rate);
   return Math.min(solveForScore(wide, rate), narrowScore);

@@ -97,12 +97,14 @@ export function indexEndpoints(
   metrics: ApiMetrics,
 ): Endpoint[] {
   const { dimension, faces: isFaceModel } = model.info;
-  // Only an embeddings file or a folder has `like`, which says how to prepare queries as its own images were.
-  const like = isEditable(served) ? undefined : served?.like;
-  const isReadOnly = like !== undefined;
+  // Every read-only gallery (an embeddings file or a folder) has `like`: how to preprocess queries like its images.
+  const readOnlyPreprocessing = isEditable(served) ? undefined : served?.like;
+  const isReadOnly = readOnlyPreprocessing !== undefined;
   let pendingSuspects: Promise<unknown> | undefined;
   const vectorsOf = async ({ images, vectors }: ApiRequest<unknown>, signal: AbortSignal): Promise<Float32Array[]> =>
-    vectors.length > 0 ? [...vectors] : model.embed(images, { signal, ...(like && { like }) });
+    vectors.length > 0
+      ? [...vectors]
+      : model.embed(images, { signal, ...(readOnlyPreprocessing && { like: readOnlyPreprocessing }) });
   /** Returns the image of a request with boxes. The index crops it in this process, where a crash would be fatal. */
   async function imageToCrop({ images }: ApiRequest<unknown>, signal: AbortSignal): Promise<Buffer> {
     if (images.length !== 1) throw new ApiError(400, 'A box belongs to one image. Send a request for each image.');

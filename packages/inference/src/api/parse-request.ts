@@ -84,6 +84,7 @@ function parseFields(
 ): Record<string, unknown> {
   const names = Object.keys(schema.shape);
   const entries = [...fields].map(([name, value]): [string, unknown] => {
+    // `readable` shortens the client's text and makes it safe to print.
     if (!names.includes(name)) {
       const known = names.length === 0 ? 'no options' : `only the options ${names.join(', ')}`;
       const images = ', and image files as the body, as form files, or in base64 as "image" or "images"';
@@ -161,7 +162,7 @@ function assertFewValues(body: Buffer, rules: Rules): void {
   const hasNestedOptions = ['metadata', 'boxes', 'ids'].some((name) => name in options.shape);
   // An image may need two commas, because a data URL contains one. A vector needs one for each dimension.
   const forInputs = (2 + (dimension ?? 0)) * maxImages;
-  const forOptions = 16 + (hasNestedOptions ? MAX_METADATA_VALUES : 0);
+  const forOptions = 16 + (hasNestedOptions ? MAX_METADATA_VALUES : 0); // 16 covers outer brackets and plain options.
   let numSeparatorsLeft = forInputs + forOptions;
   for (const character of '[{,') {
     for (let at = body.indexOf(character); at >= 0; at = body.indexOf(character, at + 1)) {

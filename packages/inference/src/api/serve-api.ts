@@ -52,10 +52,11 @@ export async function serveApi(options: ApiOptions, { print, stream }: EmbedDepe
   const { host, tokenFile, cert, key } = options;
   // The API shares its token and TLS rules with the metrics pages, whose option names `pageAccess` expects.
   const accessFlags = { metricsHost: host, metricsTokenFile: tokenFile, metricsCert: cert, metricsKey: key };
+  // The last argument words its errors: the flags start with `--`, and those who connect are called clients.
   const access = pageAccess(accessFlags, options.port, { prefix: '--', readers: 'clients' });
   const readToken = options.readTokenFile === undefined ? undefined : readOnlyToken(options.readTokenFile, access);
   const origins = allowedOrigins(options, access.token);
-  const homePage = recognitionPage(readFileSync(colourFile, 'utf8'));
+  const homePage = recognitionPage(readFileSync(colourFile, 'utf8')); // The file is the dashboard's CSS colour theme.
   if (!isLoopback(access.host) && access.tls === null) {
     warn(
       `The API on ${access.host} has no TLS, so its token and the images travel in the clear. Give --cert and --key.`,
