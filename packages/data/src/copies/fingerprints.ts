@@ -10,6 +10,7 @@ import { imageLoader } from '../loader/image-loader.ts';
 /** Every image is first stretched to a square of this side. */
 export const SIDE = 64;
 const SQUARE = { height: SIDE, width: SIDE, channels: 3 } as const;
+/** This is area interpolation. With `isPreview`, images of more than 8 bits get an automatic value range, silently. */
 const RESIZE = { averagesAreas: true, isPreview: true };
 /** A fingerprint has 16×16 grey values, then 4×4 RGB values, then the CRC-32 of the square. */
 export const GREY_BYTES = 256;
