@@ -113,7 +113,7 @@ export function batchNorm<X extends Tensor2D | Tensor4D = Tensor4D>(
 /**
  * Builds a PReLU with one slope for each channel, initialized to 0.25 as in PyTorch.
  *
- * @param isSignFolded Whether the convolutions around it, once their batch norms are folded in for evaluation, negate the
+ * @param isSignFolded Whether the convolutions around it, with their batch norms folded in for evaluation, negate the
  * channels whose slope is above 1. For those, PReLU(x) = −max(−x, −slope · x), so one fast max serves all channels.
  */
 export function prelu(table: NetworkTable, path: string, channels: number, isSignFolded: boolean = false): Layer {

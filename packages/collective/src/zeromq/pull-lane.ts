@@ -13,7 +13,7 @@ export interface Senders {
   readonly job: string;
   readonly generation: number;
   readonly size: number;
-  /** `mode` is `plain`, `authenticated` or `encrypted`. `onStranger` only reports a rejected message, and stops nothing. */
+  /** `mode` is `plain`, `authenticated` or `encrypted`. `onStranger` only reports a rejected message. */
   readonly guard: Pick<LaneGuard, 'mode' | 'onStranger'>;
   /** Returns the verifier of a rank's authentication tags, or null if its frames have none. */
   readonly inspector: (rank: number) => SealInspector | null;
