@@ -111,14 +111,14 @@ function validationSettings(
   situation: Situation,
   workload: Workload,
   steps: number,
-  { embedded }: TimeEstimate,
+  { embedded: numToEmbed }: TimeEstimate,
 ): Length['validation'] {
   const numValidations = defaultNumValidations(workload.mode, steps);
   const mayStopEarly = !isLengthFixed(situation) && situation.fixed.validateEvery !== 0;
   const maxImages: { train?: number; validation?: number; test?: number } = {};
-  if (embedded.train < workload.numImages) maxImages.train = embedded.train;
-  if (embedded.validation < workload.numValidationImages) maxImages.validation = embedded.validation;
-  if (embedded.test < situation.split.numHeldOut) maxImages.test = embedded.test;
+  if (numToEmbed.train < workload.numImages) maxImages.train = numToEmbed.train;
+  if (numToEmbed.validation < workload.numValidationImages) maxImages.validation = numToEmbed.validation;
+  if (numToEmbed.test < situation.split.numHeldOut) maxImages.test = numToEmbed.test;
   return {
     // This also spaces the checkpoints. The flags are applied later, so --validate-every replaces it for validation.
     everySteps: Math.max(1, Math.round(steps / numValidations)),

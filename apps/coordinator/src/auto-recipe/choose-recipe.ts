@@ -36,7 +36,7 @@ export function chooseRecipe(situation: Situation): RecipeChoice {
   return recipeWithReasons(situation, plan, chosen.why);
 }
 
-/** Chooses what is trained, before the speed is known. `why` ends the sentence that describes the mode. */
+/** Chooses the mode before the speed is known. `why` ends the sentence about it, and is just '.' without a reason. */
 export function chooseMode({ split, fixed, numGpus }: Pick<Situation, 'split' | 'fixed' | 'numGpus'>): {
   mode: Mode;
   why: string;
@@ -66,10 +66,10 @@ function recipeWithReasons(situation: Situation, plan: RunPlan, whyMode: string)
 
 function recipeOf(
   { split, pretrained, imageSize, fixed, teacher }: Situation,
-  { mode, model, validation, batch: { P, K }, length }: RunPlan,
+  { mode, model, validation: validationSplit, batch: { P: classesPerBatch, K: imagesPerClass }, length }: RunPlan,
   { learningRate, rateFactors, framing: { resize }, pretrainedInput }: DerivedSettings,
 ): RecipeChoice['recipe'] {
-  const { steps, epochs, caches } = length;
+  const { steps, epochs, caches: cachesFeatures } = length;
   const isLabeled = fixed.unlabeled !== true;
   const [isProbe, isQuick] = [mode === 'probe', mode === 'quick'];
   const ratio = imageSize.width / imageSize.height;
@@ -77,7 +77,8 @@ function recipeOf(
   const randomResizedCrop = { scale: [0.3, 1], ratio: [(3 / 4) * ratio, (4 / 3) * ratio] };
   const augmentation = fixed.faces === true ? { flip: 0.5 } : { flip: 0.5, randomResizedCrop };
   const loss = isQuick ? { gamma: 32, margin: 0.25 } : { gamma: 80, margin: 0.4 };
-  const holdOutRule = (validation ?? split).rule;
+  // The rule selects the test images. A validation split has an extended copy of it.
+  const holdOutRule = (validationSplit ?? split).rule;
   return {
     name: mode,
     description: `Pretrained ${model.backbone}, ${isProbe ? 'frozen under a linear probe' : 'fine-tuned'}, as circlet train chose it.`,
@@ -90,11 +91,11 @@ function recipeOf(
       ...pretrained.data,
       ...holdOutRule,
       resize,
-      sampler: isLabeled ? { P, K } : 'shuffled',
-      augmentation: isProbe || caches ? {} : augmentation,
-      ...(caches && { cacheFeatures: true }),
+      sampler: isLabeled ? { P: classesPerBatch, K: imagesPerClass } : 'shuffled',
+      augmentation: isProbe || cachesFeatures ? {} : augmentation,
+      ...(cachesFeatures && { cacheFeatures: true }),
     },
-    batch: { global: P * K },
+    batch: { global: classesPerBatch * imagesPerClass },
     optimizer: { kind: 'adamw', learningRate, rateFactors, weightDecay: 0.01 },
     schedule: { kind: 'cosine', warmupSteps: isProbe ? 0 : Math.round(steps / (isQuick ? 10 : 20)) },
     epochs,
@@ -104,10 +105,10 @@ function recipeOf(
       ? {}
       : {
           ...length.validation,
-          ...(validation === null && { earlyStop: null }),
+          ...(validationSplit === null && { earlyStop: null }),
           metric: 'mapAtR',
-          classEvery: validation?.classEvery,
-          by: validation?.by,
+          classEvery: validationSplit?.classEvery,
+          by: validationSplit?.by,
           keepPretrained: true,
           pretrainedInput,
           interpolate: !isProbe,
@@ -123,7 +124,7 @@ function reasonsOf(
   settings: DerivedSettings,
   whyMode: string,
 ): RecipeChoice['reasons'] {
-  const { mode, model, validation, batch, length } = plan;
+  const { mode, model, validation: validationSplit, batch, length } = plan;
   const { learningRate, framing } = settings;
   const { split, fixed, teacher } = situation;
   const isProbe = mode === 'probe';
@@ -131,7 +132,7 @@ function reasonsOf(
   const isWhiteningOnly =
     isProbe && length.steps === 1 && model.whitening === true && (fixed.epochs ?? fixed.steps) === undefined;
   const reasons: [title: string, text: string][] = [];
-  reasons.push(['Split', validation === null ? split.reason : `${split.reason} ${validation.reason}`]);
+  reasons.push(['Split', validationSplit === null ? split.reason : `${split.reason} ${validationSplit.reason}`]);
   const modeReason = isWhiteningOnly
     ? 'The time suffices only to whiten the pretrained embeddings, so training ends after one step.'
     : describeMode(situation, plan, settings) + whyMode;
@@ -150,7 +151,7 @@ function reasonsOf(
     }
     reasons.push(['Length', `AdamW runs ${describeLength(situation, length)} at ${learningRate} with cosine decay.`]);
   }
-  if (validation !== null) reasons.push(['Choice', describeCandidates(plan, settings)]);
+  if (validationSplit !== null) reasons.push(['Choice', describeCandidates(plan, settings)]);
   if (situation.budgetSeconds !== Infinity) reasons.push(['Time', describeTime(situation, length)]);
   return reasons;
 }

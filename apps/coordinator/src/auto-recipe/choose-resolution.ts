@@ -34,6 +34,8 @@ export function relativeCost(model: Model, shape: Shape, reference: Shape): numb
     if (model.backbone !== 'vit') return height * width;
     // A block's linear layers cost 24 · tokens · features², and its attention 4 · tokens² · features.
     const tokens = (height * width) / (model.vit?.patchSize ?? 14) ** 2;
+    // Their sum is proportional to tokens · (tokens + 6 · features). With class-token pooling and a width multiplier
+    // of 1, `vitFeatures` gives the standard hidden size, such as 384 for ViT-S.
     return tokens * (tokens + 6 * vitFeatures({ vit: model.vit && { ...model.vit, pooling: 'class' }, width: 1 }));
   };
   return costOf(shape) / costOf(reference);

@@ -17,6 +17,7 @@ import { type InheritedSides, ruleByName, rulesByImage, SIDES } from './hold-out
 
 // A class is "paired" if it has at least two images, and so a positive pair. Its "side" is the split that it is in:
 // train, validation or test. It "inherits" the side that it had when the starting model was trained.
+// A rule holds out one in `unseenEvery` (0: none) whole classes if `unseenBy` is 'name', or images if it is 'image'.
 
 /** With fewer classes, a model needs all of them, and a metric on two or three held-out ones would say little. */
 const MIN_CLASSES_TO_HOLD_OUT = 12;
@@ -125,30 +126,30 @@ export function unlabeledSplit(dataset: ImageDataset): SplitChoice {
  * Chooses the images that pick the best model: training classes if some can be spared, or else training images. What
  * the starting model was trained on is never among them, because that model would look unbeatable there.
  */
-export function chooseValidation({ rule, train, trainSizes, inherited }: SplitChoice): ValidationChoice {
+export function chooseValidation({ rule: testRule, train, trainSizes, inherited }: SplitChoice): ValidationChoice {
   const isNew = (index: number): boolean => !inherited.trained.has(train.classes[index] as string);
   const newSizes = trainSizes.filter((_, index) => isNew(index));
   // Classes that the test split's rule pins to training must not validate either.
-  const mustTrain = new Set([...inherited.trained, ...(rule.classSides?.train ?? [])]);
-  const sides = { trained: mustTrain, heldOut: new Set<string>() };
+  const mustTrain = new Set([...inherited.trained, ...(testRule.classSides?.train ?? [])]);
+  const pinnedSides = { trained: mustTrain, heldOut: new Set<string>() };
   const areAllClassesNew = newSizes.length === trainSizes.length;
-  const byName = countPaired(newSizes) >= MIN_CLASSES_TO_HOLD_OUT ? [ruleByName(train, 'validation', sides)] : [];
+  const byName = countPaired(newSizes) >= MIN_CLASSES_TO_HOLD_OUT ? [ruleByName(train, 'validation', pinnedSides)] : [];
   const byImage = areAllClassesNew ? rulesByImage(train, 'validation') : [];
   const found = firstUsable(train, 'validation', [...byName, ...byImage]);
   if (found === null) {
     const reason = 'These images also pick the best model, because no training image can be spared.';
-    return { classEvery: undefined, by: undefined, rule, trainSizes, numValidationImages: 0, reason };
+    return { classEvery: undefined, by: undefined, rule: testRule, trainSizes, numValidationImages: 0, reason };
   }
   const { unseenEvery, unseenBy, classSides } = found.rule;
   // A recipe has one list of pinned classes (`classSides`), which the test and validation rules share.
   const namesOn = (side: keyof ClassSides): string[] => [
-    ...new Set([...(rule.classSides?.[side] ?? []), ...(classSides?.[side] ?? [])]),
+    ...new Set([...(testRule.classSides?.[side] ?? []), ...(classSides?.[side] ?? [])]),
   ];
   const merged = { train: namesOn('train'), validation: namesOn('validation'), test: namesOn('test') };
   return {
     classEvery: unseenEvery,
     by: unseenBy === 'name' ? 'name' : 'image',
-    rule: classSides === undefined ? rule : { ...rule, classSides: merged },
+    rule: classSides === undefined ? testRule : { ...testRule, classSides: merged },
     trainSizes: classSizes(found.split.train),
     numValidationImages: found.split.unseen?.items.length ?? 0,
     reason: `Another ${describe(found.split.unseen)} pick the best model.`,

@@ -3,7 +3,7 @@
 import type { HeldOutSide, HoldOutRule, ImageDataset } from '@circlet/data';
 import { classSizes, countPaired, nameRank } from '@circlet/data';
 
-/** A held-out fraction is halved only while it covers at least this many paired classes. */
+/** `defaultEvery` halves the held-out fraction of large data only while that covers this many paired classes. */
 const MIN_CLASSES_TO_HALVE = 20;
 
 /**
@@ -35,6 +35,7 @@ export function ruleByName(
   const every = givenEvery ?? defaultEvery(side, dataset.items.length, countPaired(sizes));
   const classes = dataset.classes
     .map((name, index) => {
+      // `nameRank` hashes a name to a number from 0 to 1.
       const hash = nameRank(name, side);
       return { name, hash, hasLowHash: hash < 1 / every, isPaired: (sizes[index] as number) >= 2 };
     })
@@ -83,8 +84,8 @@ function pickHeldOut(
 /** Returns rules that hold out ever more images of each class, because a small fraction of small classes has no pairs. */
 export function rulesByImage({ items }: ImageDataset, side: HeldOutSide): HoldOutRule[] {
   const { every, maxImages } = SIDES[side];
-  // With `every` = 5, halvings(24) is [24, 12, 6, 5, 4, 3, 2].
-  const halvings = (first: number): number[] =>
-    first <= every ? [...new Set([every, 4, 3, 2])] : [first, ...halvings(Math.floor(first / 2))];
-  return halvings(Math.ceil(items.length / maxImages)).map((unseenEvery) => ({ unseenEvery, unseenBy: 'image' }));
+  // With `every` = 5, divisorsFrom(24) is [24, 12, 6, 5, 4, 3, 2].
+  const divisorsFrom = (first: number): number[] =>
+    first <= every ? [...new Set([every, 4, 3, 2])] : [first, ...divisorsFrom(Math.floor(first / 2))];
+  return divisorsFrom(Math.ceil(items.length / maxImages)).map((unseenEvery) => ({ unseenEvery, unseenBy: 'image' }));
 }

@@ -10,6 +10,7 @@ import { chooseValidation, countImages } from './choose-split.ts';
 import type { Mode, Situation } from './situation.ts';
 
 export interface RunPlan {
+  /** The run is a linear probe (`probe`), fine-tuning (`fine-tune`), or fine-tuning in few steps (`quick`). */
   readonly mode: Mode;
   readonly model: Situation['pretrained']['model'];
   /** The training images that are set aside to pick the best model, or null without held-out images or labels. */
@@ -51,6 +52,7 @@ function withWhitening({ pretrained: { model }, fixed }: Situation): RunPlan['mo
 /** The settings that both the recipe and its explanation need. A framing is the whole image or a centre crop. */
 export interface DerivedSettings extends ReturnType<typeof chooseRates> {
   readonly framing: ReturnType<typeof chooseFraming>;
+  /** The pretrained model's own input size and crop, with which it is also scored as a baseline. */
   readonly pretrainedInput: ReturnType<typeof pretrainedInputIfDifferent>;
 }
 

@@ -5,6 +5,7 @@ import type { PretrainedSections } from '../pretrained/pretrained-model.ts';
 import type { SplitChoice } from './choose-split.ts';
 import type { GraphTraits } from './graph-traits.ts';
 
+/** The result of a short benchmark of the pretrained model on this machine. */
 type Trial = TaskResult<'trial'>;
 
 /** The data, pretrained model, hardware and flags from which `circlet train` chooses a recipe (training config). */
@@ -13,6 +14,7 @@ export interface Situation {
   /** The typical size of the images. */
   readonly imageSize: ImageSize;
   readonly pretrained: PretrainedSections;
+  /** The block structure of a network from an ONNX file. Other backbones have none. */
   readonly graph?: GraphTraits | undefined;
   readonly numGpus: number;
   /** The number of workers that the nodes of a multi-node job have room for. */
@@ -26,6 +28,7 @@ export interface Situation {
     /** Whether no trial has run, so that these are the speeds of a typical CPU. */
     readonly isAssumed?: boolean;
   };
+  /** The trial's mAP@R with whole images and with centre crops, or null if it did not compare them. */
   readonly framings: Trial['framings'];
   /** The model to distil, and the time that it takes to load and embed one image. */
   readonly teacher?: { readonly model: string; readonly seconds: number } | undefined;

@@ -45,7 +45,7 @@ export function withoutTrial(numCores: number): Pick<Situation, 'speed' | 'frami
       decodeSeconds: 0.002,
       embedSeconds: 0.06 / numCores,
       gradientSeconds: 0.06 / numCores,
-      // The stem is the frozen lower layers.
+      // The stem is the frozen lower layers. `isExact` means that they compute in fp32, as evaluation needs.
       stem: { seconds: 0.04 / numCores, isExact: true },
       applySeconds: 0.05,
     },
@@ -61,10 +61,10 @@ export async function runTrial(
   situation: SituationBeforeTrial,
   { precision, threads, gpu, plugins, signal }: TrialSettings,
 ): Promise<Pick<Situation, 'speed' | 'framings'>> {
-  const { split, pretrained, imageSize, budgetSeconds, fixed } = situation;
+  const { split, pretrained, imageSize, budgetSeconds, fixed: userSettings } = situation;
   const { model, data } = pretrained;
-  // The third-smallest candidate size is timed, and the times of the others are scaled from it.
-  const inputShape = fixed.inputShape ?? inputShapes(model, imageSize).slice(-3)[0] ?? model.inputShape;
+  // The candidate sizes descend. The third from the end is timed, and the times of the others are scaled from it.
+  const inputShape = userSettings.inputShape ?? inputShapes(model, imageSize).slice(-3)[0] ?? model.inputShape;
   const classOf = (item: number): number => (split.train.items.at(item) as Item).classIndex;
   const seed = 1;
   const items = sampleClasses(split.train, MAX_IMAGES, seed).sort((a, b) => classOf(a) - classOf(b));
@@ -112,6 +112,7 @@ export async function runTrial(
         pixels,
         labels: [...whole.labels],
         maxSeconds: Math.min(60, SHARE_OF_BUDGET * budgetSeconds),
+        // A training step is timed only if the backbone is fine-tuned (no linear probe) within a time budget.
         timesTraining: mode !== 'probe' && budgetSeconds < Infinity,
       },
       { signal },

@@ -100,10 +100,10 @@ function setLibraryOptions(parser: Parser, flags: readonly Flag[], libraryOption
 }
 
 function assertOptionType(parser: Parser, flag: Flag, key: string, value: unknown): void {
-  const isSwitch = flag.value === undefined;
+  const expectsBoolean = flag.value === undefined;
   const isBoolean = typeof value === 'boolean';
-  if (isSwitch !== isBoolean && flag.isValueOptional !== true) {
-    const expected = isSwitch ? 'true or false' : `a value (${flag.value})`;
+  if (expectsBoolean !== isBoolean && flag.isValueOptional !== true) {
+    const expected = expectsBoolean ? 'true or false' : `a value (${flag.value})`;
     throw new UsageError(`${parser.name()}: option '${key}' expects ${expected}, got ${JSON.stringify(value)}`);
   }
   if (typeof value === 'object' && value !== null && !flag.isRepeatable && /^(PATH|FILE)$/.test(flag.value ?? '')) {

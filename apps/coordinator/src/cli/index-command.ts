@@ -72,7 +72,7 @@ export function indexCommand(
   return taskCommand(async (context) => {
     using display = prepareReporter(process.stderr, () => performance.now());
     const onLine = (text: string): void => {
-      // This erases the progress line.
+      // Disposing only erases the progress line, so the display can still be updated afterwards.
       display[Symbol.dispose]();
       context.onLine?.(text);
     };

@@ -9,9 +9,9 @@ const BYTES_PER_SECOND: Readonly<Record<string, number>> = {
   'kB/s': 1e3,
   'MB/s': 1e6,
   'GB/s': 1e9,
-  ...bits('bps'),
-  ...bits('b/s'),
-  ...bits('bit/s'),
+  ...bitRateUnits('bps'),
+  ...bitRateUnits('b/s'),
+  ...bitRateUnits('bit/s'),
 };
 
 const SECONDS: Readonly<Record<string, number>> = { us: 1e-6, µs: 1e-6, ms: 1e-3, s: 1 };
@@ -44,6 +44,7 @@ export function share(flag: string, text: string): number {
   return value;
 }
 
+/** Parses a number with a unit. The default `min` is the smallest positive number, so it rejects 0. */
 function quantity(
   flag: string,
   text: string,
@@ -61,7 +62,7 @@ function quantity(
   return value;
 }
 
-function bits(unit: string): Record<string, number> {
+function bitRateUnits(unit: string): Record<string, number> {
   const scales = { '': 1, k: 1e3, M: 1e6, G: 1e9 };
   return Object.fromEntries(
     Object.entries(scales).map(([prefix, scale]) => [`${prefix}${unit}`, (scale / 8) * PAYLOAD_FRACTION]),

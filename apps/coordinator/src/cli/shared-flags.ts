@@ -32,6 +32,7 @@ export const PRETRAINED_FLAGS: readonly Flag[] = [
     parse: perChannel,
   },
   { name: 'std', value: 'R,G,B', help: 'Standard deviation that goes with --mean', parse: perChannel },
+  // With `keepsFalse`, a library caller's `bgr: false` overrides the model's setting instead of counting as absent.
   { name: 'bgr', help: 'Give the network BGR images, as AdaFace and models from Caffe expect', keepsFalse: true },
 ];
 

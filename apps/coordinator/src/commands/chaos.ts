@@ -90,7 +90,8 @@ const PROGRESS_MS = 10_000;
 /** Trains under injected faults. Returns 1 if a fault-tolerance guarantee (promise) is broken. @throws UsageError */
 export async function chaos(flags: ChaosFlags): Promise<number> {
   const settings = parseSettings(flags);
-  // To simulate a full disk, the command starts itself again with a private tmpfs, which this variable then names.
+  // To simulate a full disk, `againWithOwnDisk` reruns this command in a child with a private tmpfs at `folder/disk`.
+  // Only that child has this variable, which holds the mount point. Its parent directory is the trial's folder.
   const ownDisk = process.env[OWN_DISK] ?? null;
   if (ownDisk !== null) return await runTrial(flags, settings, dirname(ownDisk), ownDisk);
   const folder = newFolder(flags.keep);
@@ -145,6 +146,7 @@ async function runTrial(
   const stop = new AbortController();
   const onSignal = (signal: NodeJS.Signals): void => stop.abort(signal);
   process.on('SIGINT', onSignal).on('SIGTERM', onSignal);
+  // This trains the runs and injects the faults. The result is null after an interruption.
   const result = await holdTrial({
     folder,
     ownDisk,
@@ -160,23 +162,24 @@ async function runTrial(
   });
   process.off('SIGINT', onSignal).off('SIGTERM', onSignal);
   if (result === null) return EXIT.INTERRUPTED;
-  const broken = brokenPromises(result);
+  const brokenGuarantees = brokenPromises(result);
   process.stdout.write(
     flags.json === true
-      ? `${JSON.stringify({ isKept: broken.length === 0, broken, ...result })}\n`
-      : `\n${formatTrial(result, broken, styleFor(process.stdout, process.env))}\n`,
+      ? `${JSON.stringify({ isKept: brokenGuarantees.length === 0, broken: brokenGuarantees, ...result })}\n`
+      : `\n${formatTrial(result, brokenGuarantees, styleFor(process.stdout, process.env))}\n`,
   );
-  if (flags.keep === undefined && broken.length === 0) return EXIT.OK;
+  if (flags.keep === undefined && brokenGuarantees.length === 0) return EXIT.OK;
   // The trial's private file system disappears with the trial, so the run is copied out of it.
   if (ownDisk !== null) cpSync(join(ownDisk, DISTURBED), join(folder, DISTURBED), { recursive: true });
   // `bits` is the bitwise comparison with the undisturbed run, or null if that run was skipped.
   const runs = result.bits === null ? [DISTURBED] : [DISTURBED, UNDISTURBED];
   progress.say(`The runs are kept in ${folder}: ${runs.join(', ')}`);
-  return broken.length === 0 ? EXIT.OK : EXIT.FAILURE;
+  return brokenGuarantees.length === 0 ? EXIT.OK : EXIT.FAILURE;
 }
 
 /** Tells whether a recipe (training config) is bitwise reproducible at any world size. @throws RecipeInvalidError */
 export function isBitwiseReproducible(recipe: string, set: readonly string[] = []): boolean {
+  // The trial runs with one thread. 'fp32' is a placeholder for `precision: auto`, as only `deterministic` is read.
   return overriddenRecipe(readRecipe(recipe), { threads: '1', set }, 'fp32').deterministic;
 }
 

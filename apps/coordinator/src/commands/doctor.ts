@@ -83,8 +83,12 @@ export async function doctor(flags: DoctorFlags): Promise<number> {
   print('Examining this machine.');
   const examination = await examineMachine(process.env, resolve(flags.runs));
   const gpuCheck = flags.gpus === true ? await tryGpus(print) : null;
-  const own = { ...examination, findings: [...examination.findings, ...(gpuCheck === null ? [] : [gpuCheck.finding])] };
-  const findings = network === null ? own.findings : await checkWithOtherHosts(own, network, print);
+  const localExamination = {
+    ...examination,
+    findings: [...examination.findings, ...(gpuCheck === null ? [] : [gpuCheck.finding])],
+  };
+  const findings =
+    network === null ? localExamination.findings : await checkWithOtherHosts(localExamination, network, print);
   const isFit = !hasError(findings);
   if (flags.json === true) {
     process.stdout.write(`${JSON.stringify({ host: hostname(), isFit, findings, gpuTrial: gpuCheck?.trial })}\n`);
@@ -104,6 +108,7 @@ interface TriedGpus {
 
 /** Trains a tiny network on the visible GPUs and on the CPU, and reports whether the results agree. */
 async function tryGpus(print: (text: string) => void): Promise<TriedGpus> {
+  // `check` runs nothing. It returns the constructors (`ok`, `error`) of findings with this title.
   const training = check('gpu training');
   const failed = (failure: string): TriedGpus => ({
     gpus: [],
@@ -169,10 +174,10 @@ async function checkWithOtherHosts(
   print: (text: string) => void,
 ): Promise<Finding[]> {
   const failedChecks = findings.filter(({ severity }) => severity !== 'ok');
-  const own = { ...card, name: hostname(), findings: failedChecks };
+  const localCard = { ...card, name: hostname(), findings: failedChecks };
   const verdict =
     'peer' in network
-      ? await beGuest({ ...network, card: own })
-      : await leadExamination({ ...network, card: own, say: print });
+      ? await beGuest({ ...network, card: localCard })
+      : await leadExamination({ ...network, card: localCard, say: print });
   return [...findings.filter(({ severity }) => severity === 'ok'), ...verdict];
 }

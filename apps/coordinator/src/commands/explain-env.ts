@@ -22,7 +22,7 @@ export interface ExplainEnvFlags extends Pick<RecipeFlags, 'precision' | 'thread
   readonly json?: boolean;
 }
 
-const TASK_FLAGS = ['standalone', 'nodes', 'node-rank', 'rendezvous'];
+const NODE_FLAGS = ['standalone', 'nodes', 'node-rank', 'rendezvous'];
 
 export const command: Command<ExplainEnvFlags> = {
   group: 'Prepare and examine',
@@ -31,7 +31,7 @@ export const command: Command<ExplainEnvFlags> = {
     'Shows where the rank, world size, addresses and devices of a run started here would come from, and which variables of torchrun, Slurm, MPI or Kubernetes are set.',
   flags: [
     ...launchCommand.flags.filter(({ name }) =>
-      ['recipe', 'workers', 'threads', 'device', 'precision', 'set', 'resume', 'runs', ...TASK_FLAGS].includes(name),
+      ['recipe', 'workers', 'threads', 'device', 'precision', 'set', 'resume', 'runs', ...NODE_FLAGS].includes(name),
     ),
     { name: 'json', help: 'Print the explanation as one JSON object' },
   ],
@@ -46,8 +46,13 @@ export async function explainEnv(flags: ExplainEnvFlags): Promise<number> {
   const selection = await chooseGpus(device, process.env);
   const { gpus } = selection;
   const workers = numWorkersOf(flags.workers, resume, gpus);
-  const { value: auto, because: whyAuto } = autoPrecision(resume, gpus.slice(0, workers.value));
-  const recipe = overriddenRecipe(readRecipe(flags.recipe ?? resume?.recipe ?? DEFAULT_RECIPE, auto), flags, auto);
+  const { value: autoDtype, because: whyAuto } = autoPrecision(resume, gpus.slice(0, workers.value));
+  // Both the recipe file and the flags may say `precision: auto`.
+  const recipe = overriddenRecipe(
+    readRecipe(flags.recipe ?? resume?.recipe ?? DEFAULT_RECIPE, autoDtype),
+    flags,
+    autoDtype,
+  );
   const explanation = explainEnvironment(
     process.env,
     {
@@ -56,7 +61,7 @@ export async function explainEnv(flags: ExplainEnvFlags): Promise<number> {
       threads: threadsOf(recipe.threads, flags.threads, workers.value),
       precision: {
         value: recipe.precision,
-        because: `recipe ${recipe.name} and the flags set it; auto is ${auto} here, because ${whyAuto}`,
+        because: `recipe ${recipe.name} and the flags set it; auto is ${autoDtype} here, because ${whyAuto}`,
       },
     },
     flags,

@@ -74,8 +74,8 @@ export async function exportModel(flags: ExportFlags): Promise<number> {
   const { tensors } = await matchWeights(await readWeights(file), network, 'circlet');
   const threshold = readModelThreshold(file);
   const path = resolve(out);
-  const { mustHavePage, writePage } = await import('@circlet/embedder/page');
-  if (page === true) mustHavePage();
+  const { mustHavePage: assertPageIsBuilt, writePage } = await import('@circlet/embedder/page');
+  if (page === true) assertPageIsBuilt();
   const inferenceMetadata = {
     ...preprocessingMetadata(recipe.data),
     ...landmarkMetadata(recipe),
@@ -104,8 +104,8 @@ export async function exportModel(flags: ExportFlags): Promise<number> {
 
   printThreshold(threshold, model);
   const isForOtherLibrary = scheme !== 'circlet' || onnxNetwork !== null;
-  const hasExtraLayer = format === 'safetensors' && isForOtherLibrary && network.projection !== undefined;
-  printUsageNotes(recipe, hasExtraLayer);
+  const needsManualProjection = format === 'safetensors' && isForOtherLibrary && network.projection !== undefined;
+  printUsageNotes(recipe, needsManualProjection);
   if (page === true) process.stdout.write(`Open ${join(path, 'index.html')} in a browser to try the model.\n`);
   const [height, width, channels] = network.inputShape;
   const naming = onnxNetwork === null ? scheme : 'the original model';
@@ -128,8 +128,8 @@ function printThreshold(threshold: Threshold | null, model: string): void {
 }
 
 /** Prints what the user's code must do around the exported model to get the same embeddings. */
-function printUsageNotes(recipe: Recipe, hasExtraLayer: boolean): void {
-  if (hasExtraLayer) {
+function printUsageNotes(recipe: Recipe, needsManualProjection: boolean): void {
+  if (needsManualProjection) {
     process.stdout.write(
       'The last layer is in probe.weight and probe.bias, which other libraries do not load with the backbone. ' +
         'With x = F.normalize(backbone(images)), the embedding is x + F.linear(x, weight, bias).\n',

@@ -91,6 +91,7 @@ export async function figures(flags: FigureFlags): Promise<number> {
   makeFolder(out);
   const gradients = join(out, GRADIENTS_FILE);
   const threads = flags.threads === undefined ? undefined : wholeNumber('--threads', flags.threads, 1);
+  // A worker process computes each loss's gradients on a grid of positive and negative similarities (s_p, s_n).
   const code = await taskCommand((context) =>
     runTask('gradient-maps', { out: gradients, device: flags.device, threads }, context),
   );
@@ -120,8 +121,8 @@ async function parseSettings(flags: FigureFlags): Promise<Settings> {
   const { gpus } = await chooseGpus(device, process.env);
   const workers = flags.workers === undefined ? undefined : wholeNumber('--workers', flags.workers, 1, MAX_WORKERS);
   const { value: numWorkers } = numWorkersOf(workers, null, gpus);
-  const { value: auto } = autoPrecision(null, gpus.slice(0, numWorkers));
-  const baseRecipe = effectiveRecipe(readRecipe(flags.recipe ?? DEFAULT_RECIPE, auto), flags, auto);
+  const { value: autoDtype } = autoPrecision(null, gpus.slice(0, numWorkers));
+  const baseRecipe = effectiveRecipe(readRecipe(flags.recipe ?? DEFAULT_RECIPE, autoDtype), flags, autoDtype);
   // A fixed micro-batch size (`shardSize`) gives all runs the same BatchNorm statistics with any number of workers.
   const recipe = applyOverrides(baseRecipe, {
     'batch.shardSize': baseRecipe.batch.global / microBatchesFor(baseRecipe, numWorkers),
@@ -170,10 +171,11 @@ function readFinishedRuns({ out, plan }: Settings): ReadonlyMap<string, RunFacts
 
 /** Returns the plotted values as JSON (null if unknown). Of the gradient maps, it has only marked points (`states`). */
 function plottedValuesJson({ gradients, ...facts }: FigureFacts): string {
-  const { states, losses } = gradients;
-  const atStates = losses.map(({ name, atStates: at }) => ({ name, ...at }));
+  const { states: markedPoints, losses } = gradients;
+  const gradientsByLoss = losses.map(({ name, atStates: gradientsAtPoints }) => ({ name, ...gradientsAtPoints }));
+  // `claims` checks the paper's claims against these runs.
   const statements = claims(facts.robustness, facts.balance);
-  return `${JSON.stringify({ format: 1, gradients: { states, losses: atStates }, ...facts, claims: statements }, null, 1)}\n`;
+  return `${JSON.stringify({ format: 1, gradients: { states: markedPoints, losses: gradientsByLoss }, ...facts, claims: statements }, null, 1)}\n`;
 }
 
 /** @throws UsageError */

@@ -4,6 +4,7 @@ import { INDEX_MODEL_FLAGS, indexCommand } from '../cli/index-command.ts';
 import { OUTSIDE_LINKS } from '../cli/shared-flags.ts';
 import { group, type GroupFlags } from '../operations/group.ts';
 
+/** Clusters images by their embeddings. With --index, a new photo that matches a stored label gets that label. */
 export const command: Command<GroupFlags & { readonly json?: boolean }> = {
   group: 'Use a model',
   summary: 'Sort unlabelled images or faces into groups',

@@ -6,6 +6,7 @@ import { COMMAND_NAMES, loadCommand } from '../commands.ts';
 
 const FORMAT: HelpConfiguration = {
   commandUsage: (parser) => `${commandLine(parser.name())} ${parser.usage()}`,
+  // A command is listed by its last word. `--out <PATH>` becomes `--out=PATH`, and `--trace [FILE]` `--trace[=FILE]`.
   subcommandTerm: (parser) => commandLine(parser.name()).replace(/^.* /, ''),
   optionTerm: ({ flags }) => flags.replace(/ <(.+)>$/, '=$1').replace(/ \[(.+)\]$/, '[=$1]'),
   optionDescription: ({ description, mandatory, defaultValue }: Option) =>
@@ -52,6 +53,7 @@ async function printOverview(): Promise<void> {
 }
 
 function print(parser: Parser, { description, examples }: Pick<Command, 'description' | 'examples'>): void {
+  // An example's first word becomes the full command: `train photos` is shown as `circlet train photos`.
   const lines = examples.map((example) => `  ${example.replace(/^[\w-]+/, commandLine)}\n`);
   parser
     .addHelpOption(new Option('-h, --help').hideHelp())

@@ -59,6 +59,7 @@ export const command: Command<
             for (const text of answerTexts(answer)) context.onLine(`${readable(name, 200)}: ${text}`);
             return { image: name, ...answer };
           },
+          // A face model embeds all faces of a photo, not only the main one.
           'all',
         );
         const warnings = [...new Set(found.results.flatMap((answer) => answer.warnings))];
@@ -74,6 +75,7 @@ export const command: Command<
 function answerTexts(answer: Identification): string[] {
   type Part = Pick<Identification, 'label' | 'similarity' | 'neighbours'>;
   function reasonFor({ similarity, neighbours: [nearest] }: Part): string {
+    // An answer has both `boxes` and `faces` when a face model was given --box, and such a box may hold no face.
     if (nearest === undefined)
       return answer.boxes && answer.faces ? 'no face, or an empty index' : 'the index is empty';
     if (similarity === null) return 'only faces that are too small are near it';

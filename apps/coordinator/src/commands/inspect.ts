@@ -109,8 +109,8 @@ async function inspect(flags: InspectFlags, [source = flags.data]: readonly stri
   const { jpeg, ...sheet } = await contactSheet(faces?.dataset ?? dataset, splitOf);
   const sheetPath = resolve(flags.sheet ?? join(defaultCacheDir(), 'contact-sheets', `${dataset.fingerprint}.jpg`));
   writeSheet(sheetPath, jpeg);
-  const groups = (flags.skipCopies ?? flags.skipDuplicates) === true ? null : await findCopyGroups(dataset);
-  const copies = groups?.map((group) => group.map((index) => describeImage(dataset, index, splitOf)));
+  const copyIndexGroups = (flags.skipCopies ?? flags.skipDuplicates) === true ? null : await findCopyGroups(dataset);
+  const copies = copyIndexGroups?.map((group) => group.map((index) => describeImage(dataset, index, splitOf)));
   const countPairs = (same: 0 | 1): number => dataset.pairs?.same.filter((flag) => flag === same).length ?? 0;
   const inspection: Inspection = {
     name: dataset.name,
@@ -128,13 +128,14 @@ async function inspect(flags: InspectFlags, [source = flags.data]: readonly stri
     // Duplicates are the groups of copies that leak across splits.
     duplicates: copies?.filter((group) => differ(group, 'split')) ?? null,
     copies: copies ?? null,
+    // A photo without a face is not corrupt, and `doubtfulFaces` already lists it.
     sheet: { path: sheetPath, ...sheet, corrupt: sheet.corrupt.filter(({ reason }) => reason !== NO_FACE) },
   };
   process.stdout.write(`${inspectionLines(inspection).join('\n')}\n`);
   return await taskCommand(async (context) => {
     let wrongLabels = null;
     if (model !== undefined) {
-      const skipped = copiesWithinClass(dataset, groups ?? []);
+      const skipped = copiesWithinClass(dataset, copyIndexGroups ?? []);
       const page = resolve(gallery ?? `${sheetPath.replace(/\.jpe?g$/i, '')}-labels.html`);
       const data = { data: source, kind, outsideLinks, labels: flags, skipped };
       wrongLabels = await runTask('check-labels', { ...data, model, page, plugin, threads, device }, context);

@@ -104,7 +104,7 @@ export function predict(flags: PredictFlags): Promise<number> {
 
 /** Returns a scenario for each number in --workers, and the measured step. @throws UsageError, ProfileInvalidError */
 export function scenariosOf(flags: PredictFlags): { scenarios: readonly Scenario[]; profile: StepProfile } {
-  // The last argument of `link` is the latency in seconds, unless the flag gives one.
+  // `link`, `rate` and `share` parse a flag's text. The last argument of `link` is the default latency in seconds.
   const hosts: Omit<Cluster, 'workers'> = {
     workersPerHost: wholeNumber('--workers-per-host', flags.workersPerHost, 1, MAX_PREDICTED_WORKERS),
     link: link('--link', flags.link, LATENCY_SECONDS),

@@ -179,7 +179,7 @@ function parseShapeOrNull(text: string): ImageShape | null {
   return { height: Number(found[1]), width: Number(found[2]), channels: Number(found[3]) as 1 | 3 };
 }
 
-/** Summarizes the prepared data set. */
+/** Summarizes the prepared data set. `from.stored` is 'as encoded', or the size of images that are kept as pixels. */
 function preparedLines(manifest: PreparedManifest, fingerprint: string, folder: string): string[] {
   const { images, classes, broken, duplicates, duplicatesAcrossClasses: across, shards, from } = manifest;
   const bytes = shards.reduce((sum, shard) => sum + shard.bytes, 0);

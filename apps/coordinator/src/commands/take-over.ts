@@ -45,7 +45,7 @@ const DEFAULT_RUN = 'runs/latest';
 /** Replaces a killed coordinator as its workers train. @throws UsageError, StateVersionError, StateDamagedError */
 export async function takeOver(flags: TakeOverFlags, run: string = followLatest(DEFAULT_RUN)): Promise<number> {
   const predecessor = readPredecessor(resolve(run), CIRCLET_VERSION);
-  // `local` describes the workers that the coordinator started. `numOwn` is set only under a launcher such as Slurm.
+  // `numOwn` counts the workers that the coordinator's own task started, and is set only under a launcher like Slurm.
   if (predecessor.state.job.local?.numOwn !== undefined) {
     throw new UsageError(
       `The workers of ${run} have ended with their coordinator, because a launcher started them. Repeat its command with the same --run-dir, or use --resume.`,
@@ -101,7 +101,7 @@ function optionsOf({ state }: Predecessor, flags: TakeOverFlags): JobOptions {
     ...{ numWorkers, numShards, resumePath, circletVersion },
     membership: { minWorkers, maxWorkers, dwellMs, waitMs, coordinatorWaitMs, maxFailures, hasFixedSize },
     timeouts: parseTimeouts(flags, process.env, settings),
-    // `runsRoot` is null if --run-dir named the run's folder.
+    // `runsRoot` is null if --run-dir named the run's folder. `path` then replaces `root`, which is left empty.
     runs: { root: job.runsRoot ?? '', path: job.runsRoot === null ? settings.runDirectory : undefined },
     resumedRun: job.resumedRun,
     bind: job.address,

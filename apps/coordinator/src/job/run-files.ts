@@ -29,6 +29,7 @@ export function openRunDirectory(
   const { incarnation, state } = predecessor;
   const { runDirectory } = state.membership.settings;
   claimIncarnation(runDirectory, incarnation + 1, state, circletVersion);
+  // Without --run-dir, `root` holds the `latest` link. This process did not create it (`isMade`), so never removes it.
   return runDirectoryAt(runDirectory, runs.path === undefined ? { root: runs.root, isMade: false } : null, now);
 }
 
@@ -48,16 +49,16 @@ function reopen(directory: RunDirectory): RunDirectory {
   return directory;
 }
 
-/** Writes recipe.yaml and run.json, which describe the run's recipe and hardware. A resumed run keeps its training record. */
+/** Writes recipe.yaml and run.json, and copies a resumed run's training record (what its model was trained on). */
 export function writeRunSettings(options: JobOptions, directory: RunDirectory): void {
-  const { numWorkers, numShards, local, resumePath, circletVersion, access } = options;
+  const { numWorkers, numShards, local, resumePath: checkpointPath, circletVersion, access } = options;
   if (options.detector !== undefined) directory.write(DETECTOR_FILE, options.detector);
   const recipe = formatJobRecipe(options);
   directory.write('recipe.yaml', recipe);
   // An earlier attempt's file is rewritten instead of deleted, because a bucket would keep its outdated copy.
   if (existsSync(join(directory.path, TRAINED_RECIPE_FILE))) directory.write(TRAINED_RECIPE_FILE, recipe);
-  const record = options.resumedRun == null ? '' : join(options.resumedRun, TRAINING_RECORD_FILE);
-  if (existsSync(record)) directory.write(TRAINING_RECORD_FILE, readFileSync(record, 'utf8'));
+  const recordPathOrEmpty = options.resumedRun == null ? '' : join(options.resumedRun, TRAINING_RECORD_FILE);
+  if (existsSync(recordPathOrEmpty)) directory.write(TRAINING_RECORD_FILE, readFileSync(recordPathOrEmpty, 'utf8'));
   const settings = {
     circlet: circletVersion,
     node: process.version,
@@ -65,9 +66,11 @@ export function writeRunSettings(options: JobOptions, directory: RunDirectory): 
     shards: numShards,
     threadsPerWorker: local?.threads ?? null,
     gpus: local?.gpus ?? [],
+    // `observeRun` fills this in when the workers have reported their devices.
     devices: [],
     security: access.mode,
-    resumedFrom: resumePath === '' ? null : resumePath,
+    resumedFrom: checkpointPath === '' ? null : checkpointPath,
+    // A restart must match these: --resume as it was typed, and the flags from which `circlet train` chose the recipe.
     ...(options.resumeFlag == null ? {} : { resumeFlag: options.resumeFlag }),
     chosenWith: options.chosenWith,
     startedAt: new Date().toISOString(),

@@ -39,7 +39,7 @@ export function onJoin(state: MembershipState, id: string, nowMs: number, join: 
   const former = state.members.find((member) => member.finished === null && isSameWorker(member.join, join));
   if (former !== undefined) {
     const code = 'CIRCLET_COORDINATOR_WORKER_LOST';
-    // The worker's earlier membership is removed as lost, and then the join is handled again.
+    // The old member is removed as lost, though its process may live (`isGone: false`). The join is then handled again.
     const lost = lose(state, former, nowMs, { code, how: 'has rejoined', isGone: false });
     return andThen(lost, (next) => onJoin(next, id, nowMs, join));
   }
@@ -60,9 +60,10 @@ function admit(state: MembershipState, id: string, nowMs: number, join: ControlB
     isOutdated: false,
     quarantinedUntilMs: 0,
     isLeaving: false,
-    hasSettled: false,
+    hasSettled: false, // It is true while the worker waits for the sample log to be flushed before a checkpoint.
     activity: 'joined',
     lastHeartbeatMs: nowMs,
+    // This is the sequence number of the worker's last received message.
     heard: 0,
     isDisconnected: false,
     connectionMs: nowMs,
@@ -83,8 +84,8 @@ export function welcome(state: MembershipState, id: string, join: ControlBodies[
   return send(id, 'welcome', {
     ...predictRank(state, join),
     ...{ job, recipe, runDirectory, numShards, memoryPlans, trace },
+    // An empty path means the recipe's data. The token is a secret, so it is filled in only when the message is sent.
     dataPath: '',
-    // The token is a secret, so it is filled in only when the message is sent.
     memberToken: '',
     coordinatorWaitSeconds: coordinatorWaitMs / 1000,
     peerTimeoutMs: peerTimeoutMs(state.settings),
@@ -190,7 +191,7 @@ export function onLeaving(state: MembershipState, member: MemberState, nowMs: nu
   };
   const holdsWeights = isInGeneration(member) || member.waitingReport?.hasState === true;
   if (!holdsWeights) {
-    // The first generation waits for all workers that the coordinator has started, so it would never form.
+    // If the coordinator starts the workers (`restartsWorkers`), the first generation cannot form without all of them.
     const isNeededToStart = !state.hasTrained && state.settings.restartsWorkers && join.slot >= 0;
     return andThen(marked, (next) => (isNeededToStart ? stopForTooFew(next, reason) : release(next, [member])));
   }
@@ -214,20 +215,20 @@ function stopForTooFew(state: MembershipState, reason: string): Decision {
  * Checks that a worker's numerics (CPU, libraries, threads) match those of the first worker. Only deterministic mode
  * reports them. A worker that differs is refused, because its results would differ in the last bit.
  *
- * @param next - Continues with a worker that matches.
+ * @param onMatch - Continues with a worker that matches.
  */
 function checkNumerics(
   state: MembershipState,
   member: MemberState,
   { arithmetic }: Pick<ControlBodies['available'], 'arithmetic'>,
-  next: (state: MembershipState) => Decision,
+  onMatch: (state: MembershipState) => Decision,
 ): Decision {
-  if (arithmetic.length === 0) return next(state);
+  if (arithmetic.length === 0) return onMatch(state);
   const { id, join } = member;
   const { arithmetic: first } = state;
-  if (first === null) return next({ ...state, arithmetic: { host: join.host, lines: arithmetic } });
+  if (first === null) return onMatch({ ...state, arithmetic: { host: join.host, lines: arithmetic } });
   const differing = differingArithmetic(arithmetic, first.lines, [`on ${join.host}`, `on ${first.host}`]);
-  if (differing.length === 0) return next(state);
+  if (differing.length === 0) return onMatch(state);
   const message =
     `the recipe is deterministic, but the hosts' numerics differ: ${differing.join('; ')}. ` +
     'Use hosts of one kind, or set deterministic to false';
