@@ -114,6 +114,7 @@ export async function buildWorker(
   const device = selectedDevice();
   const runtimeOptions = { directory, threads: recipe.threads ?? options.threads, deterministic, tf32 };
   // Opening a large data set takes minutes. On a GPU, TensorFlow starts first, so that an unusable one fails early.
+  // On a CPU it starts when first needed. A process has one runtime, which later `startTensorflow` calls reuse.
   const gpuRuntime = device?.gpu == null ? null : startTensorflow(runtimeOptions);
   const decoders = options.decoders ?? recipe.data.decoders ?? defaultDecoders(device);
   const metricsServer = await serveMetrics(metrics, options.metrics);

@@ -96,12 +96,12 @@ export function describeOutOfMemory(cause: Error): string {
 export class ReplicaUnsoundError extends CircletError {
   readonly code = 'CIRCLET_WORKER_REPLICA_UNSOUND';
 
-  constructor(rank: number, step: number, withinSteps: number, unlikeDevices: readonly string[]) {
+  constructor(rank: number, step: number, withinSteps: number, suspectDeviceModels: readonly string[]) {
     super(
       `rank ${rank}'s weights diverged from the majority before step ${step}, ` +
         `for the second time within ${withinSteps} steps. The worker is quarantined. ` +
-        (unlikeDevices.length > 1
-          ? `${unlikeDevicesAdvice(unlikeDevices)}.`
+        (suspectDeviceModels.length > 1
+          ? `${mixedHardwareAdvice(suspectDeviceModels)}.`
           : "Test its host's RAM and CPU or GPU before you restart it."),
     );
   }
@@ -111,17 +111,17 @@ export class ReplicaUnsoundError extends CircletError {
 export class ReplicasUndecidedError extends CircletError {
   readonly code = 'CIRCLET_WORKER_REPLICAS_UNDECIDED';
 
-  constructor(step: number, fingerprints: readonly string[], unlikeDevices: readonly string[]) {
+  constructor(step: number, fingerprints: readonly string[], suspectDeviceModels: readonly string[]) {
     const found = fingerprints.map((fingerprint, rank) => `${fingerprint} on rank ${rank}`).join(', ');
     super(
       `the workers' weights diverged before step ${step} (${found}), and no majority agrees. ` +
-        `The evidence is in the run's folder. ${unlikeDevices.length > 1 ? unlikeDevicesAdvice(unlikeDevices) : 'Test the memory of these hosts'}, ` +
+        `The evidence is in the run's folder. ${suspectDeviceModels.length > 1 ? mixedHardwareAdvice(suspectDeviceModels) : 'Test the memory of these hosts'}, ` +
         'then resume from the last checkpoint, on which all of them agreed.',
     );
   }
 }
 
-function unlikeDevicesAdvice(devices: readonly string[]): string {
+function mixedHardwareAdvice(devices: readonly string[]): string {
   return (
     `The likely cause is that the workers use different devices (${devices.join(', ')}), ` +
     "which can round the optimizer's update differently. Use workers with one kind of device"

@@ -37,6 +37,7 @@ export async function availableGpuBytes(runtime: Runtime, uuid: string | undefin
  * Checks that the first of the run's memory plans fits into this worker's GPU. If none seems to fit, one of the smallest
  * is tried anyway, because the estimate is cautious.
  *
+ * @param plans - The plan in use, followed by fallbacks that are meant to need less and less memory.
  * @throws PlanTooLargeError naming the plan that the run should move to
  */
 export function assertPlanFits(

@@ -140,6 +140,7 @@ async function hostForPeers(coordinator: string): Promise<string | undefined> {
   const localAddress = await routeTo(host, port);
   if (!isLoopback(localAddress)) return localAddress;
   // Debian and Ubuntu resolve a host's own name to 127.0.1.1, while workers on other hosts reach it by the same name.
+  // `hostForOthers('*')` returns this host's first external address.
   return isLoopback(host) ? undefined : hostForOthers('*');
 }
 

@@ -43,6 +43,7 @@ async function answerRequest(): Promise<void> {
 }
 
 try {
+  // A parent process appends this flag when it sends the task over IPC instead of as arguments.
   if (process.argv.at(-1) === AWAIT_REQUEST) await answerRequest();
   // TensorFlow's blocking calls need a large libuv thread pool. Without one, the program starts itself again with it.
   else if (hasLargePool(process.env)) await runCommandLine(process.argv, run);

@@ -17,9 +17,9 @@ export interface BackgroundSaves {
    * Registers a checkpoint whose write has started.
    *
    * @param isLast - Whether this is the last checkpoint of the run.
-   * @param onDisk - Resolves when the checkpoint is in the run folder, which may be before its upload (`written`) ends.
+   * @param onDisk - Resolves when the checkpoint is in the run folder, which may be before its upload ends.
    */
-  begin(step: number, written: Promise<CheckpointReference>, isLast: boolean, onDisk: Promise<void>): void;
+  begin(step: number, uploaded: Promise<CheckpointReference>, isLast: boolean, onDisk: Promise<void>): void;
   /** Waits until no write is running. Returns the error of the last write, or null if it succeeded. */
   settled(): Promise<Error | null>;
 }
@@ -46,6 +46,7 @@ export function backgroundSaves(dependencies: BackgroundSavesDependencies): Back
     readonly step: number;
     readonly beganMs: number;
     readonly onDisk: Promise<void>;
+    /** This resolves when the write and any upload have succeeded or failed, and that has been reported. */
     readonly ended: Promise<void>;
   } | null = null;
   let failuresInRow = 0;
@@ -77,10 +78,10 @@ export function backgroundSaves(dependencies: BackgroundSavesDependencies): Back
     async untilOnDisk() {
       if (current !== null) await Promise.race([current.onDisk, current.ended]);
     },
-    begin(step, written, isLast, onDisk) {
+    begin(step, uploaded, isLast, onDisk) {
       const beganMs = nowMs();
       // Outcomes are reported in order, even when the previous checkpoint is still being uploaded.
-      const inOrder = current === null ? written : Promise.allSettled([current.ended, written]).then(() => written);
+      const inOrder = current === null ? uploaded : Promise.allSettled([current.ended, uploaded]).then(() => uploaded);
       const ended = inOrder.then(
         async (saved) => {
           failuresInRow = 0;
@@ -91,7 +92,7 @@ export function backgroundSaves(dependencies: BackgroundSavesDependencies): Back
         (error: unknown) => recordFailure(step, isLast, error),
       );
       const clear = (): void => {
-        // The last checkpoint of a run may already have replaced this one as `current`. `onDisk` tells them apart.
+        // The run's last checkpoint may have replaced `current`. Each has its own `onDisk` promise, which serves as id.
         if (current?.onDisk === onDisk) current = null;
       };
       current = { step, beganMs, onDisk, ended: ended.finally(clear) };

@@ -52,6 +52,7 @@ export interface CheckpointDependencies {
   /** This signal is aborted when the generation (the current set of workers) ends, because one joins or leaves. */
   readonly ended: AbortSignal;
   readonly runFolder: RunFolder;
+  /** The tracker of rank 0's background writes. Unlike `Checkpoints`, it outlives the generation. */
   readonly saves: BackgroundSaves;
   /** Resolves when the ledger (the file that records which batches were trained) lists the first `batches` batches. */
   readonly flushLedger: (batches: number) => Promise<void>;
@@ -150,7 +151,7 @@ async function saveCheckpoint(
   // Every rank records the path, because all of them restore the best checkpoint together.
   if (progress.best?.step === step) progress.best.path = join(folder, checkpointName(step));
 
-  // All ranks take a snapshot of the state, which rank 0 starts to write into `upload.directory`.
+  // The run folder's `beginCheckpoint` only prepares a directory. The imported one below snapshots the state into it.
   const upload = group.rank === 0 ? await unlessAborted(runFolder.beginCheckpoint(step), ended) : null;
   // The ledger is flushed first, so that it covers the saved weights even after a kill between the two writes.
   const flushLedger = (): Promise<void> => dependencies.flushLedger(progress.position);
@@ -170,8 +171,8 @@ async function saveCheckpoint(
   // Rank 0 delivers the files in the background, and `saves` tracks that.
   let resolveOnDisk = (): void => undefined;
   const onDisk = new Promise<void>((resolve) => (resolveOnDisk = resolve));
-  const delivered = upload.finish(written as Promise<CheckpointReference>, resolveOnDisk);
-  saves.begin(step, delivered, isLast, onDisk);
+  const storedAndMirrored = upload.finish(written as Promise<CheckpointReference>, resolveOnDisk);
+  saves.begin(step, storedAndMirrored, isLast, onDisk);
   if (!isLast) return;
   const failure = await unlessAborted(saves.settled(), ended);
   // A stopped run needs this checkpoint to resume, whereas a complete one goes on to save its model.

@@ -106,8 +106,9 @@ export function controlInbox(): WritableInbox {
           timelineListener(message.body.step);
           break;
         case 'welcome':
-        case 'recorded':
+        case 'recorded': // The coordinator has flushed its log of trained samples.
         case 'goodbye':
+          // A goodbye either dismisses this worker or answers its final message, so both receivers get it.
           if (message.kind === 'goodbye') membershipListener(message);
           replies.deliver(message.kind, message.body);
           break;

@@ -65,14 +65,14 @@ export async function syncRankState(
   trainer: Trainer,
   group: Group,
   { source, receivers }: ControlBodies['prepare'],
-  { settle, restoreCheckpoint, initialize, onProgress }: SyncDependencies,
+  { settle: repairDivergedWeights, restoreCheckpoint, initialize, onProgress }: SyncDependencies,
 ): Promise<void> {
   // `source` is −1 if no rank has a state.
   if (source >= 0) {
     // The progress is adopted after the copy, so that after an interrupted copy it still matches the old weights.
     const progress = await broadcastJson(group, source, rankState.progress, 'progress');
     if (receivers.length > 0) {
-      await settle(receivers);
+      await repairDivergedWeights(receivers);
       await copyState(trainer, group, source, receivers, onProgress);
     }
     Object.assign(rankState.progress, progress);

@@ -37,10 +37,11 @@ export interface ReplicaCheckDependencies {
   readonly rankState: Pick<RankState, 'healedAt'>;
   /** The model of this worker's GPU, or '' if it trains on the CPU. */
   readonly gpuName: string;
+  /** This signal is aborted when the process group is dissolved. */
   readonly ended: AbortSignal;
   /** Reports a divergence. Only rank 0 calls it, because all ranks see the same. */
   readonly onDifference: (difference: ControlBodies['replicasDiffered']) => void;
-  /** Writes the evidence into the run's folder, and returns the file's path. */
+  /** Writes the evidence into the run's folder. It returns the path for the log, or `nowhere: REASON` on failure. */
   readonly keepEvidence: (evidence: ReplicaEvidence) => Promise<string>;
 }
 
@@ -221,7 +222,7 @@ export type ReplicaVerdict =
   | { readonly kind: 'equal' }
   /** `ranks` receive the state of `source`, which belongs to the majority. */
   | { readonly kind: 'heal'; readonly ranks: readonly number[]; readonly source: number }
-  /** `ranks` have diverged again, so they are removed from the run. */
+  /** `ranks` have diverged again, so they are quarantined (removed from the run). */
   | { readonly kind: 'set aside'; readonly ranks: readonly number[] }
   /** No majority agrees. */
   | { readonly kind: 'undecided' };

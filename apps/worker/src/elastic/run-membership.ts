@@ -78,7 +78,7 @@ export async function runMembership(dependencies: MembershipDependencies): Promi
       case 'reportAvailable':
         return void reportAvailable(effect.generation).catch(endWorker);
       case 'form':
-        return form(effect.record);
+        return form(effect.record); // `record` is the coordinator's `prepare` message.
       case 'train':
         return startTask(train);
       case 'cancel':

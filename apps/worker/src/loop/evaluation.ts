@@ -49,7 +49,7 @@ export interface EvaluationMemory {
   readonly features: Map<string, Partial<Record<HeldOut['name'], Embedded | null>>>;
   /** The validation score of the model that was saved before the first step, if there is one. */
   firstModelScore?: number;
-  /** The mean of `firstModelScore` and the pretrained model's score. A lower score counts towards an early stop. */
+  /** Early stopping tolerates scores above this: the mean of `firstModelScore` and the pretrained model's score. */
   promisingScore?: number;
 }
 
@@ -183,6 +183,7 @@ export function skipEvaluation(onSkipped: (error: Error) => void): (error: unkno
 export async function evaluateRawPixels(data: TrainingData, test: HeldOut): Promise<RetrievalScores | null> {
   const { height, width, channels } = data.shape;
   const numValues = height * width * channels;
+  // `pixelKeeper` keeps every image that it loads, and `embedded()` returns them as mean-centred [N, D] vectors.
   const pixels = pixelKeeper((wanted) => data.evaluation(wanted), test.items.length, numValues);
   if (pixels === null) return null;
   await pixels.load(test.items);

@@ -46,7 +46,7 @@ export async function finishTraining(context: FinishContext): Promise<string> {
   const modelPath = hasCandidates ? await writeUnlessFirstModelWins(context) : await writeModel(context);
   if (!context.complete || validationImages(context) === null) return modelPath;
   if (await restoreBest(context)) await writeModel(context);
-  // `chooseModel` loads other weights into the trainer.
+  // `chooseModel` overwrites the trainer's weights, so `onRestore` marks them as unfit for further training.
   if (hasCandidates) context.onRestore();
   const choice: Choice = hasCandidates
     ? await chooseModel(context)
@@ -55,11 +55,11 @@ export async function finishTraining(context: FinishContext): Promise<string> {
   return modelPath;
 }
 
-/** A run with candidates may save a "first model" before step 1. That file stays until a validation beats its score. */
+/** The "first model" is the best pretrained candidate, saved before step 1. It stays until a validation beats it. */
 async function writeUnlessFirstModelWins(context: FinishContext): Promise<string> {
-  const { group, progress, memory, runFolder, log } = context;
+  const { group, progress, memory: evaluationCache, runFolder, log } = context;
   // `progress.best` records only validations that beat the first model.
-  const isUnbeaten = memory.firstModelScore !== undefined && progress.best === null;
+  const isUnbeaten = evaluationCache.firstModelScore !== undefined && progress.best === null;
   if (!(await broadcastFlag(group, 'first model', isUnbeaten))) return await writeModel(context);
   if (!context.complete && group.rank === 0)
     log('note', 'No validation has beaten the first model yet, so it is kept. The checkpoint has the steps so far.');

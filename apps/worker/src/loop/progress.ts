@@ -13,7 +13,7 @@ export interface Progress {
   /** The number of validations since the best one, for early stopping. */
   validationsSinceBest: number;
   lastValidatedStep: number;
-  /** The last step whose validation and checkpoint, if any were due, are both done. */
+  /** The last step whose follow-up (any due validation and checkpoint) is done. An interrupted one is repeated. */
   lastFollowedUpStep: number;
 }
 

@@ -63,7 +63,7 @@ export interface GenerationOptions {
  * @returns The `finished` message for the coordinator, or null if the ranks left for the next generation.
  */
 export async function trainGeneration(options: GenerationOptions): Promise<ControlBodies['finished'] | null> {
-  const { worker, trainer, welcome, observers, rankState, memory, group, signal } = options;
+  const { worker, trainer, welcome, observers, rankState, memory: evaluationCache, group, signal } = options;
   // `deal` tells the data loader which micro-batches of the global batch this rank loads.
   const localMicroBatches = assignMicroBatches(welcome.numShards, group.size)[group.rank] ?? { first: 0, count: 0 };
   worker.data.deal(localMicroBatches);
@@ -71,7 +71,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
   const { reporting, profile } = createTelemetry(options, localMicroBatches.count);
   const evaluation = createEvaluationContext(options);
   // An earlier generation may have had other weights at the same step, so cached features are dropped.
-  forgetSteps(memory);
+  forgetSteps(evaluationCache);
   const checkpoints = createCheckpoints(options);
   if (group.rank === 0) await saveTrainingRecord(evaluation);
   if (trainer.stem !== undefined) {
@@ -79,6 +79,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
     reportPhase(options, trainer.step, 'computing features');
     const { position } = rankState.progress;
     const isStopped = (): boolean => options.link.stopRequested;
+    // `onShare` receives the fraction that is done.
     await worker.data.cacheFeatures(trainer.stem, { position, signal, onShare: evaluation.onProgress, isStopped });
   }
   const validation = createValidation(options, evaluation, reporting);
@@ -127,6 +128,7 @@ function runLoop(options: GenerationOptions, reporting: StepReporting, tasks: Pe
       recordSkippedBatch(rankState, batch);
       reporting.onSkipped(batch);
     },
+    // A batch with a non-finite loss or gradient is skipped. The recipe and the run's files call it "refused".
     maxSkipped: recipe.optimizer.maxRefused,
     async flushSkippedBatches() {
       await untilRecorded(link, group.generation, rankState.progress.position, signal);
@@ -174,6 +176,7 @@ function createTelemetry(
   const onStep: StepReporting['onStep'] = (result) => {
     reporting.onStep(result);
     profile.add(result);
+    // `pending` is the output of the step's forward and backward pass.
     density.step(result.step, result.pending);
   };
   return { reporting: { ...reporting, onStep }, profile };
@@ -196,9 +199,9 @@ function createCheckpoints(options: GenerationOptions): Checkpoints {
     trainer,
     recipe: worker.recipe,
     train: worker.data.split.train,
-    content: worker.data.content,
+    content: worker.data.content, // This is a hash of the images.
     sampler: worker.data.sampler,
-    arithmetic: worker.arithmetic,
+    arithmetic: worker.arithmetic, // These properties of the host affect rounding.
     progress: rankState.progress,
     group,
     ended: signal,
@@ -215,10 +218,10 @@ function createValidation(
   evaluation: EvaluationContext,
   reporting: StepReporting,
 ): Validation {
-  const { trainer, data, recipe, group, memory } = evaluation;
+  const { trainer, data, recipe, group, memory: evaluationCache } = evaluation;
   const validate = async (): Promise<HeldOutScores | null> => {
     // Only the best step's features stay cached, for the final evaluation.
-    forgetSteps(memory, rankState.progress.best?.step);
+    forgetSteps(evaluationCache, rankState.progress.best?.step);
     const scores = await evaluateStep(evaluation, data.validation ?? data.test);
     const isTestSplit = data.validation === null;
     if (scores !== null && isTestSplit) await showRetrievals(evaluation, scores);
@@ -230,9 +233,9 @@ function createValidation(
     group,
     progress: rankState.progress,
     step: () => trainer.step,
-    // Early stopping compares with these two scores from before training.
-    startingScore: memory.firstModelScore,
-    promisingScore: memory.promisingScore,
+    // A validation must beat `startingScore`. Until one does, scores above `promisingScore` use up no patience.
+    startingScore: evaluationCache.firstModelScore,
+    promisingScore: evaluationCache.promisingScore,
     evaluate: async () => reporting.onValidated(trainer.step, await validate()),
   });
   return withVerification(heldOutValidation, worker.verificationSets, evaluation);
@@ -265,9 +268,9 @@ async function saveTrainingRecord({ trainer, data, runFolder, signal, log }: Eva
       log('warn', `the doubtful photos cannot be listed: ${error.message}`);
     });
   }
-  const isSeenMissing = (): boolean =>
+  const isFolderVisibleWithoutRecord = (): boolean =>
     existsSync(runFolder.path) && !existsSync(join(runFolder.path, TRAINING_RECORD_FILE));
-  if (step > 0 && !isSeenMissing()) return;
+  if (step > 0 && !isFolderVisibleWithoutRecord()) return;
   try {
     await save(TRAINING_RECORD_FILE, JSON.stringify(await data.trainingRecord()));
   } catch (error) {

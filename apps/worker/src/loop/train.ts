@@ -22,7 +22,7 @@ export interface TrainingLoop {
   readonly barrier: () => Promise<void>;
   readonly validation: Validation;
   readonly checkpoints: Checkpoints;
-  /** Compares the ranks' copies of the weights, and repairs those that differ. */
+  /** Its `settle` compares the ranks' copies of the weights, and repairs those that differ. */
   readonly replicas: ReplicaCheck;
   /** Compiles graphs for neighboring world sizes while the step runs. */
   readonly precompileForResize: () => void;
@@ -61,6 +61,7 @@ export async function train(loop: TrainingLoop): Promise<LoopExit> {
   const { trainer, data, progress, phases, nextCommitFlags, checkpoints, replicas, signal } = loop;
   let mismatchesInRow = 0;
   let lastFlags: Pick<StepDecisions, 'stop' | 'regroup'> = { stop: false, regroup: false };
+  // This is apart from `lastFlags`, because a skipped batch can stop or regroup the run but has nothing new to save.
   let wantsSave = false;
   for (;;) {
     const isDone = await validateAndSave(loop, { stop: lastFlags.stop, save: wantsSave });
@@ -72,8 +73,10 @@ export async function train(loop: TrainingLoop): Promise<LoopExit> {
       return 'drained';
     }
     const { step } = trainer;
-    const batch = progress.position;
-    const microBatches = await phases.run('waiting for data', step, () => unlessAborted(data.batches(batch), signal));
+    const batchIndex = progress.position;
+    const microBatches = await phases.run('waiting for data', step, () =>
+      unlessAborted(data.batches(batchIndex), signal),
+    );
     loop.onLoaded();
     // `pending` holds the gradients until they are applied or discarded, and `agreed` the combined flags of all ranks.
     const { pending, agreed } = await phases.run('gradients', step, async () => {
@@ -95,7 +98,7 @@ export async function train(loop: TrainingLoop): Promise<LoopExit> {
     progress.position++;
     if (!pending.finite) {
       trainer.discard(pending);
-      loop.onSkipped({ step, batch, pending, microBatches });
+      loop.onSkipped({ step, batch: batchIndex, pending, microBatches });
       if (++progress.skippedInRow >= loop.maxSkipped) {
         await checkpoints.finish();
         throw new NotFiniteError(step, progress.skippedInRow, await loop.flushSkippedBatches());
@@ -107,7 +110,7 @@ export async function train(loop: TrainingLoop): Promise<LoopExit> {
     await phases.run('apply', step, () => trainer.apply(pending));
     wantsSave = agreed.save;
     if (wantsSave) loop.onCheckpointAgreed();
-    loop.onStep({ step, batch, pending, seconds: phases.take() });
+    loop.onStep({ step, batch: batchIndex, pending, seconds: phases.take() });
   }
 }
 

@@ -45,10 +45,12 @@ export function periodicValidation(dependencies: ValidationDependencies): Valida
       if (Number.isNaN(score)) return;
       const scoreToBeat = progress.best?.score ?? (await broadcastScalar(group, 'starting score', startingScore));
       if (score > scoreToBeat) {
+        // The path is filled in when this step's checkpoint is saved.
         progress.best = { step: step(), score, path: '' };
         progress.validationsSinceBest = 0;
         return;
       }
+      // `progress.best` is equal on all ranks, so either all of them join the broadcast or none does.
       const countsTowardsStop =
         progress.best !== null || score <= (await broadcastScalar(group, 'promising score', promisingScore));
       if (countsTowardsStop) progress.validationsSinceBest++;

@@ -20,15 +20,19 @@ const STOP_POLL_MS = 200;
  */
 export async function writeModel(context: EvaluationContext): Promise<string> {
   const { trainer, group, runFolder, signal } = context;
-  let model = join(runFolder.path, MODEL_FILE);
+  let modelPath = join(runFolder.path, MODEL_FILE);
   const write = (path: string): Promise<void> => saveModel(trainer, group, path);
   for (let retryMs = FIRST_RETRY_MS; ; retryMs = Math.min(LONGEST_RETRY_MS, 2 * retryMs)) {
     // Only rank 0 writes a file. On the other ranks, `write` sends their rows of a sharded head.
+    // Rank 0 takes the final path from `saveFile`, because the run's folder may be on another host.
     const saving: Promise<unknown> =
-      group.rank === 0 ? runFolder.saveFile(MODEL_FILE, write, signal).then((saved) => (model = saved)) : write(model);
+      group.rank === 0
+        ? runFolder.saveFile(MODEL_FILE, write, signal).then((path) => (modelPath = path))
+        : write(modelPath);
     const failure = await saving.then(() => null, catchWriteError);
     if (failure !== null) await waitForRetry(context, failure, retryMs);
-    if (await broadcastFlag(group, 'model', failure === null)) return model;
+    // The other ranks wait here while rank 0 backs off. Its flag then makes all of them return or retry together.
+    if (await broadcastFlag(group, 'model', failure === null)) return modelPath;
   }
 }
 
@@ -51,8 +55,8 @@ async function waitForRetry(
     log('warn', `${failure.message}. ${retryNote}. If you stop the run before it succeeds, they are lost.`);
   for (let waitedMs = 0; waitedMs < retryMs; waitedMs += STOP_POLL_MS) {
     if (link.stopRequested) {
-      const loss = 'the steps after the last checkpoint are lost';
-      log('warn', `the run stopped without saving the model of step ${step}, so ${loss}`);
+      const consequence = 'the steps after the last checkpoint are lost';
+      log('warn', `the run stopped without saving the model of step ${step}, so ${consequence}`);
       throw failure;
     }
     // Reporting progress keeps the coordinator from restarting this worker as hung, which would lose the weights.

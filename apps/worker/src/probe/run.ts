@@ -13,7 +13,8 @@ const ROUNDS = 5;
  *
  * @param settings - The training probe's settings as JSON.
  */
-export async function runProbe(what: string, settings = '{}'): Promise<void> {
+export async function runProbe(probeName: string, settings = '{}'): Promise<void> {
+  // Without a parent, `process.send` is undefined, and the promise resolves at once.
   const send = (message: unknown): Promise<void> =>
     new Promise((resolve) => process.send?.(message, undefined, undefined, () => resolve()) ?? resolve());
   const rendezvous: Rendezvous = async (endpoints) => {
@@ -22,8 +23,8 @@ export async function runProbe(what: string, settings = '{}'): Promise<void> {
     return answer;
   };
   const probe = (): Promise<unknown> => {
-    if (what === 'training') return probeTraining(JSON.parse(settings) as TrialSettings, rendezvous);
-    return what === 'memory' ? probeMemory(rendezvous) : probeTensorflow();
+    if (probeName === 'training') return probeTraining(JSON.parse(settings) as TrialSettings, rendezvous);
+    return probeName === 'memory' ? probeSharedMemory(rendezvous) : probeTensorflow();
   };
   try {
     await send({ found: await probe() });
@@ -46,7 +47,7 @@ interface MemoryProbe {
  *
  * @throws ConnectError, PeerLostError
  */
-async function probeMemory(rendezvous: Rendezvous): Promise<MemoryProbe> {
+async function probeSharedMemory(rendezvous: Rendezvous): Promise<MemoryProbe> {
   await using group = await probeGroup(rendezvous);
   const buffer = new Float32Array(ELEMENTS).fill(1);
   let fastest = Infinity;

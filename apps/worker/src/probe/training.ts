@@ -47,7 +47,7 @@ precision: fp32
 epochs: 1
 `;
 
-/** This ViT has 24 features and 17 tokens. Its first three blocks use activation checkpointing. */
+/** This ViT has 24 features and 17 tokens. Stage 1 (3 of its 12 blocks) uses activation checkpointing. */
 const VIT = {
   backbone: 'vit',
   inputShape: [SIDE, SIDE, 3],
@@ -96,11 +96,17 @@ export async function probeTraining(settings: TrialSettings, rendezvous: Rendezv
   }
   // TF32's rounding error is too small to show in the trainings above, so a special matrix product tests for it. Its
   // result is 1 in float32 and 0 in TF32, and is reported as both the loss and the update of one more trial.
-  const bits = [
+  const isFp32 = [
     await float32BitInProduct(engine, /* xla */ false),
     await float32BitInProduct(engine, /* xla */ !settings.isReference),
   ];
-  trials.push({ name: 'matrix products without TF32', precision: 'fp32', losses: bits, update: bits, weightsHash: '' });
+  trials.push({
+    name: 'matrix products without TF32',
+    precision: 'fp32',
+    losses: isFp32,
+    update: isFp32,
+    weightsHash: '',
+  });
   await group.barrier({ name: 'end' });
   return { ...runtimeInfo(runtime), trials };
 }
@@ -132,6 +138,7 @@ async function backboneWeights(trainer: Trainer, recipe: Recipe): Promise<number
 
 /** Returns noisy images whose brightness tells their class. They depend only on the step and the micro-batch's index. */
 function microBatch(step: number, index: number, numClasses: number): ImageBatch {
+  // The four numbers are hashed into a seed, and the zeros are arbitrary constants.
   const random = keyedRandom(0, 0, step, index);
   const items = Int32Array.from({ length: MICRO_BATCH_SIZE }, (_, sample) => index * MICRO_BATCH_SIZE + sample);
   const labels = items.map((item) => item % numClasses);

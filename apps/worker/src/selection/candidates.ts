@@ -35,7 +35,7 @@ export function validationImages({ data }: Pick<EvaluationContext, 'data'>): Hel
 
 /** Returns the pretrained model, both untouched and with whitening. The trainer must hold its weights. */
 export async function pretrainedCandidates(context: EvaluationContext): Promise<readonly Candidate[]> {
-  const untouched = untouchedProjection(context, await readWeightsOf(context.trainer, 'projection'));
+  const untouched = originalEmbeddingProjection(context, await readWeightsOf(context.trainer, 'projection'));
   const features = await backboneFeatures(context, PRETRAINED);
   return await candidatesOf(context, /* name */ PRETRAINED, /* backbone */ PRETRAINED, untouched, features);
 }
@@ -44,7 +44,7 @@ export async function pretrainedCandidates(context: EvaluationContext): Promise<
  * Returns the projection that gives the pretrained model's original embedding. A ViT's is its class token, to which the
  * pooling `class-and-middle` appends a mean of patch tokens. That second half must be zeroed again.
  */
-function untouchedProjection({ recipe }: EvaluationContext, loaded: Weights): Weights {
+function originalEmbeddingProjection({ recipe }: EvaluationContext, loaded: Weights): Weights {
   // The layer is residual, so its weights start at zero. `projectionWeights` converts a plain matrix to that form.
   const isUntrained =
     loaded.size > 0 && [...loaded.values()].every(({ values }) => values.every((value) => value === 0));
@@ -135,6 +135,7 @@ function loadAndScore(
 /** Returns the best candidate, but none that loses to the untouched model in the metric or clearly in Recall@1. */
 export function bestCandidate(context: EvaluationContext, candidates: readonly Candidate[]): Candidate | undefined {
   const untouched = candidates.find(({ name }) => name === PRETRAINED)?.scores;
+  // The candidate with the highest metric, such as mAP@R, can still have a lower Recall@1 than the pretrained model.
   const isEligible = ({ scores }: Candidate): boolean =>
     untouched === undefined || !isWorseThan(scores, untouched, context.recipe.validation);
   return highestScoring(context, candidates.filter(isEligible));

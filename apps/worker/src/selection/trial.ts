@@ -72,8 +72,10 @@ export async function runTrial(options: TrialOptions): Promise<TrialResult> {
   let [numEmbedded, startSeconds] = [0, 0];
   const isComparing = (): boolean =>
     numFramings > 1 && numEmbedded < labels.length && process.uptime() - startSeconds < maxSeconds;
+  // To save time, the same batches are timed and compare the framings. `<=` adds a warm-up run, which is discarded.
   while (timings.length <= MIN_TIMINGS || isComparing()) {
     for (const [framing, flatEmbeddings] of embeddings.entries()) {
+      // `embed` takes the number of images, and then the size of one forward pass.
       const [embedded, seconds] = await timed(() => trainer.embed(batchAt(numEmbedded, framing), batchSize, batchSize));
       for (const value of embedded) flatEmbeddings.push(value);
       timings.push(seconds);
@@ -100,7 +102,7 @@ async function timeStep(
   const [stemTimes, gradientTimes, applyTimes]: [number[], number[], number[]] = [[], [], []];
   while (gradientTimes.length <= MIN_TIMINGS) {
     const [input, stemSeconds] = await timed(
-      async () => (await trainer.stem?.(images, batchSize, batchSize)) ?? images,
+      async () => (await trainer.stem?.(images, /* count */ batchSize, batchSize)) ?? images,
     );
     stemTimes.push(stemSeconds);
     const [pending, seconds] = await timed(() => trainer.gradients([{ images: input, items, labels }]));
