@@ -12,16 +12,17 @@ import { type Decision, log, type MembershipState, type MemberState, send } from
 export function retryWithLessMemory(
   state: MembershipState,
   { join: { host } }: MemberState,
-  { message, summary, nextMemoryPlan = 0 }: ControlBodies['failed'],
+  { message, summary, nextMemoryPlan: nextPlanIndex = 0 }: ControlBodies['failed'],
 ): Decision | null {
   const { settings, members, stopping } = state;
-  const memoryPlans = settings.memoryPlans?.slice(nextMemoryPlan) ?? [];
+  // The list runs from the plan in use to the smallest, so index 0 means that the worker proposes no change.
+  const memoryPlans = settings.memoryPlans?.slice(nextPlanIndex) ?? [];
   const [plan] = memoryPlans;
-  if (nextMemoryPlan === 0 || plan === undefined || stopping) return null;
+  if (nextPlanIndex === 0 || plan === undefined || stopping) return null;
   const { numShards, checkpointing } = plan;
   const reason = `a worker on ${host} ${summary || message}`;
   return {
-    // No step has been applied, so the run waits for all of its workers again.
+    // No step has been applied. Clearing `hasTrained` makes the run wait for all workers, not just for `minWorkers`.
     state: {
       ...state,
       ...{ phase: 'forming', members: [], hasTrained: false, cause: '' },

@@ -41,12 +41,13 @@ export function onReady(
 
 /** Starts training in the prepared process group, once all of its ranks are ready and agree. */
 function commit(state: MembershipState, nowMs: number, groupMembers: readonly MemberState[]): Decision {
-  const { generation, hasTrained } = state;
+  const { generation, hasTrained: hasRunTrainedBefore } = state;
   const members = state.members.map((member) =>
     isInGeneration(member) ? { ...member, hasTrained: true } : markOutdated(member),
   );
   // The step goes backwards if all workers have restored a checkpoint.
   const step = groupMembers[0]?.ready?.firstStep ?? state.step;
+  // The group has connected, so no worker is `blamed` any longer for being unreachable.
   const running: MembershipState = {
     ...state,
     ...{ phase: 'running', members, step, hasTrained: true, sinceMs: nowMs, blamed: null },
@@ -56,7 +57,7 @@ function commit(state: MembershipState, nowMs: number, groupMembers: readonly Me
     state: running,
     effects: [
       ...groupMembers.map(({ id }) => send(id, 'commit', { generation })),
-      hasTrained
+      hasRunTrainedBefore
         ? log('generation committed', {
             generation,
             workers: groupMembers.length,
@@ -90,6 +91,7 @@ function onDisagreement(
 ): Decision {
   const code = 'CIRCLET_COORDINATOR_PLANS_DIFFER';
   const message = `rank ${first.rank} on ${first.join.host} and rank ${other.rank} on ${other.join.host} ${difference}`;
+  // A member's `hasTrained` is about that worker, and the state's is about the whole run.
   const newcomer = [other, first].find(({ hasTrained }) => !hasTrained);
   if (!state.hasTrained || newcomer === undefined) {
     return end(state, { kind: 'failed', code, userError: true, message }, message);

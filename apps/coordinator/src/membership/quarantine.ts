@@ -52,17 +52,17 @@ export function withFailure(
   };
   const isForgiven = isNeeded && step > prior.step;
   // Returning to a checkpoint and failing again is no progress.
-  const furthest = Math.max(step, prior.step);
+  const highestFailedStep = Math.max(step, prior.step);
   const recent = prior.failuresMs.filter((atMs) => !isForgiven && nowMs - atMs < WINDOW_MS);
   const failuresMs = [...recent, nowMs];
   const isQuarantined = failuresMs.length >= maxFailures;
   const record = isQuarantined
-    ? { place, failuresMs: [], step: furthest, quarantinedUntilMs: nowMs + QUARANTINE_MS }
-    : { place, failuresMs, step: furthest, quarantinedUntilMs: prior.quarantinedUntilMs };
+    ? { place, failuresMs: [], step: highestFailedStep, quarantinedUntilMs: nowMs + QUARANTINE_MS }
+    : { place, failuresMs, step: highestFailedStep, quarantinedUntilMs: prior.quarantinedUntilMs };
   return [...records.filter((other) => other.place !== place), record];
 }
 
-/** Returns when a place's worker may be restarted after its last failure. */
+/** Returns the timestamp (not the delay) at which a place's worker may be restarted after its last failure. */
 export function restartMs(records: readonly FailureRecord[], place: string, nowMs: number): number {
   const record = records.find((other) => other.place === place);
   const numFailures = Math.max(1, record?.failuresMs.length ?? 1);

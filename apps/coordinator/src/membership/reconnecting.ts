@@ -42,7 +42,7 @@ export function onTakenOver(state: MembershipState, alive: readonly number[], no
 
 /** Returns the schedule of worker restarts, corrected for the processes that the new coordinator cannot find. */
 function restartsAfterTakeover(state: MembershipState, alive: readonly number[], nowMs: number): Restart[] {
-  // The dead coordinator may have started a process without recording it. The delay lets such a process join first.
+  // The dead coordinator may have started a process without recording it. It gets `RETURN_MS` (30 s) to join.
   const atMs = nowMs + RETURN_MS;
   const restarts = state.restarts.map((restart) => {
     const isProcessMissing = restart.isStarted && !alive.includes(restart.slot);
@@ -87,9 +87,9 @@ export function onReconnected(
 
 /** Adds the batches that the ledger (the log of trained samples) has missed, and then flushes it to disk. */
 function catchUpLedger({ generation, batches, refused }: ControlBodies['comeBack']): Effect[] {
-  // The report's type requires these fields, which the ledger does not read.
-  const unused = { hasState: true, step: 0, endpoints: [], arithmetic: [], metricsAddress: '' };
-  return [{ kind: 'account', waitingReport: { generation, batches, refused, ...unused } }, { kind: 'record' }];
+  // The effect `account` takes a waiting worker's full report, but the ledger reads none of these fields.
+  const placeholders = { hasState: true, step: 0, endpoints: [], arithmetic: [], metricsAddress: '' };
+  return [{ kind: 'account', waitingReport: { generation, batches, refused, ...placeholders } }, { kind: 'record' }];
 }
 
 /**

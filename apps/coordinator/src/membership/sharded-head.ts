@@ -3,7 +3,7 @@ import { type Decision, log, type MembershipSettings, type MembershipState, type
 /**
  * Fixes the world size at `numWorkers` for a classifier head whose class weights are split over the ranks, as in
  * Partial FC. No rank can be spared then, and a worker that joins later waits as a replacement. The user's `minWorkers`
- * becomes `minReshardWorkers`, the fewest workers that the head may be split over again after a loss.
+ * becomes `minReshardWorkers`, the fewest workers that the head may be split over when some have died.
  */
 export function withFixedSize(settings: MembershipSettings, numWorkers: number): MembershipSettings {
   const { minWorkers, minReshardWorkers = minWorkers } = settings;
@@ -17,25 +17,26 @@ export function withFixedSize(settings: MembershipSettings, numWorkers: number):
   };
 }
 
-/** Tells whether the head can be split over the `numHere` remaining workers, once no replacement has come. */
-export function canReshard({ settings, phase, stopping, members }: MembershipState, numHere: number): boolean {
+/** Tells whether the head can be split over the remaining workers, once no replacement has come. */
+export function canReshard({ settings, phase, stopping, members }: MembershipState, numRemaining: number): boolean {
   const { hasFixedSize, minWorkers, minReshardWorkers = minWorkers } = settings;
   const isEnding = stopping || members.some(({ finished }) => finished !== null);
-  return hasFixedSize && phase === 'forming' && !isEnding && numHere >= minReshardWorkers;
+  return hasFixedSize && phase === 'forming' && !isEnding && numRemaining >= minReshardWorkers;
 }
 
-/** Shrinks the run to `numHere` workers. Their class ranges change, so all of them must restore a checkpoint. */
-export function reshard(state: MembershipState, numHere: number): Decision {
+/** Shrinks the run to the remaining workers. Their class ranges change, so all of them must restore a checkpoint. */
+export function reshard(state: MembershipState, numRemaining: number): Decision {
   const { settings } = state;
   const members = state.members.map((member) => ({
     ...member,
     isOutdated: true,
+    // A waiting worker has reported whether it holds usable weights (`hasState`), which it now does not.
     waitingReport: member.waitingReport === null ? null : { ...member.waitingReport, hasState: false },
   }));
   const reason = `no replacement came within ${Math.round(settings.waitMs / 1000)} s`;
   return {
-    state: { ...state, members, settings: withFixedSize(settings, numHere), tooFewSinceMs: null },
-    effects: [log('head resharded', { workers: numHere, before: settings.numWorkers, reason })],
+    state: { ...state, members, settings: withFixedSize(settings, numRemaining), tooFewSinceMs: null },
+    effects: [log('head resharded', { workers: numRemaining, before: settings.numWorkers, reason })],
   };
 }
 

@@ -61,7 +61,7 @@ export interface MembershipState {
   readonly generation: number;
   /** The last `prepare` message, or null before the first. */
   readonly prepared: Omit<ControlBodies['prepare'], 'rank'> | null;
-  /** The number of batches that the ledger had on disk when a checkpoint last waited for it, or null until then. */
+  /** The last `recorded` message, which confirms a ledger flush. It is resent to workers that reconnect. */
   readonly recorded: ControlBodies['recorded'] | null;
   readonly members: readonly MemberState[];
   /** Whether a generation has begun to train. */
@@ -204,7 +204,7 @@ export type MembershipEvent =
 /** The cause of a hang: the rank that the others wait for, all workers, or null if a message was lost. */
 export type StuckRanks = number | 'all' | null;
 
-/** How a member was lost. */
+/** How a worker died or became unreachable. It is unrelated to the training loss. */
 export interface Loss {
   readonly code: string;
   /** Completes the sentence "rank 1 …". */
@@ -375,6 +375,7 @@ export function withMember(state: MembershipState, member: MemberState): Members
 export function removedMembers(before: MembershipState, after: MembershipState): MemberState[] {
   if (before.members === after.members) return [];
   const indexById = indexByIdOf(after.members);
+  // `withMember` passes the same cached map on to its new list, so an identical map means identical ids.
   const hasSameIds = indexById === indexByIdOf(before.members);
   return hasSameIds ? [] : before.members.filter(({ id }) => !indexById.has(id));
 }

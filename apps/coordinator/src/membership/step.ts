@@ -81,6 +81,7 @@ function onMessage(
     // Once a step is applied, the memory plan (micro-batches and activation checkpointing) can no longer change.
     case 'progress':
       return {
+        // The message has the optimizer step's zero-based index, and the state counts the applied steps.
         state: { ...withFinalMemoryPlan(updated), step: Math.max(updated.step, message.body.step + 1) },
         effects: [],
       };
@@ -145,5 +146,6 @@ function onSettled(
   const members = updated.members.map((other) => ({ ...other, hasSettled: false }));
   const recorded = { batches, generation };
   const answers = ranks.map(({ id }) => send(id, 'recorded', recorded));
+  // `updated` differs from `state` only in its members, which are replaced here.
   return { state: { ...state, members, recorded }, effects: [{ kind: 'record' }, ...answers] };
 }

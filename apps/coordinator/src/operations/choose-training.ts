@@ -67,7 +67,7 @@ export async function chooseTraining(
   const teacher = typeof teacherName === 'string' ? (await findTeacher(teacherName, log)).file : undefined;
   const splitOf = await splitter(request, source, dataset, teacher);
   const split = splitOf(dataset);
-  // The face detector is null unless the images are faces. `coordinate` chooses it again and logs it then.
+  // The face detector is null unless the images are faces. The launch chooses it again, and logs it then.
   const detector = await chooseDetector(flags, [flags.pretrained, teacher, source], () => undefined, readerKeys);
   const imageSize = detector === null ? await typicalImageSize(dataset) : ALIGNED_FACE_SIZE;
   if (imageSize === null) {
@@ -122,14 +122,14 @@ async function splitter(
     return record === null ? NO_ANCESTORS : await findOverlap(record, dataset);
   };
   const weights = expandHome(flags.pretrained ?? DEFAULT_MODEL);
-  const inherited = await classesSeenBy(weights);
+  const seenByPretrained = await classesSeenBy(weights);
   // Classes that the teacher trained on are kept out of the test split. They may be used for validation, because the
-  // teacher is not among the models that validation compares.
-  const inheritedWithTeacher = teacher === undefined ? inherited : await classesSeenBy(weights, teacher);
+  // teacher is not among the models that validation compares. So the result's `inherited` leaves the teacher out.
+  const seenByEither = teacher === undefined ? seenByPretrained : await classesSeenBy(weights, teacher);
   return (images) =>
     flags.unlabeled === true
       ? unlabeledSplit(images)
-      : { ...chooseSplit(images, holdOutRuleOf(overrides), inheritedWithTeacher), inherited };
+      : { ...chooseSplit(images, holdOutRuleOf(overrides), seenByEither), inherited: seenByPretrained };
 }
 
 /** Sets the range of pixel values for images of more than 8 bits from a sample, unless a flag or the model gives it. */
@@ -153,6 +153,7 @@ function defaultMinutes({ mode, epochs, inputShape }: Situation['fixed'], numGpu
 }
 
 interface TrialInputs {
+  /** The trial adds `speed` and `framings`, which compares the scores of whole images and of centre crops. */
   readonly situation: Omit<Situation, 'speed' | 'framings'>;
   readonly model: StartingModel;
   readonly teacher: string | undefined;
@@ -204,7 +205,7 @@ async function measureSpeed(
 
 function dataReason(dataset: ImageDataset): Reason {
   const { name, items } = dataset;
-  const sizes = classSizes(dataset).sort();
+  const sizes = classSizes(dataset).sort(); // A typed array sorts numerically.
   const sizeRange = [...new Set([sizes[0], sizes.at(-1)])].join(' to ');
   return ['Data', `${name} has ${items.length} images in ${sizes.length} classes of ${sizeRange} images each.`];
 }

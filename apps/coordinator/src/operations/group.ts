@@ -41,6 +41,7 @@ export async function group(source: string, flags: GroupFlags, context: TaskCont
   const { images, withoutFace, removed, skipped, ...counts } = await groupFolder(source, flags, context);
   const inRoot = (path: string): string => relativePath(imageRoot, path);
   const { groups, alone } = collectGroups(images, imageRoot);
+  // Given only a box, `faceFault` checks only the face's size.
   const numSmall = alone.filter(({ box }) => box !== undefined && faceFault({ box }) !== null).length;
   if (numSmall > 0) context.onLine?.(`Faces that are too small to recognise stay alone: ${formatCount(numSmall)}`);
 
@@ -55,20 +56,21 @@ export async function group(source: string, flags: GroupFlags, context: TaskCont
   assertReplaceable(table, page, hasIndex);
   writeFileSync(table, csv);
   writeFileSync(page, html + tableMark(csv));
+  // `removed` lists the photos whose items have all been deleted from the index.
   const leftOut = { withoutFace: withoutFace.map(inRoot), removed: removed.map(inRoot), broken: skipped.length };
   return { groups, alone, ...leftOut, ...counts, imageRoot, table, page };
 }
 
 /** Refuses to overwrite earlier output, unless its table is unedited and an index can produce it again. */
 function assertReplaceable(table: string, page: string, hasIndex: boolean): void {
-  const taken = [table, page].find((path) => existsSync(path));
+  const existing = [table, page].find((path) => existsSync(path));
   // The page ends with the hash of the table as it was written.
   const isUnedited =
     existsSync(table) &&
     existsSync(page) &&
     readFileSync(page, 'utf8').includes(tableMark(readFileSync(table, 'utf8')));
-  if (taken === undefined || (hasIndex && isUnedited)) return;
-  throw new UsageError(`${taken} exists, and may hold your corrections. Name a new folder with --output=FOLDER.`);
+  if (existing === undefined || (hasIndex && isUnedited)) return;
+  throw new UsageError(`${existing} exists, and may hold your corrections. Name a new folder with --output=FOLDER.`);
 }
 
 /** Collects the images by label, the largest group first. An image with the label null is `alone`, in no group. */

@@ -38,6 +38,7 @@ export interface ImportFlags
   readonly weights: string;
   readonly recipe?: string;
   readonly out: string;
+  /** The naming scheme of the file's tensors, or `auto` to detect it. */
   readonly names: string;
 }
 
@@ -66,7 +67,7 @@ export async function convertWeights(
   // The weight readers are imported here, so that other commands start without them.
   const { describeMatch, matchWeights, readWeights, WEIGHT_NAMES, writeWeights } = await import('@circlet/weights');
   const { buildNetwork } = await import('@circlet/training/network');
-  const names = oneOf('--names', flags.names, ['auto', ...WEIGHT_NAMES]);
+  const namingScheme = oneOf('--names', flags.names, ['auto', ...WEIGHT_NAMES]);
   const network = buildNetwork(recipe.model, recipe.seed);
   const file = await readWeights(isHubUrl(source) ? new HubModel(source, { log }) : source);
   if (FACES in file.metadata && recipe.data.faces === undefined) {
@@ -74,7 +75,7 @@ export async function convertWeights(
       `${flags.weights} expects aligned faces. Import it with --faces to take raw photos, or with --set=data.faces=false if you align them yourself.`,
     );
   }
-  const matched = await matchWeights(file, network, names, recipe.seed);
+  const matched = await matchWeights(file, network, namingScheme, recipe.seed);
 
   await mkdir(out, { recursive: true }).catch((cause: Error) => {
     throw new UsageError(`--out: expected a folder or a place for one, got ${out} (${cause.message})`, { cause });
@@ -90,12 +91,12 @@ export async function convertWeights(
   const settingsNote = flags.recipe === undefined ? '' : describeUnconfirmed(recipe.model);
   const newLayerNote = newLayerWarning(recipe.model, matched.initial);
   // Weights that Circlet has trained need no test, because their run has validated them.
-  const doubt = file.metadata['format'] === 'circlet' ? null : await tryModel(out, flags, log);
-  if (doubt !== null) log('warn', doubt);
+  const collapseWarning = file.metadata['format'] === 'circlet' ? null : await tryModel(out, flags, log);
+  if (collapseWarning !== null) log('warn', collapseWarning);
   return {
     model,
     description: `${describeMatch(file, matched)}\n${settingsNote}${newLayerNote}${thresholdNote}`,
-    doubt,
+    doubt: collapseWarning,
   };
 }
 
@@ -127,10 +128,10 @@ export async function importedModel(source: string, log: HubOptions['log']): Pro
   if (hub !== null && !isOnnxFile(source) && (await fetchCircletFiles(hub))) return hub.fetchWeights();
   const flags = { weights: hub?.url ?? resolve(source), names: 'auto' };
   // The conversion builds the recipe again, so its warnings are remembered in order to log each only once.
-  const warned: string[] = [];
+  const loggedWarnings: string[] = [];
   const warn: typeof log = (level, text) => {
     if (level !== 'warn') return;
-    warned.push(text);
+    loggedWarnings.push(text);
     log(level, text);
   };
   // The cache key covers the recipe, which has the Hub's commit, and the contents of local weights.
@@ -140,7 +141,7 @@ export async function importedModel(source: string, log: HubOptions['log']): Pro
   for (const path of localFiles) {
     for await (const chunk of createReadStream(path)) key.update(chunk as Buffer);
   }
-  return convertOnce(flags.weights, key, log, warned);
+  return convertOnce(flags.weights, key, log, loggedWarnings);
 }
 
 /** Returns whether a Hub repository holds a Circlet model, and if so downloads its recipe and any face detector. */
@@ -154,13 +155,13 @@ async function fetchCircletFiles(hub: HubModel): Promise<boolean> {
 
 /**
  * Converts weights into the cache folder that `key` names, unless it exists, and returns that folder.
- * @param warned - The warnings that have been logged already.
+ * @param loggedWarnings - The warnings that have been logged already.
  */
 async function convertOnce(
   weights: string,
   key: Hash,
   log: HubOptions['log'],
-  warned: readonly string[] = [],
+  loggedWarnings: readonly string[] = [],
 ): Promise<string> {
   const folder = join(dirname(s3CacheFolder()), 'models', key.digest('hex').slice(0, 32));
   if (!existsSync(folder)) {
@@ -170,11 +171,11 @@ async function convertOnce(
     );
     const out = `${folder}.${randomUUID()}`;
     try {
-      const { doubt } = await convertWeights({ weights, names: 'auto', out }, (level, text) => {
+      const { doubt: collapseWarning } = await convertWeights({ weights, names: 'auto', out }, (level, text) => {
         // The licence notice is logged as a warning, because the library shows no notes.
-        if (!warned.includes(text)) log(text === SFACE_NOTICE ? 'warn' : level, text);
+        if (!loggedWarnings.includes(text)) log(text === SFACE_NOTICE ? 'warn' : level, text);
       });
-      if (doubt !== null) await writeFile(join(out, WARNING_FILE), doubt);
+      if (collapseWarning !== null) await writeFile(join(out, WARNING_FILE), collapseWarning);
       await rename(out, folder);
       return folder;
     } catch (error) {

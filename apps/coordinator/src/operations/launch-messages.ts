@@ -31,8 +31,8 @@ interface BatchAdvice {
   readonly rateAdvice: string | null;
 }
 
-export function batchAdvice({ flags, text, written, recipe }: ResolvedLaunch): BatchAdvice {
-  if (flags.batchSize === undefined) return { beforeBatchFlag: written, rateAdvice: null };
+export function batchAdvice({ flags, text, written: recipeWithFlags, recipe }: ResolvedLaunch): BatchAdvice {
+  if (flags.batchSize === undefined) return { beforeBatchFlag: recipeWithFlags, rateAdvice: null };
   const beforeBatchFlag = parseWrittenRecipe(text, flags.plugin);
   return { beforeBatchFlag, rateAdvice: unscaledRateAdvice(beforeBatchFlag, recipe) };
 }
@@ -43,14 +43,14 @@ export function printCheck(
   options: JobOptions,
   { beforeBatchFlag, rateAdvice }: BatchAdvice,
 ): void {
-  const { recipe, device, gpus, numWorkers, isPrecisionOpen } = launch;
+  const { recipe, device, gpus, numWorkers, isPrecisionOpen: workersChoosePrecision } = launch;
   const log = launchLog(launch);
   const usesGpus = device === 'gpu' || gpus.length > 0 || (device === 'auto' && numWorkers >= MIN_GPU_JOB_WORKERS);
   const idleGpus = usesGpus ? idleGpusWarning(beforeBatchFlag, recipe, numWorkers) : null;
   if (rateAdvice !== null) log('note', rateAdvice);
   if (idleGpus !== null) log('warn', `warning: ${idleGpus}`);
   process.stdout.write(
-    formatJobRecipe({ ...options, recipe: withoutGraph(recipe) }, isPrecisionOpen ? 'auto' : recipe.precision),
+    formatJobRecipe({ ...options, recipe: withoutGraph(recipe) }, workersChoosePrecision ? 'auto' : recipe.precision),
   );
 }
 
@@ -141,18 +141,18 @@ const ENOUGH_IMAGES = 64;
 const ENOUGH_PIXELS = ENOUGH_IMAGES * 112 * 112;
 
 /** Suggests a learning rate if `--batch-size` has changed the batch a lot but not the rate, and otherwise returns null. */
-function unscaledRateAdvice(written: WrittenRecipe, recipe: Recipe): string | null {
+function unscaledRateAdvice(beforeBatchFlag: WrittenRecipe, recipe: Recipe): string | null {
   const { batch, optimizer } = recipe;
-  const ratio = batch.global / written.batch.global;
-  if (optimizer.learningRate !== written.optimizer.learningRate || (ratio > 0.5 && ratio < 2)) return null;
+  const ratio = batch.global / beforeBatchFlag.batch.global;
+  if (optimizer.learningRate !== beforeBatchFlag.optimizer.learningRate || (ratio > 0.5 && ratio < 2)) return null;
   return (
-    `--batch-size keeps the learning rate ${optimizer.learningRate}, which the recipe sets for ${written.batch.global} images. ` +
+    `--batch-size keeps the learning rate ${optimizer.learningRate}, which the recipe sets for ${beforeBatchFlag.batch.global} images. ` +
     `For ${batch.global}, try --lr=${scaledRate(recipe, ratio)}.`
   );
 }
 
 /** Returns a warning if the batch is so small that more GPUs only add communication, and otherwise null. */
-function idleGpusWarning(written: WrittenRecipe, recipe: Recipe, numGpus: number): string | null {
+function idleGpusWarning(original: WrittenRecipe, recipe: Recipe, numGpus: number): string | null {
   const { batch, model, optimizer } = recipe;
   const [height, width] = model.inputShape;
   const imagesForEnoughPixels = ENOUGH_PIXELS / (height * width);
@@ -160,7 +160,7 @@ function idleGpusWarning(written: WrittenRecipe, recipe: Recipe, numGpus: number
   const enough = Math.min(ENOUGH_IMAGES, nextPowerOfTwo);
   if (numGpus === 1 || batch.global >= enough * numGpus) return null;
   // A rate that no flag has changed belongs to the batch that the recipe was written for.
-  const tunedFor = optimizer.learningRate === written.optimizer.learningRate ? written.batch.global : batch.global;
+  const tunedFor = optimizer.learningRate === original.optimizer.learningRate ? original.batch.global : batch.global;
   const larger = enough * numGpus;
   return (
     `With ${numGpus} GPUs, a batch of ${batch.global} leaves each only ${Math.floor(batch.global / numGpus)} images. ` +

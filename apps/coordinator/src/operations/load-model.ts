@@ -42,8 +42,8 @@ export async function loadModel(
   const startOptions = { ...local, plugin: local.plugin?.map((path) => resolve(path)) };
   let worker = await startModelProcess('model', startOptions, signal);
   const { info } = worker;
-  // A restart must find the same files after the working directory has changed, or `runs/latest` has moved on.
-  // `local.source` is set only for a downloaded or converted model, whose path in the cache is stable already.
+  // A restart loads the path that the worker resolved (`info.source`), as the cwd or `runs/latest` may have changed.
+  // A downloaded or converted model has its origin in `local.source`, and a stable cache path in `local.model`.
   const options = { ...startOptions, model: local.source === undefined ? info.source : local.model };
 
   let restarting: Promise<ModelProcess> | undefined;
@@ -88,6 +88,7 @@ export async function loadModel(
         return callWorker({ method: 'embed', images: await readBlobs(part), firstNumber: begin + 1 });
       });
       // The received rows are views into one message. Each copy has a buffer of its own.
+      // `markEmbedding` tags a vector with its model, so that another model's index can reject it.
       embeddings.push(...(rows as Float32Array[]).map((row) => markEmbedding(row.slice(), info.sha256)));
     }
     return embeddings;

@@ -26,7 +26,7 @@ export interface TrainOptions extends Omit<LaunchFlags, keyof typeof LAUNCH_DEFA
 
 export const DEFAULT_MODEL = 'hf://facebook/dinov2-small';
 
-/** The user's flags, and the values that are parsed from them. */
+/** The user's flags and their parsed values. `Situation['fixed']` is what the automatic recipe may not change. */
 export interface TrainRequest extends Pick<Situation['fixed'], 'mode' | 'batchSize' | 'epochs' | 'steps'> {
   readonly flags: TrainOptions;
   /** The recipe keys that the flags set, such as `{ 'model.whitening': false }`. */
@@ -88,6 +88,7 @@ export async function readStartingModel(
     );
   }
   const isEarlierRun = isRun(expandHome(source));
+  // `overridesOf` has the same settings as `flagValues`, but leaves those of --set as unparsed YAML.
   const sections = isEarlierRun
     ? sectionsOfRun(expandHome(source))
     : await pretrainedSections(source, { log, withWeights: false }, overridesOf(flags));

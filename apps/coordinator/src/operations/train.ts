@@ -33,10 +33,10 @@ export async function train(options: TrainOptions, caller?: Caller): Promise<num
     data: expandHome(data),
     set: [...verificationSettings(options), ...(options.set ?? [])],
   };
-  // `scheduled` is the job of a launcher such as Slurm, if there is one.
-  const run = (scheduled?: ScheduledJob): Promise<number> => {
-    const plan = planner(expandHome(data), options, reporter, caller, scheduled);
-    return coordinate(flags, 'launch', reporter, caller, scheduled, plan);
+  // `coordinate` runs the training as `circlet launch` does. `launcherJob` is set under Slurm or torchrun.
+  const run = (launcherJob?: ScheduledJob): Promise<number> => {
+    const plan = planner(expandHome(data), options, reporter, caller, launcherJob);
+    return coordinate(flags, 'launch', reporter, caller, launcherJob, plan);
   };
   if (options.check === true) return await run();
   return await runOnNodes('train', { rendezvousTimeout: flags.rendezvousTimeout, ...options }, reporter, run, caller);
@@ -57,36 +57,37 @@ function planner(
   options: TrainOptions,
   reporter: Reporter,
   caller: Caller | undefined,
-  scheduled: ScheduledJob | undefined,
+  launcherJob: ScheduledJob | undefined,
 ): Planner {
   // With --check, the standard output holds nothing but the recipe.
   const log: PretrainedOptions['log'] = (level, text) =>
     options.check === true ? void process.stderr.write(`${text}\n`) : reporter[level](text);
   // A restarted job must repeat these flags, such as `--mode=quick --minutes=4`.
-  const chosenWith = (['pretrained', 'mode', 'minutes'] as const)
+  const choiceFlagsText = (['pretrained', 'mode', 'minutes'] as const)
     .flatMap((flag) => (options[flag] === undefined ? [] : `--${flag}=${options[flag]}`))
     .join(' ');
   const chooseAnew = async (): Promise<PlannedFlags> => {
+    // If --pretrained names an earlier run, its rules for reading labels are the defaults.
     const flags = withRememberedLabels(options);
-    const { recipe, numWorkers, reasons, isByFolders } = await chooseTraining(source, flags, log, caller, scheduled);
+    const { recipe, numWorkers, reasons, isByFolders } = await chooseTraining(source, flags, log, caller, launcherJob);
     for (const [topic, text] of reasons) log('note', `${topic.padEnd(12)}${text}`);
     const overridden = (['lr', 'steps', 'set'] as const).some((flag) => flags[flag] !== undefined);
     if (overridden) log('note', 'Your flags override these choices; recipe.yaml holds the result.');
-    // `flags` may inherit the class folders' depth from the pretrained run. Without such folders, it causes a warning.
+    // `classLevel` is the depth of the class folders. Data without them drops an inherited one, to avoid a warning.
     const classLevel = isByFolders ? flags.classLevel : options.classLevel;
     return { recipeText: JSON.stringify(recipe), workers: numWorkers, classLevel, unknownLabels: flags.unknownLabels };
   };
   return async (earlier) => {
-    const group = scheduled?.group ?? null;
+    const jobTasks = launcherJob?.group ?? null;
     const hasBegun = earlier !== null && (earlier.resume !== null || earlier.finished !== null);
-    const flags = hasBegun ? await keepChoice(earlier, chosenWith, options, group) : await chooseAnew();
-    if (group !== null && flags.workers < group.numWorkers) {
+    const flags = hasBegun ? await keepChoice(earlier, choiceFlagsText, options, jobTasks) : await chooseAnew();
+    if (jobTasks !== null && flags.workers < jobTasks.numWorkers) {
       log(
         'warn',
-        `This recipe uses only ${flags.workers} of the job's ${group.numWorkers} devices, because it is a linear probe or has few classes. Ask for fewer, or start a run with --mode=fine-tune and --workers=${group.numWorkers}.`,
+        `This recipe uses only ${flags.workers} of the job's ${jobTasks.numWorkers} devices, because it is a linear probe or has few classes. Ask for fewer, or start a run with --mode=fine-tune and --workers=${jobTasks.numWorkers}.`,
       );
     }
-    return { flags, group: group?.limitedTo(flags.workers) ?? null, chosenWith };
+    return { flags, group: jobTasks?.limitedTo(flags.workers) ?? null, chosenWith: choiceFlagsText };
   };
 }
 
@@ -95,18 +96,18 @@ type PlannedFlags = Partial<LaunchFlags> & { readonly workers: number };
 /** Returns the recipe of an earlier attempt, because choosing again could give a different one. @throws UsageError */
 async function keepChoice(
   earlier: EarlierAttempt,
-  chosenWith: string,
+  choiceFlagsText: string,
   flags: TrainOptions,
-  group: TaskGroup | null,
+  jobTasks: TaskGroup | null,
 ): Promise<PlannedFlags> {
-  if (earlier.chosenWith !== chosenWith) {
+  if (earlier.chosenWith !== choiceFlagsText) {
     const began = earlier.chosenWith === null ? 'launch' : `train ${earlier.chosenWith}`.trim();
     throw new UsageError(
-      `${flags.runDir} holds a run that began as '${began}', and this command is '${`train ${chosenWith}`.trim()}'. Repeat its command to continue it, or choose another --run-dir.`,
+      `${flags.runDir} holds a run that began as '${began}', and this command is '${`train ${choiceFlagsText}`.trim()}'. Repeat its command to continue it, or choose another --run-dir.`,
     );
   }
   const { model, batch } = readStoredRecipe(earlier.recipe);
-  const numDevices = group?.numWorkers ?? (await chooseGpus(deviceChoice(flags.device), process.env)).gpus.length;
+  const numDevices = jobTasks?.numWorkers ?? (await chooseGpus(deviceChoice(flags.device), process.env)).gpus.length;
   // Each worker needs at least one micro-batch, which has `shardSize` images.
   const maxWorkers = model.linearProbe === true ? 1 : batch.global / (batch.shardSize ?? 1);
   return {

@@ -206,6 +206,7 @@ export async function* embedBatches(
     });
     if (file === null) return [];
     const face = faceAt?.(position);
+    // `file.photo` is the uncropped original, to which the face's coordinates refer.
     const { bytes, path } = face && file.photo ? file.photo : file;
     const image = { bytes, path, position, item, name, className: dataset.classes[classIndex] as string };
     try {
@@ -228,6 +229,7 @@ export async function* embedBatches(
     const pending = entries.slice(first, first + IMAGES_PER_BATCH).map((image, at) => embed(image, first + at));
     const batch = (await Promise.all(pending)).flat();
     if (batch.length > 0) yield batch;
+    // `numBefore` counts the images that an earlier call had embedded.
     onProgress?.({ numDone: Math.min(count, first + IMAGES_PER_BATCH), numImages: count, numBefore: 0, numBroken });
   }
   if (numBroken < count) return;

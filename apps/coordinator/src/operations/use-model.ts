@@ -74,7 +74,7 @@ export async function evaluate(
   const folder = mkdtempSync(join(tmpdir(), 'circlet-counts-'));
   try {
     const files = Array.from({ length: workers }, (_, index) => join(folder, `${index + 1}.counts`));
-    const threads = options.threads ?? threadsOf(null, undefined, workers).value;
+    const threads = options.threads ?? threadsOf(/* configured */ null, /* flag */ undefined, workers).value;
     await countDistractors({ ...local, curve: undefined, threads }, files, context);
     return await runInWorker('evaluate', { ...local, merge: files }, context);
   } finally {
@@ -140,10 +140,10 @@ async function countDistractors(
       const [numDone, numItems] = [sum('numDone'), sum('numImages')];
       display?.update({ numDone, numItems, numBroken: 0, numDuplicates: 0, numBefore: 0 });
     };
-    // `OWN_GROUP` detaches the child, so that the terminal's Ctrl-C reaches only this process.
     const spawnOptions = {
       label: [`--part=${index + 1}/${files.length}`],
       env: { ...process.env, ...gpuEnvironment(gpus[index % Math.max(1, gpus.length)]?.id) },
+      // The child gets its own OS process group, so that the terminal's Ctrl-C reaches only this process.
       ...OWN_GROUP,
     };
     try {

@@ -17,7 +17,7 @@ const MAX_LINES = 20;
  * `refused` lists the batches skipped as non-finite, and `replaced` the corrupt images for which others were trained.
  */
 export function formatAudit(audit: Audit, style: Style): string {
-  const { plan, generations, findings, refused: skipped, replaced, tornBytes, abandonedPositions } = audit;
+  const { plan, generations, findings, refused: nonFiniteBatches, replaced, tornBytes, abandonedPositions } = audit;
   const abandoned = `${abandonedPositions} samples were trained after the checkpoint that the run resumed from`;
   return [
     style.bold(verdict(audit)),
@@ -28,20 +28,20 @@ export function formatAudit(audit: Audit, style: Style): string {
     row('trained', `${audit.steps} steps and ${audit.trainedPositions} samples are in the weights`),
     ...(abandonedPositions === 0 ? [] : [row('abandoned', abandoned)]),
     ...(tornBytes === 0 ? [] : [row('torn', `${tornBytes} bytes of a partly written record were skipped`)]),
-    ...(plan === null ? [] : shortened(skipped.map((batch) => nonFiniteLine(plan, batch)))),
+    ...(plan === null ? [] : shortened(nonFiniteBatches.map((batch) => nonFiniteLine(plan, batch)))),
     ...shortened(corruptImageLines(replaced)),
   ].join('\n');
 }
 
-function verdict({ isProven, findings, refused: skipped, steps }: Audit): string {
-  if (isProven) return `Proven: every planned sample was trained exactly once${skippedBatchesClause(skipped)}.`;
+function verdict({ isProven, findings, refused: nonFiniteBatches, steps }: Audit): string {
+  if (isProven) return `Proven: every planned sample was trained exactly once${nonFiniteClause(nonFiniteBatches)}.`;
   const isExactSoFar = findings.every(({ kind }) => kind === 'unfinished');
   return isExactSoFar && steps > 0
     ? `Not proven: training has not finished. Every sample of the first ${steps} steps was trained exactly once.`
     : 'Not proven: the ledger does not show that every planned sample was trained exactly once.';
 }
 
-function skippedBatchesClause({ length }: Audit['refused']): string {
+function nonFiniteClause({ length }: Audit['refused']): string {
   if (length === 0) return '';
   const batches = length === 1 ? '1 non-finite batch, which was' : `${length} non-finite batches, which were`;
   return `, except for ${batches} skipped and made up for at the end`;

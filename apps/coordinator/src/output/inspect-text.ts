@@ -62,6 +62,7 @@ export function inspectionLines(inspection: Inspection): string[] {
     ...splits.map(({ name: split, classSizes }) => `Smallest classes of ${split}: ${smallestOf(classSizes)}`),
     '',
     ...(warnings.length === 0 ? ['No file was skipped.'] : warnings),
+    // Null means that no face detection ran, and an empty list that every photo has exactly one face.
     ...(doubtfulFaces === null
       ? []
       : [

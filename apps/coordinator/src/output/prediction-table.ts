@@ -6,7 +6,7 @@ const MAX_SUGGESTIONS = 3;
 
 /**
  * Formats the predicted step times, with a row for each number of workers, followed by the changes that would speed
- * them up (`helps`). A lane is a parallel all-reduce stream, and `wire` is the dtype in which gradients are sent.
+ * them up. A lane is a parallel all-reduce stream, and `wire` is the dtype in which gradients are sent.
  */
 export function formatPredictions(
   scenarios: readonly Scenario[],
@@ -21,7 +21,7 @@ export function formatPredictions(
     ...predictions.map((prediction) => style.accent(predictionRow(prediction))),
     '',
     style.bold('What would help'),
-    ...predictions.map(({ workers, helps }) => `${String(workers).padStart(9)}  ${formatSuggestions(helps)}`),
+    ...predictions.map(({ workers, helps: tips }) => `${String(workers).padStart(9)}  ${formatSuggestions(tips)}`),
   ].join('\n');
 }
 
@@ -32,12 +32,13 @@ function introduction({ profile, cluster, strategy, spread }: Scenario): string[
   const lane = Number.isFinite(laneBytesPerSecond) ? ` of at most ${perSecond(laneBytesPerSecond)}` : '';
   const local =
     workersPerHost === 1 ? '' : `, ${workersPerHost} workers on a host at ${perSecond(localLink.bytesPerSecond)}`;
-  const runs = strategy.accumulation === 1 ? '' : `, gradient accumulation over ${strategy.accumulation} micro-batches`;
+  const accumulationText =
+    strategy.accumulation === 1 ? '' : `, gradient accumulation over ${strategy.accumulation} micro-batches`;
   return [
     `profile     ${profile.name}`,
     `measured    ${measured.when.slice(0, 10)}, ${measured.workers} workers, ${measured.machine}, ${measured.steps} steps`,
     `link        ${perSecond(link.bytesPerSecond)} of payload, ${seconds(link.latencySeconds)}${local}`,
-    `all-reduce  ${strategy.algorithm}, ${strategy.wire}, ${strategy.lanes} lane${strategy.lanes === 1 ? '' : 's'}${lane}${runs}; compute time varies by ${percent(spread)}`,
+    `all-reduce  ${strategy.algorithm}, ${strategy.wire}, ${strategy.lanes} lane${strategy.lanes === 1 ? '' : 's'}${lane}${accumulationText}; compute time varies by ${percent(spread)}`,
     ...(strategy.powerSGDRank === undefined
       ? []
       : [`PowerSGD    rank ${strategy.powerSGDRank}; the time to compress is not included`]),
@@ -54,9 +55,9 @@ function row(cells: readonly string[], last: string): string {
   return `${cells.map((cell, index) => cell.padStart(index === 0 ? 9 : 12)).join('')}  ${last}`;
 }
 
-function formatSuggestions(helps: readonly Help[]): string {
-  if (helps.length === 0) return 'nothing: the step is compute-bound';
-  return helps
+function formatSuggestions(tips: readonly Help[]): string {
+  if (tips.length === 0) return 'nothing: the step is compute-bound';
+  return tips
     .slice(0, MAX_SUGGESTIONS)
     .map((help) => `${nameOf(help)} ×${help.speedUp.toFixed(2)} (${percent(help.efficiency)})`)
     .join(', ');

@@ -113,14 +113,14 @@ export interface ReportInputs {
 }
 
 export function buildReport(inputs: ReportInputs): Report {
-  const { recipe, finished, agreed, unseen, rawPixels } = inputs;
-  const images = (finished.step - agreed.firstStep) * recipe.batch.global;
+  const { recipe, finished, agreed: plan, unseen: testEvaluation, rawPixels } = inputs;
+  const images = (finished.step - plan.firstStep) * recipe.batch.global;
   return {
     recipe: recipe.name,
     ...(recipe.plugins === undefined ? {} : { plugins: recipe.plugins }),
     complete: finished.complete,
     steps: finished.step,
-    epochs: finished.step / agreed.stepsPerEpoch,
+    epochs: finished.step / plan.stepsPerEpoch,
     workers: inputs.numWorkers,
     threadsPerWorker: inputs.threads,
     precision: recipe.precision,
@@ -128,11 +128,11 @@ export function buildReport(inputs: ReportInputs): Report {
     trainSeconds: finished.trainSeconds,
     imagesPerSecond: finished.trainSeconds > 0 ? images / finished.trainSeconds : 0,
     loss: inputs.lastLoss,
-    scores: scoresOf(unseen),
+    scores: scoresOf(testEvaluation),
     ...(inputs.pretrained == null ? {} : { pretrained: scoresOf(inputs.pretrained) }),
     ...(inputs.trained == null ? {} : { trained: scoresOf(inputs.trained) }),
-    ...(unseen?.choice !== undefined && {
-      candidates: unseen.choice.candidates.map((each) => ({
+    ...(testEvaluation?.choice !== undefined && {
+      candidates: testEvaluation.choice.candidates.map((each) => ({
         name: each.name,
         chosen: each.isChosen,
         scores: scoresOf(each),
@@ -141,26 +141,26 @@ export function buildReport(inputs: ReportInputs): Report {
     }),
     rawPixels: scoresOf(rawPixels),
     margins: {
-      scores: scoresOf(unseen, 'margin'),
+      scores: scoresOf(testEvaluation, 'margin'),
       pretrained: scoresOf(inputs.pretrained ?? null, 'margin'),
       ...(inputs.trained == null ? {} : { trained: scoresOf(inputs.trained, 'margin') }),
       rawPixels: scoresOf(rawPixels, 'margin'),
     },
     threshold: inputs.threshold ?? null,
-    conventions: unseen?.conventions ?? [],
+    conventions: testEvaluation?.conventions ?? [],
     replicaDifferences: inputs.replicaDifferences,
     model: finished.modelPath,
-    modelStep: unseen?.step ?? finished.step,
+    modelStep: testEvaluation?.step ?? finished.step,
     checkpoints: inputs.checkpoints,
     refusedBatches: inputs.refusedBatches,
-    parameters: agreed.numParameters,
-    engine: agreed.engine,
+    parameters: plan.numParameters,
+    engine: plan.engine,
     stragglers: inputs.stragglers,
     versions: inputs.versions,
     data: {
-      classes: agreed.numClasses,
-      images: agreed.numImages,
-      notes: agreed.notes,
+      classes: plan.numClasses,
+      images: plan.numImages,
+      notes: plan.notes,
       skipped: finished.skippedImages,
     },
   };
@@ -209,6 +209,7 @@ function scoreLines(report: Report, style: Style): string[] {
   if (trained !== null) lines.push(row('  trained', metricCells(trained, margins?.trained)));
   if (pretrained !== null) lines.push(row('  pretrained', metricCells(pretrained, margins?.pretrained)));
   if (rawPixels !== null) lines.push(row('  raw pixels', metricCells(rawPixels, margins?.rawPixels)));
+  // These footnotes cover class overlap, confidence intervals, subsampling, duplicates and selection on test images.
   for (const name of [TRAINED_CLASSES, 'margins', SAMPLE, COPIES, SELECTION]) {
     const note = report.conventions.find((line) => line.startsWith(`${name}: `));
     if (note !== undefined) lines.push('', `${note.slice(`${name}: `.length)}.`);

@@ -44,12 +44,13 @@ export function rateMeter(): (progress: Progress, run: RunShape, nowMs: number) 
   let first: { readonly step: number; readonly atMs: number } | null = null;
   return ({ step, images, seconds: phases }, { firstStep, startedAtMs, totalSteps }, nowMs) => {
     first ??= { step, atMs: nowMs };
-    const isAfterFirst = step > first.step;
-    const numSteps = Math.max(1, isAfterFirst ? step - first.step : step - firstStep + 1);
-    const elapsed = (nowMs - (isAfterFirst ? first.atMs : startedAtMs)) / 1000;
+    const hasSecondStep = step > first.step;
+    const numSteps = Math.max(1, hasSecondStep ? step - first.step : step - firstStep + 1);
+    const elapsed = (nowMs - (hasSecondStep ? first.atMs : startedAtMs)) / 1000;
     // A lone first step is timed by its own phases, because `elapsed` includes one-time work such as a linear probe.
-    const stepSeconds = !isAfterFirst && numSteps === 1 ? phases.reduce((sum, { seconds }) => sum + seconds, 0) : 0;
-    const seconds = Math.max(1e-3, stepSeconds > 0 ? Math.min(stepSeconds, elapsed) : elapsed);
+    const phaseSeconds = !hasSecondStep && numSteps === 1 ? phases.reduce((sum, { seconds }) => sum + seconds, 0) : 0;
+    // `phaseSeconds` is 0 in every other case, and the elapsed time is used.
+    const seconds = Math.max(1e-3, phaseSeconds > 0 ? Math.min(phaseSeconds, elapsed) : elapsed);
     const stepsPerSecond = numSteps / seconds;
     return {
       imagesPerSecond: stepsPerSecond * images,

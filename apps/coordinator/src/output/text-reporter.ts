@@ -130,9 +130,9 @@ function evaluationLine(evaluation: ControlBodies['evaluation']): string {
     const score = scores.find(({ name }) => name === metric);
     return formatScore(score?.value ?? NaN, score?.margin);
   };
-  const model = step === 0 ? 'The pretrained model' : `After step ${step}, the model`;
-  const modelName = choice === undefined ? model : 'The chosen model';
-  const subject = what === 'raw-pixels' ? 'The raw-pixel baseline' : modelName;
+  const stepSubject = step === 0 ? 'The pretrained model' : `After step ${step}, the model`;
+  const modelSubject = choice === undefined ? stepSubject : 'The chosen model';
+  const subject = what === 'raw-pixels' ? 'The raw-pixel baseline' : modelSubject;
   return `${subject} reaches Recall@1 ${format('recallAt1')} on ${numImages} images of ${numClasses} ${classes} (mAP@R ${format('mapAtR')}).`;
 }
 
