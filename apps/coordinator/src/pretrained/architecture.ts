@@ -59,8 +59,9 @@ function timmArchitecture(name: string, config: Config): Architecture | null {
 
 function transformersResNet(config: Config): Architecture | null {
   const { layer_type: block = 'bottleneck', depths = [3, 4, 6, 3], hidden_sizes: sizes = [2048] } = config;
-  const { hidden_act: activation = 'relu', downsample_in_first_stage: first, downsample_in_bottleneck: early } = config;
-  if (activation !== 'relu' || first === true || early === true || !Array.isArray(sizes)) return null;
+  const { hidden_act: activation = 'relu', downsample_in_first_stage: first, downsample_in_bottleneck: in1x1 } = config;
+  // Circlet's ResNets have no stride in the first stage, nor in a bottleneck's 1×1 convolution.
+  if (activation !== 'relu' || first === true || in1x1 === true || !Array.isArray(sizes)) return null;
   return resnet(
     RESNETS.find((one) => one.block === block && one.depths.join() === String(depths) && one.features === sizes.at(-1)),
   );

@@ -16,12 +16,12 @@ const PIXEL_TOLERANCE = 0.5;
 
 /** Fills in the architecture and preprocessing that the recipe leaves open from the pretrained model's configuration. */
 export function filledRecipe(
-  document: Mapping,
+  userYaml: Mapping,
   flags: RecipeFlags,
   pretrained: PretrainedModel,
-  resumed: string | undefined,
+  resumedFile: string | undefined,
 ): WrittenRecipe {
-  const [model, data] = [mappingOf(document['model']), mappingOf(document['data'])];
+  const [model, data] = [mappingOf(userYaml['model']), mappingOf(userYaml['data'])];
   const overrides = flagValues(flags);
   const { architecture, preprocessing } = pretrained;
   // If the recipe names a backbone, only a ViT takes options from the weights. A ResNet's stride is a free choice.
@@ -29,13 +29,13 @@ export function filledRecipe(
   const network =
     backbone === undefined ? architecture : { backbone, vit: backbone === 'vit' ? architecture?.vit : undefined };
   const fillWithResize = (resize: object): WrittenRecipe => {
-    const filled = {
-      ...document,
+    const filledYaml = {
+      ...userYaml,
       model: merged({ ...network, inputShape: preprocessing?.inputShape }, model),
-      data: merged({ resize, normalization: preprocessing?.normalization }, document['data'] ?? {}),
+      data: merged({ resize, normalization: preprocessing?.normalization }, userYaml['data'] ?? {}),
     };
-    const written = writtenRecipeOf(formatRecipe(filled as unknown as WrittenRecipe), flags, resumed);
-    return overrideWritten(written, { 'model.initialWeights': pretrained.source });
+    const parsedRecipe = writtenRecipeOf(formatRecipe(filledYaml as unknown as WrittenRecipe), flags, resumedFile);
+    return overrideWritten(parsedRecipe, { 'model.initialWeights': pretrained.source });
   };
 
   const userSetsResize = (key: string): boolean =>

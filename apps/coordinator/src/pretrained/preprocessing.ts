@@ -165,19 +165,21 @@ function transformersGeometry(
   processor: string,
   onProblem: OnProblem,
 ): { height: number; width: number; fit: 'fill' | 'cover'; cropFraction: number } {
+  // ConvNext's processor, which ResNets use too, ignores `do_center_crop` and crops by `crop_pct` below.
   const isConvNext = /^(convnext|resnet)/i.test(processor);
-  const isCropped = !isConvNext && (config.do_center_crop ?? CROPS_BY_DEFAULT.test(processor));
+  const hasCenterCrop = !isConvNext && (config.do_center_crop ?? CROPS_BY_DEFAULT.test(processor));
 
   if (config.size === undefined && config.do_resize) onProblem('size is missing');
-  const keepsAspectByDefault = processor === '' ? isCropped : KEEPS_ASPECT.test(processor);
+  const keepsAspectByDefault = processor === '' ? hasCenterCrop : KEEPS_ASPECT.test(processor);
   const numberMeansSquare = config.default_to_square ?? !keepsAspectByDefault;
   const resized = parseSize(config.size ?? config.crop_size ?? DEFAULT_SIZE, numberMeansSquare);
   const isStretched = resized.kind !== 'shorter side' || (isConvNext && resized.height >= CONVNEXT_STRETCH_SIZE);
 
   // A network has one input size, so Circlet always resizes, and then stretches or crops.
-  if (!isStretched && !isCropped && !isConvNext) onProblem('size is a shorter side, and do_center_crop is not true');
-  if (!config.do_resize && isCropped) onProblem('do_resize is false, and do_center_crop is true');
-  const { height, width } = isCropped ? (config.crop_size ?? DEFAULT_SIZE) : resized;
+  if (!isStretched && !hasCenterCrop && !isConvNext)
+    onProblem('size is a shorter side, and do_center_crop is not true');
+  if (!config.do_resize && hasCenterCrop) onProblem('do_resize is false, and do_center_crop is true');
+  const { height, width } = hasCenterCrop ? (config.crop_size ?? DEFAULT_SIZE) : resized;
 
   let cropFraction = height / resized.height;
   const isPoolFormer = /^poolformer/i.test(processor);

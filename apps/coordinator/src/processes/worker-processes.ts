@@ -23,7 +23,7 @@ export interface LocalWorkers {
   readonly gpus: readonly string[];
   /** Whether TensorFlow's log is shown. */
   readonly verbose: boolean;
-  /** How many of the workers this process starts, if a launcher such as Slurm has started others that do the rest. */
+  /** This process's share of the workers, if a launcher such as Slurm runs several processes that each start some. */
   readonly numOwn?: number;
 }
 
@@ -102,7 +102,7 @@ interface Worker {
  * coordinator dies, the workers notice the closed connection and wait a while for a successor.
  */
 export function startWorkers(options: WorkerProcessesOptions, handlers: WorkerProcessesHandlers): WorkerProcesses {
-  const { numWorkers, firstSlot = 0, tree, adopted } = options;
+  const { numWorkers, firstSlot = 0, tree: system, adopted } = options;
   // `running` also holds workers that a restart has replaced, until they exit. `workers` has the newest of each slot.
   const running = new Set<Worker>();
   let onAllExited: () => void = () => undefined;
@@ -114,8 +114,9 @@ export function startWorkers(options: WorkerProcessesOptions, handlers: WorkerPr
   const start = (slot: number): Worker => {
     const child = spawnWorker(slot, options);
     let isKilledHere = false;
+    // These callbacks run later, when `worker` below exists.
     child.on('close', () => removeFromRunning(worker));
-    watchWorker(child, slot, tree, {
+    watchWorker(child, slot, system, {
       line: (...line) => handlers.line(...line),
       crashed(crash) {
         if (!isKilledHere) handlers.crashed?.(crash);
@@ -127,7 +128,7 @@ export function startWorkers(options: WorkerProcessesOptions, handlers: WorkerPr
     });
     const pid = child.pid ?? 0;
     const worker: Worker = {
-      started: { slot, pid, began: tree.info(pid)?.began ?? '' },
+      started: { slot, pid, began: system.info(pid)?.began ?? '' },
       kill() {
         isKilledHere = true;
         if (child.exitCode === null && child.signalCode === null) killGroup(child.pid);
@@ -137,7 +138,7 @@ export function startWorkers(options: WorkerProcessesOptions, handlers: WorkerPr
     return worker;
   };
   const adopt = (started: StartedProcess): Worker => {
-    const isAlive = (): boolean => tree.isAlive(started);
+    const isAlive = (): boolean => system.isAlive(started);
     const worker: Worker = { started, kill: () => (isAlive() ? killGroup(started.pid) : undefined) };
     running.add(worker);
     const polling = setInterval(() => {
@@ -184,6 +185,7 @@ function spawnWorker(slot: number, options: WorkerProcessesOptions): WorkerChild
     metricsPort: 0,
   };
   return startWorker('join', task, {
+    // The label only tells the workers apart in `ps`.
     label: ['--coordinator', coordinatorAddress, '--slot', String(slot)],
     ...OWN_GROUP,
     stdio: ['ignore', ...WORKER_PIPES],
@@ -199,8 +201,8 @@ function spawnWorker(slot: number, options: WorkerProcessesOptions): WorkerChild
 }
 
 /** Reports a worker's output, and how it has ended. */
-function watchWorker(child: WorkerChild, slot: number, tree: ProcessTree, handlers: WorkerProcessesHandlers): void {
-  const oomKillsBefore = tree.numOomKills();
+function watchWorker(child: WorkerChild, slot: number, system: ProcessTree, handlers: WorkerProcessesHandlers): void {
+  const oomKillsBefore = system.numOomKills();
   const output = watchLines(child, (text) => handlers.line(slot, text));
   // After a crash, `child.crash` holds the signal, the worker's phase and its last native calls.
   const killedBy = (signal: NodeJS.Signals): string =>
@@ -210,7 +212,7 @@ function watchWorker(child: WorkerChild, slot: number, tree: ProcessTree, handle
   child.on('exit', (_code, signal) => {
     if (child.crash !== null) handlers.crashed?.({ host: hostname(), ...child.crash });
     if (signal === null || ABORT_SIGNALS.includes(signal)) return;
-    const maybeOomKilled = signal === 'SIGKILL' && tree.numOomKills() > oomKillsBefore;
+    const maybeOomKilled = signal === 'SIGKILL' && system.numOomKills() > oomKillsBefore;
     const lines = maybeOomKilled ? [...output.last, OOM_KILL_HINT] : output.last;
     handlers.exited(slot, killedBy(signal), /* bySignal */ true, lines);
   });

@@ -35,7 +35,7 @@ const ALWAYS_SHOWN = new Set([
 ]);
 /** These events are too frequent to be listed one by one. */
 const ONLY_COUNTED = new Set(['checkpoint saved']);
-const MARKED = new Set([
+const MARKED_ON_CURVES = new Set([
   'worker lost',
   'worker joined',
   'worker left',
@@ -61,7 +61,7 @@ export function clusterHistory(
     return [{ seconds: (timeMs - startedMs) / 1000, kind, text, reason } satisfies HistoryEvent];
   });
   const markers = events.flatMap(({ timeMs, event, fields }) => {
-    const step = MARKED.has(event) ? stepAt(timeMs) : null;
+    const step = MARKED_ON_CURVES.has(event) ? stepAt(timeMs) : null;
     return step === null || step === 0 ? [] : [{ step, text: describeEvent(event, fields)?.text ?? event }];
   });
   return {

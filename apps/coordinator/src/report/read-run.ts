@@ -26,27 +26,27 @@ export function readRun(run: string): RunFacts {
         'and the newest with a checkpoint is runs/latest',
     );
   }
-  const text = readTextFile('a recipe', file('recipe.yaml'), MAX_RECIPE_BYTES);
-  const start = readStoredStart(file('run.json'));
+  const recipeYaml = readTextFile('a recipe', file('recipe.yaml'), MAX_RECIPE_BYTES);
+  const runJson = readStoredStart(file('run.json'));
   const report = readStoredReport(file('report.json'));
   const events = readEvents(file('events.jsonl'));
   // recipe.yaml may say `head.sharded: auto`. The event shows whether the class weights were split over the ranks.
-  const stored = parseStoredRecipe(text);
+  const stored = parseStoredRecipe(recipeYaml);
   const wasSharded = events.some(({ event }) => event === 'head sharded');
   const recipe = wasSharded ? { ...stored, head: { ...stored.head, sharded: true } } : stored;
-  const history = existsSync(file(HISTORY_FILE))
+  const curveHistory = existsSync(file(HISTORY_FILE))
     ? parseHistory(readTextFile('the history of a run', file(HISTORY_FILE), MAX_HISTORY_BYTES), file(HISTORY_FILE))
     : null;
-  const steps = report?.steps ?? history?.steps.columns.step.at(-1) ?? 0;
+  const steps = report?.steps ?? curveHistory?.steps.columns.step.at(-1) ?? 0;
   if (steps === 0) {
     throw new UsageError(
       `expected a run that has trained at least one step, found neither report.json nor ${HISTORY_FILE} of one in ${run}; name another run`,
     );
   }
-  const startedAt = start?.startedAt ?? '';
+  const startedAt = runJson?.startedAt ?? '';
   const startedMs = Date.parse(startedAt);
   const weightsWarning = missingWeights(recipe);
-  const trainingStart = events.find(({ event }) => event === 'training');
+  const trainingStartEvent = events.find(({ event }) => event === 'training');
   return {
     // `latest` is resolved to the folder's real name.
     name: basename(realpathSync(folder)),
@@ -54,35 +54,35 @@ export function readRun(run: string): RunFacts {
       name: recipe.name,
       description: recipe.description,
       // An imported model's encoded graph is unreadable for people, so the report leaves it out.
-      text: text.replace(/^ +graph: \S+\n/m, ''),
+      text: recipeYaml.replace(/^ +graph: \S+\n/m, ''),
       values: withoutGraph(recipe),
     },
     outcome: outcomeOf(report, events),
     startedAt,
     facts: listSettings(
       recipe,
-      start,
+      runJson,
       report,
-      textOf(trainingStart?.fields['engine']),
+      textOf(trainingStartEvent?.fields['engine']),
       machineOf(file('profile.json')),
     ),
     notes: [...(weightsWarning === null ? [] : [weightsWarning]), ...(report?.data.notes ?? [])],
     steps,
-    epochs: report?.epochs ?? epochsOf(steps, recipe.epochs, trainingStart),
-    curves: curvesOf(history),
-    // `pretrained` and `rawPixels` are baselines: the scores before training, and those of pixels as embeddings.
+    epochs: report?.epochs ?? epochsOf(steps, recipe.epochs, trainingStartEvent),
+    curves: curvesOf(curveHistory),
     scores: report?.scores ?? null,
     margins: report?.margins,
+    // The baselines are the initial weights, a discarded fine-tuning (`trained`), and pixels as embeddings.
     pretrained: report?.pretrained ?? null,
     trained: report?.trained ?? null,
     rawPixels: report?.rawPixels ?? null,
     threshold: thresholdOfModel(file('model.safetensors')) ?? report?.threshold ?? null,
     conventions: report?.conventions ?? [],
-    work: workOf(report, history),
+    work: workOf(report, curveHistory),
     history: clusterHistory(
       events,
       Number.isFinite(startedMs) ? startedMs : (events[0]?.timeMs ?? 0),
-      stepAt(history, trainingStart?.timeMs ?? null),
+      stepAt(curveHistory, trainingStartEvent?.timeMs ?? null),
     ),
     summary: readSummary(folder),
   };
@@ -113,15 +113,15 @@ function machineOf(path: string): string | null {
   return parseProfile(readTextFile('a step profile', path, MAX_PROFILE_BYTES), path).measured.machine;
 }
 
-function epochsOf(steps: number, totalEpochs: number, trainingStart: LoggedEvent | undefined): number | null {
-  const totalSteps = trainingStart?.fields['totalSteps'];
+function epochsOf(steps: number, totalEpochs: number, trainingStartEvent: LoggedEvent | undefined): number | null {
+  const totalSteps = trainingStartEvent?.fields['totalSteps'];
   return typeof totalSteps === 'number' && totalSteps > 0 ? (steps / totalSteps) * totalEpochs : null;
 }
 
 /** Selects the curves. `positive5` is the 5th percentile of positive similarities. A point merges `stride` steps. */
-function curvesOf(history: RunHistory | null): Curves {
+function curvesOf(curveHistory: RunHistory | null): Curves {
   const none: readonly number[] = [];
-  const { steps, validations } = history ?? {};
+  const { steps, validations } = curveHistory ?? {};
   const names = [
     ...(['step', 'loss', 'lossLeast', 'lossMost', 'learningRate', 'gradientNorm', 'imagesPerSecond'] as const),
     ...(['meanPositive', 'meanNegative'] as const),
@@ -139,9 +139,9 @@ function curvesOf(history: RunHistory | null): Curves {
 }
 
 /** Sums up the run's compute cost. `limitPerWorker` is one worker's measured peak FLOP/s. */
-function workOf(report: StoredReport | null, history: RunHistory | null): WorkFacts {
-  const { work } = history ?? {};
-  const trainSeconds = report?.trainSeconds ?? history?.steps.columns.seconds.at(-1) ?? 0;
+function workOf(report: StoredReport | null, curveHistory: RunHistory | null): WorkFacts {
+  const { work } = curveHistory ?? {};
+  const trainSeconds = report?.trainSeconds ?? curveHistory?.steps.columns.seconds.at(-1) ?? 0;
   return {
     images: work?.images ?? Math.round((report?.imagesPerSecond ?? 0) * trainSeconds),
     trainSeconds,
@@ -154,8 +154,8 @@ function workOf(report: StoredReport | null, history: RunHistory | null): WorkFa
 }
 
 /** Returns a function that looks up how many steps had been trained by a given time. */
-function stepAt(history: RunHistory | null, trainingStartMs: number | null): (timeMs: number) => number | null {
-  const { step, seconds } = history?.steps.columns ?? { step: [], seconds: [] };
+function stepAt(curveHistory: RunHistory | null, trainingStartMs: number | null): (timeMs: number) => number | null {
+  const { step, seconds } = curveHistory?.steps.columns ?? { step: [], seconds: [] };
   return (timeMs) => {
     if (trainingStartMs === null || step.length === 0) return null;
     const row = seconds.findLastIndex((at) => trainingStartMs + 1000 * at <= timeMs);

@@ -9,9 +9,7 @@ import { MAX_REPORT_BYTES } from '../run-folder/limits.ts';
 /**
  * The fields of report.json, a run's results, that the HTML report uses. Files of earlier releases lack some.
  *
- * `scores`, `pretrained` and `rawPixels` are the held-out metrics of the saved model, of its initial weights and of
- * raw pixels as embeddings. `conventions` says how they were computed, `threshold` is the similarity from which two
- * images match, and `modelStep` is the step of the saved weights. `trained` scores a fine-tuning that was discarded.
+ * All metrics are measured on held-out images. `modelStep` is the step of the saved weights.
  */
 export type StoredReport = Pick<
   Report,
@@ -23,15 +21,15 @@ export type StoredReport = Pick<
   | 'precision'
   | 'trainSeconds'
   | 'imagesPerSecond'
-  | 'scores'
-  | 'pretrained'
-  | 'trained'
-  | 'rawPixels'
-  | 'margins'
-  | 'threshold'
-  | 'conventions'
+  | 'scores' // These are the saved model's metrics.
+  | 'pretrained' // These are the initial weights' metrics.
+  | 'trained' // These are the fine-tuned model's metrics, if the run saved the pretrained backbone instead.
+  | 'rawPixels' // These are the metrics of a baseline that uses pixels as embeddings.
+  | 'margins' // These are the half-widths of the 95% confidence intervals of the four above.
+  | 'threshold' // Two images match from this similarity on.
+  | 'conventions' // These footnotes say how the metrics were computed.
   | 'parameters'
-  | 'engine'
+  | 'engine' // This describes the backend that ran the model.
   | 'versions'
   | 'data'
 > & { readonly modelStep: number | null };

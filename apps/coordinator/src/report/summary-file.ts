@@ -34,6 +34,7 @@ const count = z.int().nonnegative();
 const sheet = z.object({ jpeg: z.string(), tile: z.int().positive(), columns: z.int().positive() });
 const coordinates = { x: numbers, y: numbers };
 
+// In these schemas, `...{ }` only keeps related fields on one line.
 const scores: z.ZodType<PairScores> = z.object({
   ...{ rocAuc: number, equalErrorRate: number, numPositive: count, numNegative: count },
   roc: z.object({ falseAccept: numbers, trueAccept: numbers }),

@@ -151,6 +151,7 @@ function holdsResults(directory: string, ending: 'ended' | 'stopped'): boolean {
     (entry) =>
       entry.isFile() &&
       !bookkeeping.includes(entry.name) &&
+      // These describe the run's input, and are written before the first step.
       ![TRAINING_RECORD_FILE, DETECTOR_FILE, DOUBTFUL_FACES_FILE].includes(entry.name) &&
       !JOB_FILES.includes(entry.name) &&
       !STATE_FILE_NAME.test(entry.name) &&

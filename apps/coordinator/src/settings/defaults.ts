@@ -30,14 +30,14 @@ export function numWorkersOf(
     : { value: DEFAULT_WORKERS, because: 'two workers share the CPU cores when there is no GPU and no --workers' };
 }
 
-/** Returns each worker's threads. `configured` is the recipe's value, with --threads (`flag`) applied. */
+/** Returns each worker's threads. `configured` already includes the flag, which only words the reason. */
 export function threadsOf(
   configured: number | null,
-  flag: number | string | undefined,
+  threadsFlag: number | string | undefined,
   numWorkers: number,
 ): Reasoned<number> {
   if (configured !== null) {
-    return { value: configured, because: flag === undefined ? 'the recipe sets it' : '--threads sets it' };
+    return { value: configured, because: threadsFlag === undefined ? 'the recipe sets it' : '--threads sets it' };
   }
   const allocated = allocatedCores(process.env);
   const cores = Math.min(allocated.cores, allocated.maxCores ?? Infinity);
@@ -51,11 +51,11 @@ export function threadsOf(
 export function allocatedCores(environment: NodeJS.ProcessEnv): { cores: number; maxCores: number | null } {
   const count = (name: string): number | null =>
     /^[1-9]\d*$/.test(environment[name] ?? '') ? Number(environment[name]) : null;
-  // torchrun divides one Slurm task further, so that task's limit also bounds what its processes share.
-  const perTask = count('SLURM_CPUS_PER_TASK');
-  const isNested = environment['LOCAL_WORLD_SIZE'] !== undefined && environment['SLURM_STEP_ID'] !== undefined;
-  const shared = Math.min(count('SLURM_CPUS_ON_NODE') ?? Infinity, (isNested ? perTask : null) ?? Infinity);
-  return { cores: Math.min(usableCores(), shared), maxCores: perTask };
+  // A Slurm task is normally one process. Under torchrun it is several, which share that task's cores.
+  const taskCores = count('SLURM_CPUS_PER_TASK');
+  const isTorchrun = environment['LOCAL_WORLD_SIZE'] !== undefined && environment['SLURM_STEP_ID'] !== undefined;
+  const sharedCores = Math.min(count('SLURM_CPUS_ON_NODE') ?? Infinity, (isTorchrun ? taskCores : null) ?? Infinity);
+  return { cores: Math.min(usableCores(), sharedCores), maxCores: taskCores };
 }
 
 /** Returns what `precision: auto` means for workers on these GPUs, or on this CPU. A resumed run keeps its precision. */
@@ -69,8 +69,8 @@ export function autoPrecision(resume: ResumePoint | null, gpus: readonly Gpu[]):
 
 /**
  * Returns the default size of the gradient buckets that a bf16 run all-reduces in bfloat16, like PyTorch's
- * `bf16_compress_hook`, or undefined for no compression. It returns null if the user has asked for fp32, so that the
- * stored recipe records that choice. A resumed run keeps its own.
+ * `bf16_compress_hook`. A resumed run keeps its own. Both null and undefined mean no compression: null is the user's
+ * choice of fp32 and is stored in the recipe, while undefined leaves the key out.
  *
  * @param userValues - The recipe keys that the user has set.
  */

@@ -25,9 +25,9 @@ import { recipeDifference } from '@circlet/report';
 import { isHubUrl, isS3Url } from '@circlet/storage';
 import { type RecipeFlags, withFlags } from './recipe-overrides.ts';
 
-/** Reads a recipe, with `auto` as the value of `precision: auto`. @throws RecipeInvalidError, RecipeNotFoundError */
-export function readRecipe(name: string, auto: Recipe['precision'] = 'fp32'): Recipe {
-  return parseRecipe(recipeText(name), auto);
+/** Reads a recipe and resolves its `precision: auto`. @throws RecipeInvalidError, RecipeNotFoundError */
+export function readRecipe(name: string, autoDtype: Recipe['precision'] = 'fp32'): Recipe {
+  return parseRecipe(recipeText(name), autoDtype);
 }
 
 /** Reads the recipe file of a run. @throws RecipeInvalidError, RecipeNotFoundError */
@@ -93,8 +93,8 @@ export function effectiveRecipe(recipe: WrittenRecipe, flags: RecipeFlags, auto:
 }
 
 /** Applies the flags to a recipe and resolves every `auto`. @throws UsageError, RecipeInvalidError */
-export function overriddenRecipe(recipe: WrittenRecipe, flags: RecipeFlags, auto: Recipe['precision']): Recipe {
-  return applyOverrides(withFlags(recipe, flags), /* further overrides */ {}, auto);
+export function overriddenRecipe(recipe: WrittenRecipe, flags: RecipeFlags, autoDtype: Recipe['precision']): Recipe {
+  return applyOverrides(withFlags(recipe, flags), /* further overrides */ {}, autoDtype);
 }
 
 /**

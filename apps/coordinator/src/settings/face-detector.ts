@@ -58,6 +58,7 @@ export async function chooseDetector(
   const searched = overridesStored ? [] : origins;
   const found = await Promise.all(searched.map((origin) => storedDetector(origin, log)));
   const stored = found.filter((path) => path !== null);
+  // An unset `faces` means automatic: alignment is on only if a detector is named or stored.
   if (faces === undefined && detector === undefined && stored.length === 0) return null;
   // These modules are imported here, so that other work starts without them.
   const { readDetector } = await import('@circlet/data/faces');

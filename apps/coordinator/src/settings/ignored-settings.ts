@@ -30,6 +30,7 @@ function withoutPrintedDefaults(values: KeyValues): KeyValues {
 export function ignoredKeyWarnings(userValues: KeyValues, recipe: Recipe): string[] {
   const { bf16Buckets, bucketMegabytes, wire } = recipe.collective;
   const ignored = ignoredKeys(recipe);
+  // `bf16Buckets` all-reduces gradients in bfloat16, and overrides the general dtype (`wire`) and bucket size.
   if (bf16Buckets != null) {
     const needs = 'collective.bf16Buckets: null';
     if (wire === 'fp32') ignored.push({ key: 'collective.wire', needs });
@@ -82,6 +83,7 @@ export function emaWarnings({ movingAverage }: Recipe): string[] {
   if (movingAverage === null) return [];
   const omitted = (['warmup', 'buffers'] as const).filter((key) => movingAverage[key] === undefined);
   if (omitted.length === 0) return [];
+  // Users write `movingAverage` as `ema` in a recipe.
   const keys = omitted.map((key) => `ema.${key}`).join(' and ');
   return [
     `Without ${keys}, the EMA can give a far worse model than the trained weights. ` +

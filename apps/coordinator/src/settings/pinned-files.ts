@@ -54,5 +54,6 @@ export async function fetchSface(options: HubOptions): Promise<string> {
       { cause },
     );
   });
+  // The fetch has resolved the revision, so `hub.url` now names the exact commit.
   return hub.url;
 }

@@ -11,7 +11,7 @@ import { isS3Url, parseS3Url, PREFIX_LOCK, s3CacheFolder, s3Folder, type S3Folde
 import { checkpointsIn, isMirrored, MODEL } from './bucket-layout.ts';
 import { downloadCheckpoints } from './download-checkpoints.ts';
 
-// Commands work on local folders. These functions turn an s3:// URL into one, and return any other path as it is.
+// Commands work on local folders. These functions turn an s3:// URL into one, and only resolve `latest` in others.
 
 type Warn = (text: string) => void;
 
@@ -160,6 +160,7 @@ async function openWorkingFolder(bucket: S3Folder, folder: string, warn: Warn): 
     // A ledger is an append-only log of trained samples, so one that begins with another has at least its steps.
     const isSameRun = local.startedAt !== null && local.startedAt === remote.startedAt;
     if (isSameRun && beginsWith(local.ledger, remote.ledger)) return;
+    // The local folder is behind or has diverged, so it is replaced. Steps that only it has are moved aside first.
     const hasLocalOnlySteps = local.ledger.length > 0 && !beginsWith(remote.ledger, local.ledger);
     if (hasLocalOnlySteps) {
       const aside = `${folder}.superseded-${Date.now()}`;

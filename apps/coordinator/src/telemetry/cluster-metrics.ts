@@ -133,7 +133,7 @@ export function clusterMetrics(registry: Registry): ClusterMetrics {
 
 /** Returns whether a generation was aborted in the middle of a step, instead of finishing that step first. */
 function isAbandoned(before: MembershipState, after: MembershipState): boolean {
-  // A planned end passes through the phase `draining`. An abort during that phase records a new `cause`.
+  // A planned end goes through `draining` and keeps its reason (`cause`). An abort while draining overwrites it.
   return after.phase !== 'ended' && (before.phase === 'running' || after.cause !== before.cause);
 }
 

@@ -41,6 +41,7 @@ export function scrapeTargets(): ScrapeTargets {
         if (origin === undefined || !isLoopback(url.hostname)) return targetOf(url, host);
         const isOnPrometheusHost = host === hostname() && isLoopback(origin.hostname);
         if (isOnPrometheusHost) return targetOf(url, host);
+        // Prometheus turns the label `__param_id` into the query `?id=`, which tells the relay whose metrics to fetch.
         return targetOf(new URL(RELAY_PATH, origin), host, { __param_id: id, instance: `${host}:${url.port}` });
       });
     },

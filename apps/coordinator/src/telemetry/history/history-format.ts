@@ -53,6 +53,7 @@ export async function formatHistory({ steps, validations, verifications = [], wo
 async function formatSeries<C extends Columns>(series: SeriesData<C>): Promise<string> {
   const { stride, lastCount } = series;
   const texts: string[] = [];
+  // `shortColumns` rounds all values but the steps to six significant digits, which keeps the file small.
   for (const [name, values] of shortColumns(series)) {
     texts.push(`${JSON.stringify(name)}:${JSON.stringify(values)}`);
     await nextTurn();

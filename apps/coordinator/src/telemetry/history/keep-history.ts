@@ -16,7 +16,7 @@ export interface HistoryKeeper {
   /** Takes a worker's message, and records it if it reports a step or an evaluation. */
   message(message: ControlMessage): void;
   /** Takes a change of the set of workers. When a new process group begins to train, its world size is recorded. */
-  changed(before: MembershipState, after: MembershipState): void;
+  changed(previousState: MembershipState, nextState: MembershipState): void;
   /** A copy of the current curves. */
   readonly curves: Pick<RunHistory, 'steps' | 'validations' | 'verifications'>;
   /** Saves the history now. It never rejects, because a full disk must not stop training. */
@@ -38,31 +38,32 @@ export interface HistoryOptions {
 const SAVE_MS = 10_000;
 
 export function keepHistory(options: HistoryOptions): HistoryKeeper {
-  const { folder, before: takenOver, isReopened = false, totals, nowMs, warn } = options;
+  const { folder, before: stateAtFailover, isReopened = false, totals, nowMs, warn } = options;
   const write = historyWriter(join(folder, HISTORY_FILE), warn);
-  const earlier = takenOver === null && !isReopened ? null : earlierHistory(folder, warn);
+  const earlier = stateAtFailover === null && !isReopened ? null : earlierHistory(folder, warn);
   const steps = thinnedSeries(HISTORY_COLUMNS, MAX_HISTORY_ROWS, earlier?.steps);
   const validations = thinnedSeries(SCORE_COLUMNS, MAX_SCORE_ROWS, earlier?.validations);
   let verifications = earlier?.verifications;
   // `work` sums the run's images, time and FLOPs. Its `limitPerWorker` is a worker's mean peak FLOP/s.
   let work = earlier?.work ?? NO_WORK;
-  // `seconds` is the training time so far. `startMs` is backdated by it, so that the time continues after a restart.
-  let seconds = steps.column('seconds').at(-1) ?? 0;
-  let startMs = takenOver === null ? null : nowMs() - 1000 * seconds;
-  let worldSize = takenOver === null ? 0 : worldSizeOf(takenOver);
+  // Training time is now minus `clockOriginMs`, which is backdated so that the saved curves continue without a gap.
+  let secondsAtLastStep = steps.column('seconds').at(-1) ?? 0;
+  // After a failover the workers are still training, so the clock starts here. Otherwise `changed` starts it.
+  let clockOriginMs = stateAtFailover === null ? null : nowMs() - 1000 * secondsAtLastStep;
+  let worldSize = stateAtFailover === null ? 0 : worldSizeOf(stateAtFailover);
   let savedMs = nowMs();
   let hasValidationClasses = false;
 
   const onStep = (progress: ControlBodies['progress']): void => {
-    const elapsedSeconds = startMs === null ? 0 : (nowMs() - startMs) / 1000;
+    const elapsedSeconds = clockOriginMs === null ? 0 : (nowMs() - clockOriginMs) / 1000;
     const phaseSeconds = { ...work.phaseSeconds };
     for (const timing of progress.seconds) {
       phaseSeconds[timing.phase] = (phaseSeconds[timing.phase] ?? 0) + timing.seconds;
     }
-    const workerSeconds = work.workerSeconds + Math.max(0, elapsedSeconds - seconds) * worldSize;
+    const workerSeconds = work.workerSeconds + Math.max(0, elapsedSeconds - secondsAtLastStep) * worldSize;
     work = { ...work, images: work.images + progress.images, workerSeconds, phaseSeconds };
-    seconds = elapsedSeconds;
-    steps.push(historyRow(progress, seconds, worldSize));
+    secondsAtLastStep = elapsedSeconds;
+    steps.push(historyRow(progress, secondsAtLastStep, worldSize));
     if (nowMs() - savedMs >= SAVE_MS) void save();
   };
   const onEvaluation = (evaluation: ControlBodies['evaluation']): void => {
@@ -96,10 +97,11 @@ export function keepHistory(options: HistoryOptions): HistoryKeeper {
       if (kind === 'evaluation') onEvaluation(body);
       if (kind === 'checkpointSaved') void save();
     },
-    changed(before, after) {
-      if (!hasCommitted(before, after)) return;
-      startMs ??= nowMs() - 1000 * seconds;
-      worldSize = worldSizeOf(after);
+    changed(previousState, nextState) {
+      if (!hasCommitted(previousState, nextState)) return;
+      // The clock starts when the first process group begins to train, unless a failover has started it already.
+      clockOriginMs ??= nowMs() - 1000 * secondsAtLastStep;
+      worldSize = worldSizeOf(nextState);
     },
     get curves() {
       return curves();

@@ -40,12 +40,12 @@ export function tensorboardLog({ folder: run, resumedRun, warn }: TensorboardOpt
   let file: OpenFile | null = null;
   let failedAtMs: number | null = null;
 
-  /** Continues after `step`: later steps are removed from the files, and a running TensorBoard is told to drop them. */
-  function continueAfter(step: number): OpenFile {
+  /** Removes later steps from the files and a running TensorBoard, and opens a new file. Infinity keeps all steps. */
+  function truncateAndOpen(lastKeptStep: number): OpenFile {
     if (!existsSync(folder)) mkdirSync(folder);
     if (resumedRun !== null && eventFiles(folder).length === 0) copyCurves(resumedRun, folder);
-    lastSteps = removeStepsAfter(folder, step);
-    return openNextFile(folder, step === Infinity ? [] : [restartRecord(step + 1)]);
+    lastSteps = removeStepsAfter(folder, lastKeptStep);
+    return openNextFile(folder, lastKeptStep === Infinity ? [] : [restartRecord(lastKeptStep + 1)]);
   }
 
   function write(group: string, step: number, scalars: Scalars): void {
@@ -53,9 +53,10 @@ export function tensorboardLog({ folder: run, resumedRun, warn }: TensorboardOpt
     try {
       // After a return to the checkpoint of step 100, step 101 comes again, and the stored steps from 101 on must go.
       const mayRepeatSteps = group === 'train' && (file === null || step <= (lastSteps.get(group) ?? 0));
-      if (mayRepeatSteps) file = continueAfter(step - 1);
+      if (mayRepeatSteps) file = truncateAndOpen(step - 1);
       // An evaluation may arrive late, so it keeps all stored steps.
-      file ??= continueAfter(Infinity);
+      file ??= truncateAndOpen(Infinity);
+      // The default is −1 because an evaluation can be at step 0, whereas training steps count from 1.
       if (step <= (lastSteps.get(group) ?? -1)) return;
       if (file.numBytes >= FILE_BYTES) file = openNextFile(folder, []);
       // NaN means that a value was not measured, except for the loss.

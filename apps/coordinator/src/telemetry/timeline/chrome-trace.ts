@@ -78,16 +78,16 @@ function spanEvents(
   { rank, clock }: TimedWorker,
   tracks: readonly string[],
 ): Event[] {
-  const begin = microseconds(clock.toCoordinatorMs(beginMs));
-  const end = microseconds(clock.toCoordinatorMs(endMs));
+  const beginUs = microseconds(clock.toCoordinatorMs(beginMs));
+  const endUs = microseconds(clock.toCoordinatorMs(endMs));
   const shared = { pid: rank, tid: tracks.indexOf(track), cat: track, name };
-  // The duration goes back to milliseconds only to be rounded again.
-  if (!overlaps) return [{ ph: 'X', ...shared, ts: begin, dur: microseconds((end - begin) / 1000) }];
+  // The subtraction adds floating-point noise, which `microseconds` rounds off. It takes milliseconds, hence / 1000.
+  if (!overlaps) return [{ ph: 'X', ...shared, ts: beginUs, dur: microseconds((endUs - beginUs) / 1000) }];
   // Spans on one thread must nest, so overlapping ones become async events with a row for each name.
   const id = `${rank}/${name}`;
   return [
-    { ph: 'b', ...shared, id, ts: begin },
-    { ph: 'e', ...shared, id, ts: end },
+    { ph: 'b', ...shared, id, ts: beginUs },
+    { ph: 'e', ...shared, id, ts: endUs },
   ];
 }
 

@@ -21,6 +21,7 @@ export function workerClock(readings: readonly ClockReading[]): WorkerClock | nu
   const knots = bestReadings(readings.toSorted((a, b) => a.workerMs - b.workerMs));
   const [first] = knots;
   if (first === undefined) return null;
+  /** Finds the readings on both sides of a time, and the fraction (`share`) of the way from one to the other. */
   const around = (workerMs: number): { before: ClockReading; after: ClockReading; share: number } => {
     const next = lowerBound(knots, workerMs);
     const after = knots[next] ?? (knots.at(-1) as ClockReading);
@@ -54,8 +55,8 @@ function bestReadings(readings: readonly ClockReading[]): ClockReading[] {
     const kept: ClockReading[] = [];
     for (const reading of ordered) {
       const last = kept.at(-1);
-      const knownMs = last && last.uncertaintyMs + MAX_DRIFT * Math.abs(reading.workerMs - last.workerMs);
-      if (knownMs === undefined || reading.uncertaintyMs < knownMs) kept.push(reading);
+      const driftedUncertaintyMs = last && last.uncertaintyMs + MAX_DRIFT * Math.abs(reading.workerMs - last.workerMs);
+      if (driftedUncertaintyMs === undefined || reading.uncertaintyMs < driftedUncertaintyMs) kept.push(reading);
     }
     return kept;
   };
