@@ -15,7 +15,7 @@ export class RendezvousError extends CircletError {
   }
 }
 
-/** One node of a launcher's job cannot train, for a reason that a restart or another node may not have. */
+/** A node of a multi-node job has a fault, such as a broken GPU or a full disk, so retrying the job may help. */
 export class NodeFaultError extends CircletError {
   readonly code = 'CIRCLET_COORDINATOR_NODE_FAULT';
 }
@@ -94,7 +94,7 @@ export class ModelClosedError extends CircletError {
   }
 }
 
-/** These errors come from a node's GPUs, libraries, disks or network. */
+/** Matches Circlet's codes for faults of a node's GPUs, libraries, disks or network, and errno names such as ENOSPC. */
 const NODE_FAULTS =
   /^CIRCLET_(TENSORFLOW_(DEVICE|INSTALL|LOAD)|WORKER_(GPU_UNUSABLE|COORDINATOR_UNREACHABLE)|COORDINATOR_PORT_IN_USE|CHECKPOINT_(WRITE|UNREADABLE)|DATA_(CACHE|DECODER_\w+)|HUB_(CACHE|UNAVAILABLE)|STORAGE_LOCAL_DISK)$|^E(IO|STALE|NOTCONN|NOSPC|DQUOT|NOMEM|[MN]FILE)$/;
 
@@ -107,6 +107,7 @@ export function isNodeFault(error: unknown): boolean {
 /** Returns the exit code for an error: USAGE if the user can correct it, and otherwise FAILURE. */
 export function exitCodeOf(error: unknown): number {
   const { code } = error as { code?: unknown };
+  // An alternative that ends in `_` matches a whole family of codes, and one that ends in `$` matches exact codes.
   const isUserError =
     typeof code === 'string' &&
     /^CIRCLET_(RECIPE_|PLUGIN_|DATA_|BACKBONE_|CHECKPOINT_|WEIGHTS_|EMBEDDER_|PREDICTION_|SECURITY_|STORAGE_|INDEX_(INPUT|MODEL|FORMAT|IMAGES)$|HUB_(CACHE|NOT_FOUND|OFFLINE)$|TENSORFLOW_TRACE_|TENSORFLOW_DEVICE$|COORDINATOR_(USAGE|PORT_IN_USE|LEDGER_VERSION|STATE_VERSION|STATE_DAMAGED)$)/.test(

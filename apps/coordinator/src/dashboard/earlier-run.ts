@@ -12,6 +12,7 @@ export interface EarlierRun {
   readonly observed: ObservedRun | null;
   readonly curves: Pick<RunHistory, 'steps' | 'validations' | 'verifications'> | null;
   readonly events: readonly LoggedEvent[];
+  /** The similarity histograms and the gallery of example retrievals. */
   readonly pictures: DashboardPlots;
 }
 

@@ -33,6 +33,7 @@ export function ringWatch(): RingWatch {
       const member = ring.find((one) => one.rank === rank);
       if (member === undefined) return;
       if (seconds > 0) rates.set(rank, exchangedBytes / seconds);
+      // An edge's `share` is the fraction of time in which this rank had data in flight to rank `to`.
       updateEma(busy, rank, edges.find(({ to }) => to === (rank + 1) % ring.length)?.share ?? 0);
       detector = addTimings(detector, ring, member.id, timing).state;
     },
@@ -47,7 +48,7 @@ export function ringWatch(): RingWatch {
     },
     edges(numRanks) {
       if (numRanks < 2) return [];
-      const slow = detector.announced?.straggler;
+      const straggler = detector.announced?.straggler;
       return Array.from({ length: numRanks }, (_, from) => {
         const to = (from + 1) % numRanks;
         const bytes = rates.get(from);
@@ -57,7 +58,8 @@ export function ringWatch(): RingWatch {
           bytesPerSecond: bytes === undefined ? null : bytesOnEdge(bytes, numRanks),
           busy: busy.get(from) ?? 0,
           waiting: waits.get(to) ?? 0,
-          isSlow: slow?.who === edgeName(from, to),
+          // `who` names the slow rank, host or link, such as 'edge 1→2'.
+          isSlow: straggler?.who === edgeName(from, to),
         };
       });
     },

@@ -83,7 +83,7 @@ export function liveFeed({ state, sinceMs, intervalMs, ...earlier }: LiveFeedDep
   const flush = (): void => {
     if (timer !== null) clearTimeout(timer);
     timer = null;
-    // The large state message goes first. It arrives slowly, so small ones before it would be drawn a frame earlier.
+    // The large message goes first, so that the small ones arrive right behind it and all are drawn in one frame.
     if (dirtyParts.size > 0) broadcast(takeStateDelta());
     if (pendingSteps.length > 0) broadcast({ type: 'steps', rows: pendingSteps });
     if (pendingEvents.length > 0) broadcast({ type: 'events', events: pendingEvents });
@@ -129,6 +129,7 @@ export function liveFeed({ state, sinceMs, intervalMs, ...earlier }: LiveFeedDep
           type: 'hello',
           sinceMs,
           state: { ...state, ...lastSent },
+          // The values are rounded to make the JSON smaller.
           steps: shortened(steps.data()),
           events,
           densities,

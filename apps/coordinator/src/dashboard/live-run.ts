@@ -163,8 +163,8 @@ export function liveRun(options: LiveRunOptions): LiveRun {
     intervalMs: FLUSH_INTERVAL_MS,
   });
 
-  const onTrainingStart = (agreed: ControlBodies['ready'], startedAtMs: number): void => {
-    const { totalSteps, stepsPerEpoch, firstStep, numParameters, engine } = agreed;
+  const onTrainingStart = (trainingPlan: ControlBodies['ready'], startedAtMs: number): void => {
+    const { totalSteps, stepsPerEpoch, firstStep, numParameters, engine } = trainingPlan;
     const plan = { totalSteps, stepsPerEpoch, numParameters, engine, images: recipe.batch.global };
     const { name, description } = recipe;
     run = { name, description: description ?? '', folder, metrics, tokenFile, startedAtMs, firstStep, ...plan };
@@ -178,6 +178,7 @@ export function liveRun(options: LiveRunOptions): LiveRun {
     const rate = stepRate(progress);
     imagesPerSecond = Number.isNaN(imagesPerSecond) ? rate : imagesPerSecond + EMA_WEIGHT * (rate - imagesPerSecond);
     const row = { learningRate, meanPositive, meanNegative, imagesPerSecond };
+    // Workers count steps from 0, and the dashboard from 1.
     // A long curve merges steps and shows the range of their losses, which for one step is the loss itself.
     feed.step({ step: step + 1, loss, lossLeast: loss, lossMost: loss, ...row });
     feed.touch('status');
@@ -206,10 +207,10 @@ export function liveRun(options: LiveRunOptions): LiveRun {
     if (retrievals !== null && retrievals.step > step) retrievals = null;
     feed.touch('scores', 'verifications', 'gallery');
   };
-  /** Replays what the previous coordinator had recorded before a failover. */
+  /** Replays what the previous coordinator had recorded. `withSteps` gives each event its training step. */
   const restore = (observed: ObservedRun, events: EarlierRun['events']): void => {
-    const { first: firstPlan, shape, last: lastProgress, lastMs, evaluations } = observed;
-    if (firstPlan !== null && shape !== null) onTrainingStart(firstPlan, shape.startedAtMs);
+    const { first: firstPlan, shape: runSummary, last: lastProgress, lastMs, evaluations } = observed;
+    if (firstPlan !== null && runSummary !== null) onTrainingStart(firstPlan, runSummary.startedAtMs);
     if (lastProgress !== null) onStep(lastProgress, lastMs);
     Object.values(evaluations).forEach(onEvaluation);
     withSteps(events, state().step).forEach(({ event, fields, step, timeMs }) => onEvent(event, fields, step, timeMs));
@@ -239,10 +240,10 @@ export function liveRun(options: LiveRunOptions): LiveRun {
           return ring.whereabouts(ranksOf(state()).length, rankOfSender(), body);
         case 'density': {
           // This is a 2D histogram of positive and negative similarities, with one byte in each cell.
-          const { step, pairs, betweenImages, cells, bins, least } = body;
+          const { step, pairs, betweenImages, cells, bins, least: minSimilarity } = body;
           const between = betweenImages ? 'images' : 'classes';
           const packed = Buffer.from(cells).toString('base64');
-          return feed.density({ step: step + 1, pairs, between, cells: packed, bins, least });
+          return feed.density({ step: step + 1, pairs, between, cells: packed, bins, least: minSimilarity });
         }
         case 'retrievals':
           retrievals = body;
@@ -257,10 +258,10 @@ export function liveRun(options: LiveRunOptions): LiveRun {
       workers.changed(before, after);
       // A new generation has begun to train.
       if (hasCommitted(before, after)) {
-        const agreed = agreedPlan(after);
-        if (run === null && agreed !== null) {
-          onTrainingStart(agreed, nowMs());
-          rewindTo(agreed.firstStep);
+        const trainingPlan = agreedPlan(after);
+        if (run === null && trainingPlan !== null) {
+          onTrainingStart(trainingPlan, nowMs());
+          rewindTo(trainingPlan.firstStep);
         }
         ring.reset();
       }

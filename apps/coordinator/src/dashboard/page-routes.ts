@@ -7,7 +7,7 @@ import type { LiveRun } from './live-run.ts';
 
 /** Returns all routes of the dashboard: its static files, its event stream, its gallery and its buttons. */
 export function livePageRoutes(live: () => Pick<LiveRun, 'feed' | 'pictures'> | null, actions: PageRoutes): PageRoutes {
-  // The static files hold no data of the run, so they are open to everyone. Each is read on its first request.
+  // The static files hold no data of the run, so their routes are marked `open`: they need no access token.
   const files = Object.entries(FILES).map(([path, [name, type]]) => [path, { open: fileRoute(name, type) }] as const);
   return {
     ...Object.fromEntries(files),
@@ -17,10 +17,10 @@ export function livePageRoutes(live: () => Pick<LiveRun, 'feed' | 'pictures'> | 
   };
 }
 
-/** Serves the latest retrieval gallery. `sheet` returns it as a JPEG in base64. */
-function galleryRoute(sheet: () => string | null): PageHandler {
+/** Serves the latest retrieval gallery. It is one image (a contact sheet) of queries and their neighbours. */
+function galleryRoute(latestJpegBase64: () => string | null): PageHandler {
   return ({ method }, response) => {
-    const latest = sheet();
+    const latest = latestJpegBase64();
     if (latest === null) {
       response.writeHead(404, { 'content-type': 'text/plain' }).end('No evaluation has produced images yet.\n');
       return;

@@ -23,7 +23,7 @@ export interface PlotSaverOptions {
 /** Histograms come every 2 s and losing a few is harmless, so they wait this long. A gallery is saved at once. */
 const SAVE_MS = 10_000;
 
-export function plotSaver({ folder, pictures, nowMs, warn }: PlotSaverOptions): PlotSaver {
+export function plotSaver({ folder, pictures: currentPlots, nowMs, warn }: PlotSaverOptions): PlotSaver {
   const path = join(folder, PICTURES_FILE);
   let saved = NO_PLOTS;
   let savedMs = nowMs();
@@ -46,7 +46,7 @@ export function plotSaver({ folder, pictures, nowMs, warn }: PlotSaverOptions): 
     }
   };
   const save = (): Promise<void> => {
-    const plots = pictures();
+    const plots = currentPlots();
     if (plots.densities !== saved.densities || plots.retrievals !== saved.retrievals) {
       saved = plots;
       savedMs = nowMs();
@@ -56,7 +56,7 @@ export function plotSaver({ folder, pictures, nowMs, warn }: PlotSaverOptions): 
   };
   return {
     tick() {
-      const isDue = pictures().retrievals !== saved.retrievals || nowMs() - savedMs >= SAVE_MS;
+      const isDue = currentPlots().retrievals !== saved.retrievals || nowMs() - savedMs >= SAVE_MS;
       return isDue ? save() : written;
     },
     save,

@@ -27,13 +27,12 @@ export interface StepTimelinesDependencies {
 }
 
 /** Traces are requested once in this many of the workers' reporting intervals, which are a second in a small run. */
-const NUM_INTERVALS = 3;
+const REPORTS_PER_TRACE = 3;
 /** The wait for a requested step is limited, because its process group (`generation`) may end before that step. */
 const MAX_WAIT_MS = 60_000;
 /** Readings compare a worker's clock with the coordinator's. This many of them cover two minutes. */
 const MAX_CLOCK_READINGS = 64;
 
-/** Traces are requested for the step after the next, so that the request reaches all ranks in time. */
 export function stepTimelines(dependencies: StepTimelinesDependencies): StepTimelines {
   const { state, nowMs, wantTimeline, isTraced, isWatched, onStep } = dependencies;
   const readings = new Map<number, ClockReading[]>();
@@ -47,9 +46,10 @@ export function stepTimelines(dependencies: StepTimelinesDependencies): StepTime
     const { generation, members, phase } = state();
     const isPending =
       generation === lastRequest.generation && lastStep < lastRequest.step && now - lastRequest.atMs < MAX_WAIT_MS;
-    const isDue = now - lastRequest.atMs >= NUM_INTERVALS * reportIntervalMs(members.length);
+    const isDue = now - lastRequest.atMs >= REPORTS_PER_TRACE * reportIntervalMs(members.length);
     if (phase !== 'running' || !isDue || isPending) return;
     if (generation !== lastRequest.generation) readings.clear();
+    // The next step is already running, so only a request for the one after it reaches all ranks in time.
     lastRequest = { step: lastStep + 2, atMs: now, generation };
     traces = new Map();
     if (!isTraced) members.filter(isInGeneration).forEach(({ id }) => wantTimeline(id, lastRequest.step));

@@ -46,7 +46,7 @@ export function workerList(nowMs: () => number): WorkerList {
   return {
     receive: (id, heartbeat) => void heartbeats.set(id, heartbeat),
     changed(before, after) {
-      // A member names its device when it is ready, and the state drops that when the generation ends.
+      // A member names its device (`engine`) when it is ready, and the state drops that when the generation ends.
       if (before.phase !== after.phase) {
         for (const { id, ready } of [...before.members, ...after.members])
           if (ready !== null) devices.set(id, ready.engine);
@@ -82,6 +82,7 @@ function stateOf(member: MemberState, { phase }: MembershipState): WorkerState {
   if (member.finished !== null) return 'finished';
   if (member.isLeaving) return 'leaving';
   if (isInGeneration(member)) return phase === 'preparing' ? 'joining' : 'training';
+  // A worker has a `waitingReport` once it has said that it can enter the next generation.
   return member.waitingReport === null ? 'joining' : 'waiting';
 }
 

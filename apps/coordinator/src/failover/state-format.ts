@@ -8,23 +8,23 @@ import type { DurableState } from './durable-state.ts';
 const STATE_FORMAT = 1;
 
 /** Encodes two lines of JSON: a header with Circlet's version (`circlet`) and the state's SHA-256, and the state. */
-export function encodeState(state: DurableState, circlet: string): Buffer {
+export function encodeState(state: DurableState, version: string): Buffer {
   const body = Buffer.from(JSON.stringify(state, encodeNotFinite));
-  const header = JSON.stringify({ format: STATE_FORMAT, circlet, bytes: body.length, sha256: sha256(body) });
+  const header = JSON.stringify({ format: STATE_FORMAT, circlet: version, bytes: body.length, sha256: sha256(body) });
   return Buffer.concat([Buffer.from(`${header}\n`), body, Buffer.from('\n')]);
 }
 
-/** Checks and decodes a state file for the release `circlet`. @throws StateVersionError, StateDamagedError */
-export function decodeState(path: string, bytes: Buffer, circlet: string): DurableState {
+/** Checks and decodes a state file of the same release. @throws StateVersionError, StateDamagedError */
+export function decodeState(path: string, bytes: Buffer, version: string): DurableState {
   const end = bytes.indexOf(0x0a);
   const header = tryParseJson(bytes.subarray(0, Math.max(0, end)).toString('utf8'));
   if (typeof header !== 'object' || header === null || !('format' in header)) {
     throw new StateDamagedError(path, 'expected a first line of JSON with its format');
   }
   const { format, circlet: writer, bytes: length, sha256: expected } = header as Record<string, unknown>;
-  if (format !== STATE_FORMAT || writer !== circlet) {
+  if (format !== STATE_FORMAT || writer !== version) {
     const found = `circlet ${quoted(writer)}, format ${quoted(format)}`;
-    throw new StateVersionError(path, `circlet ${circlet}, format ${STATE_FORMAT}`, found);
+    throw new StateVersionError(path, `circlet ${version}, format ${STATE_FORMAT}`, found);
   }
   const body = bytes.subarray(end + 1, bytes.length - 1);
   if (body.length !== length) {
@@ -35,7 +35,7 @@ export function decodeState(path: string, bytes: Buffer, circlet: string): Durab
   return JSON.parse(withCurrentKeys(body.toString('utf8')), decodeNotFinite) as DurableState;
 }
 
-/** Stored states may have other names for these keys. */
+/** Maps former key names to current ones, for states that an earlier build with the same version number wrote. */
 const KEY_ALIASES: Readonly<Record<string, string>> = {
   standing: 'waitingReport',
   isAway: 'isDisconnected',

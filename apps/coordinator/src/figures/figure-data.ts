@@ -42,6 +42,7 @@ function sweepOf({ parameter, lines }: PlannedSweep, runs: ReadonlyMap<string, R
 
 function balanceRun(planned: PlannedRun | undefined, run: RunFacts | undefined): BalancePanel['runs'] {
   if (planned === undefined || run === undefined) return [];
+  // These are parallel arrays: the steps, and the mean positive and negative similarity at each.
   const { step, meanPositive, meanNegative } = run.curves.steps;
   return [
     {

@@ -58,6 +58,7 @@ export function trainRun(run: PlannedRun, { out, numWorkers, device, onStep }: T
   const stopListening = onStopRequests({
     first(reason) {
       isStopped = true;
+      // After Ctrl-C, `forwardSignal` sends nothing on Windows, where the console has already told the child.
       if (reason === 'interrupted') forwardSignal(child, 'SIGTERM');
       else child.kill('SIGTERM');
     },

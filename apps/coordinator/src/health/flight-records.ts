@@ -54,6 +54,7 @@ export function flightRecords(dependencies: FlightRecordsDependencies): FlightRe
   let lastFileNumber = (dependencies.firstNumber ?? 1) - 1;
 
   const write = (cause: string, members: readonly FlightMember[]): void => {
+    // The file would explain nothing if no record shows that its worker has begun to train.
     if (![...records.values()].some(({ record }) => tellsOfTraining(record))) return;
     const name = flightRecordName(++lastFileNumber);
     try {

@@ -54,14 +54,16 @@ const MAX_WORKERS_FOR_OWN_RECORD = 64;
 export function healthMonitor(dependencies: HealthMonitorDependencies): HealthMonitor {
   const { reporter, metrics, directory, requestFlightRecord, onPermanentHang, state, nowMs } = dependencies;
   /** The members of the last generation that trained, including lost ones. */
-  let lastTrained: readonly FlightMember[] | null = null;
+  let lastTrainingMembers: readonly FlightMember[] | null = null;
   let numLostWorkers = 0;
   let trainedGeneration = 0;
   /** The last generation in which a lost worker caused a flight record. */
   let recordedGeneration = 0;
   const { numShards: numMicroBatches, hangTimeoutMs = DEFAULT_TIMEOUTS.hangTimeoutMs } = state().settings;
+  // `flights` and `trainingWatch` need each other. This callback runs only after both exist.
   const recordAll = (cause: string): void => void flights.collect(cause, toFlightMembers(state().members));
   const trainingWatch = hangWatch(numMicroBatches, hangHandlers(dependencies, recordAll), hangTimeoutMs / 1000);
+  // Startup has no typical duration, so it gets the long limit of at least an hour.
   const startup = startupWatch(longLimitSeconds(hangTimeoutMs / 1000));
   const flights = flightRecords({
     request: requestFlightRecord,
@@ -80,7 +82,7 @@ export function healthMonitor(dependencies: HealthMonitorDependencies): HealthMo
   const updateTrainingMembers = (): readonly MemberState[] => {
     const now = state();
     const training = isTraining(now) ? now.members.filter(isInGeneration) : [];
-    if (training.length > 0) [lastTrained, trainedGeneration] = [toFlightMembers(training), now.generation];
+    if (training.length > 0) [lastTrainingMembers, trainedGeneration] = [toFlightMembers(training), now.generation];
     return training;
   };
   return {
@@ -104,18 +106,18 @@ export function healthMonitor(dependencies: HealthMonitorDependencies): HealthMo
       // A worker may be lost before the next tick, so the members are recorded at once.
       if (event === 'training started' || event === 'generation committed') updateTrainingMembers();
       // A worker that reported its own error, such as a corrupt image, needs no flight record to explain it.
-      if (event !== 'worker lost' || !WORKER_LOSS_CODES.includes(String(code)) || lastTrained === null) return;
-      if (lastTrained.length > MAX_WORKERS_FOR_OWN_RECORD && recordedGeneration === trainedGeneration) return;
+      if (event !== 'worker lost' || !WORKER_LOSS_CODES.includes(String(code)) || lastTrainingMembers === null) return;
+      if (lastTrainingMembers.length > MAX_WORKERS_FOR_OWN_RECORD && recordedGeneration === trainedGeneration) return;
       // Losing a worker that did not train affects no other.
-      if (!lastTrained.some((member) => member.host === host && member.pid === pid)) return;
+      if (!lastTrainingMembers.some((member) => member.host === host && member.pid === pid)) return;
       numLostWorkers++;
       if (numLostWorkers > MAX_LOST_WORKER_RECORDS) return;
       recordedGeneration = trainedGeneration;
       const present = new Set(state().members.map(({ id }) => id));
-      const survivors = lastTrained.filter(({ id }) => present.has(id));
-      void flights.collect(String(reason), lastTrained, survivors);
+      const survivors = lastTrainingMembers.filter(({ id }) => present.has(id));
+      void flights.collect(String(reason), lastTrainingMembers, survivors);
     },
-    failed: (cause) => flights.write(cause, lastTrained ?? toFlightMembers(state().members)),
+    failed: (cause) => flights.write(cause, lastTrainingMembers ?? toFlightMembers(state().members)),
   };
 }
 

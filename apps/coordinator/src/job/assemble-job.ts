@@ -33,7 +33,7 @@ type Recorders = Pick<Job, 'directory' | 'observer' | 'stragglers' | 'ledger' | 
  *
  * If this coordinator replaces a killed one (`context.predecessor`), the parts start from that one's saved state.
  */
-export function assembleJob(context: JobContext, endpoints: JobEndpoints, prefixLock?: PrefixLock): Job {
+export function assembleJob(context: JobContext, endpoints: JobEndpoints, s3FolderLock?: PrefixLock): Job {
   const { options, warn } = context;
   const recorders = openRecorders(context, endpoints);
   const { directory, observer, ledger, history } = recorders;
@@ -69,7 +69,7 @@ export function assembleJob(context: JobContext, endpoints: JobEndpoints, prefix
   const health = watchForHangs(context, endpoints, directory, membership);
   // If the run is stored on S3, the mirror uploads the folder's files.
   const { runUrl } = membership.state.settings;
-  const mirror = runUrl === undefined ? null : runMirror(folder, runUrl, prefixLock);
+  const mirror = runUrl === undefined ? null : runMirror(folder, runUrl, s3FolderLock);
   const files = serveRunFiles(options, folder, mirror);
 
   const parts = { ...context, ...recorders, ...failoverParts, membership, live, pictures, health, mirror };
@@ -117,7 +117,7 @@ function prepareFailover(
 ): Pick<Job, 'failover' | 'stateFile'> {
   const { options, predecessor, incarnation, superseded, warn } = context;
   const file = stateFile(directory.path, incarnation, options.circletVersion, warn);
-  const job = {
+  const saved = {
     address: control.address,
     runsRoot: options.runs.path === undefined ? options.runs.root : null,
     resumedRun: options.resumedRun,
@@ -128,7 +128,7 @@ function prepareFailover(
   };
   const workers: FailoverWriterDependencies['workers'] = () =>
     context.job?.workers ?? { started: predecessor?.state.processes ?? [] };
-  const failover = failoverWriter({ file, job, workers, ledger, observer, send: control.send, superseded });
+  const failover = failoverWriter({ file, job: saved, workers, ledger, observer, send: control.send, superseded });
   return { failover, stateFile: file };
 }
 

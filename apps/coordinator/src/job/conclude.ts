@@ -62,6 +62,7 @@ async function publishReport(job: Job, outcome: Trained, { waitForWorkers, stop 
   const { options, reporter, directory, observer, stragglers } = job;
   const { numWorkers, local, circletVersion } = options;
   const { generation, settings } = job.membership.state;
+  // `observer` has collected the workers' messages: the plan that they agreed on at the start, and the evaluations.
   const { first: firstPlan } = observer;
   if (firstPlan === null) throw new RunFailedError('the workers finished without a plan; report this as a bug');
   if (observer.heldOut?.choice?.hasPretrainedInput === true) adoptPretrainedInput(job);
@@ -100,7 +101,7 @@ async function publishReport(job: Job, outcome: Trained, { waitForWorkers, stop 
 }
 
 /**
- * The run has kept the pretrained model, which takes another input than the trained one. Every command preprocesses
+ * The pretrained model scored best, at another input size or crop than training used. Every command preprocesses
  * images by recipe.yaml, so that file gets the pretrained input, and the training's recipe is saved beside it.
  */
 function adoptPretrainedInput({ membership, directory, reporter }: Job): void {

@@ -59,6 +59,7 @@ export async function controlServer(
   // connection replaces an old one that still looks open.
   const addressing = { mandatory: true, handover: true };
   const socket = new Router({
+    // A closed socket keeps sending its queued messages for `linger` ms.
     ...{ linger: 500, ...addressing, ...family, ...limits },
     ...heartbeat(pingMs, heartbeatTimeoutMs),
     ...keys,
@@ -70,7 +71,7 @@ export async function controlServer(
     socket.close();
     throw new PortInUseError('the coordinator', bind, { cause });
   }
-  // ZeroMQ allows only one send at a time on a socket.
+  // ZeroMQ allows one send at a time on a socket. Sequence 0 marks a message that needs no acknowledgement.
   let lastSend: Promise<void> = Promise.resolve();
   const send = <K extends ControlKind>(to: string, kind: K, body: ControlBodies[K]): void => {
     lastSend = lastSend

@@ -85,6 +85,7 @@ export function openControl(context: JobContext, { socketOptions }: JobSecurity)
     },
     disconnected: workerProbe(context),
   };
+  // `incarnation` is the number of this coordinator, which rises with each failover.
   return controlServer(options.bind, socketOptions, handlers, incarnation, options.timeouts.heartbeatTimeoutMs, pingMs);
 }
 
@@ -164,6 +165,7 @@ export async function serveRun(
     return await servePage(routes, { ...access, port, onRefused });
   } catch (cause) {
     if (cause instanceof SecurityError) throw cause;
+    // A busy port is an error if the user asked for it. If it was the previous coordinator's, a free one is used.
     if (port === access.port) throw new PortInUseError('/metrics', `${access.host}:${port}`, { cause });
     former?.note(
       `The dashboard's previous port ${port} is in use, so open browser tabs will not reconnect by themselves.`,

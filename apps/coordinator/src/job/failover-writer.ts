@@ -46,7 +46,7 @@ export function failoverWriter(dependencies: FailoverWriterDependencies): Failov
   let pending: { state: MembershipState; readonly sends: (() => void)[]; readonly timer: NodeJS.Timeout } | null = null;
 
   /** Writes the state and sends the queued messages, even after a disk error. Returns whether the state is on disk. */
-  const write = (membership: MembershipState): boolean => {
+  const tryWriteToDisk = (membership: MembershipState): boolean => {
     const sends = pending?.sends ?? [];
     clearTimeout(pending?.timer);
     pending = null;
@@ -64,21 +64,21 @@ export function failoverWriter(dependencies: FailoverWriterDependencies): Failov
       return false;
     }
   };
-  const save = (state: MembershipState): boolean => {
-    if (!isSuperseded) write(state);
+  const saveUnlessSuperseded = (state: MembershipState): boolean => {
+    if (!isSuperseded) tryWriteToDisk(state);
     return !isSuperseded;
   };
   return {
-    save,
+    save: saveUnlessSuperseded,
     saveSoon(state) {
       // A new phase or generation is written at once, because the ledger and the end of the run follow from it.
       const isSamePhase = state.phase === written?.phase && state.generation === written.generation;
       const canWait = isSamePhase && state.phase !== 'ended' && state.members.length > MAX_UNBATCHED_MEMBERS;
-      if (isSuperseded || !canWait) return save(state);
+      if (isSuperseded || !canWait) return saveUnlessSuperseded(state);
       pending ??= {
         state,
         sends: [],
-        timer: setTimeout(() => pending !== null && save(pending.state), BATCH_MS).unref(),
+        timer: setTimeout(() => pending !== null && saveUnlessSuperseded(pending.state), BATCH_MS).unref(),
       };
       pending.state = state;
       return true;
@@ -95,7 +95,7 @@ export function failoverWriter(dependencies: FailoverWriterDependencies): Failov
       const due = state.members.filter(
         ({ id, heard, isDisconnected }) => !isDisconnected && heard > (acknowledged.get(id) ?? 0),
       );
-      if (isSuperseded || due.length === 0 || !write(state)) return;
+      if (isSuperseded || due.length === 0 || !tryWriteToDisk(state)) return;
       for (const { id, heard } of due) {
         acknowledged.set(id, heard);
         send(id, 'heard', { sequence: heard });

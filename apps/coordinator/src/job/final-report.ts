@@ -36,6 +36,7 @@ export async function writeFinalReport(
   const hasHeldOutScores = report.complete && report.scores !== null;
   if (hasHeldOutScores && !isTrialRun && !job.skipEmbeddings && lacksSummary(folder))
     await summarise(report, job, options);
+  // Rank 0 left the held-out embeddings in this file only for the summary above.
   rmSync(join(folder, EMBEDDINGS_FILE), { force: true });
   try {
     const { readRun } = await import('../report/read-run.ts');
@@ -65,12 +66,13 @@ async function summarise(
   const limitSeconds = Math.min(Math.max(MIN_TIMEOUT_SECONDS, Math.ceil(trainSeconds)), MAX_TIMEOUT_SECONDS);
   const limit = AbortSignal.timeout(1000 * limitSeconds);
   try {
+    // The task gets the threads of all workers that this process started, which `numOwn` counts in a multi-node job.
     const threads = local.threads * (local.numOwn ?? numWorkers);
     await runInWorker(
       'summarise',
       { model: folder, out: join(folder, SUMMARY_FILE), threads, isAfterRun: true, plugin: plugins },
       { signal: AbortSignal.any([stop, limit]), onLine: (text) => reporter.note(text) },
-      // A detached process does not get the terminal's Ctrl-C, which is for the coordinator alone.
+      // In its own process group, the child does not get the terminal's Ctrl-C, which is for the coordinator alone.
       { env: { ...process.env, ...gpuEnvironment(local.gpus[0] ?? '') }, ...OWN_GROUP },
     );
   } catch (error) {

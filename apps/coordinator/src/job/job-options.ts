@@ -124,8 +124,8 @@ export function formatJobRecipe(
   { recipe, isHeadOpen = false, bf16BucketMegabytes }: JobOptions,
   precision: WrittenRecipe['precision'] = recipe.precision,
 ): string {
-  const mayUseBf16Buckets = precision !== 'auto' && bf16BucketMegabytes !== undefined;
-  const { collective } = mayUseBf16Buckets ? withBf16Buckets({ ...recipe, precision }, bf16BucketMegabytes) : recipe;
+  const canResolveBuckets = precision !== 'auto' && bf16BucketMegabytes !== undefined;
+  const { collective } = canResolveBuckets ? withBf16Buckets({ ...recipe, precision }, bf16BucketMegabytes) : recipe;
   const head: WrittenRecipe['head'] = isHeadOpen ? { ...recipe.head, sharded: 'auto' } : recipe.head;
   return formatRecipe({ ...recipe, precision, collective, head });
 }

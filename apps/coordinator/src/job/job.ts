@@ -95,17 +95,18 @@ export function createJobContext(options: JobOptions, reporter: Reporter, predec
   predecessor?.state.membership.members.forEach(({ id, ready }) => {
     if (ready !== null) targets.register(id, ready.metricsAddress);
   });
-  let superseded: (error: Error) => void = () => undefined;
-  const whenSuperseded = new Promise<never>((_resolve, reject) => (superseded = reject));
+  let onSuperseded: (error: Error) => void = () => undefined;
+  const whenSuperseded = new Promise<never>((_resolve, reject) => (onSuperseded = reject));
   // This prevents an unhandled rejection before anything awaits the promise.
   whenSuperseded.catch(() => undefined);
   const context: JobContext = {
-    ...{ options, reporter, predecessor, metrics, targets, superseded, whenSuperseded },
+    ...{ options, reporter, predecessor, metrics, targets, superseded: onSuperseded, whenSuperseded },
     incarnation: (predecessor?.incarnation ?? 0) + 1,
     // An unreadable ledger is refused here, before the first file is written.
     resumed: run === null ? null : { run, ledger: ledgerOf(run) },
     tree: hostProcessTree(),
     timeline: options.trace === null ? null : runTimeline(options.trace),
+    // Every unauthorized peer is counted, and `tell` warns the user of the 1st, 10th, 100th and so on.
     onStranger: countStrangers({
       count: metrics.stranger,
       tell: (...peer) => context.job?.observer.unauthorized(...peer),

@@ -29,6 +29,7 @@ export interface LocalWorkersDependencies {
   readonly membership: MembershipDriver;
   readonly reporter: Reporter;
   readonly observer: Pick<RunObserver, 'crashed'>;
+  /** Looks up this host's processes. */
   readonly tree: ProcessTree;
   /** The clock by which workers time out, in ms. */
   readonly timeMs: () => number;
@@ -57,13 +58,13 @@ export function startLocalWorkers(
 ): WorkerProcesses {
   const workerOptions = { threads, gpus, plugins, verbose, environment: process.env, joinToken, patienceMs, tree };
   const connection = { coordinatorAddress: address, peerTimeoutMs: peerTimeoutMs(timeouts) };
-  // In a multi-node job, `group` starts the workers on all tasks. The token is empty with --security=plain.
-  const group = scheduled?.group ?? null;
+  // In a multi-node job, `taskGroup` starts the workers on all tasks. The token is empty with --security=plain.
+  const taskGroup = scheduled?.group ?? null;
   const groupRun = { threads: recipe.threads, hasTrained: () => membership.state.hasTrained };
   const start: typeof startWorkers =
-    group === null
+    taskGroup === null
       ? startWorkers
-      : (...args) => group.startWorkers(...args, { ...groupRun, token: memberToken() || null });
+      : (...args) => taskGroup.startWorkers(...args, { ...groupRun, token: memberToken() || null });
   const shownNotes = new Set<string>();
   return start(
     { numWorkers, ...connection, ...workerOptions, ...(adopted === undefined ? {} : { adopted }) },

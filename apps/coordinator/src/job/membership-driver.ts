@@ -35,7 +35,16 @@ export interface MembershipDriverDependencies {
  */
 export function driveMembership(
   from: MembershipState,
-  { send, log, record, account, restart, begin, keep, changed }: MembershipDriverDependencies,
+  {
+    send,
+    log,
+    record: flushLedger,
+    account: addUnreportedSteps,
+    restart,
+    begin: recordGenerationStart,
+    keep: saveState,
+    changed,
+  }: MembershipDriverDependencies,
 ): MembershipDriver {
   let state = from;
   let settle: (outcome: Outcome) => void = () => undefined;
@@ -49,9 +58,9 @@ export function driveMembership(
       case 'log':
         return log(effect.event, effect.fields);
       case 'record':
-        return record();
+        return flushLedger();
       case 'account':
-        return account(effect.waitingReport);
+        return addUnreportedSteps(effect.waitingReport);
       case 'restart':
         return restart(effect.slot);
       case 'end':
@@ -69,9 +78,9 @@ export function driveMembership(
       state = decision.state;
       const isLedgerEffect = ({ kind }: Effect): boolean => kind === 'record' || kind === 'account';
       decision.effects.filter(isLedgerEffect).forEach(perform);
-      begin(before, state);
+      recordGenerationStart(before, state);
       if (decision.effects.length > 0) {
-        const isStillCoordinator = keep(state);
+        const isStillCoordinator = saveState(state);
         if (!isStillCoordinator) return;
       }
       decision.effects.filter((effect) => !isLedgerEffect(effect)).forEach(perform);

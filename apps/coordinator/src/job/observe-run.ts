@@ -73,8 +73,14 @@ export function observeRun(
   metricsAddress: string,
   predecessor: { readonly observed: ObservedRun; readonly membership: MembershipState } | null = null,
 ): RunObserver {
-  // `shape` holds the run's number of steps, world size and start time. It and `first` are null until training starts.
-  let { shape = null, first = null, last = null, lastMs = 0, devices = [] } = predecessor?.observed ?? {};
+  // `runOutline` holds the number of steps, world size and start time. It is null until training starts.
+  let {
+    shape: runOutline = null,
+    first: firstPlan = null,
+    last: lastProgress = null,
+    lastMs = 0,
+    devices = [],
+  } = predecessor?.observed ?? {};
   const evaluations: Record<string, ControlBodies['evaluation']> = { ...predecessor?.observed.evaluations };
   const replicaDifferences = [...(predecessor?.observed.replicaDifferences ?? [])];
   const { saved = 0, leftOut = 0, failed = [] } = predecessor?.observed.checkpoints ?? {};
@@ -135,13 +141,13 @@ export function observeRun(
     const ranks = state.members.filter(isInGeneration).sort((a, b) => a.rank - b.rank);
     const worldSize = ranks.length;
     // Only the first generation is announced. A later one just changes the world size.
-    if (first !== null && shape !== null) {
-      shape = { ...shape, worldSize };
+    if (firstPlan !== null && runOutline !== null) {
+      runOutline = { ...runOutline, worldSize };
       return;
     }
     const { totalSteps, stepsPerEpoch, firstStep, notes, engine, numParameters } = agreed;
-    first = agreed;
-    shape = { totalSteps, stepsPerEpoch, firstStep, worldSize, startedAtMs: Date.now() };
+    firstPlan = agreed;
+    runOutline = { totalSteps, stepsPerEpoch, firstStep, worldSize, startedAtMs: Date.now() };
     notes.forEach((note) => reporter.note(note));
     const millions = (numParameters / 1e6).toFixed(1);
     const from = firstStep === 0 ? '' : ` (from step ${firstStep})`;
@@ -153,22 +159,31 @@ export function observeRun(
   };
 
   // The previous coordinator was killed after training had started, but before it recorded that.
-  if (predecessor !== null && first === null && predecessor.membership.hasTrained)
+  if (predecessor !== null && firstPlan === null && predecessor.membership.hasTrained)
     onGenerationStart(predecessor.membership);
 
   return {
     get observed() {
-      return { shape, first, last, lastMs, evaluations, replicaDifferences, checkpoints, devices };
+      return {
+        shape: runOutline,
+        first: firstPlan,
+        last: lastProgress,
+        lastMs,
+        evaluations,
+        replicaDifferences,
+        checkpoints,
+        devices,
+      };
     },
     get first() {
-      return first;
+      return firstPlan;
     },
     get trainSeconds() {
-      return shape === null ? 0 : Math.max(0, lastMs - shape.startedAtMs) / 1000;
+      return runOutline === null ? 0 : Math.max(0, lastMs - runOutline.startedAtMs) / 1000;
     },
     replicaDifferences,
     get last() {
-      return last;
+      return lastProgress;
     },
     get heldOut() {
       return evaluations['unseen'] ?? null;
@@ -189,11 +204,11 @@ export function observeRun(
     message(message) {
       switch (message.kind) {
         case 'progress':
-          last = message.body;
+          lastProgress = message.body;
           lastMs = Date.now();
           metrics.progress(message.body);
           metrics.cluster.applied(performance.now());
-          if (shape !== null) reporter.progress(message.body, shape);
+          if (runOutline !== null) reporter.progress(message.body, runOutline);
           watchCollapse(message.body);
           break;
         case 'evaluation':

@@ -75,6 +75,7 @@ export function messageRouter(receivers: MessageReceivers): ControlHandlers['mes
     live.message(from, message);
     const isOnlyForHealth = health.message(from, message);
     if (isOnlyForHealth) return;
+    // A case that returns has consumed its message. All other messages go on to the consumers after the switch.
     switch (message.kind) {
       case 'clockQuestion':
         return send(from, 'clockAnswer', { ...message.body, coordinatorMs: performance.now() });

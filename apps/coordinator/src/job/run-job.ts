@@ -36,8 +36,8 @@ export async function runJob(
 ): Promise<number> {
   const context = createJobContext(options, reporter, predecessor);
   using security = await openSecurity(context);
-  using buttonToken = pageToken(options.metrics, context.warn);
-  await using page = await openDashboard(context, buttonToken);
+  using dashboardToken = pageToken(options.metrics, context.warn);
+  await using page = await openDashboard(context, dashboardToken);
   await using control = await openControl(context, security);
   // A run in S3 locks its prefix against other jobs. After a failover only the uploads wait for that lock, because the
   // workers must hear from their coordinator at once.
@@ -47,7 +47,7 @@ export async function runJob(
   const prefixLock = options.prefixLock ?? inheritedLock;
   using job = assembleJob(
     context,
-    { security, control, origin: page.origin, pageTokenFile: buttonToken.file },
+    { security, control, origin: page.origin, pageTokenFile: dashboardToken.file },
     prefixLock,
   );
   const ticking = startTicking(job);
@@ -98,6 +98,7 @@ function startTicking(job: Job): NodeJS.Timeout {
     sendHeartbeats(job, numTicks);
     membership.dispatch({ kind: 'tick', nowMs: job.timeMs() });
     job.ledger.tick();
+    // This saves the state, and tells the workers which messages they need not resend after a failover.
     job.failover.acknowledge(membership.state);
     if (++numTicks % TICKS_PER_SECOND === 0) job.health.tick();
     live.tick();

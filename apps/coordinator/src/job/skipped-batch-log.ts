@@ -4,6 +4,7 @@ import { notFiniteOf } from '@circlet/ledger';
 import { type ControlBodies, REFUSED_FILE } from '@circlet/protocol';
 import { tryParseJson } from '../run-folder/json-file.ts';
 
+/** A batch whose loss or gradient was not finite is skipped. The protocol and the file's name call that "refused". */
 type SkippedBatch = ControlBodies['batchRefused'];
 
 /** Logs skipped non-finite batches to `refused.jsonl` in the run folder, with one line for each rank. */

@@ -65,12 +65,12 @@ export function findHang(
     traced.push(hang);
   }
   const overdue = traced.filter((hang) => hang.seconds >= deadlineOf(hang, deadlineSeconds, floorSeconds));
-  const [oldest] = overdue.toSorted((a, b) => b.seconds - a.seconds || b.chain.length - a.chain.length);
-  if (oldest === undefined) return null;
+  const [longestLasting] = overdue.toSorted((a, b) => b.seconds - a.seconds || b.chain.length - a.chain.length);
+  if (longestLasting === undefined) return null;
   // Among the chains to that cause, the longest shows the most waiting ranks.
   return overdue
-    .filter(({ cause }) => sameCause(cause, oldest.cause))
-    .reduce((longest, hang) => (hang.chain.length > longest.chain.length ? hang : longest), oldest);
+    .filter(({ cause }) => sameCause(cause, longestLasting.cause))
+    .reduce((longest, hang) => (hang.chain.length > longest.chain.length ? hang : longest), longestLasting);
 }
 
 function longestPause({ ageSeconds, whereabouts: { idleSeconds, waiting } }: RankStatus): number {
@@ -152,8 +152,8 @@ function missingFrom(wait: Waiting, waiter: RankStatus, statuses: readonly RankS
   );
 }
 
-function deadlock(chain: readonly WaitEdge[], members: readonly RankStatus[], statuses: readonly RankStatus[]): Hang {
-  const ranks = members.map(({ rank }) => rank).toSorted((a, b) => a - b);
+function deadlock(chain: readonly WaitEdge[], stuck: readonly RankStatus[], statuses: readonly RankStatus[]): Hang {
+  const ranks = stuck.map(({ rank }) => rank).toSorted((a, b) => a - b);
   const cycle = new Set(ranks);
   const inCycle = chain.filter(({ from }) => cycle.has(from));
   const seconds = Math.min(...inCycle.map(({ wait }) => wait.seconds));

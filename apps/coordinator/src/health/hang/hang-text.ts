@@ -20,6 +20,7 @@ export function hangText({ cause, seconds, chain }: Hang): string {
         `a frame was lost between them${chainText(chain)}`
       );
     case 'lost': {
+      // `to` is negative if the rank waits for all others, as in a barrier.
       const whom = cause.to < 0 ? 'the other ranks, which have arrived' : `rank ${cause.to}, which has done its part`;
       return `rank ${cause.from} has waited${where} ${since} for ${whom}: data was lost between them${chainText(chain)}`;
     }

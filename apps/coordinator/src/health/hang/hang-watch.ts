@@ -49,7 +49,7 @@ export function hangWatch(
   /** How long the current hang had lasted when it was last called permanent. */
   let permanentAtSeconds = 0;
   let isCompilationReported = false;
-  /** Returns the seconds after which a hang counts as permanent. */
+  /** Returns the seconds after which a hang counts as permanent. It is first reported at `deadlines.seconds`. */
   const limitOf = (hang: Hang): number => {
     if (isMessageLost(hang)) return LOST_MESSAGE_FACTOR * lostAtSeconds;
     // The heartbeat timeout drops a silent rank.
@@ -93,6 +93,7 @@ export function hangWatch(
       const ids = training.map(({ id }) => id).join();
       if (ids !== '' && ids !== groupIds) {
         groupIds = ids;
+        // Deadlines scale with the number of micro-batches that the busiest worker now has.
         deadlines.regrouped(Math.ceil(numMicroBatches / training.length));
       }
       const ranks = training.flatMap(({ id, rank }): RankStatus[] => {
@@ -114,8 +115,8 @@ export function hangWatch(
 
 /** When all ranks are stuck in one phase, the rank with the longest pause keeps changing. That is still one hang. */
 function isSameHang(a: Hang, b: Hang): boolean {
-  const phaseIfNobodyWaits = ({ cause, chain }: Hang): string | null =>
-    cause.kind === 'busy' && chain.length === 0 ? cause.phase : null;
+  const phaseIfNobodyWaits = ({ cause, chain: waitingRanks }: Hang): string | null =>
+    cause.kind === 'busy' && waitingRanks.length === 0 ? cause.phase : null;
   return (
     sameCause(a.cause, b.cause) || (phaseIfNobodyWaits(a) !== null && phaseIfNobodyWaits(a) === phaseIfNobodyWaits(b))
   );

@@ -89,6 +89,7 @@ function isHostOverloaded({ host, load }: RankTimings, others: readonly RankTimi
   const sameHostSeconds = lowerMedian(others.filter((other) => other.host === host).map(computePerStep));
   // If the rank is alone on its host, the median is NaN, so this check is skipped and the load decides.
   if (sameHostSeconds < STAY_RATIO * lowerMedian(elsewhere.map(computePerStep))) return false;
+  // A measure must also be 50% above the other hosts' median, as training alone can keep every host busy.
   const exceeds = (of: (one: typeof load) => number, threshold: number): boolean =>
     of(load) >= threshold && of(load) >= 1.5 * lowerMedian(elsewhere.map((other) => of(other.load)));
   return (
@@ -98,9 +99,9 @@ function isHostOverloaded({ host, load }: RankTimings, others: readonly RankTimi
   );
 }
 
-function describeLoad({ load: { load, cores, cpuPressure, cpuSteal } }: RankTimings): string {
+function describeLoad({ load: { load: loadAverage, cores, cpuPressure, cpuSteal } }: RankTimings): string {
   return [
-    `load ${load.toFixed(1)} on ${cores} core${cores === 1 ? '' : 's'}`,
+    `load ${loadAverage.toFixed(1)} on ${cores} core${cores === 1 ? '' : 's'}`,
     // A negative pressure means that it is unknown.
     ...(cpuPressure < 0 ? [] : [`processes wait for a core ${percent(cpuPressure)} of the time`]),
     ...(cpuSteal < BUSY.cpuSteal ? [] : [`other virtual machines steal ${percent(cpuSteal)} of the CPU time`]),

@@ -77,6 +77,7 @@ function canKeepSums({ sums, members: previousMembers }: DetectorState, members:
   // An empty map may be that of the constant NO_STRAGGLER, which must not be mutated.
   if (sums.size === 0) return false;
   if (members === previousMembers) return true;
+  // The counts are equal only if every worker in `sums` is still a member with the same rank.
   return members.filter(({ id, rank }) => sums.get(id)?.rank === rank).length === sums.size;
 }
 
