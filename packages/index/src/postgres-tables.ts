@@ -1,5 +1,5 @@
 // The tables of an index in PostgreSQL: their creation, their migration and their HNSW graph.
-// Near-copies, such as video frames, stay out of the graph, where they would crowd out each other's links to the rest.
+// Near-copies, such as video frames, stay out of the graph, because they would lead its searches astray.
 // Their column `original` names their stand-in there.
 import { IndexUnavailableError } from './errors.ts';
 import type { Row, Sql, Transaction } from './postgres-connection.ts';

@@ -79,7 +79,7 @@ export interface Store {
   groupLabels(): Promise<string[]>;
   /** Returns the `k` nearest items of each query, nearest first. */
   nearest(model: StoredModel, queries: readonly StoreQuery[], k: number): Promise<Match[][]>;
-  /** Returns the vectors of these labels, newest first: each label's `limit` newest, plus older ones listed in `ids`. */
+  /** Returns the vectors of these labels, newest first: each label's `limit` newest, plus older ones in `ids`. */
   ofLabels(
     model: StoredModel,
     labels: readonly string[],
