@@ -62,6 +62,7 @@ export function explainEnvironment(
   const isAlone = task === null || task.size === 1;
   return {
     derived: [
+      // The null check is repeated only to narrow the type of `task`.
       ...(task === null || isAlone ? singleHostSettings(workers) : multiTaskSettings(task)),
       {
         what: 'devices',

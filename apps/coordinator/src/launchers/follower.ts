@@ -10,11 +10,11 @@ import { type Channel, connectToTask, type TaskMessage } from './channel.ts';
 import type { Offer } from './placement.ts';
 import { type JobSecret, SECRET_VARIABLE } from './secret.ts';
 
-/** The process of a multi-node job that runs the coordinator, which directs the workers. The others connect to it. */
+/** A task is one process that a launcher such as Slurm started. The leader is the task that runs the coordinator. */
 export interface Leader {
   readonly rank: number;
   readonly host: string;
-  /** Whether the leader is on another node than the process that chose it as leader. Only that process sets this. */
+  /** A task that hands over the lead sets this if the new leader is on another node. Task 0 then redirects to it. */
   readonly isOnOtherNode?: boolean;
 }
 

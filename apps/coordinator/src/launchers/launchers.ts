@@ -179,10 +179,19 @@ const LAUNCHERS: readonly Launcher[] = [
 export function launcherHints(environment: Environment): LauncherHint[] {
   const claimed = new Set<string>();
   return LAUNCHERS.flatMap((launcher) => {
-    const { name, detectedBy, otherVariables = [], rank, worldSize, localRank, localSize, jobId = [] } = launcher;
+    const {
+      name,
+      detectedBy,
+      otherVariables = [],
+      rank: rankVariable,
+      worldSize: worldSizeVariable,
+      localRank: localRankVariable,
+      localSize: localSizeVariable,
+      jobId: jobIdVariables = [],
+    } = launcher;
     const isSet = (variable: string): boolean => (environment[variable] ?? '') !== '';
     if (!detectedBy.some((sign) => isSet(sign) && !claimed.has(sign))) return [];
-    const all = [rank, worldSize, localRank, ...detectedBy, ...otherVariables].filter(
+    const all = [rankVariable, worldSizeVariable, localRankVariable, ...detectedBy, ...otherVariables].filter(
       (variable) => variable !== undefined,
     );
     const variables = [...new Set(all)].filter(isSet);
@@ -192,18 +201,18 @@ export function launcherHints(environment: Environment): LauncherHint[] {
     const hint = {
       launcher: name,
       variables,
-      rank: readInteger(rank),
-      worldSize: readInteger(worldSize),
-      localRank: readInteger(localRank),
-      localSize: readInteger(localSize),
-      jobId: jobId.some(isSet) ? jobId.map((variable) => environment[variable]).join(':') : null,
+      rank: readInteger(rankVariable),
+      worldSize: readInteger(worldSizeVariable),
+      localRank: readInteger(localRankVariable),
+      localSize: readInteger(localSizeVariable),
+      jobId: jobIdVariables.some(isSet) ? jobIdVariables.map((variable) => environment[variable]).join(':') : null,
       meetingPoint: launcher.meetingPoint?.(environment) ?? null,
       ...launcher.overrides?.(environment),
     };
     const { rank: taskRank, worldSize: size } = hint;
     // An elastic job's world size is `MIN:MAX`, so it need not be a number.
     const isElastic = hint.minWorldSize !== undefined;
-    const malformed = [rank, isElastic ? undefined : worldSize, localRank].filter(
+    const malformed = [rankVariable, isElastic ? undefined : worldSizeVariable, localRankVariable].filter(
       (variable) => variable !== undefined && isSet(variable) && readInteger(variable) === null,
     );
     const problems = [

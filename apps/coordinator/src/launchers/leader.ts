@@ -124,18 +124,18 @@ class Rendezvous implements ConnectedTasks {
     return new Promise((resolve, reject) => {
       const timer = setTimeout(() => reject(missingTasks(task, present, timeoutMs)), timeoutMs).unref();
       let lastCall: NodeJS.Timeout | undefined;
-      const check = (isLastCallOver = false): void => {
+      const finishIfGathered = (isLastCallOver = false): void => {
         if (this.#hasGathered) return;
         const others = [...present.values()].map(({ offer }) => offer).sort((a, b) => a.rank - b.rank);
         const all = [leaderOffer, ...others];
         const hasMinTasks = all.length >= (task.minSize ?? task.size);
         clearTimeout(lastCall);
         if (hasMinTasks && !isLastCallOver)
-          lastCall = setTimeout(() => check(/* isLastCallOver */ true), lastCallMs).unref();
+          lastCall = setTimeout(() => finishIfGathered(/* isLastCallOver */ true), lastCallMs).unref();
 
-        // A problem ends the job once all tasks have connected and can get the error. A wrong size ends it at once.
-        const hasWrongSize = others.some(({ size }) => size !== task.size);
-        const isWaitOver = all.length === task.size || (hasMinTasks && isLastCallOver) || hasWrongSize;
+        // Errors wait until all tasks have connected, unless the tasks disagree on how many they are (`size`).
+        const disagreesOnTaskCount = others.some(({ size }) => size !== task.size);
+        const isWaitOver = all.length === task.size || (hasMinTasks && isLastCallOver) || disagreesOnTaskCount;
         if (!isWaitOver && !signal.aborted) return;
 
         clearTimeout(timer);
@@ -146,9 +146,9 @@ class Rendezvous implements ConnectedTasks {
         this.#hasGathered = true;
         resolve(all);
       };
-      this.#onArrival = () => check();
+      this.#onArrival = () => finishIfGathered();
       signal.addEventListener('abort', this.#onArrival);
-      check();
+      finishIfGathered();
     });
   }
 

@@ -24,7 +24,7 @@ export interface Offer {
   readonly hasData?: boolean;
   /** Why the task cannot train, or null. */
   readonly problem: string | null;
-  /** Whether the problem is a fault of the node even if all tasks have it. */
+  /** Whether `problem` comes from the machine, such as a dead GPU driver, and not from the user's flags. */
   readonly isNodeFault?: boolean;
 }
 

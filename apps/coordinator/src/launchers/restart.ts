@@ -50,7 +50,8 @@ export async function earlierAttempt(runDir: string | undefined): Promise<Earlie
   // A checkpoint of step 0 is of use only to an unfinished run.
   const hasCheckpoint = checkpointSteps(folder).some((step) => step > 0 || finished === null);
   const recipe = join(folder, existsSync(join(folder, TRAINED_RECIPE_FILE)) ? TRAINED_RECIPE_FILE : 'recipe.yaml');
-  const resume = hasCheckpoint ? { ...resumePoint(folder, /* runs */ folder), recipe } : null;
+  // `resumePoint` looks up relative names in its second argument, which an absolute `folder` does not need.
+  const resume = hasCheckpoint ? { ...resumePoint(folder, folder), recipe } : null;
   const [resumeFlag, chosenWith] = [runJsonField(folder, 'resumeFlag'), runJsonField(folder, 'chosenWith')];
   return { folder, finished, resume, progress: await progressOf(folder), resumeFlag, chosenWith, recipe };
 }

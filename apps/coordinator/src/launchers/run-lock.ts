@@ -73,7 +73,7 @@ function tryCreate(file: string, text: string): boolean {
   }
 }
 
-/** Names the process that advances the lock. Returns null when the lock is released or stale. */
+/** Returns the lock's first line, which names its holder, or null when the lock is released or stale. */
 async function liveHolder(file: string, beatMs: number): Promise<string | null> {
   const first = read(file);
   for (let beat = 0; beat < STALE_HEARTBEATS; beat++) {

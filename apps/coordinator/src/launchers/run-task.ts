@@ -54,6 +54,7 @@ export async function runTask(
   caller?: Caller,
 ): Promise<number> {
   using stop = watchForStop(caller);
+  // A task that --hosts started over ssh reads its environment variables and stop requests from standard input.
   using _client = await obeySshClient(stop);
   using _slurmJob = watchSlurmJob(task, process.env, stop);
   const environmentSecret = takeSecret(process.env);
@@ -148,6 +149,7 @@ async function runCoordinator(
 
 /** Without CIRCLET_SECRET, the tasks authenticate each other by a secret that task 0 writes to a shared folder. */
 function defaultSecret({ rank, port }: Task, { security, runs, runDir }: RunTaskFlags): JobSecret {
+  // The handshake always needs a key, so without security all tasks use this publicly known text.
   if (security === 'plain') return fixedSecret('--security=plain');
   const isFolder = runDir !== undefined && !runDir.includes('://');
   const writesSecret = rank === 0;
@@ -162,6 +164,7 @@ async function offerOf({ rank, size }: Task, flags: RunTaskFlags, signal: AbortS
     ...{ version: CIRCLET_VERSION, rank, size, host: hostname(), gpus: [], problem: null },
     cpuSet: /^Cpus_allowed_list:\s*(.*)$/m.exec(status)?.[1] ?? '',
     ...allocatedCores(process.env),
+    // The steps of this node's newest checkpoints decide which task leads.
     ...stepsOnThisNode(flags),
     hasData: flags.data !== undefined && existsSync(expandHome(flags.data)),
   };

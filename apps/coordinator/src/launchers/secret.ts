@@ -44,15 +44,16 @@ export function takeSecret(environment: NodeJS.ProcessEnv): JobSecret | null {
  * @throws UsageError when the file cannot be written.
  */
 export function sharedSecret(file: string, isWriter: boolean): JobSecret {
-  let last: string | null = null;
+  let lastTrustedSecret: string | null = null;
   const read = (): string | null => {
     try {
       const { text, isOpenToOthers } = readPrivateFile(file);
-      if (!isOpenToOthers && statSync(file).uid === (process.getuid?.() ?? 0)) last = text;
+      // Another user could have planted or read the secret, unless the file is this user's own and private.
+      if (!isOpenToOthers && statSync(file).uid === (process.getuid?.() ?? 0)) lastTrustedSecret = text;
     } catch {
       // The file is not there yet, or task 0 has removed it.
     }
-    return last;
+    return lastTrustedSecret;
   };
   const isNewFolder = !existsSync(dirname(file));
   try {

@@ -39,7 +39,7 @@ export async function launchOverSsh(command: string, options: TaskFlags & { read
     flags.rendezvous ?? (await hostNameOf(hosts[0] as string)),
   );
   const rendezvous = `${host.includes(':') ? `[${host}]` : host}:${port}`;
-  // Unless a flag names another, `train` starts from a model on the hub, so the hosts need the hub's variables.
+  // `train` defaults to a Hugging Face model. The placeholder 'hf://' makes `forwardedVariables` include HF_TOKEN.
   const sources = command === 'train' ? { pretrained: 'hf://', ...flags } : flags;
   const variables = JSON.stringify({ ...forwardedVariables(process.env, sources), [SECRET_VARIABLE]: newSecret() });
   const clients = hosts.map((target, rank) => {
@@ -59,7 +59,7 @@ export async function launchOverSsh(command: string, options: TaskFlags & { read
   const codes = await Promise.all(clients.map(async (client) => (await once(client, 'exit'))[0] as number | null));
   stopListening();
   if (codes.includes(EXIT.INTERRUPTED)) return EXIT.INTERRUPTED;
-  // The run may have finished without a host that it lost.
+  // One success suffices, as a run can finish without a lost host. A stop that the user asked for is a success too.
   if (codes.includes(EXIT.OK) || (isStopped && codes.every((code) => code === EXIT.PREEMPTED))) return EXIT.OK;
   return codes.includes(EXIT.USAGE) ? EXIT.USAGE : EXIT.FAILURE;
 }

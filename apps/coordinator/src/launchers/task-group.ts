@@ -81,7 +81,7 @@ function startOnAllTasks(
   const local = startWorkers({ ...options, ...optionsForTask(options, placements[0] as Placement, run) }, handlers);
   return {
     ...local,
-    // These workers exit with their task (`isSupervised`), so a later coordinator has none to adopt.
+    // `started` lists the processes that a later coordinator could adopt. These workers exit with their task instead.
     started: [],
     restart(slot) {
       const follower = present.get(taskOfSlot(slot));

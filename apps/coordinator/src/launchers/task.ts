@@ -129,12 +129,12 @@ export function idleNodesWarning(environment: NodeJS.ProcessEnv, task: Task | nu
   if (isMultiNodeOrManual) return null;
   const isAlone = (task?.size ?? 1) === 1;
   const isSlurm = task?.launcher === 'Slurm';
-  const { SLURM_JOB_NUM_NODES: nodes, SLURM_STEP_ID: step, SLURM_STEP_NUM_TASKS: tasks } = environment;
-  if (isSlurm && isAlone && environment['SLURM_PTY_PORT'] !== undefined && Number(tasks) > 1) {
-    return `This shell is one of ${tasks} tasks of srun --pty, and only this one trains. Put srun --overlap in front of the command to use all of them.`;
+  const { SLURM_JOB_NUM_NODES: numNodes, SLURM_STEP_ID: srunStepId, SLURM_STEP_NUM_TASKS: numTasks } = environment;
+  if (isSlurm && isAlone && environment['SLURM_PTY_PORT'] !== undefined && Number(numTasks) > 1) {
+    return `This shell is one of ${numTasks} tasks of srun --pty, and only this one trains. Put srun --overlap in front of the command to use all of them.`;
   }
-  if (isSlurm && isAlone && step === undefined && Number(nodes) > 1) {
-    return `This Slurm job has ${nodes} nodes, but only this one trains. Put srun in front of the command to use all of them.`;
+  if (isSlurm && isAlone && srunStepId === undefined && Number(numNodes) > 1) {
+    return `This Slurm job has ${numNodes} nodes, but only this one trains. Put srun in front of the command to use all of them.`;
   }
   // A Slurm step may be smaller than its allocation on purpose.
   const variablesToCheck = Object.entries(environment).filter(([name]) => !(isSlurm && name.startsWith('SLURM_')));

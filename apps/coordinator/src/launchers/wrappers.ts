@@ -9,8 +9,8 @@ import type { TaskStop } from './task-stop.ts';
 // A wrapper between the scheduler and Circlet, such as npx or a shell, can therefore cost the checkpoint.
 
 const POLL_MS = 5_000;
-/** Slurm has signalled the tasks of a job in any other state. */
-const ALIVE = /^(?:RUNNING|CONFIGURING|RESIZING|SIGNALING|SUSPENDED|STOPPED|)$/;
+/** Matches the states of a Slurm job that is not ending, and the empty text that a failed `squeue` gives. */
+const ALIVE_OR_UNKNOWN = /^(?:RUNNING|CONFIGURING|RESIZING|SIGNALING|SUSPENDED|STOPPED|)$/;
 
 /** Returns a warning if a wrapper may keep this process from saving a checkpoint on preemption, and otherwise null. */
 export function wrapperWarning(task: Task | null, environment: NodeJS.ProcessEnv): string | null {
@@ -68,7 +68,7 @@ export function watchSlurmJob(task: Task, environment: NodeJS.ProcessEnv, stop: 
           .split('\n')
           .find((line) => line.startsWith(`${job} `))
           ?.slice(job.length + 1) ?? '';
-      if (!ALIVE.test(state)) stop.request(`the Slurm job is ${state}`);
+      if (!ALIVE_OR_UNKNOWN.test(state)) stop.request(`the Slurm job is ${state}`);
     });
   };
   const polling = setInterval(ask, POLL_MS).unref();

@@ -53,14 +53,14 @@ export function stopMessages({ members, cause }: MembershipState): Effect[] {
 
 /** Ends the run once every member of the current generation has reported that it has finished. */
 export function concludeIfFinished(state: MembershipState): Decision {
-  const ends = state.members.flatMap(({ finished }) => (finished === null ? [] : [finished]));
-  const isTraining = state.members.some(isInGeneration);
-  const [first] = ends;
-  if (first === undefined || isTraining) return { state, effects: [] };
-  const writer = ends.find(({ modelPath }) => modelPath !== '') ?? first;
+  const finalReports = state.members.flatMap(({ finished }) => (finished === null ? [] : [finished]));
+  const hasUnfinishedMember = state.members.some(isInGeneration);
+  const [first] = finalReports;
+  if (first === undefined || hasUnfinishedMember) return { state, effects: [] };
+  const reportWithModel = finalReports.find(({ modelPath }) => modelPath !== '') ?? first;
   // Each rank lists the corrupt images of its own micro-batches, and two ranks may list the same image.
-  const skippedImages = [...new Set(ends.flatMap((end) => end.skippedImages))].sort();
-  const finished = { ...writer, skippedImages };
+  const skippedImages = [...new Set(finalReports.flatMap((report) => report.skippedImages))].sort();
+  const finished = { ...reportWithModel, skippedImages };
   // `givenUp` is a fatal error that was held back until the remaining workers had saved a checkpoint.
   const { givenUp } = state;
   if (givenUp !== null && !finished.complete) return fail(state, givenUp);

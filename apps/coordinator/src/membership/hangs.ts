@@ -48,7 +48,7 @@ export function onStandstill(state: MembershipState, event: Standstill): Decisio
 /** Counts the hangs since the run last made lasting progress, including this one. */
 function countHangsInRow({ step, standstill: previousHang, lastCheckpoint }: MembershipState): number {
   if (previousHang === null) return 1;
-  // `checkpoint` is undefined, and so never equal, unless the previous hang rolled the run back.
+  // A hang that rolled back stored the `lastCheckpoint` of that time, even if null. Any other left it undefined.
   const isUnsavedSinceRollback = previousHang.checkpoint === lastCheckpoint;
   return step <= previousHang.step || isUnsavedSinceRollback ? previousHang.times + 1 : 1;
 }

@@ -69,7 +69,7 @@ export function onExited(state: MembershipState, slot: number, how: string, nowM
 
 /**
  * Handles a closed connection, which may be the fault of either end. A worker that has weights or was started by the
- * coordinator is only marked as away, and keeps training while it reconnects. Any other is lost at once.
+ * coordinator is only marked as away, and keeps training while it reconnects. Any other is lost at once (`CUT_OFF`).
  */
 export function onDisconnected(state: MembershipState, id: string, nowMs: number): Decision {
   const member = state.members.find((other) => other.id === id);
@@ -82,17 +82,18 @@ export function onDisconnected(state: MembershipState, id: string, nowMs: number
 /** Removes a worker that has died or stopped answering, and continues without it if possible. */
 export function lose(state: MembershipState, member: MemberState, nowMs: number, loss: Loss): Decision {
   const { code, how } = loss;
-  const { hasTrained } = state;
+  const { hasTrained: hasRunStarted } = state;
   const { rank, join } = member;
   const reason = `${describe(member)} ${how}${describeStep(state)}`;
   const failure = { code, message: reason, worker: { host: join.host, pid: join.pid, how } };
   const isLocal = isLocalWorker(state, member);
+  // A worker that is lost twice before the first step would most likely fail at every restart.
   if (wasLostAtStart(state, join.slot)) return fail(state, { ...failure, message: `${reason}${AGAIN}` }, member.id);
   // A worker that was asked to leave is not restarted, and training cannot start without it.
-  if (!hasTrained && isLocal && member.isLeaving) return fail(state, failure, member.id);
+  if (!hasRunStarted && isLocal && member.isLeaving) return fail(state, failure, member.id);
   const remaining = withoutMember(state, member.id);
   const wasInGeneration = isInGeneration(member);
-  if (!hasTrained && !isLocal && !wasInGeneration) {
+  if (!hasRunStarted && !isLocal && !wasInGeneration) {
     // A worker that joined by hand and leaves before training starts simply makes room for another.
     const fields = { host: join.host, pid: join.pid, joined: remaining.members.length, reason };
     return { state: remaining, effects: [log('worker left', fields)] };
@@ -257,11 +258,10 @@ function countFailure(state: MembershipState, join: SlotAndHost, nowMs: number, 
   const { maxFailures = DEFAULT_MAX_FAILURES } = state.settings;
   // Diverged weights quarantine a place at once, unless `maxFailures` is 0, which turns quarantines off.
   const limit = code === DIVERGED_AGAIN ? Math.min(1, maxFailures) : maxFailures;
-  // The place is needed if the run has too few workers without its restart.
   const restarts = state.restarts.filter(({ slot }) => placeOf({ slot, host: '' }) !== place);
-  const isNeeded = !countWorkers({ ...state, restarts }, nowMs).isEnough;
+  const leavesTooFew = !countWorkers({ ...state, restarts }, nowMs).isEnough;
   const { health, step } = state;
-  return { ...state, health: withFailure(health, place, nowMs, { step, isNeeded, maxFailures: limit }) };
+  return { ...state, health: withFailure(health, place, nowMs, { step, isNeeded: leavesTooFew, maxFailures: limit }) };
 }
 
 function withRestart({ restarts }: MembershipState, next: Omit<Restart, 'isStarted'>): MembershipState['restarts'] {
