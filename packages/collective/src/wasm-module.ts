@@ -71,7 +71,7 @@ const i32x4ShrU = simd(0xad);
 const i32x4Add = simd(0xae);
 
 /** `assemble` reserves the locals 0 to 3 for integers such as `AT`, the loop's byte offset. These hold vectors. */
-const [WORDS, IS_NAN, ONE, ROUNDING_BIAS, QUIET, HIGH_MASK, LOW_SUM, HIGH_SUM] = [4, 5, 6, 7, 8, 9, 10, 11];
+const [WORDS, IS_NAN, ONE, BIAS, QUIET, HIGH_MASK, LOW_SUM, HIGH_SUM] = [4, 5, 6, 7, 8, 9, 10, 11];
 
 /** Pushes AT / 2, the offset of the packed terms that belong to the floats at `AT`. */
 const packedAt: Code = [...localGet(AT), ...i32Const(1), ...i32ShrU];
@@ -88,17 +88,9 @@ const load = (offset: number): Code => [...localGet(AT), ...v128Load(offset)];
 /** Rounds four floats to bfloat16 (to nearest, ties to even), which is left in the upper half of each 32-bit word. */
 const roundToUpperHalf = (floats: Code): Code => [
   ...[...floats, ...localTee(WORDS)],
-  // bias = ((word >>> 16) & 1) + 0x7fff, which carries into the upper half exactly when the value must round up
-  ...[
-    ...localGet(WORDS),
-    ...i32Const(16),
-    ...i32x4ShrU,
-    ...localGet(ONE),
-    ...v128And,
-    ...localGet(ROUNDING_BIAS),
-    ...i32x4Add,
-  ],
-  // word += isNaN ? 0 : bias, because rounding could turn a NaN into infinity
+  // increment = ((word >>> 16) & 1) + BIAS, which carries into the upper half exactly when the value must round up
+  ...[...localGet(WORDS), ...i32Const(16), ...i32x4ShrU, ...localGet(ONE), ...v128And, ...localGet(BIAS), ...i32x4Add],
+  // word += isNaN ? 0 : increment, because rounding could turn a NaN into infinity
   ...[...localGet(WORDS), ...localGet(WORDS), ...f32x4Ne, ...localTee(IS_NAN), ...v128Andnot, ...i32x4Add],
   // word |= isNaN ? QUIET : 0
   ...[...localGet(IS_NAN), ...localGet(QUIET), ...v128And, ...v128Or],
@@ -116,7 +108,7 @@ const fillLocal = (local: number, value: number): Code => [...i32Const(value), .
 
 const setConstants: Code = [
   ...fillLocal(ONE, 1),
-  ...fillLocal(ROUNDING_BIAS, 0x7fff),
+  ...fillLocal(BIAS, 0x7fff),
   ...fillLocal(QUIET, 0x400000),
   // The mask 0xffff0000 needs a shift, because `i32Const` cannot encode a negative int32.
   ...[...i32Const(0xffff), ...i32x4Splat, ...i32Const(16), ...i32x4Shl, ...localSet(HIGH_MASK)],
