@@ -3,7 +3,7 @@ import { rowProduct } from './embeddings.ts';
 import { EvaluationInputError } from './errors.ts';
 import { rocAuc, type RocCurve, rocOfScores } from './roc.ts';
 import { type FarRule, type TarAtFar, tarAtFar } from './tar-at-far.ts';
-import { type TemplateEmbeddings, templateEmbeddings, type TemplateOptions } from './pooled.ts';
+import { type TemplateEmbeddings, templateEmbeddings, type TemplateOptions } from './templates.ts';
 
 // A template is a set of images of one person (subject), pooled into one embedding; a medium is one photo or video.
 

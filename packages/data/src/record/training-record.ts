@@ -2,7 +2,7 @@
 // hashes, so it names no class, and it depends on no path or position (docs/file-formats.md).
 import { createHash } from 'node:crypto';
 import { isRecord } from '@circlet/common';
-import { type DecodingOptions, FINGERPRINT_BYTES, gatherImages, imageFingerprints } from '../copies/thumbnails.ts';
+import { type DecodingOptions, FINGERPRINT_BYTES, gatherImages, imageFingerprints } from '../copies/fingerprints.ts';
 import { indexByClass, itemsOfClass } from '../core/class-index.ts';
 import { wrapperDepth } from '../core/class-level.ts';
 import { looseClassKey } from '../core/describe.ts';
