@@ -48,7 +48,7 @@ export async function loadPlugins(userPaths: readonly string[]): Promise<Plugins
           `the ${defines} ${name} is defined twice, in ${other.file ?? ''} and in ${file}. Rename one, or pass only one of them.`,
         );
       }
-      // Unlike `hash`, which stored runs hold, the full hash also follows absolute, `#` and extensionless imports.
+      // Runs compare `hash`, which covers relative imports. A definition's hash covers all imports of local files.
       definitions.push({ ...definition, file, sourceHash: fullSourceHash(file) });
     }
   }
@@ -74,6 +74,7 @@ function resolvePluginFile(userPath: string): string {
 }
 
 async function importPlugin(file: string): Promise<{ readonly hash: string; readonly exported: Definition[] }> {
+  // The plugin must import this process's copies of `circlet` and tfjs-core.
   shareModulesWith(file);
   let hash: string;
   let exports: object;

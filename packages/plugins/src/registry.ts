@@ -1,4 +1,4 @@
-import { readable } from '@circlet/common';
+import { readable as escapeAndTruncate } from '@circlet/common';
 import type { Definition, DefinitionType } from './definition.ts';
 import { PluginDefinitionError, PluginDiffersError, PluginMissingError } from './errors.ts';
 import { loadPlugins, NO_PLUGINS, type Plugins } from './load.ts';
@@ -43,10 +43,10 @@ export function pluginDefinition(
   const available = [...ofType.map((definition) => definition.name), ...builtIn].join(', ') || 'none';
   const remedy =
     recorded.length > 0
-      ? passPlugins(recorded)
+      ? adviceToPassPlugins(recorded)
       : `Known are: ${available}. Pass its file with --plugin=FILE, or in a program with the option plugins.`;
   throw new PluginMissingError(
-    `the ${type} ${readable(name, 80)} is neither built in nor defined by a loaded plugin. ${remedy}`,
+    `the ${type} ${escapeAndTruncate(name, 80)} is neither built in nor defined by a loaded plugin. ${remedy}`,
   );
 }
 
@@ -71,18 +71,18 @@ export function mustMatchPlugins(
 ): void {
   const { plugins = [], pluginsHash = '' } = recorded;
   if (hash === pluginsHash) return;
-  if (files.length === 0) throw new PluginMissingError(`the run needs plugins. ${passPlugins(plugins)}`);
+  if (files.length === 0) throw new PluginMissingError(`the run needs plugins. ${adviceToPassPlugins(plugins)}`);
   const advice =
     plugins.length === 0
       ? 'it has none. Leave --plugin out.'
-      : `it began with ${readable(plugins.join(', '), 500)} (hash ${readable(pluginsHash, 64)}). ` +
+      : `it began with ${escapeAndTruncate(plugins.join(', '), 500)} (hash ${escapeAndTruncate(pluginsHash, 64)}). ` +
         'Use the same version of these files, and of the files that they import, on every node.';
   throw new PluginDiffersError(`the plugins here (${files.join(', ')}; hash ${hash}) differ from the run's: ${advice}`);
 }
 
-function passPlugins(recorded: readonly string[]): string {
-  const flags = readable(recorded.map((file) => `--plugin=${file}`).join(' '), 500);
-  const option = readable(JSON.stringify(recorded), 500);
+function adviceToPassPlugins(recorded: readonly string[]): string {
+  const flags = escapeAndTruncate(recorded.map((file) => `--plugin=${file}`).join(' '), 500);
+  const option = escapeAndTruncate(JSON.stringify(recorded), 500);
   return (
     "A stored or received recipe never loads code. If you trust the run's plugins, pass them or your copies, " +
     `in a program as { plugins: ${option} } and to a command as: ${flags}`

@@ -25,7 +25,7 @@ export function shareModulesWith(file: string): void {
   circletRequire(CPU_BACKEND);
   // On its first use, that backend would advise installing tfjs-node.
   tf.findBackend('cpu').firstUse = false;
-  loadModelsFromDisk(tf.io);
+  loadModelsFromDisk(tf.io); // This registers a handler with which `tf.loadLayersModel` can read local files.
   // The hook runs on a thread of its own. It goes there as text, so that bundles need no file for it.
   const settings = JSON.stringify([PLUGIN_MARK, import.meta.url, tf.version_core]);
   const hook = `export const resolve = (${resolveHook.toString()})(...${settings});`;

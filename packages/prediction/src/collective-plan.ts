@@ -1,6 +1,6 @@
 import { type Cluster, hostsOf, isPowerOfTwo, type Strategy } from './cluster.ts';
 
-/** One step of a simulated collective, in which every rank sends to one peer and receives as much from another. */
+/** A step in the cost model of a collective op: every rank sends to one peer and receives as much from another. */
 export interface Move {
   /** The rank that `rank` sends to. */
   readonly to: (rank: number) => number;

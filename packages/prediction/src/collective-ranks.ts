@@ -9,7 +9,7 @@ import { type Message, network } from './network.ts';
 /** Simulates how the ranks run a step's collective ops: sending chunks, receiving them and adding them. */
 export interface CollectiveRanks {
   /** Signals that a rank's input to a collective op is ready. */
-  ready(rank: number, collective: number): void;
+  ready(rank: number, collectiveIndex: number): void;
 }
 
 export interface CollectiveRanksOptions {
@@ -150,9 +150,9 @@ export function collectiveRanks(options: CollectiveRanksOptions): CollectiveRank
   }
 
   return {
-    ready(rank, collective) {
-      isReady[rank * collectives.length + collective] = 1;
-      tryBegin(rank, (collectives[collective] as Collective).lane);
+    ready(rank, collectiveIndex) {
+      isReady[rank * collectives.length + collectiveIndex] = 1;
+      tryBegin(rank, (collectives[collectiveIndex] as Collective).lane);
     },
   };
 }

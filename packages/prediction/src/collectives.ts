@@ -10,7 +10,7 @@ export interface Collective {
   readonly readySeconds: number;
   /** Whether the op blocks the forward or backward pass, as SyncBatchNorm's does. Gradient buckets do not. */
   readonly isUrgent: boolean;
-  /** The stream that runs the op. Gradient buckets take the streams round-robin, and blocking ops have one more. */
+  /** The index of the op's stream. The profile's `bulk` ops take streams round-robin, and `urgent` ops share one. */
   readonly lane: number;
   /** The send-and-receive steps of the op's algorithm. */
   readonly moves: readonly Move[];
@@ -44,6 +44,7 @@ export function collectivesOf(profile: StepProfile, cluster: Cluster, strategy: 
   let numBulk = 0;
   return exchanges.map((exchange, index) => {
     const isUrgent = exchange.lane === 'urgent';
+    // An all-gather's `bytes` are one rank's contribution, which does not grow with the number of workers.
     const growth =
       exchange.kind !== 'allGather' && GLOBAL_BATCH_OPS.test(exchange.name)
         ? cluster.workers / profile.measured.workers

@@ -21,8 +21,9 @@ export interface ComputationOptions {
   readonly marks: readonly Mark[];
   /** The duration of the whole pass. */
   readonly computeSeconds: number;
-  /** The simulated time at which the pass starts. `slowness` returns the factor on a rank's compute time. */
+  /** The simulated time at which the pass starts. */
   readonly beginSeconds: number;
+  /** Returns the factor on a rank's compute time. */
   readonly slowness: (rank: number) => number;
   readonly events: EventQueue;
   readonly onReady: (rank: number, collective: number) => void;

@@ -7,12 +7,12 @@ export interface Message {
   readonly to: number;
   /** Whether both ranks are on the same host. */
   readonly isLocal: boolean;
-  /** The index of the sender's stream that carries it. */
+  /** The index of the sender's connection ({@link Lane}) that carries it. */
   readonly lane: number;
   /** Whether its op blocks the forward or backward pass, as SyncBatchNorm's does. */
   readonly isUrgent: boolean;
   readonly bytes: number;
-  /** The indices of the message's collective op, of the algorithm's step (`move`) and of the chunk. */
+  /** The indices of the collective op, of its `move` (one send-and-receive round, as in a ring) and of the chunk. */
   readonly collective: number;
   readonly move: number;
   readonly chunk: number;
@@ -23,7 +23,7 @@ export interface Network {
 }
 
 /** One of a rank's connections. It sends its messages in order, one at a time. */
-interface Stream {
+interface Lane {
   readonly waiting: Message[];
   /** The time at which its current message has left. `willWake` says that an event is scheduled for that time. */
   freeAt: number;
@@ -33,7 +33,7 @@ interface Stream {
 export interface NetworkOptions {
   readonly cluster: Cluster;
   readonly numRanks: number;
-  /** The number of streams (lanes) of each rank. */
+  /** The number of lanes of each rank. */
   readonly numLanes: number;
   /** The number of ranks on each host. */
   readonly perHost: number;
@@ -42,14 +42,14 @@ export interface NetworkOptions {
 }
 
 /**
- * Simulates the network: each rank's streams, each host's link, and shared memory within a host. A message occupies its
- * stream, the sender's link and the receiver's link for as long as its bytes take on each, and moves at the speed of
- * the slowest (cut-through). Streams share a link message by message. A small urgent message (one that blocks
+ * Simulates the network: each rank's lanes, each host's link, and shared memory within a host. A message occupies its
+ * lane, the sender's link and the receiver's link for as long as its bytes take on each, and moves at the speed of
+ * the slowest (cut-through). Lanes share a link message by message. A small urgent message (one that blocks
  * the pass) does not queue behind a gradient bucket, because their packets interleave, but its bytes still count.
  */
 export function network({ cluster, numRanks, numLanes, perHost, events, onArrival }: NetworkOptions): Network {
   const { link, localLink, laneBytesPerSecond } = cluster;
-  const streams: Stream[] = Array.from({ length: numRanks * numLanes }, () => ({
+  const lanes: Lane[] = Array.from({ length: numRanks * numLanes }, () => ({
     waiting: [],
     freeAt: 0,
     willWake: false,
@@ -84,33 +84,33 @@ export function network({ cluster, numRanks, numLanes, perHost, events, onArriva
     return end;
   };
 
-  const transmit = (stream: Stream, message: Message): void => {
+  const transmit = (lane: Lane, message: Message): void => {
     const { isLocal, bytes } = message;
     const end = isLocal
       ? reserveMemory(message)
       : Math.max(reserveLinks(message), events.nowSeconds + bytes / laneBytesPerSecond);
-    stream.freeAt = end;
+    lane.freeAt = end;
     const { latencySeconds } = isLocal ? localLink : link;
     events.at(end + latencySeconds, () => onArrival(message));
   };
 
-  const wakeWhenFree = (stream: Stream): void => {
-    if (stream.willWake) return;
-    stream.willWake = true;
-    events.at(stream.freeAt, () => {
-      stream.willWake = false;
-      const next = stream.waiting.shift();
-      if (next !== undefined) transmit(stream, next);
-      if (stream.waiting.length > 0) wakeWhenFree(stream);
+  const wakeWhenFree = (lane: Lane): void => {
+    if (lane.willWake) return;
+    lane.willWake = true;
+    events.at(lane.freeAt, () => {
+      lane.willWake = false;
+      const next = lane.waiting.shift();
+      if (next !== undefined) transmit(lane, next);
+      if (lane.waiting.length > 0) wakeWhenFree(lane);
     });
   };
 
   return {
     send(message) {
-      const stream = streams[message.from * numLanes + message.lane] as Stream;
-      if (stream.waiting.length === 0 && stream.freeAt <= events.nowSeconds) return transmit(stream, message);
-      stream.waiting.push(message);
-      wakeWhenFree(stream);
+      const lane = lanes[message.from * numLanes + message.lane] as Lane;
+      if (lane.waiting.length === 0 && lane.freeAt <= events.nowSeconds) return transmit(lane, message);
+      lane.waiting.push(message);
+      wakeWhenFree(lane);
     },
   };
 }

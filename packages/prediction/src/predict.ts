@@ -12,7 +12,7 @@ export interface Prediction extends Pick<SimulatedStep, 'stepSeconds' | 'reduceS
   /** The fraction of the all-reduce time that overlaps the backward pass. It is 1 if there is no all-reduce. */
   readonly hiddenShare: number;
   readonly bottleneck: Bottleneck;
-  /** The changes that would speed up the step, best first. */
+  /** The suggested changes of strategy that would speed up the step, best first. */
   readonly helps: readonly Help[];
 }
 
@@ -32,15 +32,15 @@ const MIN_SPEEDUP = 1.01;
 export function predict(scenario: Scenario): Prediction {
   const { profile, cluster, strategy } = scenario;
   const step = stepOf(scenario);
-  const speed = strategy.accumulation / step.stepSeconds;
+  const microBatchesPerSecond = strategy.accumulation / step.stepSeconds;
   const efficiency = aloneSeconds(scenario) / step.stepSeconds;
-  const helps = changesOf(scenario, step.stepSeconds)
+  const improvements = changesOf(scenario, step.stepSeconds)
     .map((change): Help => {
       const changed = { ...scenario, strategy: { ...strategy, ...change.strategy } };
       const { stepSeconds } = stepOf(changed);
       return {
         ...change,
-        speedUp: changed.strategy.accumulation / stepSeconds / speed,
+        speedUp: changed.strategy.accumulation / stepSeconds / microBatchesPerSecond,
         efficiency: aloneSeconds(changed) / stepSeconds,
       };
     })
@@ -50,10 +50,10 @@ export function predict(scenario: Scenario): Prediction {
     workers: cluster.workers,
     stepSeconds: step.stepSeconds,
     reduceSeconds: step.reduceSeconds,
-    imagesPerSecond: cluster.workers * profile.images * speed,
+    imagesPerSecond: cluster.workers * profile.images * microBatchesPerSecond,
     efficiency,
     hiddenShare: step.reduceSeconds > 0 ? step.hiddenSeconds / step.reduceSeconds : 1,
     bottleneck: bottleneckOf(scenario, step.stepSeconds, efficiency >= GOOD_EFFICIENCY),
-    helps,
+    helps: improvements,
   };
 }

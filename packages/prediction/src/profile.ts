@@ -3,8 +3,8 @@ import { ProfileInvalidError } from './errors.ts';
 import { MAX_EXCHANGED_BYTES, MAX_EXCHANGES, MAX_PROFILE_BYTES } from './limits.ts';
 
 /**
- * The measured timing of one worker's training step, as profile.json stores it. It omits the 780 bytes of control flags
- * that the ranks all-reduce with the last gradient bucket.
+ * The measured timing of one worker's training step, as profile.json stores it. It omits the few control flags
+ * that the ranks all-reduce with the last gradient bucket, because their size is negligible.
  */
 export interface StepProfile {
   readonly version: 1;

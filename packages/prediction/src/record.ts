@@ -1,5 +1,5 @@
 import { median } from '@circlet/common';
-import { isFactor } from './power-sgd.ts';
+import { isFactor as isPowerSGDFactor } from './power-sgd.ts';
 import type { Exchange, StepProfile } from './profile.ts';
 
 /** The measured times of one step on one rank. */
@@ -15,7 +15,7 @@ export interface MeasuredStep {
 }
 
 export interface MeasuredExchange extends Exchange {
-  /** The time at which the result was available. */
+  /** The time at which the result was available. The inherited `readySeconds` is when the input was. */
   readonly endSeconds: number;
 }
 
@@ -51,7 +51,7 @@ export function stepRecorder(): StepRecorder {
   return {
     add(step) {
       // The ops change when PowerSGD starts to send low-rank factors. The profile then restarts, after another warm-up.
-      if (step.exchanges.some(isFactor) !== isCompressed) {
+      if (step.exchanges.some(isPowerSGDFactor) !== isCompressed) {
         isCompressed = !isCompressed;
         numSeen = 0;
       }

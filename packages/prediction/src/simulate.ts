@@ -65,7 +65,8 @@ export function simulate(
     if (left === 0) events.at(events.nowSeconds + profile.settleSeconds, applyUpdate);
   };
 
-  const ranks = collectiveRanks({
+  // Two simulations call each other: `communication` runs the collective ops, and `passes` (below) the computation.
+  const communication = collectiveRanks({
     collectives,
     cluster,
     numRanks,
@@ -77,15 +78,15 @@ export function simulate(
       if (rank === 0 && !isUrgent) timer.begins(events.nowSeconds);
     },
     onEnd(rank, { isUrgent }) {
-      if (isUrgent) computing.resume(rank);
+      if (isUrgent) passes.resume(rank);
       else {
         if (rank === 0) timer.ends(events.nowSeconds);
         onBucketOrBackwardEnd(rank);
       }
     },
   });
-  // This simulates the passes. At each mark an op's input is ready, and a blocking op pauses the rank until `resume`.
-  const computing: Computation = computation({
+  // At each mark an op's input is ready, and a blocking op pauses the rank until `resume`.
+  const passes: Computation = computation({
     numRanks,
     marks: collectives
       .map((op) => ({ atSeconds: op.readySeconds, collective: op.index, isBlocking: op.isUrgent }))
@@ -94,7 +95,7 @@ export function simulate(
     beginSeconds: strategy.accumulation * profile.dataSeconds,
     slowness: slowness ?? (() => 1),
     events,
-    onReady: (rank, collective) => ranks.ready(rank, collective),
+    onReady: (rank, collective) => communication.ready(rank, collective),
     onEnd(rank) {
       backwardEndSeconds = Math.max(backwardEndSeconds, events.nowSeconds);
       if (rank === 0) timer.backwardEnds(events.nowSeconds);
@@ -102,7 +103,7 @@ export function simulate(
     },
   });
 
-  computing.begin();
+  passes.begin();
   events.run();
   return { stepSeconds, backwardEndSeconds, ...timer.totals() };
 }

@@ -6,7 +6,7 @@ import { MAX_CONTROL_BYTES, MAX_CONTROL_FIELDS } from './limits.ts';
 /** Increment this when an older peer would misunderstand a message. */
 export const PROTOCOL_VERSION = 6;
 
-/** The file in a run's folder that lists skipped batches, with one line of JSON for each batch and rank. */
+/** The file in a run's folder that logs skipped batches (`batchRefused`), one JSON line for each batch and rank. */
 export const REFUSED_FILE = 'refused.jsonl';
 
 /**
@@ -15,6 +15,7 @@ export const REFUSED_FILE = 'refused.jsonl';
  */
 type Fields<T> = {
   readonly [
+    // Mapping a key to `never` drops it, and `-?` makes the remaining keys required.
     K in keyof T as K extends `$${string}` ? never : T[K] extends (...args: never[]) => unknown ? never : K
   ]-?: Field<NonNullable<T[K]>>;
 };

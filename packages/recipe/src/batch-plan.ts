@@ -32,7 +32,7 @@ export function microBatchCount(
 
 /** One way to compute the global batch. The plans of a run differ in the GPU memory that they need. */
 export interface MemoryPlan {
-  /** The number of micro-batches in the global batch. */
+  /** The number of micro-batches in the global batch. Recipes call a micro-batch a shard, as in `batch.shardSize`. */
   readonly numShards: number;
   /** Whether all stages of the backbone use activation checkpointing, although the recipe names none. */
   readonly checkpointing: boolean;
@@ -58,12 +58,12 @@ export function memoryPlans(recipe: Recipe, numMicroBatches: number, isRecompute
   // Micro-batches keep their size if the user has chosen it (`shardSize`), or if smaller ones would save nothing.
   if (batch.shardSize !== null || allAtOnceSetting(recipe) !== null) return plans;
   const minSize = model.batchNorm === 'frozen' || model.backbone === 'vit' ? 1 : MIN_BATCH_NORM_IMAGES;
-  let previousCount = numMicroBatches;
+  let lastPlannedCount = numMicroBatches;
   for (let count = 2 * numMicroBatches; count * minSize <= batch.global; count += 1) {
-    // Each plan has at least twice as many micro-batches as the one before.
-    if (count < 2 * previousCount || batch.global % count !== 0) continue;
+    // The next plan takes the smallest divisor of the global batch that at least doubles the number of micro-batches.
+    if (count < 2 * lastPlannedCount || batch.global % count !== 0) continue;
     plans.push({ numShards: count, checkpointing });
-    previousCount = count;
+    lastPlannedCount = count;
   }
   return plans;
 }

@@ -16,7 +16,7 @@ export function needsWholeHead({ losses }: Pick<Recipe, 'losses'>): boolean {
 
 type ReportIf = (isProblem: boolean, message: string) => void;
 
-/** Returns a message for each conflict between keys that are valid by themselves. */
+/** Returns a message for each conflict between keys that are valid by themselves. The checks are independent. */
 export function crossProblems(recipe: Recipe): string[] {
   const { model, batch, data, schedule, validation, losses } = recipe;
   const problems: string[] = [];
@@ -62,6 +62,7 @@ export function crossProblems(recipe: Recipe): string[] {
     recipe.head.sampleRate < 1 && centers.some((count) => count > 1),
     `head.sampleRate: class sampling (${recipe.head.sampleRate}) cannot be combined with subcenter-arcface; set it to 1`,
   );
+  // A cross-batch memory (XBM) is a queue of earlier embeddings, and a run has only one.
   const memories = losses.flatMap((loss) => ('memory' in loss && loss.memory !== null ? [loss.memory] : []));
   reportIf(
     new Set(memories.map(({ size, warmupSteps }) => `${size} after ${warmupSteps}`)).size > 1,
@@ -106,6 +107,7 @@ export function crossProblems(recipe: Recipe): string[] {
       `data.sampler.P: with ${P} class per batch, no anchor has a negative; set it to at least 2`,
     );
   }
+  // Some keys apply only to ONNX backbones, to built-in ones or to plugins.
   const { backbone } = model;
   const isOnnx = backbone === 'onnx';
   const isPluginBackbone = !isOnnx && !BUILT_IN_BACKBONES.some(({ name }) => name === backbone);
@@ -205,7 +207,7 @@ function unsupportedKeyProblems(model: ModelRecipe): string[] {
   };
   const declared = BUILT_IN_BACKBONES.find(({ name }) => name === backbone)?.options ?? {};
   // A key counts as set if it differs from its default, which its schema gives for undefined. A `depth` that repeats a
-  // ResNet's name is harmless. `messages` is spread first only to set the order of the keys.
+  // ResNet's name is harmless. All backbone keys are checked, and those in `messages` are reported first.
   return (Object.keys({ ...messages, ...backboneKeys }) as (keyof typeof backboneKeys)[])
     .filter((key) => !(key in declared) && model[key] !== backboneKeys[key].parse(undefined))
     .filter((key) => key !== 'depth' || backbone !== `resnet${depth}`)

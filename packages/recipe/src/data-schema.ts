@@ -62,6 +62,7 @@ const data = z.strictObject({
     .describe(
       'How paths become labels: class folders, split folders such as train and val, or file names. auto refuses an ambiguous layout.',
     ),
+  // For the folder a/b, the class is `a` with 1, `a/b` with `last`, and `b` with `name`.
   classLevel: z
     .union([z.enum(['auto', 'last', 'name']), count.max(99)])
     .default('auto')
@@ -100,6 +101,7 @@ const data = z.strictObject({
     .describe(
       'Holds out every n-th class, in sorted order, for validation. 0 holds out none. A dataset with its own split keeps that split.',
     ),
+  // A class's "side" is the split that it belongs to: train, validation or test.
   unseenBy: z
     .enum(['class', 'name', 'folder', 'image'])
     .default('class')

@@ -3,7 +3,7 @@ import { isPairLevel } from './loss-schema.ts';
 import type { Recipe } from './recipe.ts';
 import { DEFAULT_WARMUP_FROM } from './update-schema.ts';
 
-/** Returns the keys that are set but have no effect in this recipe, each with what it needs. Stored recipes have some, so none is an error. */
+/** Lists the keys that are set to no effect, with what each needs. They are no errors, so that saved runs load. */
 export function ignoredKeys(recipe: Recipe): { readonly key: string; readonly needs: string }[] {
   const { validation, head, data, batch, optimizer, schedule, losses, deterministic } = recipe;
   const { cropFill, cropPadding, rotation, scale } = data.augmentation;

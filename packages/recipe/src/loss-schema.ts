@@ -1,6 +1,6 @@
 import type { OptionValues } from '@circlet/plugins';
 import * as z from 'zod';
-import './losses/list.ts';
+import './losses/list.ts'; // This import registers the built-in losses. The next one takes only their types.
 import type * as lossFiles from './losses/list.ts';
 import { type BuiltInLoss, registeredLosses } from './losses/register.ts';
 
@@ -13,14 +13,14 @@ interface CommonLossKeys {
   readonly parts: { readonly of: number; readonly first: number | null } | null;
 }
 
-type EntryOf<Loss> =
+type KindAndOptionsOf<Loss> =
   Loss extends BuiltInLoss<infer Name, infer Options> ? { readonly kind: Name } & Readonly<Options> : never;
 
-export type BuiltInLossRecipe = CommonLossKeys & EntryOf<(typeof lossFiles)[keyof typeof lossFiles]>;
+export type BuiltInLossRecipe = CommonLossKeys & KindAndOptionsOf<(typeof lossFiles)[keyof typeof lossFiles]>;
 
 /** The loss of a plugin. `isPluginLoss` tells it from the others. */
 export interface PluginLossRecipe extends CommonLossKeys {
-  /** The name that the plugin gave it. The type `<…>` is a placeholder that lets TypeScript narrow on `kind`. */
+  /** The plugin's name for it. Only the type has `<…>`, so that TypeScript can tell it from the built-in kinds. */
   readonly kind: `<${string}>`;
   /** Whether it compares samples with each other or with class weights. A stored recipe needs no plugin to tell. */
   readonly level?: 'pair' | 'class' | undefined;

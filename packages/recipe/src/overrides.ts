@@ -59,7 +59,8 @@ export function overrideWritten(
     container[leafKey] = parsed;
     // A key and its alias may both be set only to the same value.
     const earlier = applied.get(path.join('.'));
-    if (earlier !== undefined && earlier[0] !== spelling) assertSameValue(earlier, [spelling, parsed]);
+    if (earlier !== undefined && earlier[0] /* its spelling */ !== spelling)
+      assertSameValue(earlier, [spelling, parsed]);
     applied.set(path.join('.'), [spelling, parsed]);
     if (leafKey === 'kind') dropKeysOfOtherKinds(container, parent, overriddenKeys);
   }
@@ -124,9 +125,9 @@ function hintFor(path: Path): string {
   const corrected: (string | number)[] = [];
   for (const part of path) {
     const known = [...keysAt(corrected).keys()];
-    const meant = typeof part === 'number' ? part : nearest(part, known);
-    if (meant === undefined) break;
-    corrected.push(meant);
+    const correctedPart = typeof part === 'number' ? part : nearest(part, known);
+    if (correctedPart === undefined) break;
+    corrected.push(correctedPart);
   }
   const key = corrected.join('.');
   if (key === path.join('.')) return path.some((part) => typeof part === 'number') ? '; the list is shorter' : '';

@@ -10,15 +10,15 @@ import { recipeSchema, recipeSchemaWithPlugins } from './schema.ts';
 import { readYaml } from './yaml.ts';
 
 /**
- * Parses and validates a YAML recipe, and fills in the defaults.
+ * Parses and validates a YAML recipe, fills in the defaults, and resolves ("settles") every `auto` value.
  *
- * @param auto - The precision that `precision: auto` resolves to on this hardware.
+ * @param autoPrecision - The precision that `precision: auto` resolves to on this hardware.
  * @throws RecipeInvalidError (`CIRCLET_RECIPE_INVALID`) that lists all problems
  * @example
  * const { model, batch } = parseRecipe(presetText('emoji-quickstart'));
  */
-export function parseRecipe(text: string, auto: Recipe['precision'] = 'fp32'): Recipe {
-  return settleRecipe(parseWrittenRecipe(text), auto);
+export function parseRecipe(text: string, autoPrecision: Recipe['precision'] = 'fp32'): Recipe {
+  return settleRecipe(parseWrittenRecipe(text), autoPrecision);
 }
 
 /**
@@ -41,11 +41,14 @@ export function parseWrittenRecipe(text: string, plugins: readonly string[] = []
  *
  * @throws RecipeInvalidError (`CIRCLET_RECIPE_INVALID`) with all problems
  */
-export function parseStoredRecipe(text: string, auto: Recipe['precision'] = 'fp32'): Recipe {
+export function parseStoredRecipe(text: string, autoPrecision: Recipe['precision'] = 'fp32'): Recipe {
   const document = readYaml(text);
   const written = checkSchema(document);
   const hasVersion = (document as { data?: { readerVersion?: number } }).data?.readerVersion !== undefined;
-  return settleRecipe(hasVersion ? written : { ...written, data: { ...written.data, readerVersion: 1 } }, auto);
+  return settleRecipe(
+    hasVersion ? written : { ...written, data: { ...written.data, readerVersion: 1 } },
+    autoPrecision,
+  );
 }
 
 function listsPlugins(document: unknown): boolean {
@@ -70,11 +73,11 @@ export function checkSchema(document: unknown): WrittenRecipe {
  * Resolves every `auto`, then checks that the keys fit each other. `head.sharded: auto` shards the class weights
  * only if another key requires it, because the number of classes is not known here; see `shardedIfLarge`.
  */
-export function settleRecipe(written: WrittenRecipe, auto: Recipe['precision']): Recipe {
+export function settleRecipe(written: WrittenRecipe, autoPrecision: Recipe['precision']): Recipe {
   const { precision, head } = written;
   const recipe: Recipe = {
     ...written,
-    precision: precision === 'auto' ? auto : precision,
+    precision: precision === 'auto' ? autoPrecision : precision,
     head: { ...head, sharded: head.sharded === 'auto' ? needsShardedHead(written) : head.sharded },
   };
   const problems = crossProblems(recipe);

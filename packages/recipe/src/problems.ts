@@ -1,5 +1,5 @@
 import { type z } from 'zod';
-import { keysAt } from './json-schema.ts';
+import { keysAt as schemaKeysAt } from './json-schema.ts';
 import { MAX_RECIPE_PROBLEMS } from './limits.ts';
 import { nearest } from './nearest.ts';
 import { suggestKey } from './suggest-key.ts';
@@ -13,6 +13,7 @@ export function problemsOf(issues: readonly Issue[]): string[] {
 
 /** A name that resembles no built-in one may be that of a plugin which was not passed. */
 function withPluginHint(problem: string): string {
+  // This matches a message that ends without a suggestion, such as `model.backbone: expected …, got "mynet"`.
   const isUnknownName = /^(?:model\.backbone|losses\[\d+\]\.kind|data\.kind): .*, got "[^"]*"$/.test(problem);
   return isUnknownName ? `${problem}; if a plugin defines it, pass --plugin=FILE` : problem;
 }
@@ -56,7 +57,7 @@ function unionLines(issue: Extract<Issue, { code: 'invalid_union' }>, path: read
   if (issue.errors.length === 0) {
     const key = issue.discriminator ?? 'kind';
     // The path already ends with the discriminator.
-    const values = keysAt(path.slice(0, -1)).get(key) ?? [];
+    const values = schemaKeysAt(path.slice(0, -1)).get(key) ?? [];
     const input = (issue.input as Record<string, unknown> | undefined)?.[key];
     const gotOrMissing = input === undefined ? 'but it is missing' : `got ${printValue(input)}`;
     return [
@@ -79,9 +80,9 @@ function unionLines(issue: Extract<Issue, { code: 'invalid_union' }>, path: read
 
 function unknownKey(path: readonly PropertyKey[], key: string, input: unknown): string {
   const kind = (input as Record<string, unknown> | undefined)?.['kind'];
-  const known = [...keysAt(path, typeof kind === 'string' ? kind : undefined).keys()];
+  const known = [...schemaKeysAt(path, typeof kind === 'string' ? kind : undefined).keys()];
   // A key of another kind of loss or optimizer is in the right place, so nothing elsewhere is suggested for it.
-  const meant = nearest(key, known) ?? (keysAt(path).has(key) ? undefined : suggestKey([...path, key]));
+  const meant = nearest(key, known) ?? (schemaKeysAt(path).has(key) ? undefined : suggestKey([...path, key]));
   const hint = meant === undefined ? `expected ${alternatives(known)}` : `did you mean ${meant}?`;
   return `${printPath([...path, key])}: unknown key; ${hint}`;
 }

@@ -25,9 +25,9 @@ export interface Recipe {
   readonly data: DataRecipe;
   readonly batch: {
     readonly global: number;
-    /** The micro-batch size. */
+    /** The micro-batch size. A shard of the global batch is one micro-batch. */
     readonly shardSize: number | null;
-    /** Whether a worker runs all its micro-batches at once. */
+    /** Whether a worker runs all its micro-batches at once, keeping their activations to save a forward pass. */
     readonly keepActivations: boolean;
     /** Whether each worker computes a loss on pairs only for its own samples as anchors. */
     readonly shardAnchors: boolean | null;
@@ -173,6 +173,7 @@ export interface DataRecipe {
   readonly unknownLabels: string;
   readonly namePattern: string | null;
   readonly cameraPattern: string | null;
+  /** Maps each role to a column of a table, as `{ path: 'file', label: 'sku' }` or `path=file,label=sku`. */
   readonly columns: Readonly<Record<string, string | number>> | string;
   readonly imageRoot: string | null;
   /** Whether images need no class, because only a teacher is learned from. */
@@ -305,7 +306,7 @@ export interface CollectiveRecipe {
   readonly algorithm: 'auto' | 'ring' | 'halving-doubling' | 'two-level';
   readonly chunkKilobytes: number | null;
   readonly streams: number | null;
-  /** Packs gradients as bfloat16. Absent or null means float32. A new bf16 run on GPUs gets it by default. */
+  /** Unlike `wire`, this rounds gradients on the device, which also halves the copies to the host. */
   readonly bf16Buckets?: { readonly megabytes: number } | null | undefined;
   /** Low-rank gradient compression. The key has no default, which would change the hash of every other recipe. */
   readonly powerSGD?: { readonly rank: number; readonly startStep: number | null } | null | undefined;

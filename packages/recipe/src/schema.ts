@@ -161,6 +161,7 @@ const validation = z.strictObject({
     .describe('Stops training when validation no longer improves. null turns early stopping off.'),
 });
 
+// Zod's `prefault({})` parses a missing section as `{}`, so that its keys get their own defaults.
 const recipe = z.strictObject({
   name: z.string().min(1).describe('Name of the recipe. It appears in the name of the run.'),
   description: z.string().default('').describe('Free text that says what the recipe is for.'),

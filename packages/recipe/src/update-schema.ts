@@ -1,8 +1,9 @@
+// These schemas validate a recipe's `optimizer` and `schedule`, which together define the weight update.
 import * as z from 'zod';
 import { type OptimizerRecipe, type ScheduleRecipe } from './recipe.ts';
 import { count, fraction, nonNegative, nonNegativeInt, positive } from './value-schemas.ts';
 
-const shared = {
+const commonOptimizerKeys = {
   learningRate: positive.describe('Peak learning rate, which the schedule scales.'),
   rateFactors: z
     .array(
@@ -54,13 +55,13 @@ const beta = nonNegative.lt(1);
 export const optimizerSchema: z.ZodType<OptimizerRecipe> = z.discriminatedUnion('kind', [
   z.strictObject({
     kind: z.literal('sgd').describe('SGD with momentum, like torch.optim.SGD.'),
-    ...shared,
+    ...commonOptimizerKeys,
     momentum: nonNegative.lt(1).default(0.9).describe('Momentum factor.'),
     nesterov: z.boolean().default(false).describe('Uses Nesterov momentum.'),
   }),
   z.strictObject({
     kind: z.enum(['adam', 'adamw']).describe('Adam or AdamW, like those of torch.optim.'),
-    ...shared,
+    ...commonOptimizerKeys,
     beta1: beta.default(0.9).describe('Decay rate of the first moment.'),
     beta2: beta.default(0.999).describe('Decay rate of the second moment.'),
     epsilon: positive.default(1e-8).describe('Term that is added to the denominator for numerical stability.'),

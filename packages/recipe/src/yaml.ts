@@ -11,7 +11,7 @@ export function readYaml(text: string): unknown {
   assertAtMost(MAX_RECIPE_BYTES, text);
   // A recipe may embed an ONNX graph as one long string, which costs the parser next to nothing.
   assertAtMost(MAX_RECIPE_YAML_BYTES, text.replace(/\bgraph"?:\s*["']?[\w+/=]+/, ''));
-  if (isNestedDeeper(text, MAX_RECIPE_DEPTH)) throw tooDeep();
+  if (isTextDeeperThan(text, MAX_RECIPE_DEPTH)) throw tooDeep();
   const document = parseDocument(text);
   if (document.errors.length > 0) {
     throw new RecipeInvalidError(
@@ -19,7 +19,7 @@ export function readYaml(text: string): unknown {
     );
   }
   const value = valueOf(document);
-  if (isDeeper(value, MAX_RECIPE_DEPTH)) throw tooDeep();
+  if (isValueDeeperThan(value, MAX_RECIPE_DEPTH)) throw tooDeep();
   return value;
 }
 
@@ -44,9 +44,9 @@ function tooDeep(): RecipeInvalidError {
 }
 
 /** Checks the depth of the parsed value too, because a YAML alias can make a list contain itself. */
-function isDeeper(value: unknown, depth: number): boolean {
+function isValueDeeperThan(value: unknown, depth: number): boolean {
   if (typeof value !== 'object' || value === null) return false;
-  return depth === 0 || Object.values(value).some((inner) => isDeeper(inner, depth - 1));
+  return depth === 0 || Object.values(value).some((inner) => isValueDeeperThan(inner, depth - 1));
 }
 
 /** The children that a token of YAML's concrete syntax tree may have. */
@@ -61,7 +61,7 @@ interface SyntaxNode {
  * Tells whether a text nests lists and mappings deeper than `depth`. It walks the syntax tree without recursion,
  * because the YAML library builds values recursively, and a stack overflow there can crash the process.
  */
-function isNestedDeeper(text: string, depth: number): boolean {
+function isTextDeeperThan(text: string, depth: number): boolean {
   const stack = [...new Parser().parse(text)].map((token) => ({ inner: token as SyntaxNode, level: 0 }));
   for (let next = stack.pop(); next !== undefined; next = stack.pop()) {
     const { inner, level } = next;

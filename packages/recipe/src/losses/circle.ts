@@ -51,7 +51,7 @@ export const pairCircle: BuiltInLoss<'pair-circle', PairOptions> = registerLoss(
   },
   build: ({ options, library }) =>
     library.circleLoss({
-      ...fiveParameters(options),
+      ...resolveCircleOptions(options),
       reduction: options.reduction,
       ...(options.mining && { mining: options.mining }),
     }),
@@ -62,11 +62,11 @@ export const classCircle: BuiltInLoss<'class-circle', CircleOptions> = registerL
   description: 'Circle loss against learned class weights.',
   level: 'class',
   options: circle,
-  build: ({ options, library }) => library.classCircleLoss(fiveParameters(options)),
+  build: ({ options, library }) => library.classCircleLoss(resolveCircleOptions(options)),
 });
 
 /** Returns γ, the optima and the margins. Those that the config leaves null follow from m, by Eq. 8 of the paper. */
-function fiveParameters({ gamma, margin, ...options }: CircleOptions) {
+function resolveCircleOptions({ gamma, margin, ...options }: CircleOptions) {
   return {
     gamma,
     optimumPositive: options.optimumPositive ?? 1 + margin,

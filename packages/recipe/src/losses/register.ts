@@ -56,6 +56,7 @@ export const registeredLosses: BuiltInLoss[] = [];
 
 /** Registers a built-in loss, like timm's `register_model`. Its file needs a line in list.ts. */
 export function registerLoss<Name extends string, Options>(
+  // `NoInfer` takes `Name` and `Options` from the caller's declared result type, and checks `spec` against them.
   spec: NoInfer<Omit<BuiltInLoss<Name, Options>, 'defines'>>,
 ): BuiltInLoss<Name, Options> {
   const loss = { ...spec, defines: 'loss' as const };
