@@ -33,7 +33,7 @@ export interface History {
   readonly surviving: readonly BatchSpan[];
   /** The corrupt images in whose place another image was trained. */
   readonly replaced: readonly RecordOf<'replaced'>[];
-  /** All batches that were refused (skipped) for a non-finite loss or gradient, including those that were rolled back. */
+  /** All batches refused (skipped) for a non-finite loss or gradient, including those that were rolled back. */
   readonly refused: readonly RecordOf<'refused'>[];
   /** The records that are inconsistent with those before them. */
   readonly findings: readonly Finding[];

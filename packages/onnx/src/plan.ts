@@ -77,8 +77,10 @@ export function planGraph(
 
   /** Computes a node whose inputs are all constant. Any other runs on shapes alone, as on PyTorch's `meta` device. */
   function addNode(node: OnnxNode): void {
+    // An empty name stands for an optional input or output that is left out.
     const isFolded = node.inputs.every((name) => name === '' || constants.has(name));
-    onShapeBackend(isFolded, () => {
+    onShapeBackend(/* computes values */ isFolded, () => {
+      // The step's index only seeds dropout, which is off in eval mode, so 0 will do.
       runStep(node, opset, EVALUATION, 0, (name) => standIn({ constants, types }, name)).forEach((value, index) => {
         const name = node.outputs[index] ?? '';
         if (isFolded) numFoldedValues += numElements(value.shape);
@@ -95,7 +97,8 @@ export function planGraph(
 
   addGraph(graph, outputs);
   const missing = outputs.find((name) => !types.has(name));
-  if (missing !== undefined) throw new OnnxGraphError(`it has no tensor named ${readable(missing, 200)}`);
+  if (missing !== undefined)
+    throw new OnnxGraphError(`it has no tensor named ${readable(missing, /* maxLength */ 200)}`);
   return {
     opset,
     steps: nodesFor(
@@ -135,7 +138,7 @@ export function runStep(
     const inputs = step.inputs.map((name) => {
       const value = name === '' ? undefined : lookUp(name);
       if (name !== '' && value === undefined)
-        throw new Error(`no earlier node computes its input ${readable(name, 200)}`);
+        throw new Error(`no earlier node computes its input ${readable(name, /* maxLength */ 200)}`);
       return value;
     });
     return [op.run(inputs as unknown as Inputs, { ...step, opset, mode, index })].flat();

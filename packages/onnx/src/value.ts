@@ -61,7 +61,7 @@ export function tensorOf(value: Value, order: AxisOrder = identityOrder(value.sh
   // This permutation takes the stored axes to the wanted order. The added axes, of size 1, come from the reshape.
   const axes = order.filter((axis) => axis >= numAdded).map((axis) => value.order.indexOf(axis - numAdded));
   if (!(stored instanceof tf.Tensor)) return constantTensor({ ...transposed(stored, axes), shape });
-  const moved = movesValues(stored.shape, axes) ? tf.transpose(stored, axes) : stored;
+  const moved = changesMemoryOrder(stored.shape, axes) ? tf.transpose(stored, axes) : stored;
   return tf.util.arraysEqual(moved.shape, shape) ? moved : tf.reshape(moved, shape);
 }
 
@@ -95,10 +95,10 @@ export function orderWithout(order: AxisOrder, removed: readonly number[]): Axis
     .map((axis) => axis - removed.filter((other) => other < axis).length);
 }
 
-/** Transposes values in JavaScript, like `numpy.transpose(tensor, axes)`. */
+/** Transposes values in JavaScript, like `numpy.transpose(tensor, permutation)`. */
 export function transposed<T extends Pick<OnnxTensor, 'shape' | 'values'>>(tensor: T, axes: AxisOrder): T {
   const shape = axes.map((axis) => tensor.shape[axis] as number);
-  if (!movesValues(tensor.shape, axes) || tensor.values.length === 0) return { ...tensor, shape };
+  if (!changesMemoryOrder(tensor.shape, axes) || tensor.values.length === 0) return { ...tensor, shape };
   const strides = axes.map((axis) => numElements(tensor.shape.slice(axis + 1)));
   const source = tensor.values;
   const values = source.slice();
@@ -113,7 +113,7 @@ export function transposed<T extends Pick<OnnxTensor, 'shape' | 'values'>>(tenso
 }
 
 /** A transpose that moves only axes of size 1 is a reshape. */
-function movesValues(shape: readonly number[], axes: AxisOrder): boolean {
+function changesMemoryOrder(shape: readonly number[], axes: AxisOrder): boolean {
   const nonUnitAxes = axes.filter((axis) => shape[axis] !== 1);
   return nonUnitAxes.some((axis, index) => axis < (nonUnitAxes[index - 1] ?? 0));
 }

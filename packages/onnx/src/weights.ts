@@ -69,7 +69,8 @@ export function onnxWeights(graph: OnnxGraph): Map<string, OnnxWeight> {
 function requiredConstants(nodes: readonly OnnxNode[]): Set<string> {
   const names = new Set<string>();
   for (const node of nodes.toReversed()) {
-    if (node.opType === 'Shape' || node.opType === 'Size') continue;
+    if (node.opType === 'Shape' || node.opType === 'Size') continue; // These do not read their input's values.
+    // An If needs a constant condition, and a node whose output must be constant needs all its inputs to be so.
     const needsAllInputs = node.opType === 'If' || node.outputs.some((name) => names.has(name));
     // CastLike reads only the type of its second input.
     const read = node.opType === 'CastLike' ? node.inputs.slice(0, 1) : node.inputs;

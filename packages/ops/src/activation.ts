@@ -4,7 +4,8 @@ import { firstGradient, type KernelDefinition, runKernel } from './kernel.ts';
 
 // Each `KernelDefinition` is like a `torch.autograd.Function`. `composed` is its forward pass from tfjs ops, unless the
 // backend has a faster kernel of that name. `fusible` marks ops that the XLA compiler may fuse. `compiledLayer` runs
-// `body` as one CPU kernel or returns null. `feedsProducts` allows a 16-bit result, because matrix products read it.
+// `body` as one CPU kernel or returns null, and `fusedLayer` tries that first and falls back to `fusible`.
+// `feedsProducts` allows a 16-bit result, because matrix products read it.
 
 /**
  * PReLU: max(x, 0) + α · min(x, 0), with one α for each channel (He et al. 2015).

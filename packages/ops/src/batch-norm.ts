@@ -42,6 +42,7 @@ export function batchNormTraining<X extends tf.Tensor>(
     const { y, mean, variance } = synchronisedBatchNorm(images, scale, offset, epsilon);
     return { y: tf.reshape(y, x.shape) as X, mean, variance };
   }
+  // Axis 3 has the channels, so equal sizes mean that each channel has only one value.
   if (x.size === images.shape[3]) {
     throw new OpInputError(
       'batchNormTraining',
@@ -67,7 +68,7 @@ const NON_CHANNEL_AXES = [0, 1, 2];
 
 /**
  * This is like a `torch.autograd.Function`, and `composed` is its forward pass on backends without such a kernel.
- * The outputs are y, the mean, the unbiased variance, and three reserve tensors that are passed on to the gradient.
+ * The outputs are y, the mean, the unbiased variance, and three tensors saved for the backward pass (reserves).
  * Each backend defines the reserves, and TensorFlow's differ between CPU and GPU. Here they are the mean, the biased
  * variance and a dummy.
  */

@@ -61,7 +61,7 @@ function convolveDilated(
   }
   // A dilated convolution is an ordinary one on each interleaved grid of the input, so the grids move into the batch.
   // `composite` just runs the function below, except in a model export, which records it as one named op.
-  return composite(GROUPED_CONV2D, { x, filter }, { stride, padding, dilations }, () => {
+  return composite(EXPORT_CONV2D, { x, filter }, { stride, padding, dilations }, () => {
     const info = tf.backend_util.computeConv2DInfo(x.shape, filter.shape, stride, dilations, padding, 'floor');
     const { block, paddings, crops } = dilationBlocks(info);
     const grids = conv2d(tf.spaceToBatchND(x, block, paddings), filter, { stride: 1, padding: 'valid', groups });
@@ -83,16 +83,16 @@ function assertGroupsFit(x_BHWC: tf.Tensor4D, { shape }: tf.Tensor4D, groups: nu
   );
 }
 
-/** Only the backend that records a model for export has this kernel. It then sees one op instead of several. */
-const GROUPED_CONV2D = 'CircletGroupedConv2d';
+/** Only the backend that exports a model has this kernel. It records a grouped or dilated convolution as one op. */
+const EXPORT_CONV2D = 'CircletGroupedConv2d';
 
 /**
  * tfjs has no grouped convolution. A depthwise one applies each input channel to all outputs of its group, and a sum over the group's
  * input channels finishes the job.
  */
 function convolveGroups(x: tf.Tensor4D, filter: tf.Tensor4D, stride: number, padding: 'same' | 'valid'): tf.Tensor4D {
-  if (tf.getKernel(GROUPED_CONV2D, tf.getBackend()) !== undefined) {
-    return tf.engine().runKernel(GROUPED_CONV2D, { x, filter }, { stride, padding });
+  if (tf.getKernel(EXPORT_CONV2D, tf.getBackend()) !== undefined) {
+    return tf.engine().runKernel(EXPORT_CONV2D, { x, filter }, { stride, padding });
   }
   const [height, width, inputsPerGroup, numOut] = filter.shape;
   const groups = x.shape[3] / inputsPerGroup;
@@ -110,6 +110,7 @@ function convolveGroups(x: tf.Tensor4D, filter: tf.Tensor4D, stride: number, pad
   return tf.reshape(sums, [terms.shape[0], terms.shape[1], terms.shape[2], numOut]);
 }
 
+/** This wraps `tf.conv2d` so that its filter has a gradient on every backend. `composed` is the forward pass. */
 const CONV2D: KernelDefinition<'x' | 'filter'> = {
   name: 'CircletConv2d',
   composed: ({ x, filter }, { stride, padding }) => [

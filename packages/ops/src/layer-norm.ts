@@ -27,7 +27,7 @@ const LAYER_NORM: KernelDefinition<'x' | 'scale' | 'offset'> = {
       name: 'layer_norm',
       epsilon,
       inputs: [x, scale, offset],
-      feedsProducts: false, // True would allow a 16-bit output.
+      feedsProducts: false, // The output stays float32. True would allow 16 bits, for a matmul that follows.
       body: (x_MD, scale_D, offset_D) => [tf.add(tf.mul(standardise(x_MD, epsilon).normalised_MD, scale_D), offset_D)],
     });
   },

@@ -79,6 +79,7 @@ function withDilation(undilated: tf.GradConfig): Gradient {
         tf.backend_util.computeConv2DInfo(x.shape, filter.shape, 1, dilations ?? 1, pad ?? 'valid', dimRoundingMode),
       );
       const gridGradients = undilated.gradFunc(
+        // The forward pass crops its output, so the gradient is padded by the same amounts.
         tf.spaceToBatchND(dy as tf.Tensor, block, crops),
         [tf.spaceToBatchND(x, block, paddings), filter],
         { strides: 1, dilations: 1, pad: 'valid', dataFormat: 'NHWC' },

@@ -39,26 +39,26 @@ const SYNCHRONISED_BATCH_NORM: KernelDefinition<'x' | 'scale' | 'offset'> = {
     const mean = tf.div(tf.slice(sums, 0, channels), count);
     const centred = tf.sub(x, mean);
     const squares = allReduce(tf.sum(tf.square(centred), AXES), { name: 'batchNorm/squares', lane: 'urgent' });
-    const inverse = tf.rsqrt(tf.add(tf.div(squares, count), attributes['epsilon'] as number));
-    const y = tf.add(tf.mul(centred, tf.mul(inverse, scale)), offset);
-    return [y, mean, tf.div(squares, tf.sub(count, 1)), inverse, count];
+    const inverseStd = tf.rsqrt(tf.add(tf.div(squares, count), attributes['epsilon'] as number));
+    const y = tf.add(tf.mul(centred, tf.mul(inverseStd, scale)), offset);
+    return [y, mean, tf.div(squares, tf.sub(count, 1)), inverseStd, count];
   },
   gradient: {
     inputsToSave: ['x', 'scale'],
     outputsToSave: [false, true, false, true, true],
     // dx = scale/√(v+ε) · (dy − mean(dy) − x̂ · mean(dy · x̂)) for normalized x̂, with both means over all ranks.
     gradFunc: (dys, saved) => {
-      const [x, scale, mean, inverse, count] = saved as [tf.Tensor, tf.Tensor, tf.Tensor, tf.Tensor, tf.Tensor];
+      const [x, scale, mean, inverseStd, count] = saved as [tf.Tensor, tf.Tensor, tf.Tensor, tf.Tensor, tf.Tensor];
       const dy = firstGradient(dys);
       const channels = x.shape[3] ?? 0;
-      const normalised = tf.mul(tf.sub(x, mean), inverse);
+      const normalised = tf.mul(tf.sub(x, mean), inverseStd);
       const dScale = tf.sum(tf.mul(dy, normalised), AXES);
       const dOffset = tf.sum(dy, AXES);
       const sums = allReduce(tf.concat([dOffset, dScale]), { name: 'batchNorm/gradient', lane: 'urgent' });
-      const meanOffset = tf.div(tf.slice(sums, 0, channels), count);
-      const meanScale = tf.div(tf.slice(sums, channels, channels), count);
-      const centred = tf.sub(tf.sub(dy, meanOffset), tf.mul(normalised, meanScale));
-      const dx = tf.mul(centred, tf.mul(inverse, scale));
+      const meanDy = tf.div(tf.slice(sums, 0, channels), count);
+      const meanDyTimesNormalised = tf.div(tf.slice(sums, channels, channels), count);
+      const centred = tf.sub(tf.sub(dy, meanDy), tf.mul(normalised, meanDyTimesNormalised));
+      const dx = tf.mul(centred, tf.mul(inverseStd, scale));
       return { x: () => dx, scale: () => dScale, offset: () => dOffset };
     },
   },

@@ -63,6 +63,7 @@ export const LAYER_OPS: OpTable = {
       const offset_D = offset === undefined ? tf.zeros<tf.Rank.R1>([size]) : vector(offset);
       const normalise = (x_MD: tf.Tensor2D): tf.Tensor2D =>
         layerNorm(x_MD, vector(scale), offset_D, attribute(node, 'epsilon', 1e-5));
+      // `mapRows` flattens all axes but the last into rows, applies the function, and restores them.
       if (normalizedShape.length === 1) return mapRows(x, normalise);
       return reshape(mapRows(reshape(x, [...x.shape.slice(0, axis), size]), normalise), x.shape);
     },
@@ -91,7 +92,7 @@ export const LAYER_OPS: OpTable = {
         if (dropoutSeed === undefined) throw new Error('training needs a dropoutSeed');
         y = dropout(y, { rate, seed: layerSeed(dropoutSeed, node.index) });
       }
-      // PyTorch's exporters name the mask but never read it.
+      // PyTorch's exporters name the mask but never read it, so it is supplied only in eval mode, as all true.
       const mask = node.outputs[1] && !node.mode.training ? [valueOf(tf.ones([...x.shape], 'bool'))] : [];
       return [valueOf(y, x.order), ...mask];
     },

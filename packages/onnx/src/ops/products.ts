@@ -18,8 +18,11 @@ export const PRODUCT_OPS: OpTable = {
       const right = b.shape.length === 1 ? reshape(b, [...b.shape, 1]) : b;
       const product = batchedProduct(left, right);
       const [rows = 1, columns = 1] = product.shape.slice(-2);
-      const sides = [...(a.shape.length === 1 ? [] : [rows]), ...(b.shape.length === 1 ? [] : [columns])];
-      return reshape(product, [...product.shape.slice(0, -2), ...sides]);
+      const sizesWithoutAddedAxes = [
+        ...(a.shape.length === 1 ? [] : [rows]),
+        ...(b.shape.length === 1 ? [] : [columns]),
+      ];
+      return reshape(product, [...product.shape.slice(0, -2), ...sizesWithoutAddedAxes]);
     },
   },
   Gemm: {
@@ -35,6 +38,7 @@ export const PRODUCT_OPS: OpTable = {
       }
       const scaled = (x: Value, factor: number): Value => (factor === 1 ? x : mapValue(x, (y) => tf.mul(y, factor)));
       const product = mapRows(left, (a_MI) => matrixProduct(a_MI, b_IO));
+      // `combine` adds with broadcasting, and skips an absent `c`.
       return combine([scaled(product, alpha), c && scaled(c, beta)], tf.add);
     },
   },
@@ -57,6 +61,7 @@ function batchedProduct(a: Value, b: Value): Value {
   const batch = tf.backend_util.assertAndGetBroadcastShape(a.shape.slice(0, -2), b.shape.slice(0, -2));
   const rank = batch.length + 2;
   const operand = (x: Value): [tf.Tensor, isTransposed: boolean] => {
+    // If the last two axes are stored swapped, `matMul`'s transpose flag saves copying the tensor.
     const isTransposed = storedAxis(x, -1) < storedAxis(x, -2);
     const tensor = tensorOf(x, isTransposed ? lastTwoSwapped(rank) : identityOrder(rank));
     // The gradient of tfjs's product does not sum over the axes that it broadcasts.

@@ -33,7 +33,7 @@ function reductionOp(compute: Reduce): Op {
     run([x, axesInput], node) {
       const listed = axesOf(axesInput, node, x.shape.length);
       const reducesAll = listed.length === 0 && attribute(node, 'noop_with_empty_axes', 0) === 0;
-      const axes = reducesAll ? identityOrder(x.shape.length) : listed;
+      const axes = reducesAll ? identityOrder(x.shape.length) : listed; // `identityOrder(n)` is 0, 1, …, n − 1.
       // Sums and products of integers are the exception, because float32 would round large ones.
       const staysInteger = x.dtype === 'int32' && [tf.sum, tf.prod].some((exact) => exact === compute);
       const keepDims = attribute(node, 'keepdims', 1) !== 0;

@@ -57,7 +57,10 @@ const resize: Op = {
     // region and the coordinates are asymmetric.
     const isBeforeOpset11 = node.opset < 11;
     const [scales = [], sizes = []] = others.slice(isBeforeOpset11 ? 0 : 1).map((input) => input && numbersOf(input));
-    const axes = node.attributes['axes'] === undefined ? [...x.shape.keys()] : axesOf(undefined, node, x.shape.length);
+    const axes =
+      node.attributes['axes'] === undefined
+        ? [...x.shape.keys()]
+        : axesOf(/* no axes input */ undefined, node, x.shape.length);
     const scalesFromSizes = scalesToReach(sizes, axes, x, node);
     const hasSizes = sizes.length > 0;
     const inputScales = hasSizes ? scalesFromSizes : scales;
@@ -67,7 +70,7 @@ const resize: Op = {
     let y = x;
     for (const [index, axis] of axes.entries()) {
       const size = x.shape[axis] as number;
-      // The oldest Upsample has its scales in an attribute.
+      // The scale comes from the input `sizes` or `scales`, or in the oldest Upsample from an attribute.
       const scale = inputScales[index] ?? attribute(node, 'scales', [])[index] ?? 1;
       // The batch is never resized, although `sizes` may hold the batch size that the file was exported with.
       const isBatchAxis = axis === 0 && x.shape.length > 2;
@@ -99,7 +102,7 @@ function scalesToReach(sizes: readonly number[], axes: readonly number[], x: Val
 function interpolate(x: Value, axis: number, positions: number[], resized: Resized, node: OnnxNode): Value {
   const { size, outSize, scale } = resized;
   const values = Float32Array.from(positions.flatMap((position) => interpolationWeights(node, position, size, scale)));
-  // Shapes: I = `size`, O = `outSize`, M = all other axes.
+  // Shapes: I = `size`, O = `outSize`, M = all other axes, which `mapRows` flattens into rows.
   const weights_OI = valueOf({ dtype: 'float32', shape: [outSize, size], values });
   const weights_IO = tensorOf(weights_OI, [1, 0]) as tf.Tensor2D;
   return mapRows(x, (x_MI) => fp32(() => matrixProduct(x_MI, weights_IO)), axis);
