@@ -1,9 +1,9 @@
 import type { AxisOptions } from './chart/axes.ts';
 import { lineChart, type Line, type LineChart } from './chart/line-chart.ts';
 import type { Picture } from './chart/picture.ts';
-import { counted, figure, score } from './numbers.ts';
+import { counted, figure as formatNumber, score as formatScore } from './numbers.ts';
 import { SERIES_STYLES, type Colour } from './palette.ts';
-import { rawPixelsOf } from './raw-pixels.ts';
+import { rawPixelsOf as distinctBaselines } from './raw-pixels.ts';
 import type { QuantileColumn, RunFacts, StepColumn } from './run-facts.ts';
 
 /** Plots the training curves of one run, or of several on the same axes. A curve without values is left out. */
@@ -49,7 +49,7 @@ function stepCurve(runs: readonly RunFacts[], { name, title, column, colour, sca
     return { ...styleOf(run, index, runs, colour), x: steps.step, y: steps[column], bands };
   });
   const y = { label: title.toLowerCase(), ...(scale === undefined ? {} : { scale }) };
-  return pictureOf(name, title, { x: stepAxis(runs), y, lines, markers: markersOf(runs) }, figure);
+  return pictureOf(name, title, { x: stepAxis(runs), y, lines, markers: markersOf(runs) }, formatNumber);
 }
 
 function recallCurve(runs: readonly RunFacts[]): Picture[] {
@@ -59,15 +59,15 @@ function recallCurve(runs: readonly RunFacts[]): Picture[] {
   });
   // Horizontal lines show the baseline that uses raw pixels as embeddings.
   const baselines = runs.map(({ name, rawPixels }) => ({ name, rawPixels: rawPixels?.['recallAt1'] ?? null }));
-  const baselineLines = rawPixelsOf(baselines).map(({ name, scores: y }) => {
-    return { y, text: `${name} ${score(y)}`, colour: 'muted' as const };
+  const baselineLines = distinctBaselines(baselines).map(({ name, scores: y }) => {
+    return { y, text: `${name} ${formatScore(y)}`, colour: 'muted' as const };
   });
   const y = { label: 'Validation Recall@1', domain: [0, 1] as const };
   return pictureOf(
     'recall',
     y.label,
     { x: stepAxis(runs), y, lines, levels: baselineLines, markers: markersOf(runs) },
-    score,
+    formatScore,
   );
 }
 
@@ -101,7 +101,7 @@ function similarities(run: RunFacts): Picture[] {
   });
   const y = { label: 'cosine: mean, middle 50 % and 90 %' };
   const chart = { x: stepAxis([run]), y, lines, markers: run.history.markers };
-  return pictureOf('similarities', 'Pair similarities during training', chart, score);
+  return pictureOf('similarities', 'Pair similarities during training', chart, formatScore);
 }
 
 /** Plots the gap between the mean s_p and s_n for each of several runs. */
@@ -112,7 +112,7 @@ function similarityGaps(runs: readonly RunFacts[]): Picture[] {
     return { ...styleOf(run, index, runs, 'recall'), x: step, y };
   });
   const chart = { x: stepAxis(runs), y: { label: 'difference of cosines' }, lines };
-  return pictureOf('similarities', 'Mean s_p minus mean s_n', chart, score);
+  return pictureOf('similarities', 'Mean s_p minus mean s_n', chart, formatScore);
 }
 
 /** Returns a figure whose caption gives each line's first and last value, or none if no line has a finite value. */

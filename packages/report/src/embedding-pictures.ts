@@ -78,8 +78,9 @@ function cmc(runs: readonly Summarised[]): Picture {
 /** Returns a line for each run and for the raw-pixel baseline. `recall`, `loss` and `muted` name palette colors. */
 function linesOf(runs: readonly Summarised[], select: (scores: PairScores) => Pick<Line, 'x' | 'y'>): Line[] {
   const models = runs.map(({ name, summary }, index): Line => {
-    const style = runs.length === 1 ? { name: 'this model' } : SERIES_STYLES[index % SERIES_STYLES.length];
-    return { name, colour: 'recall', dash: '', ...style, ...select(summary.scores) };
+    const nameOrStyleOverride =
+      runs.length === 1 ? { name: 'this model' } : SERIES_STYLES[index % SERIES_STYLES.length];
+    return { name, colour: 'recall', dash: '', ...nameOrStyleOverride, ...select(summary.scores) };
   });
   const rawPixels = rawPixelBaselines(runs).map(({ name, scores }, index): Line => {
     return { name, colour: 'muted', dash: index === 0 ? '4 3' : `${4 * index} 3 1 3`, ...select(scores) };
@@ -203,6 +204,7 @@ function mapChart(
   const tiles = classes.map((name, index) =>
     tileOf(id, sheet, index, { x: x[index] ?? 0, y: y[index] ?? 0, side: THUMBNAIL_SIZE, name }),
   );
+  // The drawing consists of a frame, the thumbnails and the two axis titles.
   const content = markup`<rect x="0.5" y="0.5" width="${CHART_WIDTH - 1}" height="${MAP_HEIGHT - 1}" rx="8" fill="none" stroke="${palette('hairline')}"/>${tiles}<g font-size="11.5" fill="${palette('muted')}"><text x="${CHART_WIDTH / 2}" y="${MAP_HEIGHT - 7}" text-anchor="middle">${labels[0]}</text><text transform="translate(14 ${MAP_HEIGHT / 2}) rotate(-90)" text-anchor="middle">${labels[1]}</text></g>`;
   return { width: CHART_WIDTH, height: MAP_HEIGHT, content };
 }

@@ -1,7 +1,7 @@
 /** A model's results on held-out images, for the report's plots. Class names are untrusted text. */
 export interface ModelSummary {
   readonly images: number;
-  /** The number of held-out images, of which `images` were sampled. */
+  /** The size of the whole held-out set: the results cover a sample of `images` out of `ofImages`. */
   readonly ofImages: number;
   readonly classes: number;
   readonly scores: PairScores;
@@ -44,12 +44,14 @@ export interface Sheet {
  * A scatter plot of some images' embeddings, projected to 2-D. `shares` is the variance that each PCA axis explains.
  */
 export interface ImageMap {
+  /** The class name of each plotted image. */
   readonly classes: readonly string[];
   readonly sheet: Sheet;
   readonly pca: Places & { readonly shares: readonly number[] };
   readonly umap: Places;
 }
 
+/** The 2-D coordinates of each plotted image. */
 export interface Places {
   readonly x: readonly number[];
   readonly y: readonly number[];

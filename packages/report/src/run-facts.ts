@@ -26,7 +26,7 @@ export interface RunFacts {
   readonly pretrained?: Scores | null;
   /** The same metrics for the trained weights, if the run kept the pretrained backbone instead. */
   readonly trained?: Scores | null;
-  /** The half-widths of these metrics' 95% confidence intervals over classes. */
+  /** The margins of error (95%, over classes) of the four sets of metrics above, keyed by the name of their field. */
   readonly margins?:
     Readonly<Record<'scores' | 'pretrained' | 'rawPixels', Scores | null> & { trained?: Scores | null }> | undefined;
   /** The calibrated cosine similarity from which two images count as the same. */
@@ -90,7 +90,7 @@ export interface WorkFacts {
   readonly processorSeconds: number | null;
   /** The floating-point operations of convolutions and matrix products in applied steps. */
   readonly flops: number | null;
-  /** The measured peak FLOP/s of one worker. */
+  /** The measured peak FLOP/s of one worker, against which the utilization (MFU) is computed. */
   readonly limitPerWorker: number | null;
   /** The total time of rank 0 in each phase of a step. */
   readonly phases: readonly { readonly phase: string; readonly seconds: number }[];

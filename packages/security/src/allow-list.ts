@@ -3,10 +3,11 @@ import { commonSecret, isPublicKey, type KeyPair } from './keys.ts';
 import { encodeZ85 } from './z85.ts';
 import { zapDomain, type ZapDomain } from './zap.ts';
 
-// ZeroMQ asks a callback (`zapDomain`) whether to accept each connection. A client is identified by its public key,
+// ZeroMQ's authentication protocol (ZAP) asks a callback whether to accept a client, which is known by its public key,
 // written as Z85 text. On an encrypted (CURVE) socket, the handshake proves that it owns the key. On an unencrypted
 // (PLAIN) one, its password does: the Diffie–Hellman secret that only it and the server can derive (`commonSecret`).
 
+/** Z85 writes 4 bytes as 5 characters, so a 32-byte secret or key takes 40. */
 const PASSWORD_CHARACTERS = 40;
 /** A client's user name is its public key, which has this length, optionally followed by a connection number. */
 const KEY_CHARACTERS = 40;
@@ -42,7 +43,7 @@ export interface PasswordListOptions {
  * can connect with it while the keys are in use.
  */
 export async function passwordList({ keys, admit, onUnproven, isSingleUse }: PasswordListOptions): Promise<AllowList> {
-  const used = new Set<string>();
+  const spentSingleUseNames = new Set<string>();
   const domain = await zapDomain('PLAIN', async ([user, password]) => {
     const name = String(user);
     // Wrong passwords are rejected before `admit`, which may wait until the members of the process group are known.
@@ -51,11 +52,11 @@ export async function passwordList({ keys, admit, onUnproven, isSingleUse }: Pas
       return false;
     }
     if (!(await admit(name.slice(0, KEY_CHARACTERS)))) return false;
-    if (used.has(name)) {
+    if (spentSingleUseNames.has(name)) {
       onUnproven();
       return false;
     }
-    if (isSingleUse === true) used.add(name);
+    if (isSingleUse === true) spentSingleUseNames.add(name);
     return true;
   });
   return { ...domain, socketOptions: { plainServer: true, ...domain.socketOptions } };

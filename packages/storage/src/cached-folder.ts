@@ -47,16 +47,16 @@ export async function openCachedFolder(url: string, options: CachedFolderOptions
   const folder = s3Folder(url);
   const all = await folder.list();
   const copied = all.filter(({ name }) => options.isCopied(name));
-  const objects = all.filter(({ name }) => options.isRanged(name));
+  const ranged = all.filter(({ name }) => options.isRanged(name));
   // The copied objects count first, and ranges are cached in what remains of the limit.
-  const cachedBytes = Math.min(totalBytes(objects), Math.max(0, limitBytes - totalBytes(copied)));
-  const contents = JSON.stringify([folder.url, copied, objects]);
+  const cachedBytes = Math.min(totalBytes(ranged), Math.max(0, limitBytes - totalBytes(copied)));
+  const contents = JSON.stringify([folder.url, copied, ranged]);
   const key = createHash('sha256').update(contents).digest('hex').slice(0, 32);
   const root = join(s3CacheFolder(), 'data');
   // The name carries the size that the folder may grow to, so other processes can account for it.
   const name = `${key}-${totalBytes(copied) + cachedBytes}`;
   const path = join(root, name);
-  if (copied.length + objects.length > 0) {
+  if (copied.length + ranged.length > 0) {
     await evictOldest(root, name, limitBytes).catch((cause: Error) => {
       throw new StorageLocalDiskError(`cache ${folder.url}`, cause.message, { cause });
     });
@@ -64,11 +64,11 @@ export async function openCachedFolder(url: string, options: CachedFolderOptions
   for (const object of copied) {
     if (!existsSync(join(path, object.name))) await folder.download(object.name, join(path, object.name));
   }
-  const plan: RangePlan = { url: folder.url, objects, blockFolder: join(path, 'blocks'), cachedBytes };
+  const plan: RangePlan = { url: folder.url, objects: ranged, blockFolder: join(path, 'blocks'), cachedBytes };
   let readBlocking: CachedFolder['readSync'] | undefined;
   return {
     path,
-    objects,
+    objects: ranged,
     read: rangeReader(plan, folder),
     readSync(...range) {
       readBlocking ??= blockingReader(plan);

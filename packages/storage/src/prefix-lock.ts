@@ -40,6 +40,7 @@ export function lockPrefix(prefix: string, note: (text: string) => void, beatMs:
   const request = s3Client();
   const owner = `process ${process.pid} on ${hostname()}\n${ownerTag()}\n`;
   const isOwn = (text: string | null): boolean => text?.startsWith(owner) === true;
+  // A write may take, and is trusted for, only half of `staleMs`. The rest is a safety margin before others take over.
   const [staleMs, pollMs] = [STALE_HEARTBEATS * beatMs, beatMs / 4];
   const released = new AbortController();
   const { signal } = released;
@@ -85,29 +86,30 @@ export function lockPrefix(prefix: string, note: (text: string) => void, beatMs:
         found = await read();
       }
     }
-    const { atMs } = await writeIf((text) => text === null || text === initial || isOwn(text));
+    // A live holder's heartbeat would have changed the text and ended the wait. An unchanged lock is therefore stale.
+    const { atMs: writtenAtMs } = await writeIf((text) => text === null || text === initial || isOwn(text));
     // Of two jobs that write at once, the later one keeps the lock.
-    if (atMs !== null) await sleep(pollMs);
+    if (writtenAtMs !== null) await sleep(pollMs);
     found = await read();
-    if (atMs === null || (found !== null && !isOwn(found))) {
+    if (writtenAtMs === null || (found !== null && !isOwn(found))) {
       throw new StorageLockedError(
         `The run in ${url} still has a coordinator, ${holderOf(found)}. Stop that job, or choose another --run-dir.`,
       );
     }
-    renewedAtMs = atMs;
+    renewedAtMs = writtenAtMs;
   }
 
   async function renew(lastRenewedAtMs: number): Promise<void> {
     // After a long silence, a missing lock may mean that another job has come and gone.
-    const { found, atMs } = await writeIf(
+    const { found, atMs: writtenAtMs } = await writeIf(
       (text) => isOwn(text) || (text === null && Date.now() - lastRenewedAtMs < staleMs),
     );
-    if (atMs === null) {
+    if (writtenAtMs === null) {
       throw new StorageLockedError(
         `This job stops, because it lost the lock of ${url} to ${holderOf(found)}. Give each job its own --run-dir.`,
       );
     }
-    renewedAtMs = atMs;
+    renewedAtMs = writtenAtMs;
   }
 
   /** Takes or renews the lock, or joins the attempt that is under way. */

@@ -17,8 +17,8 @@ export interface RangePlan {
 export type ReadRange = (
   name: string,
   offset: number,
-  bytes: number,
-  isIntact?: (bytes: Buffer) => boolean,
+  length: number,
+  isIntact?: (data: Buffer) => boolean,
 ) => Promise<Buffer>;
 
 const BLOCK_BYTES = 256 * 1024;
@@ -89,15 +89,15 @@ export function rangeReader({ objects, blockFolder, cachedBytes }: RangePlan, fo
         Math.min(BLOCK_BYTES, end - blockStart),
       );
     });
-    const bytes = Buffer.concat(await Promise.all(parts));
-    if (isIntact(bytes)) return bytes;
+    const data = Buffer.concat(await Promise.all(parts));
+    if (isIntact(data)) return data;
     await Promise.allSettled(blocks.map((block) => rm(pathOf(block), { force: true })));
     return await fromServer();
   };
 }
 
-async function readPart(path: string, offset: number, bytes: number): Promise<Buffer> {
+async function readPart(path: string, offset: number, length: number): Promise<Buffer> {
   await using file = await open(path, 'r');
-  const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(bytes), 0, bytes, offset);
+  const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(length), 0, length, offset);
   return buffer.subarray(0, bytesRead);
 }

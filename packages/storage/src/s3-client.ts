@@ -127,7 +127,7 @@ async function loadSdk(): Promise<Sdk> {
   };
   if (addressingStyle !== 'auto' || endpoint === undefined) return sdkWith(addressingStyle === 'path');
   // A self-hosted server seldom has a DNS name for each bucket, so the AWS CLI too begins with the bucket in the path.
-  return { ...sdkWith(true), virtualHosted: sdkWith(false) };
+  return { ...sdkWith(/* forcePathStyle */ true), virtualHosted: sdkWith(false) };
 }
 
 function toStorageError(action: string, cause: unknown): Error {

@@ -1,6 +1,6 @@
 import { scaleLinear, scaleLog } from 'd3-scale';
 import { markup, type Markup } from '../markup.ts';
-import { figure } from '../numbers.ts';
+import { figure as formatNumber } from '../numbers.ts';
 import type { Palette } from '../palette.ts';
 import { at } from './picture.ts';
 
@@ -25,7 +25,7 @@ export interface Axis {
 
 /** Creates an axis that covers `values`, ignoring those that are not finite, or not positive on a log scale. */
 export function axisOf(
-  { label, scale = 'linear', domain, format = figure, ticks: givenTicks }: AxisOptions,
+  { label, scale = 'linear', domain, format = formatNumber, ticks: givenTicks }: AxisOptions,
   values: Iterable<number>,
   range: readonly [number, number],
   numTicks: number,
@@ -66,7 +66,7 @@ export interface Plot {
   readonly bottom: number;
 }
 
-/** Draws the grid lines, tick labels and titles of both axes. */
+/** Draws the grid lines, tick labels and titles of both axes. `at` rounds a coordinate to two decimals. */
 export function axes(x: Axis, y: Axis, { left, right, top, bottom }: Plot, palette: Palette): Markup {
   const style = `font-size="11.5" fill="${palette('muted')}"`;
   const rows = y.ticks.map(({ value, text }) => {
@@ -76,5 +76,6 @@ export function axes(x: Axis, y: Axis, { left, right, top, bottom }: Plot, palet
   const columns = x.ticks.map(
     ({ value, text }) => markup`<text x="${at(x(value))}" y="${bottom + 18}" text-anchor="middle">${text}</text>`,
   );
+  // The `markup` tag escapes strings, but inserts a `{ markup }` object as it is.
   return markup`<g ${{ markup: style }}>${rows}${columns}<line x1="${left}" x2="${right}" y1="${bottom}" y2="${bottom}" stroke="${palette('line')}" /><text x="${(left + right) / 2}" y="${bottom + 36}" text-anchor="middle">${x.label}</text><text transform="translate(13 ${(top + bottom) / 2}) rotate(-90)" text-anchor="middle">${y.label}</text></g>`;
 }

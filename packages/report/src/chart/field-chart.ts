@@ -11,6 +11,7 @@ export interface Field {
 
 /** A column of heat maps, which share a color scale from 0 to their largest value. */
 export interface FieldColumn {
+  /** The loss's name and then its parameters, separated by commas. The parameters go on a second line. */
   readonly title: string;
   readonly fields: readonly Field[];
 }
@@ -35,14 +36,14 @@ export function fieldChart({ columns, rowTitles, axes, marks }: FieldChart, pale
   const side = (CHART_WIDTH - MARGIN_LEFT - GAP * columns.length) / columns.length;
   const numRows = Math.max(...columns.map(({ fields }) => fields.length));
   const height = MARGIN_TOP + numRows * (side + GAP) - GAP + MARGIN_BOTTOM;
-  const drawn = columns.map(({ title, fields }, index): Markup => {
+  const heatMapColumns = columns.map(({ title, fields }, index): Markup => {
     const x = MARGIN_LEFT + index * (side + GAP);
     const [loss = '', ...parameters] = title.split(', ');
     const maxValue = fields.flatMap(({ values }) => values).reduce((a, b) => Math.max(a, b), 0);
-    const head = markup`<text x="${at(x)}" y="14" font-size="12" font-weight="600" fill="${palette('ink')}">${loss}</text><text x="${at(x)}" y="30">${parameters.join(', ')}; 0 to ${figure(maxValue)}</text>`;
-    return markup`${head}${fields.map((field, row) => drawHeatMap(field, maxValue, { x, y: MARGIN_TOP + row * (side + GAP), side }, marks, palette))}`;
+    const columnHeading = markup`<text x="${at(x)}" y="14" font-size="12" font-weight="600" fill="${palette('ink')}">${loss}</text><text x="${at(x)}" y="30">${parameters.join(', ')}; 0 to ${figure(maxValue)}</text>`;
+    return markup`${columnHeading}${fields.map((field, row) => drawHeatMap(field, maxValue, { x, y: MARGIN_TOP + row * (side + GAP), side }, marks, palette))}`;
   });
-  const labels = rowTitles.map((title, row) => {
+  const rowLabels = rowTitles.map((title, row) => {
     const y = MARGIN_TOP + row * (side + GAP) + side / 2;
     // The label 0 stands on the bottom edge, and the label 1 hangs 9 pixels below the top edge.
     const ticks = [0, 1].map(
@@ -59,7 +60,7 @@ export function fieldChart({ columns, rowTitles, axes, marks }: FieldChart, pale
   return {
     width: CHART_WIDTH,
     height,
-    content: markup`<g font-size="11" fill="${palette('muted')}">${labels}${drawn}${xLabels}</g>`,
+    content: markup`<g font-size="11" fill="${palette('muted')}">${rowLabels}${heatMapColumns}${xLabels}</g>`,
   };
 }
 
@@ -82,11 +83,11 @@ function drawHeatMap(
       : markup`<path d="${path}" fill="${palette(colour)}" fill-opacity="${at((level + 1) / NUM_LEVELS)}"/>`,
   );
   const gridSize = Math.sqrt(values.length);
-  const placed = marks.map(({ name, x: markX, y: markY }) => {
+  const labelledDots = marks.map(({ name, x: markX, y: markY }) => {
     const [left, top] = [x + markX * side, y + (1 - markY) * side];
     return markup`<circle cx="${at(left)}" cy="${at(top)}" r="2.5" fill="${palette('ink')}" stroke="${palette('card')}"/><text x="${at(left + 5)}" y="${at(top - 3)}" fill="${palette('ink')}" stroke="${palette('card')}" stroke-width="2.5" paint-order="stroke">${name}</text>`;
   });
-  return markup`<g shape-rendering="crispEdges" transform="translate(${at(x)} ${at(y)}) scale(${String(side / gridSize)})">${paths}</g><rect x="${at(x)}" y="${at(y)}" width="${at(side)}" height="${at(side)}" fill="none" stroke="${palette('line')}"/>${placed}`;
+  return markup`<g shape-rendering="crispEdges" transform="translate(${at(x)} ${at(y)}) scale(${String(side / gridSize)})">${paths}</g><rect x="${at(x)}" y="${at(y)}" width="${at(side)}" height="${at(side)}" fill="none" stroke="${palette('line')}"/>${labelledDots}`;
 }
 
 /** Returns an SVG path for each shade, merging adjacent cells of a row. Cells below half a shade stay empty. */

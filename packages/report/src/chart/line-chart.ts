@@ -31,7 +31,7 @@ export interface LineChart {
 const LEFT = 58;
 const RIGHT = CHART_WIDTH - 14;
 const PLOT_HEIGHT = 216;
-const BELOW = 44;
+const MARGIN_BOTTOM = 44;
 
 export function lineChart(chart: LineChart, palette: Palette): Drawing {
   const { lines, markers = [], levels = [] } = chart;
@@ -40,8 +40,8 @@ export function lineChart(chart: LineChart, palette: Palette): Drawing {
   const xValues = lines.flatMap((entry) => entry.x);
   const bandValues = lines.flatMap(({ bands = [] }) => bands.flatMap(({ low, high }) => [...low, ...high]));
   const yValues = [...lines.flatMap((entry) => entry.y), ...bandValues, ...levels.map((level) => level.y)];
-  const x = axisOf(chart.x, xValues, [plot.left, plot.right], 6);
-  const y = axisOf(chart.y, yValues, [plot.bottom, plot.top], 5);
+  const x = axisOf(chart.x, xValues, [plot.left, plot.right], /* numTicks */ 6);
+  const y = axisOf(chart.y, yValues, [plot.bottom, plot.top], /* numTicks */ 5);
   const { right, top, bottom } = plot;
   const shown = markers.filter(({ step }) => x(step) >= LEFT && x(step) <= RIGHT);
   const markerLines = shown.map(
@@ -54,7 +54,7 @@ export function lineChart(chart: LineChart, palette: Palette): Drawing {
   );
   const curves = lines.map((entry) => drawLine(entry, x, y, palette));
   const content = markup`${legend.draw(palette)}${axes(x, y, plot, palette)}${markerLines}${levelLines}${curves}`;
-  return { width: CHART_WIDTH, height: bottom + BELOW, content };
+  return { width: CHART_WIDTH, height: bottom + MARGIN_BOTTOM, content };
 }
 
 function drawLine(entry: Line, x: Axis, y: Axis, palette: Palette): Markup {

@@ -1,4 +1,4 @@
-import { score } from '../numbers.ts';
+import { score as formatScore } from '../numbers.ts';
 import { endOf } from './balance-pictures.ts';
 import type { BalancePanel, Sweep } from './figure-facts.ts';
 
@@ -7,7 +7,7 @@ import type { BalancePanel, Sweep } from './figure-facts.ts';
  * sweep has each loss's Recall@1 over the scale γ or the margin m, and a panel has the training curves of some losses.
  */
 export function claims(sweeps: readonly Sweep[], panels: readonly BalancePanel[]): readonly string[] {
-  return [...sweeps.flatMap(robustness), ...panels.flatMap(best), ...panels.flatMap(balance)];
+  return [...sweeps.flatMap(robustness), ...panels.flatMap(bestRecall), ...panels.flatMap(balance)];
 }
 
 const NAMES = { gamma: 'γ', margin: 'm' } as const;
@@ -20,17 +20,17 @@ function robustness({ parameter, lines }: Sweep): string[] {
   const others = lines.slice(1).filter(({ points }) => points.length > 0);
   const circleSpread = spread(circle);
   const numValues = circle.points.length;
-  const intro = `Over ${numValues} values of ${NAMES[parameter]} the Recall@1 of ${circle.name} spans ${score(circleSpread)}`;
+  const intro = `Over ${numValues} values of ${NAMES[parameter]} the Recall@1 of ${circle.name} spans ${formatScore(circleSpread)}`;
   if (others.length === 0) return [`${intro}.`];
   return others.map((other) => {
     const otherBest = Math.max(...scoresOf(other));
     if (other.points.length === 1) {
       const numAbove = scoresOf(circle).filter((value) => value > otherBest).length;
-      return `${intro}; at ${numAbove} of them it is above the ${score(otherBest)} of ${other.name}.`;
+      return `${intro}; at ${numAbove} of them it is above the ${formatScore(otherBest)} of ${other.name}.`;
     }
     const outcome =
       circleSpread < spread(other) ? 'it is the more robust one here' : 'it is not the more robust one here';
-    return `${intro}, that of ${other.name} ${score(spread(other))}: ${outcome}.`;
+    return `${intro}, that of ${other.name} ${formatScore(spread(other))}: ${outcome}.`;
   });
 }
 
@@ -42,11 +42,12 @@ function spread(line: Sweep['lines'][number]): number {
   return Math.max(...scoresOf(line)) - Math.min(...scoresOf(line));
 }
 
-function best({ runs }: BalancePanel): string[] {
+/** The paper claims that Circle loss beats the other losses. This compares the two highest Recall@1 values. */
+function bestRecall({ runs }: BalancePanel): string[] {
   const scored = runs.filter(({ recallAt1 }) => Number.isFinite(recallAt1));
   if (scored.length < 2 || !scored.some(({ isCircle }) => isCircle)) return [];
   const [first, second] = scored.toSorted((a, b) => b.recallAt1 - a.recallAt1);
-  const comparison = `${first?.name ?? ''} reaches ${score(first?.recallAt1)}, ${second?.name ?? ''} ${score(second?.recallAt1)}`;
+  const comparison = `${first?.name ?? ''} reaches ${formatScore(first?.recallAt1)}, ${second?.name ?? ''} ${formatScore(second?.recallAt1)}`;
   return [
     `Circle loss ${first?.isCircle === true ? 'has' : 'does not have'} the best Recall@1 of these: ${comparison}.`,
   ];
@@ -64,6 +65,6 @@ function balance({ level, runs }: BalancePanel): string[] {
       const theirs = endOf(run);
       const higher = circleResult.meanPositive > theirs.meanPositive ? 'a higher' : 'no higher';
       const lower = circleResult.meanNegative < theirs.meanNegative ? 'a lower' : 'no lower';
-      return `Circle loss ends with ${higher} s_p than ${run.name} (${score(circleResult.meanPositive)}, ${score(theirs.meanPositive)}) and with ${lower} s_n (${score(circleResult.meanNegative)}, ${score(theirs.meanNegative)}), ${where}.`;
+      return `Circle loss ends with ${higher} s_p than ${run.name} (${formatScore(circleResult.meanPositive)}, ${formatScore(theirs.meanPositive)}) and with ${lower} s_n (${formatScore(circleResult.meanNegative)}, ${formatScore(theirs.meanNegative)}), ${where}.`;
     });
 }

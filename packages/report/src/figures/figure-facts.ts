@@ -15,13 +15,14 @@ export interface FigureFacts {
 
 /** The gradients of several losses over the plane of (s_n, s_p), and at a few marked points (`states`). */
 export interface GradientFacts {
+  /** Each state is a named example point, with its s_p (`positive`) and s_n (`negative`). */
   readonly states: readonly { readonly name: string; readonly positive: number; readonly negative: number }[];
   readonly losses: readonly GradientLoss[];
 }
 
 interface GradientLoss {
   readonly name: string;
-  /** The gradients ∂L/∂s_p and ∂L/∂s_n on a grid, with one row for each s_p in ascending order. */
+  /** The heat maps of ∂L/∂s_p and ∂L/∂s_n, each a flattened grid with one row for each s_p in ascending order. */
   readonly map: PairValues;
   readonly atStates: PairValues;
 }

@@ -1,7 +1,7 @@
 import { unfitWarning } from '@circlet/common/threshold';
 import { speedOf } from '../cost.ts';
 import { markup, type Markup } from '../markup.ts';
-import { counted, duration, figure, percent, score } from '../numbers.ts';
+import { counted, duration, figure as formatNumber, percent, score } from '../numbers.ts';
 import type { RunFacts } from '../run-facts.ts';
 
 /** Shows the name and outcome of one run, or the names of several. */
@@ -24,7 +24,7 @@ export const ENDINGS: Readonly<Record<RunFacts['outcome']['kind'], string>> = {
 /** The row has room for this many figures. A later section repeats any that does not fit. */
 const NUM_FIGURES = 6;
 
-/** Shows the key figures of a run, beginning with its result. */
+/** Shows the key figures of a run, beginning with Recall@1 and its 95% margin of error (`margins`). */
 export function figures(run: RunFacts): Markup {
   const { scores, pretrained = null, rawPixels, threshold = null, curves, work, steps, epochs } = run;
   const speed = speedOf(work);
@@ -40,16 +40,20 @@ export function figures(run: RunFacts): Markup {
       baselines.join(', ') || 'validation',
     ],
     ...(threshold === null ? [] : [['Threshold', String(threshold.value), 'cosine similarity for a match'] as const]),
-    ['Loss', figure(lastLoss), 'in the last steps'],
-    ['Steps', figure(steps, 9), epochs === null ? '' : counted(Number(epochs.toFixed(1)), 'epoch')],
-    ['Images per second', figure(speed.imagesPerSecond), 'over the whole training'],
+    ['Loss', formatNumber(lastLoss), 'in the last steps'],
+    [
+      'Steps',
+      formatNumber(steps, /* significant digits */ 9),
+      epochs === null ? '' : counted(Number(epochs.toFixed(1)), 'epoch'),
+    ],
+    ['Images per second', formatNumber(speed.imagesPerSecond), 'over the whole training'],
     ['Training time', duration(work.trainSeconds), 'with validations and checkpoints'],
     ['Fraction of peak (MFU)', percent(speed.shareOfLimit), 'of the measured matrix multiplication rate'],
   ];
   const items = entries.map(
     ([name, value, note]) => markup`<div><dt>${name}</dt><dd>${value}</dd><dd class="note">${note}</dd></div>`,
   );
-  const unfit = threshold === null ? null : unfitWarning(threshold);
-  const warning = unfit === null ? null : markup`<p class="card"><strong>${unfit}</strong></p>`;
+  const highErrorRateText = threshold === null ? null : unfitWarning(threshold);
+  const warning = highErrorRateText === null ? null : markup`<p class="card"><strong>${highErrorRateText}</strong></p>`;
   return markup`<dl class="figures">${items.slice(0, NUM_FIGURES)}</dl>${warning}`;
 }

@@ -26,7 +26,7 @@ export interface PageOptions {
 
 /** Builds the self-contained page of one or several runs, with the results first. */
 export function reportPage(runs: readonly RunFacts[], options: PageOptions): string {
-  const { styleSheet, hourlyPrice, made, curves, embeddings } = options;
+  const { styleSheet, hourlyPrice, made: footer, curves, embeddings } = options;
   const [first] = runs;
   const title =
     runs.length === 1 ? `${first?.recipe.name ?? ''} · ${first?.name ?? ''}` : `${runs.length} runs side by side`;
@@ -45,7 +45,7 @@ ${effortSection(runs, hourlyPrice)}
 ${historySection(runs)}
 ${recipeSection(runs)}
 </main>`;
-  return pageOf({ title, styleSheet, made, content });
+  return pageOf({ title, styleSheet, made: footer, content });
 }
 
 function curveSection(pictures: readonly Picture[]): Markup | null {
@@ -90,6 +90,7 @@ function historySection(runs: readonly RunFacts[]): Markup {
   return markup`<section class="card"><h2>Cluster history</h2>${runTable('Cluster history', runs, counts)}${lists}</section>`;
 }
 
+/** Lists each event's time, text and reason, below a note on how many earlier events are omitted. */
 function eventList({ history }: RunFacts): Markup {
   const { numLeftOut } = history;
   return markup`${numLeftOut === 0 ? null : markup`<p class="aside">This list omits ${counted(numLeftOut, 'earlier event')}. events.jsonl in the run’s folder has them all.</p>`}<ol class="events">${history.events.map(
@@ -98,7 +99,7 @@ function eventList({ history }: RunFacts): Markup {
   )}</ol>`;
 }
 
-/** Shows each run's effective recipe, and the keys in which several differ. */
+/** Shows a table of the keys in which several runs differ, and then each run's recipe as collapsible YAML. */
 function recipeSection(runs: readonly RunFacts[]): Markup {
   return markup`<section class="card"><h2>${runs.length === 1 ? 'Effective recipe' : 'Effective recipes'}</h2>${runs.length === 1 ? null : recipeDifferenceTable(runs)}${runs.map(
     ({ name, recipe }) =>

@@ -22,7 +22,7 @@ interface Column {
   readonly margins?: Scores | null | undefined;
 }
 
-/** Returns the runs' scores from before training, or those of trained weights that lost to the pretrained backbone. */
+/** Returns a column for each run with such scores. Only a run that kept its pretrained weights has `trained`. */
 function comparisonColumns(runs: readonly RunFacts[], kind: 'trained' | 'pretrained'): Column[] {
   return runs.flatMap((run) => {
     const scores = run[kind] ?? null;

@@ -1,4 +1,5 @@
-/** The report's CSS for screen and print. It follows the dashboard, whose style sheet defines the colors. */
+// Reports embed this text as it is, so it is compact. The @media rules are for tablets, phones and print.
+/** The report's CSS. The dashboard's style sheet defines its color variables. */
 export const STYLE = `
 *{box-sizing:border-box}
 html{background:var(--ground);color:var(--ink);font:15px/1.5 Inter,system-ui,sans-serif;-webkit-text-size-adjust:100%}

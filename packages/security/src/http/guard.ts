@@ -1,5 +1,5 @@
 // Guards the routes of an HTTP server with a rate limit, a check of the host, bearer tokens and CORS.
-// The names in this file call such a server a "page".
+// The names in this file call such a server a "page", as in the metrics page or the dashboard.
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import {
   BASE_HEADERS,
@@ -168,6 +168,7 @@ function handleUnknownPath(guard: Guard, request: IncomingMessage, response: Ser
   const { sendRefusal } = guard.options;
   const text = `see ${Object.keys(guard.routes).join(', ')}`;
   if (sendRefusal !== undefined) return sendRefusal(response, { status: 404, text }, {});
+  // The 404 is served like a GET route, so another method or a request with a body is refused first.
   handleGet(guard, () => response.writeHead(404, BASE_HEADERS).end(`${text}\n`), request, response);
 }
 

@@ -98,6 +98,7 @@ async function downloadBlob(blob: string, download: (partial: string) => Promise
     // Of several processes that rename a file, only one succeeds.
     await rename(leftover, partial).catch(() => undefined);
   }
+  // The file is touched regularly, so that other processes do not take it for abandoned.
   using _heartbeat = keepAlive(partial);
   try {
     await download(partial);

@@ -40,8 +40,9 @@ export function requestMetadata(settings: HubSettings, url: string): Promise<Fil
   return send(settings, url, { method: 'HEAD', timeoutMs: settings.metadataTimeoutMs, isFinal }, (response) => {
     const commitHeader = header(response, 'x-repo-commit') ?? '';
     const commit = isCommitHash(commitHeader) ? commitHeader : null;
-    const isAboutFile = (header(response, 'x-error-code') ?? 'EntryNotFound') === 'EntryNotFound';
-    if (response.statusCode === 404 && isAboutFile) return { etag: null, commit };
+    // A 404 with another code means that the repository or the revision is missing, not just this file.
+    const isEntryNotFound = (header(response, 'x-error-code') ?? 'EntryNotFound') === 'EntryNotFound';
+    if (response.statusCode === 404 && isEntryNotFound) return { etag: null, commit };
     if (response.statusCode >= 400) throw failureOf(response);
     const etag = (header(response, 'x-linked-etag') ?? header(response, 'etag') ?? '').replace(/^W\/|"/g, '');
     if (commit === null || !/^([0-9a-f]{40}|[0-9a-f]{64})$/.test(etag)) {
@@ -142,17 +143,17 @@ interface RequestOptions {
   readonly isFinal?: (response: Response) => boolean;
 }
 
-/** Follows redirects and passes the last response to `read`. Only the hub's own origin gets the token. */
+/** Follows redirects and passes the last response to `handleResponse`. Only the hub's own origin gets the token. */
 async function send<T>(
   { endpoint, token, proxies }: HubSettings,
   firstUrl: string,
   { method, timeoutMs, headers, isFinal }: RequestOptions,
-  read: (response: Response) => T | Promise<T>,
+  handleResponse: (response: Response) => T | Promise<T>,
 ): Promise<T> {
   // Node's own fetch ignores the proxy variables. The import is late because most commands never download.
   const { EnvHttpProxyAgent, request } = (await import('undici')).default;
   let dispatcher: Dispatcher | undefined;
-  const follow = async (): Promise<Response> => {
+  const followRedirects = async (): Promise<Response> => {
     dispatcher = new EnvHttpProxyAgent({
       ...proxies,
       connectTimeout: timeoutMs,
@@ -182,7 +183,9 @@ async function send<T>(
     throw new Error(`more than ${MAX_REDIRECTS} redirects`);
   };
   try {
-    return await read(await follow().catch((error: unknown) => Promise.reject(networkFailure(error))));
+    return await handleResponse(
+      await followRedirects().catch((error: unknown) => Promise.reject(networkFailure(error))),
+    );
   } finally {
     await dispatcher?.destroy();
   }

@@ -116,7 +116,7 @@ export class HubModel {
   /** Returns the local path of one of the model's files, or null when the model has no such file. @throws HubError */
   async fetchFile(file: string): Promise<string | null> {
     const cached = this.#cache.find(this.#commit, file);
-    if (cached !== undefined) return cached;
+    if (cached !== undefined) return cached; // A cached null means that the file is known not to exist.
     if (this.#settings.isOffline) {
       throw new HubOfflineError(
         this.url,
@@ -128,6 +128,7 @@ export class HubModel {
     const lastCommit = this.#commit ?? this.#cache.readRef(revision);
     const fallback = this.#cache.find(lastCommit, file);
     try {
+      // The metadata pins the commit. The cache then gets the file or its absence, and the revision's commit.
       const request = () => requestMetadata(this.#settings, this.#urlOf(file));
       const metadata = await (fallback === undefined ? withRetries(request, this.#onRateLimit) : request());
       // A response without a commit is a plain 404, which says too little to be cached.

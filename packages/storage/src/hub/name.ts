@@ -12,11 +12,13 @@ export interface HubName {
 }
 
 const SCHEME = 'hf://';
-const PART = String.raw`\w(?:[\w.-]{0,94}\w)?`;
-const NAME = new RegExp(String.raw`^(${PART}/${PART})(?:@(\w[\w.+-]*(?:/\w[\w.+-]*)*))?$`);
-/** Before a file's path, only a revision such as `refs/pr/1` may have slashes. */
+/** An owner or a name has at most 96 characters, and neither begins nor ends with `.` or `-`. */
+const SEGMENT = String.raw`\w(?:[\w.-]{0,94}\w)?`;
+/** This captures the repository and the revision of `OWNER/NAME[@REVISION]`. */
+const NAME = new RegExp(String.raw`^(${SEGMENT}/${SEGMENT})(?:@(\w[\w.+-]*(?:/\w[\w.+-]*)*))?$`);
+/** This matches `OWNER/NAME[@REVISION]/PATH.onnx`, where only a revision such as `refs/pr/1` may have slashes. */
 const NAME_WITH_FILE = new RegExp(
-  String.raw`^(${PART}/${PART})(?:@((?:refs/\w+/)?\w[\w.+-]*))?/((?:\w[\w.+-]*/)*\w[\w.+-]*\.onnx)$`,
+  String.raw`^(${SEGMENT}/${SEGMENT})(?:@((?:refs/\w+/)?\w[\w.+-]*))?/((?:\w[\w.+-]*/)*\w[\w.+-]*\.onnx)$`,
 );
 const WEIGHTS_EXTENSION = /\.(safetensors|pth?|bin|ckpt|onnx|tar|pkl|zip)$/i;
 const USUAL_FOLDER = /^(runs?|models?|weights|checkpoints?|ckpts?|pretrained|data|out|outputs?|tmp)\//i;

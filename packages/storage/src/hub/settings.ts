@@ -4,8 +4,9 @@ import { join, resolve } from 'node:path';
 import { expandHome, proxySettings, type ProxySettings, UsageError } from '@circlet/common';
 
 export interface HubSettings {
-  /** The URL of the Hugging Face hub without a final slash. `cache` is the folder of downloaded models. */
+  /** The URL of the Hugging Face hub without a final slash. */
   readonly endpoint: string;
+  /** The folder of downloaded models. */
   readonly cache: string;
   readonly token: string | null;
   readonly isOffline: boolean;
