@@ -16,7 +16,7 @@ const SETTINGS = /^(TF_(ENABLE_ONEDNN|ONEDNN|XLA|CUDNN|USE_CUDNN|DETERMINISTIC)|
 const CACHE_FOLDER = / *--tf_xla_persistent_cache_(?:directory|device_types)=\S*/g;
 
 /**
- * Describes the hardware and settings that decide the bits of a result, as lines of `name: value`. Two processes with
+ * Fingerprints the floating-point arithmetic by its hardware and settings, as `name: value` lines. Two processes with
  * equal lines compute the same bits from the same graph. Cache sizes are included, because kernels split sums into
  * blocks that fit the caches.
  */

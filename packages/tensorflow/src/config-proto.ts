@@ -40,12 +40,12 @@ const OFF = 2;
  * rewriter_config.proto in tensorflow/core/protobuf.
  *
  * @param channelsFirst - Lets TensorFlow's layout optimizer convert the graph's convolutions from NHWC to NCHW.
- * @param isOptimized - Turns TensorFlow's graph optimizer off, for a graph that is already folded and fused.
+ * @param skipsGraphOptimizer - Turns TensorFlow's graph optimizer off, for a graph that is already folded and fused.
  */
 export function encodeConfigProto(
   options: SessionOptions,
   channelsFirst: boolean = false,
-  isOptimized: boolean = false,
+  skipsGraphOptimizer: boolean = false,
 ): Uint8Array {
   const { intraOpThreads, interOpThreads, gpuMemoryFraction, gpuMemoryGrowth = true, xla } = options;
   const writer = protobuf.Writer.create();
@@ -56,7 +56,8 @@ export function encodeConfigProto(
     writeFields();
     writer.ldelim();
   };
-  const graphOptions = (field: number, writeFields: () => void): void => message(10, () => message(field, writeFields));
+  const graphOptions = (field: number, writeFields: () => void): void =>
+    message(/* graph_options */ 10, () => message(field, writeFields));
   if (intraOpThreads !== undefined) integer(2, intraOpThreads);
   if (interOpThreads !== undefined) integer(5, interOpThreads);
   if (gpuMemoryFraction !== undefined || gpuMemoryGrowth) {
@@ -66,14 +67,14 @@ export function encodeConfigProto(
       if (gpuMemoryGrowth) integer(4, 1);
     });
   }
-  // rewrite_options. Traced graphs have no loops, branches or functions to inline, and already share equal constants. The passes that
+  // Traced graphs have no loops, branches or functions to inline, and already share equal constants. The passes that
   // look for those, and a second round of all passes, would only add seconds to the start (docs/design-notes.md#start-up-time).
-  graphOptions(10, () => {
+  graphOptions(/* rewrite_options */ 10, () => {
     if (!channelsFirst) integer(1, OFF); // layout_optimizer
     integer(4, 1); // memory_optimization: NO_MEM_OPT
     integer(9, OFF); // loop_optimization
     integer(12, 1); // meta_optimizer_iterations: ONE
-    if (isOptimized) integer(19, 1); // disable_meta_optimizer
+    if (skipsGraphOptimizer) integer(19, 1); // disable_meta_optimizer
     integer(22, OFF); // implementation_selector
     integer(32, 1); // disable_tfg_optimizer
   });

@@ -52,6 +52,7 @@ export function driverProblem({ driverCuda, capability }: CudaFacts): string | n
 /** Returns a note about the wait for the driver to compile kernels, or null on a GPU that needs none compiled. */
 export function compilationNote({ capability }: CudaFacts): string | null {
   if (capability < FIRST_PTX_CAPABILITY) return null;
+  // TensorFlow ships machine code for some kernels on Hopper (9.x), and for none from Blackwell (10) on.
   return (
     `on a GPU of compute capability ${capability.toFixed(1)} the driver compiles ${capability < 10 ? 'some' : 'all'} of TensorFlow's kernels on first use, ` +
     'so the first step can take minutes; later runs take them from CUDA_CACHE_PATH (default ~/.nv/ComputeCache)'

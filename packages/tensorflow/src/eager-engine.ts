@@ -130,7 +130,7 @@ function eagerProgram(definition: ProgramDefinition, withBackend: OnBackend): Pr
     // eslint-disable-next-line @typescript-eslint/require-await -- the contract's errors are rejections
     async run(inputs, options: RunOptions = {}) {
       if (options.signal?.aborted === true) {
-        throw new RunAbandonedError(name, false, { cause: options.signal.reason });
+        throw new RunAbandonedError(name, /* updatesVariables */ false, { cause: options.signal.reason });
       }
       if (options.collectives !== undefined) {
         throw new ProgramDefinitionError(name, 'it runs op by op, for one worker; collectives need a compiling engine');
@@ -162,6 +162,7 @@ function runBody(
         const lengths = parts.map(({ shape }) => tf.util.sizeFromShape([...shape]));
         const pieces = tf.split(values[vector] as tf.Tensor, lengths);
         parts.forEach(({ name, shape }, index) => {
+          // A part that the function does not use has no name.
           if (name !== null) values[name] = tf.reshape(pieces[index] as tf.Tensor, [...shape]);
         });
       }

@@ -99,7 +99,7 @@ export interface ProgramDefinition {
    */
   readonly sequential?: boolean;
   /**
-   * The inputs that every run passes unchanged, such as a trained model's weights. With this key, even if it names none,
+   * Freezes the graph, like `torch.jit.freeze`, with these inputs (such as weights) as constants. Even for `{}`,
    * a CPU folds constants and packs filters once, which takes up to two more copies of them. It needs `sequential` and no
    * `variables`, and has an effect only in fp32. The runs of such a graph may overlap.
    */
@@ -161,7 +161,7 @@ export interface Collectives {
 /** The timing of one collective op, on the clock of `performance.now()`. */
 export interface PortTimes {
   readonly port: Port;
-  /** When the graph had computed the op's input. */
+  /** The time at which the op's input was computed and left the graph. */
   readonly leftMs: number;
   /** When communication began, which is later if an earlier op was still under way. */
   readonly beginMs: number;

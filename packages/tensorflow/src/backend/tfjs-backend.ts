@@ -50,6 +50,7 @@ export function registerTfjsBackend(runtime: Runtime): TfjsBackend {
     getNumOfSavedModels: () => savedModels.size,
   };
 
+  // The methods use `tfjs` and `fusedFunctions`, which are defined below because they need this class's instance.
   class TensorFlowBackend extends NodeJSKernelBackend {
     /** Reads without blocking, whereas tfjs-node's `read` calls `readSync`. */
     override async read(dataId: object): Promise<tf.BackendValues> {
@@ -81,7 +82,7 @@ export function registerTfjsBackend(runtime: Runtime): TfjsBackend {
 
     /** `fusedLayer()` of @circlet/ops calls this to make a layer one fused op. Null leaves it to ordinary ops. */
     compileLayer(layer: FusedLayer): tf.Tensor[] | null {
-      return addFusedLayer(runtime, backend, functions, layer);
+      return addFusedLayer(runtime, tfjs, fusedFunctions, layer);
     }
 
     /** `recomputed()` of @circlet/ops checkpoints activations with this, and calls `begin` in the backward pass. */
@@ -89,7 +90,7 @@ export function registerTfjsBackend(runtime: Runtime): TfjsBackend {
       // Eager ops always keep their activations.
       if (activeProgram === undefined) return { result: body(), begin: () => undefined };
       const { trace } = activeProgram;
-      const nodeOf = (tensor: tf.Tensor) => trace.node(backend.backend.getInputTensorIds([tensor])[0] as number);
+      const nodeOf = (tensor: tf.Tensor) => trace.node(tfjs.backend.getInputTensorIds([tensor])[0] as number);
       const { value, section } = trace.recomputation.scope(body, nodeOf);
       return { result: value, begin: (gradient) => section.begin(nodeOf(gradient)) };
     }
@@ -99,7 +100,7 @@ export function registerTfjsBackend(runtime: Runtime): TfjsBackend {
   const instance = new TensorFlowBackend(binding, '@tensorflow/tfjs-node-gpu');
   const priority = 3; // This is tfjs-node's priority, which is above those of the cpu and wasm backends.
   tf.registerBackend(BACKEND_NAME, () => instance, priority);
-  const backend: TfjsBackend = {
+  const tfjs: TfjsBackend = {
     backend: tf.findBackend(BACKEND_NAME) as KernelBackend,
     eager,
     tracing(program, body) {
@@ -113,8 +114,8 @@ export function registerTfjsBackend(runtime: Runtime): TfjsBackend {
     },
     activeProgram: () => activeProgram,
   };
-  const functions = new FusedFunctions(runtime, backend);
-  registerKernels(runtime, backend, functions);
-  registered = { runtime, backend };
-  return backend;
+  const fusedFunctions = new FusedFunctions(runtime, tfjs);
+  registerKernels(runtime, tfjs, fusedFunctions);
+  registered = { runtime, backend: tfjs };
+  return tfjs;
 }

@@ -34,9 +34,10 @@ export interface LoadedLibrary {
 export function openLibrary(directory: string, logLevel: LogLevel): LoadedLibrary {
   enlargeNativeStacks();
   try {
-    shareEnvironment();
+    shareEnvironment(); // On Windows, this copies `process.env` to the C library, where TensorFlow reads it.
     const libraries = isWindows ? openDll(directory, logLevel) : openSharedLibraries(directory, logLevel);
     const api = declareCApi((name, result, parameters) => resolveSymbol(libraries, name, result, parameters));
+    // The reversed order searches libtensorflow_framework for the switch before libtensorflow_cc.
     const allowTf32 = (isAllowed: boolean): boolean => setTf32Switch(libraries.toReversed(), isAllowed);
     return { api: withRecordedCalls(api), directory, version: api.TF_Version(), allowTf32 };
   } catch (cause) {

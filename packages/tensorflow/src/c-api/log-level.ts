@@ -50,6 +50,7 @@ export function findSymbol(path: string, suffix: string): string | null {
       const position = chunk.indexOf(`${suffix}\0`, 0, 'latin1');
       if (position >= 0) {
         const start = chunk.lastIndexOf(0, position) + 1;
+        // macOS stores a mangled name (`_Z…`) with an extra leading underscore, which `dlsym` does not take.
         return chunk.toString('latin1', start, position + suffix.length).replace(/^_+Z/, '_Z');
       }
       if (length === numCarried) {

@@ -6,6 +6,7 @@ import { tryOr } from '../try-or.ts';
 import type { LogLevel } from './log-level.ts';
 
 const STDERR = 2;
+/** These are the initials of info, warning, error and fatal, indexed by log level. */
 const SEVERITIES = 'IWEF';
 
 /**
@@ -14,7 +15,7 @@ const SEVERITIES = 'IWEF';
  * set, so only redirecting the file descriptor can silence it.
  */
 export function withFilteredStderr<T>(level: LogLevel, body: () => T): T {
-  // Without a writable temporary folder, the log lines are simply printed.
+  // At level 0, which hides nothing, or without a writable temporary folder, the log lines are simply printed.
   const folder = level === 0 ? null : tryOr(() => mkdtempSync(join(tmpdir(), 'circlet-')), null);
   if (folder === null) {
     return body();

@@ -31,6 +31,7 @@ export function withRecordedCalls(api: CApi): CApi {
 
 /** Wraps a C function, and its `async` form, which koffi runs on a pool thread and ends with a callback. */
 function recorded(name: string, native: AnyCall): AnyCall {
+  // A record reads like `TFE_Execute(MatMul)`. An operation that is named after the C function is not repeated.
   const begin = (): (() => void) => recordCall(operation === name ? name : `${name}(${operation})`);
   const call = (...args: unknown[]): unknown => {
     const end = begin();

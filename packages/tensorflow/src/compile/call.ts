@@ -45,7 +45,7 @@ export async function callAsync(
   }
 }
 
-/** Like `callAsync`, but blocks the event loop. */
+/** Like `callAsync`, but blocks the event loop. `checked` lends a status, which is tested before results are read. */
 export function call(
   runtime: Runtime,
   name: string,
@@ -71,6 +71,7 @@ export function call(
 /** Creates an eager TensorFlow op with its device, attributes and inputs. The caller executes and deletes it. */
 function createOp(runtime: Runtime, name: string, inputs: readonly Pointer[], options: CallOptions): Pointer {
   const { api, context } = runtime;
+  // `checked` tests the status only at the end. Each C call overwrites it, so `throwIfFailed` tests it in between.
   const op = checked(api, name, (status) => api.TFE_NewOp(context, name, status));
   try {
     checked(api, name, (status) => {

@@ -26,10 +26,12 @@ export function compileProgram(
   definition: ProgramDefinition,
   functionName: string,
 ): Program {
+  // Tracing also chooses between Winograd's and the direct algorithm for convolutions, which depends on the CPU.
   const traced = traceForThisCpu(runtime, tfjs, definition);
   const { frozen, changingInputs } = registerFunction(runtime, definition, traced, functionName);
   const runner = new FunctionRunner(runtime, definition, traced, functionName);
-  const variables =
+  // These handles follow the inputs in every call: a frozen graph's precomputed weights, or else the variables.
+  const weightHandles =
     frozen?.weights ?? Object.values(definition.variables).map((variable) => (variable as NativeVariable).resource);
   let isRunning = false;
 
@@ -55,7 +57,7 @@ export function compileProgram(
           uploads.push(upload);
           return upload.handle;
         });
-        const results = await runner.run([...values, ...variables], options);
+        const results = await runner.run([...values, ...weightHandles], options);
         return Object.fromEntries(
           traced.outputs.map(({ name, spec }, index) => [
             name,
@@ -70,7 +72,7 @@ export function compileProgram(
 
     prepare() {
       const inputSpecs = changingInputs.map(([, spec]) => spec);
-      runner.warmUp(inputSpecs, variables);
+      runner.warmUp(inputSpecs, weightHandles);
     },
 
     [Symbol.dispose]: () => runner.removeWhenIdle(frozen),

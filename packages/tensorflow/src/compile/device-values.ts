@@ -67,11 +67,12 @@ export class NativeVariable implements Variable {
   readonly resource: Pointer;
   readonly #runtime: Runtime;
 
+  /** @param sharedName - TensorFlow's key for the storage. Variables with the same key would share their value. */
   constructor(runtime: Runtime, name: string, sharedName: string, spec: TensorSpec, initial: HostArray) {
     this.#runtime = runtime;
     this.name = name;
     this.spec = spec;
-    const [resource] = call(runtime, 'VarHandleOp', [], 1, {
+    const [resource] = call(runtime, 'VarHandleOp', [], /* numOutputs */ 1, {
       attributes: [
         stringAttribute('container', ''),
         stringAttribute('shared_name', sharedName),
@@ -84,7 +85,7 @@ export class NativeVariable implements Variable {
   }
 
   snapshot(): DeviceTensor {
-    const [value] = call(this.#runtime, 'ReadVariableOp', [this.resource], 1, {
+    const [value] = call(this.#runtime, 'ReadVariableOp', [this.resource], /* numOutputs */ 1, {
       attributes: [typeAttribute('dtype', dtypeOf(this.spec.dtype))],
     });
     return new NativeTensor(this.#runtime, this.spec, value as Pointer);
@@ -97,13 +98,13 @@ export class NativeVariable implements Variable {
 
   write(value: HostArray): void {
     using tensor = uploadTensor(this.#runtime, this.spec, value);
-    call(this.#runtime, 'AssignVariableOp', [this.resource, tensor.handle], 0, {
+    call(this.#runtime, 'AssignVariableOp', [this.resource, tensor.handle], /* numOutputs */ 0, {
       attributes: [typeAttribute('dtype', dtypeOf(this.spec.dtype))],
     });
   }
 
   [Symbol.dispose](): void {
-    call(this.#runtime, 'DestroyResourceOp', [this.resource], 0);
+    call(this.#runtime, 'DestroyResourceOp', [this.resource], /* numOutputs */ 0);
     this.#runtime.api.TFE_DeleteTensorHandle(this.resource);
   }
 }

@@ -82,7 +82,7 @@ export class FunctionRunner {
 
     const mayOverlap = this.#traced.isFrozen;
     const previous = this.#pendingCalls;
-    const ended = (async () => {
+    const execution = (async () => {
       let releaseThreads = noop;
       try {
         if (!mayOverlap) await previous;
@@ -95,8 +95,8 @@ export class FunctionRunner {
         api.TFE_DeleteCancellationManager(cancellation);
       }
     })();
-    this.#setPending(mayOverlap ? Promise.allSettled([previous, ended]) : ended);
-    return unlessAborted(ended, stop.signal);
+    this.#setPending(mayOverlap ? Promise.allSettled([previous, execution]) : execution);
+    return unlessAborted(execution, stop.signal);
   }
 
   /** Lets TensorFlow optimize the graph in the background, unless a pending call already does. */

@@ -49,6 +49,7 @@ export class FusedFunctions {
     );
     const { graph } = trace;
     const cast = (node: GraphNode, dtype: number): GraphNode => (node.dtype === dtype ? node : graph.cast(node, dtype));
+    // Despite their names, tfjs-node's `createOutputTensor` wraps any ID as a tensor, and `getInputTensorIds` unwraps.
     const symbolicTensorOf = (node: GraphNode): tf.Tensor => backend.createOutputTensor(trace.register(node));
     try {
       const inputs = spec.inputs.map(({ shape, dtype }) => graph.placeholder('x', shape, dtype));

@@ -52,6 +52,7 @@ function fill(graph: Graph, shape: readonly number[], dtype: number, value: Grap
 function isRange(values: readonly number[]): boolean {
   const start = values[0] as number;
   const step = (values[1] as number) - start;
+  // Float32 represents integers exactly only up to 2^24.
   if (!Number.isInteger(start) || !Number.isInteger(step) || Math.abs(start + step * values.length) > 2 ** 24) {
     return false;
   }

@@ -40,7 +40,7 @@ export interface RecordedOp {
   readonly inputs: readonly InputGroup[];
   readonly attributes: readonly OpAttribute[];
   readonly predecessors: readonly Pointer[];
-  /** Only a constant or a placeholder has this. It adds a copy of the op to another graph. */
+  /** Adds a copy of a source op (a constant or a placeholder) to another graph. Ops with inputs lack this. */
   readonly addSource?: (graph: Graph) => GraphNode;
   /** The type, shape and values of a small constant. */
   readonly constantKey?: string | undefined;
@@ -56,7 +56,7 @@ export class Graph {
   readonly opTypes: string[] = [];
   readonly peakMemory: PeakMemory = new PeakMemory();
   readonly #constants = new Map<string, GraphNode>();
-  /** The ops in the order of their addition, if the graph keeps them. */
+  /** With `isRecorded`, this lists the ops in order. A graph cannot be edited, so rewrites copy it from this list. */
   readonly recorded: RecordedOp[] = [];
   readonly #isRecorded: boolean;
   #nextNameSuffix = 0;
@@ -86,7 +86,7 @@ export class Graph {
     return outputs;
   }
 
-  /** Adds an op with one output. */
+  /** Works like `add` with `numOutputs` = 1, and returns that output. */
   add1(type: string, inputs: readonly InputGroup[], attributes: readonly OpAttribute[]): GraphNode {
     return this.add(type, inputs, attributes, 1)[0] as GraphNode;
   }

@@ -157,5 +157,6 @@ function currentStack(): string {
 
 const URL_QUERY = /\?[\w-]+=\w+(?=:\d)/;
 
+/** This matches frames in node_modules, Circlet's builds, tfjs, the tensorflow and ops packages, and Node itself. */
 const LIBRARY_FRAME =
   /node_modules[\\/]|[\\/](?:packages|apps)[\\/]\w+[\\/]dist[\\/]|[\\/]tfjs-\w+[\\/]|[\\/](?:packages|@circlet)[\\/](?:tensorflow|ops)[\\/](?:src|dist)[\\/]|\(?node:|<anonymous>|\bnative\b/;

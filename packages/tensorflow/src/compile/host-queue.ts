@@ -37,6 +37,7 @@ export function hostQueue(runtime: Runtime, name: string, dtypes: readonly numbe
     ],
   }) as [Pointer];
   const dequeueOptions = { attributes: queueAttributes('component_types', dtypes) };
+  // Input 0 is the queue, and the inputs from 1 on form the op's list of tensors.
   const enqueueOptions = { attributes: queueAttributes('Tcomponents', dtypes), listFrom: 1 };
   return {
     resource,

@@ -20,7 +20,7 @@ interface Allocation {
 export class PeakMemory {
   readonly #outputsOf = new Map<Pointer, readonly (Allocation | undefined)[]>();
   readonly #allocations: Allocation[] = [];
-  /** These ops call a function. Their result has no known shape, so its memory is counted at the Reshape after it. */
+  /** These are the PartitionedCall ops. Their result has no known shape, so it is counted at the Reshape after it. */
   readonly #functionCalls = new Set<Pointer | undefined>();
   #numOps = 0;
 

@@ -49,13 +49,13 @@ export class PortGraph {
   /** All-reduces float32 tensors through one port, and returns their flattened sums in the same order. */
   allReduce(request: Omit<PortRequest, 'kind'>, values: readonly GraphNode[]): GraphNode[] {
     const name = this.#numbered(request.name);
-    const small = values.filter((value) => !isSentUncopied(value));
-    const sent = values.filter(isSentUncopied).map((value, index) => this.#unshared(value, `${name}/${index}`));
+    const small = values.filter((value) => !isSentSeparately(value));
+    const sent = values.filter(isSentSeparately).map((value, index) => this.#unshared(value, `${name}/${index}`));
     if (small.length > 0) sent.push(this.#concatenated(small, name));
     const sums = this.#addPort({ ...request, name, kind: 'allReduce' }, sent, sent.map(lengthOf));
-    // The last sum holds all small tensors. Each value then takes the next result of its kind, large or small.
-    const parts = small.length > 0 ? this.#graph.split(sums.pop() as GraphNode, small.map(lengthOf)) : [];
-    return values.map((value) => (isSentUncopied(value) ? sums : parts).shift() as GraphNode);
+    // `sums` is [...large, all small ones]. The last is taken off and split, and both lists are merged in input order.
+    const smallSums = small.length > 0 ? this.#graph.split(sums.pop() as GraphNode, small.map(lengthOf)) : [];
+    return values.map((value) => (isSentSeparately(value) ? sums : smallSums).shift() as GraphNode);
   }
 
   /**
@@ -79,7 +79,7 @@ export class PortGraph {
   /** All-gathers or reduce-scatters a float32 tensor, and returns the flattened result. */
   exchange(request: PortRequest, value: GraphNode, resultLength: number): GraphNode {
     const name = this.#numbered(request.name);
-    const sent = isSentUncopied(value) ? this.#unshared(value, name) : this.#concatenated([value], name);
+    const sent = isSentSeparately(value) ? this.#unshared(value, name) : this.#concatenated([value], name);
     return this.#addPort({ ...request, name }, [sent], [resultLength])[0] as GraphNode;
   }
 
@@ -135,7 +135,7 @@ export function startOrder(ports: readonly PortNode[]): PortNode[] {
 }
 
 /** Whether a value is sent in its own memory, instead of being concatenated with others. */
-function isSentUncopied(value: GraphNode): boolean {
+function isSentSeparately(value: GraphNode): boolean {
   // TensorFlow would compute the Snapshot of a constant once, and every run would sum into the same memory.
   return lengthOf(value) >= MIN_UNCOPIED_ELEMENTS && !value.isConstant;
 }

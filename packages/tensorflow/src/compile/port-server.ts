@@ -5,7 +5,7 @@ import type { Collectives, Port, PortTimes } from '../engine.ts';
 import type { Runtime } from '../runtime.ts';
 import { type HostQueue, hostQueue } from './host-queue.ts';
 import { type HostView, hostView } from './host-view.ts';
-import { floats, type PortNode } from './port-graph.ts';
+import { floats as float32TypesFor, type PortNode } from './port-graph.ts';
 
 /**
  * The JavaScript side of a graph's collective ops, which are called ports. It takes each op's tensors from the outbound
@@ -53,8 +53,8 @@ export function createPortServer(runtime: Runtime, program: string, nodes: reado
     ...(node.counts === undefined ? {} : { counts: node.counts }),
     ...(node.operation === undefined ? {} : { operation: node.operation }),
     node,
-    outbound: hostQueue(runtime, `${program}/port${index}/out`, floats(node.lengths), QUEUE_CAPACITY),
-    inbound: hostQueue(runtime, `${program}/port${index}/in`, floats(node.resultLengths), QUEUE_CAPACITY),
+    outbound: hostQueue(runtime, `${program}/port${index}/out`, float32TypesFor(node.lengths), QUEUE_CAPACITY),
+    inbound: hostQueue(runtime, `${program}/port${index}/in`, float32TypesFor(node.resultLengths), QUEUE_CAPACITY),
   }));
   const queues = ports.flatMap((port) => [port.outbound, port.inbound]);
 
@@ -149,7 +149,7 @@ async function exchange(
     // An abort throws at once, while the op may still use the memory. So the release always waits for the op.
     released = exchanged.then(releaseAll, () => releaseAll());
   }
-  await released;
+  await released; // Only a success gets here. Awaiting inside `finally` would delay an abort.
 }
 
 /** Returns the handles of the op's results, which the caller must delete. */

@@ -70,11 +70,11 @@ export function inputTypes(
   const isFloat = (node: GraphNode) => node.dtype === DT.FLOAT || node.dtype === lowType;
   const isLow = (index: number) => inputs[index]?.dtype === lowType;
   const all = [...inputs.keys()];
-  const candidates = PRODUCT_OPS.has(op) || FOLLOWING_OPS.has(op) ? all : (LOW_PRECISION_INPUTS[op] ?? []);
-  const lowInputs = !fp32Scope && (PRODUCT_OPS.has(op) || candidates.some(isLow)) ? candidates : [];
+  const castableIndices = PRODUCT_OPS.has(op) || FOLLOWING_OPS.has(op) ? all : (LOW_PRECISION_INPUTS[op] ?? []);
+  const indicesIn16Bits = !fp32Scope && (PRODUCT_OPS.has(op) || castableIndices.some(isLow)) ? castableIndices : [];
   return inputs.map((node, index) => {
     if (!isFloat(node)) return null;
-    return lowInputs.includes(index) ? lowType : DT.FLOAT;
+    return indicesIn16Bits.includes(index) ? lowType : DT.FLOAT;
   });
 }
 

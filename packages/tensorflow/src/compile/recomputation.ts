@@ -57,10 +57,10 @@ export class Recomputation {
     try {
       const value = body();
       if (outer === null) state.result = resultOf(value);
-      const begin = (gradient: GraphNode): void => {
+      const beginBackward = (gradient: GraphNode): void => {
         state.trigger ??= operationOf(gradient);
       };
-      return { value, section: { begin } };
+      return { value, section: { begin: beginBackward } };
     } finally {
       this.#openSection = outer;
     }
@@ -73,7 +73,7 @@ export class Recomputation {
     }
   }
 
-  /** Returns the value that a new op should read: the recomputed copy during its section's backward pass, or else `node` itself. */
+  /** Returns what to read instead of `node`: its recomputed copy in its section's backward pass, or else itself. */
   insteadOf(node: GraphNode): GraphNode {
     const op = this.#ops.get(node.output.oper);
     if (op === undefined || op.state.trigger === null || isKept(node, op.state)) return node;

@@ -56,6 +56,7 @@ function maybeCluster(
 ): Cluster | null {
   if (readOutside.length === 0 || members.some(({ type }) => !COMPILABLE_OPS.has(type))) return null;
   const positions = new Map(members.map(({ operation }, position) => [operation, position]));
+  // Only a small constant has a `constantKey`, which spells out its type, shape and values.
   const isInput = ({ output }: GraphNode): boolean =>
     !positions.has(output.oper) && ops.get(output.oper)?.constantKey === undefined;
   const operands = members.flatMap((op) => op.inputs.flat());

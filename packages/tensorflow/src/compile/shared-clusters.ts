@@ -42,6 +42,7 @@ function copyBody(graph: Graph, body: FunctionBody, units: Unit[], register: (cl
       continue;
     }
     register(unit);
+    // `exported` lists the tensors that are read outside the cluster. Equal ones share one of the call's `outputs`.
     const attributes = xlaCallAttributes(unit.name, unit.inputs, unit.outputs);
     const call = graph.addOperation('PartitionedCall', [unit.inputs.map(copyOf)], attributes, waitsFor);
     for (const { operation } of unit.ops) copiedOps.set(operation, call);
@@ -50,6 +51,7 @@ function copyBody(graph: Graph, body: FunctionBody, units: Unit[], register: (cl
       callResults.set(keyOf(node), graph.reshape({ ...node, output: { oper: call, index: outputIndex } }, node.shape));
     }
   }
+  // Effects are ops that must run although no output depends on them, such as variable updates.
   const effects = body.effects.map((effect) => copiedOps.get(effect) as Pointer);
   return { graph, inputs: body.inputs.map(copyOf), outputs: body.outputs.map(copyOf), effects };
 }

@@ -40,7 +40,7 @@ export interface TracedProgram {
   readonly portOrder: readonly number[];
 }
 
-/** The settings for tracing a function again, with direct convolutions in place of some Winograd ones. */
+/** The settings for tracing a function again, with direct convolutions where those are faster than Winograd ones. */
 export interface Retrace {
   readonly directConvolutions: ReadonlySet<string>;
   /**
@@ -66,14 +66,16 @@ export function traceProgram(
 ): TracedProgram {
   // This repeats for each trace, because importing a plugin's own copy of tfjs-layers restores tfjs's gradients.
   registerMissingGradients();
-  const position = tracePosition();
-  const trace = newTrace(runtime, tfjs, definition, directConvolutions, position);
+  const codeLocation = tracePosition();
+  const trace = newTrace(runtime, tfjs, definition, directConvolutions, codeLocation);
   const portGraph = new PortGraph(trace.graph);
   const activeProgram = definition.ports ? { trace, ports: portGraph } : { trace };
   return whileTracing(tfjs, activeProgram, () => {
     const { scope, placeholders, variableAccess, names } = symbolicArguments(trace, tfjs, definition);
-    // `guarded` throws on what a graph cannot replay, such as Math.random. Its errors cite `position` and `names`.
-    const returned = guarded(position, names, () => tf.tidy(() => assertTensors(definition, definition.body(scope))));
+    // `guarded` throws on what a graph cannot replay, such as Math.random. Its errors cite `codeLocation` and `names`.
+    const returned = guarded(codeLocation, names, () =>
+      tf.tidy(() => assertTensors(definition, definition.body(scope))),
+    );
     // The body tried to read a symbolic tensor's values. An asynchronous read could not throw inside the body.
     if (trace.refusedRead !== undefined) throw trace.refusedRead;
     if (trace.xla.compilesProducts && runtime.hasUnwantedTf32 === true) throw new DeviceError(UNWANTED_TF32);
@@ -108,7 +110,7 @@ function newTrace(
   tfjs: TfjsBackend,
   definition: ProgramDefinition,
   directConvolutions: ReadonlySet<string>,
-  position: TracePosition,
+  codeLocation: TracePosition,
 ): Trace {
   const isOnCpu = gpusOf(runtime).length === 0;
   return new Trace(
@@ -122,7 +124,7 @@ function newTrace(
       directConvolutions,
       isFrozen: definition.frozenInputs !== undefined && definition.precision === 'fp32' && isOnCpu,
     },
-    { where: () => position.where(), readEager: (id) => readEager(runtime, tfjs, id) },
+    { where: () => codeLocation.where(), readEager: (id) => readEager(runtime, tfjs, id) },
   );
 }
 

@@ -56,7 +56,7 @@ export class VariableAccess {
       const partValues = this.#splitIntoParts(variable, value, parts);
       // If all parts are to be cast, the flat variable is cast as it is, which saves a concatenation.
       if (parts.every(({ name }) => name !== null && toCast.has(name))) {
-        trace.castTogether(partValues, value);
+        trace.castTogether(partValues, /* their concatenation */ value);
         for (const { name } of parts) toCast.delete(name as string);
       }
     }
@@ -159,14 +159,14 @@ export class VariableAccess {
     // The op computes lr · √(1−β2ᵗ)/(1−β1ᵗ) · m / (√v + ε) from the powers βᵗ, but PyTorch adds ε to √(v/(1−β2ᵗ)). So
     // the op gets powers of 0, and both corrections are folded into its lr and ε.
     const learningRate = tf.div(tf.mul(update.learningRate, sqrtSecondCorrection), correction(beta1));
-    const betaPower = this.#float32Node(tf.scalar(0));
+    const zero = this.#float32Node(tf.scalar(0));
     const decay =
       weightDecay === 0 ? undefined : this.#scaledVariable(variable, tf.mul(update.learningRate, weightDecay));
     const changes = [variable, update.firstMoment, update.secondMoment];
     const inputs = [
       ...changes.map((name) => this.#resource(name)),
-      betaPower,
-      betaPower,
+      /* beta1_power */ zero,
+      /* beta2_power */ zero,
       this.#float32Node(learningRate),
       this.#float32Node(tf.scalar(beta1)),
       this.#float32Node(tf.scalar(beta2)),

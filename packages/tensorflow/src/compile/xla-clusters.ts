@@ -54,7 +54,7 @@ export class XlaClusters {
     }
   }
 
-  /** Whether a scope has held a collective op. The graph must then start its collective ops in traced order. */
+  /** Whether a port was traced inside a scope. Fusion then adds dependencies, so ports must start in traced order. */
   get reachesPorts(): boolean {
     return this.#reachesPorts;
   }

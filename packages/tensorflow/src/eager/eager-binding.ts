@@ -105,7 +105,7 @@ export function readHandleSync({ api }: Runtime, handle: Pointer): ReturnType<ty
 export async function readHandle({ api }: Runtime, handle: Pointer): Promise<ReturnType<typeof readHostTensor>> {
   const status = api.TF_NewStatus();
   try {
-    nameOperation('read');
+    nameOperation('read'); // This labels the call in the report of a native crash.
     const tensor = await new Promise<Pointer>((resolve, reject) => {
       api.TFE_TensorHandleResolve.async(handle, status, (error, result) =>
         error === null ? resolve(result) : reject(error),

@@ -35,7 +35,7 @@ export function newHostTensor(api: CApi, shape: readonly number[], dtype: number
     const source = toElementArray(dtype, values, count);
     withTensorBytes(api, tensor, (bytes) => {
       bytes.set(new Uint8Array(source.buffer, source.byteOffset, length));
-      // In a runtime whose views are copies, this writes the bytes back.
+      // Electron forbids views of native memory, so there `bytes` is a copy, which this writes back.
       flushView(api, tensor, bytes);
     });
   }

@@ -23,7 +23,7 @@ interface LoadedModel {
 export function createSavedModels(runtime: Runtime, eager: EagerBinding): SavedModels {
   const { api } = runtime;
   // This table only allocates the ids, and `take` releases one.
-  const sessions = new HandleTable();
+  const idAllocator = new HandleTable();
   const models = new Map<number, LoadedModel>();
 
   return {
@@ -41,7 +41,7 @@ export function createSavedModels(runtime: Runtime, eager: EagerBinding): SavedM
           throwIfFailed(api, 'session options', status);
           return api.TF_LoadSessionFromSavedModel(options, null, directory, tags, tags.length, graph, null, status);
         }) as Pointer;
-        const id = sessions.add(session);
+        const id = idAllocator.add(session);
         models.set(id, { session, graph });
         return id;
       } catch (error) {
@@ -61,7 +61,9 @@ export function createSavedModels(runtime: Runtime, eager: EagerBinding): SavedM
         for (const inputId of inputIds) {
           values.push(checked(api, 'read', (status) => api.TFE_TensorHandleResolve(eager.handle(inputId), status)));
         }
-        return runSession(runtime, session, inputs, values, outputs).map((tensor) => adopt(runtime, eager, tensor));
+        return runSession(runtime, session, inputs, values, outputs).map((tensor) =>
+          moveToEagerTensor(runtime, eager, tensor),
+        );
       } finally {
         values.forEach((tensor) => api.TF_DeleteTensor(tensor));
       }
@@ -70,7 +72,7 @@ export function createSavedModels(runtime: Runtime, eager: EagerBinding): SavedM
     delete(id) {
       const { session, graph } = getLoadedModel(models, id);
       models.delete(id);
-      sessions.take(id);
+      idAllocator.take(id);
       checked(api, 'close session', (status) => api.TF_CloseSession(session, status));
       checked(api, 'delete session', (status) => api.TF_DeleteSession(session, status));
       api.TF_DeleteGraph(graph);
@@ -124,7 +126,7 @@ function runSession(
   return results as Pointer[];
 }
 
-function adopt(runtime: Runtime, eager: EagerBinding, tensor: Pointer): TensorMetadata {
+function moveToEagerTensor(runtime: Runtime, eager: EagerBinding, tensor: Pointer): TensorMetadata {
   try {
     return eager.adopt(checked(runtime.api, 'wrap', (status) => runtime.api.TFE_NewTensorHandle(tensor, status)));
   } finally {
