@@ -59,9 +59,9 @@ export function tensorOf(value: Value, order: AxisOrder = identityOrder(value.sh
   const numAdded = order.length - value.shape.length;
   const shape = order.map((axis) => value.shape[axis - numAdded] ?? 1);
   // This permutation takes the stored axes to the wanted order. The added axes, of size 1, come from the reshape.
-  const axes = order.filter((axis) => axis >= numAdded).map((axis) => value.order.indexOf(axis - numAdded));
-  if (!(stored instanceof tf.Tensor)) return constantTensor({ ...transposed(stored, axes), shape });
-  const moved = changesMemoryOrder(stored.shape, axes) ? tf.transpose(stored, axes) : stored;
+  const storedToWanted = order.filter((axis) => axis >= numAdded).map((axis) => value.order.indexOf(axis - numAdded));
+  if (!(stored instanceof tf.Tensor)) return constantTensor({ ...transposed(stored, storedToWanted), shape });
+  const moved = changesMemoryOrder(stored.shape, storedToWanted) ? tf.transpose(stored, storedToWanted) : stored;
   return tf.util.arraysEqual(moved.shape, shape) ? moved : tf.reshape(moved, shape);
 }
 
@@ -95,7 +95,7 @@ export function orderWithout(order: AxisOrder, removed: readonly number[]): Axis
     .map((axis) => axis - removed.filter((other) => other < axis).length);
 }
 
-/** Transposes values in JavaScript, like `numpy.transpose(tensor, permutation)`. */
+/** Transposes values in JavaScript, like `numpy.transpose(tensor, axes)`. */
 export function transposed<T extends Pick<OnnxTensor, 'shape' | 'values'>>(tensor: T, axes: AxisOrder): T {
   const shape = axes.map((axis) => tensor.shape[axis] as number);
   if (!changesMemoryOrder(tensor.shape, axes) || tensor.values.length === 0) return { ...tensor, shape };
