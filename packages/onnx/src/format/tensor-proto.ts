@@ -91,7 +91,6 @@ export function shapeOf({ dims }: onnx.TensorProto.$Properties): number[] {
 
 /** Tells whether a tensor holds its values. Circlet stores a graph without those of the weights that it trains. */
 export function hasValues(tensor: onnx.TensorProto.$Properties): boolean {
-  // `doubleData` is not checked, so a float64 tensor counts only if its values are in `rawData`.
   const { rawData, floatData, int32Data, int64Data, doubleData } = tensor;
   const fields = [rawData, floatData, int32Data, int64Data, doubleData];
   return numElements(shapeOf(tensor)) === 0 || fields.some((data) => data?.length);
