@@ -124,7 +124,7 @@ export function imageReader(options: ResizeOptions, cache?: ImageCache): ImageRe
     stored,
     async read(location, shape, crop) {
       let values: Uint8Array;
-      // Only `withFaces` sets `face`, for face models. A null (no face found) also goes to `readFace`, which throws.
+      // `withFaces` or a prepared set sets `face`, for face models. A null (no face found) also goes to `readFace`, which throws.
       if (location.face !== undefined) values = await readFace(location, shape, crop);
       else values = await (crop === undefined ? readResized(location, shape) : readCropped(location, shape, crop));
       return location.quarterTurns === undefined ? values : rotateQuarterTurns(values, shape, location.quarterTurns);

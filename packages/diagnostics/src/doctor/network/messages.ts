@@ -12,7 +12,7 @@ const PROTOCOL_VERSION = 1;
 /** Each host runs `circlet doctor`, a check of the setup, and sends this description of itself to the first host. */
 export interface HostCard extends OwnAddress {
   readonly name: string;
-  /** This is true if the address was given on the command line, and false if it was detected. */
+  /** This is true if the address was given on the command line, and false if a guest detected it. */
   readonly isGiven: boolean;
   /** The versions of Circlet and Node. */
   readonly circlet: string;
