@@ -106,7 +106,7 @@ export function createJobContext(options: JobOptions, reporter: Reporter, predec
     resumed: run === null ? null : { run, ledger: ledgerOf(run) },
     tree: hostProcessTree(),
     timeline: options.trace === null ? null : runTimeline(options.trace),
-    // Every unauthorized peer is counted, and `tell` warns the user of the 1st, 10th, 100th and so on.
+    // Every unauthorized peer is counted, and `tell` warns the user of the 1st, 10th, 100th and so on per reason.
     onStranger: countStrangers({
       count: metrics.stranger,
       tell: (...peer) => context.job?.observer.unauthorized(...peer),

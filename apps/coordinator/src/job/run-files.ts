@@ -29,7 +29,7 @@ export function openRunDirectory(
   const { incarnation, state } = predecessor;
   const { runDirectory } = state.membership.settings;
   claimIncarnation(runDirectory, incarnation + 1, state, circletVersion);
-  // Without --run-dir, `root` holds the `latest` link. This process did not create it (`isMade`), so never removes it.
+  // Without --run-dir, `root` holds the `latest` link. This process did not create `root`, so never removes it.
   return runDirectoryAt(runDirectory, runs.path === undefined ? { root: runs.root, isMade: false } : null, now);
 }
 

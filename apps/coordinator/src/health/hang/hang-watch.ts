@@ -49,7 +49,7 @@ export function hangWatch(
   /** How long the current hang had lasted when it was last called permanent. */
   let permanentAtSeconds = 0;
   let isCompilationReported = false;
-  /** Returns the seconds after which a hang counts as permanent. It is first reported at `deadlines.seconds`. */
+  /** Returns the seconds after which a hang counts as permanent. */
   const limitOf = (hang: Hang): number => {
     if (isMessageLost(hang)) return LOST_MESSAGE_FACTOR * lostAtSeconds;
     // The heartbeat timeout drops a silent rank.
