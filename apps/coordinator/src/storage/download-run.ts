@@ -11,7 +11,7 @@ import { isS3Url, parseS3Url, PREFIX_LOCK, s3CacheFolder, s3Folder, type S3Folde
 import { checkpointsIn, isMirrored, MODEL } from './bucket-layout.ts';
 import { downloadCheckpoints } from './download-checkpoints.ts';
 
-// Commands work on local folders. These functions turn an s3:// URL into one, and only resolve `latest` in others.
+// Commands work on local folders. These functions turn an s3:// URL into one.
 
 type Warn = (text: string) => void;
 

@@ -49,7 +49,7 @@ export interface EvaluationMemory {
   readonly features: Map<string, Partial<Record<HeldOut['name'], Embedded | null>>>;
   /** The validation score of the model that was saved before the first step, if there is one. */
   firstModelScore?: number;
-  /** Early stopping tolerates scores above this: the mean of `firstModelScore` and the pretrained model's score. */
+  /** The mean of `firstModelScore` and the pretrained model's score. A lower score counts towards an early stop. */
   promisingScore?: number;
 }
 

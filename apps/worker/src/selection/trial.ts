@@ -72,7 +72,7 @@ export async function runTrial(options: TrialOptions): Promise<TrialResult> {
   let [numEmbedded, startSeconds] = [0, 0];
   const isComparing = (): boolean =>
     numFramings > 1 && numEmbedded < labels.length && process.uptime() - startSeconds < maxSeconds;
-  // To save time, the same batches are timed and compare the framings. `<=` adds a warm-up run, which is discarded.
+  // The timed batches also serve to compare the framings. `<=` adds a warm-up run, which is discarded.
   while (timings.length <= MIN_TIMINGS || isComparing()) {
     for (const [framing, flatEmbeddings] of embeddings.entries()) {
       // `embed` takes the number of images, and then the size of one forward pass.

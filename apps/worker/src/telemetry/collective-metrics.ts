@@ -10,7 +10,7 @@ export interface CollectiveMetrics {
   readonly waiting: Counter;
 }
 
-/** The bounds grow fourfold, from 0.1 ms (a barrier within a host) to 13 s (a large gradient on a slow network). */
+/** The bounds range from 0.1 ms (a barrier within a host) to 13 s (a large gradient on a slow network). */
 const HISTOGRAM_BOUNDS_SECONDS = [0.0001, 0.0004, 0.0016, 0.0064, 0.0256, 0.1024, 0.4096, 1.6384, 6.5536, 13.1072];
 
 /** Registers the metrics. `rank` returns the worker's current rank, which can change when workers join or leave. */

@@ -76,7 +76,7 @@ export function stepTimeline(send: (trace: Trace) => void, readings: Pick<ClockR
       for (const { name, beginSeconds, endSeconds } of passes) add('step', name, toMs(beginSeconds), toMs(endSeconds));
       const gradients = stepPhases.findLast(({ phase }) => phase === 'gradients');
       const backward = passes.at(-1);
-      // The `bulk` lane sums the gradients. This span is the part that outlasts (is not hidden by) backward.
+      // The `bulk` lane sums the gradients. This span is the part that outlasts the backward pass.
       if (gradients !== undefined && backward !== undefined && exchanges.some(({ lane }) => lane === 'bulk')) {
         add('step', 'sums not hidden', toMs(backward.endSeconds), gradients.endMs);
       }
