@@ -120,7 +120,13 @@ describe('leak detection', () => {
     expect(grownOf((at) => ({ resources: 6 * at }), 7)).toEqual([]);
   });
 
+  it('ignores the handles of work in progress', () => {
+    expect(grownOf((at) => ({ resources: [11, 13][at - 10] ?? 7 }), 12)).toEqual([]);
+    expect(grownOf((at) => ({ resources: [13, 13][at - 10] ?? 7 }), 12)).toEqual([]);
+  });
+
   it('detects usage that grows with each fault', () => {
+    expect(grownOf((at) => ({ resources: 7 + at }), 16)).toEqual(['open Node handles']);
     expect(grownOf((at) => ({ descriptors: 80 + at }))).toEqual(['file descriptors']);
     expect(grownOf((at) => ({ residentBytes: (400 + 2 * at) * MIB }))).toEqual(['resident memory']);
     expect(grownOf((at) => ({ externalBytes: 128 * at * MIB }))).toEqual(['memory outside the heap']);

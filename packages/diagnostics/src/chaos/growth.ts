@@ -27,7 +27,7 @@ export interface Growth {
   readonly who: string;
   readonly name: string;
   readonly unit: '' | 'MiB';
-  /** The median of the samples' second quarter, which skips the warm-up. `late` is that of the last quarter. */
+  /** The level in the samples' second quarter, which skips the warm-up. `late` is that of the last quarter. */
   readonly early: number;
   readonly late: number;
   readonly isGrown: boolean;
@@ -50,10 +50,12 @@ export function growthOf(all: readonly Vitals[]): Growth[] {
       );
       const quarter = values.length / 4;
       const isEnough = values.length >= MIN_SAMPLES;
+      // Work in progress only ever adds handles, whereas a leak raises their minimum.
+      const levelOf = (part: number[]): number => (key === 'resources' ? Math.min(...part) : median(part, 'upper'));
       const early = isEnough
-        ? median(values.slice(Math.floor(quarter), Math.ceil(2 * quarter)), 'upper')
+        ? levelOf(values.slice(Math.floor(quarter), Math.ceil(2 * quarter)))
         : (values[0] as number);
-      const late = isEnough ? median(values.slice(Math.floor(3 * quarter)), 'upper') : (values.at(-1) as number);
+      const late = isEnough ? levelOf(values.slice(Math.floor(3 * quarter))) : (values.at(-1) as number);
       const scale = unit === 'MiB' ? MIB : 1;
       return { who, name, unit, early: early / scale, late: late / scale, isGrown: isEnough && late - early > slack };
     });

@@ -1,5 +1,6 @@
 import { createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { corruptNextFrame } from './corrupt-frame.ts';
@@ -40,7 +41,7 @@ async function perform(request: InsideRequest): Promise<InsideAnswer> {
   switch (request.kind) {
     case 'memory':
       collectGarbage();
-      return { kind: 'memory', ...process.memoryUsage(), resources: process.getActiveResourcesInfo().length };
+      return { kind: 'memory', ...process.memoryUsage(), resources: await countLastingHandles() };
     case 'corrupt':
       return { kind: 'done', what: await corruptNextFrame(request.draw) };
     case 'drop':
@@ -52,4 +53,20 @@ async function perform(request: InsideRequest): Promise<InsideAnswer> {
 function collectGarbage(): void {
   setFlagsFromString('--expose-gc');
   (runInNewContext('gc') as () => void)();
+}
+
+const HANDLE_READINGS = 10;
+const READING_INTERVAL_MS = 5;
+
+/**
+ * Returns the fewest open handles in several readings. A busy decoder holds four, and each pending collective op has a
+ * timer, so a single reading shows what the process is doing at that moment. A leaked handle is in every reading.
+ */
+async function countLastingHandles(): Promise<number> {
+  let fewest = Infinity;
+  for (let reading = 0; reading < HANDLE_READINGS; reading++) {
+    await sleep(READING_INTERVAL_MS);
+    fewest = Math.min(fewest, process.getActiveResourcesInfo().length);
+  }
+  return fewest;
 }
