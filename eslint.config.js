@@ -113,7 +113,7 @@ const coordinatorFolders = [
 ];
 
 export default tseslint.config(
-  { ignores: ['**/dist/**', '**/generated/**', '**/node_modules/**', '.nx/**', '**/runs/**'] },
+  { ignores: ['**/dist/**', '**/generated/**', '**/node_modules/**', '.nx/**', '.release/**', '**/runs/**'] },
   ...tseslint.configs.recommended,
   {
     files: ['**/*.ts'],

@@ -24,3 +24,11 @@ it.each(['dependencies', 'optionalDependencies'] as const)('the root lists the %
   const outside = needed.filter(([name]) => !name.startsWith('@circlet/') && name !== '@tensorflow/tfjs-node-gpu');
   expect(manifestOf('.')[kind] ?? {}).toEqual(Object.fromEntries(outside));
 });
+
+// Each released package has its own version. A range that stopped matching would send npm to the registry.
+it("packages accept any version of the workspace's other packages", () => {
+  const ranges = shipped.flatMap(({ dependencies, devDependencies }) =>
+    Object.entries({ ...dependencies, ...devDependencies }),
+  );
+  expect(ranges.filter(([name, range]) => name.startsWith('@circlet/') && range !== '*')).toEqual([]);
+});

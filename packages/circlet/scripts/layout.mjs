@@ -1,0 +1,54 @@
+// The workspace's private packages are on no registry, so they travel in the dist/node_modules of a package that needs them.
+// npm's own bundleDependencies would also pack their native dependencies, for one platform only, and tfjs-node-gpu, whose kernels
+// the worker's bundle already contains.
+import { cpSync, existsSync, mkdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+export const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
+
+export const manifestOf = (folder) => JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
+export const isInWorkspace = (name) => name.startsWith('@circlet/');
+
+/** Returns the folders of the workspace's packages that the package in `folder` needs, directly or not. */
+export function workspaceDependencies(folder, found = new Set()) {
+  for (const name of Object.keys(manifestOf(folder).dependencies ?? {}).filter(isInWorkspace)) {
+    const dependency = realpathSync(join(ROOT, 'node_modules', name));
+    if (!found.has(dependency)) workspaceDependencies(dependency, found.add(dependency));
+  }
+  return [...found];
+}
+
+/** Copies files and folders without the build's own records. Source maps are of use only beside the sources. */
+export function copyFiles(from, files, to) {
+  const leftOut = files.includes('src') ? /\.(?:tsbuildinfo|built)$/ : /\.(?:map|tsbuildinfo|built)$/;
+  for (const file of files.filter((file) => existsSync(join(from, file)))) {
+    cpSync(join(from, file), join(to, file), { recursive: true, filter: (path) => !leftOut.test(path) });
+  }
+}
+
+/** Writes a package.json without the export condition that leads to the workspace's sources. */
+export function writeManifest(folder, manifest) {
+  mkdirSync(folder, { recursive: true });
+  const text = JSON.stringify(manifest, (key, value) => (key === '@circlet/source' ? undefined : value), 2);
+  writeFileSync(join(folder, 'package.json'), `${text}\n`);
+}
+
+/** Copies the built workspace packages that the package in `folder` needs into `out`/dist/node_modules. */
+export function embedDependencies(folder, out) {
+  for (const dependency of workspaceDependencies(folder)) {
+    const { name, version, type, sideEffects, exports, files } = manifestOf(dependency);
+    const target = join(out, 'dist/node_modules', name);
+    writeManifest(target, { name, version, type, sideEffects, exports });
+    const built = files.filter((file) => !/^(?:src|commonjs|.*\.md)$/.test(file));
+    copyFiles(dependency, built, target);
+  }
+}
+
+/** Replaces `out`/dist with the program and library `circlet`. */
+export function stageProgram(out) {
+  const folder = join(ROOT, 'packages/circlet');
+  rmSync(join(out, 'dist'), { recursive: true, force: true });
+  copyFiles(folder, ['dist'], out);
+  embedDependencies(folder, out);
+}
