@@ -1,3 +1,9 @@
+/**
+ * The networks that turn images into embeddings, for any TensorFlow.js backend in Node.
+ *
+ * @module @circlet/backbone
+ */
+
 import * as ops from '@circlet/ops';
 import * as tf from '@tensorflow/tfjs-core';
 import { provideRuntime } from './runtime.ts';

@@ -12,9 +12,13 @@ import {
   initialParameters,
   iresnet,
   mgn,
+  mobileFaceNet,
   type Network,
   pcb,
+  resnet18,
+  resnet34,
   resnet50,
+  vit,
 } from '../src/index.ts';
 
 beforeAll(async () => {
@@ -26,6 +30,30 @@ const tiny = { depth: 18, widthMultiplier: 0.0625, embeddingDimension: 5 } as co
 
 /** Matches the error of options that have exactly these problems. */
 const refusal = (...problems: string[]): Error => failure({ code: 'CIRCLET_BACKBONE_OPTIONS', problems });
+
+describe('unknown options', () => {
+  const warningsOf = (build: () => unknown) => {
+    using warn = vi.spyOn(console, 'warn').mockReturnValue();
+    build();
+    return warn.mock.calls.flat();
+  };
+
+  it.each([abe, bier, bnInception, hdc, iresnet, mgn, mobileFaceNet, pcb, resnet18, resnet34, resnet50, vit])(
+    '%o warns with the nearest name, and builds its default network',
+    (build) => {
+      expect(warningsOf(() => build())).toEqual([]);
+      const options = { width: 0.5, inputshap: [8, 8, 3] } as never;
+      expect(warningsOf(() => expect(build(options).name).toBe(build().name))).toEqual([
+        expect.stringMatching(new RegExp(`^${build.name}: .*"width".*"widthMultiplier"`)),
+        expect.stringMatching(/"inputshap".*"inputShape"/),
+      ]);
+    },
+  );
+
+  it('warns of a depth in place of the options', () => {
+    expect(warningsOf(() => iresnet(100 as never))).toEqual([expect.stringMatching(/100.*depth/)]);
+  });
+});
 
 describe('options', () => {
   it('names every bad option of IResNet in one error', () => {

@@ -8,6 +8,7 @@ import { upperTriangle } from './pairs.ts';
 import { pairLossOfParts } from './parts.ts';
 import { meanOverAnchors } from './result.ts';
 import { unitRows } from './unit-vectors.ts';
+import { warnOfUnknownOptions } from './unknown-options.ts';
 
 // Shapes: B = batch size, L = learners, E = embedding dimension of one learner, D = that of all learners.
 
@@ -39,6 +40,7 @@ export interface AbeLossOptions {
  */
 export function abeLoss(options: AbeLossOptions = {}): MemoryLoss {
   const { learners = 8, margin = 1, divergenceMargin = 1, divergenceWeight = 1 } = options;
+  warnOfUnknownOptions('abeLoss', options, { learners, margin, divergenceMargin, divergenceWeight });
   const name = 'abe';
   throwIfAny(name, [
     ...(Number.isInteger(learners) && learners >= 2

@@ -8,6 +8,7 @@ import { pairLoss } from './pair-loss.ts';
 import { type PairMasks, pairMasks, pairTallies, withAnyPair } from './pairs.ts';
 import { splitBySizes, meanOfParts } from './parts.ts';
 import { lossResult } from './result.ts';
+import { warnOfUnknownOptions } from './unknown-options.ts';
 
 // Shapes: B = batch size, R = compared samples (here B), D = embedding dimension, E = that of one learner. A learner is
 // one slice of the embedding, and the learners form a boosted ensemble.
@@ -41,6 +42,7 @@ export interface BierLossOptions {
  */
 export function bierLoss(options: BierLossOptions = {}): PairLevelLoss {
   const { learners = [3, 5, 8], scale = 2, threshold = 0.5, negativeCost = 25, shrinkage = 0.06 } = options;
+  warnOfUnknownOptions('bierLoss', options, { learners, scale, threshold, negativeCost, shrinkage });
   const name = 'bier';
   const areValid = learners.length > 0 && learners.every((size) => Number.isInteger(size) && size > 0);
   throwIfAny(name, [

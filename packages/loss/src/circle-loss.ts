@@ -6,11 +6,12 @@ import type { Exponents } from './exponents.ts';
 import { EXCLUDED, logSumExp, softplus } from './log-sum-exp.ts';
 import { marginSoftmax } from './margin-softmax.ts';
 import { normalizeMemory } from './memory.ts';
-import { minePairs, miningProblems, type PairMining } from './mining.ts';
+import { minePairs, miningProblems, miningWithDefaults, type PairMining } from './mining.ts';
 import { enumProblems, numberProblems, positiveProblems, throwIfAny } from './option-checks.ts';
 import { pairLoss } from './pair-loss.ts';
 import { pairMasks, pairTallies, upperTriangle } from './pairs.ts';
 import { lossResult } from './result.ts';
+import { warnOfUnknownOptions } from './unknown-options.ts';
 
 // Shapes: B = batch size, D = embedding dimension, R = B plus the size of the cross-batch memory, if there is one. s_p
 // is the cosine similarity of a same-class (positive) pair, and s_n that of a different-class (negative) pair.
@@ -60,8 +61,8 @@ export type PairReduction = 'anchor-mean' | 'pooled' | 'pooled-triangle';
 
 export const PAIR_REDUCTIONS: readonly PairReduction[] = ['anchor-mean', 'pooled', 'pooled-triangle'];
 
-/** The options of class-level Circle loss: γ and m, or all five parameters. */
-export type ClassCircleOptions = CircleParameters & {
+/** The options of class-level Circle loss. An optimum or a margin Δ that you leave out follows from m, by Eq. 8. */
+export type ClassCircleOptions = Partial<CircleMargin & CircleFive> & {
   /**
    * Detaches the weights α_p and α_n from the gradient (Eq. 9 and 10). Default: true. Keras and TensorFlow Similarity do not
    * detach them, which draws negatives towards s_n = 0 instead of −m.
@@ -87,10 +88,13 @@ export type CircleOptions = ClassCircleOptions & {
  * @example
  * const { loss, statistics } = circleLoss({ gamma: 80, margin: 0.4 })(embeddings, labels);
  */
-export function circleLoss(options: CircleOptions = circlePresets.retrieval): MemoryLoss {
-  const { reduction = 'anchor-mean', detach = true, mining } = options;
+export function circleLoss(options: CircleOptions = {}): MemoryLoss {
+  const { reduction = 'anchor-mean', detach = true } = options;
+  const mining = miningWithDefaults('circleLoss', options.mining);
+  const parameters = allParameters('circle', options, circlePresets.retrieval);
+  warnOfUnknownOptions('circleLoss', options, { ...parameters, detach, reduction, mining });
   throwIfAny('circle', [...enumProblems('reduction', reduction, PAIR_REDUCTIONS), ...miningProblems(mining)]);
-  return pairLevel('circle', circleExponents(fiveParameters('circle', options), detach), reduction, mining);
+  return pairLevel('circle', circleExponents(parameters, detach), reduction, mining);
 }
 
 /**
@@ -103,10 +107,12 @@ export function circleLoss(options: CircleOptions = circlePresets.retrieval): Me
  * @example
  * const { loss } = classHead(classCircleLoss({ gamma: 256, margin: 0.25 }))(embeddings, weights, labels);
  */
-export function classCircleLoss(options: ClassCircleOptions = circlePresets.face): ShardableLoss {
+export function classCircleLoss(options: ClassCircleOptions = {}): ShardableLoss {
   const name = 'class-circle';
-  const exponents = circleExponents(fiveParameters(name, options), options.detach ?? true);
-  return marginSoftmax({ name, logits: 'cosine', exponents });
+  const detach = options.detach ?? true;
+  const parameters = allParameters(name, options, circlePresets.face);
+  warnOfUnknownOptions('classCircleLoss', options, { ...parameters, detach });
+  return marginSoftmax({ name, logits: 'cosine', exponents: circleExponents(parameters, detach) });
 }
 
 /** Eq. 5 and 6: the logits are −γ α_p (s_p − Δ_p) with α_p = [O_p − s_p]₊, and γ α_n (s_n − Δ_n) with α_n = [s_n − O_n]₊. */
@@ -149,7 +155,7 @@ export function pairLevel(
   name: string,
   exponents: Exponents,
   reduction: PairReduction,
-  mining: PairMining | undefined,
+  mining: Required<PairMining> | undefined,
 ): MemoryLoss {
   return pairLoss(name, (embeddings_BD, labels_B, memory) => {
     const normalizedMemory = normalizeMemory(name, memory, embeddings_BD);
@@ -191,23 +197,21 @@ function overAnchors(sums_B: tf.Tensor1D): tf.Tensor1D {
   return logSumExp(tf.expandDims(sums_B, 0) as tf.Tensor2D);
 }
 
-/** Validates either form of the parameters, and returns all five. @throws LossOptionsError */
-function fiveParameters(loss: string, parameters: CircleParameters): CircleFive {
-  const eitherForm = parameters as CircleMargin & CircleFive;
-  const { gamma, margin, optimumPositive, optimumNegative, deltaPositive, deltaNegative } = eitherForm;
-  const explicit = { optimumPositive, optimumNegative, deltaPositive, deltaNegative };
-  const isExplicit = Object.values(explicit).some((value) => value !== undefined);
-  const problems =
-    isExplicit && margin !== undefined
-      ? ['margin and the five-parameter form exclude each other, give one of them']
-      : numberProblems(isExplicit ? explicit : { margin });
-  throwIfAny(loss, [...positiveProblems({ gamma }), ...problems]);
-  if (isExplicit) return { gamma, ...explicit };
-  return {
-    gamma,
-    optimumPositive: 1 + margin,
-    optimumNegative: -margin,
-    deltaPositive: 1 - margin,
-    deltaNegative: margin,
-  };
+/** Fills in γ and m from `defaults`, and the four others from m (Eq. 8). @throws LossOptionsError */
+function allParameters(loss: string, given: ClassCircleOptions, defaults: CircleMargin): CircleMargin & CircleFive {
+  const { gamma = defaults.gamma, margin = defaults.margin } = given;
+  throwIfAny(loss, [...positiveProblems({ gamma }), ...numberProblems({ margin })]);
+  const { optimumPositive = 1 + margin, optimumNegative = -margin } = given;
+  const { deltaPositive = 1 - margin, deltaNegative = margin } = given;
+  const four = { optimumPositive, optimumNegative, deltaPositive, deltaNegative };
+  const isMarginUnused =
+    given.margin !== undefined && Object.keys(four).every((key) => given[key as keyof typeof four] !== undefined);
+  throwIfAny(loss, [
+    ...numberProblems(four),
+    ...(isMarginUnused ? ['margin and the five-parameter form exclude each other, give one of them'] : []),
+  ]);
+  if (margin > 1 && gamma < margin) {
+    console.warn(`${loss}: margin is ${margin}, although no cosine exceeds 1. Are gamma and margin swapped?`);
+  }
+  return { gamma, margin, ...four };
 }

@@ -1,9 +1,10 @@
+import * as tf from '@tensorflow/tfjs-core';
 import { classLogits } from './class-logits.ts';
 import type { ClassHead, ClassLevelLoss, ClassShard, ShardableLoss } from './contract.ts';
 import { LossOptionsError } from './errors.ts';
 import { labelTensor } from './inputs.ts';
-import { tidyResult } from './result.ts';
 import { nonzeroRows } from './unit-vectors.ts';
+import { warnOfUnknownOptions } from './unknown-options.ts';
 
 /**
  * Combines a class-level loss with the logits that it needs.
@@ -14,8 +15,8 @@ import { nonzeroRows } from './unit-vectors.ts';
  */
 export function classHead(loss: ClassLevelLoss): ClassHead {
   const logits = classLogits[loss.logits];
-  return (embeddings_BD, weights_CD, labels) =>
-    tidyResult(() => {
+  return (embeddings_BD: tf.Tensor2D, weights_CD: tf.Tensor2D, labels) =>
+    tf.tidy(() => {
       const logits_BC = logits(embeddings_BD, weights_CD);
       const labels_B = labelTensor(loss.name, labels);
       return loss(logits_BC, labels_B, loss.logits === 'cosine' ? nonzeroRows(embeddings_BD) : undefined);
@@ -36,7 +37,8 @@ export function classHead(loss: ClassLevelLoss): ClassHead {
  * const { loss } = head(embeddings, weights, labels);
  */
 export function shardedClassHead(loss: ShardableLoss, shard: ClassShard): ClassHead {
-  const { firstClass, numClasses } = shard;
+  const { firstClass, numClasses, gather, allReduce } = shard;
+  warnOfUnknownOptions('shardedClassHead', shard, { firstClass, numClasses, gather, allReduce });
   if (!Number.isInteger(firstClass) || !Number.isInteger(numClasses) || firstClass < 0 || firstClass >= numClasses) {
     throw new LossOptionsError(loss.name, [
       `firstClass must be an integer from 0 to below numClasses, got ${firstClass} of ${numClasses}`,

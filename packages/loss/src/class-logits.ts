@@ -15,11 +15,11 @@ import { rowCosines, unitRows } from './unit-vectors.ts';
  * const { loss } = arcFaceLoss()(classLogits.cosine(embeddings, weights), labels);
  */
 export const classLogits: { readonly cosine: ClassLogits; readonly inner: ClassLogits } = {
-  cosine: (embeddings_BD, weights_CD) => {
+  cosine: (embeddings_BD: tf.Tensor2D, weights_CD: tf.Tensor2D) => {
     checkSizes(embeddings_BD, weights_CD);
     return tf.tidy(() => rowCosines(unitRows(embeddings_BD).unit_BD, weights_CD));
   },
-  inner: (embeddings_BD, weights_CD) => {
+  inner: (embeddings_BD: tf.Tensor2D, weights_CD: tf.Tensor2D) => {
     checkSizes(embeddings_BD, weights_CD);
     return tf.matMul(embeddings_BD, weights_CD, false, true);
   },

@@ -1,4 +1,5 @@
 import { countProblems, throwIfAny } from './option-checks.ts';
+import { warnOfUnknownOptions } from './unknown-options.ts';
 
 export interface ClassWeightOptions {
   /** The embedding dimension D. */
@@ -23,6 +24,14 @@ export interface ClassWeightOptions {
 export function initialClassWeights(options: ClassWeightOptions): Float32Array<ArrayBuffer> {
   const { dimension, numClasses, seed, standardDeviation = 0.01, firstClass = 0 } = options;
   const { numRows = numClasses - firstClass } = options;
+  warnOfUnknownOptions('initialClassWeights', options, {
+    dimension,
+    numClasses,
+    seed,
+    standardDeviation,
+    firstClass,
+    numRows,
+  });
   throwIfAny('initialClassWeights', [
     ...countProblems({ dimension, numClasses, numRows }),
     ...(firstClass + numRows > numClasses

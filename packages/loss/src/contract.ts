@@ -1,11 +1,20 @@
-import type { Scalar, Tensor1D, Tensor2D, Tensor3D } from '@tensorflow/tfjs-core';
+import type { Scalar, Tensor, Tensor1D, Tensor2D, Tensor3D } from '@tensorflow/tfjs-core';
 
 // The types that all losses share. s_p and s_n are an anchor's similarities to its own class and to other classes.
 // Shapes: B = anchors in the batch, D = embedding dimension, C = classes, M = rows of the cross-batch memory.
 // A pair-level loss compares samples with each other, and a class-level loss compares them with class weights.
 
+/**
+ * Any `tf.Tensor`, such as a variable or a model's prediction. The losses check its rank when they are called.
+ */
+// Unlike `Tensor`, this also passes for a `Tensor2D`, which the arguments of a user's own loss or head must.
+// eslint-disable-next-line @typescript-eslint/no-explicit-any
+export type AnyTensor = Tensor<any>;
+
+// The containers of tensors are types, because `tf.tidy` and `tf.dispose` accept no interface.
+
 /** Scalar statistics of the batch. They have no gradient. */
-export interface LossStatistics {
+export type LossStatistics = {
   /** Mean s_p over positive pairs; 0 when there are none. */
   readonly meanPositive: Scalar;
   /** Mean s_n over negative pairs; 0 when there are none. */
@@ -19,9 +28,10 @@ export interface LossStatistics {
   readonly validAnchors: Scalar;
   /** The number of embeddings with a norm below 1e-6. They are excluded from all pairs. */
   readonly zeroVectors: Scalar;
-}
+};
 
-export interface LossResult {
+/** The caller owns these tensors. Call the loss inside `tf.tidy` or `minimize`, or pass the result to `tf.dispose`. */
+export type LossResult = {
   /** The scalar to minimize: by default the mean of `losses_B` over valid anchors, or 0 if there is none. */
   readonly loss: Scalar;
   /** The loss of each anchor, or 0 where it is not valid. */
@@ -34,28 +44,28 @@ export interface LossResult {
    * samples or classes, and [1] marks each as positive (1), negative (−1) or neither (0).
    */
   readonly sample_2RK: Tensor3D;
-}
+};
 
 /** There is one label for each sample: an int32 tensor [B], or an array or typed array of integers. */
-export type Labels = Tensor1D | ArrayLike<number>;
+export type Labels = AnyTensor | ArrayLike<number>;
 
 /**
  * The losses' call signatures. They are declared as methods, whose parameters TypeScript checks loosely, so a user's
  * loss that accepts only tensor labels fits too. That is safe, because wrappers such as `classHead` pass only tensors.
  */
 interface Signatures {
-  pair(this: void, embeddings_BD: Tensor2D, labels_B: Labels): LossResult;
+  pair(this: void, embeddings_BD: AnyTensor, labels_B: Labels): LossResult;
   /** @param memory More samples to compare the anchors with, from past batches or from other ranks. */
-  memory(this: void, embeddings_BD: Tensor2D, labels_B: Labels, memory?: EmbeddingMemory): LossResult;
+  memory(this: void, embeddings_BD: AnyTensor, labels_B: Labels, memory?: EmbeddingMemory): LossResult;
   /**
    * The logits come from `classLogits`. Labels are class indices, and a sample whose label is outside 0 … C − 1 is
-   * ignored.
+   * ignored. That draws a warning if the labels are an array, or a tensor of the cpu or wasm backend.
    *
    * @param nonzero_B A mask that is 0 for zero embeddings, which are ignored and counted. `classHead` passes it,
    * because cosines of 0 alone do not tell them from embeddings that are orthogonal to all weights. Default: all 1.
    */
-  logits(this: void, logits_BC: Tensor2D, labels_B: Labels, nonzero_B?: Tensor1D): LossResult;
-  head(this: void, embeddings_BD: Tensor2D, weights_CD: Tensor2D, labels_B: Labels): LossResult;
+  logits(this: void, logits_BC: AnyTensor, labels_B: Labels, nonzero_B?: AnyTensor): LossResult;
+  head(this: void, embeddings_BD: AnyTensor, weights_CD: AnyTensor, labels_B: Labels): LossResult;
 }
 
 type PairCall = Signatures['pair'];
@@ -112,7 +122,7 @@ export interface ShardableLoss extends ClassLevelLoss {
 }
 
 /** Computes logits [B, C]. `weights_CD` has one row per class, as in torch.nn.Linear. */
-export type ClassLogits = (embeddings_BD: Tensor2D, weights_CD: Tensor2D) => Tensor2D;
+export type ClassLogits = (embeddings_BD: AnyTensor, weights_CD: AnyTensor) => Tensor2D;
 
 /**
  * A cross-batch memory (Wang et al., CVPR 2020) of past embeddings, newest first. Embeddings drift slowly late in training, so
@@ -120,8 +130,8 @@ export type ClassLogits = (embeddings_BD: Tensor2D, weights_CD: Tensor2D) => Ten
  *
  * Both tensors have a fixed shape, so a compiled step can take and return them. Unused rows are zero, and the losses ignore them.
  */
-export interface EmbeddingMemory {
+export type EmbeddingMemory = {
   readonly embeddings_MD: Tensor2D;
   /** The int32 label of each row. */
   readonly labels_M: Tensor1D;
-}
+};

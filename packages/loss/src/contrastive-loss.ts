@@ -8,6 +8,7 @@ import { normalizeMemory } from './memory.ts';
 import { pairLoss } from './pair-loss.ts';
 import { pairMasks, pairTallies, withAnyPair } from './pairs.ts';
 import { lossResult } from './result.ts';
+import { warnOfUnknownOptions } from './unknown-options.ts';
 
 // Shapes: B = anchors, R = their partners (the batch, then any cross-batch memory), D = embedding dimension.
 
@@ -34,6 +35,7 @@ export interface ContrastiveOptions {
  */
 export function contrastiveLoss(options: ContrastiveOptions = {}): MemoryLoss {
   const { margin = 1, normalize = true, squared = false } = options;
+  warnOfUnknownOptions('contrastiveLoss', options, { margin, normalize, squared });
   const name = 'contrastive';
   throwIfAny(name, positiveProblems({ margin }));
   return pairLoss(name, (embeddings_BD, labels_B, memory) => {

@@ -8,6 +8,7 @@ import { pairLoss } from './pair-loss.ts';
 import { pairMasks, pairTallies, upperTriangle, withAnyPair } from './pairs.ts';
 import { splitEqually, meanOfParts } from './parts.ts';
 import { lossResult } from './result.ts';
+import { warnOfUnknownOptions } from './unknown-options.ts';
 
 // Shapes: B = R = batch size, E = embedding dimension of one level of the cascade, D = that of all levels, N = B².
 
@@ -36,6 +37,7 @@ export interface HdcLossOptions {
  */
 export function hdcLoss(options: HdcLossOptions = {}): PairLevelLoss {
   const { hardShares = [1, 0.5, 0.2], margin = 1, negativeWeight = 10 } = options;
+  warnOfUnknownOptions('hdcLoss', options, { hardShares, margin, negativeWeight });
   const name = 'hdc';
   const areFractions = hardShares.length > 0 && hardShares.every((fraction) => fraction > 0 && fraction <= 1);
   throwIfAny(name, [

@@ -21,6 +21,7 @@ export { classHead, classRange, shardedClassHead } from './class-head.ts';
 export { classLogits } from './class-logits.ts';
 export { initialClassWeights, type ClassWeightOptions } from './class-weights.ts';
 export type {
+  AnyTensor,
   ClassHead,
   ClassLevelLoss,
   ClassLogits,

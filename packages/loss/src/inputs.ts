@@ -1,4 +1,4 @@
-import { type Tensor, type Tensor1D, type Tensor2D, tensor1d } from '@tensorflow/tfjs-core';
+import { getBackend, type Tensor, type Tensor1D, type Tensor2D, tensor1d } from '@tensorflow/tfjs-core';
 import type { Labels } from './contract.ts';
 import { LossInputError } from './errors.ts';
 
@@ -36,20 +36,32 @@ export function checkedLabels(loss: string, matrixName: string, matrix: Tensor2D
   return labels_B;
 }
 
+/** The values of the label tensors that were made from arrays. */
+const labelArrays = new WeakMap<Tensor, readonly number[]>();
+
 /** Returns a tensor as it is, and makes an int32 tensor of an array. @throws LossInputError unless every entry fits int32 */
 export function labelTensor(loss: string, labels: Labels): Tensor1D {
-  if (isTensor(labels)) return labels;
+  if (isTensor(labels)) return labels as Tensor1D;
   if (!Array.isArray(labels) && !ArrayBuffer.isView(labels)) {
     throw new LossInputError(loss, 'labels', `must be an int32 tensor or an array of integers, got ${typeof labels}`);
   }
-  const values: unknown[] = Array.from(labels);
+  const values: unknown[] = Array.from(labels as ArrayLike<unknown>);
   const index = values.findIndex((label) => typeof label !== 'number' || (label | 0) !== label);
-  if (index < 0) return tensor1d(values as number[], 'int32');
+  if (index < 0) {
+    const labels_B = tensor1d(values as number[], 'int32');
+    labelArrays.set(labels_B, values as number[]);
+    return labels_B;
+  }
   const wrong = values[index];
   const [got, remedy] = Array.isArray(wrong)
     ? ['an array', 'pass one class index for each sample, which for one-hot rows is their argMax']
     : [`the ${typeof wrong} ${String(wrong)}`, 'number the classes 0, 1, 2, …'];
   throw new LossInputError(loss, 'labels', `must be 32-bit integers, got ${got} at index ${index}; ${remedy}`);
+}
+
+/** Returns the labels' values if they are on the host. Reading others would stall a GPU, or fail in a traced graph. */
+export function labelsOnHost(labels_B: Tensor1D): ArrayLike<number> | undefined {
+  return labelArrays.get(labels_B) ?? (['cpu', 'wasm'].includes(getBackend()) ? labels_B.dataSync() : undefined);
 }
 
 /** This avoids `instanceof`, because the caller's tensors may come from another copy of tfjs-core. */
@@ -82,8 +94,8 @@ export function checkMatrix(loss: string, name: string, matrix: Tensor2D): void 
 }
 
 /**
- * Checks that class indices lie in 0 … numClasses − 1. Call it before a class-level loss, which cannot read labels in a traced
- * graph and ignores samples whose label is out of range.
+ * Checks that class indices lie in 0 … numClasses − 1. A class-level loss ignores samples whose label is out of range, and
+ * can warn of them only if the labels are on the host.
  *
  * @throws LossInputError that names the first invalid label
  * @example

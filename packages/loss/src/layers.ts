@@ -18,9 +18,7 @@ export function layersLoss(
     tf.tidy(() => {
       // Each of the B rows holds K copies of its sample's label, where K is 1 or the width of the model's output.
       const targets_BK = tf.reshape<tf.Rank.R2>(targets, [targets.shape[0] ?? 1, -1]);
-      assertIntegerTargets(loss.name, targets_BK);
-      const labels_B = tf.cast(tf.reshape<tf.Rank.R1>(tf.slice2d(targets_BK, [0, 0], [-1, 1]), [-1]), 'int32');
-      return loss(outputs as tf.Tensor2D, labels_B).loss;
+      return loss(outputs, labelTensor(loss.name, labelsOfTargets(loss.name, targets_BK))).loss;
     });
 }
 
@@ -49,18 +47,18 @@ export function layersTargets(model: { readonly outputShape: readonly unknown[] 
   return tf.tidy(() => {
     const labelValues: tf.Tensor = labelTensor('layersTargets', labels);
     const labels_NK = tf.reshape<tf.Rank.R2>(labelValues, [labelValues.shape[0] ?? 1, -1]);
-    assertIntegerTargets('layersTargets', labels_NK);
-    return tf.tile(tf.cast(tf.slice2d(labels_NK, [0, 0], [-1, 1]), 'int32'), [1, width]);
+    const labels_N = labelTensor('layersTargets', labelsOfTargets('layersTargets', labels_NK));
+    return tf.tile(tf.expandDims<tf.Tensor2D>(labels_N, 1), [1, width]);
   });
 }
 
-/** Checks that each row repeats one integer. One-hot rows would pass a shape check, and train on two classes. */
-function assertIntegerTargets(loss: string, targets_BK: tf.Tensor2D): void {
+/** Returns the integer that each row repeats. One-hot rows would pass a shape check, and train on two classes. */
+function labelsOfTargets(loss: string, targets_BK: tf.Tensor2D): ArrayLike<number> {
   const values = targets_BK.dataSync();
   const width = targets_BK.shape[1];
   const firstOfRow = (at: number): number | undefined => values[at - (at % width)];
   const index = values.findIndex((value, at) => !Number.isInteger(value) || value !== firstOfRow(at));
-  if (index < 0) return;
+  if (index < 0) return values.filter((_, at) => at % width === 0);
   throw new LossInputError(
     loss,
     'labels',

@@ -8,6 +8,7 @@ import { logSumExp, softplus } from './log-sum-exp.ts';
 import { pairLoss } from './pair-loss.ts';
 import { pairMasks, pairTallies } from './pairs.ts';
 import { lossResult } from './result.ts';
+import { warnOfUnknownOptions } from './unknown-options.ts';
 
 // Shapes: B = R = samples of the batch, D = embedding dimension. Rows and columns are the two samples of a pair.
 
@@ -32,6 +33,7 @@ export interface LiftedStructureOptions {
  */
 export function liftedStructureLoss(options: LiftedStructureOptions = {}): PairLevelLoss {
   const { margin = 1, normalize = true } = options;
+  warnOfUnknownOptions('liftedStructureLoss', options, { margin, normalize });
   const name = 'lifted-structure';
   throwIfAny(name, numberProblems({ margin }));
   return pairLoss(name, (embeddings_BD, labels_B) => {

@@ -1,5 +1,5 @@
 import * as tf from '@tensorflow/tfjs-core';
-import type { EmbeddingMemory, Labels } from './contract.ts';
+import type { AnyTensor, EmbeddingMemory, Labels } from './contract.ts';
 import { checkedLabels } from './inputs.ts';
 import { LossInputError } from './errors.ts';
 import { countProblems, throwIfAny } from './option-checks.ts';
@@ -29,17 +29,16 @@ export function emptyMemory(capacity: number, dimension: number): EmbeddingMemor
  * const memory = remember(emptyMemory(1024, 2), embeddings, labels);
  * const { loss } = circleLoss()(embeddings, labels, memory);
  */
-export function remember(memory: EmbeddingMemory, embeddings_BD: tf.Tensor2D, batchLabels: Labels): EmbeddingMemory {
+export function remember(memory: EmbeddingMemory, embeddings: AnyTensor, labels: Labels): EmbeddingMemory {
+  const embeddings_BD = embeddings as tf.Tensor2D;
   return tf.tidy(() => {
-    const labels_B = checkedLabels('remember', 'embeddings', embeddings_BD, batchLabels);
+    const labels_B = checkedLabels('remember', 'embeddings', embeddings_BD, labels);
     checkMemory('remember', memory, embeddings_BD);
     const [capacity, dimension] = memory.embeddings_MD.shape;
-    const embeddings = tf.concat2d([embeddings_BD, memory.embeddings_MD], 0);
-    const labels = tf.concat1d([labels_B, memory.labels_M]);
     return {
-      embeddings_MD: tf.slice2d(embeddings, [0, 0], [capacity, dimension]),
-      labels_M: tf.slice1d(labels, 0, capacity),
-    } as EmbeddingMemory & tf.TensorContainerObject;
+      embeddings_MD: tf.slice2d(tf.concat2d([embeddings_BD, memory.embeddings_MD], 0), [0, 0], [capacity, dimension]),
+      labels_M: tf.slice1d(tf.concat1d([labels_B, memory.labels_M]), 0, capacity),
+    };
   });
 }
 

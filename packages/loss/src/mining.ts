@@ -3,6 +3,7 @@ import { enumProblems, numberProblems, positiveProblems } from './option-checks.
 import { noGrad } from './custom-gradient.ts';
 import { maskedMax, maskedMin } from './distances.ts';
 import type { PairMasks } from './pairs.ts';
+import { warnOfUnknownOptions } from './unknown-options.ts';
 
 // Shapes: B = anchors, R = the samples that each anchor is compared with.
 
@@ -11,17 +12,30 @@ import type { PairMasks } from './pairs.ts';
  *
  * - `hard` keeps each anchor's least similar positive and most similar negative, with ties (Hermans et al., 2017).
  * - `semi-hard` keeps all positives, and the negatives within `margin` below the least similar positive (after Schroff et al.,
- *   CVPR 2015).
+ *   CVPR 2015). The default margin is 0.2.
  * - `multi-similarity` keeps negatives above the least similar positive minus ε, and positives below the most similar negative
- *   plus ε (Wang et al., CVPR 2019, Eq. 11 and 12).
+ *   plus ε (Wang et al., CVPR 2019, Eq. 11 and 12). The default ε is 0.1.
  */
 export type PairMining =
   | { readonly kind: 'hard' }
-  | { readonly kind: 'semi-hard'; readonly margin: number }
-  | { readonly kind: 'multi-similarity'; readonly epsilon: number };
+  | { readonly kind: 'semi-hard'; readonly margin?: number }
+  | { readonly kind: 'multi-similarity'; readonly epsilon?: number };
+
+/** Fills in a miner's default, and warns of options that it does not have. */
+export function miningWithDefaults(caller: string, mining: PairMining | undefined): Required<PairMining> | undefined {
+  if (mining === undefined) return undefined;
+  const filled =
+    mining.kind === 'semi-hard'
+      ? { kind: mining.kind, margin: mining.margin ?? 0.2 }
+      : mining.kind === 'multi-similarity'
+        ? { kind: mining.kind, epsilon: mining.epsilon ?? 0.1 }
+        : { kind: mining.kind };
+  warnOfUnknownOptions(`${caller}'s mining`, mining, filled);
+  return filled;
+}
 
 /** Returns a message for each bad option of a miner. */
-export function miningProblems(mining: PairMining | undefined): string[] {
+export function miningProblems(mining: Required<PairMining> | undefined): string[] {
   if (mining === undefined) return [];
   const problems = enumProblems('mining.kind', mining.kind, ['hard', 'semi-hard', 'multi-similarity']);
   if (mining.kind === 'semi-hard') problems.push(...positiveProblems({ margin: mining.margin }));
@@ -33,7 +47,7 @@ export function miningProblems(mining: PairMining | undefined): string[] {
 export function minePairs(
   { positive_BR, negative_BR }: PairMasks,
   similarities_BR: tf.Tensor2D,
-  mining: PairMining | undefined,
+  mining: Required<PairMining> | undefined,
 ): Pick<PairMasks, 'positive_BR' | 'negative_BR'> {
   if (mining === undefined) return { positive_BR, negative_BR };
   const s = similarities_BR;

@@ -9,6 +9,7 @@ import { minePairs } from './mining.ts';
 import { pairLoss } from './pair-loss.ts';
 import { pairMasks, pairTallies } from './pairs.ts';
 import { lossResult } from './result.ts';
+import { warnOfUnknownOptions } from './unknown-options.ts';
 
 // Shapes: B = anchors, R = their partners (the batch, then any cross-batch memory), D = embedding dimension.
 
@@ -36,6 +37,7 @@ export interface MultiSimilarityOptions {
  */
 export function multiSimilarityLoss(options: MultiSimilarityOptions = {}): MemoryLoss {
   const { alpha = 2, beta = 50, base = 0.5, epsilon = 0.1 } = options;
+  warnOfUnknownOptions('multiSimilarityLoss', options, { alpha, beta, base, epsilon });
   const name = 'multi-similarity';
   throwIfAny(name, [...positiveProblems({ alpha, beta }), ...numberProblems({ base, epsilon: epsilon ?? 0 })]);
   const mining = epsilon === null ? undefined : ({ kind: name, epsilon } as const);

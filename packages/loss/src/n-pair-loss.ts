@@ -7,6 +7,7 @@ import { logSumExp, softplus } from './log-sum-exp.ts';
 import { pairLoss } from './pair-loss.ts';
 import { masksOf, pairMasks, type PairMasks, pairTallies, upperTriangle } from './pairs.ts';
 import { lossResult } from './result.ts';
+import { warnOfUnknownOptions } from './unknown-options.ts';
 
 // Shapes: B = samples of the batch, D = embedding dimension, R = the samples compared with, which here are the same B.
 // Rows are anchors, and columns positives. `nonzero_B` marks the embeddings that are not all zeros.
@@ -33,6 +34,7 @@ export interface NPairOptions {
  */
 export function nPairLoss(options: NPairOptions = {}): PairLevelLoss {
   const { normWeight = 0.002, normalize = false } = options;
+  warnOfUnknownOptions('nPairLoss', options, { normWeight, normalize });
   const name = 'n-pair';
   throwIfAny(name, [
     ...numberProblems({ normWeight }),

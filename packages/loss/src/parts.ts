@@ -2,9 +2,10 @@ import * as tf from '@tensorflow/tfjs-core';
 import { throwIfAny } from './option-checks.ts';
 import type { ClassHead, LossResult, MemoryLoss, PairLevelLoss } from './contract.ts';
 import { LossInputError } from './errors.ts';
-import { labelTensor } from './inputs.ts';
+import { checkMatrix, labelTensor } from './inputs.ts';
 import { pairLoss } from './pair-loss.ts';
-import { meanOverAnchors, tidyResult } from './result.ts';
+import { meanOverAnchors } from './result.ts';
+import { warnOfUnknownOptions } from './unknown-options.ts';
 
 // Shapes: B = samples, C = classes, D = embedding dimension, M = rows of the cross-batch memory, N = any rows.
 
@@ -26,10 +27,12 @@ export interface EmbeddingParts {
  * const { loss } = head(tf.randomNormal([4, 24]), tf.randomNormal([2, 24]), labels);
  */
 export function classHeadOfParts(head: ClassHead, parts: EmbeddingParts): ClassHead {
-  assertParts(parts);
-  return (embeddings_BD, weights_CD, labels) =>
-    tidyResult(() => {
+  checkParts('classHeadOfParts', parts);
+  return (embeddings_BD: tf.Tensor2D, weights_CD: tf.Tensor2D, labels) =>
+    tf.tidy(() => {
       const labels_B = labelTensor('parts', labels);
+      checkMatrix('parts', 'embeddings', embeddings_BD);
+      checkMatrix('parts', 'weights', weights_CD);
       const weights = splitEqually('weights', weights_CD, parts);
       const embeddings = splitEqually('embeddings', embeddings_BD, parts);
       return meanOfParts(embeddings.map((part, index) => head(part, weights[index] as tf.Tensor2D, labels_B)));
@@ -44,7 +47,7 @@ export function classHeadOfParts(head: ClassHead, parts: EmbeddingParts): ClassH
  * const { loss } = pairLossOfParts(tripletLoss(), { of: 8, first: 3 })(tf.randomNormal([4, 32]), labels);
  */
 export function pairLossOfParts(loss: PairLevelLoss, parts: EmbeddingParts): MemoryLoss {
-  assertParts(parts);
+  checkParts('pairLossOfParts', parts);
   return pairLoss(loss.name, (embeddings_BD, labels_B, memory) => {
     const memoryParts = memory === undefined ? [] : splitEqually('memory', memory.embeddings_MD, parts);
     const results = splitEqually('embeddings', embeddings_BD, parts).map((part, index) => {
@@ -56,7 +59,9 @@ export function pairLossOfParts(loss: PairLevelLoss, parts: EmbeddingParts): Mem
   });
 }
 
-function assertParts({ of: numParts, first = numParts }: EmbeddingParts): void {
+function checkParts(caller: string, parts: EmbeddingParts): void {
+  const { of: numParts, first = numParts } = parts;
+  warnOfUnknownOptions(caller, parts, { of: numParts, first });
   const areCounts = Number.isInteger(numParts) && Number.isInteger(first) && first >= 1 && first <= numParts;
   throwIfAny(
     'parts',

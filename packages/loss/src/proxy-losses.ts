@@ -8,6 +8,7 @@ import { logSumExp, softplus } from './log-sum-exp.ts';
 import { marginSoftmax, oneHotTargets } from './margin-softmax.ts';
 import { lossResult } from './result.ts';
 import { shardableLoss, sumOverRanks } from './shardable-loss.ts';
+import { warnOfUnknownOptions } from './unknown-options.ts';
 
 // Shapes: B = batch size, C = classes in these logits. A sharded head splits the classes over ranks, as in Partial FC,
 // and `shard` then describes this rank's classes.
@@ -30,6 +31,7 @@ export interface ProxyNcaOptions {
  */
 export function proxyNcaLoss(options: ProxyNcaOptions = {}): ShardableLoss {
   const { scale = 1 } = options;
+  warnOfUnknownOptions('proxyNcaLoss', options, { scale });
   const name = 'proxy-nca';
   throwIfAny(name, positiveProblems({ scale }));
   // −d² = 2 cos θ − 2, and the constant cancels, so the logits are the cosines times 2 · scale, with a margin of 0.
@@ -58,6 +60,7 @@ export interface ProxyAnchorOptions {
  */
 export function proxyAnchorLoss(options: ProxyAnchorOptions = {}): ShardableLoss {
   const { alpha = 32, margin = 0.1 } = options;
+  warnOfUnknownOptions('proxyAnchorLoss', options, { alpha, margin });
   const name = 'proxy-anchor';
   throwIfAny(name, [...positiveProblems({ alpha }), ...numberProblems({ margin })]);
   return shardableLoss({ name, logits: 'cosine', weightsPerClass: 1 }, (...inputs) =>

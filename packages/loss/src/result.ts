@@ -53,8 +53,3 @@ export function meanOverAnchors(losses_B: tf.Tensor1D, validAnchors: tf.Scalar):
 function mean({ sum, count }: Tally): tf.Scalar {
   return tf.div(sum, tf.maximum(count, 1));
 }
-
-/** `tf.tidy` for a result of several tensors. */
-export function tidyResult(body: () => LossResult): LossResult {
-  return tf.tidy(() => body() as LossResult & tf.TensorContainerObject);
-}

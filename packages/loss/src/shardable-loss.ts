@@ -2,8 +2,7 @@ import * as tf from '@tensorflow/tfjs-core';
 import { callable } from './callable.ts';
 import type { ClassLevelLoss, ClassShard, Labels, LossResult, ShardableLoss } from './contract.ts';
 import { noGrad, withGradient } from './custom-gradient.ts';
-import { checkNonzeroMask, checkedLabels } from './inputs.ts';
-import { tidyResult } from './result.ts';
+import { checkNonzeroMask, checkedLabels, labelsOnHost } from './inputs.ts';
 
 /**
  * Computes a loss from validated logits [B, C] (batch × classes). `nonzero_B` is 0 for samples whose embedding is all
@@ -24,14 +23,27 @@ export function shardableLoss(
   properties: Pick<ClassLevelLoss, 'name' | 'logits' | 'weightsPerClass'>,
   evaluate: ClassEvaluation,
 ): ShardableLoss {
-  const { name } = properties;
+  const { name, weightsPerClass } = properties;
+  let hasWarned = false;
+  const warnOfLabelsOutside = (labels_B: tf.Tensor1D, numClasses: number): void => {
+    if (hasWarned) return;
+    const outside = Array.from(labelsOnHost(labels_B) ?? []).filter((label) => label < 0 || label >= numClasses);
+    if (outside.length === 0) return;
+    hasWarned = true;
+    console.warn(
+      `${name}: ${outside.length} of ${labels_B.size} labels, such as ${outside[0]}, are outside the classes 0 to ${numClasses - 1}, ` +
+        'so their samples are left out. Number the classes from 0, and give the weights a row for each. This is reported only once.',
+    );
+  };
   const onShard = (shard?: ClassShard): ClassLevelLoss =>
     callable(
       (logits_BC: tf.Tensor2D, labels: Labels, nonzero_B?: tf.Tensor1D) =>
-        tidyResult(() => {
+        tf.tidy(() => {
           const labels_B = checkedLabels(name, 'logits', logits_BC, labels);
           if (nonzero_B !== undefined) checkNonzeroMask(name, nonzero_B, labels_B);
-          return evaluate(logits_BC, labels_B, nonzero_B ?? tf.ones([labels_B.size]), shard);
+          const result = evaluate(logits_BC, labels_B, nonzero_B ?? tf.ones([labels_B.size]), shard);
+          warnOfLabelsOutside(labels_B, shard?.numClasses ?? logits_BC.shape[1] / weightsPerClass);
+          return result;
         }),
       { kind: 'class' as const, ...properties },
     );

@@ -2,6 +2,7 @@ import { countProblems, numberProblems, positiveProblems, throwIfAny } from './o
 import type { ShardableLoss } from './contract.ts';
 import { angularExponents, linearExponents } from './exponents.ts';
 import { marginSoftmax } from './margin-softmax.ts';
+import { warnOfUnknownOptions } from './unknown-options.ts';
 
 export interface SoftmaxOptions {
   /** Label smoothing in [0, 1), as in CrossEntropyLoss. Default: 0. Re-ID recipes use 0.1. */
@@ -17,6 +18,7 @@ export interface SoftmaxOptions {
  */
 export function softmaxLoss(options: SoftmaxOptions = {}): ShardableLoss {
   const { labelSmoothing = 0 } = options;
+  warnOfUnknownOptions('softmaxLoss', options, { labelSmoothing });
   const fits = labelSmoothing >= 0 && labelSmoothing < 1;
   throwIfAny('softmax', fits ? [] : [`labelSmoothing must be from 0 to below 1, got ${String(labelSmoothing)}`]);
   // `linearExponents` takes the scale γ and the margin m.
@@ -37,6 +39,7 @@ export interface NormFaceOptions {
  */
 export function normFaceLoss(options: NormFaceOptions = {}): ShardableLoss {
   const { gamma = 64 } = options;
+  warnOfUnknownOptions('normFaceLoss', options, { gamma });
   checkScaleAndMargin('norm-face', gamma, 0);
   return marginSoftmax({ name: 'norm-face', logits: 'cosine', exponents: linearExponents(gamma, 0) });
 }
@@ -57,6 +60,7 @@ export interface MarginOptions {
  */
 export function amSoftmaxLoss(options: MarginOptions = {}): ShardableLoss {
   const { gamma = 64, margin = 0.35 } = options;
+  warnOfUnknownOptions('amSoftmaxLoss', options, { gamma, margin });
   checkScaleAndMargin('am-softmax', gamma, margin);
   return marginSoftmax({ name: 'am-softmax', logits: 'cosine', exponents: linearExponents(gamma, margin) });
 }
@@ -70,6 +74,7 @@ export function amSoftmaxLoss(options: MarginOptions = {}): ShardableLoss {
  */
 export function arcFaceLoss(options: MarginOptions = {}): ShardableLoss {
   const { gamma = 64, margin = 0.5 } = options;
+  warnOfUnknownOptions('arcFaceLoss', options, { gamma, margin });
   checkAngular('arc-face', gamma, margin);
   return marginSoftmax({ name: 'arc-face', logits: 'cosine', exponents: angularExponents(gamma, margin) });
 }
@@ -89,6 +94,7 @@ export interface SubCenterOptions extends MarginOptions {
  */
 export function subCenterArcFaceLoss(options: SubCenterOptions = {}): ShardableLoss {
   const { gamma = 64, margin = 0.5, centers = 3 } = options;
+  warnOfUnknownOptions('subCenterArcFaceLoss', options, { gamma, margin, centers });
   const name = 'sub-center-arc-face';
   checkAngular(name, gamma, margin);
   throwIfAny(name, countProblems({ centers }));

@@ -8,6 +8,7 @@ import { normalizeMemory } from './memory.ts';
 import { pairLoss } from './pair-loss.ts';
 import { type PairMasks, pairMasks, pairTallies } from './pairs.ts';
 import { lossResult } from './result.ts';
+import { warnOfUnknownOptions } from './unknown-options.ts';
 
 // Shapes: B = anchors, R = their partners (the batch, then any cross-batch memory), D = embedding dimension.
 
@@ -33,6 +34,7 @@ export interface TripletOptions {
  */
 export function tripletLoss(options: TripletOptions = {}): MemoryLoss {
   const { mining = 'hard', margin = 0.3, normalize = true } = options;
+  warnOfUnknownOptions('tripletLoss', options, { mining, margin, normalize });
   const name = `triplet-${mining}`;
   throwIfAny('triplet', [...enumProblems('mining', mining, ['hard', 'semi-hard']), ...numberProblems({ margin })]);
   return pairLoss(name, (embeddings_BD, labels_B, memory) => {

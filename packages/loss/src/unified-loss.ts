@@ -1,8 +1,9 @@
 import { enumProblems, numberProblems, positiveProblems, throwIfAny } from './option-checks.ts';
 import type { MemoryLoss } from './contract.ts';
 import { linearExponents } from './exponents.ts';
-import { miningProblems, type PairMining } from './mining.ts';
+import { miningProblems, miningWithDefaults, type PairMining } from './mining.ts';
 import { PAIR_REDUCTIONS, pairLevel, type PairReduction } from './circle-loss.ts';
+import { warnOfUnknownOptions } from './unknown-options.ts';
 
 export interface UnifiedOptions {
   /** The scale γ. Default: 80. */
@@ -25,7 +26,9 @@ export interface UnifiedOptions {
  * const { loss } = unifiedLoss({ gamma: 80, margin: 0.35 })(embeddings, labels);
  */
 export function unifiedLoss(options: UnifiedOptions = {}): MemoryLoss {
-  const { gamma = 80, margin = 0.35, reduction = 'anchor-mean', mining } = options;
+  const { gamma = 80, margin = 0.35, reduction = 'anchor-mean' } = options;
+  const mining = miningWithDefaults('unifiedLoss', options.mining);
+  warnOfUnknownOptions('unifiedLoss', options, { gamma, margin, reduction, mining });
   throwIfAny('unified', [
     ...positiveProblems({ gamma }),
     ...numberProblems({ margin }),

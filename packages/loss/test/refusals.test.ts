@@ -27,11 +27,11 @@ describe('options', () => {
       () => classCircleLoss({ gamma: -1, margin: Number.NaN }),
       naming('gamma', -1, 'margin', 'NaN'),
     ],
-    ['both forms', () => circleLoss({ ...five, margin: 0.4 } as never), naming('margin', 'five-parameter')],
+    ['both forms', () => circleLoss({ ...five, margin: 0.4 }), naming('margin', 'five-parameter')],
     [
-      'four of five',
-      () => circleLoss({ ...five, deltaNegative: undefined } as never),
-      naming('deltaNegative', 'undefined'),
+      'an optimum that is no number',
+      () => circleLoss({ optimumNegative: Number.NaN }),
+      naming('optimumNegative', 'NaN'),
     ],
     [
       'unknown reduction',

@@ -1,10 +1,12 @@
+import { BUILT_IN_BACKBONES } from '@circlet/backbone';
 import { paperNames, parseRecipe, presetText } from '@circlet/recipe';
 import * as tf from '@tensorflow/tfjs-core';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { buildLosses } from '../src/objective/losses.ts';
 import { buildNetwork } from '../src/plan/build-network.ts';
 import { numValues } from '../src/plan/model.ts';
 import './support/eager-engine.ts';
+import { LOSSES, tinyRecipe } from './support/tiny-recipe.ts';
 
 /**
  * Parameters of the networks of the paper's tables, from their layers' shapes: IResNet34 and 100 as arcface_torch has them, ResNet50
@@ -23,6 +25,21 @@ const PARAMETERS: readonly (readonly [RegExp, number])[] = [
   [/-bier$/, 11_321_216],
   [/table5/, 11_295_240 - 1024 * 1000 - 1000 + 1024 * 512 + 512],
 ];
+
+it('recipes pass no unknown option to a loss or a backbone', () => {
+  using warn = vi.spyOn(console, 'warn');
+  for (const loss of Object.values(LOSSES)) {
+    buildLosses(
+      tinyRecipe({ losses: [loss], 'data.sampler': { P: 8, K: 2 }, 'head.sharded': loss.kind === 'proxy-anchor' })
+        .losses,
+    );
+  }
+  const { model } = tinyRecipe();
+  for (const { name: backbone } of BUILT_IN_BACKBONES) {
+    buildNetwork({ ...model, backbone, width: 1, inputShape: [672, 224, 3], embeddingDimension: 384 });
+  }
+  expect(warn.mock.calls).toEqual([]);
+});
 
 describe('the recipes of the paper’s tables', () => {
   it.each(paperNames())('%s: its network has the parameters that it should, its loss the level', (name) => {

@@ -7,6 +7,7 @@ import type { Initializer, Network } from '../network.ts';
 import { partsProblems } from '../option-checks.ts';
 import { ops, tf } from '../runtime.ts';
 import { inceptionModules, type InceptionOptions, inceptionProblems, inceptionStem } from './bn-inception.ts';
+import { warnOfUnknownOptions } from '../unknown-options.ts';
 
 // Shapes: B = images, H, W = height and width, C = channels, D = embedding dimension over all learners.
 
@@ -30,6 +31,7 @@ export type AbeOptions = Partial<InceptionOptions>;
 export function abe(options: AbeOptions = {}): Network {
   const { inputShape = [224, 224, 3], embeddingDimension = 512, widthMultiplier = 1, recompute = [] } = options;
   const trunkOptions = { inputShape, embeddingDimension, widthMultiplier, recompute };
+  warnOfUnknownOptions('abe', options, trunkOptions);
   const problems = [...inceptionProblems(trunkOptions), ...partsProblems(embeddingDimension, NUM_LEARNERS, 'learner')];
   if (problems.length > 0) throw new BackboneOptionsError('abe', problems);
 

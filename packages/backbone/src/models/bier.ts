@@ -7,6 +7,7 @@ import { networkName, networkOf, networkTable, type NetworkTable } from '../netw
 import type { ForwardContext, Network } from '../network.ts';
 import { ops, tf } from '../runtime.ts';
 import { inceptionModules, type InceptionOptions, inceptionProblems, inceptionStem } from './bn-inception.ts';
+import { warnOfUnknownOptions } from '../unknown-options.ts';
 
 // Shapes: B = images, H, W = height and width, C = channels, E = one learner's embedding dimension, D = their sum.
 
@@ -35,6 +36,7 @@ export function bier(options: BierOptions = {}): Network {
   const { inputShape = [224, 224, 3], embeddingDimension = 512, widthMultiplier = 1, recompute = [] } = options;
   const { diversityWeight = 5e-5, normWeight = 1e5 } = options;
   const trunkOptions = { inputShape, embeddingDimension, widthMultiplier, recompute };
+  warnOfUnknownOptions('bier', options, { ...trunkOptions, diversityWeight, normWeight });
   assertOptions({ ...trunkOptions, diversityWeight, normWeight });
 
   const table = networkTable();

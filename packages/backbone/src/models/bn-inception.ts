@@ -9,6 +9,7 @@ import { networkName, networkOf, networkTable, type NetworkTable } from '../netw
 import type { Initializer, Network } from '../network.ts';
 import { sharedProblems } from '../option-checks.ts';
 import { ops, tf } from '../runtime.ts';
+import { warnOfUnknownOptions } from '../unknown-options.ts';
 
 export interface BnInceptionOptions {
   /** [height, width, channels]. Sides must be multiples of 32, or near one, like 227. Default: [224, 224, 3]. */
@@ -36,6 +37,7 @@ export function bnInception(options: BnInceptionOptions = {}): Network {
   const { inputShape = [224, 224, 3], pooling = 'maximum', embeddingDimension = 512 } = options;
   const { widthMultiplier = 1, recompute = [] } = options;
   const trunkOptions = { inputShape, embeddingDimension, widthMultiplier, recompute };
+  warnOfUnknownOptions('bnInception', options, { ...trunkOptions, pooling });
   const problems = [...inceptionProblems(trunkOptions), ...poolingProblems(pooling)];
   if (problems.length > 0) throw new BackboneOptionsError('bn-inception', problems);
 

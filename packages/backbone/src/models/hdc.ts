@@ -5,6 +5,7 @@ import { networkName, networkOf, networkTable } from '../network-table.ts';
 import type { Network } from '../network.ts';
 import { partsProblems } from '../option-checks.ts';
 import { tf } from '../runtime.ts';
+import { warnOfUnknownOptions } from '../unknown-options.ts';
 import {
   inceptionModules,
   type InceptionOptions,
@@ -37,6 +38,7 @@ export type HdcOptions = Partial<InceptionOptions>;
 export function hdc(options: HdcOptions = {}): Network {
   const { inputShape = [224, 224, 3], embeddingDimension = 384, widthMultiplier = 1, recompute = [] } = options;
   const trunkOptions = { inputShape, embeddingDimension, widthMultiplier, recompute };
+  warnOfUnknownOptions('hdc', options, trunkOptions);
   const problems = [...inceptionProblems(trunkOptions), ...partsProblems(embeddingDimension, LEVELS.length, 'level')];
   if (problems.length > 0) throw new BackboneOptionsError('hdc', problems);
 

@@ -17,6 +17,7 @@ import { networkName, networkOf, networkTable, type NetworkTable } from '../netw
 import type { Initializer, Network } from '../network.ts';
 import { dropoutOption, sharedProblems } from '../option-checks.ts';
 import { tf } from '../runtime.ts';
+import { warnOfUnknownOptions } from '../unknown-options.ts';
 
 // Shapes: B = batch, H = height, W = width, C = channels, F = flattened features, D = embedding dimension.
 
@@ -36,7 +37,8 @@ const STAGE_BLOCKS = {
 export type IResNetDepth = keyof typeof STAGE_BLOCKS;
 
 export interface IResNetOptions {
-  readonly depth: IResNetDepth;
+  /** Default: 50. */
+  readonly depth?: IResNetDepth;
   /** [height, width, channels]; any size from 16×16 (8×8 with firstStageStride 1). Default [112, 112, 3]. */
   readonly inputShape?: ImageShape;
   /** Default 512. */
@@ -61,10 +63,12 @@ export interface IResNetOptions {
  * Depth 100 at 112×112 and 512 dimensions: 65,156,160 parameters, 12.1 GMAC. Flattening is in HWC order.
  * @throws BackboneOptionsError (`CIRCLET_BACKBONE_OPTIONS`) naming every bad option
  */
-export function iresnet(options: IResNetOptions): Network {
-  const { depth, inputShape = [112, 112, 3], embeddingDimension = 512 } = options;
+export function iresnet(options: IResNetOptions = {}): Network {
+  const { depth = 50, inputShape = [112, 112, 3], embeddingDimension = 512 } = options;
   const { widthMultiplier = 1, dropout = 0, firstStageStride = 2, recompute = [] } = options;
-  assertOptions({ depth, inputShape, embeddingDimension, widthMultiplier, dropout, firstStageStride, recompute });
+  const settings = { depth, inputShape, embeddingDimension, widthMultiplier, dropout, firstStageStride, recompute };
+  warnOfUnknownOptions('iresnet', options, settings);
+  assertOptions(settings);
 
   const table = networkTable();
   const name = networkName(`iresnet${depth}`, widthMultiplier);

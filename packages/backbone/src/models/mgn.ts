@@ -10,6 +10,7 @@ import type { ForwardContext, Initializer, Network } from '../network.ts';
 import { partsProblems, sharedProblems } from '../option-checks.ts';
 import { ops, tf } from '../runtime.ts';
 import { BOTTLENECK_EXPANSION, bottleneckBlock } from './resnet.ts';
+import { warnOfUnknownOptions } from '../unknown-options.ts';
 
 // Shapes: B = batch, H = height, W = width, C = channels, R = horizontal stripes, D = embedding dimension.
 
@@ -50,6 +51,7 @@ export interface MgnOptions {
  */
 export function mgn(options: MgnOptions = {}): Network {
   const { inputShape = [384, 128, 3], embeddingDimension = 2048, widthMultiplier = 1, recompute = [] } = options;
+  warnOfUnknownOptions('mgn', options, { inputShape, embeddingDimension, widthMultiplier, recompute });
   assertOptions({ inputShape, embeddingDimension, widthMultiplier, recompute });
 
   const table = networkTable();

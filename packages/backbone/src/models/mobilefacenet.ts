@@ -19,6 +19,7 @@ import { networkName, networkOf, networkTable, type NetworkTable } from '../netw
 import type { Network } from '../network.ts';
 import { sharedProblems } from '../option-checks.ts';
 import { tf } from '../runtime.ts';
+import { warnOfUnknownOptions } from '../unknown-options.ts';
 
 export interface MobileFaceNetOptions {
   /** [height, width, channels]; any size from 16×16. Default [112, 112, 3]. */
@@ -53,6 +54,7 @@ const TOTAL_STRIDE = 16;
  */
 export function mobileFaceNet(options: MobileFaceNetOptions = {}): Network {
   const { inputShape = [112, 112, 3], embeddingDimension = 512, widthMultiplier = 1, recompute = [] } = options;
+  warnOfUnknownOptions('mobileFaceNet', options, { inputShape, embeddingDimension, widthMultiplier, recompute });
   const shared = { inputShape, embeddingDimension, recompute, dropout: 0, reduction: TOTAL_STRIDE };
   // This network has a stricter rule for the width, so the shared check gets a width that always passes.
   const problems = sharedProblems({ ...shared, widthMultiplier: 1 });

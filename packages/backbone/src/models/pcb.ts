@@ -9,6 +9,7 @@ import type { Network } from '../network.ts';
 import { dropoutOption, partsProblems, sharedProblems } from '../option-checks.ts';
 import { ops, tf } from '../runtime.ts';
 import { resnetTrunk, trunkChannels } from './resnet.ts';
+import { warnOfUnknownOptions } from '../unknown-options.ts';
 
 // Shapes: B = images, H × W = feature map, C = channels, S = stripes, D = embedding dimension.
 
@@ -38,7 +39,9 @@ export interface PcbOptions {
 export function pcb(options: PcbOptions = {}): Network {
   const { inputShape = [384, 128, 3], embeddingDimension = 1536, widthMultiplier = 1 } = options;
   const { dropout = 0.5, recompute = [] } = options;
-  assertOptions({ inputShape, embeddingDimension, widthMultiplier, dropout, recompute });
+  const settings = { inputShape, embeddingDimension, widthMultiplier, dropout, recompute };
+  warnOfUnknownOptions('pcb', options, settings);
+  assertOptions(settings);
 
   const table = networkTable();
   const name = networkName('pcb', widthMultiplier);

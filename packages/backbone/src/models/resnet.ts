@@ -18,6 +18,7 @@ import { networkName, networkOf, networkTable, type NetworkTable } from '../netw
 import type { Network } from '../network.ts';
 import { sharedProblems } from '../option-checks.ts';
 import { ops, tf } from '../runtime.ts';
+import { warnOfUnknownOptions } from '../unknown-options.ts';
 
 // Shapes: B = batch, H = height, W = width, C = channels, D = feature or embedding dimension.
 
@@ -76,6 +77,7 @@ function resnet(depth: ResNetDepth, options: ResNetOptions): Network {
   const numPooled = trunkChannels(depth, widthMultiplier);
   const embeddingDimension = options.embeddingDimension ?? numPooled;
   const trunkOptions = { inputShape, widthMultiplier, lastStride, stemPool, recompute };
+  warnOfUnknownOptions(`resnet${depth}`, options, { ...trunkOptions, bnNeck, pooling, embeddingDimension });
   // An absent dimension is checked as 1, which is valid, so that a bad `widthMultiplier` is not reported twice.
   assertOptions(depth, { ...trunkOptions, bnNeck, pooling, embeddingDimension: options.embeddingDimension ?? 1 });
 

@@ -7,6 +7,7 @@ import { networkName, networkOf, networkTable, type NetworkTable } from '../netw
 import type { ForwardContext, Network, Stem } from '../network.ts';
 import { ops, tf } from '../runtime.ts';
 import { classTokenOf, layerNorm, type LayerSettings, tokenEmbedding, transformerBlock } from './vit-layers.ts';
+import { warnOfUnknownOptions } from '../unknown-options.ts';
 
 // Shapes: B = images, M = the tokens of all images, D = features, S = the cached values of one image.
 
@@ -205,7 +206,8 @@ export const vitBackbone: BuiltInBackbone = defineBuiltIn({
     vit: vitSchema.optional().describe('The options of the backbone vit. The defaults describe DINOv2 ViT-S/14.'),
   },
   weights: { names: 'transformers' },
-  build: (options) => vit({ ...options, ...options.vit }),
+  build: ({ inputShape, widthMultiplier, recompute, vit: own }) =>
+    vit({ inputShape, widthMultiplier, recompute, ...own }),
 });
 
 /** Returns the length of a ViT's pooled output. */
@@ -219,6 +221,8 @@ function checkedSettings(options: VitOptions): Settings {
   const { size = 'small', patchSize = 14, inputShape = [224, 224, 3], layerScale = true, registers = 0 } = options;
   const { layerNormEpsilon = 1e-6, pooling = 'class', widthMultiplier = 1, recompute = [] } = options;
   const pretrainedImageSize = options.pretrainedImageSize ?? (patchSize === 14 ? 518 : 224);
+  const settings = { size, patchSize, inputShape, pretrainedImageSize, layerScale, registers, layerNormEpsilon, pooling, widthMultiplier, recompute }; // prettier-ignore
+  warnOfUnknownOptions('vit', options, settings);
   if (!Object.hasOwn(SIZES, size)) {
     throw new BackboneOptionsError('vit', [`size must be tiny, small, base or large, got ${size}`]);
   }
@@ -254,5 +258,5 @@ function checkedSettings(options: VitOptions): Settings {
     `recompute must name stages from 1 to 4, got ${recompute.join(', ')}`,
   );
   if (problems.length > 0) throw new BackboneOptionsError('vit', problems);
-  return { size, patchSize, inputShape, pretrainedImageSize, layerScale, registers, layerNormEpsilon, pooling, widthMultiplier, recompute, dimension, numHeads }; // prettier-ignore
+  return { ...settings, dimension, numHeads };
 }

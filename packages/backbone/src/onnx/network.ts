@@ -13,6 +13,7 @@ import { networkOf, networkTable, type NetworkTable } from '../network-table.ts'
 import type { Initializer, Network } from '../network.ts';
 import { type EmbeddingGraph, embeddingGraph } from './embedding-graph.ts';
 import { type PlannedNetwork, segment, stemOf } from './segments.ts';
+import { warnOfUnknownOptions } from '../unknown-options.ts';
 
 export interface OnnxNetworkOptions {
   /** [height, width, channels]. */
@@ -51,9 +52,10 @@ export interface OnnxNetwork extends Network {
  */
 export function onnxNetwork(file: OnnxGraph, options: OnnxNetworkOptions): OnnxNetwork {
   const source = imagePart(file);
-  const { inputShape, recompute = [] } = options;
-  const graph = embeddingGraph(source, inputShape, options.output, options.embeddingDimension);
+  const { inputShape, output, recompute = [] } = options;
+  const graph = embeddingGraph(source, inputShape, output, options.embeddingDimension);
   const { embeddingDimension = graph.numFeatures } = options;
+  warnOfUnknownOptions('onnxNetwork', options, { inputShape, output, embeddingDimension, recompute });
   const table = networkTable();
   const weights = registerWeights(table, graph, source);
   const planned: PlannedNetwork = { ...graph, weights, recompute };

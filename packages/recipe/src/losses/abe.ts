@@ -31,5 +31,5 @@ export const abe: BuiltInLoss<'abe', Options> = registerLoss({
     memory,
   },
   check: ({ learners }, context) => checkSplit('learners', learners, context),
-  build: ({ options, library }) => library.abeLoss(options),
+  build: ({ options: { memory: _memory, ...options }, library }) => library.abeLoss(options),
 });

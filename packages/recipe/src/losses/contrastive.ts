@@ -10,5 +10,5 @@ export const contrastive: BuiltInLoss<'contrastive', { margin: number; memory: M
     margin: z.number().min(0).default(0.5).describe('Distance beyond which a negative pair has no loss.'),
     memory,
   },
-  build: ({ options, library }) => library.contrastiveLoss(options),
+  build: ({ options: { memory: _memory, ...options }, library }) => library.contrastiveLoss(options),
 });

@@ -22,5 +22,5 @@ export const multiSimilarity: BuiltInLoss<'multi-similarity', Options> = registe
     epsilon: z.number().nullable().default(0.1).describe('Margin ε of the pair miner. null uses all pairs.'),
     memory,
   },
-  build: ({ options, library }) => library.multiSimilarityLoss(options),
+  build: ({ options: { memory: _memory, ...options }, library }) => library.multiSimilarityLoss(options),
 });

@@ -17,5 +17,5 @@ export const subCenterArcFace: BuiltInLoss<'subcenter-arcface', Options> = regis
     margin: z.number().min(0).default(0.5).describe('Additive angular margin in radians.'),
     centers: z.int().positive().default(3).describe('Number K of sub-centers per class.'),
   },
-  build: ({ options, library }) => library.subCenterArcFaceLoss({ ...options, gamma: options.scale }),
+  build: ({ options: { scale: gamma, ...options }, library }) => library.subCenterArcFaceLoss({ ...options, gamma }),
 });

@@ -24,6 +24,6 @@ export const triplet: BuiltInLoss<'triplet', Options> = registerLoss({
     mining: z.enum(['batch-hard', 'semi-hard']).default('batch-hard').describe('Strategy that selects the triplets.'),
     memory,
   },
-  build: ({ options, library }) =>
+  build: ({ options: { memory: _memory, ...options }, library }) =>
     library.tripletLoss({ ...options, mining: options.mining === 'batch-hard' ? 'hard' : 'semi-hard' }),
 });

@@ -19,6 +19,6 @@ export const unified: BuiltInLoss<'unified', Options> = registerLoss({
     mining,
     memory,
   },
-  build: ({ options: { mining: miner, ...options }, library }) =>
+  build: ({ options: { mining: miner, memory: _memory, ...options }, library }) =>
     library.unifiedLoss({ ...options, ...(miner && { mining: miner }) }),
 });
