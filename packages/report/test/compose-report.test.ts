@@ -50,7 +50,38 @@ describe('several runs', () => {
     const { page, pictures } = composeReport([runOf('a'), other], options);
     expect(page).toContain('2 runs side by side');
     expect(page).toMatch(/<code>seed<\/code><\/th><td><code>1<\/code><\/td><td><code>2<\/code>/);
-    expect(pictures.find(({ name }) => name === 'loss')?.svg).toMatch(/>a<\/text>[^]*>b<\/text>/);
+    expect(pictures.find(({ name }) => name === 'loss')?.svg).toMatch(/>seed=1<\/text>[^]*>seed=2<\/text>/);
+  });
+
+  const sweepOf = (recipes: readonly object[]) =>
+    recipes.map((values, index) =>
+      runOf(`run-${index}`, { recipe: { ...runOf('a').recipe, values }, scores: { recallAt1: index / 100 } }),
+    );
+  const legendOf = (recipes: readonly object[]) => {
+    const svg = composeReport(sweepOf(recipes), options).pictures[0]?.svg ?? '';
+    return [...svg.matchAll(/stroke-width="2.5"[^>]*><text[^>]*>([^<]*)/g)].map(([, label]) => label);
+  };
+  const circle = (gamma: number, margin: number) => ({ losses: [{ kind: 'pair-circle', gamma, margin }] });
+
+  it('are labelled by what differs, and by their folders where nothing does', () => {
+    expect(legendOf([circle(32, 0.25), circle(256, 0.4), circle(256, 0.4)])).toEqual([
+      'γ=32 m=0.25',
+      'γ=256 m=0.4 run-1',
+      'γ=256 m=0.4 run-2',
+    ]);
+    expect(legendOf([circle(32, 0.25), circle(32, 0.25)])).toEqual(['run-0', 'run-1']);
+    const triplet = { name: 'other', seed: 2, losses: [{ kind: 'triplet', margin: 0.1 }] };
+    expect(legendOf([circle(32, 0.25), triplet])).toEqual(['loss=pair-circle', 'loss=triplet']);
+  });
+
+  it('open with a table of all of them, the best first, and plot the best that fit into a chart', () => {
+    const recipes = Array.from({ length: 20 }, (_, index) => circle(index, 0.25));
+    const { page } = composeReport(sweepOf(recipes), options);
+    const [, table = ''] = /<table>(.*?)<\/table>/s.exec(page) ?? [];
+    const rows = [...table.matchAll(/<th scope="row">([^<]*)<\/th><td>([^<]*)<\/td><td>([\d.]*)/g)];
+    expect(rows).toHaveLength(20);
+    expect(rows[0]?.slice(1)).toEqual(['run-19', '19', '0.190']);
+    expect(legendOf(recipes)).toEqual(Array.from({ length: 12 }, (_, index) => `γ=${8 + index}`));
   });
 
   it('get distinct line styles, up to the limit', () => {

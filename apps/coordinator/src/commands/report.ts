@@ -1,7 +1,6 @@
 import { join, resolve } from 'node:path';
 import { EXIT, UsageError } from '@circlet/common';
 import { followLatest } from '@circlet/common/system';
-import { MAX_COMPARED_RUNS } from '@circlet/report';
 import type { Command } from '../cli/command.ts';
 import { deviceChoice, wholeNumber } from '../settings/parse-values.ts';
 import { DEVICE, PLUGIN, SKIP_EMBEDDINGS, THREADS } from '../cli/shared-flags.ts';
@@ -26,7 +25,7 @@ export const command: Command<ReportFlags> = {
   group: 'Look at runs',
   summary: 'Write an HTML report of one run or several',
   description:
-    'Writes a self-contained HTML report of a run (default: runs/latest) with its curves, metrics, cluster history, speed and cost. Several runs are shown side by side, with the differences between their recipes.',
+    'Writes a self-contained HTML report of a run (default: runs/latest) with its curves, metrics, cluster history, speed and cost. Several runs are labelled by the values in which their recipes differ. A table lists them all with their scores, and the best 12 are shown side by side.',
   arguments: '[runs...]',
   flags: [
     {
@@ -60,12 +59,6 @@ export async function report(flags: ReportFlags, runNames: readonly string[]): P
     runNames.length === 0
       ? [followLatest(DEFAULT_RUN)]
       : await Promise.all(runNames.map((run) => localRun(run, { withModel })));
-  if (folders.length > MAX_COMPARED_RUNS) {
-    throw new UsageError(
-      `report: expected at most ${MAX_COMPARED_RUNS} runs, got ${folders.length}. ` +
-        'A chart cannot tell more apart, so omit some.',
-    );
-  }
   const runs = folders.map(readRun);
   const duplicate = runs.find(({ name }, index) => runs.findIndex((run) => run.name === name) !== index);
   if (duplicate !== undefined) {

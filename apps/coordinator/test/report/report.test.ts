@@ -49,7 +49,8 @@ describe('coordinator:report', () => {
     const out = join(dirname(first.folder), 'both/of/them');
     expect(await report({ out }, [first.folder, latest])).toBe(0);
     const page = readFileSync(join(out, 'index.html'), 'utf8');
-    expect(page).toContain('<th scope="col">another</th>');
+    expect(page).toContain('<th scope="row">another</th><td>256</td>');
+    expect(page).toContain('<th scope="col">γ=256</th>');
     expect(page).toMatch(/<code>losses\[0\]\.gamma<\/code><\/th><td><code>80<\/code><\/td><td><code>256<\/code>/);
     expect(page).not.toContain('<code>seed</code>');
   });
@@ -119,14 +120,9 @@ describe('gives a clear error and exit code 2 for', () => {
     expect(existsSync(join(run.folder, 'report'))).toBe(false);
   });
 
-  it('a repeated run, too many runs to plot, and an invalid price', async () => {
+  it('a repeated run and an invalid price', async () => {
     using run = await trainedRun();
     await refused(usageError('20261127-150000-emoji'), {}, [run.folder, run.folder]);
-    await refused(
-      usageError(12, 13),
-      {},
-      Array.from({ length: 13 }, () => run.folder),
-    );
     await refused(usageError('--hourly-price', '-1'), { hourlyPrice: '-1' }, [run.folder]);
   });
 

@@ -4,11 +4,11 @@ import { markup, type Markup } from '../markup.ts';
 import { counted, duration, figure as formatNumber, percent, score } from '../numbers.ts';
 import type { RunFacts } from '../run-facts.ts';
 
-/** Shows the name and outcome of one run, or the names of several. */
+/** Shows the name and outcome of one run, or the number of several. */
 export function headline(runs: readonly RunFacts[]): Markup {
   const [first] = runs;
   if (first === undefined || runs.length > 1) {
-    return markup`<header class="top"><h1>${counted(runs.length, 'run')} side by side</h1><p class="about">${runs.map(({ name }) => name).join(' · ')}</p></header>`;
+    return markup`<header class="top"><h1>${counted(runs.length, 'run')} side by side</h1></header>`;
   }
   const { recipe, outcome, name } = first;
   return markup`<header class="top"><h1>${recipe.name}</h1><span class="pill" data-kind="${outcome.kind}">${ENDINGS[outcome.kind]}</span><p class="about">${recipe.description}</p><p class="about">Run <code>${name}</code>${outcome.text === '' ? '' : `: ${outcome.text}`}</p></header>`;

@@ -11,6 +11,7 @@ import { effortSection } from './effort-section.ts';
 import { figureOf, pageOf } from './frame.ts';
 import { ENDINGS, figures, headline } from './headline.ts';
 import { scoresSection } from './scores-section.ts';
+import { sweepSection } from './sweep-section.ts';
 import { runTable, type TableRow } from './table.ts';
 
 export interface PageOptions {
@@ -20,21 +21,23 @@ export interface PageOptions {
   readonly hourlyPrice: number | null;
   /** The footer, which names the program and the time. */
   readonly made: string;
+  /** All runs under their folders' names, of which the page may show only some in full. */
+  readonly allRuns: readonly RunFacts[];
   readonly curves: readonly Picture[];
   readonly embeddings: readonly Picture[];
 }
 
 /** Builds the self-contained page of one or several runs, with the results first. */
 export function reportPage(runs: readonly RunFacts[], options: PageOptions): string {
-  const { styleSheet, hourlyPrice, made: footer, curves, embeddings } = options;
+  const { styleSheet, hourlyPrice, made: footer, allRuns, curves, embeddings } = options;
   const [first] = runs;
   const title =
-    runs.length === 1 ? `${first?.recipe.name ?? ''} · ${first?.name ?? ''}` : `${runs.length} runs side by side`;
+    runs.length === 1 ? `${first?.recipe.name ?? ''} · ${first?.name ?? ''}` : `${allRuns.length} runs side by side`;
   // `sheetsOf` embeds the thumbnails' sprite sheets, and `figures` shows a run's key numbers.
   const content = markup`${sheetsOf(embeddings)}
-${headline(runs)}
+${headline(allRuns)}
 <main>
-${first !== undefined && runs.length === 1 ? figures(first) : null}
+${first !== undefined && runs.length === 1 ? figures(first) : sweepSection(allRuns, runs.length)}
 ${scoresSection(runs)}
 ${thresholdSection(runs)}
 ${curveSection(curves)}

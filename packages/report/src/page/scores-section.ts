@@ -5,7 +5,7 @@ import type { RunFacts, Scores } from '../run-facts.ts';
 import { conventionItems } from './conventions.ts';
 import { runTable } from './table.ts';
 
-const NAMES: Readonly<Record<string, string>> = {
+export const SCORE_NAMES: Readonly<Record<string, string>> = {
   recallAt1: 'Recall@1',
   recallAt2: 'Recall@2',
   recallAt4: 'Recall@4',
@@ -51,7 +51,7 @@ export function scoresSection(runs: readonly RunFacts[]): Markup {
     return markup`<section class="card"><h2>Results</h2><p class="aside">Nothing was evaluated: the run was stopped early, or it has no held-out images.</p></section>`;
   }
   const rows = keys.map((key) => ({
-    name: NAMES[key] ?? key,
+    name: SCORE_NAMES[key] ?? key,
     cells: columns.map(({ scores, margins }) => score(scores?.[key], margins?.[key])),
   }));
   const conventions = runs.flatMap((run) => run.conventions);
