@@ -129,3 +129,19 @@ it('ends an hour without progress in which no generation trains', () => {
   expect([after(59, 0), after(59, 0.5), after(59, 0.5)].flat()).toEqual([]);
   expect(after(1, 0.5)).toEqual([[expect.stringContaining('rank 0'), 'all']]);
 });
+
+it('reports a start as hung after two minutes in which no worker uses the CPU', () => {
+  let [seconds, cpuSeconds] = [0, 0];
+  const { trouble, happens, warnings } = watched(() => 1_000 * seconds);
+  happens({ kind: 'exited', slot: 1, how: 'was killed', nowMs: 0 });
+  const spend = (numSeconds: number, cores: number): string[] => {
+    for (const end = seconds + numSeconds; seconds < end; seconds++) {
+      const body = { step: 0, phase: 'restoring', residentBytes: 0, shareDone: 0, cpuSeconds: (cpuSeconds += cores) };
+      trouble.message('w0', { kind: 'heartbeat', body });
+      trouble.tick();
+    }
+    return warnings.splice(0);
+  };
+  expect([spend(600, 0.5), spend(110, 0.01)].flat()).toEqual([]);
+  expect(spend(60, 0.01)).toEqual([naming('720 s')]);
+});

@@ -46,7 +46,7 @@ it.each([
     began: (hang: Hang) => void hangs.push(hang),
     becamePermanent: ignore,
     lasts: ignore,
-    ended: ignore,
+    resumed: ignore,
   };
   const watch = hangWatch(1, listeners, timeoutSeconds);
   watch.applied({ seconds: [{ phase: 'data', seconds: 0.01 }] } as unknown as Parameters<typeof watch.applied>[0]);

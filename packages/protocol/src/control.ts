@@ -28,7 +28,7 @@ type Field<V> = V extends Uint8Array
       ? Fields<V>
       : V;
 
-/** Like `Fields`, but the nested message `K` may be left out. */
+/** Like `Fields`, but the field `K` may be left out. */
 type FieldsWithOptional<T, K extends keyof Fields<T>> = Omit<Fields<T>, K> & {
   readonly [P in K]?: Fields<T>[P];
 };
@@ -46,7 +46,7 @@ export interface ControlBodies {
   readonly progress: Fields<circlet.control.Progress>;
   readonly evaluation: FieldsWithOptional<circlet.control.Evaluation, 'threshold' | 'choice'>;
   readonly checkpointSaved: Fields<circlet.control.CheckpointSaved>;
-  readonly heartbeat: Fields<circlet.control.Heartbeat>;
+  readonly heartbeat: FieldsWithOptional<circlet.control.Heartbeat, 'cpuSeconds'>;
   readonly failed: FieldsWithOptional<circlet.control.Failed, 'nextMemoryPlan' | 'summary'>;
   readonly crashed: Fields<circlet.control.Crashed>;
   readonly finished: Fields<circlet.control.Finished>;
@@ -80,8 +80,8 @@ export interface ControlBodies {
   readonly clockAnswer: Fields<circlet.control.ClockAnswer>;
   readonly recorded: Fields<circlet.control.Recorded>;
   readonly flightWanted: Fields<circlet.control.FlightWanted>;
-  readonly metricsWanted: Fields<circlet.control.MetricsWanted>;
-  readonly metricsText: Fields<circlet.control.MetricsText>;
+  readonly metricsWanted: FieldsWithOptional<circlet.control.MetricsWanted, 'isSummary'>;
+  readonly metricsText: FieldsWithOptional<circlet.control.MetricsText, 'isSummary'>;
   readonly welcomeBack: Fields<circlet.control.WelcomeBack>;
   readonly heard: Fields<circlet.control.Heard>;
   readonly checkpointWanted: Fields<circlet.control.CheckpointWanted>;

@@ -87,7 +87,13 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
     numClasses: u32,
   }),
   checkpointSaved: fc.record({ step: u32, path: text }),
-  heartbeat: fc.record({ step: u32, phase: text, residentBytes: fc.maxSafeNat(), shareDone: double }),
+  heartbeat: fc.record({
+    step: u32,
+    phase: text,
+    residentBytes: fc.maxSafeNat(),
+    shareDone: double,
+    cpuSeconds: double,
+  }),
   failed: fc.record({
     code: text,
     message: text,
@@ -248,8 +254,8 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
     ...{ sizes: fc.array(fc.maxSafeNat()), data: bytes, steps: fc.array(u32) },
     notes: fc.array(fc.record({ level: text, text })),
   }),
-  metricsWanted: fc.constant({}),
-  metricsText: fc.record({ text }),
+  metricsWanted: fc.record({ isSummary: fc.boolean() }),
+  metricsText: fc.record({ text, isSummary: fc.boolean() }),
   timelineWanted: fc.record({ step: u32 }),
 };
 

@@ -1,6 +1,5 @@
 import { existsSync } from 'node:fs';
-import type { ControlBodies, ControlMessage } from '@circlet/protocol';
-import { describe } from '../membership/describe.ts';
+import type { ControlMessage } from '@circlet/protocol';
 import {
   isInGeneration,
   isTraining,
@@ -14,10 +13,11 @@ import type { RunDirectory } from '../run-folder/run-directory.ts';
 import { WORKER_LOSS_CODES } from '../telemetry/cluster-metrics.ts';
 import type { CoordinatorMetrics } from '../telemetry/metrics.ts';
 import { type FlightMember, flightRecordName, flightRecords } from './flight-records.ts';
-import { longLimitSeconds } from './hang/deadline.ts';
+import { cpuWatch } from './hang/cpu-watch.ts';
 import type { Hang } from './hang/find-hang.ts';
 import { hangText } from './hang/hang-text.ts';
 import { hangWatch } from './hang/hang-watch.ts';
+import { type StartupListeners, startupWatch } from './hang/startup-watch.ts';
 
 /**
  * Detects when training hangs, and names the rank or lost message that causes it. After a hang or a dead worker, it
@@ -52,7 +52,7 @@ const MAX_LOST_WORKER_RECORDS = 16;
 const MAX_WORKERS_FOR_OWN_RECORD = 64;
 
 export function healthMonitor(dependencies: HealthMonitorDependencies): HealthMonitor {
-  const { reporter, metrics, directory, requestFlightRecord, onPermanentHang, state, nowMs } = dependencies;
+  const { reporter, directory, requestFlightRecord, state, nowMs } = dependencies;
   /** The members of the last generation that trained, including lost ones. */
   let lastTrainingMembers: readonly FlightMember[] | null = null;
   let numLostWorkers = 0;
@@ -62,9 +62,9 @@ export function healthMonitor(dependencies: HealthMonitorDependencies): HealthMo
   const { numShards: numMicroBatches, hangTimeoutMs = DEFAULT_TIMEOUTS.hangTimeoutMs } = state().settings;
   // `flights` and `trainingWatch` need each other. This callback runs only after both exist.
   const recordAll = (cause: string): void => void flights.collect(cause, toFlightMembers(state().members));
-  const trainingWatch = hangWatch(numMicroBatches, hangHandlers(dependencies, recordAll), hangTimeoutMs / 1000);
-  // Startup has no typical duration, so it gets the long limit of at least an hour.
-  const startup = startupWatch(longLimitSeconds(hangTimeoutMs / 1000));
+  const cpu = cpuWatch();
+  const trainingWatch = hangWatch(numMicroBatches, hangHandlers(dependencies, recordAll), hangTimeoutMs / 1000, cpu);
+  const startup = startupWatch(startupHandlers(dependencies), hangTimeoutMs / 1000, cpu);
   const flights = flightRecords({
     request: requestFlightRecord,
     nowMs,
@@ -90,17 +90,16 @@ export function healthMonitor(dependencies: HealthMonitorDependencies): HealthMo
       if (message.kind === 'whereabouts') trainingWatch.receive(from, message.body, nowMs());
       if (message.kind === 'flightRecord') flights.receive(from, message.body);
       if (message.kind === 'progress') trainingWatch.applied(message.body);
-      if (message.kind === 'heartbeat') startup.receive(from, message.body, nowMs());
+      if (message.kind === 'heartbeat') {
+        const { cpuSeconds = 0 } = message.body;
+        if (cpuSeconds > 0) cpu.receive(from, cpuSeconds, nowMs());
+        startup.receive(from, message.body, nowMs());
+      }
       return message.kind === 'whereabouts' || message.kind === 'flightRecord';
     },
     tick() {
       trainingWatch.tick(updateTrainingMembers(), nowMs());
-      const text = startup.tick(state(), nowMs());
-      if (text === null) return;
-      metrics.hang('busy');
-      directory.log('hang', { text });
-      reporter.warn(text);
-      onPermanentHang(text, 'all');
+      startup.tick(state(), nowMs());
     },
     event(event, { host, pid, code, reason }) {
       // A worker may be lost before the next tick, so the members are recorded at once.
@@ -140,10 +139,27 @@ function hangHandlers(
       reporter.event('compiling', { rank });
     },
     lasts: (seconds) => metrics.hangLasts(seconds),
-    ended(hang) {
-      directory.log('hang is over', { seconds: hang.seconds });
-      reporter.note(`Training continues after a hang of ${hang.seconds.toFixed(0)} s.`);
+    resumed(seconds) {
+      directory.log('hang is over', { seconds });
+      reporter.note(`Training continues after a hang of ${seconds.toFixed(0)} s.`);
     },
+  };
+}
+
+function startupHandlers({
+  reporter,
+  metrics,
+  directory,
+  onPermanentHang,
+}: HealthMonitorDependencies): StartupListeners {
+  return {
+    began(text) {
+      metrics.hang('busy');
+      directory.log('hang', { text });
+      reporter.warn(text);
+    },
+    becamePermanent: (text) => onPermanentHang(text, 'all'),
+    lasts: (seconds) => metrics.hangLasts(seconds),
   };
 }
 
@@ -161,37 +177,4 @@ function stuckRanksOf({ cause, chain }: Hang): StuckRanks {
 /** Returns the first number that no file has. After a failover the folder may already hold some. */
 function nextRecordNumber(folder: string): number {
   for (let number = 1; ; number++) if (!existsSync(`${folder}/${flightRecordName(number)}`)) return number;
-}
-
-/**
- * Watches the time in which nobody trains, because workers open their data, build their graphs or restore a checkpoint.
- * These phases have no usual length, so they hang only when no worker's heartbeat has changed for a long time.
- */
-interface StartupWatch {
-  receive(id: string, heartbeat: ControlBodies['heartbeat'], nowMs: number): void;
-  /** Returns the description of a hang once it has reached the limit, and otherwise null. */
-  tick(state: MembershipState, nowMs: number): string | null;
-}
-
-function startupWatch(limitSeconds: number): StartupWatch {
-  const progressByWorker = new Map<string, string>();
-  let lastProgressMs: number | null = null;
-  return {
-    receive(id, { phase, step, shareDone }, nowMs) {
-      const progress = `${phase} ${step} ${shareDone}`;
-      if (progressByWorker.get(id) !== progress) lastProgressMs = nowMs;
-      progressByWorker.set(id, progress);
-    },
-    tick(state, nowMs) {
-      // This forgets the workers that have left. The next heartbeats add the others again.
-      if (progressByWorker.size > state.members.length) progressByWorker.clear();
-      // A worker is busy unless it waits for the next generation or has finished.
-      const busy = state.members.find(({ waitingReport, finished }) => waitingReport === null && finished === null);
-      if (busy === undefined || isTraining(state) || lastProgressMs === null) lastProgressMs = nowMs;
-      const seconds = (nowMs - lastProgressMs) / 1000;
-      if (busy === undefined || seconds < limitSeconds) return null;
-      lastProgressMs = nowMs;
-      return `no worker has made progress for ${seconds.toFixed(0)} s, and ${describe(busy)} is in the phase '${busy.activity}'`;
-    },
-  };
 }

@@ -1,7 +1,8 @@
 import type { ControlBodies } from '@circlet/protocol';
 import { describe, expect, it } from 'vitest';
+import { cpuWatch } from '../../src/health/hang/cpu-watch.ts';
 import { phaseDeadlines } from '../../src/health/hang/deadline.ts';
-import { hangWatch } from '../../src/health/hang/hang-watch.ts';
+import { type HangListeners, hangWatch } from '../../src/health/hang/hang-watch.ts';
 import { summaryOf } from '../support/hang.ts';
 import { emptyProgress } from '../support/scenario.ts';
 
@@ -56,13 +57,16 @@ describe('deadlines', () => {
 describe('hangWatch', () => {
   function watched() {
     const told: string[] = [];
-    const watch = hangWatch(4, {
+    const listeners: HangListeners = {
       began: (hang) => told.push(summaryOf(hang)),
       becamePermanent: (hang) => told.push(`in vain: ${summaryOf(hang)}`),
       lasts: (seconds) => told.push(String(seconds)),
-      ended: ({ seconds }) => told.push(`over after ${seconds}`),
+      resumed: (seconds) => told.push(`over after ${seconds}`),
       compiles: (rank) => told.push(`${rank} compiles`),
-    });
+    };
+    const cpu = cpuWatch();
+    const watch = hangWatch(4, listeners, 5, cpu);
+    let cpuSeconds = 0;
     const training = [
       { id: 'a', rank: 0 },
       { id: 'b', rank: 1 },
@@ -72,8 +76,10 @@ describe('hangWatch', () => {
     const second = (
       a: Partial<ControlBodies['whereabouts']> | null,
       b: Partial<ControlBodies['whereabouts']> | null,
+      coresOfB?: number,
     ) => {
       nowMs += 1_000;
+      if (coresOfB !== undefined) cpu.receive('b', (cpuSeconds += coresOfB), nowMs);
       const whereabouts = { generation: 1, step: 3, phase: 'gradients', idleSeconds: 0, waiting: [] };
       if (a !== null) watch.receive('a', { ...whereabouts, ...a }, nowMs);
       if (b !== null) watch.receive('b', { ...whereabouts, ...b }, nowMs);
@@ -93,12 +99,37 @@ describe('hangWatch', () => {
   const stuck = (idleSeconds: number) => ({ phase: 'waiting for data', idleSeconds });
 
   it('reports a hang once, its duration every second, and its end', () => {
-    const { second } = watched();
+    const { second, watch } = watched();
     expect(second({}, stuck(4.9))).toEqual([]);
     expect(second({}, stuck(5.9))).toEqual(['busy 1 waiting for data, 5.9 s', '5.9']);
     expect(second({}, stuck(6.9))).toEqual(['6.9']);
+    watch.applied(emptyProgress);
     expect(second({}, {})).toEqual(['over after 6.9', '0']);
+    watch.applied(emptyProgress);
     expect(second({}, {})).toEqual([]);
+  });
+
+  it('reports a first run that leaves the CPU idle after two minutes, and ends it after twenty', () => {
+    const { second } = watched();
+    const told = Array.from({ length: 1_600 }, (_, idleSeconds) =>
+      second({}, { phase: 'compiling', idleSeconds }, idleSeconds <= 300 ? 0.2 : 0.01),
+    );
+    expect(told.flatMap((lines, at) => lines.filter((line) => / /.test(line)).map((line) => [at, line]))).toEqual([
+      [5, '1 compiles'],
+      [420, 'busy 1 idle first run, 120 s'],
+      [1_500, 'in vain: busy 1 idle first run, 1200 s'],
+    ]);
+  });
+
+  it('takes a validation for a hang when it leaves the CPU idle, or has computed for 20 minutes without progress', () => {
+    const firstReport = (cores: number, isBlocked = false): number => {
+      const { second } = watched();
+      const status = (idleSeconds: number) =>
+        isBlocked && idleSeconds > 0 ? null : { phase: 'validation', idleSeconds };
+      const seconds = Array.from({ length: 1_300 }, (_, at) => second({}, status(at), status(at) ? cores : undefined));
+      return seconds.findIndex((lines) => lines.length > 0);
+    };
+    expect([firstReport(0.01), firstReport(1), firstReport(1, true)]).toEqual([120, 1_200, 1_200]);
   });
 
   it('reports a lost message as permanent after twice the detection time', () => {
@@ -118,7 +149,7 @@ describe('hangWatch', () => {
     expect(second(waits(1, 12), waits(0, 12))).toEqual([`in vain: ${text(12)}`, '12']);
     expect(second(waits(1, 13), waits(0, 13))).toEqual(['13']);
     // Another worker than the one before.
-    expect(second({}, {})).toEqual(['over after 13', '0']);
+    expect(second({}, {})).toEqual(['0']);
     expect(second({}, stuck(6))).toHaveLength(2);
     expect(second({}, stuck(20))).toEqual(['20']);
   });
@@ -176,7 +207,7 @@ describe('hangWatch', () => {
     second({}, {});
     for (let silence = 1; silence < 5; silence++) expect(second({}, null)).toEqual([]);
     expect(second({}, null)).toEqual(['silent 1 gradients, 5 s', '5']);
-    expect(second({}, {})).toEqual(['over after 5', '0']);
+    expect(second({}, {})).toEqual(['0']);
   });
 
   it("waits longer in phases that block the worker's event loop", () => {
@@ -199,11 +230,14 @@ describe('hangWatch', () => {
     expect(told).toEqual(['busy 0 gradients, 24 s', '24']);
   });
 
-  it('ignores workers that no longer train', () => {
+  it('says that training continues only at the next step, not when the workers are lost', () => {
     const { second, watch, told } = watched();
     second({}, stuck(6));
     watch.tick([{ id: 'a', rank: 0 }], 2_000);
-    expect(told).toEqual(['over after 6', '0']);
+    expect(told).toEqual(['0']);
     expect(watch.latest('b', 2_000)).toMatchObject({ secondsAgo: 1, whereabouts: { phase: 'waiting for data' } });
+    watch.tick([], 61_000);
+    watch.applied(emptyProgress);
+    expect(told).toEqual(['0', 'over after 66']);
   });
 });

@@ -101,7 +101,9 @@ function startLink(channel: ReliableChannel): { link: ControlLink; heartbeatTime
     onPhaseWanted: (override) => (phaseOverride = override),
     sendHeartbeat() {
       const phase = phaseOverride() ?? status.phase;
-      link.send('heartbeat', { ...status, phase, residentBytes: process.memoryUsage.rss() });
+      const { user, system } = process.cpuUsage();
+      const usage = { residentBytes: process.memoryUsage.rss(), cpuSeconds: (user + system) / 1e6 };
+      link.send('heartbeat', { ...status, phase, ...usage });
     },
     setProgress: (shareDone) => (status = { ...status, shareDone }),
     onComeBack: (listener) => (channel.trainingPosition = listener),

@@ -19,9 +19,9 @@ export interface PhaseDeadlines {
 /** The default of `--hang-timeout`. */
 export const FLOOR_SECONDS: number = DEFAULT_TIMEOUTS.hangTimeoutMs / 1000;
 /** The deadline of a phase that has never run, such as the first validation. */
-const UNKNOWN_SECONDS = 120;
-/** A graph's first run on a GPU may compile for minutes, however fast the steps are. */
-const COMPILING_SECONDS = 1_200;
+export const UNKNOWN_SECONDS = 120;
+/** A graph's first run on a GPU may compile for minutes, however fast the steps are. Scoring may compute as long. */
+export const COMPUTING_SECONDS = 1_200;
 /** A phase counts as hung after this multiple of its median duration in the last `WINDOW` steps. */
 const DEADLINE_FACTOR = 3;
 const WINDOW = 9;
@@ -69,7 +69,7 @@ export function phaseDeadlines(initialMicroBatches: number = 1, floorSeconds: nu
     return isFirstStep && firstStep !== undefined ? Math.max(usual, expected(firstStep)) : usual;
   };
   const deadlineOf = (phase: string): number => {
-    if (phase === 'compiling') return Math.max(floorSeconds, COMPILING_SECONDS);
+    if (phase === 'compiling') return Math.max(floorSeconds, COMPUTING_SECONDS);
     const typical = typicalSeconds(phase);
     return Math.max(floorSeconds, typical === null ? UNKNOWN_SECONDS : DEADLINE_FACTOR * typical);
   };

@@ -97,7 +97,7 @@ function deadlineOf({ cause }: Hang, deadlineSeconds: (phase: string) => number,
 }
 
 /** Workers report every second. A shorter silence than this only means a busy event loop. */
-const SILENT_SECONDS = 3;
+export const SILENT_SECONDS = 3;
 
 /**
  * Follows the waits from `start` until a rank has stopped reporting (`silent`), is past the op in which it is awaited

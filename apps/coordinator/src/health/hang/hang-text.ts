@@ -43,6 +43,7 @@ const PHASE_TEXTS: Readonly<Record<string, string>> = {
   'waiting for data': 'in the input pipeline',
   gradients: 'computing gradients',
   compiling: 'compiling a graph',
+  'idle first run': "in a graph's first run without using the CPU",
   apply: 'applying the optimizer step',
   validation: 'in validation',
   checkpoint: 'saving a checkpoint',

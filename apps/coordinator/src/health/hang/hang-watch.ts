@@ -1,6 +1,8 @@
 import type { ControlBodies } from '@circlet/protocol';
-import { FLOOR_SECONDS, phaseDeadlines } from './deadline.ts';
-import { findHang, type Hang, isMessageLost, type RankStatus, sameCause } from './find-hang.ts';
+import { isEvaluating } from '../../membership/timeouts.ts';
+import type { CpuWatch } from './cpu-watch.ts';
+import { COMPUTING_SECONDS, FLOOR_SECONDS, phaseDeadlines } from './deadline.ts';
+import { findHang, type Hang, isMessageLost, type RankStatus, sameCause, SILENT_SECONDS } from './find-hang.ts';
 
 /**
  * Checks every second whether training hangs, from each worker's status: its current phase and the collective
@@ -10,7 +12,7 @@ import { findHang, type Hang, isMessageLost, type RankStatus, sameCause } from '
 export interface HangWatch {
   /** Records a worker's status. */
   receive(id: string, whereabouts: ControlBodies['whereabouts'], nowMs: number): void;
-  /** Learns how long phases take from a finished step. */
+  /** Learns how long phases take from a finished step, which also shows that a hang is over. */
   applied(progress: ControlBodies['progress']): void;
   /** Checks for a hang among the workers in `training`, which is empty while the process group is formed again. */
   tick(training: readonly { readonly id: string; readonly rank: number }[], nowMs: number): void;
@@ -25,7 +27,8 @@ export interface HangListeners {
   readonly becamePermanent: (hang: Hang) => void;
   /** Is called every second with the hang's duration, and with 0 when it ends. */
   readonly lasts: (seconds: number) => void;
-  readonly ended: (hang: Hang) => void;
+  /** Is called at the first step after a hang, with the whole pause. Workers may have been replaced meanwhile. */
+  readonly resumed: (seconds: number) => void;
   /** Is called once when a rank has been compiling for longer than the hang timeout, which is no hang. */
   readonly compiles?: (rank: number) => void;
 }
@@ -36,8 +39,9 @@ const LOST_MESSAGE_FACTOR = 2;
 /** Watches a run with `numMicroBatches` micro-batches in a step. A pause shorter than `floorSeconds` is never a hang. */
 export function hangWatch(
   numMicroBatches: number,
-  { began, becamePermanent, lasts, ended, compiles }: HangListeners,
+  { began, becamePermanent, lasts, resumed, compiles }: HangListeners,
   floorSeconds: number = FLOOR_SECONDS,
+  cpu?: CpuWatch,
 ): HangWatch {
   const deadlines = phaseDeadlines(numMicroBatches, floorSeconds);
   /** The IDs of the workers that trained last, which reveal a new process group. */
@@ -49,6 +53,9 @@ export function hangWatch(
   /** How long the current hang had lasted when it was last called permanent. */
   let permanentAtSeconds = 0;
   let isCompilationReported = false;
+  let lastTickMs = 0;
+  /** When training paused, from the time that a hang is reported until the next step. */
+  let pausedAtMs: number | null = null;
   /** Returns the seconds after which a hang counts as permanent. */
   const limitOf = (hang: Hang): number => {
     if (isMessageLost(hang)) return LOST_MESSAGE_FACTOR * lostAtSeconds;
@@ -59,7 +66,8 @@ export function hangWatch(
   /** Tells the listener once, until no rank is compiling any more. */
   function reportSlowCompilation(ranks: readonly RankStatus[]): void {
     const compiling = ranks.filter(({ whereabouts }) => whereabouts.phase === 'compiling');
-    if (compiling.length === 0) isCompilationReported = false;
+    const isAnyIdle = ranks.some(({ whereabouts }) => whereabouts.phase === IDLE_FIRST_RUN);
+    if (compiling.length === 0 && !isAnyIdle) isCompilationReported = false;
     const slow = compiling.find(({ whereabouts }) => whereabouts.idleSeconds >= floorSeconds);
     if (slow === undefined || isCompilationReported) return;
     isCompilationReported = true;
@@ -73,12 +81,13 @@ export function hangWatch(
     if (hang === null) {
       lostAtSeconds = Infinity;
       permanentAtSeconds = 0;
-      if (previous === null) return;
-      ended(previous);
-      return lasts(0);
+      return previous === null ? undefined : lasts(0);
     }
     if (isMessageLost(hang)) lostAtSeconds = Math.min(lostAtSeconds, hang.seconds);
-    if (previous === null || !isSameHang(previous, hang)) began(hang);
+    if (previous === null || !isSameHang(previous, hang)) {
+      pausedAtMs ??= lastTickMs - 1000 * hang.seconds;
+      began(hang);
+    }
     if (hang.seconds >= Math.max(limitOf(hang), 2 * permanentAtSeconds)) {
       permanentAtSeconds = hang.seconds;
       becamePermanent(hang);
@@ -88,8 +97,13 @@ export function hangWatch(
 
   return {
     receive: (id, whereabouts, atMs) => void statuses.set(id, { whereabouts, atMs }),
-    applied: ({ seconds }) => deadlines.observe(seconds),
+    applied({ seconds }) {
+      deadlines.observe(seconds);
+      if (pausedAtMs !== null) resumed((lastTickMs - pausedAtMs) / 1000);
+      pausedAtMs = null;
+    },
     tick(training, nowMs) {
+      lastTickMs = nowMs;
       const ids = training.map(({ id }) => id).join();
       if (ids !== '' && ids !== groupIds) {
         groupIds = ids;
@@ -99,7 +113,8 @@ export function hangWatch(
       const ranks = training.flatMap(({ id, rank }): RankStatus[] => {
         const latest = statuses.get(id);
         if (latest === undefined) return [];
-        return [{ rank, ageSeconds: (nowMs - latest.atMs) / 1000, whereabouts: latest.whereabouts }];
+        const status = { rank, ageSeconds: (nowMs - latest.atMs) / 1000, whereabouts: latest.whereabouts };
+        return [withCpuUse(status, cpu?.idleSeconds(id) ?? null)];
       });
       reportSlowCompilation(ranks);
       update(findHang(ranks, (phase) => deadlines.seconds(phase), floorSeconds));
@@ -111,6 +126,26 @@ export function hangWatch(
         : { whereabouts: latest.whereabouts, secondsAgo: (nowMs - latest.atMs) / 1000 };
     },
   };
+}
+
+/** A graph's first run that does not use the CPU is not compiling. It gets the deadline of a phase that has never run. */
+const IDLE_FIRST_RUN = 'idle first run';
+
+/** Compiling and evaluating report little progress, so the rank's use of the CPU tells whether they go on. */
+function withCpuUse(status: RankStatus, cpuIdleSeconds: number | null): RankStatus {
+  if (cpuIdleSeconds === null) return status;
+  const { rank, ageSeconds, whereabouts } = status;
+  const { phase } = whereabouts;
+  const idleSeconds = Math.min(whereabouts.idleSeconds, cpuIdleSeconds);
+  // A rank that has stopped reporting in these phases blocks its event loop with that work.
+  const isComputing = cpuIdleSeconds === 0 || ageSeconds >= SILENT_SECONDS;
+  if (phase === 'compiling' && !isComputing) {
+    return { ...status, whereabouts: { ...whereabouts, phase: IDLE_FIRST_RUN, idleSeconds } };
+  }
+  // A process that spins uses the CPU too, so that counts as progress only for a while.
+  if (!isEvaluating(phase) || whereabouts.idleSeconds + ageSeconds >= COMPUTING_SECONDS) return status;
+  if (!isComputing) return { ...status, whereabouts: { ...whereabouts, idleSeconds } };
+  return { rank, ageSeconds: 0, whereabouts: { ...whereabouts, idleSeconds: 0, waiting: [] } };
 }
 
 /** When all ranks are stuck in one phase, the rank with the longest pause keeps changing. That is still one hang. */
