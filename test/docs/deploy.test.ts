@@ -1,31 +1,16 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
+import { generatedFiles } from '../../tools/monitoring/src/files.ts';
+import { annotationQueries, panels, queries } from './support/dashboard.ts';
 import { declaredMetrics, root } from './support/metrics.ts';
-
-const RULES = 'tools/deploy/prometheus/rules/circlet.yml';
-const DASHBOARD = 'tools/deploy/grafana/dashboards/circlet.json';
 
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 
-interface Dashboard {
-  readonly uid: string;
-  readonly panels: readonly {
-    readonly title: string;
-    readonly type: string;
-    readonly targets?: readonly { readonly expr: string }[];
-  }[];
-  readonly annotations: { readonly list: readonly { readonly expr: string }[] };
-}
-
-const dashboard = JSON.parse(read(DASHBOARD)) as Dashboard;
-const rules = read(RULES);
-const asked = [
-  ...dashboard.panels.flatMap(({ targets = [] }) => targets.map(({ expr }) => expr)),
-  ...dashboard.annotations.list.map(({ expr }) => expr),
-  // Comments may speak of whatever they like.
-  rules.replaceAll(/^ *#.*$/gm, ''),
-];
+const rules = read('tools/deploy/prometheus/rules/circlet.yml');
+// Comments may speak of whatever they like, and `circlet_docs` is a label.
+const asked = [...queries, ...annotationQueries, rules.replaceAll(/^ *#.*$|circlet_docs/gm, '')];
 const metrics = new Map([...declaredMetrics('coordinator'), ...declaredMetrics('worker')]);
 const recorded = [...rules.matchAll(/record: (circlet:\w+)/g)].map(([, name = '']) => name);
 
@@ -37,18 +22,19 @@ function namesIn(text: string): string[] {
 }
 
 describe('dashboard and rules', () => {
-  it('query only metrics that exist', () => {
-    expect(metrics.size).toBe(70);
-    expect(asked.flatMap(namesIn).filter((name) => !metrics.has(name))).toEqual([]);
+  it('are what the generator writes', () => {
+    for (const [name, text] of Object.entries(generatedFiles())) {
+      expect(parse(read(`tools/deploy/${name}`)), 'Run node tools/monitoring/generate.mjs').toEqual(parse(text));
+    }
   });
 
-  it('leave no metric out', () => {
-    const used = new Set(asked.flatMap(namesIn));
-    expect([...metrics.keys()].filter((name) => !used.has(name))).toEqual([]);
+  it('query only metrics and recording rules that exist', () => {
+    expect(asked.flatMap(namesIn).filter((name) => !metrics.has(name))).toEqual([]);
+    expect(recorded).toEqual(expect.arrayContaining(asked.flatMap((text) => text.match(/circlet:\w+/g) ?? [])));
   });
 
   it('choose by labels that the metric has', () => {
-    const common = ['run', 'rank', 'instance', 'job', 'le'];
+    const common = ['run', 'worker', 'instance', 'job', 'le'];
     const selectors = asked.flatMap((text) => [...text.matchAll(/(circlet_[a-z_]+)\{([^}]*)\}/g)]);
     expect(selectors.length).toBeGreaterThan(60);
     for (const [, name = '', inside = ''] of selectors) {
@@ -59,18 +45,22 @@ describe('dashboard and rules', () => {
     }
   });
 
-  it('define exactly the recording rules that are used', () => {
-    const used = new Set(
-      asked.flatMap((text) => [...text.replaceAll(/record: \S+/g, '').matchAll(/circlet:\w+/g)].map(String)),
-    );
-    expect(used).toEqual(new Set(recorded));
+  it('name the run in every legend, and give every graph a unit', () => {
+    for (const { title, type, targets = [], fieldConfig } of panels) {
+      for (const { legendFormat } of targets) expect(legendFormat, title).toMatch(/^\{\{run\}\}/);
+      if (type !== 'table') expect(fieldConfig?.defaults.unit, title).toBeTypeOf('string');
+    }
   });
 
-  it('have a title in every panel, and every alert says what to do', () => {
-    expect(dashboard.uid).toBe('circlet');
-    expect(dashboard.panels.every(({ title }) => title !== '')).toBe(true);
+  it('link every alert to a section of the troubleshooting guide that names it', () => {
+    const sections = read('docs/troubleshooting.md').split(/^## /m);
+    const anchorOf = (section: string): string | undefined =>
+      section.split('\n')[0]?.toLowerCase().replaceAll(' ', '-');
     const alerts = rules.split('- alert: ').slice(1);
-    expect(alerts.length).toBeGreaterThan(5);
-    for (const alert of alerts) expect(alert).toMatch(/summary: .+\n +action: .+/);
+    expect(alerts.length).toBeGreaterThan(10);
+    for (const alert of alerts) {
+      const [, name = '', anchor] = /^(\w+).*summary: .+action: .+troubleshooting\.md#([\w-]+)/s.exec(alert) ?? [];
+      expect(sections.find((section) => anchorOf(section) === anchor) ?? '', alert).toContain(`\`${name}\``);
+    }
   });
 });

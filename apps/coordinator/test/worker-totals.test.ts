@@ -43,7 +43,6 @@ describe('totals over workers', () => {
       'circlet_workers_cpu_seconds_total 0',
       'circlet_workers_gpu_utilization_ratio 0.5',
       'circlet_workers_gpu_temperature_celsius 70',
-      'circlet_workers_gpu_power_watts 0',
     ]);
   });
 
@@ -103,7 +102,7 @@ describe('totals over workers', () => {
 });
 
 describe('scrape targets', () => {
-  const member = (id: string, host = 'host'): MemberState => ({ id, join: { host } }) as MemberState;
+  const member = (id: string, host = 'host'): MemberState => ({ id, join: { host, slot: -1 } }) as MemberState;
 
   it('list the current workers at reachable addresses', () => {
     const targets = scrapeTargets();
@@ -113,7 +112,7 @@ describe('scrape targets', () => {
     targets.register('c', 'nonsense');
     const group = (target: string, scheme: string, host: string) => ({
       targets: [target],
-      labels: { __scheme__: scheme, __metrics_path__: '/metrics', host },
+      labels: { __scheme__: scheme, __metrics_path__: '/metrics', host, instance: `${host}/0`, worker: `${host}/0` },
     });
     expect(targets.list([member('a'), member('b', 'far'), member('c')])).toEqual([
       group('127.0.0.1:1234', 'http', 'host'),
@@ -124,7 +123,7 @@ describe('scrape targets', () => {
     expect(targets.list([member('a')])).toEqual([]);
   });
 
-  it('are relayed by the coordinator where the reader cannot reach the loopback of a worker', async () => {
+  it('are relayed by the coordinator where the reader cannot reach the loopback of a worker', () => {
     const targets = scrapeTargets();
     ['near', 'far'].forEach((id) => targets.register(id, 'http://127.0.0.1:1234/metrics'));
     const members = [member('near', hostname()), member('far', 'far')];
@@ -133,11 +132,15 @@ describe('scrape targets', () => {
     expect(listed('https://head:9464')).toEqual(['head:9464', 'head:9464']);
     expect(targets.list(members, new URL('https://head:9464'))[1]?.labels).toEqual({
       ...{ __scheme__: 'https', __metrics_path__: '/metrics/worker', __param_id: 'far' },
-      ...{ host: 'far', instance: 'far:1234' },
+      ...{ host: 'far', instance: 'far/0', worker: 'far/0' },
     });
-    const scrape = targets.nextMetrics('far');
-    targets.receivedMetrics('near', 'of near');
-    targets.receivedMetrics('far', 'of far');
-    expect(await scrape).toBe('of far');
+  });
+
+  it('give a worker the name of the one that it replaces on its host', () => {
+    const targets = scrapeTargets();
+    const namesOf = (...members: MemberState[]) => members.map(targets.nameOf(members));
+    const [a, b, c, d] = [member('a'), member('b'), member('c', 'far'), member('d')] as const;
+    expect(namesOf(a, b, c)).toEqual(['host/0', 'host/1', 'far/0']);
+    expect(namesOf(b, c, d)).toEqual(['host/1', 'far/0', 'host/0']);
   });
 });

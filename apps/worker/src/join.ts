@@ -11,6 +11,7 @@ import { participate, type ParticipateOptions } from './elastic/participate.ts';
 import { CoordinatorGoneError, CoordinatorUnreachableError, RunAbortedError } from './errors.ts';
 import { Session } from './session.ts';
 import type { Joined } from './tasks/supervise-worker.ts';
+import { metricsSummary } from './telemetry/metrics-summary.ts';
 import { sendTotals } from './telemetry/send-totals.ts';
 
 export interface JoinOptions extends Omit<ParticipateOptions, keyof PeerSecurity>, BuildOptions {
@@ -122,10 +123,10 @@ function tellParent(message: Joined): void {
 
 /** Answers the Prometheus scrapes that the coordinator relays. A scrape that fails here times out there. */
 function relayMetrics({ metrics }: BuiltWorker, link: ControlLink): void {
-  link.onMetricsWanted(() => {
-    registryText(metrics.registry)
+  link.onMetricsWanted((isSummary) => {
+    (isSummary ? metricsSummary(metrics) : registryText(metrics.registry))
       .then((text) => {
-        if (text.length < MAX_CONTROL_BYTES / 2) link.send('metricsText', { text });
+        if (text.length < MAX_CONTROL_BYTES / 2) link.send('metricsText', { text, isSummary });
       })
       .catch(() => undefined);
   });

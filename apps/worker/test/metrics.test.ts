@@ -1,7 +1,9 @@
-import { SIMILARITY_QUANTILES } from '@circlet/protocol';
+import { SIMILARITY_QUANTILES, STEP_PHASES } from '@circlet/protocol';
+import { STRANGER_REASONS } from '@circlet/security';
 import { describe, expect, it } from 'vitest';
 import { parseGpuReadings } from '../src/telemetry/gpu-metrics.ts';
 import { workerMetrics } from '../src/telemetry/metrics.ts';
+import { metricsSummary } from '../src/telemetry/metrics-summary.ts';
 import { totalsOf } from '../src/telemetry/send-totals.ts';
 import { quantilesOf } from '../src/telemetry/step-reports.ts';
 
@@ -93,4 +95,34 @@ describe('the totals that a worker sends', () => {
     expect(page).toContain('circlet_worker_flops_total{run="run-1",rank="1"} 1000000000');
     expect(page).toContain('circlet_collective_waiting_seconds_total{kind="send",peer="0",rank="2",run="run-1"} 0.125');
   });
+});
+
+it('has a summary of under 100 series, however many buckets, peers and ranks a worker has had', async () => {
+  const metrics = workerMetrics();
+  metrics.setRun('a "run"');
+  const seconds = Object.fromEntries(STEP_PHASES.map((phase) => [phase, 1]));
+  const times = { waitedSeconds: 0, allReduceSeconds: 1, hiddenSeconds: 0 };
+  metrics.step({ seconds, ...times, loss: Infinity, learningRate: 0.1, images: 8, skipped: 0, flops: 1 });
+  STRANGER_REASONS.forEach(metrics.countRejection);
+  for (const outcome of ['saved', 'failed', 'left out'] as const) metrics.checkpoint(outcome, 1);
+  metrics.parts.gpus.read(parseGpuReadings('0, 97, 40536, 81559, 61, 412.10'));
+  for (let index = 0; index < 60; index++) {
+    metrics.setRank(index, index);
+    const op = { name: `bucket${index}`, lane: index % 2 === 0 ? 'bulk' : 'urgent', beginMs: 0, endMs: 1_000 } as const;
+    metrics.collective({ ...op, algorithm: `algorithm ${index % 12}` as 'ring', bytes: 10, busBytes: 1 });
+    for (const kind of ['receive', 'send', 'everybody'] as const) metrics.wait({ ...op, kind, peer: index });
+  }
+  const series = (await metricsSummary(metrics)).split('\n').filter((line) => /^\w/.test(line));
+  expect(series.length).toBeLessThan(100);
+  const run = 'run="a \\"run\\""';
+  expect(series).toEqual(
+    expect.arrayContaining([
+      `circlet_collective_waiting_seconds_total{kind="send",${run}} 60`,
+      `circlet_collective_bytes_total{lane="bulk",${run}} 300`,
+      `circlet_collective_duration_seconds_count{lane="bulk",${run}} 30`,
+      `circlet_gpu_temperature_celsius{gpu="0",${run}} 61`,
+      `circlet_worker_loss{${run}} Inf`,
+      `circlet_worker_rank{${run}} 59`,
+    ]),
+  );
 });

@@ -1,166 +1,222 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { cpSync, readFileSync, writeFileSync } from 'node:fs';
-import { createServer, type AddressInfo } from 'node:net';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { DEADLINE_MS, get, getText, until } from '../support/deadline.ts';
-import { type Place, temporaryPlace } from '../support/place.ts';
-import { kill, type LiveProcess, type RunningProgram, start, workspace } from '../support/program.ts';
+import { annotationQueries, queries } from '../../docs/support/dashboard.ts';
+import { DEADLINE_MS, getText, until } from '../support/deadline.ts';
+import { freePort } from '../support/free-port.ts';
+import { temporaryPlace } from '../support/place.ts';
+import { circlet, kill, type LiveProcess, type RunningProgram, worker } from '../support/program.ts';
+import { DEPLOY, hasPrometheus, type Prometheus, RULES, startPrometheus } from '../support/prometheus.ts';
 import { ENDLESS } from '../support/recipe.ts';
-import { launch, originOf, workersOf } from '../support/runs.ts';
+import { coordinatorFlagOf, JSON_LOG, launch, serve, stop, succeeded, trainsWith, workersOf } from '../support/runs.ts';
 
-// A real Prometheus with the configuration of tools/deploy, on a run that trains. Debian's package has it; .ci/tools fetches it.
+// A real Prometheus with the configuration of tools/deploy, on runs that train.
 
-const has = (program: string): boolean => spawnSync(program, ['--version']).status === 0;
-const isThere = has('prometheus') && has('promtool');
+const ALERTS = RULES.match(/(?<=alert: )\w+/g) ?? [];
 
-const deploy = join(workspace, 'tools/deploy/prometheus');
+/** The shipped rules with windows of seconds. The counts and ratios at which they fire are unchanged. */
+const SHORT_RULES = RULES.replaceAll(/for: \d+m/g, 'for: 2s')
+  .replaceAll('workers_lost[1h]', 'workers_lost[40s]')
+  .replaceAll(/\[\d+[mh]\]/g, '[15s]')
+  .replace('circlet_hang_seconds > 60', 'circlet_hang_seconds > 5');
 
-interface Dashboard {
-  readonly panels: readonly { readonly title: string; readonly targets?: readonly { readonly expr: string }[] }[];
+const PLUGIN = `--plugin=${join(import.meta.dirname, '../support/fragile-model.mjs')}`;
+/** The learning rate is so low that the model cannot collapse by itself. */
+const fragileRecipe = (data: string): string => `name: fragile
+model: { backbone: fragile, inputShape: [16, 16, 1], embeddingDimension: 8 }
+losses: [{ kind: pair-circle, gamma: 80, margin: 0.4 }]
+data:
+  { source: ${data}, unseenEvery: 2, sampler: { P: 4, K: 2 }, transforms: [{ kind: fragile }], normalization: { mean: [0.5], std: [0.5] } }
+batch: { global: 8 }
+optimizer: { kind: sgd, learningRate: 0.0000001, weightDecay: 0, maxRefused: 100 }
+epochs: ${ENDLESS}
+checkpoints: { everySteps: 20 }
+validation: { everySteps: 50 }
+`;
+
+const stateIs = (run: string, state: string): string => `circlet:run_state{run="${run}", state="${state}"}`;
+
+/** Checks that every query of the dashboard and the guide has data, for both workers if it is about workers. */
+async function expectAllQueriesAnswered(prometheus: Prometheus): Promise<void> {
+  const filled = (query: string): string => query.replaceAll(/\$run|\$worker/g, '.*').replaceAll('$__range', '1h');
+  for (const query of [...queries, ...annotationQueries].map(filled)) {
+    // This machine has no GPU, but Prometheus must still accept the query.
+    if (query.includes('_gpu_')) await prometheus.query(query);
+    else if (/circlet_worker_|circlet_collective_|process_/.test(query))
+      await prometheus.untilTrue(`count(count by (worker) (last_over_time((${query})[10m:2s]))) == 2`);
+    else await prometheus.untilTrue(`count(count_over_time((sum(${query}))[10m:1s]))`);
+  }
 }
 
-const dashboard = JSON.parse(
-  readFileSync(join(workspace, 'tools/deploy/grafana/dashboards/circlet.json'), 'utf8'),
-) as Dashboard;
-/** Panels that are empty where there is no GPU, and where nobody holds the others up. */
-const MAY_BE_EMPTY = /^(GPU .*|Heat and power|Straggler)$/;
+describe.skipIf(!hasPrometheus).concurrent('Prometheus (skipped without prometheus and promtool on the PATH)', () => {
+  it('fires every alert for a real fault, and resolves it when the fault is over', async () => {
+    using place = temporaryPlace();
+    const port = await freePort();
+    await using prometheus = await startPrometheus(place, port, SHORT_RULES);
+    const programs: RunningProgram[] = [];
+    await using _programs = {
+      async [Symbol.asyncDispose]() {
+        for (const program of programs) await program[Symbol.asyncDispose]();
+      },
+    };
+    const own = (program: RunningProgram): RunningProgram => {
+      programs.push(program);
+      return program;
+    };
+    const seen = new Set<string>();
+    const firing = (name: string): string => `ALERTS{alertname="${name}", alertstate="firing"}`;
+    const fires = async (...names: string[]): Promise<void> => {
+      await Promise.all(names.map((name) => prometheus.untilTrue(firing(name))));
+      names.forEach((name) => seen.add(name));
+    };
+    // An alert also disappears when a scrape fails, which must not pass for its resolution.
+    const resolves = (name: string): Promise<unknown> =>
+      prometheus.untilTrue(`absent(${firing(name)}) and on () min_over_time(up{job="circlet-coordinator"}[3s]) == 1`);
+    const during = async (fault: string, ...names: string[]): Promise<void> => {
+      writeFileSync(join(place.path, fault), '');
+      await fires(...names);
+      rmSync(join(place.path, fault));
+    };
+    const metricsFlag = `--metrics-port=${port}`;
+    writeFileSync(join(place.path, 'fragile.yaml'), fragileRecipe(place.data));
+    const flags = ['--recipe=fragile.yaml', PLUGIN, metricsFlag];
 
-/** As deployed, but for the addresses and for how often it looks. */
-async function prometheus(place: Place, coordinator: string): Promise<{ program: RunningProgram; address: string }> {
-  const config = readFileSync(join(deploy, 'prometheus.yml'), 'utf8')
-    .replaceAll('127.0.0.1:9464', coordinator)
-    .replaceAll(/interval: 5s/g, 'interval: 500ms');
-  const folder = join(place.path, 'prometheus');
-  cpSync(deploy, folder, { recursive: true });
-  writeFileSync(join(folder, 'prometheus.yml'), config);
-  const address = `127.0.0.1:${await freePort()}`;
-  const args = ['--config.file=prometheus.yml', '--storage.tsdb.path=data', `--web.listen-address=${address}`];
-  return { program: start('prometheus', args, { cwd: folder }), address };
-}
+    const nodes = ['--nodes=2', '--node-rank=0', `--rendezvous=127.0.0.1:${await freePort()}`, '--run-dir=lonely'];
+    const lonely = own(launch(place, [...flags, ...nodes]));
+    await fires('CircletNodesMissing');
+    lonely.child.kill('SIGTERM');
+    await lonely.ended;
 
-async function freePort(): Promise<number> {
-  const server = createServer();
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const { port } = server.address() as AddressInfo;
-  await new Promise((resolve) => server.close(resolve));
-  return port;
-}
+    const limits = ['--workers=2', '--min-dwell=0', '--max-failures=0', '--hang-timeout=5', '--coordinator-wait=600'];
+    const first = own(serve(place, [...flags, ...limits, '--run-dir=run']));
+    const address = await coordinatorFlagOf(first);
+    const startWorker = (): RunningProgram =>
+      own(worker(['join', address, '--threads=1', '--decoders=1', PLUGIN], { cwd: place.path }));
+    const nextJoined = async (): Promise<number> => Number((await first.logged({ event: 'worker joined' }))['pid']);
+    const joins = (): Promise<number> => (startWorker(), nextJoined());
+    // A file in place of the folder makes checkpoints fail, even for root.
+    writeFileSync(join(place.path, 'run/checkpoints'), '');
+    const killedPid = await joins();
+    await fires('CircletWorkersMissing');
+    await resolves('CircletNodesMissing');
+    const slowPid = await joins();
+    await resolves('CircletWorkersMissing');
+    await fires('CircletCheckpointFailed');
+    rmSync(join(place.path, 'run/checkpoints'));
+    mkdirSync(join(place.path, 'run/checkpoints'), { recursive: true });
 
-/** Asks Prometheus' API until `accept` takes the answer. */
-async function answer<T>(url: string, accept: (data: T) => boolean): Promise<T> {
-  const ask = (): Promise<{ data?: T; error?: string }> =>
-    get(url)
-      .then((response) => response.json() as Promise<{ data?: T }>)
-      // It is not listening yet.
-      .catch((error: unknown) => ({ error: String(error) }));
-  const { data } = await until(decodeURIComponent(url), ask, (last) => last.data !== undefined && accept(last.data));
-  return data as T;
-}
+    await during(`slow-${slowPid}`, 'CircletStraggler', 'CircletInputTooSlow');
+    await resolves('CircletStraggler');
+    await during('black', 'CircletNotFinite');
+    expect(await prometheus.query(firing('CircletEmbeddingsCollapsed'))).toEqual([]);
+    await during('grey', 'CircletEmbeddingsCollapsed');
+    await resolves('CircletEmbeddingsCollapsed');
+    await during('stuck', 'CircletNothingMoves');
+    await resolves('CircletNothingMoves');
+    for (let count = 0; count < 120; count++)
+      await (await fetch(`http://127.0.0.1:${port}/metrics`, { method: 'POST' })).text();
+    await fires('CircletStrangers');
 
-interface Targets {
-  readonly activeTargets: readonly {
-    readonly scrapeUrl: string;
-    readonly health: string;
-    readonly lastError: string;
-  }[];
-}
+    // The replacement of a killed worker continues its series, although both workers change their ranks.
+    const numSeries = 'count by (worker) ({job="circlet-workers", worker!=""})';
+    await prometheus.untilTrue(`count(${numSeries} > 40 < 99) == 2`);
+    kill(killedPid);
+    await fires('CircletWorkerLost', 'CircletWorkersMissing');
+    const replacementPid = await joins();
+    await trainsWith(first, 2);
+    await prometheus.untilTrue('resets(circlet_worker_steps_total[1h]) == 1');
+    expect(await prometheus.query('count_over_time(circlet_worker_steps_total[1h])')).toHaveLength(2);
 
-interface Samples {
-  readonly result: readonly { readonly metric: Record<string, string>; readonly value: readonly [number, string] }[];
-}
+    // These workers are stopped before they load TensorFlow, and are then killed one by one.
+    const doomed: number[] = [];
+    for (let count = 0; count < 6; count++) startWorker();
+    while (doomed.length < 6) {
+      const pid = await nextJoined();
+      kill(pid, 'SIGSTOP');
+      doomed.push(pid);
+    }
+    for (const [index, pid] of doomed.entries()) {
+      kill(pid);
+      await prometheus.untilTrue(`circlet:workers_lost >= ${index + 2}`);
+    }
+    await fires('CircletWorkersLostAgainAndAgain');
+    await expectAllQueriesAnswered(prometheus);
 
-interface Alerts {
-  readonly alerts: readonly { readonly state: string; readonly labels: Record<string, string> }[];
-}
+    first.child.kill('SIGKILL');
+    await fires('CircletRunDied');
+    const second = own(circlet(['take-over', 'run', JSON_LOG, PLUGIN, metricsFlag], { cwd: place.path }));
+    await resolves('CircletRunDied');
+    await second.logged({ event: 'checkpoint saved' });
 
-describe.skipIf(!isThere)('Prometheus (skipped where prometheus and promtool are not on the PATH)', () => {
-  it('accepts the rules, the configuration and the metrics', () => {
-    const promtool = (args: readonly string[]): string =>
-      execFileSync('promtool', args, { cwd: deploy, encoding: 'utf8', stdio: 'pipe', timeout: DEADLINE_MS });
-    expect(promtool(['check', 'rules', 'rules/circlet.yml'])).toMatch(/SUCCESS: \d+ rules found/);
-    expect(promtool(['check', 'config', 'prometheus.yml'])).toContain('SUCCESS');
-    expect(promtool(['test', 'rules', 'rules/circlet.test.yml'])).toContain('SUCCESS');
+    // Two workers cannot outvote each other, so a flipped bit ends the run.
+    await during(`flip-${replacementPid}`, 'CircletReplicasDiffer', 'CircletRunFailed');
+    expect((await second.ended).code).toBe(1);
+    own(serve(place, ['--resume=run', PLUGIN, metricsFlag, '--workers=1', '--run-dir=resumed']));
+    await prometheus.untilTrue(stateIs('run', 'resumed'));
+    await prometheus.untilTrue('absent(ALERTS{run!="resumed"})');
+
+    expect([...seen].sort()).toEqual(ALERTS.toSorted());
+    expect(await prometheus.brokenRules()).toEqual([]);
   });
 
-  it('finds the workers, records rates, and sounds an alert when a worker is killed', async () => {
+  it('fires nothing for a run that is resized, stopped, resumed and completed', async () => {
     using place = temporaryPlace();
-    const recipe = place.recipe({ steps: ENDLESS, more: 'validation: { everySteps: 20 }' });
-    await using program = launch(place, [`--recipe=${recipe}`, '--workers=2', '--run-dir=watched', '--min-dwell=0']);
-    const coordinator = new URL(await originOf(program)).host;
-    const { program: watcher, address } = await prometheus(place, coordinator);
-    await using _watcher = watcher;
-    const query = (expression: string, isIt: (samples: Samples['result']) => boolean): Promise<Samples> =>
-      answer(`http://${address}/api/v1/query?query=${encodeURIComponent(expression)}`, ({ result }: Samples) =>
-        isIt(result),
-      );
+    const port = await freePort();
+    await using prometheus = await startPrometheus(place, port);
+    const recipe = place.recipe({ steps: ENDLESS, checkpointEvery: ENDLESS });
+    const flags = [`--metrics-port=${port}`, '--skip-embeddings'];
+    await using first = launch(place, [`--recipe=${recipe}`, '--workers=2', '--run-dir=first', ...flags]);
+    await prometheus.untilTrue('count(circlet_worker_steps_total > 0) == 2');
+    await prometheus.untilTrue(
+      'circlet_run_info{recipe="tiny", loss="pair-circle", gamma="80", margin="0.4", version!=""}',
+    );
 
-    const areUp = ({ activeTargets }: Targets): boolean =>
-      activeTargets.length === 3 && activeTargets.every(({ health }) => health === 'up');
-    const before = await answer<Targets>(`http://${address}/api/v1/targets`, areUp);
-
-    await program.logged({ event: 'checkpoint saved' });
-
-    // Names, types and help texts are as they should be.
-    for (const { scrapeUrl } of before.activeTargets) {
-      const page = await getText(scrapeUrl);
-      expect(page.match(/^# TYPE circlet_/gm)?.length).toBeGreaterThan(20);
-      const checked = spawnSync('promtool', ['check', 'metrics'], {
-        input: page,
-        encoding: 'utf8',
-        timeout: DEADLINE_MS,
-      });
+    const origin = `http://127.0.0.1:${port}`;
+    const targets = JSON.parse(await getText(`${origin}/sd`)) as { targets: string[] }[];
+    const relayed = ['/metrics', '/metrics/workers', '/metrics/workers?detail=false'].map((path) => origin + path);
+    const pages = await Promise.all(
+      [...relayed, ...targets.map(({ targets: [at] }) => `http://${at}/metrics`)].map((url) => getText(url)),
+    );
+    for (const input of pages) {
+      const checked = spawnSync('promtool', ['check', 'metrics'], { input, encoding: 'utf8', timeout: DEADLINE_MS });
       expect([checked.status, checked.stdout, checked.stderr]).toEqual([0, '', '']);
     }
-
-    for (const name of [
-      'images_per_second',
-      'phase_share',
-      'input_wait_share',
-      'overlap_share',
-      'hardware_limit_share',
-      'bus_bytes_per_second',
-    ]) {
-      const { result } = await query(`circlet:${name}`, (samples) =>
-        samples.some(({ value }) => Number.isFinite(Number(value[1]))),
-      );
-      expect(result.every(({ metric }) => metric['run'] === 'watched')).toBe(true);
-      // A rate over a few scrapes can exceed 1 after a stall, but a share cannot stay there.
-      const isShare = ({ value }: Samples['result'][number]): boolean =>
-        Number(value[1]) >= 0 && Number(value[1]) <= 1.05;
-      if (name.endsWith('_share'))
-        await query(`circlet:${name}`, (samples) => samples.length > 0 && samples.every(isShare));
-    }
-    // The same steps, told by the coordinator and by each worker.
-    await query('count(circlet_worker_steps_total{run="watched"} > 0) == 2', (samples) => samples.length === 1);
-    await query('circlet_similarity{level="0.5"}', (samples) => samples.length === 2);
-    await query('circlet_members{state="training"} == 2', (samples) => samples.length === 1);
-
-    // Every panel of the dashboard has something to show, and asks for it in words that Prometheus takes.
-    for (const { title, targets = [] } of dashboard.panels) {
-      if (targets.length === 0) continue;
-      const all = targets.map(({ expr }) => `(${expr.replaceAll('$run', 'watched')})`).join(' or ');
-      await query(all, ({ length }) => length > 0 || MAY_BE_EMPTY.test(title));
-    }
-
-    const alerts = `http://${address}/api/v1/alerts`;
-    const isLost = ({ state, labels }: Alerts['alerts'][number]): boolean =>
-      labels['alertname'] === 'CircletWorkerLost' && state === 'firing';
-    expect((await answer<Alerts>(alerts, () => true)).alerts.filter(isLost)).toEqual([]);
-    kill((workersOf(program)[1] as LiveProcess).pid);
-    await answer<Alerts>(alerts, (data) => data.alerts.some(isLost));
-    await query(
-      'circlet_workers_lost_total{code="CIRCLET_COORDINATOR_WORKER_LOST"} == 1',
-      ({ length }) => length === 1,
+    expect(pages).toHaveLength(5);
+    const buckets = /^circlet_worker_phase_duration_seconds_bucket\{worker="[^"]+\/1",.*rank="\d"/m;
+    await until(
+      'the detail of a worker',
+      () => getText(`${origin}/metrics/workers`),
+      (page) => buckets.test(page),
     );
-    await query('circlet_recovery_seconds_count >= 1', ({ length }) => length === 1);
 
-    // Who comes in its place is found by itself.
-    const urlsOf = ({ activeTargets }: Targets): string[] => activeTargets.map(({ scrapeUrl }) => scrapeUrl);
-    const known = urlsOf(before);
-    await answer<Targets>(
-      `http://${address}/api/v1/targets`,
-      (targets) => areUp(targets) && urlsOf(targets).filter((url) => !known.includes(url)).length === 1,
-    );
+    kill((workersOf(first)[1] as LiveProcess).pid, 'SIGTERM');
+    await trainsWith(first, 1);
+    await prometheus.untilTrue('circlet_workers_wanted == 1 and circlet_workers_connected == 1');
+    const steps = await stop(first);
+    await prometheus.untilTrue(stateIs('first', 'stopped'));
+    await using second = launch(place, [
+      '--resume=first',
+      '--workers=1',
+      `--steps=${steps + 3}`,
+      '--run-dir=second',
+      ...flags,
+    ]);
+    await succeeded(second);
+    await prometheus.untilTrue(`${stateIs('second', 'complete')} and on () up{job="circlet-coordinator"} == 0`);
+
+    // A busy machine makes a real straggler or a slow input, for which these two alerts are right.
+    const others = 'alertname!~"CircletStraggler|CircletInputTooSlow"';
+    expect(await prometheus.query(`count_over_time(ALERTS{${others}, alertstate="firing"}[1h])`)).toEqual([]);
+    // No alert is pending either, so none would fire later.
+    await prometheus.untilTrue(`absent_over_time(ALERTS{${others}}[3s])`);
+  });
+
+  it('accepts the configuration, and fires within three minutes with the shipped windows', () => {
+    const promtool = (...args: string[]): string =>
+      execFileSync('promtool', args, { cwd: DEPLOY, encoding: 'utf8', stdio: 'pipe', timeout: DEADLINE_MS });
+    expect(promtool('check', 'config', 'prometheus.yml')).toContain('SUCCESS');
+    expect(promtool('check', 'config', '--syntax-only', '../kubernetes/prometheus.yml')).toContain('SUCCESS');
+    expect(promtool('test', 'rules', 'rules/circlet.test.yml')).toContain('SUCCESS');
   });
 });

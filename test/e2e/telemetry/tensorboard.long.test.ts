@@ -37,6 +37,8 @@ it("writes curves that TensorBoard's reader takes, whole across a resume from an
     }
     expect(stepsOf('validation/recallAt1')?.filter((step) => step < 8)).toEqual([2, 4, 6]);
     expect(curves['train/loss']?.at(-1)).toEqual([8, Math.fround(report.loss)]);
+    const hyperparameters = { 'losses.0.gamma': 80, 'losses.0.kind': 'pair-circle', 'head.sharded': false };
+    expect(curves['hparams']).toMatchObject(hyperparameters);
     expect(curves['final/mapAtR']).toEqual([[8, Math.fround(report.scores.mapAtR)]]);
     expect(curves['final/threshold']).toEqual([[8, Math.fround(report.threshold.value)]]);
   }

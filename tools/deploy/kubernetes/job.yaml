@@ -43,6 +43,9 @@ spec:
       # This must cover one step and one checkpoint.
       terminationGracePeriodSeconds: 120
       automountServiceAccountToken: false
+      # Many clusters taint their GPU nodes.
+      tolerations:
+        - { key: nvidia.com/gpu, operator: Exists, effect: NoSchedule }
       # The pods meet the Pod Security Standard "restricted". The image runs as any user.
       securityContext:
         runAsNonRoot: true

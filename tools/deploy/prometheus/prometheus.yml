@@ -1,19 +1,24 @@
-# Scrapes one run: the coordinator at a fixed address, the workers as it lists them. Start the run with --metrics-port=9464.
-# Where one address must suffice, leave the second job out: the coordinator has the totals of all workers.
+# Scrapes the run that was started with --metrics-port=9464. For several runs, list all their addresses.
 global:
   scrape_interval: 5s
   evaluation_interval: 5s
+  # Alerts link to the troubleshooting guide. To make those links absolute, name the URL of Circlet's docs folder:
+  # external_labels: { circlet_docs: 'https://git.example.com/circlet/blob/main/docs' }
 
 rule_files: [rules/circlet.yml]
 
+# With --metrics-token-file and --metrics-cert, both jobs also need
+#   scheme: https, tls_config: { ca_file: … }, authorization: { credentials_file: … }
 scrape_configs:
   - job_name: circlet-coordinator
-    # With --metrics-token-file and --metrics-cert: scheme: https, tls_config: { ca_file: … }, authorization: { credentials_file: … };
-    # the same below, where it stands once for the list and once for the workers.
-    static_configs:
+    # 'true' adds histogram buckets, the series of each link and gradient bucket, and Node's metrics.
+    params: &params { detail: ['false'] }
+    static_configs: &runs
       - targets: ['127.0.0.1:9464']
 
+  # The coordinator fetches the metrics of all workers, so only its port must be reachable.
   - job_name: circlet-workers
-    http_sd_configs:
-      - url: http://127.0.0.1:9464/sd
-        refresh_interval: 5s
+    metrics_path: /metrics/workers
+    scrape_interval: 15s
+    params: *params
+    static_configs: *runs

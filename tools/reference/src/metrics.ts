@@ -25,7 +25,7 @@ export function metricsPage(): string {
     'The coordinator serves these too. Counters include workers that have left, and gauges do not.',
     metricsTable(metricsOf(totals)),
     '## Each worker',
-    'These series also have the label `rank`.',
+    'These series also have the label `rank`. The coordinator serves those of all workers at `/metrics/workers`, and adds the labels `worker` and `host`.',
     metricsTable(metricsOf(workerMetrics().registry)),
     '## HTTP API',
     '`circlet api` serves these at its own `/metrics`, without the label `run`.',

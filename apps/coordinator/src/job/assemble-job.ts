@@ -1,5 +1,6 @@
 import { basename } from 'node:path';
 import { type RunFolderServer, runFolderServer } from '@circlet/checkpoint';
+import { parseStoredRecipe } from '@circlet/recipe';
 import type { PrefixLock } from '@circlet/storage';
 import { type EarlierRun, resumedRun, takenOverRun } from '../dashboard/earlier-run.ts';
 import { plotSaver } from '../dashboard/plot-saver.ts';
@@ -13,6 +14,7 @@ import { initialState, type MembershipSettings, type MembershipState } from '../
 import { pingIntervalMs, silenceTimeouts } from '../membership/timeouts.ts';
 import { runMirror } from '../storage/run-mirror.ts';
 import { keepHistory } from '../telemetry/history/keep-history.ts';
+import { type Hyperparameters, hyperparametersOf } from '../telemetry/scalars.ts';
 import { tensorboardLog } from '../telemetry/tensorboard/tensorboard-log.ts';
 import { messageRouter } from './route-messages.ts';
 import type { Job, JobContext, JobEndpoints } from './job.ts';
@@ -34,7 +36,7 @@ type Recorders = Pick<Job, 'directory' | 'observer' | 'stragglers' | 'ledger' | 
  * If this coordinator replaces a killed one (`context.predecessor`), the parts start from that one's saved state.
  */
 export function assembleJob(context: JobContext, endpoints: JobEndpoints, s3FolderLock?: PrefixLock): Job {
-  const { options, warn } = context;
+  const { options, metrics, warn } = context;
   const recorders = openRecorders(context, endpoints);
   const { directory, observer, ledger, history } = recorders;
   const folder = directory.path;
@@ -61,8 +63,10 @@ export function assembleJob(context: JobContext, endpoints: JobEndpoints, s3Fold
     // `begin` records a new process group in the ledger, and `keep` saves the state before any message is sent.
     begin: (before, after) => ledger.changed(before, after),
     keep: failover.saveSoon,
-    changed: (before, after) => [observer, history, live].forEach((part) => part.changed(before, after)),
+    changed: (before, after) => [observer, history, live, metrics.run].forEach((part) => part.changed(before, after)),
   });
+  const resumedFrom = basename(options.resumedRun ?? '');
+  metrics.run.began(membership.state, options.recipe, resumedFrom === basename(folder) ? '' : resumedFrom);
 
   const live = startDashboard(context, endpoints, recorders, membership);
   const pictures = plotSaver({ folder, pictures: () => live.pictures, nowMs: Date.now, warn });
@@ -105,7 +109,10 @@ function openRecorders(context: JobContext, { origin }: JobEndpoints): Recorders
   const ledger = runLedger({ recipe, folder, resumed, warn, takenOver, nowMs: () => performance.now(), onPosition });
   const isReopened = options.resumesInPlace === true && options.resumedRun !== null;
   const history = keepHistory({ folder, isReopened, before: takenOver, totals: metrics.totals, nowMs: Date.now, warn });
-  const tensorboard = tensorboardLog({ folder, resumedRun: options.resumedRun, warn });
+  const hyperparameters = (): Hyperparameters =>
+    hyperparametersOf(context.job === null ? recipe : parseStoredRecipe(context.job.membership.state.settings.recipe));
+  const { resumedRun } = options;
+  const tensorboard = tensorboardLog({ folder, resumedRun, hyperparameters, warn });
   return { directory, observer, stragglers, ledger, history, tensorboard };
 }
 

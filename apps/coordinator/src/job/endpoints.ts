@@ -1,7 +1,7 @@
 // The coordinator's two servers and their keys. They open before the job exists, so their callbacks look it up with
 // `jobOf`. They report unauthorized peers to `onStranger`.
 import { reportIntervalMs } from '@circlet/protocol';
-import { type Page, type PageAccess, type PageRoutes, registryPage, SecurityError, servePage } from '@circlet/security';
+import { type Page, type PageAccess, type PageRoutes, SecurityError, servePage } from '@circlet/security';
 import { PortInUseError } from '@circlet/common';
 import { actionRoutes } from '../dashboard/actions.ts';
 import { livePageRoutes } from '../dashboard/page-routes.ts';
@@ -10,7 +10,7 @@ import { writeKeys } from '../failover/keys-file.ts';
 import { outageWindowMs } from '../membership/disconnected.ts';
 import { pingIntervalMs } from '../membership/timeouts.ts';
 import { type JobSecurity, jobSecurity } from '../security/job-security.ts';
-import { RELAY_PATH, relayRoute, targetsRoute } from '../telemetry/scrape-targets.ts';
+import { metricsRoutes } from '../telemetry/metrics-routes.ts';
 import { type ControlHandlers, type ControlServer, controlServer } from './control-server.ts';
 import type { Job, JobContext } from './job.ts';
 
@@ -34,7 +34,7 @@ export function openSecurity(context: JobContext): Promise<JobSecurity> {
 
 /** Serves the dashboard, Prometheus's `/metrics` and `/sd`, and the workers' metrics. @throws PortInUseError */
 export function openDashboard(context: JobContext, { token }: PageToken): ReturnType<typeof serveRun> {
-  const { options, reporter, predecessor, metrics, targets, onStranger, timeMs } = context;
+  const { options, reporter, predecessor, onStranger, timeMs } = context;
   const actions = actionRoutes({
     token,
     state: () => jobOf(context).membership.state,
@@ -45,14 +45,7 @@ export function openDashboard(context: JobContext, { token }: PageToken): Return
   });
   const routes = {
     ...livePageRoutes(() => context.job?.live ?? null, actions),
-    '/metrics': registryPage(metrics.registry),
-    '/sd': targetsRoute((origin) => targets.list(context.job?.membership.state.members ?? [], origin)),
-    // This route fetches one worker's metrics over its control connection.
-    [RELAY_PATH]: relayRoute(metrics.registry.contentType, async (id) => {
-      if (context.job?.membership.state.members.some((member) => member.id === id) !== true) return null;
-      context.job.control.send(id, 'metricsWanted', {});
-      return await targets.nextMetrics(id);
-    }),
+    ...metricsRoutes(context, () => context.job?.membership.state.members ?? []),
   };
   const note = (text: string): void => reporter.note(text);
   const predecessorPage = predecessor === null ? null : { port: predecessor.state.job.pagePort, note };

@@ -15,6 +15,7 @@ import { type CoordinatorMetrics, coordinatorMetrics } from '../telemetry/metric
 import { type ScrapeTargets, scrapeTargets } from '../telemetry/scrape-targets.ts';
 import type { TensorboardLog } from '../telemetry/tensorboard/tensorboard-log.ts';
 import { type RunTimeline, runTimeline } from '../telemetry/timeline/run-timeline.ts';
+import { type WorkerRelay, workerRelay } from '../telemetry/worker-relay.ts';
 import type { ControlHandlers, ControlServer } from './control-server.ts';
 import type { JobOptions } from './job-options.ts';
 import type { MembershipDriver } from './membership-driver.ts';
@@ -39,6 +40,7 @@ export interface JobContext {
   readonly metrics: CoordinatorMetrics;
   /** The workers' metrics addresses, for Prometheus. */
   readonly targets: ScrapeTargets;
+  readonly relay: WorkerRelay;
   readonly timeline: RunTimeline | null;
   /** Counts and reports an unauthorized peer. */
   readonly onStranger: OnStranger;
@@ -104,6 +106,7 @@ export function createJobContext(options: JobOptions, reporter: Reporter, predec
     incarnation: (predecessor?.incarnation ?? 0) + 1,
     // An unreadable ledger is refused here, before the first file is written.
     resumed: run === null ? null : { run, ledger: ledgerOf(run) },
+    relay: workerRelay((id, isSummary) => context.job?.control.send(id, 'metricsWanted', { isSummary })),
     tree: hostProcessTree(),
     timeline: options.trace === null ? null : runTimeline(options.trace),
     // Every unauthorized peer is counted, and `tell` warns the user of the 1st, 10th, 100th and so on per reason.

@@ -10,6 +10,7 @@ import type { CoordinatorMetrics } from '../telemetry/metrics.ts';
 import type { ScrapeTargets } from '../telemetry/scrape-targets.ts';
 import type { TensorboardLog } from '../telemetry/tensorboard/tensorboard-log.ts';
 import type { RunTimeline } from '../telemetry/timeline/run-timeline.ts';
+import type { WorkerRelay } from '../telemetry/worker-relay.ts';
 import type { ControlHandlers, ControlServer } from './control-server.ts';
 import type { MembershipDriver } from './membership-driver.ts';
 import type { RunObserver } from './observe-run.ts';
@@ -30,6 +31,7 @@ export interface MessageReceivers {
   readonly live: LiveRun;
   readonly metrics: CoordinatorMetrics;
   readonly targets: ScrapeTargets;
+  readonly relay: WorkerRelay;
   readonly stragglers: StragglerObserver;
   readonly timeline: RunTimeline | null;
   readonly health: HealthMonitor;
@@ -85,7 +87,7 @@ export function messageRouter(receivers: MessageReceivers): ControlHandlers['mes
         if (member !== undefined) metrics.totals.receive(member.join.instance, message.body);
         return;
       case 'metricsText':
-        return targets.receivedMetrics(from, message.body.text);
+        return receivers.relay.received(from, message.body.text, message.body.isSummary === true);
       // Only the dashboard (`live`) needs these plots: the similarity histogram and the example retrievals.
       case 'density':
       case 'retrievals':

@@ -73,10 +73,14 @@ export async function runJob(
       job.whenSuperseded,
       ...(prefixLock === undefined ? [] : [prefixLock.whenLost]),
     ]);
+    job.metrics.lastScrape.ended();
     return await conclude(job, outcome, { waitForWorkers, stop: reporting.signal });
   } catch (error) {
     isSuperseded = error instanceof SupersededError;
-    if (!isSuperseded) await recordFailure(job, error as Error);
+    if (isSuperseded) throw error;
+    job.metrics.run.override('failed');
+    job.metrics.lastScrape.ended();
+    await recordFailure(job, error as Error);
     throw error;
   } finally {
     clearInterval(ticking);
@@ -86,6 +90,7 @@ export async function runJob(
       await waitForExit(job.workers);
       removeFailoverFiles(job.stateFile, job.directory);
       job.directory.discardIfEmpty();
+      await job.metrics.lastScrape.wait(() => reporter.note('Waiting for Prometheus to read how the run has ended.'));
     }
   }
 }

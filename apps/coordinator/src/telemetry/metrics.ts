@@ -4,6 +4,8 @@ import { STRANGER_REASONS, type StrangerReason } from '@circlet/security';
 import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from 'prom-client';
 import { ERROR_CODES } from '../error-codes.ts';
 import { type ClusterMetrics, clusterMetrics, boundedLabel } from './cluster-metrics.ts';
+import { type LastScrape, lastScrape } from './last-scrape.ts';
+import { type RunMetrics, runMetrics } from './run-metrics.ts';
 import { type WorkerTotals, workerTotals } from './worker-totals.ts';
 
 /** The coordinator's Prometheus metrics. Each worker also serves its own. */
@@ -12,6 +14,8 @@ export interface CoordinatorMetrics {
   /** `cluster` tracks workers that join and leave, and `totals` aggregates the workers' own metrics. */
   readonly cluster: ClusterMetrics;
   readonly totals: WorkerTotals;
+  readonly run: RunMetrics;
+  readonly lastScrape: LastScrape;
   /** Labels all metrics with the name of the run folder. */
   setRunLabel(run: string): void;
   progress(progress: ControlBodies['progress']): void;
@@ -125,10 +129,24 @@ export function coordinatorMetrics(): CoordinatorMetrics {
   for (const outcome of DIFFERENCE_OUTCOMES) differences.inc({ outcome }, 0);
   for (const outcome of ['saved', 'failed', 'left out']) checkpoints.inc({ outcome }, 0);
   for (const reason of STRANGER_REASONS) unauthorized.inc({ reason }, 0);
+  const totals = workerTotals(registry);
+  new Counter({
+    name: 'circlet_workers_sender_waiting_seconds_total',
+    help: 'Time that all other ranks together waited in collective ops for data from rank "from".',
+    labelNames: ['from'],
+    registers,
+    collect() {
+      this.reset();
+      totals.waitsBySender().forEach((seconds, from) => this.inc({ from }, seconds));
+    },
+  });
+  let isHung = false;
   return {
     registry,
     cluster: clusterMetrics(registry),
-    totals: workerTotals(registry),
+    totals,
+    run: runMetrics(registry, () => isHung),
+    lastScrape: lastScrape(),
     setRunLabel: (run) => registry.setDefaultLabels({ run }),
     progress(progress) {
       loss.set(progress.loss);
@@ -153,7 +171,10 @@ export function coordinatorMetrics(): CoordinatorMetrics {
     failure: (code) => errors.inc({ code: boundedLabel(ERROR_CODES, code) }),
     stranger: (reason) => unauthorized.inc({ reason }),
     hang: (cause) => hangs.inc({ cause }),
-    hangLasts: (seconds) => hangSeconds.set(seconds),
+    hangLasts(seconds) {
+      isHung = seconds > 0;
+      hangSeconds.set(seconds);
+    },
     replicasDiffered: ({ outcome }) => differences.inc({ outcome: boundedLabel(DIFFERENCE_OUTCOMES, outcome) }),
     straggler(straggler) {
       stragglers.reset();

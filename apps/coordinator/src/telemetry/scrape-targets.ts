@@ -1,6 +1,6 @@
 import { hostname } from 'node:os';
 import { isLoopback, type PageHandler, textPage } from '@circlet/security';
-import type { MembershipState } from '../membership/state.ts';
+import type { MembershipState, MemberState } from '../membership/state.ts';
 
 /** One entry of Prometheus's HTTP service discovery (http_sd_config). */
 interface TargetGroup {
@@ -8,7 +8,7 @@ interface TargetGroup {
   readonly labels: Readonly<Record<string, string>>;
 }
 
-/** Lists the workers' metrics endpoints for Prometheus, and relays the metrics of those that it cannot reach. */
+/** Lists the workers' metrics endpoints for Prometheus. */
 export interface ScrapeTargets {
   /** Records the address of a worker's metrics. */
   register(id: string, metricsAddress: string): void;
@@ -17,52 +17,56 @@ export interface ScrapeTargets {
    *   address that Prometheus cannot reach is listed at {@link RELAY_PATH} of this URL instead.
    */
   list(members: MembershipState['members'], origin?: URL): TargetGroup[];
-  /** Resolves with the next metrics that a worker sends, or with null if it sends none in time. */
-  nextMetrics(id: string): Promise<string | null>;
-  receivedMetrics(id: string, text: string): void;
+  /**
+   * Returns the function that names a member by its host and a number, such as `gpu-01/3`. A worker that replaces
+   * another on its host gets that one's name, and so continues its series.
+   */
+  nameOf(members: MembershipState['members']): (member: MemberState) => string;
 }
 
 export const RELAY_PATH = '/metrics/worker';
-/** This is below Prometheus's default scrape timeout of 10 s. */
-const RELAY_TIMEOUT_MS = 8_000;
 
 export function scrapeTargets(): ScrapeTargets {
   const addresses = new Map<string, string>();
-  const scrapes = new Set<{ readonly id: string; readonly answer: (text: string | null) => void }>();
+  const names = new Map<string, string>();
   return {
     register: (id, metricsAddress) => void addresses.set(id, metricsAddress),
     list(members, origin) {
       const ids = new Set(members.map(({ id }) => id));
       [...addresses.keys()].filter((id) => !ids.has(id)).forEach((id) => addresses.delete(id));
-      return members.flatMap(({ id, join: { host } }) => {
+      const nameOf = this.nameOf(members);
+      return members.flatMap((member) => {
+        const { id } = member;
+        const { host } = member.join;
         const address = addresses.get(id) ?? '';
         const url = URL.canParse(address) ? new URL(address) : null;
         if (url === null || !['http:', 'https:'].includes(url.protocol)) return [];
-        if (origin === undefined || !isLoopback(url.hostname)) return targetOf(url, host);
+        const labels = { instance: nameOf(member), worker: nameOf(member) };
+        if (origin === undefined || !isLoopback(url.hostname)) return targetOf(url, host, labels);
         const isOnPrometheusHost = host === hostname() && isLoopback(origin.hostname);
-        if (isOnPrometheusHost) return targetOf(url, host);
+        if (isOnPrometheusHost) return targetOf(url, host, labels);
         // Prometheus turns the label `__param_id` into the query `?id=`, which tells the relay whose metrics to fetch.
-        return targetOf(new URL(RELAY_PATH, origin), host, { __param_id: id, instance: `${host}:${url.port}` });
+        return targetOf(new URL(RELAY_PATH, origin), host, { __param_id: id, ...labels });
       });
     },
-    nextMetrics: (id) =>
-      new Promise((resolve) => {
-        const timer = setTimeout(() => scrape.answer(null), RELAY_TIMEOUT_MS).unref();
-        const scrape = {
-          id,
-          answer(text: string | null): void {
-            clearTimeout(timer);
-            scrapes.delete(scrape);
-            resolve(text);
-          },
-        };
-        scrapes.add(scrape);
-      }),
-    receivedMetrics: (id, text) => scrapes.forEach((scrape) => scrape.id === id && scrape.answer(text)),
+    nameOf(members) {
+      const ids = new Set(members.map(({ id }) => id));
+      for (const id of names.keys()) if (!ids.has(id)) names.delete(id);
+      const taken = new Set(names.values());
+      return ({ id, join: { host, slot } }) => {
+        let name = names.get(id);
+        for (let number = Math.max(0, slot); name === undefined; number++) {
+          if (!taken.has(`${host}/${number}`)) name = `${host}/${number}`;
+        }
+        names.set(id, name);
+        taken.add(name);
+        return name;
+      };
+    },
   };
 }
 
-function targetOf(url: URL, host: string, labels: TargetGroup['labels'] = {}): TargetGroup {
+function targetOf(url: URL, host: string, labels: TargetGroup['labels']): TargetGroup {
   // A worker that listens on all of its addresses is reached by the name of its host.
   const name = ['0.0.0.0', '[::]'].includes(url.hostname) ? host : url.hostname;
   const defaultPort = url.protocol === 'https:' ? '443' : '80';
@@ -79,16 +83,5 @@ export function targetsRoute(targets: (origin: URL | undefined) => readonly Targ
     const address = `http${'encrypted' in request.socket ? 's' : ''}://${request.headers.host ?? ''}`;
     const text = JSON.stringify(targets(URL.canParse(address) ? new URL(address) : undefined));
     textPage('application/json', () => Promise.resolve(`${text}\n`))(request, response);
-  };
-}
-
-/** Serves {@link RELAY_PATH}. `scrape` resolves with null for a worker that is gone or does not answer. */
-export function relayRoute(contentType: string, scrape: (id: string) => Promise<string | null>): PageHandler {
-  return (request, response) => {
-    const id = new URLSearchParams(request.url?.split('?')[1]).get('id') ?? '';
-    void scrape(id).then((text) => {
-      if (text === null) response.writeHead(503).end('This worker does not answer. /sd lists the current workers.\n');
-      else textPage(contentType, () => Promise.resolve(text))(request, response);
-    });
   };
 }

@@ -10,6 +10,8 @@ export interface WorkerTotals {
   gone(workerId: string): void;
   /** Returns each worker's total of a metric. Counters include workers that are gone. */
   valuesOf(metric: string): readonly number[];
+  /** Returns the seconds that all ranks together have waited for each rank's data. */
+  waitsBySender(): ReadonlyMap<string, number>;
 }
 
 /** How a metric's values are combined over workers. `counter` is a sum that includes departed workers. */
@@ -101,6 +103,9 @@ const METRICS: Readonly<Record<string, TotalMetric>> = {
   },
 };
 
+/** This metric has about ten series for each rank, and more after every resize. */
+export const EDGE_METRIC = `circlet_workers_edge_waiting_seconds_total`;
+
 /** Beyond this many departed workers, the counters of the oldest are merged into one sum. */
 const MAX_DEPARTED = 512;
 
@@ -155,6 +160,8 @@ export function workerTotals(registry: Registry): WorkerTotals {
         ...options,
         collect() {
           this.reset();
+          // A reset leaves a 0, which would pass for a reading on hosts without a GPU.
+          if (name.includes('_gpu_')) this.remove({});
           reduceMetric(name, reduction).forEach((value, key) => this.set(labelsOf(key), value));
         },
       });
@@ -195,6 +202,16 @@ export function workerTotals(registry: Registry): WorkerTotals {
       departed.add(workerId);
       const [oldest] = departed;
       if (departed.size > MAX_DEPARTED && oldest !== undefined) archive(oldest);
+    },
+    waitsBySender() {
+      const sums = new Map<string, number>();
+      for (const edges of reportsOf(EDGE_METRIC, 'counter')) {
+        edges.forEach((values, key) => {
+          const [from = ''] = JSON.parse(key) as string[];
+          sums.set(from, (sums.get(from) ?? 0) + reduce(values, 'sum'));
+        });
+      }
+      return sums;
     },
     valuesOf(metric) {
       const definition = Object.hasOwn(METRICS, metric) ? METRICS[metric] : undefined;

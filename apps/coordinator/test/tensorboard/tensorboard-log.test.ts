@@ -14,7 +14,12 @@ afterEach(() => rmSync(folder, { recursive: true }));
 /** Plays one coordinator. A positive number is a training step, and a negative one the validation after that step. */
 function coordinate(run: string, steps: readonly number[], resumedRun: string | null = null): string[] {
   const warnings: string[] = [];
-  const log = tensorboardLog({ folder: run, resumedRun, warn: (text) => warnings.push(text) });
+  const log = tensorboardLog({
+    folder: run,
+    resumedRun,
+    hyperparameters: () => ({}),
+    warn: (text) => warnings.push(text),
+  });
   for (const step of steps) {
     const progress = { kind: 'progress', body: { step: step - 1, loss: 1, seconds: [] } };
     const validation = {
@@ -33,7 +38,9 @@ const filesOf = (run: string): string[] =>
 
 function stepsOf(run: string): number[] {
   const records = filesOf(run).flatMap((name) => readRecords(readFileSync(join(run, name))));
-  return records.flatMap(({ group, step }) => (group === null ? [] : [group === 'train' ? step : -step]));
+  return records.flatMap(({ group, step }) =>
+    group === null || group === '_hparams_' ? [] : [group === 'train' ? step : -step],
+  );
 }
 
 it('replaces the steps that are trained again, also after a record that was cut off', () => {

@@ -28,7 +28,7 @@ export interface ControlInbox {
   /** Sets the listener for requests for the timeline of one step. */
   onTimelineWanted(listener: (step: number) => void): void;
   /** Sets the listener for requests for this worker's metrics. */
-  onMetricsWanted(listener: () => void): void;
+  onMetricsWanted(listener: (isSummary: boolean) => void): void;
   /** Sets the listener for the coordinator's replies when this worker accesses the run's files on that host. */
   onFileAnswer(listener: (answer: ControlBodies['fileAnswer']) => void): void;
 }
@@ -55,7 +55,7 @@ export function controlInbox(): WritableInbox {
   let flightListener = (): void => undefined;
   let timelineListener: (step: number) => void = () => undefined;
   let fileListener: (answer: ControlBodies['fileAnswer']) => void = () => undefined;
-  let metricsListener = (): void => undefined;
+  let metricsListener = (_isSummary: boolean): void => undefined;
   let acknowledgedListener: (sequence: number) => void = () => undefined;
   let welcomeBackListener: (body: ControlBodies['welcomeBack']) => void = () => undefined;
   const end = (error: Error): void => ended.abort(error);
@@ -94,7 +94,7 @@ export function controlInbox(): WritableInbox {
           fileListener(message.body);
           break;
         case 'metricsWanted':
-          metricsListener();
+          metricsListener(message.body.isSummary === true);
           break;
         case 'flightWanted':
           flightListener();

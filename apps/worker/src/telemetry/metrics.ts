@@ -6,6 +6,8 @@ import { type GpuMetrics, gpuMetrics } from './gpu-metrics.ts';
 /** A worker's Prometheus metrics. */
 export interface WorkerMetrics extends Pick<CollectiveMetrics, 'collective' | 'wait'> {
   readonly registry: Registry;
+  /** The name of the run's folder. */
+  readonly run: string;
   /** The rank in the most recent generation (one fixed set of workers), or −1 before the first. */
   readonly rank: number;
   /** This worker's parts of the run's totals, which the coordinator sums. `hardwareLimit` is the peak FLOP/s. */
@@ -123,6 +125,8 @@ export function workerMetrics(): WorkerMetrics {
     registers,
   });
   const generations = gauge('circlet_worker_generation', 'Number of the generation that this worker belongs to.');
+  const rankGauge = gauge('circlet_worker_rank', 'Rank of this worker in its last generation, or −1 before the first.');
+  rankGauge.set(currentRank);
   let run = '';
   const updateLabels = (): void =>
     registry.setDefaultLabels({
@@ -139,12 +143,16 @@ export function workerMetrics(): WorkerMetrics {
       run = name;
       updateLabels();
     },
+    get run() {
+      return run;
+    },
     get rank() {
       return currentRank;
     },
     setRank(rank, generation) {
       currentRank = rank;
       updateLabels();
+      rankGauge.set(rank);
       generations.set(generation);
     },
     step(step) {

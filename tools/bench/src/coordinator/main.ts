@@ -9,15 +9,15 @@ import { Context } from 'zeromq';
 import { readFlags, runBench } from '../command-line.ts';
 import { cpuSecondsOf } from '../cpu-seconds.ts';
 import { COORDINATOR } from '../run-circlet.ts';
-import { type StandIn, startStandIn, WORKERS_PER_NODE } from './stand-in.ts';
+import { metricsText, type StandIn, startStandIn, WORKERS_PER_NODE } from './stand-in.ts';
 
 const USAGE = `Connects stand-in workers to a real \`circlet serve\`, with encryption. It measures the coordinator while they join, while
-they train, and when a node of ${WORKERS_PER_NODE} is killed. The stand-ins send what real workers send, but compute nothing.
+they train, while they are also scraped as by tools/deploy/prometheus/prometheus.yml, and when a node of ${WORKERS_PER_NODE} is killed. The stand-ins send what real workers send, but compute nothing.
 
   npx nx run bench:coordinator --workers=1024
 
   --workers=N     stand-in workers (default 1024)
-  --seconds=N     time for which training is measured (default 16)
+  --seconds=N     time for which training is measured (default 30)
   --losses=N      nodes that are killed, one after another (default 3)
   --busy          for a host without two free cores: lengthen the coordinator's timeouts. Only the CPU times count then
   --help          this text`;
@@ -34,6 +34,26 @@ const POLL_MS = 20;
 /** Each measurement waits this long for the work of the one before it to end. */
 const SETTLE_MS = 3_000;
 
+/** These are the paths and intervals of the shipped configuration. */
+const SCRAPES = [
+  { path: '/metrics?detail=false', intervalSeconds: 5 },
+  { path: '/metrics/workers?detail=false', intervalSeconds: 15 },
+] as const;
+
+async function scrape(
+  origin: string,
+  { path, intervalSeconds }: (typeof SCRAPES)[number],
+  seconds: number,
+): Promise<void> {
+  let page = '';
+  for (let at = 0; at < seconds; at += intervalSeconds) {
+    const next = sleep(1000 * Math.min(intervalSeconds, seconds - at));
+    page = await (await fetch(origin + path)).text();
+    await next;
+  }
+  console.log(`${path} has ${page.match(/^\w/gm)?.length ?? 0} series in ${(page.length / 1e6).toFixed(1)} MB`);
+}
+
 function parseOptions(args: readonly string[]): Options | null {
   const flags = readFlags(args, { texts: ['workers', 'seconds', 'losses'], switches: ['busy'], usage: USAGE });
   if (flags === null) return null;
@@ -41,7 +61,7 @@ function parseOptions(args: readonly string[]): Options | null {
   if (workers <= losses * WORKERS_PER_NODE) {
     flags.problems.push(`--workers must exceed the ${losses * WORKERS_PER_NODE} that --losses kills, got ${workers}`);
   }
-  const seconds = flags.count('seconds', 16);
+  const seconds = flags.count('seconds', 30);
   flags.mustBeRight();
   return { workers, seconds, losses, isBusy: flags.isSet('busy') };
 }
@@ -87,6 +107,7 @@ await runBench(parseOptions, USAGE, async ({ workers: numWorkers, seconds, losse
         step: 0,
       },
       numHeartbeats: 0,
+      metricsText: metricsText(),
       token: decodeJoinToken(await readFile(tokenFile, 'utf8')),
       circletVersion: /\d\S+/.exec(version)?.[0] ?? '',
     };
@@ -94,12 +115,18 @@ await runBench(parseOptions, USAGE, async ({ workers: numWorkers, seconds, losse
       for (let index = 0; index < numWorkers; index++) standIns.push(startStandIn(cluster, index));
       return untilCommitted(0);
     });
-    const cpuSeconds = await measure(`they send the reports of ${seconds} s of training`, async () => {
+    const train = async (): Promise<void> => {
       cluster.numHeartbeats = 0;
       await until(() => cluster.numHeartbeats >= seconds * numWorkers);
       await Promise.race([Promise.all(standIns.map((standIn) => standIn.drained())), exited]);
-    });
+    };
+    const cpuSeconds = await measure(`they send the reports of ${seconds} s of training`, train);
     console.log(`training takes ${(cpuSeconds / seconds).toFixed(2)} cores`);
+    const origin = /http:\/\/[\d.]+:\d+/.exec(output)?.[0] ?? '';
+    const scraped = await measure('they do so again, and are scraped', async () => {
+      await Promise.all([train(), ...SCRAPES.map((target) => scrape(origin, target, seconds))]);
+    });
+    console.log(`scraping takes ${((scraped - cpuSeconds) / seconds).toFixed(2)} cores more`);
     for (let loss = 0; loss < losses; loss++) {
       await measure('a node is killed, and the others train again', () => {
         standIns.splice(-WORKERS_PER_NODE).forEach((standIn) => standIn[Symbol.dispose]());

@@ -35,6 +35,8 @@ export interface StandInCluster {
   step: number;
   /** The number of heartbeats that they have sent. */
   numHeartbeats: number;
+  /** The summary of its metrics with which each of them answers a scrape. */
+  readonly metricsText: string;
 }
 
 export function startStandIn(cluster: StandInCluster, index: number): StandIn {
@@ -74,6 +76,7 @@ export function startStandIn(cluster: StandInCluster, index: number): StandIn {
     else if (message.kind === 'prepare') onPrepare();
     else if (message.kind === 'commit') [isTraining, committed] = [true, generation];
     else if (message.kind === 'clockAnswer') onAnswer();
+    else if (message.kind === 'metricsWanted') send('metricsText', { text: cluster.metricsText, isSummary: true });
     else if (message.kind === 'flightWanted') send('flightRecord', flightRecord(generation, numWorkers));
     else if (message.kind === 'abandon') {
       isTraining = false;
@@ -92,7 +95,7 @@ export function startStandIn(cluster: StandInCluster, index: number): StandIn {
     if (incarnation === 0) return;
     const { step } = cluster;
     cluster.numHeartbeats++;
-    send('heartbeat', { step, phase: 'gradients', residentBytes: 4e9, shareDone: 0 });
+    send('heartbeat', { step, phase: 'gradients', residentBytes: 4e9, shareDone: 0, cpuSeconds: step });
     const wait = { name: 'bucket 3', lane: 'bulk', sequence: step, phase: 'reduce', chunk: 1, kind: 'receive' };
     const waiting = [{ ...wait, peer: peers[0] ?? 0, seconds: 0.01 }];
     send('whereabouts', { generation, step, phase: 'gradients', idleSeconds: 0.01, waiting });
@@ -130,6 +133,16 @@ export function startStandIn(cluster: StandInCluster, index: number): StandIn {
       if (!socket.closed) socket.close();
     },
   };
+}
+
+/** Returns a page of the size that apps/worker/src/telemetry/metrics-summary.ts reaches at most: 30 metrics with 90 series. */
+export function metricsText(): string {
+  const metrics = Array.from({ length: 30 }, (_, index) => {
+    const name = `circlet_worker_some_metric_${index}_seconds_total`;
+    const series = ['a', 'b', 'c'].map((kind) => `${name}{kind="kind ${kind}",run="20260101-120000-face"} ${Math.PI}`);
+    return [`# HELP ${name} ${'Some help. '.repeat(8)}`, `# TYPE ${name} counter`, ...series].join('\n');
+  });
+  return `${metrics.join('\n\n')}\n`;
 }
 
 function progress(step: number): ControlBodies['progress'] {

@@ -26,8 +26,6 @@ tests:
         values: '0+1000x60'
       - series: 'circlet_workers_collective_seconds_total{run="r", instance="c", algorithm="ring"}'
         values: '0+2x60'
-      - series: 'circlet_embeddings_collapsed{run="r", instance="c"}'
-        values: '0x6 1x60'
     promql_expr_test:
       - expr: circlet:images_per_second
         eval_time: 2m
@@ -53,18 +51,66 @@ tests:
         exp_alerts:
           - exp_labels: { run: r, instance: c, severity: warning }
             exp_annotations:
-              summary: 'r: a worker was lost in the last 5 minutes; the run goes on without it'
-              action: events.jsonl of the run has the reason ("worker lost"); docs/fault-tolerance.md says what follows
+              summary: 'r: a worker was lost in the last 5 minutes'
+              action: The event "worker lost" in events.jsonl has the reason.
+              runbook_url: docs/troubleshooting.md#a-worker-crashes
       - alertname: CircletInputTooSlow
         eval_time: 1m
         exp_alerts: []
-      - alertname: CircletEmbeddingsCollapsed
-        eval_time: 20s
-        exp_alerts: []
-      - alertname: CircletEmbeddingsCollapsed
-        eval_time: 1m
+
+  # The coordinators of these runs vanish after a minute. The value of a state is the time of its scrape.
+  - interval: 5s
+    external_labels: { circlet_docs: 'https://example.com/docs' }
+    input_series:
+      - series: 'circlet_run_state_timestamp_seconds{run="killed", instance="c", state="training"}'
+        values: '0+5x12 stale'
+      # Another run began from a checkpoint of "killed" while that was still training.
+      - series: 'circlet_run_state_timestamp_seconds{run="fork", instance="d", state="training"}'
+        values: '_x6 30+5x120'
+      - series: 'circlet_run_info{run="fork", instance="d", resumed_from="killed"}'
+        values: '_x6 1x120'
+      - series: 'circlet_run_state_timestamp_seconds{run="finished", instance="e", state="training"}'
+        values: '0+5x11 stale'
+      - series: 'circlet_run_state_timestamp_seconds{run="finished", instance="e", state="complete"}'
+        values: '_x12 60 stale'
+      # This run continues in its own folder on another host, and is stopped there.
+      - series: 'circlet_run_state_timestamp_seconds{run="moved", instance="f", state="training"}'
+        values: '0+5x12 stale'
+      - series: 'circlet_run_state_timestamp_seconds{run="moved", instance="g", state="stopped"}'
+        values: '_x20 100 stale'
+      - series: 'circlet_run_state_timestamp_seconds{run="resumed", instance="h", state="failed"}'
+        values: '0+5x12 stale'
+      - series: 'circlet_run_state_timestamp_seconds{run="successor", instance="h", state="complete"}'
+        values: '_x20 100 stale'
+      - series: 'circlet_run_info{run="successor", instance="h", resumed_from="resumed"}'
+        values: '_x20 1 stale'
+      - series: 'circlet_run_state_timestamp_seconds{run="short", instance="i", state="waiting"}'
+        values: '0+5x120'
+      - series: 'circlet_workers_wanted{run="short", instance="i"}'
+        values: '4x120'
+      - series: 'circlet_workers_connected{run="short", instance="i"}'
+        values: '1x60 4x60'
+    promql_expr_test:
+      - expr: count by (alertname, run) (ALERTS{alertstate="firing"})
+        eval_time: 90s
+        exp_samples: [{ labels: '{alertname="CircletRunFailed", run="resumed"}', value: 1 }]
+      - expr: count by (alertname, run) (ALERTS)
+        eval_time: 8m
+        exp_samples: [{ labels: '{alertname="CircletRunDied", run="killed"}', value: 1 }]
+    alert_rule_test:
+      - alertname: CircletRunDied
+        eval_time: 130s
         exp_alerts:
-          - exp_labels: { run: r, instance: c, severity: critical }
+          - exp_labels: { run: killed, instance: c, state: training, severity: critical }
             exp_annotations:
-              summary: 'r: the embeddings have collapsed, and the model no longer tells classes apart'
-              action: lower the learning rate, add a warm-up, or start from pretrained weights
+              summary: 'killed: the coordinator stopped answering while the run was training'
+              action: Check its host, and then take the run over or resume it.
+              runbook_url: https://example.com/docs/troubleshooting.md#a-run-has-died
+      - alertname: CircletWorkersMissing
+        eval_time: 130s
+        exp_alerts:
+          - exp_labels: { run: short, instance: i, severity: critical }
+            exp_annotations:
+              summary: 'short: the run still lacks 3 of its workers'
+              action: Start the missing workers, and read their logs if they do not join.
+              runbook_url: https://example.com/docs/troubleshooting.md#workers-are-missing

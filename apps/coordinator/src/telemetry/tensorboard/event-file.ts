@@ -1,11 +1,17 @@
 import { maskedCrc32c } from '@circlet/data/crc32c';
 import protobuf from 'protobufjs/minimal.js';
+import type { Hyperparameters } from '../scalars.ts';
 
 // An event file is a TFRecord file of `tensorflow.Event` messages. A field's key is its number times 8 plus its wire type.
 // The constants below are such keys. In protobufjs, `fork` begins a nested message and `ldelim` ends it.
 const EVENT = { wallTime: 9, step: 16, fileVersion: 26, summary: 42, sessionLog: 58 } as const;
 const SUMMARY_VALUE = 10;
-const VALUE = { tag: 10, simpleValue: 21 } as const;
+const VALUE = { tag: 10, simpleValue: 21, metadata: 74 } as const;
+const METADATA_PLUGIN_DATA = 10;
+const PLUGIN_DATA = { name: 10, content: 18 } as const;
+// The content is an `HParamsPluginData` with a `SessionStartInfo`, which maps names to `google.protobuf.Value`s.
+const SESSION_START_INFO = 26;
+const HPARAM = { entry: 10, key: 10, value: 18, number: 17, string: 26, bool: 32 } as const;
 const SESSION_STATUS = 8;
 /** The value of `SessionLog.START`. */
 const SESSION_START = 1;
@@ -26,6 +32,23 @@ export function scalarsRecord(step: number, scalars: readonly (readonly [tag: st
     event.uint32(SUMMARY_VALUE).fork().uint32(VALUE.tag).string(tag).uint32(VALUE.simpleValue).float(value).ldelim();
   }
   return frame(event.ldelim());
+}
+
+/** Returns the record that TensorBoard's HParams page shows beside the run's scalars. */
+export function hyperparametersRecord(hyperparameters: Hyperparameters): Buffer {
+  const content = protobuf.Writer.create().uint32(SESSION_START_INFO).fork();
+  for (const [key, value] of Object.entries(hyperparameters)) {
+    content.uint32(HPARAM.entry).fork().uint32(HPARAM.key).string(key).uint32(HPARAM.value).fork();
+    if (typeof value === 'number') content.uint32(HPARAM.number).double(value);
+    else if (typeof value === 'string') content.uint32(HPARAM.string).string(value);
+    else content.uint32(HPARAM.bool).bool(value);
+    content.ldelim().ldelim();
+  }
+  const event = newEvent(0).uint32(EVENT.summary).fork().uint32(SUMMARY_VALUE).fork();
+  event.uint32(VALUE.tag).string('_hparams_/session_start_info');
+  event.uint32(VALUE.metadata).fork().uint32(METADATA_PLUGIN_DATA).fork();
+  event.uint32(PLUGIN_DATA.name).string('hparams').uint32(PLUGIN_DATA.content).bytes(content.ldelim().finish());
+  return frame(event.ldelim().ldelim().ldelim().ldelim());
 }
 
 function newEvent(step: number): protobuf.Writer {

@@ -2,20 +2,28 @@ import { appendFileSync, existsSync, mkdirSync, readdirSync, readFileSync, write
 import { join } from 'node:path';
 import { replaceFileSync } from '@circlet/common';
 import type { ControlMessage } from '@circlet/protocol';
-import type { Report } from '../../output/report.ts';
-import { stepRate } from '../../output/step-rate.ts';
 import { EVENT_FILE_NAME, TENSORBOARD_FOLDER } from '../../run-folder/file-names.ts';
-import { readRecords, restartRecord, scalarsRecord, type StoredRecord, versionRecord } from './event-file.ts';
+import { type FinalReport, finalScalars, type Hyperparameters, scalarsOf, type StepScalars } from '../scalars.ts';
+import {
+  hyperparametersRecord,
+  readRecords,
+  restartRecord,
+  scalarsRecord,
+  type StoredRecord,
+  versionRecord,
+} from './event-file.ts';
 
 /** A new file begins after this size, so that a checkpoint uploads little to S3 and a resume rewrites little. */
 const FILE_BYTES = 8 * 2 ** 20;
+/** TensorBoard keeps the first hyperparameters that it reads, so they have the first file, which a resume rewrites. */
+const HYPERPARAMETERS_FILE = 'events.out.tfevents.000000.circlet';
 /** After a failed write, such as on a full disk, nothing is written for this long. */
 const RETRY_MS = 60_000;
 
 /** Writes a run's scalars for TensorBoard. The steps of each tag only rise. A failed write is only a warning. */
 export interface TensorboardLog {
   message(message: ControlMessage): void;
-  finish(report: Pick<Report, 'steps' | 'scores' | 'threshold'>): void;
+  finish(report: FinalReport): void;
 }
 
 export interface TensorboardOptions {
@@ -23,17 +31,17 @@ export interface TensorboardOptions {
   readonly folder: string;
   /** The folder of the run that this one resumes. Its curves up to the resumed step are copied. */
   readonly resumedRun: string | null;
+  /** Is called at the first step, when the workers have decided the recipe's automatic values. */
+  readonly hyperparameters: () => Hyperparameters;
   readonly warn: (text: string) => void;
 }
-
-type Scalars = Readonly<Record<string, number>>;
 
 interface OpenFile {
   readonly path: string;
   numBytes: number;
 }
 
-export function tensorboardLog({ folder: run, resumedRun, warn }: TensorboardOptions): TensorboardLog {
+export function tensorboardLog({ folder: run, resumedRun, hyperparameters, warn }: TensorboardOptions): TensorboardLog {
   const folder = join(run, TENSORBOARD_FOLDER);
   /** The last written step of each group. A group is the prefix of a tag: `train`, `validation`, `verification` or `final`. */
   let lastSteps = new Map<string, number>();
@@ -44,11 +52,18 @@ export function tensorboardLog({ folder: run, resumedRun, warn }: TensorboardOpt
   function truncateAndOpen(lastKeptStep: number): OpenFile {
     if (!existsSync(folder)) mkdirSync(folder);
     if (resumedRun !== null && eventFiles(folder).length === 0) copyCurves(resumedRun, folder);
+    if (file === null)
+      writeRecords(
+        join(folder, HYPERPARAMETERS_FILE),
+        [versionRecord(), hyperparametersRecord(hyperparameters())].map((bytes) => ({ bytes })),
+      );
     lastSteps = removeStepsAfter(folder, lastKeptStep);
     return openNextFile(folder, lastKeptStep === Infinity ? [] : [restartRecord(lastKeptStep + 1)]);
   }
 
-  function write(group: string, step: number, scalars: Scalars): void {
+  function write(values: StepScalars | null): void {
+    if (values === null) return;
+    const { group, step, scalars } = values;
     if (failedAtMs !== null && Date.now() - failedAtMs < RETRY_MS) return;
     try {
       // After a return to the checkpoint of step 100, step 101 comes again, and the stored steps from 101 on must go.
@@ -59,7 +74,6 @@ export function tensorboardLog({ folder: run, resumedRun, warn }: TensorboardOpt
       // The default is −1 because an evaluation can be at step 0, whereas training steps count from 1.
       if (step <= (lastSteps.get(group) ?? -1)) return;
       if (file.numBytes >= FILE_BYTES) file = openNextFile(folder, []);
-      // NaN means that a value was not measured, except for the loss.
       const measured = Object.entries(scalars).filter(([name, value]) => !Number.isNaN(value) || name === 'loss');
       if (measured.length === 0) return;
       const tagged = measured.map(([name, value]) => [`${group}/${name}`, value] as const);
@@ -78,30 +92,8 @@ export function tensorboardLog({ folder: run, resumedRun, warn }: TensorboardOpt
   }
 
   return {
-    message({ kind, body }) {
-      if (kind === 'progress') {
-        write('train', body.step + 1, {
-          loss: body.loss,
-          learning_rate: body.learningRate,
-          gradient_norm: body.gradientNorm,
-          images_per_second: stepRate(body),
-          positive_similarity: body.meanPositive,
-          negative_similarity: body.meanNegative,
-        });
-      } else if (kind === 'evaluation' && body.what === 'verification') {
-        write('verification', body.step, Object.fromEntries(body.scores.map(({ name, value }) => [name, value])));
-      } else if (kind === 'evaluation' && (body.what === 'validation' || body.what === 'unseen')) {
-        // `unseen` means the held-out images. Only the final evaluation has a similarity threshold. It may use other
-        // images or earlier weights than the validations, so `finish` writes it under its own tags.
-        if (body.threshold !== undefined) return;
-        write('validation', body.step, Object.fromEntries(body.scores.map(({ name, value }) => [name, value])));
-      }
-    },
-    finish({ steps, scores, threshold }) {
-      if (scores === null) return;
-      const { value = NaN, falseAcceptRate = NaN, falseRejectRate = NaN } = threshold ?? {};
-      write('final', steps, { ...scores, threshold: value, falseAcceptRate, falseRejectRate });
-    },
+    message: (message) => write(scalarsOf(message)),
+    finish: (report) => write(finalScalars(report)),
   };
 }
 
@@ -123,10 +115,10 @@ function copyCurves(resumedRun: string, folder: string): void {
 
 function eventFiles(folder: string): string[] {
   const names = existsSync(folder) ? readdirSync(folder) : [];
-  return names.filter((name) => EVENT_FILE_NAME.test(name)).sort();
+  return names.filter((name) => EVENT_FILE_NAME.test(name) && name !== HYPERPARAMETERS_FILE).sort();
 }
 
-function writeRecords(path: string, records: readonly StoredRecord[]): void {
+function writeRecords(path: string, records: readonly Pick<StoredRecord, 'bytes'>[]): void {
   replaceFileSync(path, (partial) => writeFileSync(partial, Buffer.concat(records.map(({ bytes }) => bytes))));
 }
 

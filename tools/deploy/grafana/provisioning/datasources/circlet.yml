@@ -5,4 +5,4 @@ datasources:
     type: prometheus
     url: http://127.0.0.1:9090
     isDefault: true
-    jsonData: { timeInterval: 5s }
+    jsonData: { timeInterval: 15s }

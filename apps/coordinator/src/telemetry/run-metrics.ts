@@ -1,0 +1,72 @@
+import type { Recipe } from '@circlet/recipe';
+import { Gauge, type Registry } from 'prom-client';
+import type { MembershipState } from '../membership/state.ts';
+import { nextNumWanted, numConnected, numRequired, type RunState, runStateOf } from './run-state.ts';
+
+/** The Prometheus metrics that say which run this is, and whether it is well. */
+export interface RunMetrics {
+  /** @param resumedFrom - The name of the run that this one continues in a new folder, or empty. */
+  began(state: MembershipState, recipe: Recipe, resumedFrom: string): void;
+  changed(before: MembershipState, after: MembershipState): void;
+  /** Reports a state that the membership does not know of, such as an error of the coordinator itself. */
+  override(state: RunState): void;
+}
+
+export function runMetrics(registry: Registry, isHung: () => boolean): RunMetrics {
+  const registers = [registry];
+  let latest: MembershipState | null = null;
+  let overridden: RunState | null = null;
+  let numWanted = 0;
+  const info = new Gauge({
+    name: 'circlet_run_info',
+    help: 'Always 1. The labels describe the run, and the values of several losses are separated by commas. "resumed_from" names the run that this one continues.',
+    labelNames: ['recipe', 'loss', 'gamma', 'margin', 'version', 'resumed_from'],
+    registers,
+  });
+  // With a time as its value, `topk` finds a run's last state after its coordinators have gone.
+  new Gauge({
+    name: 'circlet_run_state_timestamp_seconds',
+    help: 'Unix time of this scrape. The label is the state of the run: "rendezvous" (waiting for nodes), "waiting" (for workers), "starting", "compiling", "training", "validating", "stalled", "stopping", "complete", "stopped" or "failed".',
+    labelNames: ['state'],
+    registers,
+    collect() {
+      const state = overridden ?? (latest === null ? null : runStateOf(latest, isHung()));
+      if (state === null) return;
+      this.reset();
+      this.set({ state }, Date.now() / 1000);
+    },
+  });
+  new Gauge({
+    name: 'circlet_workers_wanted',
+    help: 'Number of workers that the run should have. It follows planned resizes, but does not fall when a worker is lost.',
+    registers,
+    collect() {
+      this.set(latest === null ? 0 : Math.max(numWanted, numRequired(latest)));
+    },
+  });
+  new Gauge({
+    name: 'circlet_workers_connected',
+    help: 'Number of joined workers, without those whose connection has closed.',
+    registers,
+    collect() {
+      this.set(latest === null ? 0 : numConnected(latest));
+    },
+  });
+  return {
+    began(state, { name, losses }, resumedFrom) {
+      latest = state;
+      // After a failover, the workers of that moment are all that is known.
+      numWanted = state.hasTrained ? state.members.filter(({ hasTrained }) => hasTrained).length : numRequired(state);
+      const valuesOf = (key: string): string =>
+        losses.flatMap((loss) => Object.entries(loss).flatMap(([at, value]) => (at === key ? [value] : []))).join();
+      const [loss, gamma, margin] = [valuesOf('kind'), valuesOf('gamma'), valuesOf('margin')];
+      const version = state.settings.circletVersion;
+      info.set({ recipe: name, loss, gamma, margin, version, resumed_from: resumedFrom }, 1);
+    },
+    changed(before, after) {
+      latest = after;
+      numWanted = nextNumWanted(numWanted, before, after);
+    },
+    override: (state) => void (overridden = state),
+  };
+}

@@ -1,0 +1,50 @@
+import { isInGeneration, isTraining, type MembershipState, removedMembers } from '../membership/state.ts';
+import { isEvaluating } from '../membership/timeouts.ts';
+
+/** What a run is doing, as Prometheus is told. The last three states are final. */
+export type RunState =
+  | 'rendezvous'
+  | 'waiting'
+  | 'starting'
+  | 'compiling'
+  | 'training'
+  | 'validating'
+  | 'stalled'
+  | 'stopping'
+  | 'complete'
+  | 'stopped'
+  | 'failed';
+
+export function runStateOf(state: MembershipState, isHung: boolean): RunState {
+  const { ended, stopping, givenUp, members } = state;
+  if (ended !== null) return ended.outcome.kind === 'cancelled' ? 'stopped' : ended.outcome.kind;
+  // A run that gives up also stops to save a checkpoint, but nobody asked it to.
+  if (stopping && givenUp === null) return 'stopping';
+  if (numConnected(state) < numRequired(state)) return 'waiting';
+  if (isHung) return 'stalled';
+  if (!isTraining(state)) return 'starting';
+  const activities = members.filter(isInGeneration).map(({ activity }) => activity);
+  if (activities.some(isEvaluating)) return 'validating';
+  return activities.includes('compiling') ? 'compiling' : 'training';
+}
+
+/** Counts the workers that the coordinator can reach. One that has finished may disconnect without being missed. */
+export function numConnected({ members }: MembershipState): number {
+  return members.filter(({ isDisconnected, finished }) => !isDisconnected || finished !== null).length;
+}
+
+/** Returns the number of workers without which the run cannot train. */
+export function numRequired({ hasTrained, settings }: MembershipState): number {
+  return hasTrained ? settings.minWorkers : settings.numWorkers;
+}
+
+/**
+ * Returns how many workers the run should have after a change. The number rises when more workers train, and falls when
+ * one is asked to leave or a sharded head is split over fewer. A lost worker does not change it.
+ */
+export function nextNumWanted(numWanted: number, before: MembershipState, after: MembershipState): number {
+  const numLeft = removedMembers(before, after).filter(({ isLeaving, hasTrained }) => isLeaving && hasTrained).length;
+  const hasStarted = isTraining(after) && !isTraining(before);
+  const numTraining = hasStarted ? after.members.filter(isInGeneration).length : 0;
+  return Math.min(Math.max(numWanted - numLeft, numTraining), after.settings.maxWorkers);
+}

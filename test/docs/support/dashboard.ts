@@ -1,0 +1,28 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { root } from './metrics.ts';
+
+export interface Panel {
+  readonly title: string;
+  readonly type: string;
+  readonly gridPos: Readonly<Record<'x' | 'y' | 'w' | 'h', number>>;
+  readonly fieldConfig?: { readonly defaults: { readonly unit?: string } };
+  readonly targets?: readonly { readonly expr: string; readonly legendFormat: string }[];
+  readonly panels?: readonly Panel[];
+}
+
+const dashboard = JSON.parse(readFileSync(join(root, 'tools/deploy/grafana/dashboards/circlet.json'), 'utf8')) as {
+  readonly panels: readonly Panel[];
+  readonly annotations: { readonly list: readonly { readonly expr: string }[] };
+};
+
+/** The panels of the shipped Grafana dashboard, including those of its collapsed rows. */
+export const panels = dashboard.panels.flatMap((panel) => (panel.type === 'row' ? (panel.panels ?? []) : panel));
+
+export const annotationQueries = dashboard.annotations.list.map(({ expr }) => expr);
+
+/** All queries of the dashboard's panels, and those of the monitoring guide. */
+export const queries = [
+  ...panels.flatMap(({ targets = [] }) => targets.map(({ expr }) => expr)),
+  ...(readFileSync(join(root, 'docs/monitoring.md'), 'utf8').match(/(?<=^```promql\n)[^`]+/gm) ?? []),
+];

@@ -1,0 +1,170 @@
+# Generated from ../prometheus/rules/circlet.yml. Add the labels that your Prometheus's ruleSelector asks for.
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+metadata:
+  name: circlet
+spec:
+  groups:
+    - name: circlet-recorded
+      rules:
+        - record: circlet:images_per_second
+          expr: rate(circlet_images_total[1m])
+        - record: circlet:steps_per_second
+          expr: rate(circlet_steps_total[1m])
+        # Shares of the time of all workers, 0 to 1.
+        - record: circlet:input_wait_share
+          expr: |
+            rate(circlet_workers_waiting_seconds_total{for="data"}[1m])
+              / on (run, instance) sum by (run, instance) (rate(circlet_workers_phase_seconds_total[1m]))
+        - record: circlet:phase_share
+          expr: |
+            rate(circlet_workers_phase_seconds_total[1m])
+              / on (run, instance) group_left sum by (run, instance) (rate(circlet_workers_phase_seconds_total[1m]))
+        # Of the time in which gradients are summed, that which the backward pass hides.
+        - record: circlet:overlap_share
+          expr: |
+            rate(circlet_workers_all_reduce_seconds_total{part="hidden"}[1m])
+              / on (run, instance) sum by (run, instance) (rate(circlet_workers_all_reduce_seconds_total[1m]) > 0)
+        # Of what large matrix products reach on the same hardware.
+        - record: circlet:hardware_limit_share
+          expr: rate(circlet_workers_flops_total[1m]) / (circlet_workers_hardware_limit_flops > 0)
+        # Of one rank, in the mean, waiting for slower ones included.
+        - record: circlet:bus_bytes_per_second
+          expr: |
+            rate(circlet_workers_collective_bus_bytes_total[1m])
+              / (rate(circlet_workers_collective_seconds_total[1m]) > 0)
+        # Over all codes: one that comes up for the first time has no 0 to increase from.
+        - record: circlet:workers_lost
+          expr: sum by (run, instance) (circlet_workers_lost_total)
+        # The 20 links on which a rank waits the largest share of its time. This needs the detailed metrics.
+        - record: circlet:edge_waiting_share
+          expr: topk by (run, instance) (20, rate(circlet_workers_edge_waiting_seconds_total[1m]))
+
+    # The rules of a group are evaluated in order, so the alerts see the state of the same moment.
+    - name: circlet-alerts
+      rules:
+        # When another run began that continues this one in a new folder.
+        - record: circlet:run_resumed_timestamp_seconds
+          expr: |
+            max by (run) (label_replace(
+              max by (resumed_from) (
+                max by (run, resumed_from) (last_over_time(circlet_run_info{resumed_from!=""}[1d]))
+                  * on (run) group_left min by (run) (min_over_time(circlet_run_state_timestamp_seconds[1d]))
+              ), "run", "$1", "resumed_from", "(.*)"))
+        # The last known state of each run, for a day after its coordinator has gone. The value is the time of that news.
+        - record: circlet:run_state
+          expr: |
+            topk by (run) (1, last_over_time(circlet_run_state_timestamp_seconds[1d])
+              or label_replace(circlet:run_resumed_timestamp_seconds, "state", "resumed", "", ""))
+        - record: circlet:run_unreachable
+          expr: |
+            circlet:run_state{state=~"waiting|starting|compiling|training|validating|stalled"}
+              unless on (run) circlet_run_state_timestamp_seconds
+
+        - alert: CircletRunDied
+          expr: circlet:run_unreachable
+          for: 1m
+          labels: { severity: critical }
+          annotations:
+            summary: '{{ $labels.run }}: the coordinator stopped answering while the run was {{ $labels.state }}'
+            action: Check its host, and then take the run over or resume it.
+            runbook_url: '{{ or $externalLabels.circlet_docs "docs" }}/troubleshooting.md#a-run-has-died'
+        - alert: CircletRunFailed
+          expr: circlet:run_state{state="failed"}
+          labels: { severity: critical }
+          annotations:
+            summary: '{{ $labels.run }}: the run has ended with an error'
+            action: Read the error at the end of its log, correct the cause, and resume it.
+            runbook_url: '{{ or $externalLabels.circlet_docs "docs" }}/troubleshooting.md#a-run-has-died'
+        - alert: CircletWorkersMissing
+          expr: |
+            circlet_workers_wanted - circlet_workers_connected > 0
+              and on (run, instance) circlet_run_state_timestamp_seconds{state!~"stopping|complete|stopped|failed"}
+          for: 2m
+          labels: { severity: critical }
+          annotations:
+            summary: '{{ $labels.run }}: the run still lacks {{ $value }} of its workers'
+            action: Start the missing workers, and read their logs if they do not join.
+            runbook_url: '{{ or $externalLabels.circlet_docs "docs" }}/troubleshooting.md#workers-are-missing'
+        - alert: CircletNodesMissing
+          expr: circlet_run_state_timestamp_seconds{state="rendezvous"}
+          for: 2m
+          labels: { severity: critical }
+          annotations:
+            summary: '{{ $labels.run }}: the job has not started, because it still waits for some of its nodes'
+            action: Check that the scheduler has started all tasks, and that they reach task 0.
+            runbook_url: '{{ or $externalLabels.circlet_docs "docs" }}/troubleshooting.md#workers-are-missing'
+        - alert: CircletNothingMoves
+          expr: circlet_hang_seconds > 60
+          labels: { severity: critical }
+          annotations:
+            summary: '{{ $labels.run }}: the run has made no progress for {{ $value | humanizeDuration }}'
+            action: The log and the flight record name the worker that the others wait for.
+            runbook_url: '{{ or $externalLabels.circlet_docs "docs" }}/troubleshooting.md#training-hangs'
+        - alert: CircletWorkerLost
+          expr: increase(circlet:workers_lost[5m]) > 0
+          labels: { severity: warning }
+          annotations:
+            summary: '{{ $labels.run }}: a worker was lost in the last 5 minutes'
+            action: The event "worker lost" in events.jsonl has the reason.
+            runbook_url: '{{ or $externalLabels.circlet_docs "docs" }}/troubleshooting.md#a-worker-crashes'
+        - alert: CircletWorkersLostAgainAndAgain
+          expr: changes(circlet:workers_lost[1h]) - resets(circlet:workers_lost[1h]) > 5
+          labels: { severity: critical }
+          annotations:
+            summary: '{{ $labels.run }}: workers were lost on {{ $value }} occasions in the last hour'
+            action: Look in events.jsonl for a host that recurs, and run doctor on it.
+            runbook_url: '{{ or $externalLabels.circlet_docs "docs" }}/troubleshooting.md#a-worker-crashes'
+        - alert: CircletNotFinite
+          expr: increase(circlet_batches_refused_total[10m]) > 3
+          labels: { severity: critical }
+          annotations:
+            summary: '{{ $labels.run }}: the loss or gradient was not finite in several batches of the last 10 minutes'
+            action: Lower the learning rate or lengthen its warm-up. refused.jsonl lists the images of these batches.
+            runbook_url: '{{ or $externalLabels.circlet_docs "docs" }}/troubleshooting.md#the-model-does-not-learn'
+        - alert: CircletEmbeddingsCollapsed
+          expr: circlet_embeddings_collapsed == 1
+          labels: { severity: critical }
+          annotations:
+            summary: '{{ $labels.run }}: the embeddings have collapsed, and the model no longer tells classes apart'
+            action: Lower the learning rate, add a warm-up, or start from pretrained weights.
+            runbook_url: '{{ or $externalLabels.circlet_docs "docs" }}/troubleshooting.md#the-model-does-not-learn'
+        - alert: CircletReplicasDiffer
+          expr: increase(circlet_replica_differences_total[1h]) > 0
+          labels: { severity: critical }
+          annotations:
+            summary: '{{ $labels.run }}: the weights of the workers differed in the last hour ({{ $labels.outcome }})'
+            action: The log names the rank. Run doctor on its host, whose memory or processor may be faulty.
+            runbook_url: '{{ or $externalLabels.circlet_docs "docs" }}/troubleshooting.md#the-weights-of-workers-differ'
+        - alert: CircletCheckpointFailed
+          expr: increase(circlet_checkpoints_total{outcome="failed"}[1h]) > 0
+          labels: { severity: warning }
+          annotations:
+            summary: '{{ $labels.run }}: a checkpoint could not be written in the last hour'
+            action: The log has the reason. Check the free space and the permissions of the run's folder.
+            runbook_url: '{{ or $externalLabels.circlet_docs "docs" }}/troubleshooting.md#a-checkpoint-cannot-be-written'
+        - alert: CircletStraggler
+          expr: |
+            circlet_straggler > 1.2
+              and on (run, instance) circlet_run_state_timestamp_seconds{state=~"training|validating"}
+          for: 2m
+          labels: { severity: warning }
+          annotations:
+            summary: '{{ $labels.run }}: the other workers wait for rank {{ $labels.straggler }} ({{ $labels.cause }})'
+            action: The guide has a remedy for each cause.
+            runbook_url: '{{ or $externalLabels.circlet_docs "docs" }}/troubleshooting.md#training-is-slow'
+        - alert: CircletInputTooSlow
+          expr: circlet:input_wait_share > 0.05
+          for: 5m
+          labels: { severity: warning }
+          annotations:
+            summary: '{{ $labels.run }}: the workers wait for data for {{ $value | humanizePercentage }} of the time'
+            action: Raise --decoders, use faster storage, or prepare the data.
+            runbook_url: '{{ or $externalLabels.circlet_docs "docs" }}/troubleshooting.md#training-is-slow'
+        - alert: CircletStrangers
+          expr: sum by (run, instance) (increase(circlet_strangers_total[10m])) > 100
+          labels: { severity: warning }
+          annotations:
+            summary: '{{ $labels.run }}: the coordinator rejected about {{ $value | printf "%.0f" }} connections or requests in the last 10 minutes'
+            action: The log says why. Correct the client, or close the ports to it.
+            runbook_url: '{{ or $externalLabels.circlet_docs "docs" }}/troubleshooting.md#connections-are-rejected'
