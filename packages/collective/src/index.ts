@@ -1,4 +1,9 @@
-// Process groups and collective ops, like `torch.distributed`, over ZeroMQ sockets and shared memory.
+/**
+ * Process groups and collective ops, like `torch.distributed`, over ZeroMQ sockets and shared memory.
+ *
+ * @module @circlet/collective
+ */
+
 export {
   CollectiveArgumentError,
   CollectiveError,

@@ -1,3 +1,9 @@
+/**
+ * Opens image datasets, samples batches, and decodes and augments images in separate processes.
+ *
+ * @module @circlet/data
+ */
+
 export { type PrepareOptions, type PrepareProgress, readerVersionOfPrepared } from './formats/prepared/preparation.ts';
 export { alignFace, FACE_TEMPLATE, faceTemplate, fiveOf68, templateOfAnySize } from './transforms/align/align-face.ts';
 export { similarityTransform } from './transforms/align/similarity.ts';

@@ -93,7 +93,7 @@ describe.each([
   });
 
   it('runs from CommonJS', async ({ skip }) => {
-    const [example] = await readmeExamples();
+    const [, example] = await readmeExamples();
     const program = example!.program.replaceAll(/^import (.*) from (.*);$/gm, (_line, names: string, from: string) => {
       return `const ${names.replace('* as ', '')} = require(${from});`;
     });
@@ -111,9 +111,14 @@ describe.each([
   it('type-checks in ES modules and CommonJS', async ({ skip }) => {
     const program = `
       import * as tf from '@tensorflow/tfjs';
-      import { circleLoss, type LossResult } from '@circlet/loss';
-      const result: LossResult = circleLoss({ gamma: 80, margin: 0.4 })(tf.zeros([2, 2]), tf.zeros([2], 'int32'));
+      import { circleLoss, type ClassHead, classHead, type LossResult, softmaxLoss } from '@circlet/loss';
+      const result: LossResult = circleLoss({ gamma: 64 })(tf.zeros([2, 2]), tf.zeros([2], 'int32'));
       export const value: Promise<Float32Array> = result.loss.data<'float32'>();
+      const any: tf.Tensor = tf.zeros([2, 2]);
+      tf.dispose(tf.tidy(() => classHead(softmaxLoss())(any, tf.variable(any), any)));
+      // A head that a user wrote for matrices still fits.
+      const ofMatrices = (_embeddings: tf.Tensor2D, _weights: tf.Tensor2D) => result;
+      export const heads: ClassHead[] = [ofMatrices, (embeddings, weights) => ofMatrices(embeddings, weights)];
       // @ts-expect-error γ is a number: fails where the types are lost
       circleLoss({ gamma: 'wide', margin: 0.4 });`;
     const files = await Promise.all(['example.mts', 'example.cts'].map((file) => ready(skip).write(file, program)));
@@ -123,7 +128,7 @@ describe.each([
   });
 
   it('bundles for the browser and runs on the globals of a web worker', async ({ skip }) => {
-    const [example] = await readmeExamples();
+    const [, example] = await readmeExamples();
     const entry = await ready(skip).write('browser.mjs', example!.program);
     const { metafile, outputFiles, warnings } = await build({
       entryPoints: [entry],

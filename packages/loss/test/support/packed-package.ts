@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -14,13 +14,10 @@ export interface Consumer extends AsyncDisposable {
   node(...args: string[]): Promise<string>;
 }
 
-/** Builds the package as a release would and packs it into `folder`. @returns the tarball's path */
+/** Packs the built package into the empty `folder`, as the Nx target does. @returns the tarball's path */
 export async function pack(folder: string): Promise<string> {
-  const tsc = join(root, '../../node_modules/typescript/bin/tsc');
-  await run(process.execPath, [tsc, '-b', 'tsconfig.lib.json', 'tsconfig.commonjs.json'], { cwd: root });
-  const { stdout } = await run('npm', ['pack', '--json', '--pack-destination', folder], { cwd: root });
-  const [{ filename }] = JSON.parse(stdout) as [{ filename: string }];
-  return join(folder, filename);
+  await run(process.execPath, [join(root, '../circlet/scripts/pack.mjs'), 'loss', `--destination=${folder}`]);
+  return join(folder, ...(await readdir(folder)));
 }
 
 export async function temporaryFolder(): Promise<string> {
@@ -68,10 +65,10 @@ export async function installed(tarball: string, ...packages: string[]): Promise
   };
 }
 
-/** The programs of the README, each with the output it states. */
+/** The programs of the README, each with the output it states. They are valid JavaScript too. */
 export async function readmeExamples(): Promise<readonly { readonly program: string; readonly output: string }[]> {
   const readme = await readFile(join(root, 'README.md'), 'utf8');
-  return [...readme.matchAll(/```js\n(.*?)```\s+```text\n(.*?)```/gs)].map(([, program, output]) => ({
+  return [...readme.matchAll(/```ts\n(.*?)```\s+```text\n(.*?)```/gs)].map(([, program, output]) => ({
     program: program as string,
     output: output as string,
   }));

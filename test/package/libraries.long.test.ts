@@ -1,0 +1,131 @@
+import { execFile } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify, stripVTControlCharacters } from 'node:util';
+import sharp from 'sharp';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { read, root } from '../docs/support/markdown.ts';
+
+/** What each README tells users to install beside the tarball. */
+const LIBRARIES = {
+  loss: ['@tensorflow/tfjs@4.22.0'],
+  backbone: ['@tensorflow/tfjs@4.22.0'],
+  data: ['@types/node@20'],
+  collective: ['@types/node@20'],
+};
+const RELEASED = [...Object.keys(LIBRARIES), 'circlet'];
+
+const scratch = mkdtempSync(join(tmpdir(), 'circlet-libraries-'));
+const requests: string[] = [];
+const server = createServer((request, response) => {
+  requests.push(`${request.method} ${request.url}`);
+  response.writeHead(404).end('{}');
+}).listen(0, '127.0.0.1');
+await once(server, 'listening');
+const registry = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
+
+async function run(cwd: string, program: string, args: string[], variables: object = {}): Promise<string> {
+  // The variables that npm and Nx set for this test would carry the checkout's settings.
+  const inherited = Object.entries(process.env).filter(
+    ([name]) => !/^(?:npm_(?!config_(?:registry|ca))|NX_)/.test(name),
+  );
+  const env = { ...Object.fromEntries(inherited), NX_DAEMON: 'false', ...variables };
+  const { stdout } = await promisify(execFile)(program, args, { cwd, env, maxBuffer: 2 ** 26 }).catch(
+    (error: Error & { stdout: string }) => expect.fail(`${error.message}${error.stdout}`),
+  );
+  return stripVTControlCharacters(stdout);
+}
+
+afterAll(() => {
+  server.close();
+  rmSync(scratch, { recursive: true });
+});
+
+async function writePhotos(folder: string) {
+  for (let image = 0; image < 12; image++) {
+    const subfolder = join(folder, `class-${image % 3}`);
+    mkdirSync(subfolder, { recursive: true });
+    const create = { width: 40, height: 40, channels: 3, background: { r: 20 * image, g: 0, b: 0 } } as const;
+    await sharp({ create }).toFile(join(subfolder, `${image}.png`));
+  }
+}
+
+const loopback = { npm_config_registry: registry, npm_config_update_notifier: 'false' };
+const gitState = async () => (await run(root, 'git', ['tag'])) + (await run(root, 'git', ['diff', 'HEAD', '--stat']));
+const stateBefore = await gitState();
+let versioned: string;
+
+// This is `nx release 9.0.0 --dry-run`, which begins with the `pack` targets. Other tests run the build meanwhile, so Nx must not
+// write it again, and only its API can say so.
+beforeAll(async () => {
+  const { release } = JSON.parse(read('nx.json')) as { release: { version: { preVersionCommand: string } } };
+  const pack = release.version.preVersionCommand.replace(/--destination=\S+/, `--destination=${scratch}`);
+  const config = { version: { preVersionCommand: `${pack} --excludeTaskDependencies` } };
+  const options = { specifier: '9.0.0', dryRun: true, firstRelease: true, skipPublish: true, verbose: true };
+  const script = `const { ReleaseClient } = require('nx/release');
+    new ReleaseClient(${JSON.stringify(config)}).release(${JSON.stringify(options)}).then(() => process.exit());`;
+  versioned = await run(root, 'node', ['--eval', script], loopback);
+});
+
+describe('a library alone', () => {
+  it.each(Object.entries(LIBRARIES))('%s installs, and its README compiles and runs', async (name, others) => {
+    const project = join(scratch, name);
+    await writePhotos(join(project, 'photos'));
+    writeFileSync(join(project, 'package.json'), '{ "type": "module" }');
+    const tarballs = readdirSync(scratch).filter((file) => file.startsWith(`circlet-${name}-`));
+    const flags = ['--prefer-offline', '--no-audit', `--@circlet:registry=${registry}`];
+    requests.length = 0;
+    await run(project, 'npm', ['install', ...flags, `../${tarballs.join()}`, ...others]);
+    expect(requests).toEqual([]);
+
+    const readme = read(`packages/${name}/README.md`);
+    const examples = [...readme.matchAll(/```ts\n(.*?)```\s+```text\n(.*?)```/gs)];
+    expect(examples[0]?.index).toBe(readme.indexOf('```'));
+    const sources = examples.map(([, program = ''], index) => {
+      writeFileSync(join(project, `example-${index}.ts`), program);
+      return `example-${index}.ts`;
+    });
+    // The declarations of tfjs do not pass a check of libraries.
+    const types = others[0]?.startsWith('@types') ? ['--types', 'node'] : ['--skipLibCheck'];
+    const options = ['--strict', '--module', 'nodenext', '--target', 'es2022', '--skipDefaultLibCheck', ...types];
+    await run(project, 'node', [join(root, 'node_modules/typescript/bin/tsc'), ...options, ...sources]);
+    for (const [index, [, , output]] of examples.entries()) {
+      expect(await run(project, 'node', [`example-${index}.js`])).toBe(output);
+    }
+
+    const { exports } = JSON.parse(read(`packages/${name}/package.json`)) as { exports: object };
+    const entries = Object.keys(exports).filter((path) => !path.endsWith('.json'));
+    const imports = entries.map((path) => `import '@circlet/${name}${path.slice(1)}';`);
+    await run(project, 'node', ['--input-type=module', '--eval', imports.join('')]);
+  });
+});
+
+describe('a dry run of nx release', () => {
+  it('versions and tags the five packages', () => {
+    const updated = [...versioned.matchAll(/9\.0\.0 written to manifest: (\S+)/g)].map(([, file]) => file);
+    // The program reads its own version from @circlet/common.
+    const folders = [
+      ...RELEASED.flatMap((name) => [`packages/${name}`, `.release/${name}`]),
+      ...['.', 'packages/common', '.release/circlet/dist/node_modules/@circlet/common'],
+    ];
+    expect(updated.sort()).toEqual(folders.map((folder) => join(folder, 'package.json')).sort());
+    for (const name of RELEASED) expect(versioned).toContain(`git tag --annotate ${name}@9.0.0`);
+  });
+
+  it('would publish what the pack targets laid out, and changes nothing', async () => {
+    const publish = ['release', 'publish', '--dry-run', `--registry=${registry}`, `--projects=${RELEASED.join()}`];
+    const published = await run(root, join(root, 'node_modules/.bin/nx'), publish, loopback);
+    expect(published.split(`Would publish to ${registry}`)).toHaveLength(RELEASED.length + 1);
+    for (const file of ['dist/node_modules/@circlet/protocol/package.json', 'packages/circlet/bin/circlet.js']) {
+      expect(published).toContain(file);
+    }
+    for (const name of RELEASED)
+      expect(read(`.release/${name}/package.json`)).not.toMatch(/"private"|"@circlet\/\w+":/);
+    expect(requests.filter((request) => !request.startsWith('GET'))).toEqual([]);
+    expect(await gitState()).toBe(stateBefore);
+  });
+});
