@@ -119,10 +119,16 @@ describe('a dry run of nx release', () => {
   it('would publish what the pack targets laid out, and changes nothing', async () => {
     const publish = ['release', 'publish', '--dry-run', `--registry=${registry}`, `--projects=${RELEASED.join()}`];
     const published = await run(root, join(root, 'node_modules/.bin/nx'), publish, loopback);
-    expect(published.split(`Would publish to ${registry}`)).toHaveLength(RELEASED.length + 1);
-    for (const file of ['dist/node_modules/@circlet/protocol/package.json', 'packages/circlet/bin/circlet.js']) {
-      expect(published).toContain(file);
-    }
+    // Nx cuts off a long list of files, and what follows it, so only the headings are certain.
+    const names = [...published.matchAll(/(\S+)@X\.X\.X-dry-run/g)].map(([, name]) => name);
+    expect(new Set(names)).toEqual(new Set(['circlet', ...Object.keys(LIBRARIES).map((name) => `@circlet/${name}`)]));
+    const program = readdirSync(scratch).filter((file) => /^circlet-\d/.test(file));
+    expect((await run(scratch, 'tar', ['-tzf', ...program])).split('\n')).toEqual(
+      expect.arrayContaining([
+        'package/dist/node_modules/@circlet/worker/dist/main.js',
+        'package/packages/circlet/bin/circlet.js',
+      ]),
+    );
     for (const name of RELEASED)
       expect(read(`.release/${name}/package.json`)).not.toMatch(/"private"|"@circlet\/\w+":/);
     expect(requests.filter((request) => !request.startsWith('GET'))).toEqual([]);
