@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import * as ops from '@circlet/ops';
 import * as tf from '@tensorflow/tfjs-core';
 import { describe, expect, it, vi } from 'vitest';
@@ -8,8 +7,9 @@ import { registerTfjsBackend } from '../src/backend/tfjs-backend.ts';
 import type { Pointer } from '../src/c-api/declarations.ts';
 import { call } from '../src/compile/call.ts';
 import type { NativeTensor } from '../src/compile/device-values.ts';
-import { hostQueue } from '../src/compile/host-queue.ts';
+import * as queues from '../src/compile/host-queue.ts';
 import { DT } from '../src/dtypes.ts';
+import { readHandleSync } from '../src/eager/eager-binding.ts';
 import type { Collectives, Program, ProgramDefinition, Variable } from '../src/engine.ts';
 import { numbers, testEngine, testRuntime } from './support/engine.ts';
 
@@ -219,12 +219,26 @@ describe('a run that computes', () => {
   }
 
   /** Abandons a run after its collective op, and waits until TensorFlow has stopped it. */
-  async function abandonInTheChain(program: Program, collectives = alone): Promise<void> {
+  async function abandonInTheChain(program: Program, beforeAbort?: () => void): Promise<void> {
     const controller = new AbortController();
-    const onPort = (): void => controller.abort();
-    const running = program.run({ x }, { signal: controller.signal, collectives, onPort });
+    const onPort = (): void => {
+      beforeAbort?.();
+      controller.abort();
+    };
+    const running = program.run({ x }, { signal: controller.signal, collectives: alone, onPort });
     await expect(running).rejects.toThrow(failure('CIRCLET_TENSORFLOW_ABANDONED'));
     await allWound();
+  }
+
+  /** Blocks the event loop, so that the run cannot resolve meanwhile. */
+  function blockUntilEmpty({ resource }: queues.HostQueue): void {
+    for (const deadlineMs = performance.now() + 120_000; performance.now() < deadlineMs;) {
+      const [handle] = call(runtime, 'QueueSizeV2', [resource], 1) as [Pointer];
+      const [length] = readHandleSync(runtime, handle) as Int32Array;
+      runtime.api.TFE_DeleteTensorHandle(handle);
+      if (length === 0) return;
+    }
+    throw new Error('The graph did not take the sum.');
   }
 
   it('stops at the next cancellation point', async () => {
@@ -244,9 +258,11 @@ describe('a run that computes', () => {
   it('runs to its end without cancellation points', async () => {
     const { reached, value } = variable();
     using _reached = reached;
+    using created = vi.spyOn(queues, 'hostQueue');
     using program = engine.compile(chain(32, false, reached));
-    // The graph must already wait for the sum. Otherwise the op that takes it is cancelled, and the chain never begins.
-    await abandonInTheChain(program, { ...alone, allReduce: () => sleep(1_000) });
+    const inbound = created.mock.results[created.mock.calls.findIndex(([, name]) => name.endsWith('/in'))];
+    // The graph must have taken the sum. Otherwise the op that takes it is cancelled, and the chain never begins.
+    await abandonInTheChain(program, () => blockUntilEmpty(inbound?.value as queues.HostQueue));
     const wound = await value();
     expect(wound).not.toEqual(BEFORE);
     expect(await valuesOf(program, { x })).toEqual(wound);
@@ -254,7 +270,7 @@ describe('a run that computes', () => {
 });
 
 it('removes the tokens that a cancelled run left in the queue', () => {
-  using queue = hostQueue(runtime, 'tokens', [DT.INT32], -1);
+  using queue = queues.hostQueue(runtime, 'tokens', [DT.INT32], -1);
   using token = engine.upload({ shape: [], dtype: 'int32' }, Int32Array.of(0));
   for (let index = 0; index < 3; index++) queue.enqueue([(token as NativeTensor).handle]);
   expect(queueSize(queue.resource)).toBe(3);
