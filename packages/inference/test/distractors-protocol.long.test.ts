@@ -55,6 +55,12 @@ beforeAll(async () => {
 });
 afterAll(() => rmSync(folder, { recursive: true }));
 
+/** Returns the scores of a curve's genuine or impostor pairs, in descending order. */
+function pairScores(curve: RocCurve, kind: 'genuineAccepted' | 'impostorAccepted'): number[] {
+  const accepted = curve[kind];
+  return [...curve.thresholds].flatMap((score, k) => Array<number>(accepted[k]! - (accepted[k - 1] ?? 0)).fill(score));
+}
+
 describe('MegaFace in several processes', () => {
   it('gives the scores of one process', async () => {
     const whole = await run(undefined);
@@ -106,11 +112,14 @@ describe('MegaFace in several processes', () => {
     const conventions = { ...whole.conventions, warning: expect.stringContaining('earlier version') as string };
     // The file's cosines were rounded by another processor, so a few may fall into a neighbouring bin of the curve.
     const curveOf = (scores: object): RocCurve => (scores as { curve: RocCurve }).curve;
-    const { numGenuine, numImpostor, thresholds } = curveOf(whole);
+    const { numGenuine, numImpostor } = curveOf(whole);
     const merged = await merge(files[0], files[1], older);
     expect({ ...merged, curve: null }).toEqual({ ...whole, conventions, curve: null });
     expect(curveOf(merged)).toMatchObject({ numGenuine, numImpostor });
-    expect(Math.abs(curveOf(merged).thresholds.length - thresholds.length)).toBeLessThan(10);
+    for (const kind of ['genuineAccepted', 'impostorAccepted'] as const) {
+      const [expected = [], actual = []] = [whole, merged].map((scores) => pairScores(curveOf(scores), kind));
+      expect(actual.filter((score, rank) => !(Math.abs(score - expected[rank]!) < 1e-5))).toEqual([]);
+    }
     const share: DistractorShare = { kind: 'merge', files: [older, files[0], files[1]] };
     await expect(run(share, { model: 'm2' })).rejects.toThrow(workerUsageError('--merge', older, '--flip'));
     // Only the older file may name the model by its hash without the plugin.

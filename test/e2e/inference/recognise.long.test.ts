@@ -73,6 +73,11 @@ it('adds what is new, answers, removes and embeds again by commands', async () =
   await json('index', 'reembed', INDEX, '--model=model-2');
   const found = await json('search', INDEX, '--query=images/class-04/0.pgm', '--threshold=0.999999');
   expect(found).toMatchObject({ rows: 45, results: [{ neighbours: [{ label: 'class-04' }] }] });
+
+  await json('index', 'move', '1', '--label=class-07', INDEX);
+  const { suspects } = await json<{ suspects: Suspect[] }>('index', 'suspects', INDEX);
+  // The untrained model doubts other photos too, but this one most.
+  expect(suspects[0]).toMatchObject({ kind: 'misfiled', item: { id: 1 }, other: { label: 'class-00' } });
 });
 
 it('follows a corrected folder in a moved project, keeps corrected labels, and makes a backup', async () => {
