@@ -154,10 +154,9 @@ class GroupLinks {
 
   /** Reports a disconnected peer as lost, unless an ABORT explains the disconnect within the grace period. */
   #reportLostAfter(peer: number, graceMs: number): void {
-    const report = (): void => {
-      if (!this.#isClosed && !this.failure.signal.aborted) this.onPeerLost(peer);
-    };
-    this.#graceTimers.push(setTimeout(report, graceMs));
+    // Peers disconnect after the group has ended too, and nothing would clear those timers.
+    if (this.#isClosed || this.failure.signal.aborted) return;
+    this.#graceTimers.push(setTimeout(() => this.onPeerLost(peer), graceMs));
   }
 
   /** `name` carries the job's ID in a HELLO, which opens each connection, and the reason in an ABORT. */

@@ -59,8 +59,8 @@ const HANDLE_READINGS = 10;
 const READING_INTERVAL_MS = 5;
 
 /**
- * Returns the fewest open handles in several readings. A busy decoder holds four, and each pending collective op has a
- * timer, so a single reading shows what the process is doing at that moment. A leaked handle is in every reading.
+ * Returns the fewest open handles in several readings. A busy decoder holds four, so a single reading shows what the
+ * process is doing at that moment. A leaked handle is in every reading.
  */
 async function countLastingHandles(): Promise<number> {
   let fewest = Infinity;
