@@ -15,6 +15,8 @@ export interface Dataset extends AsyncDisposable {
 /** A data set's items are an array, or an array-like view that stores millions of items in a few bytes each. */
 export interface Items extends Iterable<Item> {
   readonly length: number;
+  /** The class of each item, if the view has it as one array. Reading that is far faster than creating the items. */
+  readonly classIndices?: Int32Array;
   at(index: number): Item | undefined;
   forEach(visit: (item: Item, index: number) => void): void;
   map<T>(transform: (item: Item, index: number) => T): T[];

@@ -248,6 +248,18 @@ describe('prepareDataset', () => {
     const pairs = await openDataset(await folder.write('lfw.bin', Buffer.from(pickles['numpy-3'] ?? '', 'base64')));
     await prepareDataset(pairs, { folder: join(folder.path, 'pairs') });
     expect((await openDataset(join(folder.path, 'pairs'))).pairs).toEqual(pairs.pairs);
+
+    // An unknown label takes only its own pairs with it, and says so.
+    const [unknown = ''] = pairs.classes;
+    const rest = await openDataset(join(folder.path, 'pairs'), { unknownLabels: unknown });
+    const labelsOfPairs = ({ classes, items, pairs: list }: typeof pairs) =>
+      Array.from(list?.same ?? [], (same, at) => [
+        same,
+        ...[0, 1].map((side) => classes[items.at(list!.items[2 * at + side]!)!.classIndex]),
+      ]);
+    expect(labelsOfPairs(rest)).not.toEqual([]);
+    expect(labelsOfPairs(rest)).toEqual(labelsOfPairs(pairs).filter((pair) => !pair.includes(unknown)));
+    expect(rest.caveats.at(-1)).toMatch(/^1 of the \d+ pairs/);
   });
 
   it('keeps IJB’s metadata files, and reads older sets without them', async () => {

@@ -51,8 +51,8 @@ const data = z.strictObject({
     .default('auto')
     .describe('Format of the dataset. auto detects it from the file extension or the contents of the folder.'),
   readerVersion: z
-    .union([z.literal(1), z.literal(2), z.literal(3), z.literal(4)])
-    .default(4)
+    .union([z.literal(1), z.literal(2), z.literal(3), z.literal(4), z.literal(5)])
+    .default(5)
     .describe(
       'Version of the rules by which files become images, classes and splits (docs/data.md). A resumed run keeps its version.',
     ),

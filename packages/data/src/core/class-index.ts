@@ -1,4 +1,4 @@
-import type { Dataset } from '../contract.ts';
+import type { Dataset, Items } from '../contract.ts';
 
 /** This groups the items by class, in CSR form. Those of class c are `items[starts[c]] … items[starts[c + 1] − 1]`, in ascending order. */
 export interface ClassIndex {
@@ -6,10 +6,18 @@ export interface ClassIndex {
   readonly items: Int32Array;
 }
 
+/** Returns the class of each item. */
+export function classIndicesOf(items: Items): Int32Array {
+  if (items.classIndices !== undefined) return items.classIndices;
+  const classIndices = new Int32Array(items.length);
+  items.forEach(({ classIndex }, index) => (classIndices[index] = classIndex));
+  return classIndices;
+}
+
 /** Returns the number of images in each class. */
 export function classSizes({ classes, items }: Pick<Dataset, 'classes' | 'items'>): Int32Array {
   const sizes = new Int32Array(classes.length);
-  items.forEach(({ classIndex }) => (sizes[classIndex] = (sizes[classIndex] as number) + 1));
+  classIndicesOf(items).forEach((classIndex) => (sizes[classIndex] = (sizes[classIndex] as number) + 1));
   return sizes;
 }
 
@@ -24,10 +32,10 @@ export function indexByClass(dataset: Pick<Dataset, 'classes' | 'items'>): Class
   classSizes(dataset).forEach((size, c) => (starts[c + 1] = (starts[c] as number) + size));
   const items = new Int32Array(dataset.items.length);
   const next = starts.slice();
-  dataset.items.forEach((item, itemIndex) => {
-    const position = next[item.classIndex] as number;
+  classIndicesOf(dataset.items).forEach((classIndex, itemIndex) => {
+    const position = next[classIndex] as number;
     items[position] = itemIndex;
-    next[item.classIndex] = position + 1;
+    next[classIndex] = position + 1;
   });
   return { starts, items };
 }

@@ -10,6 +10,7 @@ const IMAGE_EXTENSIONS: Readonly<Record<ReaderVersion, RegExp>> = {
   2: /\.(?:a?png|p?jpe?g|jpe|jf?if|pjp|mpo|pgm|ppm|pnm|webp|gif|tiff?|bmp|dib|avif)$/i,
   3: WITH_HEIC,
   4: WITH_HEIC,
+  5: WITH_HEIC,
 };
 
 /** Image formats that some or all versions do not read. They are reported apart from files that are not images at all. */

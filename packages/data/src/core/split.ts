@@ -3,10 +3,12 @@
 // classes or some images of each class.
 import type { Item, Part } from '../contract.ts';
 import { TooFewClassesError } from '../errors.ts';
+import { classIndicesOf } from './class-index.ts';
 import { type ClassSides, type HeldOutSide, isHeldOutByName } from './class-sides.ts';
 import { looseClassKey } from './describe.ts';
 import { parentOf } from './file-names.ts';
 import type { ImageDataset } from './image-dataset.ts';
+import { READER_VERSION, type ReaderVersion } from './reader-version.ts';
 import { partOfName } from './split-names.ts';
 import { subset } from './subset.ts';
 
@@ -27,6 +29,8 @@ export interface HoldOutRule {
   readonly unseenBy: 'class' | 'name' | 'folder' | 'image';
   /** With `name`, this pins some classes to train, validation or test. */
   readonly classSides?: ClassSides | undefined;
+  /** Before version 5, `image` holds out the last rows of a table, and not the last names. */
+  readonly readerVersion?: ReaderVersion;
 }
 
 /** Training evaluates on `validation`, so that `test` has no part in choosing a checkpoint. */
@@ -87,18 +91,28 @@ export function holdOut(dataset: ImageDataset, rule: HoldOutRule, side: HeldOutS
   const { unseenEvery: every, unseenBy: by, classSides: pinnedClasses } = rule;
   if (every === 0) return splitClasses(dataset, { kind: 'none' });
   if (by === 'name') return splitClasses(dataset, { kind: 'by-name', every, side, sides: pinnedClasses });
-  return by === 'image' ? splitImages(dataset, every) : splitClasses(dataset, { kind: 'every-nth', every, by });
+  return by === 'image' ? splitImages(dataset, rule) : splitClasses(dataset, { kind: 'every-nth', every, by });
 }
 
 /** Holds out the last n-th of each class. Neighbouring files are often near-duplicates, so they stay together. */
-function splitImages(dataset: ImageDataset, every: number): DatasetSplit {
+function splitImages(
+  dataset: ImageDataset,
+  { unseenEvery: every, readerVersion = READER_VERSION }: HoldOutRule,
+): DatasetSplit {
   const sizes = new Int32Array(dataset.classes.length);
+  const classOfItem = classIndicesOf(dataset.items);
+  const order = Int32Array.from(classOfItem.keys());
+  // A table lists its files in any order, whereas the records of a packed file have a fixed one.
+  if (readerVersion >= 5 && dataset.locate(0).kind === 'file') {
+    const ids = dataset.items.map(({ id }) => id);
+    order.sort((a, b) => ((ids[a] as string) < (ids[b] as string) ? -1 : 1));
+  }
   // One pass counts the classes' sizes, and numbers each image within its class from 1.
-  const positions = dataset.items.map(({ classIndex }) => {
-    const position = (sizes[classIndex] as number) + 1;
-    sizes[classIndex] = position;
-    return position;
-  });
+  const positions = new Int32Array(order.length);
+  for (const item of order) {
+    const classIndex = classOfItem[item] as number;
+    positions[item] = sizes[classIndex] = (sizes[classIndex] as number) + 1;
+  }
   const isHeldOut = ({ classIndex }: Item, index: number): boolean => {
     const size = sizes[classIndex] as number;
     return (positions[index] as number) > size - Math.floor(size / every);

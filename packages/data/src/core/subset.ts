@@ -1,4 +1,6 @@
 import type { Item } from '../contract.ts';
+import { classIndicesOf } from './class-index.ts';
+import { column } from './columns.ts';
 import { digestOf, imageDataset, type ImageDataset } from './image-dataset.ts';
 import { labelsOfItem, itemTable, lazyItem } from './item-table.ts';
 
@@ -14,15 +16,16 @@ export function subset(
   classIndices: readonly number[],
   name: string,
   note: string,
-  isKept: (item: Item, index: number) => boolean = () => true,
+  isKept?: (item: Item, index: number) => boolean,
 ): ImageDataset {
   const newIndexOf = new Int32Array(dataset.classes.length).fill(-1);
   classIndices.forEach((classIndex, k) => (newIndexOf[classIndex] = k));
-  const kept: number[] = [];
-  dataset.items.forEach((item, itemIndex) => {
-    if (newIndexOf[item.classIndex] !== -1 && isKept(item, itemIndex)) kept.push(itemIndex);
+  const classOfItem = classIndicesOf(dataset.items);
+  const kept = column(Int32Array);
+  classOfItem.forEach((classIndex, item) => {
+    if (newIndexOf[classIndex] !== -1 && (isKept?.(dataset.items.at(item) as Item, item) ?? true)) kept.push(item);
   });
-  const originalIndex = Int32Array.from(kept);
+  const originalIndex = kept.values().slice();
   const items = itemTable(originalIndex.length, (index) => {
     const item = dataset.items.at(originalIndex[index] as number) as Item;
     // The id is read lazily, because it may need a file read.
@@ -31,7 +34,7 @@ export function subset(
   return imageDataset({
     name,
     classes: classIndices.map((classIndex) => dataset.classes[classIndex] as string),
-    items,
+    items: { ...items, classIndices: originalIndex.map((item) => newIndexOf[classOfItem[item] as number] as number) },
     notes: [...dataset.notes, note],
     caveats: dataset.caveats,
     // The original's fingerprint already covers the items, so only their indices are added.

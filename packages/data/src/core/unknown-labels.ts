@@ -1,5 +1,5 @@
 import { looseClassKey } from './describe.ts';
-import type { ImageDataset } from './image-dataset.ts';
+import type { DatasetPairs, ImageDataset } from './image-dataset.ts';
 import { READER_VERSION, type ReaderOptions } from './reader-version.ts';
 import { SkipLog } from './skipped-files.ts';
 import { subset } from './subset.ts';
@@ -59,11 +59,32 @@ export function withoutUnknownClasses(dataset: ImageDataset, options: ReadingOpt
   dataset.items.forEach(({ classIndex }) => {
     if (isUnknown(classes[classIndex] as string)) skipLog.add('unknownLabel', classes[classIndex] as string);
   });
+  const { pairs, warnings } = pairsWithout(dataset, isUnknown);
   return {
+    ...(pairs && { pairs }),
     ...subset(dataset, known, name, `${known.length} of these classes are identified`),
-    caveats: [...caveats, ...skipLog.lines],
+    caveats: [...caveats, ...skipLog.lines, ...warnings],
     skipped: [...skipped, ...skipLog.skipped],
     [Symbol.asyncDispose]: () => dataset[Symbol.asyncDispose](),
+  };
+}
+
+/** Keeps the verification pairs of which both images remain, with the indices that those get. */
+function pairsWithout(
+  { classes, items, pairs }: ImageDataset,
+  isLeftOut: (label: string) => boolean,
+): { pairs?: DatasetPairs; warnings: string[] } {
+  if (pairs === undefined) return { warnings: [] };
+  let numKept = 0;
+  const newIndexOf = items.map(({ classIndex }) => (isLeftOut(classes[classIndex] as string) ? -1 : numKept++));
+  const moved = pairs.items.map((item) => newIndexOf[item] as number);
+  const isWhole = (pair: number): boolean => moved[2 * pair] !== -1 && moved[2 * pair + 1] !== -1;
+  const same = pairs.same.filter((_, pair) => isWhole(pair));
+  const numLost = pairs.same.length - same.length;
+  const warning = `${numLost} of the ${pairs.same.length} pairs have an image with an unknown label and are left out, so the folds are not the published ones`;
+  return {
+    ...(same.length > 0 && { pairs: { items: moved.filter((_, at) => isWhole(Math.floor(at / 2))), same } }),
+    warnings: numLost === 0 ? [] : [warning],
   };
 }
 

@@ -5,6 +5,7 @@ import type { DataFolder } from '../core/data-folder.ts';
 import { describeParts } from '../core/describe.ts';
 import { FileFinder } from '../core/file-finder.ts';
 import { type DatasetList, fingerprintOf, imageDataset, type ImageDataset } from '../core/image-dataset.ts';
+import type { ReaderVersion } from '../core/reader-version.ts';
 import { SkipLog } from '../core/skipped-files.ts';
 import { DataError, FormatError, type FormatFault, NoImagesError } from '../errors.ts';
 import { asDataError } from './folder.ts';
@@ -41,6 +42,8 @@ export interface ListedImages {
   readonly isLocated?: boolean;
   /** These are the metadata files that the benchmark's evaluation needs. */
   readonly lists?: readonly DatasetList[];
+  /** Only lists whose labels may mix numbers and words need this. */
+  readonly readerVersion?: ReaderVersion;
 }
 
 /**
@@ -51,11 +54,12 @@ export interface ListedImages {
  */
 export function listedDataset(listed: ListedImages): ImageDataset {
   const { path, folder, name = basename(folder.path), images, caveats = [], numIgnored = 0, lists = [] } = listed;
-  const { skipLog = new SkipLog(), isLocated = false } = listed;
+  const { skipLog = new SkipLog(), isLocated = false, readerVersion = 1 } = listed;
+  const compare = readerVersion >= 5 ? compareNumbersFirst : compareNatural;
   if (images.length === 0) throw new NoImagesError(path, 'nothing is listed');
-  const classes = [...new Set(images.map(({ className }) => className))].sort(compareNatural);
+  const classes = [...new Set(images.map(({ className }) => className))].sort(compare);
   const classIndexOf = new Map(classes.map((className, index) => [className, index]));
-  const cameras = [...new Set(images.flatMap(({ source }) => source ?? []))].sort(compareNatural);
+  const cameras = [...new Set(images.flatMap(({ source }) => source ?? []))].sort(compare);
   const cameraIndexOf = new Map(cameras.map((camera, index) => [camera, index]));
   const sizes = new Float64Array(images.length);
   const seen = new Set<string>();
@@ -126,8 +130,18 @@ function listError(path: string, folder: DataFolder, file: string, fault: Format
   return new FormatError(path, `a list of images in ${folder.path}`, found, { fault });
 }
 
-/** Compares two numbers by value, so that 2 comes before 10, and anything else by code unit. */
+const NUMBER = /^\d{1,15}$/;
+
+/** Puts numbers first, in the order of their values, and anything else after them. */
+function compareNumbersFirst(a: string, b: string): number {
+  return Number(NUMBER.test(b)) - Number(NUMBER.test(a)) || compareNatural(a, b);
+}
+
+/**
+ * Compares two numbers by value, and anything else by code unit. On mixed labels that is no order (2 < 10 < 1a < 2), so
+ * their sorting depends on the rows' order. Runs of reader versions before 5 keep it.
+ */
 function compareNatural(a: string, b: string): number {
-  if (/^\d{1,15}$/.test(a) && /^\d{1,15}$/.test(b)) return Number(a) - Number(b) || (a < b ? -1 : 1);
+  if (NUMBER.test(a) && NUMBER.test(b)) return Number(a) - Number(b) || (a < b ? -1 : 1);
   return a < b ? -1 : a > b ? 1 : 0;
 }

@@ -108,7 +108,10 @@ export async function selectImages(
   // 1. A data set with predefined splits (parts) is evaluated on its evaluation splits.
   if (parts.length > 0) {
     const notes = parts.length === 1 ? [`evaluated split: ${parts.join()}`] : [];
-    return selected(imagesOfParts(whole, parts, isTrainingSource), notes);
+    const dataset = imagesOfParts(whole, parts, isTrainingSource);
+    if (whole.pairs !== undefined && dataset.pairs === undefined)
+      notes.push('the list of pairs is not scored, because it is of the whole data set and not of this split');
+    return selected(dataset, notes);
   }
   // 2. A benchmark that lists its own images or pairs is used whole.
   const isBenchmark = hasPairs || whole.lists.length > 0 || selection.protocol === 'megaface';

@@ -1,15 +1,18 @@
 import { existsSync } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import { basename, dirname, extname, join, resolve } from 'node:path';
+import type { Item, Items } from '../../contract.ts';
 import { column } from '../../core/columns.ts';
 import { dataFolder, type LinkOptions } from '../../core/data-folder.ts';
 import { fingerprintOf, imageDataset, type ImageDataset } from '../../core/image-dataset.ts';
+import { cachedIndex } from '../../core/index-cache.ts';
 import { itemTable, lazyItem } from '../../core/item-table.ts';
 import { classOfFloat, numberClasses } from '../../core/labels.ts';
 import { READER_VERSION, type ReaderOptions } from '../../core/reader-version.ts';
 import { textLines } from '../../core/text-lines.ts';
 import { type ProgressOptions, walkProgress } from '../../core/walk-progress.ts';
 import { FormatError, NoImagesError } from '../../errors.ts';
+import { defaultCacheDir } from '../emoji/pixel-cache.ts';
 import { asDataError } from '../folder.ts';
 import { keysInFileOrder } from './keys.ts';
 import { type WalkedRecord, walkRecords } from './walk.ts';
@@ -20,32 +23,30 @@ import { type WalkedRecord, walkRecords } from './walk.ts';
  * the labels of the image records. InsightFace's records without an image give each class's range of keys. Those ranges
  * are floats and wrong beyond 2^24, so they only serve as a check.
  *
- * The index takes 26 bytes of memory for each image, in growable typed arrays (`column`).
+ * The index takes 22 bytes for each image. That of a large set is kept in `cacheDir`.
  *
  * @throws DataMissingError, DataUnreadableError, FormatError, NoImagesError, OutsideLinkError
  */
 export async function openRecordIO(
   path: string,
-  options: LinkOptions & ProgressOptions & ReaderOptions = {},
+  options: LinkOptions & ProgressOptions & ReaderOptions & { readonly cacheDir?: string } = {},
 ): Promise<ImageDataset> {
-  const { readerVersion = READER_VERSION } = options;
+  const { readerVersion = READER_VERSION, cacheDir = defaultCacheDir() } = options;
   const allFiles = await recordFiles(path, options);
   // Like arcface_torch, this reads train.rec alone. Files beside it, such as val.rec, number their classes from 0 too.
   const training = allFiles.filter((file) => basename(file).toLowerCase() === 'train.rec');
   // Older runs keep the file-reading rules before version 4, which read every .rec file.
   const files = readerVersion >= 4 && training.length > 0 ? training : allFiles;
-  const { labels, ranges, numWithoutImage, numUnindexed, ...table } = await scanRecords(files, options);
   const name = basename(path);
-  if (labels.length === 0) throw new NoImagesError(path, `${numWithoutImage} records without an image`);
-  const { classes, classIndex } = numberClasses(labels);
-  const numItems = classIndex.length;
-  const hasKeys = files.map((rec) => existsSync(idxPathOf(rec)));
-  const items = itemTable(numItems, (index) => {
-    const file = table.fileOf[index] as number;
-    const idOf = (): string =>
-      `${basename(files[file] as string)}${hasKeys[file] === true ? '#' : '@'}${table.keys[index]}`;
-    return lazyItem(idOf, { classIndex: classIndex[index] as number });
+  const index = await cachedIndex({
+    format: 'recordio-1',
+    files: files.flatMap((rec) => [rec, idxPathOf(rec)]),
+    cacheDir,
+    build: () => indexRecords(path, files, options),
+    isWorthKeeping: ({ classIndex }) => classIndex.length >= MIN_CACHED_IMAGES,
   });
+  const { classes, fingerprint, numShared, numWrong, numWithoutImage, numUnindexed } = index;
+  const items = itemsOf(files, index);
 
   const caveats: string[] = [];
   const unread = allFiles.filter((file) => !files.includes(file)).map((file) => basename(file));
@@ -54,7 +55,6 @@ export async function openRecordIO(
       `${name}: only train.rec is read, and not ${unread.join(', ')}. To use such a file, pass it as --data`,
     );
   }
-  const numShared = countSharedClasses(classIndex, table.fileOf, classes.length);
   if (numShared > 0) {
     caveats.push(
       `${name}: ${numShared} labels occur in several .rec files, and each counts as one class. If the files number their classes separately, pass each as its own --data`,
@@ -62,7 +62,6 @@ export async function openRecordIO(
   }
   if (numWithoutImage > 0) caveats.push(`${name}: ${numWithoutImage} records without an image are skipped`);
   if (numUnindexed > 0) caveats.push(`${name}: ${numUnindexed} records are not in the index and are skipped`);
-  const numWrong = countWrongRanges(ranges, table.keys, labels);
   if (numWrong > 0)
     caveats.push(`${name}: ${numWrong} class ranges do not agree with the images' labels, so the labels are used`);
   caveats.push(...(await propertyWarnings(path, classes.length)));
@@ -70,16 +69,59 @@ export async function openRecordIO(
     name,
     classes,
     items,
-    notes: [`${name}: ${classes.length} classes, ${numItems} images in RecordIO`],
+    notes: [`${name}: ${classes.length} classes, ${items.length} images in RecordIO`],
     caveats,
-    fingerprint: fingerprintOf(classes, items, (index) => table.sizes[index] as number),
+    fingerprint,
     ignored: { hidden: 0, notAnImage: numWithoutImage + numUnindexed, outsideClasses: 0, duplicate: 0 },
-    locate: (index) => ({
+    locate: (item) => ({
       kind: 'recordio',
-      path: files[table.fileOf[index] as number] as string,
-      offset: table.offsets[index] as number,
+      path: files[index.fileOf[item] as number] as string,
+      offset: index.offsets[item] as number,
     }),
   });
+}
+
+/** A smaller set is walked about as fast as its index is read. */
+const MIN_CACHED_IMAGES = 10_000;
+
+/** All that follows from the files' contents. */
+interface RecordIndex extends Omit<ScannedRecords, 'sizes' | 'labels' | 'ranges'> {
+  readonly classes: readonly string[];
+  readonly classIndex: Int32Array;
+  readonly fingerprint: string;
+  /** The number of classes with images in several files, and of class ranges that disagree with the labels. */
+  readonly numShared: number;
+  readonly numWrong: number;
+}
+
+async function indexRecords(path: string, files: string[], options: ProgressOptions): Promise<RecordIndex> {
+  const { labels, ranges, sizes, ...scanned } = await scanRecords(files, options);
+  if (labels.length === 0) throw new NoImagesError(path, `${scanned.numWithoutImage} records without an image`);
+  const { classes, classIndex } = numberClasses(labels);
+  const items = itemsOf(files, { ...scanned, classIndex }, /* readsAllIds */ true);
+  return {
+    ...scanned,
+    classes,
+    classIndex,
+    fingerprint: fingerprintOf(classes, items, (item) => sizes[item] as number),
+    numShared: countSharedClasses(classIndex, scanned.fileOf, classes.length),
+    numWrong: countWrongRanges(ranges, scanned.keys, labels),
+  };
+}
+
+/** @param readsAllIds - Whether ids are computed at once, which is faster than a getter if every one is read. */
+function itemsOf(
+  files: string[],
+  { fileOf, keys, classIndex }: Pick<RecordIndex, 'fileOf' | 'keys' | 'classIndex'>,
+  readsAllIds = false,
+): Items {
+  const prefixes = files.map((rec) => `${basename(rec)}${existsSync(idxPathOf(rec)) ? '#' : '@'}`);
+  const idOf = (item: number): string => `${prefixes[fileOf[item] as number]}${keys[item]}`;
+  const itemAt = (item: number): Item =>
+    readsAllIds
+      ? { id: idOf(item), classIndex: classIndex[item] as number }
+      : lazyItem(() => idOf(item), { classIndex: classIndex[item] as number });
+  return { ...itemTable(classIndex.length, itemAt), classIndices: classIndex };
 }
 
 /** Each typed array has one entry for each image. `fileOf` is the index of its .rec file. */

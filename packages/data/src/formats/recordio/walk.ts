@@ -62,7 +62,9 @@ export async function* walkRecords(path: string): AsyncGenerator<readonly Walked
     } catch (error) {
       throw damaged(path, begin, error);
     }
-    records.push({ ...record, offset: begin, imageBytes: recordBytes - record.headerBytes });
+    const { label, labels, key, headerBytes } = record;
+    // A spread takes several times as long, which adds seconds for millions of records.
+    records.push({ label, labels, key, headerBytes, offset: begin, imageBytes: recordBytes - headerBytes });
     if (records.length === RECORDS_PER_YIELD) {
       yield records;
       records = [];

@@ -54,7 +54,7 @@ export async function openTables(
   options: TableOptions,
   listing?: Listing<FoundFile>,
 ): Promise<ImageDataset> {
-  const { imageRoot, outsideLinks = false, sourcePattern } = options;
+  const { imageRoot, outsideLinks = false, sourcePattern, readerVersion = READER_VERSION } = options;
   const columns = columnNamesOf(options.columns);
   const sourceFolder = resolve(tables.includes(source) ? dirname(source) : source);
   const root = imageRoot === undefined ? sourceFolder : resolve(imageRoot);
@@ -80,7 +80,7 @@ export async function openTables(
   const isEmbedded = rows.every(({ cachedFile }) => cachedFile !== undefined);
   const folder = dataFolder(root, { outsideLinks: outsideLinks || isEmbedded });
   const name = basename(resolve(source));
-  const dataset = listedDataset({ path: source, name, folder, images, skipLog, isLocated: true });
+  const dataset = listedDataset({ path: source, name, folder, images, skipLog, isLocated: true, readerVersion });
   const names = relativePaths(sourceFolder, tables).slice(0, 6);
   const layout = `table ${names.join(', ')} (${description})`;
   return {
