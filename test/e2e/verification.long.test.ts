@@ -27,7 +27,11 @@ it('trains on two data sets, and scores verification sets as evaluate does, even
   const scored = program.log.filter(({ event, what }) => event === 'evaluation' && what === 'verification');
   expect(scored.map(({ step }) => step)).toEqual([2, 4, 5]);
   const warnings = place.events('run').filter(({ level }) => level === 'warn');
-  expect(warnings.map(({ text }) => text)).toEqual([2, 4, 5].map((step) => naming('damaged', step, 'class-03/0.pgm')));
+  expect(warnings.map(({ text }) => text)).toEqual([
+    // Both sets have the same pictures as the training folder.
+    ...['damaged', 'faces'].map((set) => naming(set, 'overlaps the training data', 10)),
+    ...[2, 4, 5].map((step) => naming('damaged', step, 'class-03/0.pgm')),
+  ]);
 
   const evaluation = [
     'evaluate',

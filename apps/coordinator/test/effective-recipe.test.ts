@@ -6,7 +6,6 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { temporaryFolder } from '../../../vitest.folders.ts';
 import { failure, usageError } from '../../../vitest.matchers.ts';
 import {
-  changesOfOrder,
   effectiveRecipe,
   assertHasInitialWeights,
   readRecipe,
@@ -99,12 +98,6 @@ describe('effectiveRecipe', () => {
     expect(effectiveRecipe(readRecipe('paper/table5-cub-circle'), { check: true }).data.source).toBeNull();
     expect(() => effectiveRecipe(quickstart, { data: 'nowhere/faces' })).toThrow(usageError('--data', 'nowhere/faces'));
   });
-});
-
-it('changesOfOrder lists exactly the settings that change the sample order', () => {
-  const changes = { 'batch.global': 64, 'data.sampler.P': 16, epochs: 99, 'batch.shardSize': 16 };
-  const changed = changesOfOrder(quickstart, applyOverrides(quickstart, changes));
-  expect(changed).toEqual(['data.sampler.P 32 → 16', 'batch.global 128 → 64']);
 });
 
 describe('wholeNumber', () => {

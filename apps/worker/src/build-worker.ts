@@ -28,12 +28,13 @@ import {
   tensorflowEngine,
 } from '@circlet/tensorflow';
 import { defaultDecoders, selectedDevice } from '@circlet/tensorflow/hardware';
-import { createTrainer, type Trainer } from '@circlet/training';
+import { createTrainer, type StepClock, type Trainer, UNSHIFTED_CLOCK } from '@circlet/training';
 import { openTrainingData, type TrainingData } from '@circlet/training/loader';
 import { detectorFileOf, type FaceDataset, withFaces } from '@circlet/data/faces';
 import type { ControlLink } from './control/control-link.ts';
 import { fileRequests } from './control/file-requests.ts';
 import { assertPlanFits, availableGpuBytes } from './fit-memory.ts';
+import { prepareRecord } from './prepare-record.ts';
 import { attachTeacher } from './teacher.ts';
 import { watchGpus } from './telemetry/gpu-metrics.ts';
 import { measurePeakFlops } from './telemetry/peak-flops.ts';
@@ -76,6 +77,8 @@ export interface BuiltWorker extends AsyncDisposable {
   readonly metricsServer: Page;
   /** @throws PlanTooLargeError if the run should use more gradient accumulation or activation checkpointing */
   assertFitsGpu(): void;
+  /** Makes the trainer and the data follow the run's clock, which comes with its checkpoint or from a peer. */
+  setClock(clock: StepClock | undefined): void;
   /** Returns the trainer. If the class weights (the head) are sharded, another rank or world size builds a new one. */
   trainerAt(place: Place): Promise<Trainer>;
   /** Builds the network of another recipe, only to embed with it. The caller disposes of it. */
@@ -150,7 +153,12 @@ export async function buildWorker(
   ).catch(stopServerAndThrow);
   // The training record lists what the model is trained on. Rank 0 computes it here, while no rank waits for it. An
   // error is ignored, because it is reported when the record is saved.
-  if (welcome.rank === 0) await data.trainingRecord().catch(() => undefined);
+  if (welcome.rank === 0) {
+    const warnings = await prepareRecord(data, recipe, verificationSets, welcome.runDirectory).catch(
+      stopServerAndThrow,
+    );
+    for (const text of warnings) link.send('note', { level: 'warn', text });
+  }
   // Unless the recipe says whether the head (the class weights) is sharded, the number of classes decides.
   const isShardingAutomatic = isHeadLayoutOpen(parseWrittenRecipe(welcome.recipe));
   if (isShardingAutomatic) recipe = shardedIfLarge(recipe, data.split.train.classes.length);
@@ -168,6 +176,7 @@ export async function buildWorker(
 
   let trainer: Trainer | undefined;
   let lastPlace: Place | undefined;
+  let clock = UNSHIFTED_CLOCK;
   const trainerOptions = {
     engine,
     recipe,
@@ -175,6 +184,7 @@ export async function buildWorker(
     // The schedule ignores `maxSteps`, so a run that ends early can be continued as if it had not.
     totalSteps: scheduledSteps(recipe, data.sampler.stepsPerEpoch),
     stepsPerEpoch: data.sampler.stepsPerEpoch,
+    clock: () => clock,
   };
   return {
     recipe,
@@ -192,6 +202,10 @@ export async function buildWorker(
     arithmetic: deterministic ? arithmeticOf(runtime) : [],
     metrics,
     metricsServer,
+    setClock(next = UNSHIFTED_CLOCK) {
+      clock = next;
+      data.setStepOffset(next.stepOffset);
+    },
     assertFitsGpu() {
       const canChangePlan = memoryPlans.length > 1 && trainer === undefined;
       if (availableBytes === null || !canChangePlan) return;

@@ -145,10 +145,10 @@ export class OtherArithmeticError extends CircletError {
 export class TrainedFurtherError extends CircletError {
   readonly code = 'CIRCLET_WORKER_TRAINED_FURTHER';
 
-  constructor(step: number, totalSteps: number) {
+  constructor(step: number, totalSteps: number, advice: string) {
     super(
       `the checkpoint has already trained ${step} steps, but the run asks for only ${totalSteps}. ` +
-        'Raise --steps or --epochs, or name an earlier checkpoint with --resume.',
+        `${advice} Or name an earlier checkpoint with --resume.`,
     );
   }
 }

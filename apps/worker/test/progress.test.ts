@@ -1,7 +1,6 @@
 import type { JsonValue } from '@circlet/training';
 import { describe, expect, it } from 'vitest';
-import { failure, naming } from '../../../vitest.matchers.ts';
-import { decodeProgress, encodeProgress, initialProgress, checkStepsRemain } from '../src/loop/progress.ts';
+import { decodeProgress, encodeProgress, initialProgress } from '../src/loop/progress.ts';
 
 describe('decodeProgress', () => {
   it('inverts encodeProgress', () => {
@@ -13,6 +12,7 @@ describe('decodeProgress', () => {
       validationsSinceBest: 2,
       lastValidatedStep: 8,
       lastFollowedUpStep: 8,
+      clock: { stepOffset: -4, sampleOffset: 8, warmupScale: 0.5, headStart: 2, backboneStart: 3 },
     };
     expect(decodeProgress(encodeProgress(progress), 8)).toEqual(progress);
     expect(decodeProgress(encodeProgress(initialProgress()), 0)).toEqual(initialProgress());
@@ -29,15 +29,4 @@ describe('decodeProgress', () => {
   ])('ignores the malformed fields of %j', (value) => {
     expect(decodeProgress(value, 0)).toEqual(initialProgress());
   });
-});
-
-it('refuses a run that is shorter than its checkpoint, and notes when nothing is left to train', () => {
-  const notes: string[] = [];
-  const goOn = (step: number, totalSteps: number): void =>
-    checkStepsRemain(step, totalSteps, (text) => void notes.push(text));
-  goOn(10, 20);
-  expect(notes).toEqual([]);
-  goOn(20, 20);
-  expect(notes).toEqual([naming(20, '--steps')]);
-  expect(() => goOn(20, 10)).toThrow(failure('CIRCLET_WORKER_TRAINED_FURTHER', 20, 10));
 });

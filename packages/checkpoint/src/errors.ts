@@ -92,7 +92,7 @@ export class CheckpointArchitectureError extends CheckpointError {
     const more = differences.length > 5 ? ` and ${differences.length - 5} more` : '';
     const advice = differences.every((difference) => /^\S*head\.weight\S* should be/.test(difference))
       ? `it was trained on another number of classes. To fine-tune it on this data, replace --resume with --recipe=RUN/recipe.yaml --set=model.initialWeights=RUN`
-      : 'use the recipe it was trained with';
+      : 'use the recipe it was trained with, or train the changed network in a new run, which --teacher=RUN lets learn from this one';
     super(path, `${path} holds a different model: ${shown}${more}; ${advice}`);
     this.differences = differences;
   }

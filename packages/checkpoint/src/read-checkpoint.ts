@@ -16,7 +16,8 @@ export interface StoredCheckpoint extends CheckpointState {
 /** A checkpoint must have exactly these tensors to fit a model. */
 export interface ExpectedTensors {
   readonly model: readonly ExpectedTensor[];
-  readonly optimizer: readonly ExpectedTensor[];
+  /** Without this list, the optimizer's file may hold any tensors. */
+  readonly optimizer?: readonly ExpectedTensor[];
 }
 
 /**
@@ -45,7 +46,7 @@ export async function scanCheckpoint(
   for (const group of ['model', 'optimizer'] as const) {
     const name = `${group}.safetensors` as const;
     const file = join(path, name);
-    const inspect = (found: readonly ExpectedTensor[]): void => mustMatchTensors(file, tensors[group], found);
+    const inspect = (found: readonly ExpectedTensor[]): void => mustMatchTensors(file, tensors[group] ?? found, found);
     await scanSafetensors(file, onTensor, { expected: digests[name], inspect });
   }
   return state;

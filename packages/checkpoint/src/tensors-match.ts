@@ -3,8 +3,6 @@ import { CheckpointArchitectureError } from './errors.ts';
 export interface ExpectedTensor {
   readonly name: string;
   readonly shape: readonly number[];
-  /** Whether the file may lack this tensor. The default is false. */
-  readonly isOptional?: boolean;
 }
 
 /**
@@ -20,11 +18,11 @@ export function mustMatchTensors(
   const shapes: string[] = [];
   const missing: string[] = [];
   const known = new Set<string>();
-  for (const { name, shape, isOptional = false } of expected) {
+  for (const { name, shape } of expected) {
     known.add(name);
     const found = shapeOf.get(name);
     if (found === undefined) {
-      if (!isOptional) missing.push(`${name} [${shape.join(', ')}] is missing`);
+      missing.push(`${name} [${shape.join(', ')}] is missing`);
     } else if (found.join() !== shape.join()) {
       shapes.push(`${name} should be [${shape.join(', ')}], it is [${found.join(', ')}]`);
     }

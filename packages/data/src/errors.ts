@@ -276,7 +276,7 @@ export class DataChangedError extends DataError {
 
   constructor(dataset: string, expected: string, found: string) {
     super(
-      `data: the saved state belongs to fingerprint ${expected}, ${dataset} has ${found}: files were added, removed or changed, or the recipe now selects or splits them differently; resume with the same files and keys, or fine-tune on these: replace --resume with --recipe=RUN/recipe.yaml --set=model.initialWeights=RUN`,
+      `data: the saved state belongs to fingerprint ${expected}, ${dataset} has ${found}: files were added, removed or changed; resume with the same files, or fine-tune on these: replace --resume with --recipe=RUN/recipe.yaml --set=model.initialWeights=RUN`,
     );
   }
 }

@@ -53,7 +53,9 @@ export function auditLedger(recipe: Recipe, { records, damage, tornBytes }: Stor
   const damageFindings: Finding[] =
     damage === null ? [] : [{ kind: 'damaged', text: `record ${damage.record}: ${damage.problem}` }];
   const [first] = generations;
-  const plan = first === undefined ? null : planOf(recipe, first.plan);
+  const { offsets, stepsPerEpoch = 0 } = generations.at(-1)?.plan ?? {};
+  const plan =
+    first === undefined ? null : planOf(recipe, { ...first.plan, ...(offsets && { offsets, stepsPerEpoch }) });
   const findings =
     plan === null
       ? [...damageFindings, { kind: 'unfinished' as const, text: 'no generation has begun to train' }]
@@ -85,8 +87,9 @@ function planFindings(plan: PositionPlan, generations: readonly GenerationHistor
   for (const [index, { run, generation, plan: usedPlan }] of generations.entries()) {
     // A resume may change `totalSteps`, so only the final generation must match. A damaged file may lack that one.
     const isFinal = isFileIntact && index === generations.length - 1;
-    for (const [name, expected] of Object.entries(plan)) {
-      if (name === 'totalSteps' && !isFinal) continue;
+    const wasResized = plan.offsets !== undefined && !isFinal && usedPlan.globalBatch !== plan.globalBatch;
+    for (const [name, expected] of Object.entries(wasResized ? withBatchOf(usedPlan, plan) : plan)) {
+      if ((name === 'totalSteps' || name === 'offsets') && !isFinal) continue;
       const got = usedPlan[name as keyof PositionPlan];
       if (isDeepStrictEqual(got, expected)) continue;
       const text = `generation ${generation} of run ${run} trained with ${name} ${JSON.stringify(got)}, the recipe and its first run say ${JSON.stringify(expected)}`;
@@ -94,6 +97,13 @@ function planFindings(plan: PositionPlan, generations: readonly GenerationHistor
     }
   }
   return findings;
+}
+
+/** Returns `plan` with the batch size of an earlier run, whose position a resume has converted. */
+function withBatchOf({ globalBatch, stepsPerEpoch }: PositionPlan, plan: PositionPlan): PositionPlan {
+  const sampler =
+    typeof plan.sampler === 'string' ? plan.sampler : { ...plan.sampler, P: globalBatch / plan.sampler.K };
+  return { ...plan, globalBatch, stepsPerEpoch, sampler };
 }
 
 function epochLengthFindings({ numImages, globalBatch, stepsPerEpoch }: PositionPlan): Finding[] {
@@ -106,7 +116,7 @@ function epochLengthFindings({ numImages, globalBatch, stepsPerEpoch }: Position
 function coverageFindings(recipe: Recipe, plan: PositionPlan, history: History): Finding[] {
   const { surviving, generations } = history;
   const refused = surviving.filter(({ kind }) => kind === 'refused').map(({ positions }) => positions);
-  const expected = expectedCoverage(recipe, plan, generations.at(-1) as GenerationHistory, sizeOf(refused));
+  const expected = expectedCoverage(recipe, plan, generations.at(-1) as GenerationHistory, refused);
   const covered = surviving.map(({ positions }) => positions);
   const { gaps, duplicates, beyond } = coverageOf(covered, expected.end);
   const findingsOf = (kind: Finding['kind'], ranges: readonly Range[], what: string): Finding[] =>
@@ -127,9 +137,12 @@ function expectedCoverage(
   recipe: Recipe,
   plan: PositionPlan,
   last: GenerationHistory,
-  numRefusedPositions: number,
+  refused: readonly Range[],
 ): ExpectedCoverage {
-  const end = plan.totalSteps * plan.globalBatch + numRefusedPositions;
+  // Batches of several sizes are counted from the last generation on. Those before it must cover all up to there.
+  const from = plan.offsets === undefined ? { step: 0, position: 0 } : last;
+  const numRefused = sizeOf(refused.filter(([begin]) => begin >= from.position));
+  const end = from.position + (plan.totalSteps - from.step) * plan.globalBatch + numRefused;
   const { ended, endStep, endPosition } = last;
   if (ended === 'complete' && endStep >= plan.totalSteps) return { end, findings: [] };
   if (ended === 'complete' && recipe.validation.earlyStop !== null) return { end: endPosition, findings: [] };

@@ -1,3 +1,4 @@
+import { batchAt } from './plan.ts';
 import type { PositionPlan, Range } from './record.ts';
 
 /**
@@ -34,7 +35,7 @@ export function describePositions(plan: PositionPlan, [begin, end]: Range): stri
 }
 
 /** Names a position's epoch and its batch in that epoch, which both count from 0. */
-function batchName({ globalBatch, stepsPerEpoch }: PositionPlan, position: number): string {
-  const batch = Math.floor(position / globalBatch);
+function batchName(plan: PositionPlan, position: number): string {
+  const [batch, { stepsPerEpoch }] = [batchAt(plan, position), plan];
   return `epoch ${Math.floor(batch / stepsPerEpoch)}, batch ${batch % stepsPerEpoch}`;
 }

@@ -1,6 +1,7 @@
 import type { ControlBodies } from '@circlet/protocol';
 import { encodeRecord, NO_CHAIN, type StoredLedger } from './format.ts';
 import type { LedgerStore } from './ledger-file.ts';
+import { batchAt, positionOfBatch } from './plan.ts';
 import {
   LEDGER_FORMAT,
   type LedgerRecord,
@@ -69,7 +70,7 @@ const REASON_CHARACTERS = 300;
 
 interface ActiveGeneration {
   readonly generation: number;
-  readonly globalBatch: number;
+  readonly plan: PositionPlan;
   step: number;
   position: number;
   /** The positions whose image was replaced. */
@@ -106,7 +107,7 @@ export function keepLedger(dependencies: LedgerKeeperDependencies): LedgerKeeper
     begin({ folder, workers, generation, step, batches, plan }) {
       if (current?.generation === generation) return;
       flushSteps();
-      const position = batches * plan.globalBatch;
+      const position = positionOfBatch(plan, batches);
       if (chain === NO_CHAIN) write({ kind: 'ledger', format: LEDGER_FORMAT });
       write({ kind: 'began', run, generation, folder, workers, step, position, plan });
       // A generation that resumes from older weights rolls back all batches from its position on.
@@ -115,17 +116,17 @@ export function keepLedger(dependencies: LedgerKeeperDependencies): LedgerKeeper
         write(abandoned);
         surviving.splice(0, surviving.length, ...withoutPositions(surviving, abandoned.positions).remaining);
       }
-      current = { generation, globalBatch: plan.globalBatch, step, position, replaced: new Set() };
+      current = { generation, plan, step, position, replaced: new Set() };
       const [firstLostStep, endOfLostSteps] = abandoned?.steps ?? [0, 0];
       onProgress(position, endOfLostSteps - firstLostStep);
     },
     trained({ step, batch }) {
       if (current === null) return;
-      const begin = batch * current.globalBatch;
+      const begin = positionOfBatch(current.plan, batch);
       // Every rank reports each step, so this one may be recorded already.
       if (begin < current.position) return;
       const steps: Range = [step, step + 1];
-      const positions: Range = [begin, begin + current.globalBatch];
+      const positions: Range = [begin, begin + current.plan.globalBatch];
       const next: BatchSpan = { kind: 'trained', run, generation: current.generation, steps, positions };
       // A step that directly follows the buffered ones extends their span. Any other starts a new record.
       const merged = buffered === null ? null : mergeSpans(buffered.span, next);
@@ -137,10 +138,10 @@ export function keepLedger(dependencies: LedgerKeeperDependencies): LedgerKeeper
     },
     refused(refused) {
       const { step, batch } = refused;
-      if (current === null || batch * current.globalBatch < current.position) return;
+      if (current === null || positionOfBatch(current.plan, batch) < current.position) return;
       flushSteps();
-      const { generation, globalBatch } = current;
-      const positions: Range = [batch * globalBatch, (batch + 1) * globalBatch];
+      const { generation, plan } = current;
+      const positions: Range = [positionOfBatch(plan, batch), positionOfBatch(plan, batch + 1)];
       write({ kind: 'refused', run, generation, step, positions, notFinite: notFiniteOf(refused) });
       // A skipped batch uses up positions but no step, so its range of steps is empty.
       appendSpan(surviving, { kind: 'refused', run, generation, steps: [step, step], positions });
@@ -149,7 +150,8 @@ export function keepLedger(dependencies: LedgerKeeperDependencies): LedgerKeeper
     },
     replaced(images) {
       if (current === null) return;
-      for (const { position, image, replacement, reason } of images) {
+      for (const { position: inPlan, image, replacement, reason } of images) {
+        const position = positionOfBatch(current.plan, 0) + inPlan;
         if (current.replaced.has(position)) continue;
         current.replaced.add(position);
         const fields = { run, generation: current.generation, position, image, replacement };
@@ -159,7 +161,7 @@ export function keepLedger(dependencies: LedgerKeeperDependencies): LedgerKeeper
     },
     account({ batches, refused }) {
       if (current === null) return;
-      for (let batch = current.position / current.globalBatch; batch < batches; batch++) {
+      for (let batch = batchAt(current.plan, current.position); batch < batches; batch++) {
         const { step } = current;
         const skippedBatch = refused.find((other) => other.batch === batch);
         if (skippedBatch !== undefined) keeper.refused({ ...skippedBatch, step });
@@ -191,5 +193,5 @@ function resumeGeneration(last: GenerationHistory, replaced: History['replaced']
   const ofGeneration = replaced.filter(({ run, generation }) => run === last.run && generation === last.generation);
   const { generation, plan, endStep: step, endPosition: position } = last;
   const positions = new Set(ofGeneration.map((image) => image.position));
-  return { generation, globalBatch: plan.globalBatch, step, position, replaced: positions };
+  return { generation, plan, step, position, replaced: positions };
 }

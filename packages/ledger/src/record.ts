@@ -30,6 +30,11 @@ export interface PositionPlan {
   readonly numImages: number;
   readonly stepsPerEpoch: number;
   readonly totalSteps: number;
+  /**
+   * After a resume with another batch size, the schedule is `steps` ahead of the step count, and batch b begins at the
+   * position b × globalBatch + `samples`.
+   */
+  readonly offsets?: { readonly steps: number; readonly samples: number } | undefined;
 }
 
 /** Names what was NaN or infinite in a refused batch. */
@@ -128,6 +133,7 @@ const plan = z.strictObject({
   numImages: nonNegative,
   stepsPerEpoch: positive,
   totalSteps: positive,
+  offsets: z.strictObject({ steps: z.int(), samples: z.int() }).optional(),
 });
 
 /** A refused batch must give a reason, or such a record could hide any gap. */

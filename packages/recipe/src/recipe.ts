@@ -164,7 +164,7 @@ export interface DataRecipe {
   readonly options?: OptionValues | undefined;
   readonly transforms?: readonly { readonly kind: string; readonly options: OptionValues }[] | undefined;
   /** The version of the rules by which files become images, classes and splits. */
-  readonly readerVersion: 1 | 2 | 3 | 4;
+  readonly readerVersion: 1 | 2 | 3 | 4 | 5;
   /** Labels come from class folders, from split folders such as train and val, or from file names. */
   readonly layout: 'auto' | 'classes' | 'splits' | 'names';
   /** Which of several levels of folders is the class. */
@@ -293,6 +293,7 @@ export interface ValidationRecipe {
 
 export interface CheckpointsRecipe {
   readonly everySteps: number;
+  readonly everyMinutes?: number | undefined;
   readonly keep: number;
   readonly keepEverySteps: number;
   readonly keepEveryEpochs: number;

@@ -286,6 +286,9 @@ const recipe = z.strictObject({
       everySteps: nonNegativeInt
         .default(0)
         .describe('Saves a checkpoint every this many steps. 0 saves at the end of each epoch.'),
+      everyMinutes: nonNegative
+        .optional()
+        .describe('Also saves a checkpoint when the last one is this many minutes old. 0 turns that off. Default: 5.'),
       keep: count.default(3).describe('Number of recent checkpoints to keep.'),
       keepEverySteps: nonNegativeInt
         .default(0)

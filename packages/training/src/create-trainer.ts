@@ -5,6 +5,7 @@ import { specsOf } from './objective/losses.ts';
 import { optimizerStep } from './optimizer/optimizer-step.ts';
 import { assertRateFactorsNameLayers } from './optimizer/parameter-groups.ts';
 import { scheduleFactor } from './optimizer/schedule.ts';
+import { UNSHIFTED_CLOCK } from './optimizer/step-clock.ts';
 import { numValues, withFrozenBackbone } from './plan/model.ts';
 import { allReducedParameters, planTraining, type TrainerOptions, type TrainingPlan } from './plan/training-plan.ts';
 import { replicaHashes } from './replica/replica-hashes.ts';
@@ -47,7 +48,7 @@ interface Pending extends PendingStep {
  * @throws TrainingPlanError (`CIRCLET_TRAINING_PLAN`) if the recipe cannot be trained with this number of workers
  */
 export function createTrainer(options: TrainerOptions): Trainer {
-  const { group, recipe, totalSteps, stepsPerEpoch } = options;
+  const { group, recipe, totalSteps, stepsPerEpoch, clock = () => UNSHIFTED_CLOCK } = options;
   // The engine compiles and runs graphs. Views let it treat the parts of a flat buffer as separate parameters.
   const engine = withViews(options.engine);
   // The plan holds what follows from the recipe (training config) and the world size, such as this rank's classes.
@@ -56,7 +57,7 @@ export function createTrainer(options: TrainerOptions): Trainer {
   // A trainer that only embeds has one placeholder class, and lacks the parameters of a plugin's loss.
   if (options.numClasses > 1) assertRateFactorsNameLayers(recipe.optimizer, plan.model);
   const variables = createVariables(engine, plan.model, recipe);
-  const optimizer = optimizerStep(engine, plan, variables);
+  const optimizer = optimizerStep(engine, plan, variables, clock);
   const embed = embedder(engine, recipe, plan.model, variables, options.embedPrecision ?? 'fp32');
   const trainingMode = trainingModeEmbedder(engine, recipe, plan.model, variables);
   // The head is the matrix of class weights. If it is sharded, each rank has its own rows of it.
@@ -102,7 +103,7 @@ export function createTrainer(options: TrainerOptions): Trainer {
       // The loss and the norm have the same bits on all ranks, so all skip the same steps.
       finite: Number.isFinite(results.loss) && Number.isFinite(gradientNorm),
       learningRate:
-        recipe.optimizer.learningRate * scheduleFactor(recipe.schedule, step, { totalSteps, stepsPerEpoch }),
+        recipe.optimizer.learningRate * scheduleFactor(recipe.schedule, step, { totalSteps, stepsPerEpoch }, clock()),
       statistics: { meanPositive, meanNegative, pastBoundary, validAnchors },
       lossScale,
     };

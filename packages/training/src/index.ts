@@ -38,3 +38,4 @@ export {
   type StepRequests as Wishes,
 } from './step/commit-flags.ts';
 export type { CommitFlags as Ballot } from './trainer.ts';
+export { type StepClock, UNSHIFTED_CLOCK } from './optimizer/step-clock.ts';

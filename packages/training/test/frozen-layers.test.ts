@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { temporaryFolder } from '../../../vitest.folders.ts';
-import { failure } from '../../../vitest.matchers.ts';
 import { latestCheckpoint, restoreCheckpoint, saveCheckpoint, type TrainerState } from '../src/index.ts';
 import { type Cluster, cluster, largestDifference } from './support/cluster.ts';
 import { batchOf } from './support/images.ts';
@@ -69,20 +68,20 @@ describe('layers with a rate factor of 0', () => {
     await Promise.all(onAllRanks(second).map((rank) => restoreCheckpoint(...rank, path)));
     const [saved, { tensors }] = [await stateOf(first), await stateOf(second)];
     for (const [name, tensor] of saved.tensors) {
-      expect(tensors.get(name), name).toEqual(name.includes('/fc.') ? undefined : tensor);
+      // The stem begins to train, so all of Adam's moments start again with it.
+      const expected = name.startsWith('optimizer/') ? { ...tensor, values: tensor.values.map(() => 0) } : tensor;
+      expect(tensors.get(name), name).toEqual(name.includes('/fc.') ? undefined : expected);
     }
     expect(tensors.get('optimizer/first/conv1.weight')?.values).toEqual(new Float32Array(162));
     expect(tensors.get('average/conv1.weight')).toEqual(saved.tensors.get('conv1.weight'));
 
     await using withoutEma = workers([], { movingAverage: null });
-    await expect(restoreCheckpoint(withoutEma.trainers[0]!, null, path)).rejects.toThrow(
-      failure('CIRCLET_CHECKPOINT_ARCHITECTURE', 'average/bn2.bias'),
-    );
+    expect(await restoreCheckpoint(withoutEma.trainers[0]!, null, path)).toMatchObject({ hasNewMoments: true });
     await saveCheckpoint(withoutEma.trainers[0]!, null, `${folder.path}/plain`, about);
     const plain = await latestCheckpoint(`${folder.path}/plain`);
-    await expect(restoreCheckpoint(second.trainers[0]!, null, plain.path)).rejects.toThrow(
-      failure('CIRCLET_CHECKPOINT_ARCHITECTURE', 'average/*'),
-    );
+    expect(await restoreCheckpoint(second.trainers[0]!, null, plain.path)).not.toHaveProperty('hasNewMoments');
+    const withNewEma = await second.trainers[0]!.snapshot();
+    expect(withNewEma.tensors.get('average/bn2.bias')).toEqual(saved.tensors.get('bn2.bias'));
   });
 });
 

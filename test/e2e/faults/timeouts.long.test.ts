@@ -4,6 +4,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { temporaryPlace } from '../support/place.ts';
 import { circlet, kill, worker } from '../support/program.ts';
+import { ENDLESS } from '../support/recipe.ts';
+import { launch, recorded, savedFrom, workersOf } from '../support/runs.ts';
 
 /** This is longer than every default that a stopped worker would trip: heartbeat 2 s, hang 5 s, and peer 5 s plus its interval. */
 const STALL_MS = 8_000;
@@ -56,3 +58,19 @@ it('raised timeouts reach remote workers, survive a take-over, and can be lowere
   kill(stalling.pid, 'SIGSTOP');
   await expect.poll(events, { timeout: 60_000 }).toEqual(expect.arrayContaining(['hang', 'worker lost']));
 }, 600_000);
+
+it('waits for a stalled worker that holds a shard of the head, and saves by time', async () => {
+  using place = temporaryPlace();
+  const losses = '[{ kind: class-circle, gamma: 16, margin: 0.25 }]';
+  const recipe = place.recipe({ steps: ENDLESS, checkpointEvery: ENDLESS, losses });
+  const settings = ['--set=head.sharded=true', '--set=checkpoints.everyMinutes=0.02', '--heartbeat-timeout=2'];
+  await using program = launch(place, [`--recipe=${recipe}`, '--workers=2', '--run-dir=run', ...settings]);
+  const { step = 0 } = await recorded(place, 'run', program, savedFrom(1));
+  const { pid } = workersOf(program)[1]!;
+  kill(pid, 'SIGSTOP');
+  await sleep(STALL_MS);
+  const stalledAt = program.log.findLast(({ event }) => event === 'step')?.step ?? step;
+  kill(pid, 'SIGCONT');
+  await recorded(place, 'run', program, savedFrom(stalledAt + 10));
+  expect(place.events('run').filter(({ event }) => /lost|abandon/.test(event ?? ''))).toEqual([]);
+});

@@ -5,6 +5,7 @@ import { limitsPage } from './limits.ts';
 import { code, groupBy, page, table } from './markdown.ts';
 import { metricsPage } from './metrics.ts';
 import { recipePage } from './recipe.ts';
+import { resumePage } from './resume.ts';
 
 /** The function that renders each page of docs/reference, by file name. */
 export const PAGES: Readonly<Record<string, () => string | Promise<string>>> = {
@@ -14,6 +15,7 @@ export const PAGES: Readonly<Record<string, () => string | Promise<string>>> = {
   'limits.md': limitsPage,
   'metrics.md': metricsPage,
   'recipe.md': recipePage,
+  'resume.md': resumePage,
 };
 
 function environmentPage(): string {

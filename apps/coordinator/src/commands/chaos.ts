@@ -197,6 +197,8 @@ function launchArguments(
     `--hang-timeout=${timeouts.hangTimeoutMs / 1000}`,
     `--device=${deviceChoice(device)}`,
     ...(data === undefined ? [] : [`--data=${data}`]),
+    // Both runs must save at the same steps, or their checkpoints could not be compared.
+    '--set=checkpoints.everyMinutes=0',
     ...set.map((pair) => `--set=${pair}`),
     // Authentication reveals a bit flipped in transit. Workers fail often by design, so none is barred for failing.
     ...['--threads=1', '--min-dwell=0', '--max-failures=0', '--worker-wait=300', '--security=authenticated'],

@@ -5,22 +5,16 @@ import { join, resolve } from 'node:path';
 import { checkpointFolder, listCheckpoints, readCheckpointState } from '@circlet/checkpoint';
 import { CIRCLET_VERSION, UsageError } from '@circlet/common';
 import { hostAndPort } from '@circlet/protocol';
-import { type Recipe, totalSteps, type WrittenRecipe } from '@circlet/recipe';
-import { recipeDifference } from '@circlet/report';
-import { TRAINED_RECIPE_FILE } from '../run-folder/file-names.ts';
+import { howToTrainFurther, type Recipe, type ResumeChange, totalSteps, type WrittenRecipe } from '@circlet/recipe';
 import { readStoredRecipe } from '../settings/effective-recipe.ts';
 import { readState } from '../failover/state-file.ts';
-import { type ResumePoint, resumePoint } from '../settings/resume-point.ts';
+import { chosenChanges } from '../settings/resume-changes.ts';
+import { type ResumePoint, resumePoint, trainedRecipeFile } from '../settings/resume-point.ts';
 import { type RunFlags, workingFolder } from '../storage/download-run.ts';
 
 // A launcher such as Slurm restarts a job with the same command. These functions let that command resume the run in its
 // --run-dir, and check that it still asks for the same run.
 
-const LENGTH_KEYS = ['epochs', 'maxSteps'];
-/** These settings follow the hardware, which may differ after a restart. */
-const HARDWARE_KEYS = ['threads', 'data.decoders', 'xla'];
-/** These models are compared by their hashes, so their paths may differ. */
-const MODEL_PATH_KEYS = ['data.detector', 'teacher.model'];
 const NOTHING_SAVED = -1;
 const CONNECT_TIMEOUT_MS = 2_000;
 
@@ -32,7 +26,7 @@ export interface EarlierAttempt {
   /** Its report, if it has trained all steps and written the model. */
   readonly finished: { readonly complete: true } | null;
   /** How far its newest checkpoint has trained. Null when it has no readable one. */
-  readonly progress: { readonly step: number; readonly stepsPerEpoch: number } | null;
+  readonly progress: { readonly step: number; readonly stepsPerEpoch: number; readonly stepOffset: number } | null;
   /** The `--resume` that the run began with, as it was typed, or null. */
   readonly resumeFlag: string | null;
   /** The flags from which `circlet train` chose its recipe, or null. */
@@ -49,9 +43,9 @@ export async function earlierAttempt(runDir: string | undefined): Promise<Earlie
   const finished = finishedReport(folder);
   // A checkpoint of step 0 is of use only to an unfinished run.
   const hasCheckpoint = checkpointSteps(folder).some((step) => step > 0 || finished === null);
-  const recipe = join(folder, existsSync(join(folder, TRAINED_RECIPE_FILE)) ? TRAINED_RECIPE_FILE : 'recipe.yaml');
+  const recipe = trainedRecipeFile(folder);
   // `resumePoint` looks up relative names in its second argument, which an absolute `folder` does not need.
-  const resume = hasCheckpoint ? { ...resumePoint(folder, folder), recipe } : null;
+  const resume = hasCheckpoint ? resumePoint(folder, folder) : null;
   const [resumeFlag, chosenWith] = [runJsonField(folder, 'resumeFlag'), runJsonField(folder, 'chosenWith')];
   return { folder, finished, resume, progress: await progressOf(folder), resumeFlag, chosenWith, recipe };
 }
@@ -84,9 +78,8 @@ export function originalResume(earlier: EarlierAttempt | null, { resume, runDir,
  */
 export function isAlreadyDone(earlier: EarlierAttempt, recipe: Recipe, written: WrittenRecipe): boolean {
   if (hasSavedNothing(earlier)) return false;
-  const ignoredKeys = keysThatMayDiffer(written);
   const stored = readStoredRecipe(earlier.recipe);
-  const changes = recipeDifference([stored, recipe]).filter(({ key }) => !ignoredKeys.includes(key));
+  const changes = chosenChanges(stored, recipe, written).filter(({ rule }) => rule.inPlace !== 'host');
   if (earlier.finished !== null && changes.length === 0) return true;
   assertChangesAllowed(earlier, changes);
   assertReachesCheckpoint(earlier, recipe);
@@ -97,21 +90,12 @@ function hasSavedNothing(earlier: EarlierAttempt): boolean {
   return earlier.resume === null && earlier.finished === null;
 }
 
-function keysThatMayDiffer(written: WrittenRecipe): string[] {
-  const keys = [...HARDWARE_KEYS, ...MODEL_PATH_KEYS];
-  if (written.head.sharded === 'auto') keys.push('head.sharded');
-  if (written.precision === 'auto') keys.push('precision');
-  if (written.collective.bf16Buckets === undefined)
-    keys.push('collective.bf16Buckets', 'collective.bf16Buckets.megabytes');
-  return keys;
-}
-
 /** Only the run's length may change, and only if there is a checkpoint to continue from. */
-function assertChangesAllowed(earlier: EarlierAttempt, changes: ReturnType<typeof recipeDifference>): void {
+function assertChangesAllowed(earlier: EarlierAttempt, changes: readonly ResumeChange[]): void {
   const hasCheckpoint = earlier.resume !== null;
-  const forbidden = hasCheckpoint ? changes.filter(({ key }) => !LENGTH_KEYS.includes(key)) : changes;
+  const forbidden = hasCheckpoint ? changes.filter(({ rule }) => rule.inPlace !== 'length') : changes;
   if (forbidden.length === 0) return;
-  const list = forbidden.map(({ key, values }) => `${key} ${values.map((value) => value ?? 'none').join(' → ')}`);
+  const list = forbidden.map(({ text }) => text);
   const remedy = hasCheckpoint
     ? 'A restart may change only --epochs and --steps. To change more, choose another --run-dir and name the old one with --resume.'
     : 'It has no checkpoint to continue from. Choose another --run-dir.';
@@ -120,10 +104,10 @@ function assertChangesAllowed(earlier: EarlierAttempt, changes: ReturnType<typeo
 
 function assertReachesCheckpoint({ folder, progress }: EarlierAttempt, recipe: Recipe): void {
   if (progress === null) return;
-  const numSteps = totalSteps(recipe, progress.stepsPerEpoch);
+  const numSteps = totalSteps(recipe, progress.stepsPerEpoch, progress.stepOffset);
   if (numSteps >= progress.step) return;
   throw new UsageError(
-    `The run in ${folder} has trained ${progress.step} steps, and this command asks for only ${numSteps}. Raise --steps or --epochs, or choose another --run-dir.`,
+    `The run in ${folder} has trained ${progress.step} steps, and this command asks for only ${numSteps}. ${howToTrainFurther(recipe, progress)} Or choose another --run-dir.`,
   );
 }
 
@@ -157,7 +141,9 @@ async function progressOf(folder: string): Promise<EarlierAttempt['progress']> {
     if (state === null) continue;
     // The epoch counts batches, including the non-finite ones that were skipped.
     const numBatches = (state.sampler as { step?: number } | null)?.step ?? state.step;
-    return state.epoch > 0 ? { step: state.step, stepsPerEpoch: Math.round(numBatches / state.epoch) } : null;
+    const { stepOffset = 0 } = (state.metadata['progress'] as { clock?: { stepOffset: number } } | null)?.clock ?? {};
+    const stepsPerEpoch = Math.round(numBatches / state.epoch);
+    return state.epoch > 0 ? { step: state.step, stepsPerEpoch, stepOffset } : null;
   }
   return null;
 }

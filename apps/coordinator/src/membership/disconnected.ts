@@ -1,5 +1,6 @@
-import { isInGeneration, type Loss, type MembershipState, type MemberState } from './state.ts';
-import { pingIntervalMs } from './timeouts.ts';
+import { SHARD_PATIENCE_MS } from '@circlet/protocol';
+import { isInGeneration, isTraining, type Loss, type MembershipState, type MemberState } from './state.ts';
+import { DEFAULT_TIMEOUTS, pingIntervalMs } from './timeouts.ts';
 
 /** Returns the time within which one outage ends all connections. It is just over a heartbeat's interval. */
 export function outageWindowMs(settings: Pick<MembershipState['settings'], 'pingIntervalMs'>): number {
@@ -42,6 +43,18 @@ export function lossOfDisconnected(
   if (awayMs <= (isCompiling ? buildingSilenceMs : patienceMs)) return null;
   const how = `has not come back within ${(awayMs / 1000).toFixed(0)} s`;
   return { code: 'CIRCLET_COORDINATOR_WORKER_SILENT', how, isGone: false };
+}
+
+/**
+ * Tells whether to keep waiting for a silent worker, because its shard of the head would be lost with it. A process that
+ * dies closes its connection before the heartbeat timeout, and so gets no such time.
+ */
+export function isShardAwaited(state: MembershipState, member: MemberState, nowMs: number): boolean {
+  const { hasFixedSize, heartbeatTimeoutMs = DEFAULT_TIMEOUTS.heartbeatTimeoutMs } = state.settings;
+  const { isDisconnected, connectionMs, lastHeartbeatMs } = member;
+  const hasClosedItself = isDisconnected && connectionMs - lastHeartbeatMs < heartbeatTimeoutMs;
+  const holdsShard = hasFixedSize && isTraining(state) && isInGeneration(member);
+  return holdsShard && !hasClosedItself && nowMs - lastHeartbeatMs <= SHARD_PATIENCE_MS;
 }
 
 /** Returns whether this worker has current weights to copy. A generation is the process group that is training. */

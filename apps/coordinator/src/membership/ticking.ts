@@ -1,7 +1,7 @@
 // These are the timeouts of elastic training. A run is a sequence of generations, each a process group that waits for
 // workers (the phase `forming`), connects them (`preparing`) and trains. To admit workers, it is drained: it ends after
 // its current step. The functions are pure. A `Decision` is the next state and its effects, and `andThen` chains two.
-import { lossOfDisconnected } from './disconnected.ts';
+import { isShardAwaited, lossOfDisconnected } from './disconnected.ts';
 import { workers } from './describe.ts';
 import { drainForNewcomers, keepSpares } from './draining.ts';
 import { fail, failureWith, onStop } from './ending.ts';
@@ -42,7 +42,7 @@ export function onTick(state: MembershipState, nowMs: number): Decision {
 function whyLost(state: MembershipState, member: MemberState, nowMs: number): Loss | null {
   const { settings, phase, generation, sinceMs: phaseStartMs } = state;
   const { finished, isDisconnected, rank, lastHeartbeatMs, activity } = member;
-  if (finished !== null) return null;
+  if (finished !== null || isShardAwaited(state, member, nowMs)) return null;
   if (isDisconnected) return lossOfDisconnected(state, member, nowMs);
   const code = 'CIRCLET_COORDINATOR_WORKER_SILENT';
   // Starting (rank −1), compiling and evaluating can block a worker's event loop, so they get the longer timeout.

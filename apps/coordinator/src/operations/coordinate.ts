@@ -2,7 +2,15 @@ import { existsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { CIRCLET_VERSION, UsageError } from '@circlet/common';
 import { tcpAddress } from '@circlet/protocol';
-import { isHeadLayoutOpen, memoryPlans, type Recipe, teacherLoss, withBf16Buckets } from '@circlet/recipe';
+import {
+  dryRunWarnings,
+  howToTrainFurther,
+  isHeadLayoutOpen,
+  memoryPlans,
+  type Recipe,
+  teacherLoss,
+  withBf16Buckets,
+} from '@circlet/recipe';
 import { pageAccess } from '@circlet/security';
 import { isS3Url, lockPrefix } from '@circlet/storage';
 import type { Gpu } from '@circlet/tensorflow/hardware';
@@ -11,6 +19,7 @@ import type { LocalWorkers } from '../processes/worker-processes.ts';
 import { autoBf16BucketMegabytes, threadsOf } from '../settings/defaults.ts';
 import { assertHasInitialWeights, microBatchesFor } from '../settings/effective-recipe.ts';
 import { flagValues, type KeyValues } from '../settings/recipe-overrides.ts';
+import { chosenChanges, describeChanges, savedRecipe } from '../settings/resume-changes.ts';
 import { ensureTensorflow } from '../processes/ensure-tensorflow.ts';
 import { conflictWarnings, emaWarnings, ignoredKeyWarnings, userValuesOf } from '../settings/ignored-settings.ts';
 import { listenAddress, wholeNumber } from '../settings/parse-values.ts';
@@ -68,7 +77,8 @@ export async function coordinate(
   if (earlierAttempt !== null && isAlreadyDone(earlierAttempt, recipe, recipeWithAutoValues)) {
     const directory = flags.runUrl ?? earlierAttempt.folder;
     const report = { ...earlierAttempt.finished, complete: true, directory, page: null };
-    reporter.note(`The run in ${report.directory} is finished. To train it further, raise --epochs or --steps.`);
+    const advice = earlierAttempt.progress === null ? '' : ` ${howToTrainFurther(recipe, earlierAttempt.progress)}`;
+    reporter.note(`The run in ${report.directory} is finished.${advice}`);
     caller?.emit('report', report);
     scheduled?.onReport(report);
     return 0;
@@ -78,8 +88,15 @@ export async function coordinate(
   const { options, userValues } = buildJob(launch, s3Lock);
   const advice = batchAdvice(launch);
   const log = launchLog(launch);
-  for (const warning of settingWarnings(launch, options, userValues))
-    log('warn', check ? `warning: ${warning}` : warning);
+  const warn = (warning: string): void => log('warn', check ? `warning: ${warning}` : warning);
+  if (resume !== null) {
+    const changes = chosenChanges(await savedRecipe(resume), recipe, recipeWithAutoValues);
+    for (const { isWarning, text } of describeChanges(changes, resume.run)) {
+      if (isWarning) warn(text);
+      else log('note', text);
+    }
+  }
+  settingWarnings(launch, options, userValues).forEach(warn);
   if (flags.check === true) {
     printCheck(launch, options, advice);
     return 0;
@@ -154,6 +171,7 @@ function settingWarnings(
     ...ignoredFlagWarnings(flags, command, access),
     ...conflictWarnings(userFlags, recipe),
     ...(resume === null ? emaWarnings(recipe) : []),
+    ...(flags.check === true ? dryRunWarnings(recipe) : []),
   ];
 }
 

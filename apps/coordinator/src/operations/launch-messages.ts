@@ -11,7 +11,6 @@ import {
 import { pageWarning } from '@circlet/security';
 import { hasNativeBf16 } from '@circlet/tensorflow/hardware';
 import type { ResumePoint } from '../settings/resume-point.ts';
-import { changesOfOrder, readStoredRecipe } from '../settings/effective-recipe.ts';
 import { formatJobRecipe, type JobOptions } from '../job/job-options.ts';
 import type { Reporter } from '../output/reporter.ts';
 import { accessWarning } from './access-flags.ts';
@@ -59,7 +58,7 @@ export function printStart(launch: ResolvedLaunch, options: JobOptions, { rateAd
   const { reporter, recipe, resume, gpus, gpuWarning, numWorkers } = launch;
   printIntroduction(options, reporter);
   if (rateAdvice !== null) reporter.note(rateAdvice);
-  if (resume !== null) printChangesSince(resume, options, reporter);
+  if (resume !== null) printMicroBatchChange(resume, options, reporter);
   const weightsWarning = resume === null ? missingWeights(recipe) : null;
   for (const warning of [
     gpuWarning,
@@ -73,23 +72,13 @@ export function printStart(launch: ResolvedLaunch, options: JobOptions, { rateAd
     reporter.warn(EMULATED_BF16_WARNING);
 }
 
-function printChangesSince(resume: ResumePoint, options: JobOptions, reporter: Reporter): void {
+function printMicroBatchChange(resume: ResumePoint, options: JobOptions, reporter: Reporter): void {
   const { recipe, numShards: numMicroBatches } = options;
   if (resume.shards != null && resume.shards !== numMicroBatches) {
     reporter.note(
       `The resumed run had ${resume.shards} micro-batches per step. ` +
         `BatchNorm statistics are now computed over ${recipe.batch.global / numMicroBatches} images.`,
     );
-  }
-  const changes = changesOfOrder(readStoredRecipe(resume.recipe), recipe);
-  if (changes.length > 0) {
-    reporter.warn(
-      `The images come in another order than in the resumed run (${changes.join(', ')}). ` +
-        'Some may be trained twice and others skipped, and circlet audit will report that.',
-    );
-  }
-  if (readStoredRecipe(resume.recipe).pluginsHash !== recipe.pluginsHash) {
-    reporter.warn('The plugins differ from those of the resumed run. Training continues with the new ones.');
   }
 }
 

@@ -25,6 +25,7 @@ export function formatAudit(audit: Audit, style: Style): string {
     '',
     ...(plan === null ? [] : planLines(plan)),
     ...generations.map((history, index, all) => generationLine(history, all[index + 1])),
+    ...resizeLines(generations),
     row('trained', `${audit.steps} steps and ${audit.trainedPositions} samples are in the weights`),
     ...(abandonedPositions === 0 ? [] : [row('abandoned', abandoned)]),
     ...(tornBytes === 0 ? [] : [row('torn', `${tornBytes} bytes of a partly written record were skipped`)]),
@@ -64,6 +65,16 @@ function planLines(plan: PositionPlan): string[] {
     row('plan', `${totalSteps} steps of ${globalBatch} samples, ${stepsPerEpoch} per epoch, ${order}, seed ${seed}`),
     row('data', `${numImages} images${unseen}, ${dataFingerprint.slice(0, 16)}`),
   ];
+}
+
+/** The proof is about positions, whose images depend on the batch size. */
+function resizeLines(generations: readonly GenerationHistory[]): string[] {
+  return generations.flatMap(({ step, plan }, index) => {
+    const before = generations[index - 1]?.plan.globalBatch ?? plan.globalBatch;
+    if (before === plan.globalBatch) return [];
+    const effect = plan.sampler === 'shuffled' ? 'may repeat less than a batch' : 'is drawn anew from there';
+    return row('batch', `${before} samples became ${plan.globalBatch} at step ${step}, so that epoch ${effect}`);
+  });
 }
 
 function generationLine(history: GenerationHistory, next: GenerationHistory | undefined): string {

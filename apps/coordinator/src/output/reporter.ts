@@ -25,6 +25,8 @@ export type Progress = ControlBodies['progress'];
 export interface RunShape {
   readonly totalSteps: number;
   readonly stepsPerEpoch: number;
+  /** After a resume with another batch size, the epochs are this many steps ahead of the step count. */
+  readonly stepOffset?: number | undefined;
   readonly firstStep: number;
   readonly worldSize: number;
   /** When the first step began. */

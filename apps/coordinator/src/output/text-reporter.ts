@@ -157,7 +157,7 @@ function liveProgress(progress: Progress, run: RunShape, rate: Rate, phases: str
 }
 
 function progressParts(progress: Progress, run: RunShape, rate: Rate): string[] {
-  const epochs = run.totalSteps / run.stepsPerEpoch;
+  const epochs = (run.totalSteps + (run.stepOffset ?? 0)) / run.stepsPerEpoch;
   return [
     `epoch ${progress.epoch.toFixed(1)}/${Number(epochs.toFixed(1))}`,
     `step ${progress.step + 1}/${run.totalSteps}`,

@@ -115,7 +115,9 @@ function machineOf(path: string): string | null {
 
 function epochsOf(steps: number, totalEpochs: number, trainingStartEvent: LoggedEvent | undefined): number | null {
   const totalSteps = trainingStartEvent?.fields['totalSteps'];
-  return typeof totalSteps === 'number' && totalSteps > 0 ? (steps / totalSteps) * totalEpochs : null;
+  if (typeof totalSteps !== 'number' || totalSteps <= 0) return null;
+  const stepOffset = Number(trainingStartEvent?.fields['stepOffset']) || 0;
+  return ((steps + stepOffset) / (totalSteps + stepOffset)) * totalEpochs;
 }
 
 /** Selects the curves. `positive5` is the 5th percentile of positive similarities. A point merges `stride` steps. */

@@ -21,7 +21,6 @@ import {
   microBatchCount,
   type WrittenRecipe,
 } from '@circlet/recipe';
-import { recipeDifference } from '@circlet/report';
 import { isHubUrl, isS3Url } from '@circlet/storage';
 import { type RecipeFlags, withFlags } from './recipe-overrides.ts';
 
@@ -115,17 +114,6 @@ export function microBatchesFor(recipe: Recipe, numWorkers: number, resumed: num
     );
   }
   return numMicroBatches;
-}
-
-/** These keys and the data determine the order of the samples. The `unseen…` keys choose the held-out images. */
-const SAMPLE_ORDER_KEYS =
-  /^(seed|batch\.global|data\.(sampler|weight|more\S*weight|unseenEvery|unseenBy|classSides))\b/;
-
-/** Lists the changes that give a run another sample order than the run that it resumes, each as `key old → new`. */
-export function changesOfOrder(resumed: Recipe, recipe: Recipe): string[] {
-  return recipeDifference([resumed, recipe])
-    .filter(({ key }) => SAMPLE_ORDER_KEYS.test(key))
-    .map(({ key, values }) => `${key} ${values.map((value) => value ?? 'none').join(' → ')}`);
 }
 
 /** Resolves the path of the initial weights, because workers may start in another folder and `runs/latest` moves. */

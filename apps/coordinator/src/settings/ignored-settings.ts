@@ -42,10 +42,7 @@ export function ignoredKeyWarnings(userValues: KeyValues, recipe: Recipe): strin
 }
 
 /** Returns a warning for each flag or `--set` that loses against another one, or against the resumed run. */
-export function conflictWarnings(
-  { set = [], ...flags }: RecipeFlags & FaceFlags & { readonly resume?: string },
-  recipe: Recipe,
-): string[] {
+export function conflictWarnings({ set = [], ...flags }: RecipeFlags & FaceFlags, recipe: Recipe): string[] {
   const setValues = flagValues({ set });
   const warnings: string[] = [];
   for (const [option, value] of Object.entries(flags)) {
@@ -65,9 +62,6 @@ export function conflictWarnings(
       if (!(key in setValues) || setValues[key] === used[key]) continue;
       warnings.push(`--batch-size and --set both set ${key}, and --batch-size wins. Pass only one.`);
     }
-  }
-  if (flags.resume !== undefined && setValues['model.initialWeights'] != null) {
-    warnings.push('--resume continues with the run’s own weights, and not with those of model.initialWeights.');
   }
   if (flags.faces === false && recipe.data.faces === true) {
     warnings.push('faces: false has no effect, because a detector is named or the resumed run aligns faces.');

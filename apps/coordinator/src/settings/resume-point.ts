@@ -3,6 +3,7 @@ import { dirname, join, resolve } from 'node:path';
 import { readTextFile, UsageError } from '@circlet/common';
 import { followLatest } from '@circlet/common/system';
 import { MAX_WORKERS } from './parse-values.ts';
+import { TRAINED_RECIPE_FILE } from '../run-folder/file-names.ts';
 import { MAX_REPORT_BYTES } from '../run-folder/limits.ts';
 
 /** The checkpoint and settings that a resumed run takes from the earlier run. */
@@ -31,12 +32,17 @@ export function resumePoint(text: string, runs: string): ResumePoint {
     if (existsSync(join(folder, 'recipe.yaml')) && (isCheckpoint || holdsCheckpoints(join(folder, 'checkpoints')))) {
       const run = realpathSync(folder);
       const checkpoint = isCheckpoint ? realpathSync(path) : join(run, 'checkpoints');
-      return { checkpoint, run, recipe: join(run, 'recipe.yaml'), ...readRunSize(run) };
+      return { checkpoint, run, recipe: trainedRecipeFile(run), ...readRunSize(run) };
     }
   }
   const other = runWithCheckpoint(runs);
   const others = other === undefined ? `no run in ${runs} (--runs) has a checkpoint either` : `${other} has one`;
   throw new UsageError(`--resume: expected a run with a checkpoint, found none at ${text}; ${others}`);
+}
+
+/** If the pretrained model has won at its own input size, recipe.yaml describes that model and not the checkpoints. */
+export function trainedRecipeFile(run: string): string {
+  return join(run, existsSync(join(run, TRAINED_RECIPE_FILE)) ? TRAINED_RECIPE_FILE : 'recipe.yaml');
 }
 
 /** Prefers `latest`, and then the last name, because the default names begin with the time. */

@@ -20,6 +20,8 @@ export interface BackgroundSaves {
    * @param onDisk - Resolves when the checkpoint is in the run folder, which may be before its upload ends.
    */
   begin(step: number, uploaded: Promise<CheckpointReference>, isLast: boolean, onDisk: Promise<void>): void;
+  /** Tells whether no checkpoint has been written for this long. The first call starts the clock if none has. */
+  isOverdue(intervalMs: number): boolean;
   /** Waits until no write is running. Returns the error of the last write, or null if it succeeded. */
   settled(): Promise<Error | null>;
 }
@@ -52,6 +54,7 @@ export function backgroundSaves(dependencies: BackgroundSavesDependencies): Back
   let failuresInRow = 0;
   let notBeforeMs = -Infinity;
   let failure: Error | null = null;
+  let idleSinceMs: number | undefined;
 
   const recordFailure = (step: number, isLast: boolean, error: unknown): void => {
     failure = error instanceof Error ? error : new Error(String(error));
@@ -94,8 +97,13 @@ export function backgroundSaves(dependencies: BackgroundSavesDependencies): Back
       const clear = (): void => {
         // The run's last checkpoint may have replaced `current`. Each has its own `onDisk` promise, which serves as id.
         if (current?.onDisk === onDisk) current = null;
+        idleSinceMs = nowMs();
       };
       current = { step, beganMs, onDisk, ended: ended.finally(clear) };
+    },
+    isOverdue(intervalMs) {
+      idleSinceMs ??= nowMs();
+      return current === null && nowMs() >= Math.max(idleSinceMs + intervalMs, notBeforeMs);
     },
     async settled() {
       await current?.ended;

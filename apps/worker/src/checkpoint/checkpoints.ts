@@ -14,7 +14,7 @@ import { type CheckpointsRecipe, formatRecipe, type Recipe } from '@circlet/reci
 import { beginCheckpoint, type Trainer } from '@circlet/training';
 import type { ControlLink } from '../control/control-link.ts';
 import { broadcastFlag } from '../loop/broadcast-scalar.ts';
-import { encodeProgress, type Progress } from '../loop/progress.ts';
+import { encodeProgress, type Progress, scheduleStep } from '../loop/progress.ts';
 import { unlessAborted } from '../loop/unless-aborted.ts';
 import { isMultiple } from '../loop/validation.ts';
 import type { WorkerMetrics } from '../telemetry/metrics.ts';
@@ -98,7 +98,7 @@ export function checkpointEvents(link: ControlLink, metrics: WorkerMetrics): Che
 export function checkpointSaves(dependencies: SavesDependencies): BackgroundSaves {
   const { recipe, stepsPerEpoch, progress, runFolder, nowMs, patienceMs = PATIENCE_MS, events } = dependencies;
   const folder = checkpointFolder(runFolder.path);
-  const { isKept } = checkpointSchedule(recipe.checkpoints, stepsPerEpoch);
+  const { isKept } = checkpointSchedule(recipe.checkpoints, stepsPerEpoch, progress);
 
   const removeOld = async (): Promise<void> => {
     const isBest = (step: number): boolean => recipe.validation.bestCheckpoint && step === progress.best?.step;
@@ -120,8 +120,8 @@ export function checkpointSaves(dependencies: SavesDependencies): BackgroundSave
 
 /** Creates the training loop's `Checkpoints` for one generation, which lasts until a worker joins or leaves. */
 export function generationCheckpoints(dependencies: CheckpointDependencies): Checkpoints {
-  const { recipe, sampler, ended, saves } = dependencies;
-  const { isDue, isKept } = checkpointSchedule(recipe.checkpoints, sampler.stepsPerEpoch);
+  const { recipe, sampler, progress, ended, saves } = dependencies;
+  const { isDue, isKept } = checkpointSchedule(recipe.checkpoints, sampler.stepsPerEpoch, progress);
   return {
     isDue,
     save: (saveReason) => saveCheckpoint(dependencies, saveReason, isKept),
@@ -200,10 +200,21 @@ function checkpointInfo(dependencies: CheckpointDependencies): Parameters<typeof
 }
 
 /** Returns the recipe's schedule of checkpoints: at which steps they are saved, and which are never deleted. */
-function checkpointSchedule(recipe: CheckpointsRecipe, stepsPerEpoch: number) {
+function checkpointSchedule(recipe: CheckpointsRecipe, stepsPerEpoch: number, progress: Progress) {
   const { everySteps, keepEverySteps, keepEveryEpochs } = recipe;
-  const interval = everySteps > 0 ? everySteps : stepsPerEpoch;
-  const isKept = (step: number): boolean =>
-    isMultiple(step, keepEverySteps) || isMultiple(step, keepEveryEpochs * stepsPerEpoch);
-  return { isKept, isDue: (step: number) => isMultiple(step, interval) || isKept(step) };
+  const endsEpochs = (step: number, every: number): boolean =>
+    isMultiple(scheduleStep(progress, step), every * stepsPerEpoch);
+  const isKept = (step: number): boolean => isMultiple(step, keepEverySteps) || endsEpochs(step, keepEveryEpochs);
+  const isDue = (step: number): boolean => (everySteps > 0 ? isMultiple(step, everySteps) : endsEpochs(step, 1));
+  return { isKept, isDue: (step: number) => isDue(step) || isKept(step) };
+}
+
+const DEFAULT_EVERY_MINUTES = 5;
+
+/** Tells rank 0 whether to request a checkpoint, because the last one is `checkpoints.everyMinutes` old. */
+export function isDueByTime(
+  { everyMinutes = DEFAULT_EVERY_MINUTES }: CheckpointsRecipe,
+  saves: BackgroundSaves,
+): boolean {
+  return everyMinutes > 0 && saves.isOverdue(60_000 * everyMinutes);
 }

@@ -6,6 +6,11 @@ import { OtherArithmeticError } from '../errors.ts';
 
 /** The parts of a checkpoint that are not tensors. */
 export interface RestoredState {
+  /** The YAML that the checkpoint was trained with. */
+  readonly recipe: string;
+  readonly epoch: number;
+  /** Whether Adam's moments start with zeros, because the checkpoint lacks some. */
+  readonly hasNewMoments: boolean;
   /** The data sampler's position. `progress` is the training loop's own saved state. */
   readonly sampler: JsonValue;
   readonly progress: JsonValue;
@@ -29,8 +34,10 @@ export async function restoreAll(
   checkpoint: LocalCheckpoint | null,
   onProgress?: (fraction: number) => void,
 ): Promise<RestoredState> {
-  const { sampler, metadata } = await restoreCheckpoint(trainer, group, checkpoint?.path ?? '', onProgress);
-  return { sampler, progress: metadata['progress'] ?? null, arithmetic: metadata['arithmetic'] ?? null };
+  const restored = await restoreCheckpoint(trainer, group, checkpoint?.path ?? '', onProgress);
+  const { recipe, epoch, sampler, metadata, hasNewMoments = false } = restored;
+  const { progress = null, arithmetic = null } = metadata;
+  return { recipe, epoch, hasNewMoments, sampler, progress, arithmetic };
 }
 
 /**

@@ -3,14 +3,16 @@
 import type { RunFolder } from '@circlet/checkpoint';
 import { type BoundLanes, describePlan, type Group } from '@circlet/collective';
 import { type ControlBodies, reportIntervalMs } from '@circlet/protocol';
+import { parseStoredRecipe } from '@circlet/recipe';
 import type { AllReduceCheck, StepRequests, Trainer } from '@circlet/training';
 import type { BuiltWorker } from '../build-worker.ts';
 import type { BackgroundSaves } from '../checkpoint/background-saves.ts';
 import { assertSameArithmetic, restoreAll, type RestoredState, type RunLogger } from '../checkpoint/restore.ts';
+import { remainingStepsNote, resumedProgress } from '../checkpoint/resume.ts';
 import type { ControlLink } from '../control/control-link.ts';
 import { broadcastFlag } from '../loop/broadcast-scalar.ts';
 import type { EvaluationMemory } from '../loop/evaluation.ts';
-import { checkStepsRemain } from '../loop/progress.ts';
+import { decodeProgress, encodeProgress } from '../loop/progress.ts';
 import { trainGeneration } from '../loop/train-generation.ts';
 import { unlessAborted } from '../loop/unless-aborted.ts';
 import type { FlightRecord } from '../telemetry/flight-record.ts';
@@ -76,7 +78,15 @@ export function generationWork(
     async form() {
       link.setPhase(self.trainer.step, 'forming the group');
       metrics.setRank(prepare.rank, prepare.generation);
-      group = await formGroup(sockets, prepare, welcome.job, recipe, { metrics, timeline, flight }, signal);
+      group = await formGroup(
+        sockets,
+        prepare,
+        welcome.job,
+        recipe,
+        { metrics, timeline, flight },
+        signal,
+        link.peerTimeoutMs,
+      );
       await self.allReduceTest.run(group, signal);
       // A resumed run checks every disk's copy of the images.
       await data.hashContent({ group, checksCopies: prepare.resumePath !== '', signal, onShare: link.setProgress });
@@ -132,6 +142,7 @@ async function synchronizeState(self: Participant, generation: Generation): Prom
     initialize: () => startNewRun(self, generation),
     onProgress: link.setProgress,
   });
+  worker.setClock(rankState.progress.clock);
   return check;
 }
 
@@ -150,8 +161,16 @@ async function restoreCheckpoint(self: Participant, generation: Generation): Pro
   const restored = await restoreAll(trainer, group, checkpoint, link.setProgress);
   data.mustBeThatOf(restored.sampler);
   assertSameArithmetic(restored, worker.arithmetic, recipe.precision === 'bf16');
-  checkStepsRemain(trainer.step, data.totalSteps, (text) => prepare.rank === 0 && log('note', text));
-  return restored;
+  const [{ step }, { stepsPerEpoch }] = [trainer, data.sampler];
+  const saved = { ...restored, step, recipe: parseStoredRecipe(restored.recipe) };
+  const progress = resumedProgress(
+    { ...saved, progress: decodeProgress(restored.progress, step) },
+    recipe,
+    stepsPerEpoch,
+  );
+  const note = remainingStepsNote({ ...saved, progress }, recipe, stepsPerEpoch);
+  if (note !== null && prepare.rank === 0) log('note', note);
+  return { ...restored, progress: encodeProgress(progress) };
 }
 
 function startNewRun(self: Participant, { group, signal }: Generation): Promise<void> {

@@ -20,6 +20,7 @@ export async function formGroup(
   recipe: Recipe,
   { metrics, timeline, flight }: Pick<StepObservers, 'metrics' | 'timeline' | 'flight'>,
   signal: AbortSignal,
+  peerTimeoutMs: number = lanes.peerTimeoutMs,
 ): Promise<Group> {
   const { algorithm, chunkKilobytes, streams } = recipe.collective;
   const connecting = connectGroup(lanes, {
@@ -30,7 +31,7 @@ export async function formGroup(
     algorithm,
     chunkBytes: chunkKilobytes === null ? null : chunkKilobytes * 1024,
     streams,
-    connectTimeoutMs: CONNECT_TIMEOUT_FACTOR * lanes.peerTimeoutMs,
+    connectTimeoutMs: CONNECT_TIMEOUT_FACTOR * peerTimeoutMs,
     onCollective(report) {
       metrics.collective(report);
       timeline?.collective(report);

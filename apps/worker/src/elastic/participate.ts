@@ -2,7 +2,7 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { runFolderClient } from '@circlet/checkpoint';
 import { bindLanes, type BoundLanes } from '@circlet/collective';
-import { type ClockReading, clockReading, type ControlBodies } from '@circlet/protocol';
+import { type ClockReading, clockReading, type ControlBodies, SHARD_PATIENCE_MS } from '@circlet/protocol';
 import type { SecurityMode } from '@circlet/security';
 import { allReduceCheck } from '@circlet/training';
 import type { BuiltWorker } from '../build-worker.ts';
@@ -107,7 +107,9 @@ async function runGenerations(self: Participant, { host, mode, rejections, leave
   async function prepareAvailable(): Promise<Omit<ControlBodies['available'], 'generation'> | null> {
     // A leaving worker first finishes writing its checkpoint, because another rank takes over the folder.
     if (leave.aborted) await saves.settled();
-    const bound = await bindLanes({ ...(host !== undefined && { host }), security, peerTimeoutMs: link.peerTimeoutMs });
+    // The coordinator must be the first to give up on a silent rank, and it waits longer for one that holds a shard.
+    const peerTimeoutMs = link.peerTimeoutMs + (worker.recipe.head.sharded ? SHARD_PATIENCE_MS : 0);
+    const bound = await bindLanes({ ...(host !== undefined && { host }), security, peerTimeoutMs });
     if (isOver) {
       // The control connection ended during the bind, so no generation will close these sockets.
       bound[Symbol.dispose]();

@@ -1,6 +1,5 @@
 import { isCount } from '@circlet/common';
-import type { JsonValue } from '@circlet/training';
-import { TrainedFurtherError } from '../errors.ts';
+import { type JsonValue, type StepClock, UNSHIFTED_CLOCK } from '@circlet/training';
 
 /** The training loop's counters. They are equal on all ranks, and every checkpoint stores them. */
 export interface Progress {
@@ -15,6 +14,8 @@ export interface Progress {
   lastValidatedStep: number;
   /** The last step whose follow-up (any due validation and checkpoint) is done. An interrupted one is repeated. */
   lastFollowedUpStep: number;
+  /** Only a run that was resumed with another batch size or optimizer has this. */
+  clock?: StepClock;
 }
 
 export function initialProgress(): Progress {
@@ -28,8 +29,8 @@ export function initialProgress(): Progress {
   };
 }
 
-export function encodeProgress({ position, best, validationsSinceBest }: Progress): JsonValue {
-  return { position, validationsSinceBest, best: best === null ? null : { ...best } };
+export function encodeProgress({ position, best, validationsSinceBest, clock }: Progress): JsonValue {
+  return { position, validationsSinceBest, best: best === null ? null : { ...best }, ...(clock && { clock }) };
 }
 
 /**
@@ -38,7 +39,7 @@ export function encodeProgress({ position, best, validationsSinceBest }: Progres
  * @param step - The checkpoint's step, whose validation and checkpoint count as done.
  */
 export function decodeProgress(value: JsonValue | undefined, step: number): Progress {
-  const { position, best, validationsSinceBest } = fieldsOf(value);
+  const { position, best, validationsSinceBest, clock } = fieldsOf(value);
   return {
     ...initialProgress(),
     position: isCount(position) ? position : 0,
@@ -46,21 +47,19 @@ export function decodeProgress(value: JsonValue | undefined, step: number): Prog
     validationsSinceBest: isCount(validationsSinceBest) ? validationsSinceBest : 0,
     lastValidatedStep: step,
     lastFollowedUpStep: step,
+    ...decodeClock(clock),
   };
 }
 
-/**
- * Checks that a resumed checkpoint is not past the run's last step, and logs a note if nothing is left to train.
- *
- * @throws TrainedFurtherError
- */
-export function checkStepsRemain(step: number, totalSteps: number, note: (text: string) => void): void {
-  if (step > totalSteps) throw new TrainedFurtherError(step, totalSteps);
-  if (step < totalSteps) return;
-  note(
-    `The checkpoint has all ${totalSteps} steps, so nothing is left to train. ` +
-      'Its model is evaluated and saved. To train further, raise --epochs or --steps.',
-  );
+/** Returns a step's position in the epochs, counted in steps of the present batch size. */
+export function scheduleStep({ clock }: Pick<Progress, 'clock'>, step: number): number {
+  return step + (clock?.stepOffset ?? 0);
+}
+
+function decodeClock(value: JsonValue | undefined): Pick<Progress, 'clock'> {
+  const fields = fieldsOf(value);
+  const isClock = Object.keys(UNSHIFTED_CLOCK).every((key) => Number.isFinite(fields[key]));
+  return isClock ? { clock: fields as StepClock } : {};
 }
 
 function decodeBest(value: JsonValue | undefined): Progress['best'] {

@@ -10,7 +10,7 @@ import { isPairLevel } from '@circlet/recipe';
 import { assignMicroBatches, createCommitFlags, type Trainer, type StepRequests } from '@circlet/training';
 import type { BuiltWorker } from '../build-worker.ts';
 import type { BackgroundSaves } from '../checkpoint/background-saves.ts';
-import { type Checkpoints, generationCheckpoints } from '../checkpoint/checkpoints.ts';
+import { type Checkpoints, generationCheckpoints, isDueByTime } from '../checkpoint/checkpoints.ts';
 import type { ControlLink } from '../control/control-link.ts';
 import { announceCompiling } from '../control/heartbeat-status.ts';
 import { untilRecorded } from '../control/until-recorded.ts';
@@ -115,6 +115,11 @@ function runLoop(options: GenerationOptions, reporting: StepReporting, tasks: Pe
   const { worker, trainer, welcome, link, observers, rankState, group, replicas, signal } = options;
   const { data, recipe } = worker;
   const world = { size: group.size, numMicroBatches: welcome.numShards, hasFixedSize: recipe.head.sharded };
+  const readRequests = (): StepRequests => {
+    const requests = options.readRequests();
+    // Clocks differ, so rank 0 alone keeps the time, and its request reaches the others with the gradients.
+    return group.rank === 0 && isDueByTime(recipe.checkpoints, options.saves) ? { ...requests, save: true } : requests;
+  };
   return train({
     ...tasks,
     trainer,
@@ -139,7 +144,7 @@ function runLoop(options: GenerationOptions, reporting: StepReporting, tasks: Pe
     phases: stepPhases((step, phase) => reportPhase(options, step, phase), observers.timeline?.phase),
     barrier: () => group.barrier({ name: 'drained', lane: 'urgent', signal }),
     // Each step all-reduces these flags, so that all ranks act on any rank's requests after the same step.
-    nextCommitFlags: () => createCommitFlags(group.size, trainer, options.readRequests),
+    nextCommitFlags: () => createCommitFlags(group.size, trainer, readRequests),
   });
 }
 
@@ -238,7 +243,7 @@ function createValidation(
     promisingScore: evaluationCache.promisingScore,
     evaluate: async () => reporting.onValidated(trainer.step, await validate()),
   });
-  return withVerification(heldOutValidation, worker.verificationSets, evaluation);
+  return withVerification(heldOutValidation, worker.verificationSets, evaluation, rankState.progress);
 }
 
 /** Shows nearest neighbors of test (`unseen`) images on the dashboard. They are optional, so a failure only warns. */
@@ -256,9 +261,10 @@ async function showRetrievals(evaluation: EvaluationContext, { embedded }: HeldO
 
 /**
  * Saves the training record (what the run trains on) and the list of photos with no face or several. After step 0, the
- * record is saved only if this host sees that the run folder lacks it. A failed write only warns.
+ * record is saved only if this host sees that the run folder lacks it, or if a resume may have brought a new teacher.
+ * A failed write only warns.
  */
-async function saveTrainingRecord({ trainer, data, runFolder, signal, log }: EvaluationContext): Promise<void> {
+async function saveTrainingRecord({ trainer, data, recipe, runFolder, signal, log }: EvaluationContext): Promise<void> {
   const { step } = trainer;
   const save = (name: string, json: string): Promise<string> =>
     runFolder.saveFile(name, (path) => replaceFile(path, (partial) => writeFile(partial, json)), signal);
@@ -268,9 +274,8 @@ async function saveTrainingRecord({ trainer, data, runFolder, signal, log }: Eva
       log('warn', `the doubtful photos cannot be listed: ${error.message}`);
     });
   }
-  const isFolderVisibleWithoutRecord = (): boolean =>
-    existsSync(runFolder.path) && !existsSync(join(runFolder.path, TRAINING_RECORD_FILE));
-  if (step > 0 && !isFolderVisibleWithoutRecord()) return;
+  const mayBeOutdated = recipe.teacher != null || !existsSync(join(runFolder.path, TRAINING_RECORD_FILE));
+  if (step > 0 && !(existsSync(runFolder.path) && mayBeOutdated)) return;
   try {
     await save(TRAINING_RECORD_FILE, JSON.stringify(await data.trainingRecord()));
   } catch (error) {

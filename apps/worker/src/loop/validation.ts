@@ -2,7 +2,7 @@ import type { Group } from '@circlet/collective';
 import type { RetrievalScores } from '@circlet/evaluation';
 import type { Recipe } from '@circlet/recipe';
 import { broadcastScalar } from './broadcast-scalar.ts';
-import type { Progress } from './progress.ts';
+import { type Progress, scheduleStep } from './progress.ts';
 
 const RECALL_TOLERANCE = 0.01;
 
@@ -38,7 +38,7 @@ export function periodicValidation(dependencies: ValidationDependencies): Valida
   const { promisingScore = Infinity } = dependencies;
   const interval = validationInterval(settings, stepsPerEpoch);
   return {
-    isDue: (at) => isMultiple(at, interval),
+    isDue: (at) => isMultiple(settings.everySteps > 0 ? at : scheduleStep(progress, at), interval),
     async run() {
       const score = await broadcastScalar(group, 'validation', (await evaluate())?.[metricOf(settings)] ?? NaN);
       // An evaluation that was skipped counts neither as the best nor towards an early stop.
@@ -57,9 +57,14 @@ export function periodicValidation(dependencies: ValidationDependencies): Valida
     },
     isBestAt: (at) => settings.bestCheckpoint && progress.best?.step === at,
     get hasStalled() {
-      return settings.earlyStop !== null && progress.validationsSinceBest >= settings.earlyStop.patience;
+      return hasStalled(settings, progress);
     },
   };
+}
+
+/** Tells whether early stopping has run out of patience. */
+export function hasStalled({ earlyStop }: Recipe['validation'], { validationsSinceBest }: Progress): boolean {
+  return earlyStop !== null && validationsSinceBest >= earlyStop.patience;
 }
 
 /** Returns the number of steps between two validations, or 0 if there are none during training. */

@@ -2,6 +2,7 @@ import { CircletError } from '@circlet/common';
 import type { VerificationSet } from '@circlet/inference';
 import type { ControlBodies } from '@circlet/protocol';
 import { embedOnAllRanks, type EvaluationContext } from './evaluation.ts';
+import { type Progress, scheduleStep } from './progress.ts';
 import { isMultiple, type Validation, validationInterval } from './validation.ts';
 
 /** A 95% confidence interval spans about this many standard errors to each side. */
@@ -12,13 +13,15 @@ export function withVerification(
   validation: Validation,
   sets: readonly VerificationSet[],
   context: EvaluationContext,
+  progress: Progress,
 ): Validation {
   if (sets.length === 0) return validation;
   const { trainer, data, recipe } = context;
   const { stepsPerEpoch } = data.sampler;
-  const interval = validationInterval(recipe.validation, stepsPerEpoch) || stepsPerEpoch;
+  const hasInterval = validationInterval(recipe.validation, stepsPerEpoch) > 0;
+  const isEpochEnd = (step: number): boolean => isMultiple(scheduleStep(progress, step), stepsPerEpoch);
   return {
-    isDue: (step) => isMultiple(step, interval) || step === data.totalSteps,
+    isDue: (step) => (hasInterval ? validation.isDue(step) : isEpochEnd(step)) || step === data.totalSteps,
     async run() {
       if (validation.isDue(trainer.step)) await validation.run();
       await verify(sets, context);

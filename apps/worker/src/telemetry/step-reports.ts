@@ -72,7 +72,7 @@ export function stepReporting(
       if (!isRankZero) return;
       link.send('progress', {
         step,
-        epoch: (step + 1) / data.sampler.stepsPerEpoch,
+        epoch: data.epochAfter(step + 1),
         loss,
         learningRate,
         gradientNorm,

@@ -40,6 +40,8 @@ export interface RunFacts {
   readonly startedAtMs: number;
   readonly totalSteps: number;
   readonly stepsPerEpoch: number;
+  /** After a resume with another batch size, the epochs are this many steps ahead of the step count. */
+  readonly stepOffset?: number | undefined;
   readonly firstStep: number;
   readonly numParameters: number;
   readonly engine: string;

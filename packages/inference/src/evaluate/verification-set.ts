@@ -1,12 +1,14 @@
 import { WorkerUsageError } from '@circlet/common';
 import { type ImageDataset, imageLoader, openDataset } from '@circlet/data';
 import type { FaceDataset } from '@circlet/data/faces';
+import { findOverlap, type TrainingRecord } from '@circlet/data/record';
 import type { ListedPairsScores } from '@circlet/evaluation';
 import type { Recipe } from '@circlet/recipe';
 import type { Trainer } from '@circlet/training';
 import { shapeOf } from '@circlet/training/loader';
 import { type Embedded, type EmbeddingOptions, embedItems } from '../embed/embed-items.ts';
 import { withMirrorImages } from '../embed/mirror-images.ts';
+import { heldOutStatus } from './held-out-status.ts';
 import { builtInPairs, pairsProtocol } from './pairs.ts';
 
 /** Pairs that a run scores while it trains, as `circlet evaluate --flip` and InsightFace's trainer score them. */
@@ -15,6 +17,8 @@ export interface VerificationSet extends AsyncDisposable {
   readonly warnings: readonly string[];
   /** The images that the pairs name. */
   readonly items: Int32Array;
+  /** Returns a warning if a model with this training record has seen those images or their classes, or else null. */
+  overlapWarning(record: TrainingRecord): Promise<string | null>;
   /** Embeds some of those images, each together with its mirror image. */
   embed(trainer: Pick<Trainer, 'embed'>, items: Int32Array, options: EmbeddingOptions): Promise<Embedded>;
   /** @throws CircletError if an image could not be read, or an embedding is not finite */
@@ -67,6 +71,11 @@ export async function openVerificationSets(
       name,
       warnings: (faces?.warnings ?? []).map((warning) => `${name}: ${warning}`),
       items: scoring.items,
+      async overlapWarning(record) {
+        const evidence = { record, overlap: await findOverlap(record, opened), isTrainingSource: false };
+        const { heldOut, warning } = await heldOutStatus(opened, scoring.items, evidence);
+        return heldOut === false ? `${name} overlaps the training data, which inflates its accuracy: ${warning}` : null;
+      },
       embed,
       // Scoring pairs does not use the model's hash, so `model` is left empty.
       score: async (embedded) => await scoring.score({ ...embedded, dimension, dataset, model: '', embed: unused }),

@@ -25,7 +25,7 @@ interface RankBatchesOptions {
   readonly sampler: PlannedSampler;
   readonly globalBatch: number;
   /** The run ends before this position. */
-  readonly lastStep: number;
+  readonly endPosition: () => number;
   readonly loader: ImageLoader;
   /** This many micro-batches are prefetched beyond {@link PREFETCHED_BATCHES}, to keep additional decoders busy. */
   readonly extraMicroBatches: number;
@@ -36,16 +36,7 @@ interface RankBatchesOptions {
 }
 
 export function rankBatches(options: RankBatchesOptions): RankBatches {
-  const {
-    train,
-    sampler,
-    globalBatch,
-    lastStep: endPosition,
-    loader,
-    extraMicroBatches,
-    currentCache,
-    withTeacher,
-  } = options;
+  const { train, sampler, globalBatch, endPosition, loader, extraMicroBatches, currentCache, withTeacher } = options;
   let assignedRange: MicroBatchRange = { first: 0, count: 0 };
   const requests = (position: number, { first, count } = assignedRange) => {
     const { epoch, step } = placeOfStep(sampler, position);
@@ -73,7 +64,7 @@ export function rankBatches(options: RankBatchesOptions): RankBatches {
         cache !== undefined ? 0 : PREFETCHED_BATCHES + Math.ceil(extraMicroBatches / Math.max(1, assignedRange.count));
       for (
         let next = Math.max(position, prefetchedUpTo + 1);
-        next < Math.min(position + numStepsToPrefetch, endPosition);
+        next < Math.min(position + numStepsToPrefetch, endPosition());
         next++
       ) {
         requests(next).forEach((request) => loader.prefetch(request));
@@ -103,7 +94,7 @@ export function rankBatches(options: RankBatchesOptions): RankBatches {
     },
     itemsFrom(position, range) {
       const planned = new Set<number>();
-      for (let next = position; next < endPosition && planned.size < train.items.length; next++) {
+      for (let next = position; next < endPosition() && planned.size < train.items.length; next++) {
         for (const { items } of requests(next, range)) items.forEach((item) => planned.add(item));
       }
       return Int32Array.from(planned);

@@ -8,7 +8,7 @@ import {
   splitDataset,
   withQuarterTurns,
 } from '@circlet/data';
-import type { Recipe } from '@circlet/recipe';
+import { type Recipe, runLengthWarnings } from '@circlet/recipe';
 import { TrainingDataError } from '../errors.ts';
 import { type CheckedData, checkTrainingData, evaluationProblem } from './check-training-data.ts';
 
@@ -53,6 +53,7 @@ export function splitForTraining(
   const checked = checkTrainingData(recipe, split, () => createSampler(split.train, plan));
   const warnings = [
     ...checked.warnings,
+    ...runLengthWarnings(recipe, checked.sampler.stepsPerEpoch, validation !== null || checked.split.unseen !== null),
     ...sharedNameWarnings([dataset, ...more]),
     ...(validation === null && mainSplit.unseen === null ? unusedValidationWarnings(recipe) : []),
   ];
@@ -120,13 +121,13 @@ function sharedNameWarnings(datasets: readonly ImageDataset[]): string[] {
 /** Holds out every n-th training class or image for validation. @throws TrainingDataError if those classes cannot be evaluated */
 function withValidation(
   split: DatasetSplit,
-  { data: { classSides }, validation: { classEvery: every, by = 'class' } }: Recipe,
+  { data: { classSides, readerVersion }, validation: { classEvery: every, by = 'class' } }: Recipe,
 ): DatasetSplit & { readonly validation: ImageDataset | null } {
   if (every === undefined) return { ...split, validation: null };
   // `classSides` lists the classes that the recipe pins to training, validation or test.
   const { train, unseen: validation } = holdOut(
     split.train,
-    { unseenEvery: every, unseenBy: by, classSides },
+    { unseenEvery: every, unseenBy: by, classSides, readerVersion },
     'validation',
   );
   const problem = evaluationProblem(validation as ImageDataset);

@@ -49,6 +49,10 @@ export interface TrainingData extends RankBatches, Pick<RunRecord, 'trainingReco
   readonly sampler: PlannedSampler;
   readonly shape: ImageShape;
   readonly totalSteps: number;
+  /** Moves the run's end, if a resume has put the schedule this many steps ahead of the applied ones. */
+  setStepOffset(stepOffset: number): void;
+  /** Returns the number of epochs that this many steps have trained. */
+  epochAfter(numSteps: number): number;
   /** Loads images of the held-out split by index. The result's `items` shows which corrupt ones were replaced. */
   evaluation(items: Int32Array): Promise<ImageBatch>;
   /** The reported metrics are measured on these images. It is null if nothing is held out. */
@@ -114,13 +118,14 @@ export async function openTrainingData(
   });
   const caches = featureCaches();
   const evaluated = evaluationImages(recipe, decoders, caches);
-  const lastStep = totalSteps(recipe, sampler.stepsPerEpoch);
+  let stepOffset = 0;
+  const lastStep = (): number => totalSteps(recipe, sampler.stepsPerEpoch, stepOffset);
   let teacher: TeacherCache | undefined;
   const rankLoader = rankBatches({
     train: split.train,
     sampler,
     globalBatch: recipe.batch.global,
-    lastStep,
+    endPosition: () => lastStep() + stepOffset,
     loader,
     extraMicroBatches,
     currentCache: () => caches.get(split.train),
@@ -129,7 +134,7 @@ export async function openTrainingData(
 
   const isPartlyFrozen = cachesFeatures(recipe) && recipe.model.linearProbe !== true;
   const drawnItems = (): Int32Array => rankLoader.itemsFrom(0, { first: 0, count: numMicroBatches });
-  const isUnderOneEpoch = lastStep < sampler.stepsPerEpoch;
+  const isUnderOneEpoch = lastStep() < sampler.stepsPerEpoch;
 
   // Each data set's hash is kept, so that a later process group can reuse it.
   const hashes: ContentHash[] = [];
@@ -155,7 +160,11 @@ export async function openTrainingData(
     },
     sampler,
     shape,
-    totalSteps: lastStep,
+    get totalSteps() {
+      return lastStep();
+    },
+    epochAfter: (numSteps) => (numSteps + stepOffset) / sampler.stepsPerEpoch,
+    setStepOffset: (offset) => void (stepOffset = offset),
     evaluation: (items) => evaluated.loaderOf(split.unseen as ImageDataset).load({ items, augment: null }),
     ...evaluatedSplits(recipe, evaluated, { ...split, validation }, drawnItems, { isUnderOneEpoch, isPartlyFrozen }),
     cacheFeatures(extract, { position, ...options }) {

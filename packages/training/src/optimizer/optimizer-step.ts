@@ -18,6 +18,7 @@ import {
 } from '../step/gradient-programs.ts';
 import { pack, unpack } from '../step/packing.ts';
 import type { ParameterGroup } from './parameter-groups.ts';
+import { type StepClock, UNSHIFTED_CLOCK } from './step-clock.ts';
 import { updateGroup, type UpdateScalars } from './update-rules.ts';
 
 export interface StepValues {
@@ -50,7 +51,12 @@ const SCALARS = ['learningRate', 'gradientScale', 'step', 'firstCorrection', 'se
 const BATCH_NORM_MOMENTUM = 0.1;
 
 /** Compiles the graphs that change the training state. */
-export function optimizerStep(engine: Engine, plan: TrainingPlan, variables: TrainingVariables): OptimizerStep {
+export function optimizerStep(
+  engine: Engine,
+  plan: TrainingPlan,
+  variables: TrainingVariables,
+  clock: () => StepClock = () => UNSHIFTED_CLOCK,
+): OptimizerStep {
   const { optimizer, freezeBackbone, movingAverage } = plan.recipe;
   const headGroups = variables.groups.filter(({ name }) => name === HEAD);
   const updateAll = compileUpdate(engine, 'apply-all', plan, variables, variables.groups);
@@ -63,7 +69,9 @@ export function optimizerStep(engine: Engine, plan: TrainingPlan, variables: Tra
       const update = updateHead !== null && step < freezeBackbone.steps ? updateHead : updateAll;
       // Like PyTorch, Adam counts each parameter's own updates. The classifier (`head`) is updated in every step, and a
       // frozen backbone's count starts when it is unfrozen.
-      const [headCount, backboneCount] = [step + 1, Math.max(1, step + 1 - freezeBackbone.steps)];
+      const { headStart, backboneStart } = clock();
+      const headCount = step + 1 - headStart;
+      const backboneCount = Math.max(1, step + 1 - Math.max(backboneStart, freezeBackbone.steps));
       const [headScale, backboneScale] = gradientScales(optimizer, values);
       const scalars = Float32Array.of(
         ...scalarValues(optimizer, values.learningRate, headScale, headCount),

@@ -1,4 +1,5 @@
 import type { ScheduleRecipe } from '@circlet/recipe';
+import { type StepClock, UNSHIFTED_CLOCK } from './step-clock.ts';
 
 export interface TrainingLength {
   readonly totalSteps: number;
@@ -12,11 +13,13 @@ export interface TrainingLength {
  */
 export function scheduleFactor(
   schedule: ScheduleRecipe,
-  step: number,
+  appliedSteps: number,
   { totalSteps, stepsPerEpoch }: TrainingLength,
+  { stepOffset, warmupScale }: StepClock = UNSHIFTED_CLOCK,
 ): number {
+  const step = appliedSteps + stepOffset;
   const warmupSteps =
-    schedule.warmupSteps > 0 ? schedule.warmupSteps : Math.round(schedule.warmupEpochs * stepsPerEpoch);
+    schedule.warmupSteps > 0 ? schedule.warmupSteps * warmupScale : Math.round(schedule.warmupEpochs * stepsPerEpoch);
   // `warmupFrom` is LinearLR's `start_factor`, `final` the cosine's last factor, and `factor` MultiStepLR's `gamma`.
   if (step < warmupSteps) return schedule.warmupFrom + (1 - schedule.warmupFrom) * (step / warmupSteps);
   const progress = Math.min(1, (step - warmupSteps) / Math.max(1, totalSteps - warmupSteps));

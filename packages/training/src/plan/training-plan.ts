@@ -9,6 +9,7 @@ import { TrainingPlanError } from '../errors.ts';
 import { buildLosses, type Losses, type LossInput, specsOf } from '../objective/losses.ts';
 import { type AnchorShard, shardsAnchors } from '../objective/sharded-anchors.ts';
 import { buildNetwork } from './build-network.ts';
+import type { StepClock } from '../optimizer/step-clock.ts';
 import { type HeadPlan, planHead } from './head-plan.ts';
 import { assignMicroBatches, type MicroBatchRange } from './micro-batch-plan.ts';
 import { buildModel, HEAD, type Model } from './model.ts';
@@ -35,6 +36,8 @@ export interface TrainerOptions {
   /** The length of the learning rate schedule. */
   readonly totalSteps: number;
   readonly stepsPerEpoch: number;
+  /** Is read in every step, because a run learns it from its checkpoint. */
+  readonly clock?: () => StepClock;
   /** To compare the ranks' weights, each step hashes 1/n of them. This is n, by default large enough to be cheap. */
   readonly numReplicaSlices?: number;
 }

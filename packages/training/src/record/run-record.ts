@@ -66,11 +66,12 @@ async function findAncestors({ source, recipe, runFolder, more = [] }: RunOption
   const hasParent = parents.some((weights) => weights != null);
   const stored = hasParent && runFolder !== undefined ? recordInFolder(runFolder) : null;
   const fromParents = await ancestorsRecord(parents, source);
-  if (fromParents !== null) return fromParents;
-  if (stored === null) return null;
+  // A resume may have replaced the teacher, and the model has still learned from the earlier one.
+  if (stored === null || (fromParents !== null && recipe.teacher == null)) return fromParents;
   // A stored record lists the run's own data sets first, and then those of its ancestors.
   const numOwnDatasets = 1 + more.length;
-  return { ...stored, runs: stored.runs.slice(numOwnDatasets) };
+  const storedAncestors = { ...stored, runs: stored.runs.slice(numOwnDatasets) };
+  return fromParents === null ? storedAncestors : mergeRecords([fromParents, storedAncestors]);
 }
 
 /**

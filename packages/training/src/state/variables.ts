@@ -53,11 +53,9 @@ export function averageName(parameter: string): string {
   return `average/${parameter}`;
 }
 
-/** The state that a trained parameter can have is named by one of these prefixes and the parameter's name. */
-export const PARAMETER_STATE_PREFIXES: readonly string[] = [
-  ...new Set(Object.values(SLOTS).flatMap((slots) => slots.map((slot) => slotName(slot, '')))),
-  averageName(''),
-];
+export function isAdamMoment(name: string): boolean {
+  return SLOTS.adam.some((slot) => name.startsWith(slotName(slot, '')));
+}
 
 /** Creates all variables with their initial values. */
 export function createVariables(engine: Engine, model: Model, recipe: Recipe): TrainingVariables {

@@ -57,7 +57,7 @@ export function headline(): (page: PageState) => void {
     setAttribute(bar, 'aria-valuemax', String(total));
     setAttribute(bar, 'aria-valuenow', String(status.steps));
     setAttribute(bar, 'aria-valuetext', `${status.steps} of ${total} steps`);
-    const epochs = run === null ? 0 : run.totalSteps / run.stepsPerEpoch;
+    const epochs = run === null ? 0 : (run.totalSteps + (run.stepOffset ?? 0)) / run.stepsPerEpoch;
     setText(
       progressText,
       run === null

@@ -1,0 +1,87 @@
+// Carries a checkpoint's progress over to the recipe that resumes it, as the recipe's resume rules say.
+import { isDeepStrictEqual } from 'node:util';
+import { howToTrainFurther, type Recipe, resumeChanges, totalSteps } from '@circlet/recipe';
+import { type StepClock, UNSHIFTED_CLOCK } from '@circlet/training';
+import { TrainedFurtherError } from '../errors.ts';
+import type { Progress } from '../loop/progress.ts';
+import { hasStalled } from '../loop/validation.ts';
+
+export interface SavedRun {
+  readonly recipe: Recipe;
+  readonly step: number;
+  readonly epoch: number;
+  readonly progress: Progress;
+  /** Whether the checkpoint lacks some of Adam's moments, so that all start with zeros. */
+  readonly hasNewMoments: boolean;
+}
+
+/** Returns the progress from which `recipe` continues a saved run. */
+export function resumedProgress(saved: SavedRun, recipe: Recipe, stepsPerEpoch: number): Progress {
+  const resets = new Set(resumeChanges(saved.recipe, recipe).map(({ rule }) => rule.resets));
+  const { position, clock } = convertedPosition(saved, recipe, stepsPerEpoch);
+  const progress = { ...saved.progress, position };
+  const withStarts = { ...clock, ...adamStarts(saved, recipe) };
+  if (saved.progress.clock !== undefined || !isDeepStrictEqual(withStarts, UNSHIFTED_CLOCK))
+    progress.clock = withStarts;
+  if (resets.has('best')) return { ...progress, best: null, validationsSinceBest: 0 };
+  const trainsAgain = resets.has('earlyStop') && hasStalled(recipe.validation, progress);
+  return trainsAgain ? { ...progress, validationsSinceBest: 0 } : progress;
+}
+
+/** Keeps the position in the data and in the schedule when an epoch gets another number of steps. */
+function convertedPosition(
+  { recipe: before, step, epoch, progress }: SavedRun,
+  recipe: Recipe,
+  stepsPerEpoch: number,
+): { position: number; clock: StepClock } {
+  const { clock = UNSHIFTED_CLOCK } = progress;
+  const oldStepsPerEpoch = epoch > 0 ? Math.round(progress.position / epoch) || stepsPerEpoch : stepsPerEpoch;
+  const [oldBatch, batch] = [before.batch.global, recipe.batch.global];
+  // If the epoch has the same images but for its dropped last batch, rounding down by images skips none of them.
+  const isSameEpoch = Math.abs(oldStepsPerEpoch * oldBatch - stepsPerEpoch * batch) < Math.max(oldBatch, batch);
+  const [times, over] = isSameEpoch ? [oldBatch, batch] : [stepsPerEpoch, oldStepsPerEpoch];
+  const convert = (numBatches: number): number =>
+    Math.floor(numBatches / oldStepsPerEpoch) * stepsPerEpoch +
+    Math.floor(((numBatches % oldStepsPerEpoch) * times) / over);
+  const position = convert(progress.position);
+  // A warm-up that is set anew counts steps of the new size.
+  const keepsWarmup = recipe.schedule.warmupSteps === before.schedule.warmupSteps;
+  return {
+    position,
+    clock: {
+      ...clock,
+      stepOffset: convert(step + clock.stepOffset) - step,
+      sampleOffset: clock.sampleOffset + progress.position * oldBatch - position * batch,
+      warmupScale: keepsWarmup ? clock.warmupScale * (stepsPerEpoch / oldStepsPerEpoch) : 1,
+    },
+  };
+}
+
+function adamStarts({ recipe: before, step, hasNewMoments }: SavedRun, recipe: Recipe): Partial<StepClock> {
+  if (hasNewMoments) return { headStart: step, backboneStart: step };
+  const [oldFrozenSteps, frozenSteps] = [before.freezeBackbone.steps, recipe.freezeBackbone.steps];
+  return frozenSteps < oldFrozenSteps ? { backboneStart: Math.min(step, oldFrozenSteps) } : {};
+}
+
+/**
+ * Returns a note if a resumed run has nothing left to train, or if it ends before the `maxSteps` that it was given.
+ * @throws TrainedFurtherError if the checkpoint is past the run's last step
+ */
+export function remainingStepsNote(
+  { recipe: before, step, progress }: Pick<SavedRun, 'recipe' | 'step' | 'progress'>,
+  recipe: Recipe,
+  stepsPerEpoch: number,
+): string | null {
+  const stepOffset = progress.clock?.stepOffset;
+  const lastStep = totalSteps(recipe, stepsPerEpoch, stepOffset);
+  const advice = howToTrainFurther(recipe, { step, stepsPerEpoch, stepOffset });
+  if (step > lastStep) throw new TrainedFurtherError(step, lastStep, advice);
+  if (step === lastStep || hasStalled(recipe.validation, progress)) {
+    const reason = step === lastStep ? `The checkpoint has all ${lastStep} steps` : 'The run has stopped early';
+    return `${reason}, so nothing is left to train. Its model is evaluated and saved. ${advice}`;
+  }
+  const isCutShort = recipe.maxSteps !== before.maxSteps && (recipe.maxSteps ?? 0) > lastStep;
+  return isCutShort
+    ? `The last epoch ends the run at step ${lastStep}. To reach step ${recipe.maxSteps}, raise --epochs.`
+    : null;
+}

@@ -1,0 +1,57 @@
+import { isRecord } from '@circlet/common';
+import type { Recipe } from './recipe.ts';
+import { RESUME_RULES, type ResumeRule } from './resume-rules.ts';
+
+/** A key whose value differs between a saved run and its continuation. */
+export interface ResumeChange {
+  readonly key: string;
+  /** The key with both values, as in `epochs 4 → 8`. */
+  readonly text: string;
+  readonly rule: ResumeRule;
+}
+
+/** These optional keys mean the same when they are left out. Leaving a key out also equals `null` and `[]`. */
+const IMPLICIT_VALUES: Readonly<Record<string, unknown>> = {
+  'model.linearProbe': false,
+  'model.whitening': false,
+  'data.faces': false,
+  'data.weight': 1,
+  'data.normalization.bgr': false,
+  'data.resize.shrinkOnLoad': false,
+  'data.resize.cropFraction': 1,
+  'movingAverage.buffers': false,
+  'validation.metric': 'recallAt1',
+};
+
+/** An ONNX graph is a value of a recipe too. */
+const MAX_SHOWN_CHARACTERS = 200;
+
+/** Lists the keys in which a resumed run's recipe differs from the saved one, each with the rule that applies. */
+export function resumeChanges(before: Recipe, after: Recipe): ResumeChange[] {
+  const [old, next] = [new Map(leavesOf(before, [])), new Map(leavesOf(after, []))];
+  return [...new Set([...old.keys(), ...next.keys()])].flatMap((key) => {
+    const [from, to] = [old, next].map((values) => JSON.stringify(values.get(key) ?? IMPLICIT_VALUES[key]) ?? 'none');
+    if (from === to) return [];
+    // A test ensures that the last rule of every key has no condition.
+    const rule = rulesOfKey(key).find(({ when }) => when?.holds(before, after) ?? true) as ResumeRule;
+    return [
+      { key, text: `${key} ${[from, to].map((text) => text?.slice(0, MAX_SHOWN_CHARACTERS)).join(' → ')}`, rule },
+    ];
+  });
+}
+
+/** Returns the rules that name a dotted key, in the order in which they are tried. */
+export function rulesOfKey(key: string): ResumeRule[] {
+  const general = key.replace(/\.\d+(?=\.|$)/g, '.N');
+  const matches = (pattern: string): boolean =>
+    pattern.endsWith('.*') ? `${general}.`.startsWith(pattern.slice(0, -1)) : pattern === general;
+  return RESUME_RULES.filter(({ keys }) => keys.some(matches));
+}
+
+/** A list of numbers or strings counts as one value. */
+function leavesOf(value: unknown, path: readonly string[]): (readonly [key: string, value: unknown])[] {
+  if (value == null) return [];
+  const isBranch = Array.isArray(value) ? value.every(isRecord) : isRecord(value);
+  if (!isBranch) return [[path.join('.'), value]];
+  return Object.entries(value).flatMap(([name, inner]) => leavesOf(inner, [...path, name]));
+}

@@ -1,0 +1,25 @@
+import { expect, it } from 'vitest';
+import { naming } from '../../../vitest.matchers.ts';
+import { applyOverrides, dryRunWarnings, parseRecipe, presetText, runLengthWarnings } from '../src/index.ts';
+
+const faces = parseRecipe(presetText('face-r100'));
+
+it.each([
+  [{ 'schedule.warmupSteps': 1000 }, [naming('warm-up', 1000, 260, '--epochs')]],
+  [{ 'schedule.warmupEpochs': 2, maxSteps: 15 }, [naming('warm-up', 20, 15, '--steps')]],
+  [{ 'freezeBackbone.steps': 260 }, [naming('freezeBackbone.steps')]],
+  [{ 'schedule.warmupSteps': 259 }, []],
+])('compares %j with 26 epochs of 10 steps', (overrides, expected) => {
+  expect(runLengthWarnings(applyOverrides(faces, overrides), 10, true)).toEqual(expected);
+});
+
+it('warns of a long run that validates on nothing, also without its data', () => {
+  const both = (overrides: Parameters<typeof applyOverrides>[1], hasHeldOutImages = false) => {
+    const recipe = applyOverrides(faces, overrides);
+    return [...runLengthWarnings(recipe, 10_116, hasHeldOutImages), ...dryRunWarnings(recipe)];
+  };
+  expect(both({})).toEqual([naming(263_016, '--validate-on'), naming(26, '--validate-on')]);
+  expect(both({ maxSteps: 100 })).toEqual([]);
+  expect(both({ 'validation.verification': [{ source: 'lfw.bin' }] })).toEqual([]);
+  expect(both({ 'data.unseenEvery': 100 }, true)).toEqual([]);
+});

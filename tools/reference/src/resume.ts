@@ -1,0 +1,25 @@
+import { RESUME_RULES, type ResumeRule } from '../../../packages/recipe/src/resume-rules.ts';
+import { code, page, prose, table } from './markdown.ts';
+
+const KINDS: Readonly<Record<ResumeRule['kind'], string>> = {
+  free: 'Free',
+  converted: 'Converted',
+  resets: 'Resets state',
+  checked: 'Refused if it does not fit',
+  refused: 'Refused',
+};
+
+export function resumePage(): string {
+  const rows = RESUME_RULES.map(({ keys, kind, when, effect }) => [
+    keys.map(code).join(', '),
+    when?.text ?? '',
+    KINDS[kind],
+    prose(effect),
+  ]);
+  const inPlace = RESUME_RULES.flatMap((rule) => (rule.inPlace === undefined ? [] : rule.keys));
+  return page('Changes on resuming', code('packages/recipe/src/resume-rules.ts'), [
+    'The first row that names a changed key, and whose condition holds, says what `--resume` does with it. `key.*` includes all keys below `key`, `N` is an index in a list, and `RUN` is the folder of the resumed run.',
+    table(['Keys', 'Condition', 'Change', 'Effect'], rows),
+    `A run that continues in its own folder may change only ${inPlace.map(code).join(', ')}.`,
+  ]);
+}
