@@ -158,6 +158,11 @@ export default tseslint.config(
     },
   },
   {
+    // These libraries run in users' programs, and warn as tfjs does.
+    files: ['packages/{loss,backbone}/src/**/*.ts'],
+    rules: { 'no-console': ['error', { allow: ['warn'] }] },
+  },
+  {
     files: ['{packages,apps,tools}/*/src/**/*.ts'],
     plugins: { circlet: { rules: { 'no-cycle': noCycle, 'folder-order': folderOrder } } },
     rules: { 'circlet/no-cycle': 'error' },

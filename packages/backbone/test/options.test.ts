@@ -35,7 +35,7 @@ describe('unknown options', () => {
   const warningsOf = (build: () => unknown) => {
     using warn = vi.spyOn(console, 'warn').mockReturnValue();
     build();
-    return warn.mock.calls.flat();
+    return warn.mock.calls.map(String);
   };
 
   it.each([abe, bier, bnInception, hdc, iresnet, mgn, mobileFaceNet, pcb, resnet18, resnet34, resnet50, vit])(
