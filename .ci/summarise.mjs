@@ -18,7 +18,7 @@ const EXPECTED_SKIPS = [
 const NUM_SLOWEST = 15;
 
 const [folder, ...failedStages] = process.argv.slice(2);
-const suites = readdirSync(folder)
+const suites = readdirSync(folder, { recursive: true })
   .filter((name) => name.endsWith('.json'))
   .flatMap((name) => JSON.parse(readFileSync(join(folder, name), 'utf8')).testResults)
   .map((suite) => ({ ...suite, file: relative('.', suite.name) }));

@@ -1,54 +1,111 @@
-// Prints the test files that a CI run leaves out. The groups below do not fit into one run together, so each run takes one of them,
-// beside all tests that are in no group. The number of commits decides whose turn it is.
-// usage: node turns.mjs [GROUP|all], in the workspace
+// The costliest test files are in groups that take turns. A CI run takes one group beside all other tests, and then as many more as fit.
+// usage: node turns.mjs COMMAND, in the workspace
+//
+//     order [GROUP|all]   prints the groups that must run, and on a second line the others, the most recently changed first
+//     without GROUP...    prints the test files of all other groups
+//     alone GROUP         prints all test files that are not in this group
+//     projects GROUP      prints the folders of its projects
+//     ran GROUP...        records that these groups have had their turn on this machine
 import { execFileSync } from 'node:child_process';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { dirname, join } from 'node:path';
 
-/** Each group takes at most five minutes on two cores. The entries are Git's patterns for paths. */
+/** Each group takes at most five minutes on two cores. `tests` and the `code` that they cover are Git's patterns for paths. */
 const GROUPS = {
-  schedulers: [
-    'test/cluster/slurm.*',
-    'test/cluster/node-faults.*',
-    'test/cluster/train.*',
-    'test/cluster/kubernetes.*',
-  ],
-  endurance: [
-    'test/cluster/preemption.*',
-    'tools/campaign/test/*.long.*',
-    '*growth.long.*',
-    'packages/data/test/emoji.long.*',
-  ],
-  install: [
-    'test/package/install.*',
-    'packages/loss/test/packaging.*',
-    '*/real-hub.long.*',
-    'test/weights/pretrained-vit.*',
-  ],
-  windows: ['test/systems/wine.*'],
-  applications: ['test/systems/packed.*', 'test/systems/forced.*'],
-  exporters: ['test/onnx/models.long.*'],
-  paper: ['test/e2e/paper-recipes.long.*'],
-  guides: ['test/docs/commands.long.*', 'test/plugins/commands.long.*', 'tools/bench/test/market/compare.long.*'],
-  'gpu-memory': ['tools/null-gpu/test/memory.*', 'tools/null-gpu/test/doctor.*', '*/gpu-trial.long.*'],
-  'gpu-fusion': [
-    'tools/null-gpu/test/fusion.*',
-    'tools/null-gpu/test/layout.*',
-    'packages/training/test/gpu/fusion.long.*',
-  ],
+  schedulers: {
+    tests: ['test/cluster/slurm.*', 'test/cluster/node-faults.*', 'test/cluster/train.*', 'test/cluster/kubernetes.*'],
+    code: ['apps/coordinator/src/launchers', 'tools/deploy/slurm', 'tools/deploy/kubernetes', 'tools/nx-plugin/*.js'],
+  },
+  endurance: {
+    tests: [
+      'test/cluster/preemption.*',
+      'tools/campaign/test/*.long.*',
+      '*growth.long.*',
+      'packages/data/test/emoji.long.*',
+    ],
+    code: ['apps/coordinator/src/membership', 'apps/worker/src/elastic', 'packages/protocol', 'tools/campaign'],
+  },
+  install: {
+    tests: ['test/package/install.*', '*/real-hub.long.*', 'test/weights/pretrained-vit.*'],
+    code: ['package.json', 'packages/circlet', 'packages/storage/src/hub', 'apps/coordinator/src/pretrained'],
+  },
+  windows: { tests: ['test/systems/wine.*'], code: ['packages/common/src/system', 'packages/tensorflow/src/install'] },
+  applications: {
+    tests: ['test/systems/packed.*', 'test/systems/forced.*'],
+    code: ['packages/circlet', 'packages/common/src/system'],
+  },
+  exporters: { tests: ['test/onnx/models.long.*'], code: ['packages/onnx/src', 'packages/backbone/src/onnx'] },
+  paper: { tests: ['test/e2e/paper-recipes.long.*'], code: ['packages/recipe/recipes', 'packages/loss/src'] },
+  guides: {
+    tests: ['test/docs/commands.long.*', 'test/plugins/commands.long.*', 'tools/bench/test/market/compare.long.*'],
+    code: [':(glob)docs/*.md', 'examples', 'packages/plugins/src'],
+  },
+  'gpu-memory': {
+    tests: ['tools/null-gpu/test/memory.*', 'tools/null-gpu/test/doctor.*', '*/gpu-trial.long.*'],
+    code: ['packages/tensorflow/src', 'packages/diagnostics/src/doctor', 'tools/null-gpu/src'],
+  },
+  'gpu-fusion': {
+    tests: ['tools/null-gpu/test/fusion.*', 'tools/null-gpu/test/layout.*', 'packages/training/test/gpu/fusion.long.*'],
+    code: ['packages/tensorflow/src/compile', 'packages/ops/src', 'tools/null-gpu/src'],
+  },
 };
 
-const git = (...args) => execFileSync('git', args, { encoding: 'utf8' }).trim();
-const names = Object.keys(GROUPS);
-const turn = process.argv[2] ?? names[Number(git('rev-list', '--count', 'HEAD')) % names.length];
-if (turn !== 'all' && !names.includes(turn)) {
-  console.error(`There is no group "${turn}". Name one of ${names.join(', ')}, or all.`);
-  process.exit(2);
+const NAMES = Object.keys(GROUPS);
+const RECORD = join(process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'), 'circlet/turns.json');
+const DAY_MS = 24 * 3600 * 1000;
+
+const git = (...args) => execFileSync('git', args, { encoding: 'utf8' }).match(/.+/g) ?? [];
+const lastRuns = () => (existsSync(RECORD) ? JSON.parse(readFileSync(RECORD, 'utf8')) : {});
+
+function filesOf(name) {
+  return GROUPS[name].tests.flatMap((pattern) => {
+    const files = git('ls-files', `${pattern}test.ts`);
+    if (files.length === 0)
+      throw new Error(`No test file matches ${pattern}. Correct the group "${name}" in .ci/turns.mjs.`);
+    return files;
+  });
 }
 
-console.error(`--- turn: ${turn}`);
-for (const name of names) {
-  for (const pattern of GROUPS[name]) {
-    const files = git('ls-files', `${pattern}test.ts`);
-    if (files === '') throw new Error(`No test file matches ${pattern}. Correct the group "${name}" in .ci/turns.mjs.`);
-    if (turn !== 'all' && turn !== name) console.log(files);
-  }
+/** Returns the group that has waited longest. A new machine knows of no earlier run, so there each day takes the next group. */
+function nextInRotation() {
+  const first = Math.floor(Date.now() / DAY_MS) % NAMES.length;
+  const ran = lastRuns();
+  return [...NAMES.slice(first), ...NAMES.slice(0, first)].toSorted((a, b) => (ran[a] ?? 0) - (ran[b] ?? 0))[0];
 }
+
+function byLastChange(names) {
+  const changed = (name) =>
+    Number(git('log', '-1', '--format=%ct', '--', ...GROUPS[name].code, ...filesOf(name))[0] ?? 0);
+  const times = new Map(names.map((name) => [name, changed(name)]));
+  return names.toSorted((a, b) => times.get(b) - times.get(a));
+}
+
+const COMMANDS = {
+  order(turn = nextInRotation()) {
+    const required = turn === 'all' ? NAMES : [turn];
+    return [required, byLastChange(NAMES.filter((name) => !required.includes(name)))].map((names) => names.join(' '));
+  },
+  without: (...taken) => NAMES.filter((name) => !taken.includes(name)).flatMap(filesOf),
+  alone(name) {
+    const own = filesOf(name);
+    return git('ls-files', '*.test.ts').filter((file) => !own.includes(file));
+  },
+  projects: (name) => [[...new Set(filesOf(name).map((file) => /^test|^[^/]+\/[^/]+/.exec(file)[0]))].join(',')],
+  ran(...names) {
+    mkdirSync(dirname(RECORD), { recursive: true });
+    writeFileSync(
+      RECORD,
+      JSON.stringify({ ...lastRuns(), ...Object.fromEntries(names.map((name) => [name, Date.now()])) }),
+    );
+    return [];
+  },
+};
+
+const [command, ...names] = process.argv.slice(2);
+const unknown = names.find((name) => !NAMES.includes(name) && !(name === 'all' && command === 'order'));
+if (unknown !== undefined) {
+  console.error(`There is no group "${unknown}". Name one of ${NAMES.join(', ')}, or all.`);
+  process.exit(2);
+}
+for (const line of COMMANDS[command](...names)) console.log(line);
