@@ -37,7 +37,7 @@ it(`ends with a checkpoint ${ROUNDS} times out of ${ROUNDS} when every process i
   await using first = npxNx('coordinator:launch', last, { env: slurmVariables(place, 0, 2) });
   await using second = npxNx('coordinator:launch', last, { env: slurmVariables(place, 1, 2) });
   expect(await exitCodes([first, second]), first.output + second.output).toEqual([0, 0]);
-  expect(first.output).toContain('may end without a checkpoint');
+  expect(first.output).toMatch(/through np[mx].*may end without a checkpoint/);
   expect(await expectProven(place, 'job', steps + 2)).toEqual(Array(ROUNDS + 1).fill(2));
 });
 

@@ -2,6 +2,7 @@ import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { until } from '../e2e/support/deadline.ts';
+import { withoutOuterNx } from '../e2e/support/nx.ts';
 import { temporaryPlace } from '../e2e/support/place.ts';
 import { kill, workspace } from '../e2e/support/program.ts';
 import { endlessRun, expectProven, expectSavedOnStop, firstStepOf, trainsAgain } from './support/attempts.ts';
@@ -104,7 +105,7 @@ describe.for(TRACKINGS)('with proctrack/%s', (tracking) => {
     mkdirSync(join(place.path, 'node_modules/.bin'), { recursive: true });
     symlinkSync(join(place.path, 'bin/circlet'), join(place.path, 'node_modules/.bin/circlet'));
     writeFileSync(join(place.path, 'package.json'), '{}');
-    const args = endlessRun(place, 'job');
+    const args = endlessRun(place, join(place.path, 'job'));
     const cancel = async (nth: number): Promise<void> => {
       await trainsAgain(place, 'job', nth);
       await slurm.run('scancel', '--partition=all');
@@ -113,13 +114,14 @@ describe.for(TRACKINGS)('with proctrack/%s', (tracking) => {
     };
 
     const [, secret, srun] =
-      /^(export CIRCLET_SECRET.*)\n(srun .*circlet launch) /m.exec(
+      /^(export CIRCLET_SECRET.*)\n(srun .* nx run coordinator:launch) /m.exec(
         readFileSync(join(workspace, 'README.md'), 'utf8'),
       ) ?? [];
-    const direct = slurm.start(['bash', '-c', `${secret}\n${srun} "$@"`, 'bash', ...args]);
+    const line = `cd "$0"\n${secret}\n${srun} "$@"`;
+    const direct = slurm.start(['bash', '-c', line, workspace, ...args], withoutOuterNx());
     await cancel(1);
     expectSavedOnStop(place, 'job', 1);
-    expect(await direct.ended).toMatchObject({ code: 75 });
+    expect((await direct.ended).code).not.toBe(0);
     expect(direct.output).not.toContain('without a checkpoint');
 
     // The tests above cancel the script under the other trackings.

@@ -1,12 +1,13 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { once } from 'node:events';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { flagsOf, printedBy, wholeHelp } from './support/help.ts';
-import { npxNx } from './support/nx.ts';
+import { npxNx, NX, withoutOuterNx } from './support/nx.ts';
 import { type Place, temporaryPlace } from './support/place.ts';
-import { kill, type RunningProgram, untilAllGone } from './support/program.ts';
+import { entries, kill, type RunningProgram, start, untilAllGone, workspace } from './support/program.ts';
 import { ENDLESS } from './support/recipe.ts';
-import { checkpointsOf, workersOf } from './support/runs.ts';
+import { checkpointsOf, JSON_LOG, workersOf } from './support/runs.ts';
 
 // What users type goes through npx, npm, a shell and Nx before it reaches circlet; so do Ctrl-C and kill.
 
@@ -25,6 +26,33 @@ describe('the help', () => {
   });
 });
 
+describe('the targets', () => {
+  const nx = async (...args: string[]) =>
+    await start(NX, args, { cwd: workspace, env: { ...withoutOuterNx(), ...IN_ONE_PROCESS } }).ended;
+
+  it('have their own --help and descriptions, in projects of the right type', async () => {
+    const { stdout } = await nx('run', 'coordinator:join', '--help');
+    expect(stdout).toContain('--token-file');
+    expect(stdout).not.toContain('run-commands');
+    const { projectType, targets } = JSON.parse((await nx('show', 'project', 'coordinator', '--json')).stdout);
+    expect(projectType).toBe('application');
+    expect(targets.launch.metadata.description).toContain('Train');
+    const affected = await nx('show', 'projects', '--affected', '--json', '--files=tools/deploy/slurm/train.sbatch');
+    expect(JSON.parse(affected.stdout)).toEqual(expect.arrayContaining(['deploy', 'test']));
+  });
+
+  it('take a recipe as a configuration, refuse an unknown one, and leave the builds alone', async () => {
+    const built = () => [entries.circlet, entries.worker].map((file) => statSync(file).ctimeMs);
+    const before = built();
+    const { stdout } = await nx('run', 'coordinator:launch:face-r100', '--check', '--args=--batch-size 32');
+    expect(stdout).toMatch(/name: face-r100[^]*global: 32/);
+    expect(built()).toEqual(before);
+    const misspelt = await nx('run', 'coordinator:launch:face-r10', '--check');
+    expect(misspelt.code).toBe(1);
+    expect(misspelt.stdout + misspelt.stderr).toContain('face-r100');
+  });
+});
+
 describe('every flag in the help', () => {
   let flagsByTarget: Map<string, string[]>;
   beforeAll(async () => {
@@ -35,6 +63,7 @@ describe('every flag in the help', () => {
   const values: Readonly<Record<string, string>> = {
     data: '/a folder/with [spaces]',
     set: 'model.inputShape=[64,64,3]',
+    recipe: '$HOME "it\'s"',
     'camera-pattern': '_c(\\d)s|x',
     bind: 'tcp://127.0.0.1:*',
     link: '25Gbps,latency=30us',
@@ -47,7 +76,7 @@ describe('every flag in the help', () => {
       return value === undefined ? `--${name}` : `--${name}=${values[name] ?? '7'}`;
     });
     expect(flags.length).toBeGreaterThan(60);
-    const typed = [...flags, '--batch-size=32', '--set=seed=2', '--trace', 'runs/a run', 'runs/another'];
+    const typed = [...flags, '--batch-size=32', '--set=seed=2', '--data=more', '--trace', 'runs/a run', 'runs/another'];
     const record = join(place.path, 'arguments.json');
     const recorder = join(import.meta.dirname, 'support/record-arguments.mjs');
     const env = { ...IN_ONE_PROCESS, NODE_OPTIONS: `--import=${recorder}`, CIRCLET_E2E_ARGUMENTS: record };
@@ -102,6 +131,19 @@ describe('Ctrl-C and kill', () => {
     await program.ended.finally(() => clearInterval(pressing));
     await untilAllGone(program);
     expect(readdirSync(place.path)).not.toContain('runs');
+  });
+
+  it('SIGTERM to Nx: it waits for the checkpoint and the report', async () => {
+    using place = temporaryPlace();
+    const recipe = place.recipe({ steps: ENDLESS, checkpointEvery: ENDLESS });
+    const flags = [`--recipe=${recipe}`, '--workers=2', '--threads=1', `--runs=${place.path}/runs`, JSON_LOG];
+    await using program = start(NX, ['run', 'coordinator:launch', ...flags], { cwd: workspace, env: withoutOuterNx() });
+    await program.logged({ event: 'training started' });
+    program.child.kill('SIGTERM');
+    await once(program.child, 'exit');
+    expect(checkpointsOf(place, 'runs/latest'), program.output).toHaveLength(1);
+    expect(readdirSync(join(place.path, 'runs/latest/report'))).toContain('index.html');
+    await untilAllGone(program);
   });
 
   it.each(['SIGTERM', 'SIGKILL'] as const)('%s of npx alone: the run saves and leaves', async (signal) => {

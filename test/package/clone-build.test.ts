@@ -1,31 +1,72 @@
-import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
-import { delimiter, join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
-import { temporaryPlace } from '../e2e/support/place.ts';
+import { sourceDigest } from '../../tools/nx-plugin/source-digest.mjs';
+import { type Place, temporaryPlace } from '../e2e/support/place.ts';
 import { start, workspace } from '../e2e/support/program.ts';
 
-it('builds a clone once for tasks that start together, also after a killed build', async () => {
-  using place = temporaryPlace();
-  const at = (path: string): string => join(place.path, path);
-  for (const folder of ['apps', 'node_modules', 'packages/circlet/src', 'packages/circlet/dist']) {
-    mkdirSync(at(folder), { recursive: true });
+function write({ path }: Place, files: Record<string, string>): void {
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(path, name)), { recursive: true });
+    writeFileSync(join(path, name), text);
   }
-  for (const file of ['nx.json', 'packages/circlet/src/main.ts']) writeFileSync(at(file), '');
-  writeFileSync(at('package.json'), '{ "type": "module" }');
-  cpSync(join(workspace, 'packages/circlet/bin'), at('packages/circlet/bin'), { recursive: true });
-  // This program stands in for the build.
-  const script = '#!/bin/sh\necho built >> builds; sleep 0.5; : > packages/circlet/dist/main.js\n';
-  writeFileSync(at('npx'), script, { mode: 0o755 });
-  const env = { PATH: `${place.path}${delimiter}${process.env['PATH']}` };
-  const task = async (): Promise<number | null> =>
-    (await start(process.execPath, [at('packages/circlet/bin/circlet.js')], { cwd: place.path, env }).ended).code;
+}
 
-  expect(await Promise.all([task(), task()])).toEqual([0, 0]);
-  expect(readFileSync(at('builds'), 'utf8')).toBe('built\n');
+/** This program stands in for Nx. Like it, it deletes `dist` before it writes it. */
+const BUILD = `const fs = require('node:fs');
+fs.appendFileSync('builds', 'built\\n');
+fs.rmSync('packages/circlet/dist', { recursive: true, force: true });
+setTimeout(() => fs.cpSync('packages/circlet/src', 'packages/circlet/dist', { recursive: true }), 300);`;
 
-  // Linux allows no process ID above 2^22.
-  writeFileSync(at('node_modules/.circlet-build.lock'), `${2 ** 23} ${hostname()}`);
-  rmSync(at('packages/circlet/dist/.built'));
-  expect(await task()).toBe(0);
+/** The program waits for its input to end, and only then loads its second file. */
+const MAIN = `console.log('started');
+process.stdin.resume().on('end', async () => console.log((await import('./late.js')).default));`;
+
+it('builds a clone once for tasks that start together, and never disturbs one that runs', async () => {
+  using place = temporaryPlace();
+  write(place, {
+    'nx.json': '',
+    'apps/.keep': '',
+    'node_modules/nx/package.json': '{ "bin": { "nx": "nx.cjs" } }',
+    'node_modules/nx/nx.cjs': BUILD,
+    'packages/circlet/package.json': '{ "type": "module" }',
+    'packages/circlet/src/main.js': MAIN,
+    'packages/circlet/src/late.js': 'export default "first"',
+  });
+  for (const folder of ['packages/circlet/bin', 'packages/circlet/scripts', 'tools/nx-plugin'])
+    cpSync(join(workspace, folder), join(place.path, folder), { recursive: true });
+  const task = async () => {
+    const program = start(process.execPath, ['packages/circlet/bin/circlet.js'], { cwd: place.path });
+    await program.printed(/started/);
+    return async () => {
+      program.child.stdin?.end();
+      return (await program.ended).stdout;
+    };
+  };
+
+  const running = await Promise.all(Array.from({ length: 8 }, task));
+  expect(readFileSync(join(place.path, 'builds'), 'utf8')).toBe('built\n');
+
+  // A killed build has left its lock. Linux allows no process ID above 2^22.
+  write(place, {
+    'node_modules/.cache/circlet/build.lock': `${2 ** 23} ${hostname()}`,
+    'packages/circlet/src/late.js': 'export default "second"',
+  });
+  expect(await (await task())()).toContain('second');
+  rmSync(join(place.path, 'packages/circlet/dist'), { recursive: true });
+  for (const finish of running) expect(await finish()).toContain('first');
+  expect(readdirSync(join(place.path, 'node_modules/.cache/circlet'))).toHaveLength(2);
+});
+
+it('gives checkouts of the same sources one digest, whatever their line endings and other files', () => {
+  using unix = temporaryPlace();
+  using windows = temporaryPlace();
+  write(unix, { 'loss/src/a/loss.ts': 'const m = 1;\n', 'loss/package.json': '{}\n' });
+  write(windows, { 'loss/package.json': '{}\r\n', 'loss/src/a/loss.ts': 'const m = 1;\r\n' });
+  write(windows, { 'loss/dist/old.js': '', 'loss/src/.DS_Store': '', 'loss/src/a/loss.ts~': '', 'loss/test/a.ts': '' });
+  const digest = sourceDigest(unix.path, ['loss']);
+  expect(sourceDigest(windows.path, ['loss'])).toBe(digest);
+  write(windows, { 'loss/src/a/loss.ts': 'const m = 5;\r\n' });
+  expect(sourceDigest(windows.path, ['loss'])).not.toBe(digest);
 });

@@ -8,26 +8,30 @@
  * - `tsconfig.lib.json` also gives `typecheck`, which reads the sources and not the tests;
  * - `vitest.config.ts` gives `test`, and `test-long` if the project has files named `*.long.test.ts`;
  * - all of them give `lint`;
- * - each file in the coordinator's `src/commands` gives a target of its name.
+ * - each of the program's commands gives the coordinator a target of its name, with the built-in recipes as configurations.
  *
  * Targets that only one project has (install, bench) are declared in that project's package.json.
  * This file is plain JavaScript, because on Node 20 Nx needs extra loaders for a plugin in TypeScript.
  */
 const { existsSync, readdirSync, readFileSync } = require('node:fs');
 const { dirname, join } = require('node:path');
+const { executors } = require('./executors/executors.json');
 
-const COMMANDS = 'apps/coordinator/src/commands';
+const RECIPES = 'packages/recipe/recipes';
+const GRACE_PERIOD_MS = 600_000;
 
 /** Nx runs a command with cmd.exe on Windows, and with sh elsewhere. */
-const [EXEC, NX_FLAGS] = process.platform === 'win32' ? ['', '%CIRCLET_NX_FLAGS%'] : ['exec ', '$CIRCLET_NX_FLAGS'];
+const NX_FLAGS = process.platform === 'win32' ? '%CIRCLET_NX_FLAGS%' : '$CIRCLET_NX_FLAGS';
 
 /** @type {import('nx/src/project-graph/plugins').CreateNodesV2} */
 const createNodes = [
-  '{packages,apps,tools}/*/package.json',
-  (files, _options, context) =>
-    [...files, ...(existsSync(join(context.workspaceRoot, 'test/package.json')) ? ['test/package.json'] : [])].map(
-      (file) => [file, { projects: { [dirname(file)]: { targets: targetsOf(dirname(file), context.workspaceRoot) } } }],
-    ),
+  '{packages/*,apps/*,tools/*,test}/package.json',
+  (files, _options, { workspaceRoot }) =>
+    files.map((file) => {
+      const root = dirname(file);
+      const projectType = root.startsWith('apps/') ? 'application' : 'library';
+      return [file, { projects: { [root]: { projectType, targets: targetsOf(root, workspaceRoot) } } }];
+    }),
 ];
 
 /**
@@ -81,7 +85,7 @@ function targetsOf(root, workspaceRoot) {
         cache: false,
         // Each end-to-end test starts several programs, which would starve another project's tests.
         parallelism: root !== 'test',
-        dependsOn: ['build', '^build', { projects: ['tensorflow'], target: 'install' }],
+        dependsOn: ['build', '^build', '^snapshot', { projects: ['tensorflow'], target: 'install' }],
       };
     }
   }
@@ -100,36 +104,50 @@ function targetsOf(root, workspaceRoot) {
     for (const name of Object.keys(declared))
       targets[name] ??= { executor: 'nx:run-commands', options: { args: NX_FLAGS } };
   }
-  for (const file of readdirSync(join(workspaceRoot, COMMANDS))) {
-    const name = file.replace(/\.ts$/, '');
-    if (root !== (name === 'join' ? 'apps/worker' : 'apps/coordinator')) continue;
-    targets[name] = {
-      executor: 'nx:run-commands',
-      cache: false,
-      dependsOn: [{ projects: ['coordinator', 'worker'], target: 'build' }],
-      options: {
-        command: `${EXEC}node apps/coordinator/dist/main.js ${name} ${NX_FLAGS}`,
-        forwardAllArgs: true,
-        env: { CIRCLET_CALLED_AS: 'nx' },
-      },
-    };
+  if (root === 'apps/worker') targets['join'] = commandTarget('join', workspaceRoot);
+  if (root === 'apps/coordinator') {
+    for (const name of Object.keys(executors)) targets[name] = commandTarget(name, workspaceRoot);
   }
   return targets;
 }
 
 /**
- * Nx takes `--batch-size` for a form of its own `--batch`, and does not forward it. This hook hands such flags to the targets in
- * CIRCLET_NX_FLAGS, which their commands include.
+ * A command's target depends on no build. The program builds what is missing itself, under a lock, and runs from a copy that
+ * later builds leave alone (packages/circlet/scripts/snapshot.mjs).
+ *
+ * @param {string} name
+ * @param {string} workspaceRoot
+ * @returns {import('nx/src/config/workspace-json-project-json').TargetConfiguration}
+ */
+function commandTarget(name, workspaceRoot) {
+  const target = {
+    executor: `@circlet/nx-plugin:${name}`,
+    cache: false,
+    metadata: { description: executors[name].description },
+  };
+  if (name !== 'launch' && name !== 'serve') return target;
+  const recipes = readdirSync(join(workspaceRoot, RECIPES)).flatMap((file) => /^(.*)\.yaml$/.exec(file)?.[1] ?? []);
+  return { ...target, configurations: Object.fromEntries(recipes.map((recipe) => [recipe, { recipe }])) };
+}
+
+/**
+ * Sets the variables by which Nx runs a command's target as a shell would run the program.
  *
  * @type {import('nx/src/project-graph/plugins').PreTasksExecution}
  */
 function preTasksExecution(_options, { argv }) {
-  const nxArgs = argv.slice(0, argv.includes('--') ? argv.indexOf('--') : undefined);
-  const flags = nxArgs.join(' ').match(/(?<= )--batch-[\w-]+(?:=\S*| [^-\s]\S*)?/g) ?? [];
-  // cmd.exe does not expand an empty variable.
-  process.env['CIRCLET_NX_FLAGS'] = flags.join(' ') || ' ';
-  // On Windows, Nx would kill a run five seconds after Ctrl-C, which may be before its checkpoint.
-  if (process.platform === 'win32') process.env['NX_PROCESS_KILL_GRACE_PERIOD'] ??= '120000';
+  const line = argv.slice(2, argv.includes('--') ? argv.indexOf('--') : undefined).join(' ');
+  // Nx takes `--batch-size` for a form of its own `--batch`, and does not forward it. cmd.exe does not expand an empty variable.
+  process.env['CIRCLET_NX_FLAGS'] = line.match(/(?<= )--batch-[\w-]+(?:=\S*| [^-\s]\S*)?/g)?.join(' ') ?? ' ';
+  // The target is named as in `run coordinator:launch:face-r100`, `launch coordinator` or `run-many -t launch`.
+  const named =
+    /(?:^| )(?:coordinator|worker):([\w-]+)(?::(\S+))?/.exec(line) ?? / (?:-t|--targets?)[ =]([\w-]+)/.exec(line);
+  if (!Object.hasOwn(executors, named?.[1] ?? argv[2] ?? '')) return;
+  process.env['CIRCLET_NX_CONFIGURATION'] = named?.[2] ?? / (?:-c|--configuration)[ =](\S+)/.exec(line)?.[1] ?? '';
+  // By default Nx kills a task five seconds after a signal, which may be before its checkpoint.
+  process.env['NX_PROCESS_KILL_GRACE_PERIOD'] ??= String(GRACE_PERIOD_MS);
+  // The program gets the user's own terminal. Nx would close its pseudo-terminal at the first Ctrl-C.
+  process.env['NX_NATIVE_COMMAND_RUNNER'] = 'false';
 }
 
 /** @param {string} folder */

@@ -1,23 +1,9 @@
 // The workspace's private packages are on no registry, so they travel in the dist/node_modules of a package that needs them.
 // npm's own bundleDependencies would also pack their native dependencies, for one platform only, and tfjs-node-gpu, whose kernels
 // the worker's bundle already contains.
-import { cpSync, existsSync, mkdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-
-export const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
-
-export const manifestOf = (folder) => JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
-export const isInWorkspace = (name) => name.startsWith('@circlet/');
-
-/** Returns the folders of the workspace's packages that the package in `folder` needs, directly or not. */
-export function workspaceDependencies(folder, found = new Set()) {
-  for (const name of Object.keys(manifestOf(folder).dependencies ?? {}).filter(isInWorkspace)) {
-    const dependency = realpathSync(join(ROOT, 'node_modules', name));
-    if (!found.has(dependency)) workspaceDependencies(dependency, found.add(dependency));
-  }
-  return [...found];
-}
+import { manifestOf, ROOT, workspaceDependencies } from '../../../tools/nx-plugin/workspace.mjs';
 
 /** Copies files and folders without the build's own records. Source maps are of use only beside the sources. */
 export function copyFiles(from, files, to) {

@@ -4,16 +4,8 @@ import { execSync } from 'node:child_process';
 import { mkdirSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import {
-  copyFiles,
-  embedDependencies,
-  isInWorkspace,
-  manifestOf,
-  ROOT,
-  stageProgram,
-  workspaceDependencies,
-  writeManifest,
-} from './layout.mjs';
+import { isInWorkspace, manifestOf, ROOT, workspaceDependencies } from '../../../tools/nx-plugin/workspace.mjs';
+import { copyFiles, embedDependencies, stageProgram, writeManifest } from './layout.mjs';
 
 const WORKSPACE_KEYS = ['private', 'workspaces', 'scripts', 'devDependencies', 'overrides', 'nx'];
 

@@ -49,7 +49,7 @@ function shellWords(line: string): string[] {
   return words.slice(0, end < 0 ? undefined : end).map((word) => word.replaceAll(/'([^']*)'|"([^"]*)"/g, '$1$2'));
 }
 
-/** Returns the arguments of every call of `circlet` in a page's fenced and indented shell blocks. */
+/** Returns the arguments of every call of `circlet`, or of a command's Nx target, in a page's fenced and indented shell blocks. */
 export function circletCommands(text: string): string[][] {
   const indented = text.replaceAll(/^```.*?^```/gms, '').match(/^ {4}.*\n/gm) ?? [];
   return [...codeBlocks(text, 'sh'), ...codeBlocks(text, 'bash'), indented.join('')].flatMap((block) => {
@@ -59,6 +59,8 @@ export function circletCommands(text: string): string[][] {
       .replaceAll(/\$(\w+)/g, (all, name: string) => variables.get(name) ?? all);
     // The shipped Slurm script passes its arguments to `circlet launch`, unless they begin with `train`.
     const calls = script
+      .replaceAll(/nx run (?:coordinator|worker):([\w-]+):([\w-]+)/g, 'circlet $1 --recipe=$2')
+      .replaceAll(/nx run (?:coordinator|worker):(?!pictures)/g, 'circlet ')
       .replaceAll(/\S*train\.sbatch train /g, 'circlet train ')
       .replaceAll(/\S*train\.sbatch/g, 'circlet launch')
       .matchAll(/^(?:[^#\n]*? )?circlet ([a-z].*)$/gm);

@@ -1,8 +1,8 @@
-// Preloaded by `node --import`: Circlet's programs write their arguments to a file and end; all others go on undisturbed.
+// Preloaded by `node --import`: Circlet's program writes its arguments to a file and ends; all others go on undisturbed.
 import { writeFileSync } from 'node:fs';
 
 const [, program = '', ...args] = process.argv;
-if (/apps\/(coordinator|worker)\/dist\/main\.js$/.test(program)) {
+if (program.endsWith('bin/circlet.js')) {
   writeFileSync(process.env.CIRCLET_E2E_ARGUMENTS, JSON.stringify(args));
   process.exit(0);
 }

@@ -3,8 +3,8 @@ import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
-import { CIRCLET_VERSION, EXIT, programPath, UsageError } from '@circlet/common';
-import { OWN_GROUP } from '@circlet/common/system';
+import { CIRCLET_VERSION, EXIT, UsageError } from '@circlet/common';
+import { HAS_SIGNALS, OWN_GROUP } from '@circlet/common/system';
 import { onStopRequests } from '../processes/stop-requests.ts';
 import { newSecret, SECRET_VARIABLE } from './secret.ts';
 import { parseRendezvous, type TaskFlags } from './task.ts';
@@ -19,6 +19,8 @@ const OVER_SSH = 'CIRCLET_OVER_SSH';
 const FORCE = 'force';
 /** The tasks have no terminal for a password prompt, and ssh exits when a host stops answering. */
 const SSH_OPTIONS = ['-T', '-o', 'BatchMode=yes', '-o', 'ConnectTimeout=30', '-o', 'ServerAliveInterval=15'];
+/** Nx and schedulers send SIGTERM to ssh too. OpenSSH keeps ignoring a signal that was ignored when it started. */
+const IGNORING_SIGTERM = ['sh', '-c', `trap '' TERM HUP && exec ssh "$@"`, 'ssh'] as const;
 /** The rendezvous port is drawn from this range, above those used under Slurm and below Linux's ephemeral ports. */
 const PORTS = [30_000, 32_000] as const;
 
@@ -45,7 +47,11 @@ export async function launchOverSsh(command: string, options: TaskFlags & { read
   const clients = hosts.map((target, rank) => {
     const args = [command, ...argumentsOf({ ...flags, nodes: hosts.length, nodeRank: rank, rendezvous })];
     // In a process group of its own, ssh survives Ctrl-C and relays the output until the checkpoint is written.
-    const client = spawn('ssh', sshArguments(target, args), { stdio: ['pipe', 'inherit', 'inherit'], ...OWN_GROUP });
+    const [program, ...before] = HAS_SIGNALS ? IGNORING_SIGTERM : ['ssh'];
+    const client = spawn(program, [...before, ...sshArguments(target, args)], {
+      stdio: ['pipe', 'inherit', 'inherit'],
+      ...OWN_GROUP,
+    });
     client.stdin.on('error', () => undefined).write(`${variables}\n`);
     return client;
   });
@@ -111,7 +117,8 @@ function argumentsOf(options: object): string[] {
 
 function sshArguments(target: string, args: readonly string[]): string[] {
   const quote = (word: string): string => `'${word.replaceAll("'", `'\\''`)}'`;
-  const program = [process.execPath, programPath('coordinator'), ...args].map(quote).join(' ');
+  // In a clone, the script that the user called builds the host's own sources if it must.
+  const program = [process.execPath, process.argv[1] as string, ...args].map(quote).join(' ');
   return [...SSH_OPTIONS, '--', target, `cd ${quote(process.cwd())} && exec env ${OVER_SSH}=1 ${program}`];
 }
 

@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { constants } from 'node:os';
-import { ancestorsOf, hostProcessTree } from '../processes/process-tree.ts';
+import { ancestorsOf, hostProcessTree, isNx } from '../processes/process-tree.ts';
 import type { Task } from './task.ts';
 import type { TaskStop } from './task-stop.ts';
 
@@ -20,20 +20,21 @@ export function wrapperWarning(task: Task | null, environment: NodeJS.ProcessEnv
   const isScheduled = (task !== null && task.launcher !== '--node-rank') || runner?.pid === 1;
   if (!isScheduled) return null;
   const risk = 'so a preempted or cancelled job may end without a checkpoint';
-  if (runner !== undefined) {
-    return `This task was started through ${runner.name}, ${risk}. Start circlet directly, after: export PATH="$PWD/node_modules/.bin:$PATH"`;
+  if (runner !== undefined && !isNx(runner)) {
+    return `This task was started through ${runner.name}, ${risk}. Leave ${runner.name} out, after: export PATH="$PWD/node_modules/.bin:$PATH"`;
   }
-  const name = ancestorKilledBySigterm(environment['SLURM_TASK_PID']);
+  // Nx waits for the checkpoint, so only what has started it matters.
+  const name = ancestorKilledBySigterm(runner?.pid ?? process.pid, environment['SLURM_TASK_PID']);
   if (name === null) return null;
-  return `This task was started through ${name}, which exits on SIGTERM, ${risk}. Start circlet directly, or with exec in a script.`;
+  return `This task was started through ${name}, which exits on SIGTERM, ${risk}. Let the launcher start it directly, or use exec in a script.`;
 }
 
 /**
- * Returns the name of an ancestor that neither catches, ignores nor blocks SIGTERM, or null. It reads /proc for the
+ * Returns the name of an ancestor of `child` that neither catches, ignores nor blocks SIGTERM, or null. It reads /proc for the
  * parent, and under Slurm for all ancestors up to the process that Slurm started (`taskPid`).
  */
-function ancestorKilledBySigterm(taskPid: string | undefined): string | null {
-  let [pid, parent] = [process.pid, process.ppid];
+function ancestorKilledBySigterm(child: number, taskPid: string | undefined): string | null {
+  let [pid, parent] = [child, hostProcessTree().info(child)?.parent ?? 0];
   const lastPid = taskPid === undefined ? parent : Number(taskPid);
   while (parent > 0 && pid !== lastPid) {
     let status: string;
@@ -59,7 +60,7 @@ function ancestorKilledBySigterm(taskPid: string | undefined): string | null {
 export function watchSlurmJob(task: Task, environment: NodeJS.ProcessEnv, stop: TaskStop): Disposable | null {
   const job = environment['SLURM_JOB_ID'];
   if (task.rank !== 0 || job === undefined) return null;
-  if (ancestorsOf(hostProcessTree(), process.ppid).length === 0) return null;
+  if (ancestorsOf(hostProcessTree(), process.ppid).every(isNx)) return null;
   const ask = (): void => {
     execFile('squeue', ['-h', '-t', 'all', '-j', job, '-o', '%A %T'], { timeout: POLL_MS }, (_error, stdout) => {
       // For the last job of a job array, squeue lists the whole array, so this job's line must be picked out.

@@ -37,6 +37,10 @@ export function ancestorsOf(tree: ProcessTree, parent: number): Ancestor[] {
   return chain.slice(0, lengthToLastRunner);
 }
 
+export function isNx({ name }: Ancestor): boolean {
+  return name.toLowerCase() === 'nx';
+}
+
 export function hostProcessTree(): ProcessTree {
   return {
     info: (pid) => processInfo(pid),

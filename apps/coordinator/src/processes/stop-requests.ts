@@ -1,6 +1,6 @@
 import { EXIT, STOP_SIGNALS } from '@circlet/common';
 import { HAS_SIGNALS } from '@circlet/common/system';
-import { type Ancestor, ancestorsOf, hostProcessTree, type ProcessTree } from './process-tree.ts';
+import { type Ancestor, ancestorsOf, hostProcessTree, isNx, type ProcessTree } from './process-tree.ts';
 
 export interface StopHandlers {
   /** Handles the first request: the run finishes its step, saves a checkpoint and exits. */
@@ -43,15 +43,17 @@ export function onStopRequests(handlers: StopHandlers, sources: StopSources = {}
   let lastMs = -Infinity;
   let isParentGone = false;
   const ancestors = ancestorsOf(tree, emitter.ppid);
+  // Nx signals this process again once its workers have exited, which is while it writes the report.
+  const repeatsSigterm = isScheduled || ancestors.some(isNx);
   const exitedAncestor = (): Ancestor | undefined => ancestors.find((ancestor) => !tree.isAlive(ancestor));
   const onSignal = (signal: NodeJS.Signals): void => {
     const sinceMs = nowMs() - lastMs;
     isParentGone ||= signal === 'SIGHUP' || exitedAncestor() !== undefined;
     const isCtrlC = signal === 'SIGINT';
     const isSameRequest = sinceMs < (isParentGone && !isCtrlC ? SAME_HANGUP_MS : SAME_PRESS_MS);
-    const isSchedulerRepeat = isScheduled && requests > 0 && !isCtrlC;
+    const isRepeated = repeatsSigterm && requests > 0 && !isCtrlC;
     lastMs = nowMs();
-    if (isSameRequest || isSchedulerRepeat) return;
+    if (isSameRequest || isRepeated) return;
     requests++;
     if (requests === 1) handlers.first(isCtrlC ? 'interrupted' : `received ${signal}`);
     else handlers.second();

@@ -1,0 +1,127 @@
+// In a clone, commands run from a snapshot: a copy of the build that is named after its sources and never changes. Nx deletes
+// and rewrites the projects' dist folders at every build and cache hit, while a running job still starts workers from its files.
+// usage: node snapshot.mjs, after the build
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import fs from 'node:fs';
+import { createRequire } from 'node:module';
+import { hostname } from 'node:os';
+import { delimiter, dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { sourceDigest } from '../../../tools/nx-plugin/source-digest.mjs';
+import { ROOT } from '../../../tools/nx-plugin/workspace.mjs';
+import { stageProgram, writeManifest } from './layout.mjs';
+
+const SNAPSHOTS = join(ROOT, 'node_modules/.cache/circlet');
+const LOCK = join(SNAPSHOTS, 'build.lock');
+const SHARED_SOURCES = ['tools/nx-plugin', 'package-lock.json', 'tsconfig.base.json'];
+
+/** The builder touches its lock at this interval. A lock that is much older was left by a build that was killed on another host. */
+const [TOUCH_MS, ABANDONED_MS] = [5_000, 120_000];
+/** A running command touches its snapshot every hour, and a later build deletes those that have been unused for a week. */
+const [HOUR_MS, UNUSED_MS] = [3_600_000, 7 * 24 * 3_600_000];
+
+/**
+ * Returns the folder of the current sources' snapshot, and makes it if it is missing. The tasks of a cluster job start
+ * together in a shared clone, so one builds while the others wait.
+ *
+ * @param {() => Promise<void>} build
+ * @returns {Promise<string>}
+ */
+export async function currentSnapshot(build = buildWithNx) {
+  for (;;) {
+    const folder = snapshotFolder();
+    if (fs.existsSync(folder)) {
+      touch(folder);
+      setInterval(touch, HOUR_MS, folder).unref();
+      return folder;
+    }
+    const unlock = await lock();
+    try {
+      if (fs.existsSync(folder)) continue;
+      await build();
+      // Sources that were edited during the build are built again.
+      if (snapshotFolder() === folder) copyBuild(folder);
+    } finally {
+      unlock();
+    }
+  }
+}
+
+function snapshotFolder() {
+  const projects = ['apps', 'packages'].flatMap((top) =>
+    fs.readdirSync(join(ROOT, top)).map((name) => `${top}/${name}`),
+  );
+  return join(SNAPSHOTS, sourceDigest(ROOT, projects, SHARED_SOURCES).slice(0, 16));
+}
+
+async function buildWithNx() {
+  process.stderr.write('Building Circlet from its sources…\n');
+  // The variables of an outer Nx describe its own task. Over ssh, the PATH may lack Node.
+  const inherited = Object.entries(process.env).filter(([name]) => !/^NX_(?:TASK|TERMINAL|FORKED|STREAM)_/.test(name));
+  const env = Object.fromEntries(
+    inherited.map(([name, value]) => [
+      name,
+      /^path$/i.test(name) ? `${dirname(process.execPath)}${delimiter}${value}` : value,
+    ]),
+  );
+  const manifest = createRequire(import.meta.url).resolve('nx/package.json');
+  const { bin } = JSON.parse(fs.readFileSync(manifest, 'utf8'));
+  const args = [join(dirname(manifest), bin.nx), 'run', 'circlet:build'];
+  const child = spawn(process.execPath, args, { cwd: ROOT, env, stdio: ['ignore', 'pipe', 'pipe'] });
+  let output = '';
+  for (const stream of [child.stdout, child.stderr]) stream.setEncoding('utf8').on('data', (text) => (output += text));
+  const [code] = await once(child, 'close');
+  if (code !== 0) throw new Error(`${output}The build failed.`);
+}
+
+/** @param {string} folder */
+function copyBuild(folder) {
+  for (const name of fs.readdirSync(SNAPSHOTS)) {
+    const path = join(SNAPSHOTS, name);
+    if (name === 'partial' || Date.now() - fs.statSync(path).mtimeMs > UNUSED_MS) fs.rmSync(path, { recursive: true });
+  }
+  const partial = join(SNAPSHOTS, 'partial');
+  stageProgram(partial);
+  writeManifest(partial, { type: 'module', imports: { '#dist/*': './dist/*' } });
+  fs.renameSync(partial, folder);
+}
+
+/** Waits for the lock, and returns a function that releases it. */
+async function lock() {
+  fs.mkdirSync(SNAPSHOTS, { recursive: true });
+  for (;;) {
+    try {
+      fs.writeFileSync(LOCK, `${process.pid} ${hostname()}`, { flag: 'wx' });
+      break;
+    } catch (error) {
+      if (error.code !== 'EEXIST') throw error;
+      if (isAbandoned()) fs.rmSync(LOCK, { force: true });
+      await sleep(500);
+    }
+  }
+  const touching = setInterval(() => touch(LOCK), TOUCH_MS);
+  return () => {
+    clearInterval(touching);
+    fs.rmSync(LOCK, { force: true });
+  };
+}
+
+function isAbandoned() {
+  try {
+    const [pid, host] = fs.readFileSync(LOCK, 'utf8').split(' ');
+    if (host === hostname()) process.kill(Number(pid), 0);
+    return Date.now() - fs.statSync(LOCK).mtimeMs > ABANDONED_MS;
+  } catch (error) {
+    return error.code === 'ESRCH';
+  }
+}
+
+/** @param {string} path */
+function touch(path) {
+  // A clone may be read-only.
+  fs.utimes(path, new Date(), new Date(), () => undefined);
+}
+
+if (process.argv[1] === fileURLToPath(import.meta.url)) await currentSnapshot(async () => undefined);

@@ -1,0 +1,17 @@
+import { readFileSync, realpathSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+export const ROOT = fileURLToPath(new URL('../..', import.meta.url));
+
+export const manifestOf = (folder) => JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
+export const isInWorkspace = (name) => name.startsWith('@circlet/');
+
+/** Returns the folders of the workspace's packages that the package in `folder` needs, directly or not. */
+export function workspaceDependencies(folder, found = new Set()) {
+  for (const name of Object.keys(manifestOf(folder).dependencies ?? {}).filter(isInWorkspace)) {
+    const dependency = realpathSync(join(ROOT, 'node_modules', name));
+    if (!found.has(dependency)) workspaceDependencies(dependency, found.add(dependency));
+  }
+  return [...found];
+}
