@@ -1,8 +1,11 @@
+import { once } from 'node:events';
 import { readdirSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { naming } from '../../vitest.matchers.ts';
+import { NX, withoutOuterNx } from '../e2e/support/nx.ts';
 import { temporaryPlace } from '../e2e/support/place.ts';
-import { beginsWith, endlessRun, expectProven, expectSavedOnStop } from './support/attempts.ts';
+import { workspace } from '../e2e/support/program.ts';
+import { beginsWith, endlessRun, expectProven, expectSavedOnStop, trainsAgain } from './support/attempts.ts';
 import { twoNodes, untilIdle, whyNot } from './support/nodes.ts';
 import { startSshd } from './support/sshd.ts';
 
@@ -39,4 +42,29 @@ it('trains on --hosts over sshd, leaves nothing behind, and resumes with the hos
   await untilIdle(nodes);
   expect(await expectProven(place, folder, steps)).toEqual([2, 2, 1]);
   expect(readdirSync(b.disk)).toEqual([]);
+});
+
+it('stops on SIGTERM to Nx, and continues on both hosts by the command that it printed', async ({ skip }) => {
+  const reason = whyNot('sshd', 'ssh', 'ssh-keygen');
+  skip(reason !== '', reason);
+  using place = temporaryPlace();
+  await using nodes = await twoNodes(place);
+  await startSshd(place, nodes);
+  const inClone = (line: string) => nodes.a.start(['sh', '-c', `cd '${workspace}' && exec ${line}`], withoutOuterNx());
+  const narrow = '--set=model.depth=10 --set=model.width=0.0625 --image-size=16 --batch-size=8 --epochs=10000';
+  const where = `--hosts=hosta,hostb --data=${place.data} --run-dir="${place.path}/runs/a job" --skip-embeddings`;
+  const folder = 'disk-0/a job';
+
+  const first = inClone(`${NX} run coordinator:launch:face-r100 ${narrow} ${where}`);
+  await trainsAgain(place, folder, 1, first);
+  first.child.kill('SIGTERM');
+  await once(first.child, 'exit');
+  const steps = expectSavedOnStop(place, folder, 1);
+  const [, printed = ''] = await first.printed(/Resume it: +(npx nx run .*)\n/);
+  await untilIdle(nodes);
+
+  const second = inClone(`${printed} --steps=${steps + 2}`);
+  expect((await second.ended).code, second.output).toBe(0);
+  expect(second.output).toContain('on 2 nodes');
+  expect(await expectProven(place, folder, steps + 2)).toEqual([2, 2]);
 });

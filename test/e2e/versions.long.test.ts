@@ -1,4 +1,4 @@
-import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { decodeControl } from '@circlet/protocol';
 import { describe, expect, it } from 'vitest';
@@ -25,6 +25,20 @@ function otherRelease(place: Place): string {
   return join(app, 'dist/main.js');
 }
 
+/** A worker program of this version whose Circle loss has been changed. */
+function otherLoss(place: Place): string {
+  const scope = join(place.path, 'edited/node_modules/@circlet');
+  for (const [name, folder] of Object.entries({ worker: 'apps/worker', common: 'packages/common' }))
+    for (const entry of ['dist', 'package.json'])
+      cpSync(join(workspace, folder, entry), join(scope, name, entry), { recursive: true });
+  const chunks = readdirSync(join(scope, 'worker/dist/program')).map((name) =>
+    join(scope, 'worker/dist/program', name),
+  );
+  const chunk = chunks.find((path) => readFileSync(path, 'utf8').includes('optimumPositive: 1 +')) as string;
+  writeFileSync(chunk, readFileSync(chunk, 'utf8').replace('optimumPositive: 1 +', 'optimumPositive: 5 +'));
+  return join(scope, 'worker/dist/main.js');
+}
+
 it('a Node that is too old is named by each program', async () => {
   const older = ['--import', 'data:text/javascript,process.getBuiltinModule=undefined'];
   for (const entry of [entries.circlet, entries.worker]) {
@@ -35,9 +49,9 @@ it('a Node that is too old is named by each program', async () => {
 });
 
 describe('programs of different releases', () => {
-  it('a coordinator refuses a worker of another release and a message of another protocol, and trains with one that fits', async () => {
+  it('a coordinator refuses a worker of another release, one with other code and a message of another protocol, and trains with one that fits', async () => {
     using place = temporaryPlace();
-    await using coordinator = serve(place, ['--workers=1', `--recipe=${place.recipe({ steps: 3 })}`]);
+    await using coordinator = serve(place, ['--workers=1', '--run-dir=job', `--recipe=${place.recipe({ steps: 3 })}`]);
     const flag = await coordinatorFlagOf(coordinator);
 
     await using stranger = start(process.execPath, [otherRelease(place), 'join', flag], { cwd: place.path });
@@ -45,6 +59,11 @@ describe('programs of different releases', () => {
     expect(stderr).toContain('9.9.9');
     expect(stderr).not.toContain('    at ');
     expect(code).toBe(2);
+
+    await using edited = start(process.execPath, [otherLoss(place), 'join', flag], { cwd: place.path });
+    const { codeHash } = JSON.parse(readFileSync(join(place.path, 'job/run.json'), 'utf8')) as { codeHash: string };
+    expect(codeHash).toMatch(/^[\da-f]{16}$/);
+    expect(await edited.ended).toMatchObject({ code: 2, stderr: expect.stringContaining(codeHash) as string });
 
     const socket = new Dealer({ sendTimeout: DEADLINE_MS, receiveTimeout: DEADLINE_MS });
     try {
@@ -61,7 +80,7 @@ describe('programs of different releases', () => {
     await coordinator.logged(({ event, text = '' }) => event === 'warning' && /\b99\b/.test(text));
 
     const metrics = await getText(`${await originOf(coordinator)}/metrics`);
-    expect(metrics).toMatch(/circlet_errors_total\{code="CIRCLET_COORDINATOR_VERSION".*\} 1$/m);
+    expect(metrics).toMatch(/circlet_errors_total\{code="CIRCLET_COORDINATOR_VERSION".*\} 2$/m);
     expect(metrics).toMatch(/circlet_errors_total\{code="CIRCLET_PROTOCOL_VERSION".*\} 1$/m);
     await using fitting = worker(['join', flag], { cwd: place.path });
     await Promise.all([succeeded(fitting), succeeded(coordinator)]);

@@ -13,6 +13,7 @@ export const ENVIRONMENT_VARIABLES: Readonly<Record<string, string | null>> = {
   CIRCLET_HANG_TIMEOUT: 'The default of `--hang-timeout`, in seconds.',
   CIRCLET_HEARTBEAT_TIMEOUT: 'The default of `--heartbeat-timeout`, in seconds.',
   CIRCLET_OVER_SSH: null,
+  CIRCLET_RESUME_COMMAND: null,
   CIRCLET_S3_CACHE_GB: 'The size limit of the local cache of `s3://` datasets, in GB. The default is 10.',
   CIRCLET_S3_RETRY_SECONDS: 'How long a failing S3 request is retried. The default is 60.',
   CIRCLET_SECRET: 'The shared secret with which the tasks of a multi-node job authenticate each other.',

@@ -174,8 +174,8 @@ export const ERRORS: Readonly<Record<string, ErrorHelp>> = {
     remedy: 'Correct what the message names.',
   },
   CIRCLET_COORDINATOR_VERSION: {
-    cause: 'A worker of another release tried to join.',
-    remedy: 'Install the same Circlet release on all nodes.',
+    cause: 'A worker of another release, or one that was built from other sources, tried to join.',
+    remedy: 'Check out or install the same commit on all nodes.',
   },
   CIRCLET_COORDINATOR_WORKER_LOST: {
     cause: 'A worker exited before training finished.',
@@ -203,7 +203,8 @@ export const ERRORS: Readonly<Record<string, ErrorHelp>> = {
   },
   CIRCLET_DATA_CHANGED: {
     cause: "The dataset's files have changed since the checkpoint was saved.",
-    remedy: "Resume with the original files, or start a new run from the model's weights.",
+    remedy:
+      "Resume with the original files, or start a new run from the model's weights. If their names and sizes are the same, `--allow-changed-images` resumes on the new ones.",
   },
   CIRCLET_DATA_DETECTOR: {
     cause: 'The face detector cannot be downloaded, is not YuNet, or is missing from the folder of its model.',

@@ -1,8 +1,11 @@
 #!/usr/bin/env node
 import { CIRCLET_VERSION, errorText, EXIT } from '@circlet/common';
 import { parseOptions, parserOf } from './cli/command.ts';
+import { recordResumeCommand } from './cli/record-resume-command.ts';
 import { loadCommand } from './commands.ts';
 import { exitCodeOf } from './errors.ts';
+
+const TRAINING_COMMANDS = ['train', 'launch', 'serve'];
 
 // The reader of the output may be gone (npx was killed, or a pipe closed). The run still reaches its orderly end.
 process.stdout.on('error', () => undefined);
@@ -21,7 +24,9 @@ async function main([name = 'help', ...args]: readonly string[]): Promise<number
   }
   const command = await loadCommand(name);
   const parser = parserOf(name, command);
-  return command.run(parseOptions<never>(parser, command, args), parser.args);
+  const options = parseOptions<never>(parser, command, args);
+  if (TRAINING_COMMANDS.includes(name)) recordResumeCommand(name, command, await loadCommand('launch'), parser);
+  return command.run(options, parser.args);
 }
 
 try {

@@ -1,6 +1,9 @@
-import { readFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
+import { join, relative } from 'node:path';
 import { bundleProgram } from '../../../tools/nx-plugin/bundle-program.mjs';
+import { sourceDigest } from '../../../tools/nx-plugin/source-digest.mjs';
+import { ROOT, workspaceDependencies } from '../../../tools/nx-plugin/workspace.mjs';
 
 /** `loadTfjsNode` makes its own `require` with this line. Without the line, esbuild follows the calls. */
 const OWN_REQUIRE = 'const require = createRequire(import.meta.url);';
@@ -34,3 +37,11 @@ const tfjsKernels = {
 };
 
 await bundleProgram(import.meta.url, [tfjsKernels]);
+
+const folder = join(import.meta.dirname, '..');
+const dist = join(folder, 'dist');
+const projects = [folder, ...workspaceDependencies(folder)].map((path) => relative(ROOT, path).replaceAll('\\', '/'));
+// The manifests among the sources pin the exact versions of the libraries.
+const { CODE_FILE, programDigest } = await import('../dist/code-hash.js');
+const code = { sources: sourceDigest(ROOT, projects), program: programDigest(dist) };
+await writeFile(join(dist, CODE_FILE), JSON.stringify(code));

@@ -1,6 +1,6 @@
 import { basename } from 'node:path';
 import { DETECTOR_FILE, type RunFolder, runFolderClient } from '@circlet/checkpoint';
-import { WorkerUsageError } from '@circlet/common';
+import { CircletError, WorkerUsageError } from '@circlet/common';
 import { DetectorError, type ImageDataset } from '@circlet/data';
 import { faceDetector, openVerificationSets, type VerificationSet } from '@circlet/inference';
 import { activePlugins, mustMatchPlugins } from '@circlet/plugins';
@@ -49,6 +49,8 @@ export interface BuildOptions {
   readonly metrics: PageAccess;
   /** The number of processes that decode images. Default: the recipe's, else what suits the device. */
   readonly decoders?: number | undefined;
+  /** The index of this worker among those that its coordinator started, or −1 if a user started it. */
+  readonly slot?: number;
 }
 
 type Compute = NonNullable<ControlBodies['ready']['compute']>;
@@ -150,7 +152,7 @@ export async function buildWorker(
     decoders,
     welcome.runDirectory,
     faceFinder,
-  ).catch(stopServerAndThrow);
+  ).catch((error: unknown) => stopServerAndThrow(withDataFlagHint(error, options)));
   // The training record lists what the model is trained on. Rank 0 computes it here, while no rank waits for it. An
   // error is ignored, because it is reported when the record is saved.
   if (welcome.rank === 0) {
@@ -290,4 +292,11 @@ async function findTrainingFaces(
     items,
     onShare: onProgress,
   });
+}
+
+/** Tells a user who started this worker that the data may lie elsewhere on this host. */
+function withDataFlagHint(error: unknown, { data, slot = -1 }: BuildOptions): unknown {
+  const isMissing = error instanceof CircletError && error.code === 'CIRCLET_DATA_MISSING';
+  if (!isMissing || data !== undefined || slot >= 0) return error;
+  return Object.assign(error, { message: `${error.message}, or give join this host's path with --data=PATH` });
 }

@@ -25,6 +25,7 @@ export interface JoinOptions extends Omit<ParticipateOptions, keyof PeerSecurity
   /** The run's peer timeout, which the coordinator gives to the workers that it starts. Others learn it when they join. */
   readonly peerTimeoutMs?: number | undefined;
   readonly circletVersion: string;
+  readonly codeHash?: string;
   /** Prints a line for the user who started this worker by hand. */
   readonly print: (text: string) => void;
 }
@@ -147,7 +148,7 @@ async function hostForPeers(coordinator: string): Promise<string | undefined> {
 
 /** Connects to the coordinator. Returns null if the user asks the worker to leave before the answer arrives. */
 async function join(
-  { coordinator, slot, patienceMs, peerTimeoutMs, circletVersion, leave }: JoinOptions,
+  { coordinator, slot, patienceMs, peerTimeoutMs, circletVersion, codeHash = '', leave }: JoinOptions,
   instance: string,
   token: JoinToken | null,
   isRejoining: boolean,
@@ -157,7 +158,7 @@ async function join(
   try {
     const gpu = selectedDevice()?.gpu ?? null;
     const hardware = { device: gpu === null ? 'cpu' : 'gpu', nativeBf16: hasNativeBf16(gpu === null ? [] : [gpu]) };
-    const self = { circletVersion, host: hostname(), pid: process.pid, slot, instance, hardware };
+    const self = { circletVersion, codeHash, host: hostname(), pid: process.pid, slot, instance, hardware };
     return await joinCoordinator(coordinator, self, patienceMs, token, peerTimeoutMs, cancel);
   } catch (error) {
     if (cancel?.aborted === true) return null;

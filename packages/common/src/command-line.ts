@@ -10,7 +10,8 @@ export function commandLine(name: string): string {
   return calledAs === 'nx' ? `npx nx run ${NX_PROJECTS[name] ?? 'coordinator'}:${name}` : `${calledAs} ${name}`;
 }
 
-/** Puts a path with spaces into double quotes, which sh, cmd and PowerShell all understand. */
+/** Quotes a path that a shell would split or expand. Double quotes are preferred, as sh, cmd and PowerShell all understand them. */
 export function quotedPath(path: string): string {
-  return path.includes(' ') ? `"${path}"` : path;
+  if (/["$`!]/.test(path)) return `'${path.replaceAll("'", `'\\''`)}'`;
+  return /[\s'&|;<>()*?[\]{}#]/.test(path) ? `"${path}"` : path;
 }

@@ -274,9 +274,9 @@ export class OutsidePlanError extends DataError {
 export class DataChangedError extends DataError {
   readonly code = 'CIRCLET_DATA_CHANGED';
 
-  constructor(dataset: string, expected: string, found: string) {
+  constructor(dataset: string, expected: string, found: string, furtherRemedy = '') {
     super(
-      `data: the saved state belongs to fingerprint ${expected}, ${dataset} has ${found}: files were added, removed or changed; resume with the same files, or fine-tune on these: replace --resume with --recipe=RUN/recipe.yaml --set=model.initialWeights=RUN`,
+      `data: the saved state belongs to fingerprint ${expected}, ${dataset} has ${found}: files were added, removed or changed; resume with the same files, or fine-tune on these: replace --resume with --recipe=RUN/recipe.yaml --set=model.initialWeights=RUN${furtherRemedy}`,
     );
   }
 }

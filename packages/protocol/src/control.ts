@@ -38,9 +38,9 @@ type FieldsWithId<T> = { readonly id: number } & Partial<Fields<T>>;
 
 /** The body of each control message between a worker and the coordinator. proto/control.proto explains them. */
 export interface ControlBodies {
-  readonly join: FieldsWithOptional<circlet.control.Join, 'hardware'>;
+  readonly join: FieldsWithOptional<circlet.control.Join, 'hardware' | 'codeHash'>;
   readonly available: FieldsWithOptional<circlet.control.Available, 'shardedHead'>;
-  readonly ready: FieldsWithOptional<circlet.control.Ready, 'compute'>;
+  readonly ready: FieldsWithOptional<circlet.control.Ready, 'compute' | 'data'>;
   readonly suspect: Fields<circlet.control.Suspect>;
   readonly leaving: Fields<circlet.control.Leaving>;
   readonly progress: Fields<circlet.control.Progress>;
@@ -68,7 +68,7 @@ export interface ControlBodies {
   readonly fileRequest: FieldsWithId<circlet.control.FileRequest> & { readonly operation: string };
   readonly fileAnswer: FieldsWithId<circlet.control.FileAnswer>;
   readonly welcome: FieldsWithOptional<circlet.control.Welcome, 'memoryPlans'>;
-  readonly prepare: Fields<circlet.control.Prepare>;
+  readonly prepare: FieldsWithOptional<circlet.control.Prepare, 'data' | 'allowsChangedImages'>;
   readonly commit: Fields<circlet.control.Commit>;
   readonly abandon: Fields<circlet.control.Abandon>;
   readonly drain: Fields<circlet.control.Drain>;

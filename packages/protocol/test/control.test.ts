@@ -24,7 +24,14 @@ const member = fc.record({ rank: u32, host: text, pid: u32, endpoints: texts });
 
 /** Any body of each kind; a kind or a field that is missing here is a type error. */
 const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
-  join: fc.record({ circletVersion: text, host: text, pid: u32, slot: fc.integer({ min: -1 }), instance: text }),
+  join: fc.record({
+    circletVersion: text,
+    codeHash: text,
+    host: text,
+    pid: u32,
+    slot: fc.integer({ min: -1 }),
+    instance: text,
+  }),
   available: fc.record({
     generation: u32,
     hasState: fc.boolean(),
@@ -60,6 +67,7 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
     notes: texts,
     firstBatch: u32,
     generation: u32,
+    data: fc.record({ copy: text, hash: text, isReference: fc.boolean(), differs: fc.boolean(), differingImage: text }),
   }),
   progress: fc.record({
     step: u32,
@@ -228,6 +236,8 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
     source: fc.integer({ min: -1 }),
     receivers: fc.array(u32, { maxLength: 3 }),
     resumePath: text,
+    data: fc.record({ hash: text, copies: texts }),
+    allowsChangedImages: fc.boolean(),
   }),
   commit: fc.record({ generation: u32 }),
   abandon: fc.record({ generation: u32, reason: text }),

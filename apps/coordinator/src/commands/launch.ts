@@ -225,6 +225,10 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
         value: 'RUN',
         help: 'Resume from the last checkpoint of a run, such as runs/latest or s3://bucket/run',
       },
+      {
+        name: 'allow-changed-images',
+        help: 'Resume although the images differ from those of the checkpoint; their names and sizes must be the same',
+      },
       { name: 'runs', value: 'FOLDER', help: 'Folder in which runs are created', default: 'runs' },
       {
         name: 'run-dir',

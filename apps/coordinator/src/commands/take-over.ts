@@ -11,6 +11,7 @@ import { parseTimeouts, type TimeoutFlags } from '../operations/timeout-flags.ts
 import { type Predecessor, readPredecessor } from '../failover/predecessor.ts';
 import type { JobOptions } from '../job/job-options.ts';
 import { runJob } from '../job/run-job.ts';
+import { setResumeCommand } from '../output/resume-command.ts';
 import { DEFAULT_MAX_FAILURES } from '../membership/quarantine.ts';
 import { reporterOf } from '../operations/launch.ts';
 
@@ -61,6 +62,8 @@ export async function takeOver(flags: TakeOverFlags, run: string = followLatest(
   reporter.note(
     `Circlet ${CIRCLET_VERSION} is taking over ${predecessor.state.membership.settings.runDirectory} (recipe ${recipe.name}).`,
   );
+  const { resumeCommand } = predecessor.state.membership.settings;
+  if (resumeCommand !== undefined) setResumeCommand(resumeCommand);
   const warning = pageWarning(options.metrics);
   if (warning !== null) reporter.warn(warning);
   try {

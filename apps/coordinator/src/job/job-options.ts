@@ -2,6 +2,7 @@ import { formatRecipe, type MemoryPlan, type Recipe, type WrittenRecipe, withBf1
 import type { PageAccess } from '@circlet/security';
 import type { PrefixLock } from '@circlet/storage';
 import type { DeviceChoice } from '@circlet/tensorflow/hardware';
+import type { MembershipSettings } from '../membership/state.ts';
 import type { Timeouts } from '../membership/timeouts.ts';
 import type { AccessOptions } from '../security/job-security.ts';
 import type { TraceOptions } from '../telemetry/timeline/run-timeline.ts';
@@ -103,8 +104,11 @@ export interface GroupRun {
   hasTrained(): boolean;
 }
 
-/** The limits and delays of elastic training. */
-export interface MembershipOptions {
+/** Who may train in the run, and the limits and delays of elastic training. */
+export interface MembershipOptions extends Pick<
+  MembershipSettings,
+  'codeHash' | 'allowsChangedImages' | 'resumeCommand'
+> {
   readonly minWorkers: number;
   readonly maxWorkers: number;
   /** The shortest time that workers train before the run resizes to admit new ones. */

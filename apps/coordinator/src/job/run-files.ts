@@ -61,6 +61,7 @@ export function writeRunSettings(options: JobOptions, directory: RunDirectory): 
   if (existsSync(recordPathOrEmpty)) directory.write(TRAINING_RECORD_FILE, readFileSync(recordPathOrEmpty, 'utf8'));
   const settings = {
     circlet: circletVersion,
+    codeHash: options.membership.codeHash,
     node: process.version,
     workers: numWorkers,
     shards: numShards,

@@ -54,11 +54,15 @@ export async function listenForTasks(
   { host, port }: { readonly host: string | undefined; readonly port: number },
   secret: string,
   onChannel: (channel: Channel) => void,
+  onWrongSecret?: (host: string) => void,
 ): Promise<() => void> {
   const psk = keyOf(secret, port);
   const server = createServer({ ...TLS, pskCallback: () => psk, handshakeTimeout: HANDSHAKE_TIMEOUT_MS });
   server.on('secureConnection', (socket) => onChannel(channelOf(socket)));
-  server.on('tlsClientError', (_error, socket) => socket.destroy());
+  server.on('tlsClientError', (error, socket) => {
+    if (isWrongSecret(error)) onWrongSecret?.(withoutIPv6Prefix(socket.remoteAddress));
+    socket.destroy();
+  });
   // A peer that never finishes its handshake must not delay this process's exit.
   server.on('connection', (socket: Socket) => socket.unref());
   try {
@@ -84,12 +88,20 @@ export async function connectToTask(host: string, port: number, secret: string, 
   return channelOf(socket.setTimeout(0));
 }
 
+/** A handshake fails in this way if the peer has another secret. Other failures mean that it is another program. */
+export function isWrongSecret({ code = '' }: NodeJS.ErrnoException): boolean {
+  return /^ERR_SSL_.*(?:BAD_RECORD_MAC|DECRYPT)/.test(code);
+}
+
+function withoutIPv6Prefix(address = ''): string {
+  return address.replace(/^::ffff:(?=\d+\.)/, '');
+}
+
 function keyOf(secret: string, port: number): Buffer {
   return Buffer.from(hkdfSync('sha256', secret, '', `circlet rendezvous ${port}`, 32));
 }
 
 function channelOf(socket: Socket): Channel {
-  const withoutIPv6Prefix = (address = ''): string => address.replace(/^::ffff:(?=\d+\.)/, '');
   socket.setKeepAlive(true, KEEP_ALIVE_MS).setNoDelay(true);
   const lines = createInterface({ input: socket });
   // The iterator is created at once, so that it buffers the lines that arrive before anyone reads.

@@ -6,7 +6,7 @@ import { waitForExit } from '../job/local-workers.ts';
 import { hostProcessTree } from '../processes/process-tree.ts';
 import { startWorkers, type WorkerProcesses } from '../processes/worker-processes.ts';
 import type { Reporter } from '../output/reporter.ts';
-import { type Channel, connectToTask, type TaskMessage } from './channel.ts';
+import { type Channel, connectToTask, isWrongSecret, type TaskMessage } from './channel.ts';
 import type { Offer } from './placement.ts';
 import { type JobSecret, SECRET_VARIABLE } from './secret.ts';
 
@@ -33,8 +33,6 @@ export interface FollowOptions {
 }
 
 const RETRY_MS = 250;
-/** A handshake fails in this way if the peer has another secret. Other failures mean that another program has the port. */
-const WRONG_KEY = /^ERR_SSL_.*(?:BAD_RECORD_MAC|DECRYPT)/;
 /** A follower logs why it is still waiting after this time. */
 const WARN_AFTER_MS = 15_000;
 
@@ -82,7 +80,7 @@ async function tryToFollow(
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
     // A secret from a file is read again at each attempt, but any other stays wrong.
-    if (secret.file === null && WRONG_KEY.test(code ?? '')) {
+    if (secret.file === null && isWrongSecret(error as Error)) {
       throw new UsageError(
         `The secret of this task was rejected by ${where}. Set the same ${SECRET_VARIABLE} on all nodes. If another job uses that port, choose one with --rendezvous=HOST:PORT.`,
       );

@@ -1,10 +1,12 @@
-import { UsageError } from '@circlet/common';
+import { listSome, UsageError } from '@circlet/common';
 import { isLoopback } from '@circlet/security';
 import { exitCodeOf, NodeFaultError, RendezvousError } from '../errors.ts';
 import type { TaskGroup } from '../job/job-options.ts';
+import { otherCode } from '../membership/describe.ts';
 import { type Channel, listenForTasks, type TaskMessage } from './channel.ts';
 import type { Leader } from './follower.ts';
 import type { Offer } from './placement.ts';
+import { SECRET_VARIABLE } from './secret.ts';
 import { LOOPBACK, type Task } from './task.ts';
 import { type ConnectedTasks, type Follower, taskGroup } from './task-group.ts';
 import type { TaskStop } from './task-stop.ts';
@@ -46,7 +48,12 @@ export async function acceptFollowers(
 ): Promise<Followers> {
   const rendezvous = new Rendezvous(leaderOffer, stop);
   const address = { host: task.host === LOOPBACK ? LOOPBACK : undefined, port: task.port };
-  const stopListening = await listenForTasks(address, secret, (channel) => void rendezvous.serve(channel));
+  const stopListening = await listenForTasks(
+    address,
+    secret,
+    (channel) => void rendezvous.serve(channel),
+    (host) => rendezvous.rejectedHosts.add(host),
+  );
   const { present } = rendezvous;
   return {
     gather: (timeoutMs) => rendezvous.gather(task, timeoutMs, Math.min(lastCallMs, timeoutMs / 2)),
@@ -68,6 +75,8 @@ class Rendezvous implements ConnectedTasks {
   readonly leaderOffer: Offer;
   /** The connected followers, by rank. */
   readonly present = new Map<number, Follower>();
+  /** The addresses from which a task has connected with another secret. */
+  readonly rejectedHosts = new Set<string>();
   /** The result of `gather`. */
   offers: readonly Offer[] = [];
   /** The task group sets these callbacks when it starts the workers. */
@@ -122,7 +131,7 @@ class Rendezvous implements ConnectedTasks {
     const { leaderOffer, present } = this;
     const { signal } = this.#stop;
     return new Promise((resolve, reject) => {
-      const timer = setTimeout(() => reject(missingTasks(task, present, timeoutMs)), timeoutMs).unref();
+      const timer = setTimeout(() => reject(missingTasks(task, this, timeoutMs)), timeoutMs).unref();
       let lastCall: NodeJS.Timeout | undefined;
       const finishIfGathered = (isLastCallOver = false): void => {
         if (this.#hasGathered) return;
@@ -177,6 +186,9 @@ function problemOf(offer: Offer, leaderOffer: Offer, all: readonly Offer[]): Err
       `${who} runs Circlet ${offer.version}, and task ${leaderOffer.rank} runs ${leaderOffer.version}. Install the same release on all nodes.`,
     );
   }
+  if (offer.codeHash !== leaderOffer.codeHash) {
+    return new UsageError(`${otherCode(who, offer.codeHash, `task ${leaderOffer.rank}`, leaderOffer.codeHash)}.`);
+  }
   if (offer.size !== leaderOffer.size || (offer !== leaderOffer && offer.rank === leaderOffer.rank)) {
     return new UsageError(
       `${who} belongs to a job of ${offer.size} tasks, and task ${leaderOffer.rank} to one of ${leaderOffer.size}. Give all nodes the same --nodes, and each its own rank.`,
@@ -198,9 +210,13 @@ function dismiss(channel: Channel, error: Error): Promise<void> {
   return channel.close();
 }
 
-function missingTasks({ rank, size, port }: Task, present: ReadonlyMap<number, unknown>, timeoutMs: number): Error {
+function missingTasks({ rank, size, port }: Task, { present, rejectedHosts }: Rendezvous, timeoutMs: number): Error {
   const missing = [...Array(size).keys()].filter((other) => other !== rank && !present.has(other));
+  const remedy =
+    rejectedHosts.size === 0
+      ? 'Read their output, and check the firewall. To train in this process alone, pass --standalone.'
+      : `Connections from ${listSome([...rejectedHosts])} had another secret. Set the same ${SECRET_VARIABLE} on all nodes.`;
   return new RendezvousError(
-    `Of ${size} tasks, these have not reached port ${port} of this node within ${timeoutMs / 1000} s: ${missing.join(', ')}. Read their output, and check the firewall. To train in this process alone, pass --standalone.`,
+    `Of ${size} tasks, these have not joined at port ${port} of this node within ${timeoutMs / 1000} s: ${missing.join(', ')}. ${remedy}`,
   );
 }

@@ -6,6 +6,7 @@ import { UsageError } from '@circlet/common';
  */
 export interface Offer {
   readonly version: string;
+  readonly codeHash?: string;
   readonly rank: number;
   readonly size: number;
   readonly host: string;

@@ -4,6 +4,7 @@ import { join, resolve } from 'node:path';
 import { CIRCLET_VERSION, commandLine, EXIT, expandHome, messageOf, UsageError } from '@circlet/common';
 import { chooseGpus } from '@circlet/tensorflow/hardware';
 import { installForDevice } from '@circlet/tensorflow/install';
+import { codeHash } from '@circlet/worker/tasks';
 import type { Caller } from '../caller.ts';
 import { allocatedCores } from '../settings/defaults.ts';
 import { deviceChoice } from '../settings/parse-values.ts';
@@ -161,7 +162,7 @@ function defaultSecret({ rank, port }: Task, { security, runs, runDir }: RunTask
 async function offerOf({ rank, size }: Task, flags: RunTaskFlags, signal: AbortSignal): Promise<Offer> {
   const status = existsSync('/proc/self/status') ? readFileSync('/proc/self/status', 'utf8') : '';
   const offer: Offer = {
-    ...{ version: CIRCLET_VERSION, rank, size, host: hostname(), gpus: [], problem: null },
+    ...{ version: CIRCLET_VERSION, codeHash: codeHash(), rank, size, host: hostname(), gpus: [], problem: null },
     cpuSet: /^Cpus_allowed_list:\s*(.*)$/m.exec(status)?.[1] ?? '',
     ...allocatedCores(process.env),
     // The steps of this node's newest checkpoints decide which task leads.

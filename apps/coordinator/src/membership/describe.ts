@@ -1,5 +1,6 @@
+import { basename, dirname } from 'node:path';
 import { quotedPath } from '@circlet/common';
-import type { MembershipState, MemberState } from './state.ts';
+import type { MembershipState, MemberState, ResumeCommand } from './state.ts';
 
 /** Names a worker in a message, such as `rank 1 (pid 512 on gpu-01)`. */
 export function describe({ rank, join }: MemberState): string {
@@ -14,18 +15,32 @@ export function describeStep({ hasTrained, step }: MembershipState): string {
   return hasTrained ? ` in step ${step}` : ' before the first step';
 }
 
-/** Returns the flags that resume a run. Without `--run-dir`, a run in a bucket would continue on the local disk. */
-export function resumeFlags(run: string): string {
-  return `--resume=${quotedPath(run)}${run.startsWith('s3://') ? ` --run-dir=${run}` : ''}`;
+/** Spells the command that resumes a run. Without `--run-dir`, a run in a bucket would continue on the local disk. */
+export function resumeLine(run: string, command: ResumeCommand | undefined): string {
+  const { line, isInPlace = false, plugins = [] } = command ?? {};
+  const runDir = isInPlace || run.startsWith('s3://') ? `--run-dir=${quotedPath(run)}` : [];
+  return [line ?? [], `--resume=${quotedPath(run)}`, runDir, plugins].flat().join(' ');
 }
 
 /** Appends to a failure's message how the run can be resumed. */
 export function withResumeHint(message: string, { lastCheckpoint, settings }: MembershipState): string {
-  const hint =
-    lastCheckpoint === null
-      ? '. There was no checkpoint yet'
-      : `. The last checkpoint is ${lastCheckpoint}. Resume with ${resumeFlags(settings.runUrl ?? settings.runDirectory)}`;
-  return `${message.replace(/\.$/, '')}${hint}`;
+  const { resumePath, runDirectory, runUrl, resumeCommand } = settings;
+  const text = message.replace(/\.$/, '');
+  if (lastCheckpoint === null && resumePath === '') return `${text}. There was no checkpoint yet`;
+  const resume = `Resume${resumeCommand?.how === undefined ? '' : ` ${resumeCommand.how},`} with`;
+  const ownRun = resumeLine(runUrl ?? runDirectory, resumeCommand);
+  if (lastCheckpoint !== null) return `${text}. The last checkpoint is ${lastCheckpoint}. ${resume} ${ownRun}`;
+  // `resumePath` is one checkpoint, or a run's folder of them.
+  const origin = basename(resumePath) === 'checkpoints' ? dirname(resumePath) : resumePath;
+  const line =
+    origin === runDirectory ? ownRun : resumeLine(origin, resumeCommand && { ...resumeCommand, isInPlace: false });
+  return `${text}. The checkpoint that it resumed from, in ${resumePath}, is intact. ${resume} ${line}`;
+}
+
+/** Explains that two processes of one version were built from different sources. */
+export function otherCode(who: string, hash: string | undefined, other: string, otherHash: string | undefined): string {
+  const [own, expected] = [hash, otherHash].map((text) => text || 'an earlier release');
+  return `${who} has other code (${own}) than ${other} (${expected}). Check out or install the same commit on all hosts, without local changes`;
 }
 
 export function workers(count: number): string {

@@ -104,7 +104,11 @@ function prepare(state: MembershipState, nowMs: number, candidates: readonly Can
     pid,
     endpoints,
   }));
-  const prepared = { generation, members: peers, ...startingPoint(state, chosen) };
+  const images = {
+    ...(state.data && { data: state.data }),
+    ...(state.settings.allowsChangedImages && { allowsChangedImages: true }),
+  };
+  const prepared = { generation, members: peers, ...startingPoint(state, chosen), ...images };
   const rankOf = new Map(chosen.map(({ id }, rank) => [id, rank]));
   const members = state.members.map((member) => {
     const rank = rankOf.get(member.id) ?? -1;

@@ -1,4 +1,5 @@
 import { type ControlBodies, differingArithmetic } from '@circlet/protocol';
+import { otherCode } from './describe.ts';
 import { drain, drainForNewcomers } from './draining.ts';
 import { onStop } from './ending.ts';
 import { candidatesOf, formIfPossible, release } from './forming.ts';
@@ -32,6 +33,10 @@ export function onJoin(state: MembershipState, id: string, nowMs: number, join: 
     const reason =
       `the worker on ${join.host} runs circlet ${join.circletVersion}, ` +
       `but the run uses ${settings.circletVersion}. Install the same release on all hosts`;
+    return refuse(state, id, join, 'CIRCLET_COORDINATOR_VERSION', reason);
+  }
+  if (settings.codeHash !== undefined && join.codeHash !== settings.codeHash) {
+    const reason = otherCode(`the worker on ${join.host}`, join.codeHash, 'the run', settings.codeHash);
     return refuse(state, id, join, 'CIRCLET_COORDINATOR_VERSION', reason);
   }
   const mismatch = deviceMismatch(state, join);

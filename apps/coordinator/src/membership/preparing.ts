@@ -1,4 +1,5 @@
 import type { ControlBodies } from '@circlet/protocol';
+import { dataDisagreement, type Disagreement, withCheckedCopies } from './data-agreement.ts';
 import { end, stopMessages } from './ending.ts';
 import { drainForLeavers, refuse } from './joining.ts';
 import { abandon } from './losing.ts';
@@ -31,10 +32,14 @@ export function onReady(
   const isAwaited = (other: MemberState): boolean => other.ready === null && isInGeneration(other);
   if (updated.members.some(isAwaited)) return { state: updated, effects: [] };
   const groupMembers = updated.members.filter(isInGeneration).sort((a, b) => a.rank - b.rank);
+  const otherData = dataDisagreement(updated, groupMembers);
+  if (otherData !== null) return onDisagreement(updated, nowMs, otherData);
   const [first, ...others] = groupMembers as [MemberState, ...MemberState[]];
   for (const other of others) {
     const difference = describeDisagreement(first, other);
-    if (difference !== null) return onDisagreement(updated, nowMs, first, other, difference);
+    if (difference === null) continue;
+    const message = `rank ${first.rank} on ${first.join.host} and rank ${other.rank} on ${other.join.host} ${difference}`;
+    return onDisagreement(updated, nowMs, { members: [other.hasTrained ? first : other], message });
   }
   return commit(updated, nowMs, groupMembers);
 }
@@ -51,6 +56,7 @@ function commit(state: MembershipState, nowMs: number, groupMembers: readonly Me
   const running: MembershipState = {
     ...state,
     ...{ phase: 'running', members, step, hasTrained: true, sinceMs: nowMs, blamed: null },
+    data: withCheckedCopies(state, groupMembers),
   };
   const reason = 'all workers are ready and agree';
   const committed: Decision = {
@@ -81,22 +87,17 @@ function markOutdated(member: MemberState): MemberState {
   return { ...member, isOutdated: true, waitingReport: { ...member.waitingReport, hasState: false } };
 }
 
-/** Refuses a new worker whose data, step or graphs differ. Before the first step, a difference ends the run. */
-function onDisagreement(
-  state: MembershipState,
-  nowMs: number,
-  first: MemberState,
-  other: MemberState,
-  difference: string,
-): Decision {
+/** Refuses new workers whose data, step or graphs differ. Before the first step, a difference ends the run. */
+function onDisagreement(state: MembershipState, nowMs: number, { members, message }: Disagreement): Decision {
   const code = 'CIRCLET_COORDINATOR_PLANS_DIFFER';
-  const message = `rank ${first.rank} on ${first.join.host} and rank ${other.rank} on ${other.join.host} ${difference}`;
   // A member's `hasTrained` is about that worker, and the state's is about the whole run.
-  const newcomer = [other, first].find(({ hasTrained }) => !hasTrained);
-  if (!state.hasTrained || newcomer === undefined) {
+  if (!state.hasTrained || members.some(({ hasTrained }) => hasTrained)) {
     return end(state, { kind: 'failed', code, userError: true, message }, message);
   }
-  const refused = refuse(withoutMember(state, newcomer.id), newcomer.id, newcomer.join, code, message);
+  const refused = members.reduce<Decision>(
+    (decision, { id, join }) => andThen(decision, (next) => refuse(withoutMember(next, id), id, join, code, message)),
+    { state, effects: [] },
+  );
   return andThen(refused, (next) => abandon(next, nowMs, message));
 }
 

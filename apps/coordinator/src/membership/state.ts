@@ -103,6 +103,8 @@ export interface MembershipState {
   readonly ended: { readonly outcome: Outcome; readonly reason: string } | null;
   /** The hardware and settings that decide a result's bits. It is set in deterministic mode, by the first worker. */
   readonly arithmetic: Arithmetic | null;
+  /** The hash of the images that the run trains on, and the copies of them that have been compared. */
+  readonly data?: ControlBodies['prepare']['data'];
 }
 
 export interface Failure {
@@ -110,6 +112,17 @@ export interface Failure {
   readonly message: string;
   /** The worker process that failed, if the failure is that of one worker. `how` completes the sentence "rank 1 …". */
   readonly worker?: { readonly host: string; readonly pid: number; readonly how: string };
+}
+
+/** The command that resumes a run on the same hosts, without its `--resume`. */
+export interface ResumeCommand {
+  readonly line: string;
+  /** Whether the user named the run's folder, so that it continues there. */
+  readonly isInPlace: boolean;
+  /** The `--plugin` flags. */
+  readonly plugins?: readonly string[];
+  /** How the user must start it, as in `on every node, under Slurm`. */
+  readonly how?: string;
 }
 
 export interface Restart {
@@ -144,6 +157,12 @@ export interface MembershipSettings {
   /** Whether the coordinator started the workers that have slots, and restarts them. */
   readonly restartsWorkers: boolean;
   readonly circletVersion: string;
+  /** The hash of the code that every worker must run. Absent: any. */
+  readonly codeHash?: string;
+  /** Whether the run may resume from a checkpoint whose hash of the images differs. */
+  readonly allowsChangedImages?: boolean;
+  /** The command that a failure's message advises. Absent: the message names only the flags. */
+  readonly resumeCommand?: ResumeCommand;
   /** The id of the job, which is the path of its run folder. */
   readonly job: string;
   readonly recipe: string;

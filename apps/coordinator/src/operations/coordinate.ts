@@ -14,6 +14,7 @@ import {
 import { pageAccess } from '@circlet/security';
 import { isS3Url, lockPrefix } from '@circlet/storage';
 import type { Gpu } from '@circlet/tensorflow/hardware';
+import { codeHash } from '@circlet/worker/tasks';
 import type { Caller } from '../caller.ts';
 import type { LocalWorkers } from '../processes/worker-processes.ts';
 import { autoBf16BucketMegabytes, threadsOf } from '../settings/defaults.ts';
@@ -30,6 +31,7 @@ import { isAlreadyDone } from '../launchers/restart.ts';
 import { lockRun } from '../launchers/run-lock.ts';
 import { LOOPBACK } from '../launchers/task.ts';
 import type { Reporter } from '../output/reporter.ts';
+import { currentResumeCommand } from '../output/resume-command.ts';
 import { accessOptions } from './access-flags.ts';
 import type { TraceOptions } from '../telemetry/timeline/run-timeline.ts';
 import { batchAdvice, printCheck, printStart } from './launch-messages.ts';
@@ -248,6 +250,9 @@ function membershipOptions(
     coordinatorWaitMs: 1000 * flags.coordinatorWait,
     maxFailures: flags.maxFailures,
     hasFixedSize: recipe.head.sharded,
+    ...(flags.check !== true && { codeHash: codeHash() }),
+    allowsChangedImages: flags.allowChangedImages === true,
+    resumeCommand: currentResumeCommand(recipe.plugins),
   };
 }
 

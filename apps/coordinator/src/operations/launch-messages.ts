@@ -47,6 +47,7 @@ export function printCheck(
   const usesGpus = device === 'gpu' || gpus.length > 0 || (device === 'auto' && numWorkers >= MIN_GPU_JOB_WORKERS);
   const idleGpus = usesGpus ? idleGpusWarning(beforeBatchFlag, recipe, numWorkers) : null;
   if (rateAdvice !== null) log('note', rateAdvice);
+  if (recipe.data.source === null) log('note', 'The recipe names no data, so it cannot train without --data=PATH.');
   if (idleGpus !== null) log('warn', `warning: ${idleGpus}`);
   process.stdout.write(
     formatJobRecipe({ ...options, recipe: withoutGraph(recipe) }, workersChoosePrecision ? 'auto' : recipe.precision),

@@ -7,6 +7,7 @@ import { idleNodesWarning, resolveTask, type TaskFlags } from '../launchers/task
 import { wrapperWarning } from '../launchers/wrappers.ts';
 import { eventReporter, jsonReporter } from '../output/json-reporter.ts';
 import type { Reporter } from '../output/reporter.ts';
+import { currentResumeCommand, setResumeCommand } from '../output/resume-command.ts';
 import { textReporter } from '../output/text-reporter.ts';
 import { withDataSets } from '../settings/data-flags.ts';
 import { coordinate } from './coordinate.ts';
@@ -39,6 +40,10 @@ export async function runOnNodes(
   }
   if (flags.hosts !== undefined) return await launchOverSsh(command, { ...flags, hosts: flags.hosts });
   const task = resolveTask(process.env, flags);
+  if (task !== null && task.size > 1) {
+    const how = task.launcher === '--node-rank' ? 'with its own --node-rank' : `under ${task.launcher}`;
+    setResumeCommand({ ...currentResumeCommand(), how: `on every node, ${how}` });
+  }
   const idleNodes = flags.standalone === true ? null : idleNodesWarning(process.env, task);
   for (const warning of [idleNodes, wrapperWarning(task, process.env)]) if (warning !== null) reporter.warn(warning);
   return await (task === null ? run() : runTask(task, flags, reporter, run, caller));

@@ -42,6 +42,7 @@ export interface LaunchFlags extends RecipeFlags, FaceFlags, AccessFlags, Timeou
   readonly coordinatorWait: number;
   readonly maxFailures: number;
   readonly resume?: string;
+  readonly allowChangedImages?: boolean;
   readonly runs: string;
   readonly runDir?: string;
   readonly bind?: string;

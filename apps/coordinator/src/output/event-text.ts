@@ -24,7 +24,7 @@ type PartialDescription = Partial<EventDescription> & Pick<EventDescription, 'te
 const DESCRIBERS: Readonly<Record<string, (fields: Fields) => PartialDescription>> = {
   'worker joined': ({ host, pid, joined, expected }) => ({
     kind: 'good',
-    text: `A worker joined from ${asText(host)} (pid ${asText(pid)}), so ${asText(joined)} of ${asText(expected)} are here.`,
+    text: `A worker joined from ${asText(host)} (pid ${asText(pid)}), so ${asText(joined)}${Number(joined) > Number(expected) ? '' : ` of ${asText(expected)}`} are here.`,
   }),
   'precision chosen': ({ precision, host }) => ({
     text: `The run uses ${asText(precision)} precision because of the hardware on ${asText(host)}.`,

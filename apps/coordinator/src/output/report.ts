@@ -10,8 +10,9 @@ import {
   SELECTION,
   TRAINED_CLASSES,
 } from '@circlet/protocol';
-import { resumeFlags } from '../membership/describe.ts';
+import { resumeLine } from '../membership/describe.ts';
 import { describeDevices, type WorkerDevice } from '../run-folder/worker-devices.ts';
+import { currentResumeCommand } from './resume-command.ts';
 
 /** The content of report.json. Metrics are fractions from 0 to 1. */
 export interface Report {
@@ -223,10 +224,11 @@ function nextCommandLines(report: Report, directory: string): string[] {
   // Without scores, the run's own data cannot be evaluated.
   const [action, data] =
     report.scores === null ? ['Evaluate it on other images', ' --data=PATH'] : ['Evaluate it again', ''];
+  const resume = currentResumeCommand(report.plugins);
   const lines = [
     report.complete
       ? `${action}:  ${commandLine('evaluate')} --model=${quotedPath(report.model)}${data}${plugins}`
-      : `Resume it:  ${commandLine('launch')} ${resumeFlags(directory)}${plugins}`,
+      : `Resume it${resume.how === undefined ? '' : ` ${resume.how}`}:  ${resumeLine(directory, resume)}`,
   ];
   if (report.threshold !== null) {
     lines.push(

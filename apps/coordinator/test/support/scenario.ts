@@ -85,8 +85,9 @@ export function settingsOf(numWorkers: number): MembershipSettings {
 
 /** `min=2 max=3 dwell=5000 failures=0 fixed`. */
 function moreSettings(words: readonly string[]): Partial<MembershipSettings> {
-  const { min, max, dwell, resume, failures, ping } = namedWords(words);
+  const { min, max, dwell, resume, failures, ping, code } = namedWords(words);
   return {
+    ...(code === undefined ? {} : { codeHash: code }),
     ...(min === undefined ? {} : { minWorkers: Number(min) }),
     ...(max === undefined ? {} : { maxWorkers: Number(max) }),
     ...(dwell === undefined ? {} : { dwellMs: Number(dwell) }),
@@ -122,7 +123,14 @@ function eventOf(verb: string, words: readonly string[], nowMs: number, current:
       const instance = named['instance'] ?? id;
       return message({
         kind: 'join',
-        body: { circletVersion: version, host, pid: Number(pid), slot: Number(slot), instance },
+        body: {
+          circletVersion: version,
+          ...(named['code'] && { codeHash: named['code'] }),
+          host,
+          pid: Number(pid),
+          slot: Number(slot),
+          instance,
+        },
       });
     }
     case 'available': {
@@ -159,7 +167,15 @@ function eventOf(verb: string, words: readonly string[], nowMs: number, current:
       const { plan = 'p', data = 'd', at = '0' } = named;
       const [steps = '0', batches = steps] = at.split('/');
       const where = { firstStep: Number(steps), firstBatch: Number(batches), generation };
-      return message({ kind: 'ready', body: { ...emptyReady, ...where, planHash: plan, dataFingerprint: data } });
+      // `ready a copy=x images=h role=reference image=1.png`: its copy, the reference's hash, and the first differing image.
+      const { copy, images: hash = 'h', role, image: differingImage = '' } = named;
+      const check = copy && {
+        data: { copy, hash, differingImage, isReference: role === 'reference', differs: role === 'odd' },
+      };
+      return message({
+        kind: 'ready',
+        body: { ...emptyReady, ...where, ...check, planHash: plan, dataFingerprint: data },
+      });
     }
     case 'suspect': {
       const [rank = '-1', ...reason] = rest.filter((word) => !word.includes('='));

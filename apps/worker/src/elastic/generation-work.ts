@@ -1,6 +1,6 @@
 // A generation is one fixed set of workers, like a rendezvous round of torchelastic. In each, a worker connects to the
 // others, gets the same training state as they have, reports that it is ready, and trains.
-import type { RunFolder } from '@circlet/checkpoint';
+import type { JsonValue, RunFolder } from '@circlet/checkpoint';
 import { type BoundLanes, describePlan, type Group } from '@circlet/collective';
 import { type ControlBodies, reportIntervalMs } from '@circlet/protocol';
 import { parseStoredRecipe } from '@circlet/recipe';
@@ -88,11 +88,11 @@ export function generationWork(
         link.peerTimeoutMs,
       );
       await self.allReduceTest.run(group, signal);
-      // A resumed run checks every disk's copy of the images.
-      await data.hashContent({ group, checksCopies: prepare.resumePath !== '', signal, onShare: link.setProgress });
+      const check = await data.hashContent({ group, checked: prepare.data, signal, onShare: link.setProgress });
       const generation = { prepare, group, signal };
-      replicas = await synchronizeState(self, generation);
-      return readyMessage(self, generation);
+      // The coordinator refuses the workers of a differing copy, so this generation will not train.
+      if (check.isSame) replicas = await synchronizeState(self, generation);
+      return { ...readyMessage(self, generation), data: check };
     },
     train: (readRequests) =>
       train(self, { prepare, group: group as Group, signal }, replicas as ReplicaCheck, readRequests),
@@ -159,7 +159,7 @@ async function restoreCheckpoint(self: Participant, generation: Generation): Pro
   if (!(await broadcastFlag(group, 'resume', checkpoint !== null))) return null;
   link.setPhase(trainer.step, 'restoring');
   const restored = await restoreAll(trainer, group, checkpoint, link.setProgress);
-  data.mustBeThatOf(restored.sampler);
+  checkImages(self, prepare, restored.sampler);
   assertSameArithmetic(restored, worker.arithmetic, recipe.precision === 'bf16');
   const [{ step }, { stepsPerEpoch }] = [trainer, data.sampler];
   const saved = { ...restored, step, recipe: parseStoredRecipe(restored.recipe) };
@@ -171,6 +171,20 @@ async function restoreCheckpoint(self: Participant, generation: Generation): Pro
   const note = remainingStepsNote({ ...saved, progress }, recipe, stepsPerEpoch);
   if (note !== null && prepare.rank === 0) log('note', note);
   return { ...restored, progress: encodeProgress(progress) };
+}
+
+/** Asserts that a checkpoint was trained on this data. @throws DataChangedError */
+function checkImages({ worker: { data }, log }: Participant, prepare: Generation['prepare'], sampler: JsonValue): void {
+  // In a job that has trained, the coordinator compares the images with those that the job began on.
+  const isRunning = prepare.data != null;
+  if (!isRunning && prepare.allowsChangedImages !== true) return data.mustBeThatOf(sampler);
+  const { content, ...withoutContent } = sampler as Record<string, JsonValue>;
+  data.mustBeThatOf(withoutContent);
+  if (isRunning || prepare.rank > 0 || content == null || content === data.content) return;
+  log(
+    'warn',
+    'The images differ from those of the checkpoint. Training continues on them, as --allow-changed-images asks.',
+  );
 }
 
 function startNewRun(self: Participant, { group, signal }: Generation): Promise<void> {

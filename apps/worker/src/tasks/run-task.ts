@@ -1,5 +1,6 @@
 import { CIRCLET_VERSION, recordPhase, STOP_SIGNALS } from '@circlet/common';
 import { pageAccess, pageWarning } from '@circlet/security';
+import { codeHash } from '../code-hash.ts';
 import { readJoinToken, waitForFile } from '../control/join-keys.ts';
 import { killSelf } from '../kill-self.ts';
 import type { TaskName, TaskOptions, TaskProgress, TaskRequest, TaskResult } from './messages.ts';
@@ -88,7 +89,8 @@ async function join(options: TaskOptions<'join'>): Promise<number> {
   const { joinRun } = await import('../join.ts');
   const token = readJoinToken({ file: tokenFile, environment: process.env, warn: printWarning });
   const settings = { coordinator, host, data, threads, decoders, slot, peerTimeoutMs, metrics, patienceMs };
-  return joinRun({ ...settings, token, leave, print: printLine, printWarning, circletVersion: CIRCLET_VERSION });
+  const code = { circletVersion: CIRCLET_VERSION, codeHash: codeHash() };
+  return joinRun({ ...settings, ...code, token, leave, print: printLine, printWarning });
 }
 
 /**

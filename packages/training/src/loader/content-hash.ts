@@ -1,128 +1,162 @@
+import { statSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import type { Group } from '@circlet/collective';
 import { isOnNetworkDisk } from '@circlet/common/system';
 import { combineDigests, type ImageDataset, imageDigests } from '@circlet/data';
 
-// A checkpoint stores a hash of the images, so that a resumed run notices if they have changed. The ranks share the
-// reading: of four ranks, each digests a quarter of the images, and they all-gather the digests.
+// A checkpoint stores a hash of the images, so that a resumed run notices if they have changed. Each host may have its
+// own copy of them on a local disk, so the copies must be equal too.
 //
-// Each host may have its own copy of the data set on a local disk. With ranks 0 and 1 on host A, nobody reads the
-// second half of A's copy, so a changed image there would be missed. Before a resume (`checksCopies`), a second pass
-// therefore has ranks 0 and 1 read half of A's copy each. The rank that reads a changed image gets a different hash.
+// One copy is the reference. Its ranks divide its images, and all-gather their digests. The ranks of each other copy
+// divide theirs in the same way, and compare. With ranks 0 and 1 on host A and rank 2 on host B, the first two read half
+// of A's images each, rank 2 reads all of B's, and only A's digests travel.
 
-/** The workers together read at most this many images for a hash. A larger data set is sampled evenly. */
+/** At most this many images of a copy are read. A larger data set is sampled evenly. */
 const MAX_HASHED_IMAGES = 100_000;
 
 export interface HashOptions {
   /** All ranks of this group must make the call. Without one, this process reads all the images. */
   readonly group?: Pick<Group, 'rank' | 'size' | 'allGather'>;
-  /** Whether each disk's copy of the data is read in full, as before a resume. The ranks that share one divide it. */
+  /** The hash and the copies that an earlier group has agreed on. One of them is read again only to compare a new copy. */
+  readonly checked?: { readonly hash: string; readonly copies: readonly string[] } | undefined;
+  /** @deprecated Every copy is checked. */
   readonly checksCopies?: boolean;
   readonly signal?: AbortSignal;
   /** Receives the fraction of its images that this rank has read. */
   readonly onShare?: (share: number) => void;
 }
 
-export interface ContentHash {
-  /** It is absent for the output of `circlet prepare`, which is already hashed, and for a plugin's data set. */
-  readonly hash?: string;
-  /** Whether this rank's copy of the data has been read in full, so that it needs no second pass. */
-  readonly coversCopy: boolean;
+/** One rank's result of comparing the copies of the data. */
+export interface ContentCheck {
+  /** The ranks that read the same files have the same ID. */
+  readonly copy: string;
+  /** The hash of the reference. It is empty for the output of `circlet prepare`, whose fingerprint covers the images, and for a plugin's data set. */
+  readonly hash: string;
+  readonly isReference: boolean;
+  /** Whether all copies are equal. */
+  readonly isSame: boolean;
+  /** Whether this rank's copy is the one with the first difference. */
+  readonly differs: boolean;
+  /** This copy's image at the position of the first difference. It is empty if there is none. */
+  readonly differingImage: string;
 }
 
 /** A digest has 32 hex digits. Null means that there is none, as for an unreadable image. */
 type Digest = string | null;
 
-/** Each rank tells the others which data it reads, and its earlier result. */
-interface RankReport {
-  readonly datasetId: Digest;
-  readonly copyId: Digest;
-  readonly hash: Digest;
-  readonly coversCopy: boolean;
+/** The ID of each rank's copy, and what the group does with this rank's. */
+interface Copies {
+  readonly ids: readonly string[];
+  readonly own: string;
+  readonly reference: string;
+  readonly isRead: boolean;
 }
 
 /**
- * Hashes the images' bytes and crops. The result does not depend on the number of ranks.
+ * Hashes the images' bytes and crops, and compares the ranks' copies. The hash does not depend on the number of ranks.
  *
- * @param previous - This rank's result in an earlier process group. It is reused, unless a copy must be checked.
  * @throws DataStorageError, and the errors of a collective op
  */
-export async function contentHash(
-  dataset: ImageDataset,
-  previous: ContentHash | undefined,
-  options: HashOptions,
-): Promise<ContentHash> {
-  const { group, checksCopies = false, ...withoutGroup } = options;
-  const { rank = 0, size = 1 } = group ?? {};
-  const firstImage = dataset.locate(0);
-  const isHashed = firstImage.kind !== 'prepared' && firstImage.kind !== 'plugin';
-  const own: RankReport = {
-    datasetId: combineDigests([dataset.fingerprint]),
-    copyId: isHashed ? copyIdOf(firstImage.path) : null,
-    hash: previous?.hash ?? null,
-    coversCopy: previous?.coversCopy === true,
-  };
-  // The all-gather comes before any return, because the other ranks wait in it.
-  const reports = await gatherReports(own, size, options);
-  if (!isHashed) return { coversCopy: true };
+export async function checkContent(datasets: readonly ImageDataset[], options: HashOptions): Promise<ContentCheck> {
+  const { checked } = options;
+  const own = copyIdOf(datasets);
+  const counts = new Array<number>(options.group?.size ?? 1).fill(1);
+  const ids = (await gatherDigests('data hash', [own], counts, options)) as string[];
+  const checkedIds = new Set(checked?.copies);
+  const reference = ids.find((id) => checkedIds.has(id)) ?? (ids[0] as string);
+  const knownHash = checkedIds.has(reference) ? checked?.hash : undefined;
+  const same = { copy: own, isReference: own === reference, isSame: true, differs: false, differingImage: '' };
+  if (knownHash !== undefined && ids.every((id) => checkedIds.has(id))) return { ...same, hash: knownHash };
 
-  // Ranks with different data sets cannot share the work, so each hashes alone. The coordinator will refuse them.
-  const isSameDataset = reports.every(({ datasetId }) => datasetId === own.datasetId);
-  if (!isSameDataset) return await contentHash(dataset, previous, withoutGroup);
-
-  // After a worker has joined or left, some rank usually knows the hash already.
-  const earlierHash = own.hash ?? reports.map(({ hash }) => hash).find((hash) => hash !== null);
-  const mustReadAgain = checksCopies && reports.some(({ coversCopy }) => !coversCopy);
-  if (earlierHash !== undefined && !mustReadAgain) return previous ?? { hash: earlierHash, coversCopy: false };
-
-  const numHashed = Math.min(MAX_HASHED_IMAGES, dataset.items.length);
-  const counts = reports.map((_, other) => partOf(numHashed, other, size).length);
-  const ownDigests = await digestPart(dataset, partOf(numHashed, rank, size), options);
-  const digests = await gatherDigests('image digests', ownDigests, counts, options);
-
-  const ranksOfCopy = [...reports.keys()].filter((other) => reports[other]?.copyId === own.copyId);
-  const allShareOneCopy = ranksOfCopy.length === size;
-  if (checksCopies && !allShareOneCopy) {
-    // This is the second pass. If the copies are equal, overwriting the gathered digests changes nothing.
-    const part = partOf(numHashed, ranksOfCopy.indexOf(rank), ranksOfCopy.length);
-    const copyDigests = await digestPart(dataset, part, options);
-    copyDigests.forEach((digest, index) => (digests[part.begin + index] = digest));
-  }
-  return { hash: combineDigests(digests), coversCopy: checksCopies || allShareOneCopy };
+  const copies = { ids, own, reference, isRead: own === reference || !checkedIds.has(own) };
+  const results: Comparison[] = [];
+  for (const dataset of datasets) results.push(await compareCopies(dataset, copies, options));
+  const hash = knownHash ?? results.map((result) => result.hash).join('+');
+  const difference = results.find((result) => result.difference !== null)?.difference ?? null;
+  if (difference === null) return { ...same, hash };
+  return { ...same, hash, isSame: false, differs: difference.copy === own, differingImage: difference.image };
 }
 
-type Part = ReturnType<typeof partOf>;
-
-/** Divides the `numHashed` images that the hash covers into equal ranges, and returns one of them. */
-function partOf(numHashed: number, part: number, parts: number): { begin: number; length: number; numHashed: number } {
-  const begin = Math.floor((part * numHashed) / parts);
-  const end = Math.floor(((part + 1) * numHashed) / parts);
-  return { begin, length: end - begin, numHashed };
+interface Comparison {
+  readonly hash: string;
+  /** The copy with the first difference, and this rank's image at that position. */
+  readonly difference: { readonly copy: string; readonly image: string } | null;
 }
 
-function digestPart(dataset: ImageDataset, part: Part, { signal, onShare }: HashOptions): Promise<Digest[]> {
-  // The hashed images are spread evenly over the data set.
-  const itemAt = (index: number): number => Math.floor((index * dataset.items.length) / part.numHashed);
-  const items = Int32Array.from({ length: part.length }, (_, offset) => itemAt(part.begin + offset));
+const NO_DIFFERENCE = 2 ** 31 - 1;
+
+async function compareCopies(dataset: ImageDataset, copies: Copies, options: HashOptions): Promise<Comparison> {
+  const { ids, own, reference, isRead } = copies;
+  const { kind } = dataset.locate(0);
+  const numOwn = kind === 'prepared' || kind === 'plugin' ? 0 : dataset.items.length;
+  // Every rank samples the reference's positions, even if its copy has fewer or more images.
+  const numImages = (await gatherIntegers('image counts', numOwn, options))[ids.indexOf(reference)] as number;
+  if (numImages === 0) return { hash: '', difference: null };
+  const numHashed = Math.min(MAX_HASHED_IMAGES, numImages);
+  const parts = partsOf(ids, numHashed);
+  const { begin, length } = parts[options.group?.rank ?? 0] as Part;
+  const items = Int32Array.from({ length: isRead ? length : 0 }, (_, offset) =>
+    Math.floor(((begin + offset) * numImages) / numHashed),
+  );
+  const digests = await digestItems(
+    dataset,
+    items.filter((item) => item < numOwn),
+    options,
+  );
+
+  const counts = parts.map((part, rank) => (ids[rank] === reference ? part.length : 0));
+  const expected = await gatherDigests('image digests', own === reference ? digests : [], counts, options);
+  // A missing image has no digest at all, so it differs from an unreadable one too.
+  const differing = items.find((_, offset) => digests[offset] !== expected[begin + offset]);
+  const ownFirst = numOwn === 0 ? NO_DIFFERENCE : (differing ?? (numOwn > numImages ? numImages : NO_DIFFERENCE));
+  const firsts = await gatherIntegers('image differences', ownFirst, options);
+  const first = firsts.reduce((a, b) => Math.min(a, b));
+  const difference = { copy: ids[firsts.indexOf(first)] as string, image: dataset.items.at(first)?.id ?? '' };
+  return { hash: combineDigests(expected), difference: first === NO_DIFFERENCE ? null : difference };
+}
+
+interface Part {
+  readonly begin: number;
+  readonly length: number;
+}
+
+/** Divides the sampled images of each copy evenly among the ranks that read it, and returns each rank's range. */
+function partsOf(ids: readonly string[], numHashed: number): Part[] {
+  const numReaders = new Map<string, number>();
+  const places = ids.map((id) => {
+    const place = numReaders.get(id) ?? 0;
+    numReaders.set(id, place + 1);
+    return place;
+  });
+  return ids.map((id, rank) => {
+    const boundary = (place: number): number => Math.floor((place * numHashed) / (numReaders.get(id) as number));
+    const begin = boundary(places[rank] as number);
+    return { begin, length: boundary((places[rank] as number) + 1) - begin };
+  });
+}
+
+function digestItems(dataset: ImageDataset, items: Int32Array, { signal, onShare }: HashOptions): Promise<Digest[]> {
   return imageDigests(dataset, { items, signal, onProgress: (numDone) => onShare?.(numDone / items.length) });
 }
 
-/** Returns a digest that is equal on the ranks that read the same file under this path. */
-function copyIdOf(path: string): string {
-  return combineDigests([isOnNetworkDisk(path) ? '' : hostname(), resolve(path)]);
+/** Returns a digest that is equal on the ranks that read the same files. */
+function copyIdOf(datasets: readonly ImageDataset[]): string {
+  return combineDigests(
+    datasets.flatMap((dataset) => {
+      const first = dataset.locate(0);
+      if (first.kind === 'prepared' || first.kind === 'plugin') return dataset.fingerprint;
+      // Containers with one host name may mount different folders at one path, which the inode tells apart.
+      const inode = statSync(first.path, { throwIfNoEntry: false })?.ino;
+      return [dataset.fingerprint, isOnNetworkDisk(first.path) ? '' : hostname(), resolve(first.path), String(inode)];
+    }),
+  );
 }
 
-/** Returns every rank's report. A report travels as four digests, of which the last is null unless `coversCopy`. */
-async function gatherReports(own: RankReport, numRanks: number, options: HashOptions): Promise<RankReport[]> {
-  const fields = [own.datasetId, own.copyId, own.hash, own.coversCopy ? own.copyId : null];
-  const counts = new Array<number>(numRanks).fill(fields.length);
-  const gathered = await gatherDigests('data hash', fields, counts, options);
-  return counts.map((count, rank) => {
-    const rankFields = gathered.slice(rank * count, (rank + 1) * count);
-    const [datasetId = null, copyId = null, hash = null, checkedCopyId = null] = rankFields;
-    return { datasetId, copyId, hash, coversCopy: checkedCopyId !== null };
-  });
+async function gatherIntegers(name: string, own: number, { group, signal }: HashOptions): Promise<number[]> {
+  if (group === undefined || group.size === 1) return [own];
+  const counts = new Array<number>(group.size).fill(1);
+  return [...(await group.allGather(Int32Array.of(own), counts, { name, ...(signal && { signal }) }))];
 }
 
 /** A digest travels as a byte that says whether there is one, and its 16 bytes. */

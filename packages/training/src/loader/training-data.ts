@@ -18,7 +18,7 @@ import type { DoubtfulPhoto, FaceDataset } from '@circlet/data/faces';
 import { cachesFeatures, type Recipe, totalSteps } from '@circlet/recipe';
 import { type RunRecord, runRecord } from '../record/run-record.ts';
 import type { FeatureExtractor } from '../trainer.ts';
-import { type ContentHash, contentHash, type HashOptions } from './content-hash.ts';
+import { checkContent, type ContentCheck, type HashOptions } from './content-hash.ts';
 import { featureCaches, type FillOptions } from './feature-caches.ts';
 import { type EvaluationImages, evaluationImages, type HeldOut } from './held-out.ts';
 import { openSources } from './open-sources.ts';
@@ -44,8 +44,8 @@ export interface TrainingData extends RankBatches, Pick<RunRecord, 'trainingReco
   readonly fingerprint: string;
   /** The hash of the images' bytes and crops, by which a resumed run notices a replaced file of the same size. */
   readonly content: string | undefined;
-  /** Computes `content`, of which each rank reads a part. It must precede `mustBeThatOf`. */
-  hashContent(options?: HashOptions): Promise<void>;
+  /** Computes `content`, and compares the ranks' copies of the images. It must precede `mustBeThatOf`. */
+  hashContent(options?: HashOptions): Promise<ContentCheck>;
   readonly sampler: PlannedSampler;
   readonly shape: ImageShape;
   readonly totalSteps: number;
@@ -73,6 +73,8 @@ export interface TrainingData extends RankBatches, Pick<RunRecord, 'trainingReco
   /** The corrupt images found so far. */
   readonly skipped: readonly { readonly id: string; readonly reason: string }[];
 }
+
+const OR_ALLOW = '. To continue on these images all the same, resume with launch --allow-changed-images';
 
 /** A decoder process holds this many images at a time, so this many more are prefetched for each additional one. */
 const IMAGES_PER_DECODER = 64;
@@ -136,8 +138,6 @@ export async function openTrainingData(
   const drawnItems = (): Int32Array => rankLoader.itemsFrom(0, { first: 0, count: numMicroBatches });
   const isUnderOneEpoch = lastStep() < sampler.stepsPerEpoch;
 
-  // Each data set's hash is kept, so that a later process group can reuse it.
-  const hashes: ContentHash[] = [];
   let content: string | undefined;
   return {
     ...rankLoader,
@@ -155,8 +155,9 @@ export async function openTrainingData(
       return content;
     },
     async hashContent(options = {}) {
-      for (const [at, one] of [dataset, ...more].entries()) hashes[at] = await contentHash(one, hashes[at], options);
-      content = more.length === 0 ? hashes[0]?.hash : hashes.map(({ hash }) => hash).join('+');
+      const check = await checkContent([dataset, ...more], options);
+      content = check.hash === '' ? undefined : check.hash;
+      return check;
     },
     sampler,
     shape,
@@ -181,7 +182,8 @@ export async function openTrainingData(
       // The sampler is not needed, but resuming it throws if the data has changed.
       resumeSampler(split.train, state as unknown as SamplerState);
       const saved = (state as unknown as SamplerState).content;
-      if (saved != null && saved !== content) throw new DataChangedError(dataset.name, String(saved), String(content));
+      if (saved != null && saved !== content)
+        throw new DataChangedError(dataset.name, String(saved), String(content), OR_ALLOW);
     },
     get skipped() {
       return [loader, ...evaluated.loaders].flatMap(({ skipped }) =>

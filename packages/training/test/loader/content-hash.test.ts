@@ -4,9 +4,10 @@ import { join } from 'node:path';
 import { memoryGroups } from '@circlet/collective';
 import { contentDigest, type ImageDataset, openFolder } from '@circlet/data';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
-import { type ContentHash, contentHash } from '../../src/loader/content-hash.ts';
+import { checkContent, type HashOptions } from '../../src/loader/content-hash.ts';
 
 const NUM_IMAGES = 38;
+const pgm = (grey: number): Buffer => Buffer.concat([Buffer.from('P5\n4 4\n255\n'), Buffer.alloc(16, grey)]);
 let folder: string;
 let dataset: ImageDataset;
 
@@ -14,8 +15,7 @@ beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'circlet-content-'));
   for (let image = 0; image < NUM_IMAGES; image++) {
     mkdirSync(join(folder, `class${image % 2}`), { recursive: true });
-    const pgm = Buffer.concat([Buffer.from('P5\n4 4\n255\n'), Buffer.alloc(16, image)]);
-    writeFileSync(join(folder, `class${image % 2}`, `${image}.pgm`), pgm);
+    writeFileSync(join(folder, `class${image % 2}`, `${image}.pgm`), pgm(image));
   }
   dataset = await openFolder(folder);
   // An image that cannot be read has a place in the hash too.
@@ -23,62 +23,74 @@ beforeAll(async () => {
 });
 afterAll(() => rmSync(folder, { recursive: true }));
 
-/** Hashes on one rank for each entry, and lists the images that they read. */
-async function hashOn(
-  ranks: readonly { known?: ContentHash; fingerprint?: string; copy?: string }[],
-  checksCopies = false,
-) {
-  const groups = memoryGroups(ranks.length, { generation: 1 });
+/** Checks on one rank for each data set, and lists the images that they read. */
+async function checkOn(datasets: readonly ImageDataset[], checked?: HashOptions['checked']) {
+  const groups = memoryGroups(datasets.length, { generation: 1 });
   const read: number[] = [];
-  const locateIn =
-    (copy: string): ImageDataset['locate'] =>
-    (index) => {
-      // Every rank looks at the first image's kind.
-      if (index > 0) read.push(index);
-      const { path } = dataset.locate(index) as { path: string };
-      return { kind: 'file', path: path.replace(folder, copy) };
-    };
   const results = await Promise.all(
-    groups.map((group, rank) => {
-      const { known, fingerprint = dataset.fingerprint, copy = folder } = ranks[rank] ?? {};
-      return contentHash({ ...dataset, fingerprint, locate: locateIn(copy) }, known, { group, checksCopies });
+    datasets.map((own, rank) => {
+      const locate: ImageDataset['locate'] = (index) => {
+        // Every rank looks at the first image's kind.
+        if (index > 0) read.push(index);
+        return own.locate(index);
+      };
+      return checkContent([{ ...own, locate }], { group: groups[rank], checked });
     }),
   );
   for (const group of groups) await group[Symbol.asyncDispose]();
-  return { hashes: [...new Set(results.map(({ hash }) => hash))], read: read.sort((a, b) => a - b) };
+  return { results, hashes: [...new Set(results.map(({ hash }) => hash))], read: read.sort((a, b) => a - b) };
 }
 
-it.each([1, 3, 40])('reads each image once on %i ranks, and gives the hash that checkpoints hold', async (size) => {
-  const { hashes, read } = await hashOn(Array.from({ length: size }, () => ({})));
-  expect(hashes).toEqual([await contentDigest(dataset)]);
-  expect(read).toEqual(Array.from({ length: NUM_IMAGES - 1 }, (_, index) => index + 1));
-});
-
-it('passes the hash on to a new worker, which reads nothing', async () => {
-  const known = await contentDigest(dataset);
-  expect(await hashOn([{}, { known: { hash: known, coversCopy: true } }, {}])).toEqual({ hashes: [known], read: [] });
-});
-
-it('takes nothing from a rank that has other data', async () => {
-  const [own, foreign] = [await contentDigest(dataset), 'f'.repeat(32)];
-  expect((await hashOn([{}, { known: { hash: foreign, coversCopy: true }, fingerprint: 'other' }])).hashes).toEqual([
-    own,
-    foreign,
-  ]);
-});
-
-it('reads one shared copy once before a resume', async () => {
-  expect((await hashOn([{}, {}, {}], true)).read).toHaveLength(NUM_IMAGES - 1);
-});
-
-it.each([0, 19, NUM_IMAGES - 1])('notices before a resume that one copy has another image %i', async (index) => {
-  const [copy, hash] = [mkdtempSync(join(tmpdir(), 'circlet-copy-')), await contentDigest(dataset)];
+/** Opens a copy of the images, which `edit` has changed. */
+async function copyWith(edit: (path: (name: string) => string) => void = () => undefined): Promise<ImageDataset> {
+  const copy = mkdtempSync(join(tmpdir(), 'circlet-copy-'));
   onTestFinished(() => rmSync(copy, { recursive: true }));
   cpSync(folder, copy, { recursive: true });
-  const known = { hash, coversCopy: true };
-  const ranks = [{ known }, { known }, { copy }, { copy }];
-  expect((await hashOn(ranks, true)).hashes).toEqual([hash]);
-  const { path } = dataset.locate(index) as { path: string };
-  writeFileSync(path.replace(folder, copy), Buffer.concat([Buffer.from('P5\n4 4\n255\n'), Buffer.alloc(16, 255)]));
-  expect((await hashOn(ranks, true)).hashes).not.toEqual([hash]);
+  writeFileSync(join(copy, 'class1/7.pgm'), pgm(7));
+  edit((name) => join(copy, name));
+  const opened = await openFolder(copy);
+  rmSync(join(copy, 'class1/7.pgm'));
+  return opened;
+}
+
+const ALL_BUT_THE_FIRST = Array.from({ length: NUM_IMAGES - 1 }, (_, index) => index + 1);
+
+it.each([1, 3, 40])('reads each image once on %i ranks, and gives the hash that checkpoints hold', async (size) => {
+  const { hashes, read } = await checkOn(Array(size).fill(dataset));
+  expect(hashes).toEqual([await contentDigest(dataset)]);
+  expect(read).toEqual(ALL_BUT_THE_FIRST);
+});
+
+it('reads each copy once, and none again until a new one joins', async () => {
+  const [second, third] = [await copyWith(), await copyWith()];
+  const first = await checkOn([dataset, second, dataset, second, second]);
+  expect(first.results.every(({ isSame }) => isSame)).toBe(true);
+  expect(first.read).toEqual(ALL_BUT_THE_FIRST.flatMap((index) => [index, index]));
+
+  const checked = { hash: await contentDigest(dataset), copies: first.results.map(({ copy }) => copy) };
+  expect(await checkOn([second, dataset], checked)).toMatchObject({ hashes: [checked.hash], read: [] });
+  const joined = await checkOn([third, second, dataset], checked);
+  expect(joined.results.map(({ isSame, isReference }) => [isSame, isReference])).toEqual([
+    [true, false],
+    [true, true],
+    [true, false],
+  ]);
+  expect(joined.read).toEqual(first.read);
+});
+
+it.each([
+  ['replaced', 'class0/0.pgm', 'class0/0.pgm', (path) => writeFileSync(path('class0/0.pgm'), pgm(255))],
+  ['replaced', 'class1/9.pgm', 'class1/9.pgm', (path) => writeFileSync(path('class1/9.pgm'), pgm(255))],
+  ['removed', 'class0/2.pgm', 'class0/20.pgm', (path) => rmSync(path('class0/2.pgm'))],
+  ['removed', 'class1/9.pgm', '', (path) => rmSync(path('class1/9.pgm'))],
+  ['added', '', 'class1/99.pgm', (path) => writeFileSync(path('class1/99.pgm'), pgm(99))],
+])('names the copy and the place of an image that was %s: "%s", "%s"', async (_how, expected, found, edit) => {
+  const stale = await copyWith(edit);
+  const { results, hashes } = await checkOn([dataset, stale, dataset, stale]);
+  const pair = [
+    { isSame: false, isReference: true, differs: false, differingImage: expected },
+    { isSame: false, isReference: false, differs: true, differingImage: found },
+  ];
+  expect(results).toMatchObject([...pair, ...pair]);
+  expect(hashes).toEqual([await contentDigest(dataset)]);
 });

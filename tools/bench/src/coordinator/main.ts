@@ -1,4 +1,4 @@
-import { execFileSync, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -70,7 +70,12 @@ await runBench(parseOptions, USAGE, async ({ workers: numWorkers, seconds, losse
   const folder = await mkdtemp(join(tmpdir(), 'circlet-bench-coordinator-'));
   const tokenFile = join(folder, 'token');
   const flags = [
-    ...['--bind=tcp://127.0.0.1:*', '--security=encrypted', `--token-file=${tokenFile}`, `--runs=${folder}`],
+    ...[
+      '--bind=tcp://127.0.0.1:*',
+      '--security=encrypted',
+      `--token-file=${tokenFile}`,
+      `--run-dir=${join(folder, 'run')}`,
+    ],
     ...[`--workers=${numWorkers}`, `--batch-size=${8 * numWorkers}`, '--set=batch.shardSize=8'],
     ...(isBusy ? ['--heartbeat-timeout=600', '--hang-timeout=600'] : []),
   ];
@@ -98,7 +103,10 @@ await runBench(parseOptions, USAGE, async ({ workers: numWorkers, seconds, losse
   try {
     const addressOf = (): string | undefined => /--coordinator=(\S+)\s/.exec(output)?.[1];
     await until(() => addressOf() !== undefined);
-    const version = execFileSync(process.execPath, [COORDINATOR, '--version'], { encoding: 'utf8' });
+    const run = JSON.parse(await readFile(join(folder, 'run/run.json'), 'utf8')) as {
+      circlet: string;
+      codeHash: string;
+    };
     const cluster = {
       ...{
         context: new Context({ maxSockets: 2 * numWorkers, ioThreads: 4 }),
@@ -109,7 +117,8 @@ await runBench(parseOptions, USAGE, async ({ workers: numWorkers, seconds, losse
       numHeartbeats: 0,
       metricsText: metricsText(),
       token: decodeJoinToken(await readFile(tokenFile, 'utf8')),
-      circletVersion: /\d\S+/.exec(version)?.[0] ?? '',
+      circletVersion: run.circlet,
+      codeHash: run.codeHash,
     };
     await measure(`${numWorkers} workers join`, () => {
       for (let index = 0; index < numWorkers; index++) standIns.push(startStandIn(cluster, index));

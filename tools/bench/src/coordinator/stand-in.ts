@@ -30,6 +30,7 @@ export interface StandInCluster {
   readonly address: string;
   readonly token: JoinToken;
   readonly circletVersion: string;
+  readonly codeHash: string;
   readonly numWorkers: number;
   /** The number of steps that all stand-ins have trained. The first stand-in advances it. */
   step: number;
@@ -40,7 +41,7 @@ export interface StandInCluster {
 }
 
 export function startStandIn(cluster: StandInCluster, index: number): StandIn {
-  const { context, address, token, circletVersion, numWorkers } = cluster;
+  const { context, address, token, circletVersion, codeHash, numWorkers } = cluster;
   const { publicKey: curvePublicKey, secretKey: curveSecretKey } = token.joinKeys;
   const keys = { curveServerKey: token.coordinatorKey, curvePublicKey, curveSecretKey };
   const routingId = String(index).padStart(20, 'w');
@@ -118,7 +119,7 @@ export function startStandIn(cluster: StandInCluster, index: number): StandIn {
   listen().catch((error: unknown) => {
     if (!socket.closed) throw error;
   });
-  send('join', { circletVersion, host, pid: 1000 + index, slot: -1, instance: routingId });
+  send('join', { circletVersion, codeHash, host, pid: 1000 + index, slot: -1, instance: routingId });
   return {
     get committed() {
       return committed;

@@ -95,7 +95,9 @@ function timeLeft({ phase, steps, remainingSeconds }: RunStatus, totalSteps: num
 
 function aboutText({ run, status }: LiveState): string {
   if (status.phase === 'failed' || run === null) return status.text;
-  return `${(run.numParameters / 1e6).toFixed(1)} million parameters on ${run.engine}`;
+  const { numParameters, engine } = run;
+  const size = numParameters < 1e6 ? integer(numParameters) : `${(numParameters / 1e6).toFixed(1)} million`;
+  return `${size} parameters on ${engine}`;
 }
 
 function lossNote(losses: readonly number[]): string {
