@@ -7,7 +7,7 @@ import { beginsWith } from '../cluster/support/attempts.ts';
 import { temporaryPlace } from './support/place.ts';
 import { kill, worker } from './support/program.ts';
 import { ENDLESS } from './support/recipe.ts';
-import { coordinatorFlagOf, launch, recorded, serve, stop, succeeded } from './support/runs.ts';
+import { coordinatorFlagOf, launch, recorded, serve, stop, succeeded, workersOf } from './support/runs.ts';
 
 it('refuses a differing copy of the data at the start and later, and never its own checkpoint', async () => {
   using place = temporaryPlace();
@@ -28,26 +28,25 @@ it('refuses a differing copy of the data at the start and later, and never its o
   expect((await mixed.ended).code, mixed.output).toBe(2);
   expect(mixed.output).toContain(`on ${hostname()} see different data: the image ${image} differs`);
 
-  const flags = ['--workers=1', '--set=batch.microBatchSize=4', '--min-dwell=0', '--worker-wait=600'];
+  const flags = ['--workers=1', '--set=batch.microBatchSize=4', '--min-dwell=0'];
   await using job = serve(place, [`--recipe=${recipe}`, '--run-dir=job', ...flags]);
   const flag = await coordinatorFlagOf(job);
-  await using first = joining(flag, equal);
+  await using _first = joining(flag, equal);
   await job.logged(beginsWith(1));
   await using late = joining(flag, stale);
   expect(await late.ended).toMatchObject({ code: 1, stderr: naming(image) });
+  await stop(job);
 
-  // The job returns to its checkpoint on the copy that it has checked, although an image has changed since.
-  await recorded(place, 'job', job, { event: 'checkpoint saved' });
-  first.processes().forEach(({ pid }) => kill(pid));
-  copyFileSync(join(stale, image), join(equal, image));
-  await using alone = joining(flag, stale);
-  expect(await alone.ended).toMatchObject({ code: 1, stderr: naming('trained on') });
-  await using _replacement = joining(flag, equal);
-  await job.logged(({ event, reason }) => event === 'generation formed' && String(reason).includes('trained on'));
-  await job.logged(beginsWith(1));
-  const steps = await stop(job);
+  // A job returns to its checkpoint without a new check, although an image has changed since it began.
+  await using running = launch(place, ['--resume=job', '--run-dir=again', '--workers=1', '--skip-embeddings']);
+  await running.logged(beginsWith(1));
+  copyFileSync(join(stale, image), join(place.data, image));
+  await recorded(place, 'again', running, { event: 'checkpoint saved' });
+  workersOf(running).forEach(({ pid }) => kill(pid));
+  await running.logged(beginsWith(1));
+  const steps = await stop(running);
 
-  const resume = ['--resume=job', `--data=${stale}`, '--workers=1', `--steps=${steps + 1}`, '--skip-embeddings'];
+  const resume = ['--resume=again', `--steps=${steps + 1}`, '--skip-embeddings'];
   await using refused = launch(place, resume);
   expect((await refused.ended).code).toBe(2);
   expect(refused.output).toContain('--allow-changed-images');
