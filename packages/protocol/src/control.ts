@@ -40,7 +40,7 @@ type FieldsWithId<T> = { readonly id: number } & Partial<Fields<T>>;
 export interface ControlBodies {
   readonly join: FieldsWithOptional<circlet.control.Join, 'hardware' | 'codeHash'>;
   readonly available: FieldsWithOptional<circlet.control.Available, 'shardedHead'>;
-  readonly ready: FieldsWithOptional<circlet.control.Ready, 'compute' | 'data'>;
+  readonly ready: FieldsWithOptional<circlet.control.Ready, 'compute' | 'offsets' | 'data'>;
   readonly suspect: Fields<circlet.control.Suspect>;
   readonly leaving: Fields<circlet.control.Leaving>;
   readonly progress: Fields<circlet.control.Progress>;

@@ -165,10 +165,11 @@ export function liveRun(options: LiveRunOptions): LiveRun {
 
   const onTrainingStart = (trainingPlan: ControlBodies['ready'], startedAtMs: number): void => {
     const { totalSteps, stepsPerEpoch, firstStep, numParameters, engine } = trainingPlan;
-    const plan = { totalSteps, stepsPerEpoch, numParameters, engine, images: recipe.batch.global };
+    const stepOffset = trainingPlan.offsets?.steps;
+    const plan = { totalSteps, stepsPerEpoch, stepOffset, numParameters, engine, images: recipe.batch.global };
     const { name, description } = recipe;
     run = { name, description: description ?? '', folder, metrics, tokenFile, startedAtMs, firstStep, ...plan };
-    epoch = firstStep / stepsPerEpoch;
+    epoch = (firstStep + (stepOffset ?? 0)) / stepsPerEpoch;
     feed.touch('run');
   };
   const onStep = (progress: ControlBodies['progress'], atMs: number): void => {

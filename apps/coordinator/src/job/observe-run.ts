@@ -147,7 +147,8 @@ export function observeRun(
     }
     const { totalSteps, stepsPerEpoch, firstStep, notes, engine, numParameters } = agreed;
     firstPlan = agreed;
-    runOutline = { totalSteps, stepsPerEpoch, firstStep, worldSize, startedAtMs: Date.now() };
+    const stepOffset = agreed.offsets?.steps;
+    runOutline = { totalSteps, stepsPerEpoch, stepOffset, firstStep, worldSize, startedAtMs: Date.now() };
     notes.forEach((note) => reporter.note(note));
     const size = numParameters < 1e6 ? formatCount(numParameters) : `${(numParameters / 1e6).toFixed(1)} million`;
     const from = firstStep === 0 ? '' : ` (from step ${firstStep})`;
@@ -155,7 +156,15 @@ export function observeRun(
       `Training a model of ${size} parameters for ${totalSteps} step${totalSteps === 1 ? '' : 's'}${from} with ${worldSize} worker${worldSize === 1 ? '' : 's'} on ${engine}.`,
     );
     const workers = ranks.map(({ rank, ready }) => ({ rank, metrics: ready?.metricsAddress ?? '' }));
-    directory.log('training', { engine, numParameters, totalSteps, firstStep, metrics: metricsAddress, workers });
+    directory.log('training', {
+      engine,
+      numParameters,
+      totalSteps,
+      stepOffset,
+      firstStep,
+      metrics: metricsAddress,
+      workers,
+    });
   };
 
   // The previous coordinator was killed after training had started, but before it recorded that.

@@ -121,7 +121,7 @@ export function buildReport(inputs: ReportInputs): Report {
     ...(recipe.plugins === undefined ? {} : { plugins: recipe.plugins }),
     complete: finished.complete,
     steps: finished.step,
-    epochs: finished.step / plan.stepsPerEpoch,
+    epochs: (finished.step + (plan.offsets?.steps ?? 0)) / plan.stepsPerEpoch,
     workers: inputs.numWorkers,
     threadsPerWorker: inputs.threads,
     precision: recipe.precision,

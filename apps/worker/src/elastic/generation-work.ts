@@ -198,6 +198,7 @@ function readyMessage(self: Participant, { prepare, group }: Generation): Contro
   const { worker, trainer, rankState } = self;
   const { data } = worker;
   const { generation, members } = prepare;
+  const { clock } = rankState.progress;
   return {
     generation,
     planHash: trainer.planHash,
@@ -219,6 +220,7 @@ function readyMessage(self: Participant, { prepare, group }: Generation): Contro
       ...data.sampler.notes,
     ],
     firstBatch: rankState.progress.position,
+    ...(clock && { offsets: { steps: clock.stepOffset, samples: clock.sampleOffset } }),
   };
 }
 
