@@ -12,12 +12,12 @@ import { COORDINATOR } from '../run-circlet.ts';
 import { metricsText, type StandIn, startStandIn, WORKERS_PER_NODE } from './stand-in.ts';
 
 const USAGE = `Connects stand-in workers to a real \`circlet serve\`, with encryption. It measures the coordinator while they join, while
-they train, while they are also scraped as by tools/deploy/prometheus/prometheus.yml, and when a node of ${WORKERS_PER_NODE} is killed. The stand-ins send what real workers send, but compute nothing.
+they train, while it is scraped, and when a node of ${WORKERS_PER_NODE} is killed. The stand-ins send what real workers send, but compute nothing.
 
   npx nx run bench:coordinator --workers=1024
 
   --workers=N     stand-in workers (default 1024)
-  --seconds=N     time for which training is measured (default 30)
+  --seconds=N     time for which training is measured (default 16)
   --losses=N      nodes that are killed, one after another (default 3)
   --busy          for a host without two free cores: lengthen the coordinator's timeouts. Only the CPU times count then
   --help          this text`;
@@ -34,24 +34,19 @@ const POLL_MS = 20;
 /** Each measurement waits this long for the work of the one before it to end. */
 const SETTLE_MS = 3_000;
 
-/** These are the paths and intervals of the shipped configuration. */
+/** These are the paths and intervals of tools/deploy/prometheus/prometheus.yml. */
 const SCRAPES = [
   { path: '/metrics?detail=false', intervalSeconds: 5 },
   { path: '/metrics/workers?detail=false', intervalSeconds: 15 },
 ] as const;
+const SCRAPED_SECONDS = 30;
 
-async function scrape(
-  origin: string,
-  { path, intervalSeconds }: (typeof SCRAPES)[number],
-  seconds: number,
-): Promise<void> {
-  let page = '';
-  for (let at = 0; at < seconds; at += intervalSeconds) {
-    const next = sleep(1000 * Math.min(intervalSeconds, seconds - at));
-    page = await (await fetch(origin + path)).text();
-    await next;
+async function scrape(origin: string): Promise<void> {
+  for (const { path, intervalSeconds } of SCRAPES) {
+    let page = '';
+    for (let at = 0; at < SCRAPED_SECONDS; at += intervalSeconds) page = await (await fetch(origin + path)).text();
+    console.log(`${path} has ${page.match(/^\w/gm)?.length ?? 0} series in ${(page.length / 1e6).toFixed(1)} MB`);
   }
-  console.log(`${path} has ${page.match(/^\w/gm)?.length ?? 0} series in ${(page.length / 1e6).toFixed(1)} MB`);
 }
 
 function parseOptions(args: readonly string[]): Options | null {
@@ -61,7 +56,7 @@ function parseOptions(args: readonly string[]): Options | null {
   if (workers <= losses * WORKERS_PER_NODE) {
     flags.problems.push(`--workers must exceed the ${losses * WORKERS_PER_NODE} that --losses kills, got ${workers}`);
   }
-  const seconds = flags.count('seconds', 30);
+  const seconds = flags.count('seconds', 16);
   flags.mustBeRight();
   return { workers, seconds, losses, isBusy: flags.isSet('busy') };
 }
@@ -115,6 +110,7 @@ await runBench(parseOptions, USAGE, async ({ workers: numWorkers, seconds, losse
         step: 0,
       },
       numHeartbeats: 0,
+      isPaused: false,
       metricsText: metricsText(),
       token: decodeJoinToken(await readFile(tokenFile, 'utf8')),
       circletVersion: run.circlet,
@@ -124,18 +120,21 @@ await runBench(parseOptions, USAGE, async ({ workers: numWorkers, seconds, losse
       for (let index = 0; index < numWorkers; index++) standIns.push(startStandIn(cluster, index));
       return untilCommitted(0);
     });
-    const train = async (): Promise<void> => {
+    const cpuSeconds = await measure(`they send the reports of ${seconds} s of training`, async () => {
       cluster.numHeartbeats = 0;
       await until(() => cluster.numHeartbeats >= seconds * numWorkers);
       await Promise.race([Promise.all(standIns.map((standIn) => standIn.drained())), exited]);
-    };
-    const cpuSeconds = await measure(`they send the reports of ${seconds} s of training`, train);
-    console.log(`training takes ${(cpuSeconds / seconds).toFixed(2)} cores`);
-    const origin = /http:\/\/[\d.]+:\d+/.exec(output)?.[0] ?? '';
-    const scraped = await measure('they do so again, and are scraped', async () => {
-      await Promise.all([train(), ...SCRAPES.map((target) => scrape(origin, target, seconds))]);
     });
-    console.log(`scraping takes ${((scraped - cpuSeconds) / seconds).toFixed(2)} cores more`);
+    console.log(`training takes ${(cpuSeconds / seconds).toFixed(2)} cores`);
+    // The reports pause, so that their cost is not counted twice.
+    cluster.isPaused = true;
+    await Promise.race([Promise.all(standIns.map((standIn) => standIn.drained())), exited]);
+    const origin = /http:\/\/[\d.]+:\d+/.exec(output)?.[0] ?? '';
+    const scraping = await measure(`it answers the scrapes of ${SCRAPED_SECONDS} s`, async () => {
+      await scrape(origin);
+      cluster.isPaused = false;
+    });
+    console.log(`scraping takes ${(scraping / SCRAPED_SECONDS).toFixed(2)} cores`);
     for (let loss = 0; loss < losses; loss++) {
       await measure('a node is killed, and the others train again', () => {
         standIns.splice(-WORKERS_PER_NODE).forEach((standIn) => standIn[Symbol.dispose]());

@@ -36,6 +36,8 @@ export interface StandInCluster {
   step: number;
   /** The number of heartbeats that they have sent. */
   numHeartbeats: number;
+  /** Whether they send no reports for the moment. */
+  isPaused: boolean;
   /** The summary of its metrics with which each of them answers a scrape. */
   readonly metricsText: string;
 }
@@ -87,7 +89,7 @@ export function startStandIn(cluster: StandInCluster, index: number): StandIn {
   };
   const timers: NodeJS.Timeout[] = [];
   const every = (intervalMs: number, act: () => void): void => {
-    const begin = (): void => void timers.push(setInterval(act, intervalMs));
+    const begin = (): void => void timers.push(setInterval(() => cluster.isPaused || act(), intervalMs));
     // Real workers start at different times, so their reports do not arrive together.
     timers.push(setTimeout(begin, (intervalMs * index) / numWorkers));
   };
