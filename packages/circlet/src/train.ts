@@ -60,6 +60,8 @@ export interface TrainOptions extends CallOptions, LabelOptions {
   readonly runDir?: string;
   /** Writes the report without the plots of held-out embeddings, which take seconds to minutes. */
   readonly skipEmbeddings?: boolean;
+  /** The URL of an MLflow tracking server, which gets the recipe's values, the curves and the final scores. */
+  readonly mlflow?: string;
   /** Is called after each step. */
   readonly onProgress?: (progress: TrainProgress) => void;
   /** Is called for every line that `--log-format=json` would print. Without it, warnings go to `process.emitWarning`. */

@@ -76,6 +76,11 @@ export const OUTPUT_FLAGS: readonly Flag[] = [
   { name: 'quiet', help: 'Print only warnings and the closing report' },
   SKIP_EMBEDDINGS,
   {
+    name: 'mlflow',
+    value: 'URL',
+    help: 'MLflow tracking server that gets the recipe’s values, the curves and the final scores',
+  },
+  {
     name: 'metrics-port',
     value: 'PORT',
     help: 'Port of the dashboard and /metrics; 0 picks a free one, or after take-over the previous one',

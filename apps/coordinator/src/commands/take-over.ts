@@ -13,6 +13,7 @@ import type { JobOptions } from '../job/job-options.ts';
 import { runJob } from '../job/run-job.ts';
 import { setResumeCommand } from '../output/resume-command.ts';
 import { DEFAULT_MAX_FAILURES } from '../membership/quarantine.ts';
+import { mlflowTarget } from '../telemetry/mlflow/client.ts';
 import { reporterOf } from '../operations/launch.ts';
 
 /** The options of `take-over`. The run's own settings come from its stored state. */
@@ -20,6 +21,7 @@ export interface TakeOverFlags extends PageFlags, TimeoutFlags {
   readonly plugin?: readonly string[];
   readonly device?: string;
   readonly metricsPort: number;
+  readonly mlflow?: string;
   readonly logFormat: string;
   readonly quiet?: boolean;
   readonly skipEmbeddings?: boolean;
@@ -111,6 +113,7 @@ function optionsOf({ state }: Predecessor, flags: TakeOverFlags): JobOptions {
     local: job.local,
     access: job.access,
     metrics: pageAccess(flags, flags.metricsPort),
+    mlflow: mlflowTarget(flags.mlflow, process.env),
     // A trace is not continued, because its earlier events are on the old coordinator's clock.
     trace: null,
     skipEmbeddings: flags.skipEmbeddings === true,

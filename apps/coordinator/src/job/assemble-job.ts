@@ -14,6 +14,7 @@ import { initialState, type MembershipSettings, type MembershipState } from '../
 import { pingIntervalMs, silenceTimeouts } from '../membership/timeouts.ts';
 import { runMirror } from '../storage/run-mirror.ts';
 import { keepHistory } from '../telemetry/history/keep-history.ts';
+import { trackRun } from '../telemetry/mlflow/track-run.ts';
 import { type Hyperparameters, hyperparametersOf } from '../telemetry/scalars.ts';
 import { tensorboardLog } from '../telemetry/tensorboard/tensorboard-log.ts';
 import { messageRouter } from './route-messages.ts';
@@ -27,7 +28,7 @@ import { openRunDirectory } from './run-files.ts';
 import { runLedger } from './run-ledger.ts';
 
 /** The parts of a job that write to its run folder. */
-type Recorders = Pick<Job, 'directory' | 'observer' | 'stragglers' | 'ledger' | 'history' | 'tensorboard'>;
+type Recorders = Pick<Job, 'directory' | 'observer' | 'stragglers' | 'ledger' | 'history' | 'tensorboard' | 'mlflow'>;
 
 /**
  * Builds a job, which is the coordinator's side of one training run, and stores it in `context.job`. The function is
@@ -111,9 +112,10 @@ function openRecorders(context: JobContext, { origin }: JobEndpoints): Recorders
   const history = keepHistory({ folder, isReopened, before: takenOver, totals: metrics.totals, nowMs: Date.now, warn });
   const hyperparameters = (): Hyperparameters =>
     hyperparametersOf(context.job === null ? recipe : parseStoredRecipe(context.job.membership.state.settings.recipe));
-  const { resumedRun } = options;
+  const { resumedRun, mlflow: target } = options;
   const tensorboard = tensorboardLog({ folder, resumedRun, hyperparameters, warn });
-  return { directory, observer, stragglers, ledger, history, tensorboard };
+  const mlflow = trackRun({ target, directory, resumedRun, recipeName: recipe.name, hyperparameters, reporter });
+  return { directory, observer, stragglers, ledger, history, tensorboard, mlflow };
 }
 
 /** Returns the writer and the file of the state from which another coordinator can take over. */

@@ -88,13 +88,14 @@ async function publishReport(job: Job, outcome: Trained, { waitForWorkers, stop 
     versions: { circlet: circletVersion, node: process.version },
   });
   job.tensorboard.finish(report);
+  job.mlflow?.finish(report);
   directory.write('report.json', `${JSON.stringify(report, null, 2)}\n`);
   // This points `runs/latest` to the run.
   directory.publish();
   directory.log('ended', { complete: report.complete, steps: report.steps });
   const folder = directory.path;
   const page = await writeFinalReport(report, options, { folder, reporter, waitForWorkers, stop });
-  await uploadRunFolder(job);
+  await Promise.all([uploadRunFolder(job), job.mlflow?.close(report.complete ? 'FINISHED' : 'KILLED')]);
   const location = { directory: job.mirror?.url ?? directory.path, page };
   reporter.report(report, location.directory, page);
   options.scheduled?.onReport({ ...report, ...location });
@@ -128,6 +129,7 @@ export async function recordFailure(job: Job, error: Error): Promise<void> {
   }
   writeTimeline(job);
   if (!(error instanceof StorageError)) await uploadRunFolder(job);
+  await job.mlflow?.close('FAILED');
 }
 
 /**

@@ -5,6 +5,7 @@ import type { DeviceChoice } from '@circlet/tensorflow/hardware';
 import type { MembershipSettings } from '../membership/state.ts';
 import type { Timeouts } from '../membership/timeouts.ts';
 import type { AccessOptions } from '../security/job-security.ts';
+import type { MlflowTarget } from '../telemetry/mlflow/client.ts';
 import type { TraceOptions } from '../telemetry/timeline/run-timeline.ts';
 import type { StopHandlers } from '../processes/stop-requests.ts';
 import type {
@@ -58,6 +59,8 @@ export interface JobOptions {
   readonly access: AccessOptions;
   /** The address and access rules of the dashboard and /metrics. */
   readonly metrics: PageAccess;
+  /** The value of `--mlflow`. */
+  readonly mlflow?: MlflowTarget | undefined;
   /** Null when no trace is recorded. */
   readonly trace: TraceOptions | null;
   /** Whether the report omits its plots of held-out embeddings. */

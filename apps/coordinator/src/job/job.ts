@@ -12,6 +12,7 @@ import type { JobSecurity } from '../security/job-security.ts';
 import type { RunMirror } from '../storage/run-mirror.ts';
 import type { HistoryKeeper } from '../telemetry/history/keep-history.ts';
 import { type CoordinatorMetrics, coordinatorMetrics } from '../telemetry/metrics.ts';
+import type { MlflowLog } from '../telemetry/mlflow/mlflow-log.ts';
 import { type ScrapeTargets, scrapeTargets } from '../telemetry/scrape-targets.ts';
 import type { TensorboardLog } from '../telemetry/tensorboard/tensorboard-log.ts';
 import { type RunTimeline, runTimeline } from '../telemetry/timeline/run-timeline.ts';
@@ -79,6 +80,8 @@ export interface Job extends Omit<JobContext, 'job'>, JobEndpoints, Disposable {
   readonly stragglers: StragglerObserver;
   readonly history: HistoryKeeper;
   readonly tensorboard: TensorboardLog;
+  /** Null without `--mlflow`. */
+  readonly mlflow: MlflowLog | null;
   /** The dashboard's view of the run, whose plots `pictures` saves. */
   readonly live: LiveRun;
   readonly pictures: PlotSaver;

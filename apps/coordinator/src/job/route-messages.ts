@@ -7,6 +7,7 @@ import type { HealthMonitor } from '../health/health-monitor.ts';
 import { isFromMemberOrJoin, memberOf, ranksOf, type WorkerMessage } from '../membership/state.ts';
 import type { HistoryKeeper } from '../telemetry/history/keep-history.ts';
 import type { CoordinatorMetrics } from '../telemetry/metrics.ts';
+import type { MlflowLog } from '../telemetry/mlflow/mlflow-log.ts';
 import type { ScrapeTargets } from '../telemetry/scrape-targets.ts';
 import type { TensorboardLog } from '../telemetry/tensorboard/tensorboard-log.ts';
 import type { RunTimeline } from '../telemetry/timeline/run-timeline.ts';
@@ -28,6 +29,7 @@ export interface MessageReceivers {
   readonly observer: RunObserver;
   readonly history: Pick<HistoryKeeper, 'message'>;
   readonly tensorboard: Pick<TensorboardLog, 'message'>;
+  readonly mlflow: Pick<MlflowLog, 'message'> | null;
   readonly live: LiveRun;
   readonly metrics: CoordinatorMetrics;
   readonly targets: ScrapeTargets;
@@ -104,6 +106,7 @@ export function messageRouter(receivers: MessageReceivers): ControlHandlers['mes
     observer.message(message);
     history.message(message);
     receivers.tensorboard.message(message);
+    receivers.mlflow?.message(message);
     ledger.message(message);
     membership.dispatch({ ...event, sequence });
   };

@@ -85,6 +85,7 @@ export async function runJob(
   } finally {
     clearInterval(ticking);
     stopListening();
+    if (isSuperseded) await job.mlflow?.close(null);
     // After a failover the workers and the run folder belong to the new coordinator.
     if (!isSuperseded) {
       await waitForExit(job.workers);

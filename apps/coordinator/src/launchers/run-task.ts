@@ -11,6 +11,7 @@ import { deviceChoice } from '../settings/parse-values.ts';
 import { namedPlugins } from '../settings/recipe-plugins.ts';
 import { exitCodeOf, isNodeFault, NodeFaultError } from '../errors.ts';
 import type { ScheduledJob, TaskGroup } from '../job/job-options.ts';
+import { type RendezvousMetricsFlags, withRendezvousMetrics } from '../job/rendezvous-metrics.ts';
 import type { Reporter } from '../output/reporter.ts';
 import { SECRET_FILE } from '../run-folder/file-names.ts';
 import { follow, type Leader } from './follower.ts';
@@ -24,7 +25,7 @@ import { type TaskStop, watchForStop } from './task-stop.ts';
 import { watchSlurmJob } from './wrappers.ts';
 
 /** The flags of `launch` and `train` that a task reads before the coordinator exists. */
-export interface RunTaskFlags {
+export interface RunTaskFlags extends RendezvousMetricsFlags {
   readonly recipe?: string;
   readonly data?: string | undefined;
   readonly plugin?: readonly string[];
@@ -110,7 +111,7 @@ async function lead(options: LeadOptions, coordinate: Coordinate): Promise<numbe
       `task ${task.rank} of ${task.size} (${task.launcher}) waits for the others at port ${task.port}; --standalone trains without them`,
     );
     // `offers` is null if the job is stopped meanwhile. This task then stays the leader, and trains nothing.
-    const offers = await followers.gather(timeoutMs);
+    const offers = await withRendezvousMetrics(flags, () => followers.gather(timeoutMs));
     const { rank, host } = electLeader(offers ?? [offer]);
     if (rank !== task.rank) {
       reporter.note(`task ${rank} coordinates, because ${host} holds the newest checkpoint`);

@@ -33,6 +33,7 @@ import { LOOPBACK } from '../launchers/task.ts';
 import type { Reporter } from '../output/reporter.ts';
 import { currentResumeCommand } from '../output/resume-command.ts';
 import { accessOptions } from './access-flags.ts';
+import { mlflowTarget } from '../telemetry/mlflow/client.ts';
 import type { TraceOptions } from '../telemetry/timeline/run-timeline.ts';
 import { batchAdvice, printCheck, printStart } from './launch-messages.ts';
 import { type LaunchFlags, launchLog, type Planner, type ResolvedLaunch, resolveLaunch } from './resolve-launch.ts';
@@ -153,6 +154,7 @@ function buildJob(
     local: command === 'launch' ? localWorkers(recipe, numWorkers, gpus, flags, taskGroup) : null,
     access: accessOptions(flags, isOneHost ? null : bind),
     metrics: pageAccess(flags, flags.metricsPort),
+    mlflow: mlflowTarget(flags.mlflow, process.env),
     trace: traceOptions(flags),
     skipEmbeddings: flags.skipEmbeddings === true,
     circletVersion: CIRCLET_VERSION,

@@ -47,6 +47,7 @@ export interface LaunchFlags extends RecipeFlags, FaceFlags, AccessFlags, Timeou
   readonly runDir?: string;
   readonly bind?: string;
   readonly metricsPort: number;
+  readonly mlflow?: string;
   readonly logFormat: string;
   readonly quiet?: boolean;
   /** The file of the timeline, or true for the default one. */

@@ -19,6 +19,9 @@ export const HISTORY_FILE = 'history.json';
 /** Holds the dashboard's similarity plots and retrieval gallery. */
 export const PICTURES_FILE = 'live-page.json';
 
+/** Holds the key by which a resumed run finds its run in MLflow. */
+export const MLFLOW_FILE = 'mlflow.json';
+
 /** The event files are in this folder of a run. TensorBoard reads them in the order of their names. */
 export const TENSORBOARD_FOLDER = 'tensorboard';
 

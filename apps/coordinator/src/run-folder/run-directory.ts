@@ -17,6 +17,7 @@ import {
   EVENT_FILE_NAME,
   HISTORY_FILE,
   KEYS_FILE,
+  MLFLOW_FILE,
   LOCK_FILE,
   PICTURES_FILE,
   SECRET_FILE,
@@ -152,7 +153,7 @@ function holdsResults(directory: string, ending: 'ended' | 'stopped'): boolean {
       entry.isFile() &&
       !bookkeeping.includes(entry.name) &&
       // These describe the run's input, and are written before the first step.
-      ![TRAINING_RECORD_FILE, DETECTOR_FILE, DOUBTFUL_FACES_FILE].includes(entry.name) &&
+      ![TRAINING_RECORD_FILE, DETECTOR_FILE, DOUBTFUL_FACES_FILE, MLFLOW_FILE].includes(entry.name) &&
       !JOB_FILES.includes(entry.name) &&
       !STATE_FILE_NAME.test(entry.name) &&
       !EVENT_FILE_NAME.test(entry.name) &&

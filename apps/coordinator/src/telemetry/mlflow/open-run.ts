@@ -1,0 +1,88 @@
+import type { Hyperparameters } from '../scalars.ts';
+import { type MlflowCall, MlflowError } from './client.ts';
+
+export interface RunDescription {
+  /** Identifies the training across resumes. Unlike MLflow's own id, it is known while the server is down. */
+  readonly key: string;
+  readonly name: string;
+  readonly experiment: string;
+  readonly parameters: Hyperparameters;
+  readonly tags: Readonly<Record<string, string>>;
+  readonly startedAtMs: number;
+}
+
+interface KeyValue {
+  readonly key: string;
+  readonly value: string;
+}
+
+interface Run {
+  readonly info: { readonly run_id: string; readonly experiment_id: string };
+  readonly data?: { readonly params?: readonly KeyValue[] };
+}
+
+const KEY_TAG = 'circlet.key';
+/** These are MLflow's limits. */
+const MAX_PARAMETERS_IN_BATCH = 100;
+const MAX_KEY_LENGTH = 250;
+const MAX_VALUE_LENGTH = 5_000;
+
+/** Replaces the characters that MLflow refuses in a name. */
+export function mlflowKey(name: string): string {
+  return name.replaceAll(/[^\p{L}\p{N}_./ -]/gu, '_').slice(0, MAX_KEY_LENGTH);
+}
+
+/** Finds or creates the MLflow run of a training, and logs its parameters. It can be repeated after any failure. */
+export async function openRun(call: MlflowCall, description: RunDescription): Promise<Run['info']> {
+  const { key, name, experiment, parameters, tags, startedAtMs } = description;
+  const experimentId = await openExperiment(call, experiment);
+  const search = { experiment_ids: [experimentId], filter: `tags."${KEY_TAG}" = '${key}'`, max_results: 1 };
+  const [found] = (await call<{ runs?: Run[] }>('runs/search', search)).runs ?? [];
+  const creation = {
+    experiment_id: experimentId,
+    run_name: name,
+    start_time: startedAtMs,
+    tags: [{ key: KEY_TAG, value: key }],
+  };
+  const { info, data } = found ?? (await call<{ run: Run }>('runs/create', creation)).run;
+  const { run_id } = info;
+  if (found !== undefined) await call('runs/update', { run_id, status: 'RUNNING' });
+
+  // MLflow's parameters cannot change, so a value that a resume has changed becomes a tag.
+  const logged = new Map(data?.params?.map((parameter) => [parameter.key, parameter.value]));
+  const all = Object.entries(parameters).map(([at, value]) => ({
+    key: mlflowKey(at),
+    value: String(value).slice(0, MAX_VALUE_LENGTH),
+  }));
+  const fresh = all.filter((parameter) => !logged.has(parameter.key));
+  const changed = all.filter((parameter) => (logged.get(parameter.key) ?? parameter.value) !== parameter.value);
+  const allTags = [
+    ...Object.entries(tags).map(([tag, value]) => ({ key: tag, value })),
+    ...changed.map((parameter) => ({ ...parameter, key: mlflowKey(`resumed.${parameter.key}`) })),
+  ];
+  for (const [field, entries] of [
+    ['params', fresh],
+    ['tags', allTags],
+  ] as const) {
+    for (let at = 0; at < entries.length; at += MAX_PARAMETERS_IN_BATCH) {
+      await call('runs/log-batch', { run_id, [field]: entries.slice(at, at + MAX_PARAMETERS_IN_BATCH) });
+    }
+  }
+  return info;
+}
+
+async function openExperiment(call: MlflowCall, name: string): Promise<string> {
+  const ignore = (code: string) => (error: unknown) => {
+    if (error instanceof MlflowError && error.code === code) return null;
+    throw error;
+  };
+  const find = async (): Promise<string> => {
+    const endpoint = `experiments/get-by-name?experiment_name=${encodeURIComponent(name)}`;
+    return (await call<{ experiment: { experiment_id: string } }>(endpoint)).experiment.experiment_id;
+  };
+  const id = await find().catch(ignore('RESOURCE_DOES_NOT_EXIST'));
+  if (id !== null) return id;
+  // Another run of the same sweep may create it first.
+  await call('experiments/create', { name }).catch(ignore('RESOURCE_ALREADY_EXISTS'));
+  return await find();
+}

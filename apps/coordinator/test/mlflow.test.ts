@@ -1,0 +1,54 @@
+import type { ControlMessage } from '@circlet/protocol';
+import { afterEach, expect, it, vi } from 'vitest';
+import { naming, usageError } from '../../../vitest.matchers.ts';
+import { mlflowTarget } from '../src/telemetry/mlflow/client.ts';
+import { mlflowLog } from '../src/telemetry/mlflow/mlflow-log.ts';
+import { emptyProgress } from './support/scenario.ts';
+
+afterEach(() => {
+  vi.useRealTimers();
+  vi.unstubAllGlobals();
+});
+
+it("reads the server's URL and MLflow's own variables", () => {
+  const env = { MLFLOW_TRACKING_TOKEN: 'secret\n', MLFLOW_EXPERIMENT_NAME: 'sweep' };
+  expect(mlflowTarget('https://tracker.invalid/mlflow/#/experiments/1', env)).toEqual({
+    url: 'https://tracker.invalid/mlflow',
+    experiment: 'sweep',
+    authorization: 'Bearer secret',
+  });
+  const login = { MLFLOW_TRACKING_USERNAME: 'a', MLFLOW_TRACKING_PASSWORD: 'b' };
+  expect(mlflowTarget('http://127.0.0.1:5000', login)?.authorization).toBe('Basic YTpi');
+});
+
+it.each(['localhost:5000', './mlruns', 'sqlite:///mlflow.db', 'http://a:b@127.0.0.1'])('refuses %s', (url) => {
+  expect(() => mlflowTarget(url, {})).toThrow(usageError('--mlflow'));
+});
+
+it('has one request at a time with a server that never answers, and gives up ten seconds after the end', async () => {
+  vi.useFakeTimers();
+  let numOpen = 0;
+  vi.stubGlobal('fetch', (_url: string, { signal }: { signal: AbortSignal }) => {
+    numOpen++;
+    return new Promise((_resolve, reject) =>
+      signal.addEventListener('abort', () => (numOpen--, reject(signal.reason as Error))),
+    );
+  });
+  const warnings: string[] = [];
+  const log = mlflowLog({
+    target: { url: 'http://tracker.invalid', experiment: undefined, authorization: undefined },
+    describe: () => ({ key: 'k', name: 'run', experiment: 'e', parameters: {}, tags: {}, startedAtMs: 0 }),
+    note: (text) => expect.fail(text),
+    warn: (text) => warnings.push(text),
+  });
+  for (let step = 0; step < 100; step++) {
+    log.message({ kind: 'progress', body: { ...emptyProgress, step } } as ControlMessage);
+    await vi.advanceTimersByTimeAsync(1_000);
+    expect(numOpen).toBeLessThanOrEqual(1);
+  }
+  const closing = log.close('FINISHED');
+  await vi.advanceTimersByTimeAsync(10_000);
+  await closing;
+  expect(warnings).toEqual([naming('Training goes on'), naming('100 steps')]);
+  expect(vi.getTimerCount()).toBe(0);
+});

@@ -1,0 +1,87 @@
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { connect, createServer } from 'node:net';
+import { join } from 'node:path';
+import { pipeline } from 'node:stream';
+import { expect, it } from 'vitest';
+import { naming } from '../../../vitest.matchers.ts';
+import { get } from '../support/deadline.ts';
+import { freePort } from '../support/free-port.ts';
+import { temporaryPlace } from '../support/place.ts';
+import { start } from '../support/program.ts';
+import { ENDLESS } from '../support/recipe.ts';
+import { launch, stop, succeeded } from '../support/runs.ts';
+
+const python = process.env['CIRCLET_MLFLOW_PYTHON'] ?? '';
+
+type Entries = readonly { readonly key: string; readonly value: unknown; readonly step?: number }[];
+const byKey = (entries: Entries) => Object.fromEntries(entries.map(({ key, value }) => [key, value]));
+
+it.skipIf(python === '')('trains while MLflow is down, catches up, and continues its run after a resume', async () => {
+  using place = temporaryPlace();
+  const [serverPort, port] = [await freePort(), await freePort()];
+  // `mlflow server` serves this application too, but takes several times as long to start.
+  await using server = start(
+    python,
+    ['-m', 'flask', '--app=mlflow.server', 'run', '--host=127.0.0.1', `--port=${serverPort}`],
+    {
+      cwd: place.path,
+      env: {
+        MLFLOW_DISABLE_TELEMETRY: 'true',
+        _MLFLOW_SERVER_FILE_STORE: 'sqlite:///mlflow.db',
+        _MLFLOW_SERVER_ARTIFACT_ROOT: place.path,
+      },
+    },
+  );
+  const api = `http://127.0.0.1:${serverPort}/api/2.0/mlflow`;
+  const read = async <T>(endpoint: string) => (await (await get(`${api}/${endpoint}`)).json()) as T;
+  await server.printed(/Running on/);
+  // The first request creates the database.
+  await read('experiments/get?experiment_id=0');
+
+  const flags = ['--workers=1', '--skip-embeddings', `--mlflow=http://127.0.0.1:${port}/`];
+  const recipe = place.recipe({ steps: ENDLESS, checkpointEvery: ENDLESS, more: 'validation: { everySteps: 10 }' });
+  await using first = launch(place, [`--recipe=${recipe}`, '--run-dir=first', ...flags]);
+  await first.logged(({ event, text }) => event === 'warning' && String(text).includes('MLflow'));
+  await first.logged({ event: 'step' });
+  const proxy = createServer((socket) => pipeline(socket, connect(serverPort, '127.0.0.1'), socket, () => undefined));
+  await once(proxy.listen(port, '127.0.0.1').unref(), 'listening');
+  const [, experimentId = '', runId = ''] = await first.printed(/experiments\/(\d+)\/runs\/(\w{32})/);
+  const steps = await stop(first);
+  const readRun = async () =>
+    (
+      await read<{ run: { info: object; data: Record<'params' | 'metrics' | 'tags', Entries> } }>(
+        `runs/get?run_id=${runId}`,
+      )
+    ).run;
+  expect((await readRun()).info).toMatchObject({ run_name: 'first', status: 'KILLED' });
+
+  await using second = launch(place, ['--resume=first', `--steps=${steps + 3}`, '--run-dir=second', ...flags]);
+  await succeeded(second);
+  proxy.close();
+  expect(second.log).toContainEqual(expect.objectContaining({ text: naming(runId) }));
+  expect(await read(`experiments/get?experiment_id=${experimentId}`)).toMatchObject({ experiment: { name: 'tiny' } });
+  const { info, data } = await readRun();
+  expect(info).toMatchObject({ status: 'FINISHED' });
+  expect(byKey(data.params)).toMatchObject({
+    'losses.0.gamma': '80',
+    'losses.0.margin': '0.4',
+    maxSteps: `${ENDLESS}`,
+  });
+  expect(byKey(data.tags)).toMatchObject({ 'resumed.maxSteps': `${steps + 3}` });
+  const report = JSON.parse(readFileSync(join(place.path, 'second/report.json'), 'utf8')) as {
+    loss: number;
+    scores: { mapAtR: number };
+  };
+  expect(byKey(data.metrics)).toMatchObject({
+    'train/loss': report.loss,
+    'validation/recallAt1': expect.any(Number) as number,
+    'final/mapAtR': report.scores.mapAtR,
+  });
+  const { metrics } = await read<{ metrics: Entries }>(
+    `metrics/get-history?run_id=${runId}&metric_key=train/loss&max_results=25000`,
+  );
+  expect(metrics.map(({ step = 0 }) => step).sort((a, b) => a - b)).toEqual(
+    Array.from({ length: steps + 3 }, (_, index) => index + 1),
+  );
+});
