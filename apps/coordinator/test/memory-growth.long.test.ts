@@ -72,7 +72,7 @@ function coordinator(root: string) {
   });
   const hear = messageRouter({
     ...{ incarnation: 1, superseded: (error) => warn(error.message), onStranger: warn, membership, ledger, observer },
-    tensorboard: tensorboardLog({ folder: directory.path, resumedRun: null, warn }),
+    tensorboard: tensorboardLog({ folder: directory.path, resumedRun: null, hyperparameters: () => ({}), warn }),
     ...{ history, live, metrics, targets: scrapeTargets(), health, send: () => undefined, timeMs: nowMs },
     files: { answer: () => Promise.resolve({}) },
     stragglers: observeStragglers(reporter, metrics, directory.log),

@@ -58,7 +58,9 @@ export function runMetrics(registry: Registry, isHung: () => boolean): RunMetric
       // After a failover, the workers of that moment are all that is known.
       numWanted = state.hasTrained ? state.members.filter(({ hasTrained }) => hasTrained).length : numRequired(state);
       const valuesOf = (key: string): string =>
-        losses.flatMap((loss) => Object.entries(loss).flatMap(([at, value]) => (at === key ? [value] : []))).join();
+        losses
+          .flatMap((loss) => Object.entries(loss).flatMap(([at, value]) => (at === key ? [String(value)] : [])))
+          .join();
       const [loss, gamma, margin] = [valuesOf('kind'), valuesOf('gamma'), valuesOf('margin')];
       const version = state.settings.circletVersion;
       info.set({ recipe: name, loss, gamma, margin, version, resumed_from: resumedFrom }, 1);
