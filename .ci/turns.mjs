@@ -30,6 +30,10 @@ const GROUPS = {
     tests: ['test/package/install.*', '*/real-hub.long.*', 'test/weights/pretrained-vit.*'],
     code: ['package.json', 'packages/circlet', 'packages/storage/src/hub', 'apps/coordinator/src/pretrained'],
   },
+  libraries: {
+    tests: ['test/package/libraries.*'],
+    code: ['packages/backbone', 'packages/data', 'packages/collective', 'packages/circlet/scripts', 'nx.json'],
+  },
   windows: { tests: ['test/systems/wine.*'], code: ['packages/common/src/system', 'packages/tensorflow/src/install'] },
   applications: {
     tests: ['test/systems/packed.*', 'test/systems/forced.*'],

@@ -9,7 +9,7 @@ export const NAMES_FILE: string = join(ROOT, 'tools/reference/public-names.txt')
 
 /** These entry points serve Circlet's own packages and fuzzers, and are promised to nobody. */
 const PRIVATE_ENTRY_POINT = /\/(?:internal|parsers)(?:\/|$)/;
-const DEVELOPMENT_TARGET = /^(?:build|generate|lint|pictures|test|tfjs-suite|typecheck)/;
+const DEVELOPMENT_TARGET = /^(?:build|generate|lint|pictures|snapshot|test|tfjs-suite|typecheck)/;
 
 interface Manifest {
   readonly name: string;
