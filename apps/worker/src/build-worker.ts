@@ -28,7 +28,8 @@ import {
   tensorflowEngine,
 } from '@circlet/tensorflow';
 import { defaultDecoders, selectedDevice } from '@circlet/tensorflow/hardware';
-import { createTrainer, type StepClock, type Trainer, UNSHIFTED_CLOCK } from '@circlet/training';
+import { createTrainer, type Trainer } from '@circlet/training';
+import { type StepClock, UNSHIFTED_CLOCK } from '@circlet/training/internal';
 import { openTrainingData, type TrainingData } from '@circlet/training/loader';
 import { detectorFileOf, type FaceDataset, withFaces } from '@circlet/data/faces';
 import type { ControlLink } from './control/control-link.ts';

@@ -33,5 +33,4 @@ export {
   TRAINED_CLASSES,
 } from './names.ts';
 export { reportIntervalMs } from './report-interval.ts';
-export { SHARD_PATIENCE_MS } from './shard-patience.ts';
 export { readable } from '@circlet/common';

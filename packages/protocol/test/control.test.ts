@@ -364,7 +364,11 @@ describe('control messages', () => {
     const body = { generation: 1, rank: 0, members, step: 0, batches: 0, source: 0, receivers: [], resumePath: '' };
     // The second rank's message reuses the encoded members.
     for (const rank of [0, 7]) {
-      expect(decodeControl(encodeControl('prepare', { ...body, rank })).body).toEqual({ ...body, rank });
+      expect(decodeControl(encodeControl('prepare', { ...body, rank })).body).toEqual({
+        ...body,
+        rank,
+        allowsChangedImages: false,
+      });
     }
   });
 });

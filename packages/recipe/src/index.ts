@@ -47,9 +47,7 @@ export type {
   WrittenRecipe,
 } from './recipe.ts';
 export { DATA_KINDS, RESIZE_KERNELS } from './recipe.ts';
-export { type ResumeChange, resumeChanges } from './resume-changes.ts';
-export { dryRunWarnings, runLengthWarnings } from './run-warnings.ts';
-export { howToTrainFurther, scheduledSteps, totalSteps, whitensAgain } from './training-length.ts';
+export { scheduledSteps, totalSteps, whitensAgain } from './training-length.ts';
 export { cachesFeatures } from './cached-features.ts';
 export { readYaml } from './yaml.ts';
 export { withPretrainedInput } from './pretrained-input.ts';

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
-import { applyOverrides, parseRecipe, presetText, resumeChanges } from '../src/index.ts';
+import { applyOverrides, parseRecipe, presetText } from '../src/index.ts';
+import { resumeChanges } from '../src/internal.ts';
 import { allKeys } from '../src/json-schema.ts';
 import { rulesOfKey } from '../src/resume-changes.ts';
 import { RESUME_RULES } from '../src/resume-rules.ts';

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { naming } from '../../../vitest.matchers.ts';
-import { applyOverrides, dryRunWarnings, parseRecipe, presetText, runLengthWarnings } from '../src/index.ts';
+import { applyOverrides, parseRecipe, presetText } from '../src/index.ts';
+import { dryRunWarnings, runLengthWarnings } from '../src/internal.ts';
 
 const faces = parseRecipe(presetText('face-r100'));
 

@@ -38,4 +38,3 @@ export {
   type StepRequests as Wishes,
 } from './step/commit-flags.ts';
 export type { CommitFlags as Ballot } from './trainer.ts';
-export { type StepClock, UNSHIFTED_CLOCK } from './optimizer/step-clock.ts';

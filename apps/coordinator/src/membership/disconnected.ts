@@ -1,4 +1,4 @@
-import { SHARD_PATIENCE_MS } from '@circlet/protocol';
+import { SHARD_PATIENCE_MS } from '@circlet/protocol/internal';
 import { isInGeneration, isTraining, type Loss, type MembershipState, type MemberState } from './state.ts';
 import { DEFAULT_TIMEOUTS, pingIntervalMs } from './timeouts.ts';
 

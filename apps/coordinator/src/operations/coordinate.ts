@@ -2,15 +2,8 @@ import { existsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { CIRCLET_VERSION, UsageError } from '@circlet/common';
 import { tcpAddress } from '@circlet/protocol';
-import {
-  dryRunWarnings,
-  howToTrainFurther,
-  isHeadLayoutOpen,
-  memoryPlans,
-  type Recipe,
-  teacherLoss,
-  withBf16Buckets,
-} from '@circlet/recipe';
+import { isHeadLayoutOpen, memoryPlans, type Recipe, teacherLoss, withBf16Buckets } from '@circlet/recipe';
+import { dryRunWarnings, howToTrainFurther } from '@circlet/recipe/internal';
 import { pageAccess } from '@circlet/security';
 import { isS3Url, lockPrefix } from '@circlet/storage';
 import type { Gpu } from '@circlet/tensorflow/hardware';

@@ -1,6 +1,7 @@
 import { checkpointFolder, listCheckpoints, readCheckpointState } from '@circlet/checkpoint';
 import { quotedPath, UsageError } from '@circlet/common';
-import { parseStoredRecipe, type Recipe, type ResumeChange, resumeChanges, type WrittenRecipe } from '@circlet/recipe';
+import { parseStoredRecipe, type Recipe, type WrittenRecipe } from '@circlet/recipe';
+import { type ResumeChange, resumeChanges } from '@circlet/recipe/internal';
 import { readStoredRecipe } from './effective-recipe.ts';
 import type { ResumePoint } from './resume-point.ts';
 

@@ -1,7 +1,8 @@
 // Carries a checkpoint's progress over to the recipe that resumes it, as the recipe's resume rules say.
 import { isDeepStrictEqual } from 'node:util';
-import { howToTrainFurther, type Recipe, resumeChanges, totalSteps } from '@circlet/recipe';
-import { type StepClock, UNSHIFTED_CLOCK } from '@circlet/training';
+import { type Recipe, totalSteps } from '@circlet/recipe';
+import { howToTrainFurther, resumeChanges } from '@circlet/recipe/internal';
+import { type StepClock, UNSHIFTED_CLOCK } from '@circlet/training/internal';
 import { TrainedFurtherError } from '../errors.ts';
 import type { Progress } from '../loop/progress.ts';
 import { hasStalled } from '../loop/validation.ts';

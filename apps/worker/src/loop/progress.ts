@@ -1,5 +1,6 @@
 import { isCount } from '@circlet/common';
-import { type JsonValue, type StepClock, UNSHIFTED_CLOCK } from '@circlet/training';
+import type { JsonValue } from '@circlet/training';
+import { type StepClock, UNSHIFTED_CLOCK } from '@circlet/training/internal';
 
 /** The training loop's counters. They are equal on all ranks, and every checkpoint stores them. */
 export interface Progress {

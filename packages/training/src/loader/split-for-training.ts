@@ -8,7 +8,8 @@ import {
   splitDataset,
   withQuarterTurns,
 } from '@circlet/data';
-import { type Recipe, runLengthWarnings } from '@circlet/recipe';
+import type { Recipe } from '@circlet/recipe';
+import { runLengthWarnings } from '@circlet/recipe/internal';
 import { TrainingDataError } from '../errors.ts';
 import { type CheckedData, checkTrainingData, evaluationProblem } from './check-training-data.ts';
 
