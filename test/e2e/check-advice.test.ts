@@ -15,7 +15,9 @@ it.each([
   ['--workers=1 --batch-size=8', naming(512, '--lr=0.0016')],
   ['--workers=2 --device=gpu --batch-size=64', naming('--lr=0.013', '--workers=1', '--batch-size=128 --lr=0.025')],
 ])('--check advises on the batch and the learning rate for face-r100 with %s', async (flags, stderr) => {
-  const args = ['launch', '--check', '--recipe=face-r100', `--data=${place.data}`, ...flags.split(' ')];
+  // Without held-out classes, it would also warn that the run validates on nothing.
+  const data = [`--data=${place.data}`, '--set=data.unseenEvery=2'];
+  const args = ['launch', '--check', '--recipe=face-r100', ...data, ...flags.split(' ')];
   await using program = circlet(args, { cwd: place.path });
   expect(await program.ended).toMatchObject({ code: 0, stderr, stdout: naming('name: face-r100') });
 });

@@ -41,6 +41,14 @@ describe('the targets', () => {
     expect(JSON.parse(affected.stdout)).toEqual(expect.arrayContaining(['deploy', 'test']));
   });
 
+  it('are no dependencies of the tests, because they would build beside them', async () => {
+    const { stdout } = await nx('run-many', '-t', 'test', 'test-long', '--graph=stdout');
+    const tasks = Object.keys(JSON.parse(stdout).tasks.tasks);
+    expect(tasks.filter((id) => id.startsWith('coordinator:')).sort()).toEqual(
+      ['build', 'test', 'test-long'].map((target) => `coordinator:${target}`),
+    );
+  });
+
   it('take a recipe as a configuration, refuse an unknown one, and leave the builds alone', async () => {
     const built = () => [entries.circlet, entries.worker].map((file) => statSync(file).ctimeMs);
     const before = built();

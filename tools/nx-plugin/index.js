@@ -18,6 +18,7 @@ const { dirname, join } = require('node:path');
 const { executors } = require('./executors/executors.json');
 
 const RECIPES = 'packages/recipe/recipes';
+const INSTALL_TENSORFLOW = { projects: ['tensorflow'], target: 'install' };
 const GRACE_PERIOD_MS = 600_000;
 
 /** Nx runs a command with cmd.exe on Windows, and with sh elsewhere. */
@@ -41,6 +42,7 @@ const createNodes = [
  */
 function targetsOf(root, workspaceRoot) {
   const has = (/** @type {string} */ name) => existsSync(join(workspaceRoot, root, name));
+  const manifest = JSON.parse(readFileSync(join(workspaceRoot, root, 'package.json'), 'utf8'));
   /** @type {Record<string, import('nx/src/config/workspace-json-project-json').TargetConfiguration>} */
   const targets = {};
   const run = (/** @type {string} */ command) => ({ executor: 'nx:run-commands', options: { command, cwd: root } });
@@ -73,10 +75,13 @@ function targetsOf(root, workspaceRoot) {
     };
   }
   if (has('vitest.config.ts')) {
+    const { dependencies = {} } = manifest;
+    const usesCoordinator = '@circlet/coordinator' in dependencies || 'circlet' in dependencies;
     targets['test'] = {
       ...run('vitest run'),
       cache: true,
-      dependsOn: ['build', '^build', '^install'],
+      // Above the coordinator, `^install` would find the command of that name, which starts a second build beside this one.
+      dependsOn: ['build', '^build', usesCoordinator ? INSTALL_TENSORFLOW : '^install'],
       inputs: ['default', '^production', { env: 'CIRCLET_TEST_SEED' }, { env: 'CIRCLET_TEST_ROWS' }],
     };
     if (hasLongTests(join(workspaceRoot, root === 'test' ? root : join(root, 'test')))) {
@@ -85,7 +90,7 @@ function targetsOf(root, workspaceRoot) {
         cache: false,
         // Each end-to-end test starts several programs, which would starve another project's tests.
         parallelism: root !== 'test',
-        dependsOn: ['build', '^build', '^snapshot', { projects: ['tensorflow'], target: 'install' }],
+        dependsOn: ['build', '^build', '^snapshot', INSTALL_TENSORFLOW],
       };
     }
   }
@@ -100,8 +105,7 @@ function targetsOf(root, workspaceRoot) {
   }
   if (root === 'tools/bench') {
     // Nx appends `args` to the commands that the project declares.
-    const declared = JSON.parse(readFileSync(join(workspaceRoot, root, 'package.json'), 'utf8')).nx.targets;
-    for (const name of Object.keys(declared))
+    for (const name of Object.keys(manifest.nx.targets))
       targets[name] ??= { executor: 'nx:run-commands', options: { args: NX_FLAGS } };
   }
   if (root === 'apps/worker') targets['join'] = commandTarget('join', workspaceRoot);

@@ -53,7 +53,9 @@ function shellWords(line: string): string[] {
 export function circletCommands(text: string): string[][] {
   const indented = text.replaceAll(/^```.*?^```/gms, '').match(/^ {4}.*\n/gm) ?? [];
   return [...codeBlocks(text, 'sh'), ...codeBlocks(text, 'bash'), indented.join('')].flatMap((block) => {
-    const variables = new Map([...block.matchAll(/^(\w+)="(.*)"$/gm)].map(([, name, value]) => [name, value]));
+    // A loop's variable stands for its first value.
+    const assignments = [...block.matchAll(/^(\w+)="(.*)"$/gm), ...block.matchAll(/\bfor (\w+) in ([^\s;]+)/g)];
+    const variables = new Map(assignments.map(([, name, value]) => [name, value]));
     const script = block
       .replaceAll('\\\n', ' ')
       .replaceAll(/\$(\w+)/g, (all, name: string) => variables.get(name) ?? all);

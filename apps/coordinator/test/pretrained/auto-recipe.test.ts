@@ -28,6 +28,7 @@ function indexOf(sizes: readonly number[]): ImageDataset {
     notes: [],
     caveats: [],
     fingerprint: '',
+    locate: () => ({ kind: 'file', path: '' }),
   } as unknown as ImageDataset;
 }
 

@@ -18,6 +18,7 @@ function sidesOf(names: readonly string[], inherited?: InheritedSides) {
     notes: [],
     caveats: [],
     fingerprint: '',
+    locate: () => ({ kind: 'file', path: '' }),
   } as unknown as ImageDataset;
   const split = chooseSplit(dataset, {}, inherited);
   const { rule, classEvery = 0, by = 'class' } = chooseValidation(split);
