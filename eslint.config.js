@@ -112,6 +112,17 @@ const coordinatorFolders = [
   ...['caller', 'errors', 'error-codes', 'environment-variables'],
 ];
 
+/** Returns the rule that holds each project's imports to `mayImport`, but for those that match `allow`. */
+function moduleBoundaries(allow) {
+  const depConstraints = Object.entries(mayImport).map(([name, allowed]) => ({
+    sourceTag: `package:${name}`,
+    onlyDependOnLibsWithTags: [name, ...allowed, ...(name === 'loss' ? [] : ['common', 'plugins'])].map(
+      (a) => `package:${a}`,
+    ),
+  }));
+  return ['error', { enforceBuildableLibDependency: false, allow, depConstraints }];
+}
+
 export default tseslint.config(
   { ignores: ['**/dist/**', '**/generated/**', '**/node_modules/**', '.nx/**', '.release/**', '**/runs/**'] },
   ...tseslint.configs.recommended,
@@ -141,21 +152,14 @@ export default tseslint.config(
     files: ['packages/*/src/**/*.ts', 'apps/*/src/**/*.ts'],
     plugins: { '@nx': nx },
     rules: {
-      '@nx/enforce-module-boundaries': [
-        'error',
-        {
-          enforceBuildableLibDependency: false,
-          allow: [],
-          depConstraints: Object.entries(mayImport).map(([name, allowed]) => ({
-            sourceTag: `package:${name}`,
-            onlyDependOnLibsWithTags: [name, ...allowed, ...(name === 'loss' ? [] : ['common', 'plugins'])].map(
-              (a) => `package:${a}`,
-            ),
-          })),
-        },
-      ],
+      '@nx/enforce-module-boundaries': moduleBoundaries([]),
       'no-console': 'error',
     },
+  },
+  {
+    // Nx forbids every import of an application. These two projects lie above the applications that they import.
+    files: ['{apps/coordinator,packages/circlet}/src/**/*.ts'],
+    rules: { '@nx/enforce-module-boundaries': moduleBoundaries(['^@circlet/(?:coordinator|worker)(?:/|$)']) },
   },
   {
     // These libraries run in users' programs, and warn as tfjs does.

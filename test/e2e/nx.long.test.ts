@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
+import { naming } from '../../vitest.matchers.ts';
 import { flagsOf, printedBy, wholeHelp } from './support/help.ts';
 import { npxNx, NX, withoutOuterNx } from './support/nx.ts';
 import { type Place, temporaryPlace } from './support/place.ts';
@@ -34,16 +35,17 @@ describe('the targets', () => {
     const { stdout } = await nx('run', 'coordinator:join', '--help');
     expect(stdout).toContain('--token-file');
     expect(stdout).not.toContain('run-commands');
-    const { projectType, targets } = JSON.parse((await nx('show', 'project', 'coordinator', '--json')).stdout);
-    expect(projectType).toBe('application');
-    expect(targets.launch.metadata.description).toContain('Train');
+    expect(JSON.parse((await nx('show', 'project', 'coordinator', '--json')).stdout)).toMatchObject({
+      projectType: 'application',
+      targets: { launch: { metadata: { description: naming('Train') } } },
+    });
     const affected = await nx('show', 'projects', '--affected', '--json', '--files=tools/deploy/slurm/train.sbatch');
     expect(JSON.parse(affected.stdout)).toEqual(expect.arrayContaining(['deploy', 'test']));
   });
 
   it('are no dependencies of the tests, because they would build beside them', async () => {
     const { stdout } = await nx('run-many', '-t', 'test', 'test-long', '--graph=stdout');
-    const tasks = Object.keys(JSON.parse(stdout).tasks.tasks);
+    const tasks = Object.keys((JSON.parse(stdout) as { tasks: { tasks: object } }).tasks.tasks);
     expect(tasks.filter((id) => id.startsWith('coordinator:')).sort()).toEqual(
       ['build', 'test', 'test-long'].map((target) => `coordinator:${target}`),
     );

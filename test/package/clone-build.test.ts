@@ -2,9 +2,12 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } f
 import { hostname } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
-import { sourceDigest } from '../../tools/nx-plugin/source-digest.mjs';
 import { type Place, temporaryPlace } from '../e2e/support/place.ts';
 import { start, workspace } from '../e2e/support/program.ts';
+
+const { sourceDigest } = (await import(join(workspace, 'tools/nx-plugin/source-digest.mjs'))) as {
+  sourceDigest: (root: string, projects: string[]) => string;
+};
 
 function write({ path }: Place, files: Record<string, string>): void {
   for (const [name, text] of Object.entries(files)) {

@@ -78,7 +78,7 @@ it('reads each copy once, and none again until a new one joins', async () => {
   expect(joined.read).toEqual(first.read);
 });
 
-it.each([
+it.each<[string, string, string, Parameters<typeof copyWith>[0]]>([
   ['replaced', 'class0/0.pgm', 'class0/0.pgm', (path) => writeFileSync(path('class0/0.pgm'), pgm(255))],
   ['replaced', 'class1/9.pgm', 'class1/9.pgm', (path) => writeFileSync(path('class1/9.pgm'), pgm(255))],
   ['removed', 'class0/2.pgm', 'class0/20.pgm', (path) => rmSync(path('class0/2.pgm'))],
