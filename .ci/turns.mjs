@@ -11,7 +11,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 
-/** Each group takes at most five minutes on two cores. `tests` and the `code` that they cover are Git's patterns for paths. */
+/** Each group takes about five minutes on two cores. `tests` and the `code` that they cover are Git's patterns for paths. */
 const GROUPS = {
   schedulers: {
     tests: ['test/cluster/slurm.*', 'test/cluster/node-faults.*', 'test/cluster/train.*', 'test/cluster/kubernetes.*'],
@@ -52,6 +52,41 @@ const GROUPS = {
   'gpu-fusion': {
     tests: ['tools/null-gpu/test/fusion.*', 'tools/null-gpu/test/layout.*', 'packages/training/test/gpu/fusion.long.*'],
     code: ['packages/tensorflow/src/compile', 'packages/ops/src', 'tools/null-gpu/src'],
+  },
+  storage: {
+    tests: ['test/storage/*.long.*', 'packages/index/test/postgres.*'],
+    code: ['packages/storage/src', 'packages/checkpoint/src', 'packages/index/src', 'apps/coordinator/src/storage'],
+  },
+  recognition: {
+    tests: [
+      ...['api', 'copies', 'embed-search', 'evaluate-*', 'faces', 'recognise', 'same-or-not'].map(
+        (name) => `test/e2e/inference/${name}.*`,
+      ),
+      ...['test/e2e/embedder.*', 'test/package/load-model.*'],
+    ],
+    code: ['inference', 'index', 'evaluation', 'embedder', 'api-page'].map((name) => `packages/${name}/src`),
+  },
+  'fine-tuning': {
+    tests: [
+      ...['inference/train', 'feature-cache', 'photo-recipe'].map((name) => `test/e2e/${name}.*`),
+      ...['mobilefacenet', 'onnx-backbone', 'saved-model'].map((name) => `test/weights/${name}.*`),
+      ...['contracts', 'examples', 'layers-model', 'library', 'loss-state'].map((name) => `test/plugins/${name}.*`),
+    ],
+    code: [
+      'apps/coordinator/src/auto-recipe',
+      'apps/worker/src/selection',
+      'packages/weights/src',
+      'packages/plugins/src',
+    ],
+  },
+  numerics: {
+    tests: [
+      ...['vit', 'compression/*', 'engines', 'unlike-workers', 'recompute', 'keep-activations', 'estimate-memory'].map(
+        (name) => `packages/training/test/${name}.long.*`,
+      ),
+      ...['test/precision/*', 'test/twin/*', 'test/onnx/node-tests.*'],
+    ],
+    code: ['training', 'backbone', 'loss', 'ops', 'tensorflow'].map((name) => `packages/${name}/src`),
   },
 };
 

@@ -145,7 +145,7 @@ const models: readonly BadInput[] = [
   {
     what: 'checkpoint of another architecture',
     prepare: resuming(() => undefined, '--set=model.embeddingDimension=16'),
-    names: ['fc.weight', '[64, 16]', '[64, 8]'],
+    names: ['model.embeddingDimension', '8 → 16'],
   },
   {
     what: 'checkpoint of other data',
