@@ -58,7 +58,8 @@ it('distils a teacher into a smaller student, without labels and with them', asy
   renameSync(at('teacher'), at('moved'));
   const resume = ['launch', '--resume=student', '--steps=41', '--epochs=41', '--check'];
   expect(await failed(resume)).toEqual(naming('--teacher', at('teacher')));
-  expect(await run(place, [...resume, '--teacher=moved'])).toEqual(naming('moved'));
+  await using moved = circlet([...resume, '--teacher=moved'], { cwd: place.path });
+  expect(await moved.ended).toMatchObject({ code: 0, stdout: naming('moved'), stderr: naming('teacher.model') });
   renameSync(at('moved'), at('teacher'));
   appendFileSync(at('teacher/model.safetensors'), ' ');
   expect(await failed(resume)).toEqual(naming('has changed', '--teacher='));
