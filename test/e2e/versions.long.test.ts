@@ -1,4 +1,4 @@
-import { cpSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { appendFileSync, cpSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { decodeControl } from '@circlet/protocol';
 import { describe, expect, it } from 'vitest';
@@ -25,17 +25,14 @@ function otherRelease(place: Place): string {
   return join(app, 'dist/main.js');
 }
 
-/** A worker program of this version whose Circle loss has been changed. */
-function otherLoss(place: Place): string {
+/** A worker program of this version that was edited after its build. */
+function editedWorker(place: Place): string {
   const scope = join(place.path, 'edited/node_modules/@circlet');
   for (const [name, folder] of Object.entries({ worker: 'apps/worker', common: 'packages/common' }))
     for (const entry of ['dist', 'package.json'])
       cpSync(join(workspace, folder, entry), join(scope, name, entry), { recursive: true });
-  const chunks = readdirSync(join(scope, 'worker/dist/program')).map((name) =>
-    join(scope, 'worker/dist/program', name),
-  );
-  const chunk = chunks.find((path) => readFileSync(path, 'utf8').includes('optimumPositive: 1 +')) as string;
-  writeFileSync(chunk, readFileSync(chunk, 'utf8').replace('optimumPositive: 1 +', 'optimumPositive: 5 +'));
+  const folder = join(scope, 'worker/dist/program');
+  appendFileSync(join(folder, readdirSync(folder)[0] as string), '\nglobalThis.isEdited = true;\n');
   return join(scope, 'worker/dist/main.js');
 }
 
@@ -60,7 +57,7 @@ describe('programs of different releases', () => {
     expect(stderr).not.toContain('    at ');
     expect(code).toBe(2);
 
-    await using edited = start(process.execPath, [otherLoss(place), 'join', flag], { cwd: place.path });
+    await using edited = start(process.execPath, [editedWorker(place), 'join', flag], { cwd: place.path });
     const { codeHash } = JSON.parse(readFileSync(join(place.path, 'job/run.json'), 'utf8')) as { codeHash: string };
     expect(codeHash).toMatch(/^[\da-f]{16}$/);
     expect(await edited.ended).toMatchObject({ code: 2, stderr: expect.stringContaining(codeHash) as string });
