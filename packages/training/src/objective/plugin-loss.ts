@@ -60,7 +60,7 @@ export function pluginLoss(recipe: LossEntry, findDefinition: () => LossDefiniti
   if (level === 'pair') return { loss: pairLevelLoss(name, getBuilt), specs };
 
   // `classHead` passes a loss only the cosines. A plugin also gets their operands, so each call binds those first.
-  const head: ClassHead = (embeddings, classWeights, labels) => {
+  const head: ClassHead = (embeddings: tf.Tensor2D, classWeights: tf.Tensor2D, labels) => {
     const loss = classLevelLoss(name, getBuilt, { embeddings, classWeights });
     return classHead(loss)(embeddings, classWeights, labels);
   };
