@@ -27,6 +27,8 @@ const NEEDS_MORE: Readonly<Record<string, RegExp>> = {
   'pretrained weights': /^train |--pretrained|--weights/,
   'a second host or a fixed port': /--bind|--peer|--metrics-port/,
   'a coordinator that was killed': /^take-over/,
+  'a tracking server': /--mlflow/,
+  'a loop of the shell': /sweep\//,
   'many minutes': /^(chaos|figures)/,
   'a machine that passes every check': /^doctor/,
 };
