@@ -3,7 +3,7 @@ import type { WorkerMetrics } from './metrics.ts';
 
 /** The summary adds up the series that differ only in these labels. `rank` changes whenever a worker joins or leaves. */
 const SUMMED_LABELS = ['bucket', 'peer', 'rank'];
-/** Of Node's metrics, the summary keeps these. */
+/** The summary keeps only these metrics of the Node process. */
 const PROCESS_METRICS = ['process_cpu_seconds_total', 'process_resident_memory_bytes'];
 
 /**
