@@ -6,7 +6,7 @@ import generateProtobuf from './tools/nx-plugin/generate-protobuf.mjs';
 // The type-aware rules need the generated declarations, and ESLint can run without Nx.
 generateProtobuf();
 
-/** The arrows of docs/architecture.md ("Layers"): what a package may import from the workspace, by package tag. All but `loss` may import `common` and `plugins`. */
+/** The arrows of docs/contribute/architecture.md ("Layers"): what a package may import from the workspace, by package tag. All but `loss` may import `common` and `plugins`. */
 const mayImport = {
   common: [],
   plugins: [],
@@ -89,27 +89,27 @@ const mayImport = {
 /** The folders and files of apps/coordinator/src, from top to bottom. Each may import only those below it, types included. */
 const coordinatorFolders = [
   ...['main', 'index', 'call-command', 'parsers', 'simulation'], // The entry points.
-  'commands', // One file for each command, with its flags and help.
-  'cli', // The flag parser, and flags that several commands share.
+  'cli/commands', // One file for each command, with its flags and help.
+  'cli', // The flag parser, shared flags, and the commands' own output.
   'operations', // The functions that both the commands and the library call.
-  'figures', // Plans and trains the runs of `circlet figures`.
-  'auto-recipe', // Chooses the recipe of `circlet train`.
-  'launchers', // Slurm, torchrun, MPI, Kubernetes and ssh.
-  'pretrained', // Fills a recipe from a pretrained model's configuration.
-  'job', // Runs one training job, and connects everything below.
-  'dashboard', // Serves the live dashboard.
-  'report', // Builds the HTML report from a run folder.
-  'failover', // The state from which another coordinator takes over.
-  'health', // Detects hangs, stragglers and collapsed embeddings.
-  'telemetry', // Prometheus metrics, TensorBoard, training curves and traces.
-  'output', // Terminal text and JSON logs.
-  'settings', // The effective recipe, the resume point and hardware defaults.
-  'processes', // Starts and stops worker processes, and handles signals.
-  'storage', // Mirrors runs to and from S3.
-  'security', // Keys and join tokens.
-  'run-folder', // The names of a run's files, and their readers and writers.
-  'membership', // The pure state machine of elastic training.
-  ...['caller', 'errors', 'error-codes', 'environment-variables'],
+  'operations/figures', // Plans and trains the runs of `circlet figures`.
+  'operations/auto-recipe', // Chooses the recipe of `circlet train`.
+  'operations/pretrained', // Fills a recipe from a pretrained model's configuration.
+  'cluster/launchers', // Slurm, torchrun, MPI, Kubernetes and ssh.
+  'cluster/job', // Runs one training job, and connects everything below.
+  'cluster/dashboard', // Serves the live dashboard.
+  'cluster/report', // Builds the HTML report from a run folder.
+  'cluster/failover', // The state from which another coordinator takes over.
+  'cluster/health', // Detects hangs, stragglers and collapsed embeddings.
+  'cluster/telemetry', // Prometheus metrics, TensorBoard, training curves and traces.
+  'cluster/output', // Terminal text and JSON logs.
+  'cluster/settings', // The effective recipe, the resume point and hardware defaults.
+  'cluster/processes', // Starts and stops worker processes, and handles signals.
+  'cluster/storage', // Mirrors runs to and from S3.
+  'cluster/security', // Keys and join tokens.
+  'cluster/run-folder', // The names of a run's files, and their readers and writers.
+  'cluster/membership', // The pure state machine of elastic training.
+  ...['caller', 'errors', 'error-codes'],
 ];
 
 /** Returns the rule that holds each project's imports to `mayImport`, but for those that match `allow`. */
@@ -132,7 +132,7 @@ export default tseslint.config(
     languageOptions: {
       parserOptions: {
         // One program for all Node code, so that shared types are worked out once. The browser packages have the DOM's types.
-        project: ['./tsconfig.lint.json', './packages/{api-page,dashboard,embedder}/tsconfig.spec.json'],
+        project: ['./tsconfig.lint.json', './packages/*/{api-page,dashboard,embedder}/tsconfig.spec.json'],
         tsconfigRootDir: import.meta.dirname,
       },
     },
@@ -149,7 +149,7 @@ export default tseslint.config(
     },
   },
   {
-    files: ['packages/*/src/**/*.ts', 'apps/*/src/**/*.ts'],
+    files: ['{packages,packages/*,apps}/*/src/**/*.ts'],
     plugins: { '@nx': nx },
     rules: {
       '@nx/enforce-module-boundaries': moduleBoundaries([]),
@@ -167,15 +167,15 @@ export default tseslint.config(
     rules: { 'no-console': ['error', { allow: ['warn'] }] },
   },
   {
-    files: ['{packages,apps,tools}/*/src/**/*.ts'],
+    files: ['{packages,packages/*,apps,tools}/*/src/**/*.ts'],
     plugins: { circlet: { rules: { 'no-cycle': noCycle, 'folder-order': folderOrder } } },
     rules: { 'circlet/no-cycle': 'error' },
   },
   { files: ['apps/coordinator/src/**/*.ts'], rules: { 'circlet/folder-order': ['error', coordinatorFolders] } },
   {
     // Apps parse process state once and pass options down; packages never look at it.
-    files: ['packages/*/src/**/*.ts'],
-    ignores: ['packages/*/src/**/main.ts', 'packages/diagnostics/src/chaos/inside.ts'],
+    files: ['{packages,packages/*}/*/src/**/*.ts'],
+    ignores: ['**/main.ts', 'packages/cluster/diagnostics/src/chaos/inside.ts'],
     rules: {
       'no-restricted-properties': [
         'error',
@@ -184,7 +184,7 @@ export default tseslint.config(
     },
   },
   {
-    files: ['apps/coordinator/src/**/*.ts', 'packages/diagnostics/src/**/*.ts'],
+    files: ['apps/coordinator/src/**/*.ts', 'packages/cluster/diagnostics/src/**/*.ts'],
     rules: {
       'no-restricted-imports': [
         'error',

@@ -1,5 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { basename, dirname, relative, resolve, sep } from 'node:path';
+import { dirname, relative, resolve, sep } from 'node:path';
 import ts from 'typescript';
 
 /** Maps the text of a file to its imports, so that an edited file is scanned again and no other is. */
@@ -45,7 +45,7 @@ export const noCycle = {
 
 /**
  * An ESLint rule that keeps the folders of one `src` in layers. Its option lists them from top to bottom, and each may import only
- * those below it. A file directly in `src` is listed by its name without `.ts`.
+ * those below it. A file directly in `src` is listed by its name without `.ts`, and a subfolder may be listed apart from its parent.
  */
 export const folderOrder = {
   meta: {
@@ -61,7 +61,10 @@ export const folderOrder = {
       const { filename, sourceCode } = context;
       const [order] = context.options;
       const root = filename.slice(0, filename.lastIndexOf(`${sep}src${sep}`)) + `${sep}src`;
-      const folderOf = (file) => basename(relative(root, file).split(sep)[0], '.ts');
+      const folderOf = (file) => {
+        const [top, inner] = relative(root, file).replace(/\.ts$/, '').split(sep);
+        return order.includes(`${top}/${inner}`) ? `${top}/${inner}` : top;
+      };
       const from = folderOf(filename);
       if (!order.includes(from)) return context.report({ node, messageId: 'unlisted', data: { from } });
       for (const { target, pos } of importsOf(filename, sourceCode.text)) {

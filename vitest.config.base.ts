@@ -8,20 +8,20 @@ import { configDefaults, defineConfig, type Plugin, type ViteUserConfig } from '
  * so there Node loads the builds, which saves compiling the same sources again for each project.
  */
 export const SOURCE_CONDITIONS = process.env['NX_TASK_TARGET_TARGET']?.startsWith('test') ? [] : ['@circlet/source'];
-const BUILT_FILE = /\/(?:packages|apps|tools)\/[^/]+\/dist\//;
+const BUILT_FILE = /\/(?:packages|apps|tools)\/(?:(?:cluster|recognition|runtime)\/)?[^/]+\/dist\//;
 
 /** These quick tests use a POSIX shell, signals, file modes or symbolic links, so Windows leaves them out. */
 const POSIX_TESTS = [
   'apps/coordinator/test/{crash-record,effective-recipe,run-directory,token-file,worker-processes}',
   'apps/coordinator/test/{failover/state-file,launchers/rendezvous,report/report}',
   'apps/worker/test/join-keys',
-  'packages/checkpoint/test/interrupted-write',
+  'packages/runtime/checkpoint/test/interrupted-write',
   'packages/data/test/{folder,hostile,links,own-data/files}',
-  'packages/diagnostics/test/chaos/host',
-  'packages/index/test/operate',
-  'packages/security/test/page-access',
-  'packages/tensorflow/test/{device,hardware}',
-  'packages/tensorflow/test/install/{download,for-command,pip,pip-settings,unpack}',
+  'packages/cluster/diagnostics/test/chaos/host',
+  'packages/recognition/index/test/operate',
+  'packages/cluster/security/test/page-access',
+  'packages/runtime/tensorflow/test/{device,hardware}',
+  'packages/runtime/tensorflow/test/install/{download,for-command,pip,pip-settings,unpack}',
   'test/{e2e/tutorial,package/clone-build,storage/without-sdk}',
 ].map((files) => `${files}.test.ts`);
 

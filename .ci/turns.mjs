@@ -15,7 +15,12 @@ import { dirname, join } from 'node:path';
 const GROUPS = {
   schedulers: {
     tests: ['test/cluster/slurm.*', 'test/cluster/node-faults.*', 'test/cluster/train.*', 'test/cluster/kubernetes.*'],
-    code: ['apps/coordinator/src/launchers', 'tools/deploy/slurm', 'tools/deploy/kubernetes', 'tools/nx-plugin/*.js'],
+    code: [
+      'apps/coordinator/src/cluster/launchers',
+      'tools/deploy/slurm',
+      'tools/deploy/kubernetes',
+      'tools/nx-plugin/*.js',
+    ],
   },
   endurance: {
     tests: [
@@ -24,38 +29,56 @@ const GROUPS = {
       '*growth.long.*',
       'packages/data/test/emoji.long.*',
     ],
-    code: ['apps/coordinator/src/membership', 'apps/worker/src/elastic', 'packages/protocol', 'tools/campaign'],
+    code: [
+      'apps/coordinator/src/cluster/membership',
+      'apps/worker/src/elastic',
+      'packages/cluster/protocol',
+      'tools/campaign',
+    ],
   },
   install: {
     tests: ['test/package/install.*', '*/real-hub.long.*', 'test/weights/pretrained-vit.*'],
-    code: ['package.json', 'packages/circlet', 'packages/storage/src/hub', 'apps/coordinator/src/pretrained'],
+    code: [
+      'package.json',
+      'packages/circlet',
+      'packages/cluster/storage/src/hub',
+      'apps/coordinator/src/operations/pretrained',
+    ],
   },
   libraries: {
     tests: ['test/package/libraries.*'],
     code: ['packages/backbone', 'packages/data', 'packages/collective', 'packages/circlet/scripts', 'nx.json'],
   },
-  windows: { tests: ['test/systems/wine.*'], code: ['packages/common/src/system', 'packages/tensorflow/src/install'] },
+  windows: {
+    tests: ['test/systems/wine.*'],
+    code: ['packages/common/src/system', 'packages/runtime/tensorflow/src/install'],
+  },
   applications: {
     tests: ['test/systems/packed.*', 'test/systems/forced.*'],
     code: ['packages/circlet', 'packages/common/src/system'],
   },
-  exporters: { tests: ['test/onnx/models.long.*'], code: ['packages/onnx/src', 'packages/backbone/src/onnx'] },
+  exporters: { tests: ['test/onnx/models.long.*'], code: ['packages/runtime/onnx/src', 'packages/backbone/src/onnx'] },
   paper: { tests: ['test/e2e/paper-recipes.long.*'], code: ['packages/recipe/recipes', 'packages/loss/src'] },
   guides: {
     tests: ['test/docs/commands.long.*', 'test/plugins/commands.long.*', 'tools/bench/test/market/compare.long.*'],
-    code: [':(glob)docs/*.md', 'examples', 'packages/plugins/src'],
+    code: ['docs/train', 'docs/scale', 'docs/troubleshooting.md', 'examples', 'packages/runtime/plugins/src'],
   },
   'gpu-memory': {
     tests: ['tools/null-gpu/test/memory.*', 'tools/null-gpu/test/doctor.*', '*/gpu-trial.long.*'],
-    code: ['packages/tensorflow/src', 'packages/diagnostics/src/doctor', 'tools/null-gpu/src'],
+    code: ['packages/runtime/tensorflow/src', 'packages/cluster/diagnostics/src/doctor', 'tools/null-gpu/src'],
   },
   'gpu-fusion': {
     tests: ['tools/null-gpu/test/fusion.*', 'tools/null-gpu/test/layout.*', 'packages/training/test/gpu/fusion.long.*'],
-    code: ['packages/tensorflow/src/compile', 'packages/ops/src', 'tools/null-gpu/src'],
+    code: ['packages/runtime/tensorflow/src/compile', 'packages/runtime/ops/src', 'tools/null-gpu/src'],
   },
   storage: {
-    tests: ['test/storage/*.long.*', 'packages/index/test/postgres.*'],
-    code: ['packages/storage/src', 'packages/checkpoint/src', 'packages/index/src', 'apps/coordinator/src/storage'],
+    tests: ['test/storage/*.long.*', 'packages/recognition/index/test/postgres.*'],
+    code: [
+      'packages/cluster/storage/src',
+      'packages/runtime/checkpoint/src',
+      'packages/recognition/index/src',
+      'apps/coordinator/src/cluster/storage',
+    ],
   },
   recognition: {
     tests: [
@@ -64,7 +87,7 @@ const GROUPS = {
       ),
       ...['test/e2e/embedder.*', 'test/package/load-model.*'],
     ],
-    code: ['inference', 'index', 'evaluation', 'embedder', 'api-page'].map((name) => `packages/${name}/src`),
+    code: ['packages/recognition/*/src/*'],
   },
   'fine-tuning': {
     tests: [
@@ -73,10 +96,10 @@ const GROUPS = {
       ...['contracts', 'examples', 'layers-model', 'library', 'loss-state'].map((name) => `test/plugins/${name}.*`),
     ],
     code: [
-      'apps/coordinator/src/auto-recipe',
+      'apps/coordinator/src/operations/auto-recipe',
       'apps/worker/src/selection',
-      'packages/weights/src',
-      'packages/plugins/src',
+      'packages/runtime/weights/src',
+      'packages/runtime/plugins/src',
     ],
   },
   numerics: {
@@ -86,7 +109,7 @@ const GROUPS = {
       ),
       ...['test/precision/*', 'test/twin/*', 'test/onnx/node-tests.*'],
     ],
-    code: ['training', 'backbone', 'loss', 'ops', 'tensorflow'].map((name) => `packages/${name}/src`),
+    code: ['training', 'backbone', 'loss', 'runtime/ops', 'runtime/tensorflow'].map((name) => `packages/${name}/src`),
   },
 };
 
@@ -130,7 +153,7 @@ const COMMANDS = {
     const own = filesOf(name);
     return git('ls-files', '*.test.ts').filter((file) => !own.includes(file));
   },
-  projects: (name) => [[...new Set(filesOf(name).map((file) => /^test|^[^/]+\/[^/]+/.exec(file)[0]))].join(',')],
+  projects: (name) => [[...new Set(filesOf(name).map((file) => /^test|^.+?(?=\/test\/)/.exec(file)[0]))].join(',')],
   ran(...names) {
     mkdirSync(dirname(RECORD), { recursive: true });
     writeFileSync(

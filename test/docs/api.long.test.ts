@@ -2,6 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { basename, join } from 'node:path';
 import ts from 'typescript';
 import { afterAll, describe, expect, it } from 'vitest';
+import { projectFolders } from '../../tools/nx-plugin/workspace.mjs';
 import { API_TSCONFIG, writeApi } from '../../tools/reference/src/api.ts';
 import { REFERENCE_FOLDER, ROOT } from '../../tools/reference/src/markdown.ts';
 
@@ -18,7 +19,7 @@ it('docs/reference/api is up to date', async () => {
 });
 
 /** The examples of these packages need no files, servers or processes, so they are run as well as type-checked. */
-const SELF_CONTAINED = /^(loss|evaluation|recipe|training|backbone\/(?!.*from-layers-model))/;
+const SELF_CONTAINED = /^(loss|recognition\/evaluation|recipe|training|backbone\/(?!.*from-layers-model))/;
 
 function examplesIn(file: string): string[] {
   const blocks = readFileSync(join(ROOT, 'packages', file), 'utf8').matchAll(/@example\n(.*?)\n *\*(?:\/| @)/gs);
@@ -46,11 +47,11 @@ async function moduleOf(name: string, example: string): Promise<string> {
 
 describe('the examples in docstrings', async () => {
   const examples: { source: string; path: string }[] = [];
-  for (const name of readdirSync(join(ROOT, 'packages'))) {
+  for (const name of projectFolders().flatMap((folder) => /^packages\/(.*)/.exec(folder)?.[1] ?? [])) {
     const files = readdirSync(join(ROOT, 'packages', name, 'src'), { recursive: true, encoding: 'utf8' });
     for (const source of files.filter((file) => file.endsWith('.ts')).map((file) => `${name}/src/${file}`)) {
       for (const example of examplesIn(source)) {
-        const path = join(scratch, `${name}-${basename(source, '.ts')}-${examples.length}.ts`);
+        const path = join(scratch, `${basename(name)}-${basename(source, '.ts')}-${examples.length}.ts`);
         writeFileSync(path, await moduleOf(name, example));
         examples.push({ source, path });
       }

@@ -9,16 +9,16 @@ import { circletCommands, codeBlocks, read, root } from './support/markdown.ts';
 // This test runs the guides' commands on tiny images. Where a command names no recipe, a tiny one stands in for the quick start.
 
 const GUIDES = [
-  'data',
-  'evaluation',
-  'extending',
-  'fault-tolerance',
-  'from-pytorch',
-  'monitoring',
-  'paper',
-  'scaling',
+  'train/data',
+  'train/evaluation',
+  'train/extending',
+  'scale/fault-tolerance',
+  'train/from-pytorch',
+  'scale/monitoring',
+  'train/paper',
+  'scale/scaling',
   'troubleshooting',
-  'weights-and-export',
+  'train/weights-and-export',
 ];
 
 /** A command that matches one of these is left to the tests of its feature. */
@@ -51,8 +51,8 @@ beforeAll(async () => {
   const [one, same, other] = ['class-00/0.pgm', 'class-00/1.pgm', 'class-01/0.pgm'];
   cpSync(at(`photos/${one}`), at('photo.jpg'));
   writeFileSync(at('pairs.txt'), `${one} ${same} 1\n${one} ${other} 0\n`.repeat(10));
-  writeFileSync(at('products.yaml'), codeBlocks(read('docs/from-pytorch.md'), 'yaml')[0] ?? '');
-  writeFileSync(at('pull-push.mjs'), codeBlocks(read('docs/extending.md'), 'js')[0] ?? '');
+  writeFileSync(at('products.yaml'), codeBlocks(read('docs/train/from-pytorch.md'), 'yaml')[0] ?? '');
+  writeFileSync(at('pull-push.mjs'), codeBlocks(read('docs/train/extending.md'), 'js')[0] ?? '');
   symlinkSync(join(root, 'node_modules'), at('node_modules'));
   await run(['launch', tiny, '--workers=2', '--threads=1']);
   const [folder = ''] = readdirSync(at('runs')).filter((name) => name !== 'latest');

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { parseOptions, parserOf } from '../../apps/coordinator/src/cli/command.ts';
-import { COMMAND_NAMES, loadCommand } from '../../apps/coordinator/src/commands.ts';
-import { overriddenRecipe, readRecipe } from '../../apps/coordinator/src/settings/effective-recipe.ts';
-import type { RecipeFlags } from '../../apps/coordinator/src/settings/recipe-overrides.ts';
+import { COMMAND_NAMES, loadCommand } from '../../apps/coordinator/src/cli/commands.ts';
+import { overriddenRecipe, readRecipe } from '../../apps/coordinator/src/cluster/settings/effective-recipe.ts';
+import type { RecipeFlags } from '../../apps/coordinator/src/cluster/settings/recipe-overrides.ts';
 import { circletCommands, handWritten, read } from './support/markdown.ts';
 
 const commands = handWritten.flatMap((page) =>

@@ -84,12 +84,12 @@ it('finds every page that a message, comment or alert names', () => {
   expect(named.filter(({ link }) => !leadsSomewhere('README.md', link))).toEqual([]);
 });
 
-it('docs/architecture.md names functions that the sources have', () => {
+it('docs/contribute/architecture.md names functions that the sources have', () => {
   const sources = files
-    .filter((file) => /^(?:packages|apps)\/[^/]+\/src\/.*\.ts$/.test(file))
+    .filter((file) => /^(?:packages|apps)\/.+\/src\/.*\.ts$/.test(file))
     .map((file) => read(file))
     .join('\n');
-  const text = read('docs/architecture.md');
+  const text = read('docs/contribute/architecture.md');
   const names = [...text.matchAll(/`(?:\w+\.)?([a-zA-Z]\w+)`/g)]
     .map(([, name]) => name ?? '')
     .filter((name) => name !== 'ts');
@@ -99,6 +99,6 @@ it('docs/architecture.md names functions that the sources have', () => {
 
 it('finds the documents, and files in them', () => {
   expect(documents.length).toBeGreaterThan(20);
-  const named = read('docs/architecture.md').match(FILE);
-  expect(named).toEqual(expect.arrayContaining(['port-graph.ts', 'packages/tensorflow/src/engine.ts']));
+  const named = read('docs/contribute/architecture.md').match(FILE);
+  expect(named).toEqual(expect.arrayContaining(['port-graph.ts', 'packages/runtime/tensorflow/src/engine.ts']));
 });

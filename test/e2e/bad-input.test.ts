@@ -138,7 +138,7 @@ const images: readonly BadInput[] = [
   {
     what: 'data that is no folder or zip',
     prepare: launching('--data=recipe-0.yaml'),
-    names: ['recipe-0.yaml', 'docs/data.md'],
+    names: ['recipe-0.yaml', 'docs/train/data.md'],
   },
 ];
 

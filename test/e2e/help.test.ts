@@ -24,7 +24,9 @@ describe('the help', () => {
   });
 
   it('lists every file of commands/, which are the Nx targets', () => {
-    const files = readdirSync(join(workspace, 'apps/coordinator/src/commands')).map((file) => basename(file, '.ts'));
+    const files = readdirSync(join(workspace, 'apps/coordinator/src/cli/commands')).map((file) =>
+      basename(file, '.ts'),
+    );
     const listed = [...flagsByTarget.keys()].map((target) => target.replace(/^.*:/, ''));
     expect([...listed, 'help'].toSorted()).toEqual(files.toSorted());
   });

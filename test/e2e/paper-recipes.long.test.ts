@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { temporaryPlace } from './support/place.ts';
 import { circlet } from './support/program.ts';
 
-// Recipes of the paper's tables train as docs/paper.md says, on what coordinator:synthesize makes for them. Networks are narrow, inputs
+// Recipes of the paper's tables train as docs/train/paper.md says, on what coordinator:synthesize makes for them. Networks are narrow, inputs
 // and batches small, so that three steps take seconds; packages/training/test/paper-recipes.test.ts builds all of them as they are.
 // One of each network is trained by `test-long`, all with CIRCLET_TEST_ROWS=all.
 

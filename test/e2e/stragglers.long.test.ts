@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { findStraggler } from '../../apps/coordinator/src/health/stragglers/find-straggler.ts';
-import { accumulateTimings, emptyTimings } from '../../apps/coordinator/src/health/stragglers/rank-timings.ts';
+import { findStraggler } from '../../apps/coordinator/src/cluster/health/stragglers/find-straggler.ts';
+import { accumulateTimings, emptyTimings } from '../../apps/coordinator/src/cluster/health/stragglers/rank-timings.ts';
 import { startLinkedHosts, whyNoLinkedHosts } from '../../tools/bench/src/links/linked-hosts.ts';
 import { getText, until } from './support/deadline.ts';
 import type { RunEvent } from './support/events.ts';

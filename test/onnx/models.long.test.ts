@@ -9,7 +9,7 @@ import { type NamedTensor, readSafetensors } from '@circlet/checkpoint';
 import { readOnnxModel } from '@circlet/weights';
 import * as tf from '@tensorflow/tfjs-core';
 import { expect, it } from 'vitest';
-import { cacheDirectory } from '../../packages/tensorflow/src/install/location.ts';
+import { cacheDirectory } from '../../packages/runtime/tensorflow/src/install/location.ts';
 import { type HostTensor, mapValues, runCompiled } from './support.ts';
 
 // CIRCLET_EXPORT_PYTHON names a Python with the packages that export_models.py lists.

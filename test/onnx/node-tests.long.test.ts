@@ -12,8 +12,8 @@ import {
 import { decodeOnnxGraph, decodeOnnxTensor } from '@circlet/weights';
 import * as tf from '@tensorflow/tfjs-core';
 import { afterAll, describe, expect, it } from 'vitest';
-import { OPS } from '../../packages/onnx/src/ops/index.ts';
-import { numbers } from '../../packages/tensorflow/test/support/engine.ts';
+import { OPS } from '../../packages/runtime/onnx/src/ops/index.ts';
+import { numbers } from '../../packages/runtime/tensorflow/test/support/engine.ts';
 import { temporaryFolder } from '../../vitest.folders.ts';
 import { type HostTensor, mapValues, runCompiled } from './support.ts';
 

@@ -30,7 +30,7 @@ it('builds a clone once for tasks that start together, and never disturbs one th
   using place = temporaryPlace();
   write(place, {
     'nx.json': '',
-    'apps/.keep': '',
+    'package.json': '{ "workspaces": ["packages/*"] }',
     'node_modules/nx/package.json': '{ "bin": { "nx": "nx.cjs" } }',
     'node_modules/nx/nx.cjs': BUILD,
     'packages/circlet/package.json': '{ "type": "module" }',

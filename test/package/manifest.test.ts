@@ -1,15 +1,14 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { projectFolders } from '../../tools/nx-plugin/workspace.mjs';
 import { workspace } from '../e2e/support/program.ts';
 
 type Manifest = Partial<Record<'dependencies' | 'optionalDependencies' | 'devDependencies', Record<string, string>>>;
 
 const manifestOf = (folder: string) =>
   JSON.parse(readFileSync(join(workspace, folder, 'package.json'), 'utf8')) as Manifest;
-const shipped = ['packages', 'apps'].flatMap((top) =>
-  readdirSync(join(workspace, top)).map((name) => manifestOf(join(top, name))),
-);
+const shipped = projectFolders().map(manifestOf);
 
 // An install from a git URL reads the root's package.json before any script can run, so the list cannot be generated.
 it.each(['dependencies', 'optionalDependencies'] as const)('the root lists the %s of all packages', (kind) => {

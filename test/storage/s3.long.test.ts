@@ -6,10 +6,10 @@ import { type ImageDataset, imageLoader, openDataset, prepareDataset } from '@ci
 import { openCachedFolder, PREFIX_LOCK, s3Folder } from '@circlet/storage';
 import { locateRuntime } from '@circlet/tensorflow';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
-import { withLocalRuns } from '../../apps/coordinator/src/storage/download-run.ts';
-import { runMirror } from '../../apps/coordinator/src/storage/run-mirror.ts';
-import { contentOf, tensor } from '../../packages/checkpoint/test/support/checkpoint-content.ts';
-import { standInDetector, standInPhoto } from '../../packages/weights/test/support/stand-in-detector.ts';
+import { withLocalRuns } from '../../apps/coordinator/src/cluster/storage/download-run.ts';
+import { runMirror } from '../../apps/coordinator/src/cluster/storage/run-mirror.ts';
+import { contentOf, tensor } from '../../packages/runtime/checkpoint/test/support/checkpoint-content.ts';
+import { standInDetector, standInPhoto } from '../../packages/runtime/weights/test/support/stand-in-detector.ts';
 import { failure } from '../../vitest.matchers.ts';
 import { auditOf } from '../e2e/support/audit.ts';
 import { until } from '../e2e/support/deadline.ts';

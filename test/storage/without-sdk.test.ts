@@ -11,7 +11,7 @@ it('reports the missing AWS SDK at the first request, and not when it is importe
   mkdirSync(scope, { recursive: true });
   symlinkSync(join(workspace, 'packages/common'), join(scope, 'common'));
   for (const name of ['package.json', 'dist']) {
-    cpSync(join(workspace, 'packages/storage', name), join(scope, 'storage', name), { recursive: true });
+    cpSync(join(workspace, 'packages/cluster/storage', name), join(scope, 'storage', name), { recursive: true });
   }
   const script = `const { s3Folder } = await import('@circlet/storage');
     await s3Folder('s3://bucket/run').list().catch(({ code }) => console.log(code));`;

@@ -7,14 +7,14 @@ import { readSafetensors, writeSafetensors } from '@circlet/training/checkpoint'
 import { buildNetwork } from '@circlet/training/network';
 import * as tf from '@tensorflow/tfjs-core';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { importWeights } from '../../apps/coordinator/src/commands/import.ts';
+import { importWeights } from '../../apps/coordinator/src/cli/commands/import.ts';
 import { pattern } from '../../packages/backbone/test/support/pattern.ts';
-import { embed } from '../../packages/weights/test/support/embed.ts';
-import { pytorchTensors } from '../../packages/weights/test/support/pytorch-tensors.ts';
+import { embed } from '../../packages/runtime/weights/test/support/embed.ts';
+import { pytorchTensors } from '../../packages/runtime/weights/test/support/pytorch-tensors.ts';
 
-// Strides and pooling are in no file of weights: the recipe has to say them. What PyTorch embeds: packages/weights/test/golden/networks.py.
+// Strides and pooling are in no file of weights: the recipe has to say them. What PyTorch embeds: packages/runtime/weights/test/golden/networks.py.
 const { inputShape, embeddings } = JSON.parse(
-  readFileSync(join(import.meta.dirname, '../../packages/weights/test/golden/networks.json'), 'utf8'),
+  readFileSync(join(import.meta.dirname, '../../packages/runtime/weights/test/golden/networks.json'), 'utf8'),
 ) as { inputShape: readonly number[]; embeddings: Record<string, number[][]> };
 
 const folder = mkdtempSync(join(tmpdir(), 'circlet-import-'));

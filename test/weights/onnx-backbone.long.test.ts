@@ -6,7 +6,7 @@ import { temporaryPlace } from '../e2e/support/place.ts';
 import { circlet, workspace } from '../e2e/support/program.ts';
 import { coordinatorFlagOf, run, serve } from '../e2e/support/runs.ts';
 
-const GOLDEN = join(workspace, 'packages/weights/test/golden/imported');
+const GOLDEN = join(workspace, 'packages/runtime/weights/test/golden/imported');
 
 it('a network from an ONNX file trains, resumes on a worker without the file, and goes home', async () => {
   using place = temporaryPlace();

@@ -8,12 +8,12 @@ import { locateRuntime, registerTfjsBackend, startRuntime, tensorflowEngine } fr
 import { exportNetwork, matchWeights, readWeights } from '@circlet/weights';
 import * as tf from '@tensorflow/tfjs-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { embedWithOnnxRuntime } from '../../packages/weights/test/support/onnx-runtime.ts';
+import { embedWithOnnxRuntime } from '../../packages/runtime/weights/test/support/onnx-runtime.ts';
 import { embedderOf } from './embedder.ts';
 
 // These tests download two models from the Hugging Face Hub. golden/vit_pretrained.py wrote what transformers gives for them.
 const golden = JSON.parse(
-  readFileSync(new URL('../../packages/weights/test/golden/vit-pretrained.json', import.meta.url), 'utf8'),
+  readFileSync(new URL('../../packages/runtime/weights/test/golden/vit-pretrained.json', import.meta.url), 'utf8'),
 ) as Readonly<Record<string, readonly number[]>>;
 
 const DINOV2 = 'facebook/dinov2-small';

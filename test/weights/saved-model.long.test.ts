@@ -17,10 +17,10 @@ import { locateRuntime, registerTfjsBackend, startRuntime } from '@circlet/tenso
 import { exportNetwork } from '@circlet/weights';
 import * as tf from '@tensorflow/tfjs-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { createSavedModels, type SavedModels } from '../../packages/tensorflow/src/eager/saved-models.ts';
-import { tensorflow } from '../../packages/weights/generated/saved_model.js';
-import { attention, networkOf, rearranged } from '../../packages/weights/test/support/plugin-networks.ts';
-import { pattern, plausibleTensors } from '../../packages/weights/test/support/values.ts';
+import { createSavedModels, type SavedModels } from '../../packages/runtime/tensorflow/src/eager/saved-models.ts';
+import { tensorflow } from '../../packages/runtime/weights/generated/saved_model.js';
+import { attention, networkOf, rearranged } from '../../packages/runtime/weights/test/support/plugin-networks.ts';
+import { pattern, plausibleTensors } from '../../packages/runtime/weights/test/support/values.ts';
 
 // What TensorFlow makes of a SavedModel that was exported, as TF_LoadSessionFromSavedModel loads it, beside the network's own forward pass.
 const folder = mkdtempSync(join(tmpdir(), 'circlet-saved-'));

@@ -8,9 +8,9 @@ import { parseRecipe } from '@circlet/recipe';
 import { buildNetwork } from '@circlet/training/network';
 import * as tf from '@tensorflow/tfjs-core';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { exportModel } from '../../apps/coordinator/src/commands/export.ts';
-import { importWeights } from '../../apps/coordinator/src/commands/import.ts';
-import { pytorchTensors } from '../../packages/weights/test/support/pytorch-tensors.ts';
+import { exportModel } from '../../apps/coordinator/src/cli/commands/export.ts';
+import { importWeights } from '../../apps/coordinator/src/cli/commands/import.ts';
+import { pytorchTensors } from '../../packages/runtime/weights/test/support/pytorch-tensors.ts';
 import { embedderOf } from './embedder.ts';
 
 const RECIPE = `

@@ -8,6 +8,10 @@ import { build } from 'esbuild';
  */
 const EXTERNAL = /^(?:koffi|libsql(?:\/promise)?|pg|pino|sharp|zeromq|@tensorflow\/.*)$/;
 
+/** It captures the name of a file's project, and the file's path below `src` or `dist`. */
+const WORKSPACE_FILE =
+  /[\\/](?:packages|apps|@circlet)[\\/](?:(?:cluster|recognition|runtime)[\\/])?([^\\/]+)[\\/](?:src|dist)[\\/](.*)$/;
+
 /**
  * Each output file begins with this code. It explains an outdated Node, which would otherwise fail with a stack trace:
  * versions without `getBuiltinModule` are older than 20.16 and 22.3. It also defines `require` for the inlined CommonJS
@@ -73,11 +77,10 @@ const requireExternals = {
 const keepModuleUrls = {
   name: 'keep-module-urls',
   setup({ onLoad }) {
-    onLoad({ filter: /[\\/](?:packages|apps|@circlet)[\\/][^\\/]+[\\/](?:src|dist)[\\/]/ }, async ({ path }) => {
+    onLoad({ filter: WORKSPACE_FILE }, async ({ path }) => {
       const text = await readFile(path, 'utf8');
       if (!text.includes('import.meta.')) return undefined;
-      const [, name = '', file = ''] =
-        /\/(?:packages|apps|@circlet)\/([^/]+)\/(?:src|dist)\/(.*)$/.exec(path.replaceAll('\\', '/')) ?? [];
+      const [, name = '', file = ''] = WORKSPACE_FILE.exec(path.replaceAll('\\', '/')) ?? [];
       const moduleUrl = `new URL('${file.replace(/ts$/, 'js')}', import.meta.resolve('@circlet/${name}'))`;
       return {
         loader: path.endsWith('.ts') ? 'ts' : 'js',

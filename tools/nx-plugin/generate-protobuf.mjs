@@ -1,4 +1,4 @@
-// Compiles each packages/*/proto/NAME.proto into generated/NAME.js and NAME.d.ts beside that folder. Git ignores the output.
+// Compiles each package's proto/NAME.proto into generated/NAME.js and NAME.d.ts beside that folder. Git ignores the output.
 // usage: node generate-protobuf.mjs [PROJECT_FOLDER]
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -6,15 +6,15 @@ import fs from 'node:fs';
 import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { projectFolders, ROOT } from './workspace.mjs';
 
 const SCRIPT = fileURLToPath(import.meta.url);
-const PACKAGES = join(SCRIPT, '../../../packages');
 const PBJS_MANIFEST = createRequire(import.meta.url).resolve('protobufjs-cli/package.json');
 const FLAGS = ['-t', 'static-module', '-w', 'esm', '--force-number', '--no-create', '--no-delimited', '--no-service'];
 
 /** Generates the code of all packages. This is also Vitest's global setup, because tests can run without Nx. */
 export default function generateProtobuf() {
-  for (const name of fs.readdirSync(PACKAGES)) generateProject(join(PACKAGES, name));
+  for (const folder of projectFolders()) generateProject(join(ROOT, folder));
 }
 
 /**

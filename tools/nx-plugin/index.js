@@ -26,7 +26,7 @@ const NX_FLAGS = process.platform === 'win32' ? '%CIRCLET_NX_FLAGS%' : '$CIRCLET
 
 /** @type {import('nx/src/project-graph/plugins').CreateNodesV2} */
 const createNodes = [
-  '{packages/*,apps/*,tools/*,test}/package.json',
+  '{packages/*,packages/cluster/*,packages/recognition/*,packages/runtime/*,apps/*,tools/*,test}/package.json',
   (files, _options, { workspaceRoot }) =>
     files.map((file) => {
       const root = dirname(file);
@@ -48,7 +48,7 @@ function targetsOf(root, workspaceRoot) {
   const run = (/** @type {string} */ command) => ({ executor: 'nx:run-commands', options: { command, cwd: root } });
   if (has('proto')) {
     targets['generate'] = {
-      ...run('node ../../tools/nx-plugin/generate-protobuf.mjs .'),
+      command: `node tools/nx-plugin/generate-protobuf.mjs ${root}`,
       cache: true,
       inputs: ['{projectRoot}/proto/*', '{workspaceRoot}/tools/nx-plugin/*', '{workspaceRoot}/package-lock.json'],
       outputs: ['{projectRoot}/generated'],

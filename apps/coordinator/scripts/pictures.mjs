@@ -1,4 +1,4 @@
-// Takes the pictures that README.md and docs/monitoring.md show, of a real run: the quick start with three workers, one of which is killed when
+// Takes the pictures that README.md and docs/scale/monitoring.md show, of a real run: the quick start with three workers, one of which is killed when
 // half of the steps are done. Needs a Chromium on the PATH, and a machine with nothing else to do: the pictures show how fast it is.
 // usage: npx nx run coordinator:pictures [option of coordinator:launch ...]
 // A short try: npx nx run coordinator:pictures --epochs=4 --set=validation.everyEpochs=1 --set=model.width=0.125
@@ -138,9 +138,9 @@ async function take(page, name, clip) {
   for (const colours of [256, 128, 64, 32]) {
     const png = await sharp(picture).png({ palette: true, colours, effort: 10, compressionLevel: 9 }).toBuffer();
     if (png.length > MOST_BYTES) continue;
-    writeFileSync(join(workspace, 'docs', name), png);
-    console.log(`docs/${name}: ${Math.round(png.length / 1_000)} kB, ${colours} colours`);
+    writeFileSync(join(workspace, 'docs/images', name), png);
+    console.log(`docs/images/${name}: ${Math.round(png.length / 1_000)} kB, ${colours} colours`);
     return;
   }
-  throw new Error(`docs/${name} would have more than ${MOST_BYTES} bytes with 32 colours too`);
+  throw new Error(`docs/images/${name} would have more than ${MOST_BYTES} bytes with 32 colours too`);
 }

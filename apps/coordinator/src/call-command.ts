@@ -2,7 +2,7 @@ import { UsageError } from '@circlet/common';
 import { LOAD_MODEL_FLAGS, type TaskOptions } from '@circlet/worker/tasks';
 import type { Caller } from './caller.ts';
 import { parseOptions, parserOf } from './cli/command.ts';
-import { loadCommand } from './commands.ts';
+import { loadCommand } from './cli/commands.ts';
 
 /**
  * Checks the options that a library caller has `given` against a CLI command's flags, and fills in the defaults.

@@ -2,7 +2,7 @@
 import { CIRCLET_VERSION, errorText, EXIT } from '@circlet/common';
 import { parseOptions, parserOf } from './cli/command.ts';
 import { recordResumeCommand } from './cli/record-resume-command.ts';
-import { loadCommand } from './commands.ts';
+import { loadCommand } from './cli/commands.ts';
 import { exitCodeOf } from './errors.ts';
 
 const TRAINING_COMMANDS = ['train', 'launch', 'serve'];
@@ -18,7 +18,7 @@ async function main([name = 'help', ...args]: readonly string[]): Promise<number
     return EXIT.OK;
   }
   if (name === 'help' || has('--help', '-h')) {
-    const { printHelp } = await import('./commands/help.ts');
+    const { printHelp } = await import('./cli/commands/help.ts');
     await printHelp((name === 'help' ? args : [name]).filter((arg) => !arg.startsWith('-')));
     return EXIT.OK;
   }

@@ -1,9 +1,9 @@
 // Exports the state machine of elastic training (membership) and the log of trained samples (ledger) for the simulator
 // in tools/campaign, which runs them without processes, sockets or files.
-export { driveMembership, type MembershipDriver } from './job/membership-driver.ts';
-export { ledgerEventHandlers } from './job/run-ledger.ts';
+export { driveMembership, type MembershipDriver } from './cluster/job/membership-driver.ts';
+export { ledgerEventHandlers } from './cluster/job/run-ledger.ts';
 export { auditLedger, keepLedger, readLedger, replay } from '@circlet/ledger';
-export { outageWindowMs } from './membership/disconnected.ts';
+export { outageWindowMs } from './cluster/membership/disconnected.ts';
 export {
   hasCommitted,
   initialState,
@@ -14,12 +14,12 @@ export {
   type MembershipState,
   type Outcome,
   type WorkerMessage,
-} from './membership/state.ts';
-export { isQuarantined } from './membership/forming.ts';
+} from './cluster/membership/state.ts';
+export { isQuarantined } from './cluster/membership/forming.ts';
 
 // Released programs use these names.
-export { ledgerEventHandlers as tellLedger } from './job/run-ledger.ts';
-export { isQuarantined as isAside } from './membership/forming.ts';
-export { isFromMemberOrJoin as isHeard } from './membership/state.ts';
+export { ledgerEventHandlers as tellLedger } from './cluster/job/run-ledger.ts';
+export { isQuarantined as isAside } from './cluster/membership/forming.ts';
+export { isFromMemberOrJoin as isHeard } from './cluster/membership/state.ts';
 /** The `outageWindowMs` of a small cluster. */
 export const ALL_CUT_MS = 300;

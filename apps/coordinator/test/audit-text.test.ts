@@ -1,8 +1,8 @@
 import { styleFor } from '@circlet/common';
 import { auditLedger } from '@circlet/ledger';
 import { describe, expect, it } from 'vitest';
-import { Job, recipeOf, stored } from '../../../packages/ledger/test/support/ledger.ts';
-import { formatAudit } from '../src/output/audit-text.ts';
+import { Job, recipeOf, stored } from '../../../packages/cluster/ledger/test/support/ledger.ts';
+import { formatAudit } from '../src/cli/output/audit-text.ts';
 
 const recipe = recipeOf(100);
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { initialState, type MembershipState, type WorkerMessage } from '../src/membership/state.ts';
-import { step } from '../src/membership/step.ts';
+import { initialState, type MembershipState, type WorkerMessage } from '../src/cluster/membership/state.ts';
+import { step } from '../src/cluster/membership/step.ts';
 import { settingsOf } from './support/scenario.ts';
 
 /** Three workers join a run of two that has room for four. */

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { collapseDetector } from '../src/health/collapse.ts';
+import { collapseDetector } from '../src/cluster/health/collapse.ts';
 
 type Phase = readonly [steps: number, meanPositive: number, meanNegative: number];
 

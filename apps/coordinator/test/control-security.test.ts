@@ -13,8 +13,8 @@ import {
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Dealer } from 'zeromq';
-import { controlServer } from '../src/job/control-server.ts';
-import { jobSecurity } from '../src/security/job-security.ts';
+import { controlServer } from '../src/cluster/job/control-server.ts';
+import { jobSecurity } from '../src/cluster/security/job-security.ts';
 
 const TOKEN_MS = 60_000;
 

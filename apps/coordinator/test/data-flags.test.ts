@@ -2,11 +2,11 @@ import { resolve } from 'node:path';
 import { expect, it } from 'vitest';
 import { usageError } from '../../../vitest.matchers.ts';
 import { parseOptions, parserOf } from '../src/cli/command.ts';
-import { command as launch } from '../src/commands/launch.ts';
-import { command as prepare } from '../src/commands/prepare.ts';
+import { command as launch } from '../src/cli/commands/launch.ts';
+import { command as prepare } from '../src/cli/commands/prepare.ts';
 import type { LaunchFlags } from '../src/operations/resolve-launch.ts';
-import { withDataSets } from '../src/settings/data-flags.ts';
-import { writtenRecipe } from '../src/settings/effective-recipe.ts';
+import { withDataSets } from '../src/cluster/settings/data-flags.ts';
+import { writtenRecipe } from '../src/cluster/settings/effective-recipe.ts';
 
 const recipeOf = (...args: string[]) =>
   writtenRecipe('face-r34', withDataSets(parseOptions<LaunchFlags>(parserOf('launch', launch), launch, args)));

@@ -1,9 +1,9 @@
 import type { ControlBodies } from '@circlet/protocol';
 import { describe, expect, it } from 'vitest';
-import { numWorkersOf } from '../src/settings/defaults.ts';
-import { deviceWarnings, workerDevices } from '../src/run-folder/worker-devices.ts';
-import { type Decision, initialState, type MembershipState } from '../src/membership/state.ts';
-import { step } from '../src/membership/step.ts';
+import { numWorkersOf } from '../src/cluster/settings/defaults.ts';
+import { deviceWarnings, workerDevices } from '../src/cluster/run-folder/worker-devices.ts';
+import { type Decision, initialState, type MembershipState } from '../src/cluster/membership/state.ts';
+import { step } from '../src/cluster/membership/step.ts';
 import { emptyReady, settingsOf } from './support/scenario.ts';
 
 const AMPERE = { device: 'gpu', nativeBf16: true };

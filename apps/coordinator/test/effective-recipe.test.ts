@@ -11,9 +11,9 @@ import {
   readRecipe,
   microBatchesFor,
   writtenRecipe,
-} from '../src/settings/effective-recipe.ts';
-import { listenAddress, wholeNumber } from '../src/settings/parse-values.ts';
-import { resumePoint } from '../src/settings/resume-point.ts';
+} from '../src/cluster/settings/effective-recipe.ts';
+import { listenAddress, wholeNumber } from '../src/cluster/settings/parse-values.ts';
+import { resumePoint } from '../src/cluster/settings/resume-point.ts';
 
 const quickstart = readRecipe('emoji-quickstart');
 

@@ -8,7 +8,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { type EnrolFlags, enrolImages, type Enrolment } from '../src/operations/enrol.ts';
 import type { LoadedModel } from '../src/operations/load-model.ts';
 import { openImages } from '../src/operations/use-index.ts';
-import { groupsTable } from '../src/report/groups.ts';
+import { groupsTable } from '../src/operations/groups-table.ts';
 
 const faceAt = (left: number) => ({
   box: [left, 0, left + 64, 64],

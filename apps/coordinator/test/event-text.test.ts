@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { describeEvent } from '../src/output/event-text.ts';
+import { describeEvent } from '../src/cluster/output/event-text.ts';
 
 /** These events are shown by the curves, the report or the run's files instead. */
 const TOLD_ELSEWHERE = ['evaluation', 'flight record', 'generation formed', 'note', 'training'];

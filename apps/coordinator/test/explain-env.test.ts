@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { styleFor } from '@circlet/common';
 import { describe, expect, it } from 'vitest';
 import { naming } from '../../../vitest.matchers.ts';
-import { numWorkersOf, threadsOf } from '../src/settings/defaults.ts';
-import { formatExplanation } from '../src/commands/explain-env.ts';
-import { explainEnvironment, type LaunchFacts } from '../src/launchers/explain.ts';
-import { firstHost } from '../src/launchers/launchers.ts';
+import { numWorkersOf, threadsOf } from '../src/cluster/settings/defaults.ts';
+import { formatExplanation } from '../src/cli/commands/explain-env.ts';
+import { explainEnvironment, type LaunchFacts } from '../src/cluster/launchers/explain.ts';
+import { firstHost } from '../src/cluster/launchers/launchers.ts';
 
 const folder = join(import.meta.dirname, 'environments');
 const launchers = readdirSync(folder)

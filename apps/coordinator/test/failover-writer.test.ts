@@ -2,10 +2,10 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { readState, stateFile } from '../src/failover/state-file.ts';
-import { failoverWriter, type FailoverWriterDependencies } from '../src/job/failover-writer.ts';
-import { driveMembership } from '../src/job/membership-driver.ts';
-import { initialState } from '../src/membership/state.ts';
+import { readState, stateFile } from '../src/cluster/failover/state-file.ts';
+import { failoverWriter, type FailoverWriterDependencies } from '../src/cluster/job/failover-writer.ts';
+import { driveMembership } from '../src/cluster/job/membership-driver.ts';
+import { initialState } from '../src/cluster/membership/state.ts';
 import { settingsOf } from './support/scenario.ts';
 
 let folder: string;

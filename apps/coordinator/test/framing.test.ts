@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { describeFraming } from '../src/settings/framing.ts';
+import { describeFraming } from '../src/cluster/settings/framing.ts';
 
 const CROP = { kernel: 'pil-bicubic', fit: 'cover', cropFraction: 0.875 } as const;
 const SQUARE = [224, 224, 3] as const;

@@ -1,13 +1,13 @@
 import type { ControlMessage } from '@circlet/protocol';
 import { expect, it } from 'vitest';
 import { naming } from '../../../vitest.matchers.ts';
-import { healthMonitor, type HealthMonitorDependencies } from '../src/health/health-monitor.ts';
-import { membershipClock } from '../src/job/job.ts';
-import type { RunDirectory } from '../src/run-folder/run-directory.ts';
-import { initialState, type MembershipEvent, type MembershipState } from '../src/membership/state.ts';
-import { step } from '../src/membership/step.ts';
-import { jsonReporter } from '../src/output/json-reporter.ts';
-import { coordinatorMetrics } from '../src/telemetry/metrics.ts';
+import { healthMonitor, type HealthMonitorDependencies } from '../src/cluster/health/health-monitor.ts';
+import { membershipClock } from '../src/cluster/job/job.ts';
+import type { RunDirectory } from '../src/cluster/run-folder/run-directory.ts';
+import { initialState, type MembershipEvent, type MembershipState } from '../src/cluster/membership/state.ts';
+import { step } from '../src/cluster/membership/step.ts';
+import { jsonReporter } from '../src/cluster/output/json-reporter.ts';
+import { coordinatorMetrics } from '../src/cluster/telemetry/metrics.ts';
 import { settingsOf, untilTraining } from './support/scenario.ts';
 
 /** Creates the health monitor of a run with two workers. */

@@ -5,9 +5,9 @@ import { readTextFile, styleFor } from '@circlet/common';
 import { auditLedger, encodeRecord, NO_CHAIN, readLedger } from '@circlet/ledger';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { usageError } from '../../../vitest.matchers.ts';
-import { readRecipe } from '../src/settings/effective-recipe.ts';
-import { scenariosOf } from '../src/commands/predict.ts';
-import { formatAudit } from '../src/output/audit-text.ts';
+import { readRecipe } from '../src/cluster/settings/effective-recipe.ts';
+import { scenariosOf } from '../src/cli/commands/predict.ts';
+import { formatAudit } from '../src/cli/output/audit-text.ts';
 
 let folder = '';
 beforeEach(() => (folder = mkdtempSync(join(tmpdir(), 'circlet-hostile-'))));

@@ -6,8 +6,8 @@ import { WEIGHT_NAMES } from '@circlet/weights';
 import { afterAll, describe, expect, it, vi } from 'vitest';
 import { naming, usageError } from '../../../vitest.matchers.ts';
 import { resolveOptions } from '../src/call-command.ts';
-import { loadCommand } from '../src/commands.ts';
-import { fetchSface } from '../src/settings/pinned-files.ts';
+import { loadCommand } from '../src/cli/commands.ts';
+import { fetchSface } from '../src/cluster/settings/pinned-files.ts';
 
 const RECIPE = `name: t
 model: { backbone: resnet18, inputShape: [16, 16, 3] }

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { nameRank } from '@circlet/data';
 import { afterAll, expect, it, vi } from 'vitest';
-import { command } from '../src/commands/inspect.ts';
-import type { Inspection } from '../src/output/inspect-text.ts';
+import { command } from '../src/cli/commands/inspect.ts';
+import type { Inspection } from '../src/cli/output/inspect-text.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'circlet-inspect-'));
 afterAll(() => rmSync(root, { recursive: true }));

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { membershipClock } from '../src/job/job.ts';
+import { membershipClock } from '../src/cluster/job/job.ts';
 
 it('follows the clock, and pauses while it is not read', () => {
   let clockMs = 70;

@@ -2,8 +2,8 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { initialState, isInGeneration, type MembershipEvent } from '../src/membership/state.ts';
-import { step } from '../src/membership/step.ts';
+import { initialState, isInGeneration, type MembershipEvent } from '../src/cluster/membership/state.ts';
+import { step } from '../src/cluster/membership/step.ts';
 import { runScenario, settingsOf, untilTraining } from './support/scenario.ts';
 
 const folder = join(import.meta.dirname, 'scenarios');

@@ -1,6 +1,11 @@
 import { expect, it } from 'vitest';
-import { type Decision, initialState, type MembershipState, type WorkerMessage } from '../src/membership/state.ts';
-import { step } from '../src/membership/step.ts';
+import {
+  type Decision,
+  initialState,
+  type MembershipState,
+  type WorkerMessage,
+} from '../src/cluster/membership/state.ts';
+import { step } from '../src/cluster/membership/step.ts';
 import { settingsOf } from './support/scenario.ts';
 
 const PLANS = [

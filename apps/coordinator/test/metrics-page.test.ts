@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { registryPage } from '@circlet/security';
 import { Gauge, Registry } from 'prom-client';
 import { expect, it } from 'vitest';
-import { serveRun } from '../src/job/endpoints.ts';
+import { serveRun } from '../src/cluster/job/endpoints.ts';
 
 it("serves the registry's text, and yields to the event loop while it does", async () => {
   const registry = new Registry();

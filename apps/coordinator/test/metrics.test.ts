@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { type CoordinatorMetrics, coordinatorMetrics } from '../src/telemetry/metrics.ts';
+import { type CoordinatorMetrics, coordinatorMetrics } from '../src/cluster/telemetry/metrics.ts';
 import { emptyProgress } from './support/scenario.ts';
 
 /** The series of a metric that are not 0, by one of their labels. */

@@ -1,8 +1,8 @@
 import type { ControlMessage } from '@circlet/protocol';
 import { afterEach, expect, it, vi } from 'vitest';
 import { naming, usageError } from '../../../vitest.matchers.ts';
-import { mlflowTarget } from '../src/telemetry/mlflow/client.ts';
-import { mlflowLog } from '../src/telemetry/mlflow/mlflow-log.ts';
+import { mlflowTarget } from '../src/cluster/telemetry/mlflow/client.ts';
+import { mlflowLog } from '../src/cluster/telemetry/mlflow/mlflow-log.ts';
 import { emptyProgress } from './support/scenario.ts';
 
 afterEach(() => {

@@ -1,7 +1,7 @@
 import { thresholdMetadata } from '@circlet/common/threshold';
 import { parseRecipe, type Recipe } from '@circlet/recipe';
 import { expect, it } from 'vitest';
-import { importedThreshold, preprocessingMetadata } from '../src/settings/model-metadata.ts';
+import { importedThreshold, preprocessingMetadata } from '../src/cluster/settings/model-metadata.ts';
 
 const { data } = parseRecipe(`
 name: tiny

@@ -3,11 +3,11 @@ import { duration, styleFor } from '@circlet/common';
 import type { WorkerFacts } from '@circlet/dashboard';
 import type { ControlBodies } from '@circlet/protocol';
 import { describe, expect, it } from 'vitest';
-import { replicaText } from '../src/output/replica-text.ts';
-import { buildReport, formatReport, type ReportInputs } from '../src/output/report.ts';
-import { rateMeter, type Progress, type RunShape } from '../src/output/reporter.ts';
-import { textReporter } from '../src/output/text-reporter.ts';
-import { phaseSummary, workerLines } from '../src/output/worker-lines.ts';
+import { replicaText } from '../src/cluster/output/replica-text.ts';
+import { buildReport, formatReport, type ReportInputs } from '../src/cluster/output/report.ts';
+import { rateMeter, type Progress, type RunShape } from '../src/cluster/output/reporter.ts';
+import { textReporter } from '../src/cluster/output/text-reporter.ts';
+import { phaseSummary, workerLines } from '../src/cluster/output/worker-lines.ts';
 
 const run: RunShape = { totalSteps: 100, stepsPerEpoch: 10, firstStep: 0, worldSize: 2, startedAtMs: 0 };
 

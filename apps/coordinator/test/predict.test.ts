@@ -6,9 +6,9 @@ import { predict as predictStep, type Scenario, type StepProfile } from '@circle
 import { afterAll, describe, expect, it } from 'vitest';
 import { failure, usageError } from '../../../vitest.matchers.ts';
 import { link, rate, share } from '../src/cli/quantity.ts';
-import { command, predict, type PredictFlags, scenariosOf } from '../src/commands/predict.ts';
+import { command, predict, type PredictFlags, scenariosOf } from '../src/cli/commands/predict.ts';
 import { exitCodeOf } from '../src/errors.ts';
-import { formatPredictions } from '../src/output/prediction-table.ts';
+import { formatPredictions } from '../src/cli/output/prediction-table.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'circlet-predict-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));

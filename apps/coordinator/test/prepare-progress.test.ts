@@ -1,6 +1,6 @@
 import type { PrepareProgress } from '@circlet/data';
 import { describe, expect, it } from 'vitest';
-import { prepareReporter } from '../src/output/prepare-progress.ts';
+import { prepareReporter } from '../src/operations/prepare-progress.ts';
 
 /** Returns the output when 500 of 1,000 images are done in ten seconds, 100 of them by an earlier call. */
 function written(isTTY: boolean, columns?: number): string[] {

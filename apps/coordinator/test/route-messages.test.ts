@@ -1,7 +1,7 @@
 import type { ControlMessage } from '@circlet/protocol';
 import { expect, it } from 'vitest';
-import { type MessageReceivers, messageRouter } from '../src/job/route-messages.ts';
-import { initialState, type MembershipEvent } from '../src/membership/state.ts';
+import { type MessageReceivers, messageRouter } from '../src/cluster/job/route-messages.ts';
+import { initialState, type MembershipEvent } from '../src/cluster/membership/state.ts';
 import { settingsOf } from './support/scenario.ts';
 
 it('distinguishes a worker that was declared lost from an unauthorized peer', () => {

@@ -13,7 +13,7 @@ import { join } from 'node:path';
 import { UsageError } from '@circlet/common';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { usageError } from '../../../vitest.matchers.ts';
-import { createRunDirectory } from '../src/run-folder/run-directory.ts';
+import { createRunDirectory } from '../src/cluster/run-folder/run-directory.ts';
 
 let base = '';
 beforeEach(() => (base = mkdtempSync(join(tmpdir(), 'circlet-runs-'))));

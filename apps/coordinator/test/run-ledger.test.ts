@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { auditLedger, ledgerOf } from '@circlet/ledger';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { planned, recipeOf } from '../../../packages/ledger/test/support/ledger.ts';
+import { planned, recipeOf } from '../../../packages/cluster/ledger/test/support/ledger.ts';
 import { naming } from '../../../vitest.matchers.ts';
-import { type RunLedger, runLedger } from '../src/job/run-ledger.ts';
-import { initialState, type MembershipState } from '../src/membership/state.ts';
-import { step } from '../src/membership/step.ts';
+import { type RunLedger, runLedger } from '../src/cluster/job/run-ledger.ts';
+import { initialState, type MembershipState } from '../src/cluster/membership/state.ts';
+import { step } from '../src/cluster/membership/step.ts';
 import { emptyProgress, emptyReady, settingsOf, untilTraining } from './support/scenario.ts';
 
 const recipe = recipeOf(6);

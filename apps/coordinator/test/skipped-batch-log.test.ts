@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { skippedBatchLog } from '../src/job/skipped-batch-log.ts';
+import { skippedBatchLog } from '../src/cluster/job/skipped-batch-log.ts';
 
 it('starts a new line after the half line of a killed coordinator', () => {
   const folder = mkdtempSync(join(tmpdir(), 'circlet-skipped-'));

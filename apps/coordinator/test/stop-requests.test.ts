@@ -2,9 +2,9 @@ import { EventEmitter } from 'node:events';
 import type { ProcessInfo } from '@circlet/common/system';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { naming } from '../../../vitest.matchers.ts';
-import type { ProcessTree } from '../src/processes/process-tree.ts';
-import { ancestorsOf } from '../src/processes/process-tree.ts';
-import { onStopRequests } from '../src/processes/stop-requests.ts';
+import type { ProcessTree } from '../src/cluster/processes/process-tree.ts';
+import { ancestorsOf } from '../src/cluster/processes/process-tree.ts';
+import { onStopRequests } from '../src/cluster/processes/stop-requests.ts';
 
 /** A fake process table, by pid. */
 function treeOf(processes: Record<number, ProcessInfo>): ProcessTree {

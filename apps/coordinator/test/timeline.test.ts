@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ControlBodies } from '@circlet/protocol';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { MemberState } from '../src/membership/state.ts';
-import { runTimeline, stepWindow } from '../src/telemetry/timeline/run-timeline.ts';
+import type { MemberState } from '../src/cluster/membership/state.ts';
+import { runTimeline, stepWindow } from '../src/cluster/telemetry/timeline/run-timeline.ts';
 
 let folder = '';
 beforeEach(() => (folder = mkdtempSync(join(tmpdir(), 'circlet-timeline-'))));

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { parseTimeouts, timeoutSeconds } from '../src/operations/timeout-flags.ts';
-import type { Hang } from '../src/health/hang/find-hang.ts';
-import { hangWatch } from '../src/health/hang/hang-watch.ts';
-import { peerTimeoutMs, silenceTimeouts } from '../src/membership/timeouts.ts';
+import type { Hang } from '../src/cluster/health/hang/find-hang.ts';
+import { hangWatch } from '../src/cluster/health/hang/hang-watch.ts';
+import { peerTimeoutMs, silenceTimeouts } from '../src/cluster/membership/timeouts.ts';
 
 describe('parseTimeouts', () => {
   const environment = { CIRCLET_HEARTBEAT_TIMEOUT: '20', CIRCLET_HANG_TIMEOUT: '40' };

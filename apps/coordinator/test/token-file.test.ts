@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { naming, usageError } from '../../../vitest.matchers.ts';
-import { keepTokenFile } from '../src/security/token-file.ts';
+import { keepTokenFile } from '../src/cluster/security/token-file.ts';
 
 let folder = '';
 beforeEach(() => {

@@ -5,9 +5,9 @@ import { describe, expect, it } from 'vitest';
 import { failure, usageError } from '../../../vitest.matchers.ts';
 import { resolveOptions } from '../src/call-command.ts';
 import { parseOptions, parserOf } from '../src/cli/command.ts';
-import { loadCommand } from '../src/commands.ts';
-import { overriddenRecipe, writtenRecipe } from '../src/settings/effective-recipe.ts';
-import type { RecipeFlags } from '../src/settings/recipe-overrides.ts';
+import { loadCommand } from '../src/cli/commands.ts';
+import { overriddenRecipe, writtenRecipe } from '../src/cluster/settings/effective-recipe.ts';
+import type { RecipeFlags } from '../src/cluster/settings/recipe-overrides.ts';
 
 const launch = await loadCommand('launch');
 

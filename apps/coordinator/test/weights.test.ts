@@ -6,8 +6,8 @@ import { applyOverrides, parseRecipe } from '@circlet/recipe';
 import { buildNetwork } from '@circlet/training/network';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { failure, usageError } from '../../../vitest.matchers.ts';
-import { exportModel } from '../src/commands/export.ts';
-import { importWeights } from '../src/commands/import.ts';
+import { exportModel } from '../src/cli/commands/export.ts';
+import { importWeights } from '../src/cli/commands/import.ts';
 import { exitCodeOf } from '../src/errors.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'circlet-models-'));

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { type ClockReading, MAX_DRIFT, workerClock } from '../src/telemetry/timeline/worker-clock.ts';
+import { type ClockReading, MAX_DRIFT, workerClock } from '../src/cluster/telemetry/timeline/worker-clock.ts';
 
 interface Exchange {
   /** Milliseconds since the one before. */

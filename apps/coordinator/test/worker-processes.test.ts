@@ -2,8 +2,8 @@ import { spawn } from 'node:child_process';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { Router } from 'zeromq';
 import { naming } from '../../../vitest.matchers.ts';
-import { hostProcessTree } from '../src/processes/process-tree.ts';
-import { startWorkers } from '../src/processes/worker-processes.ts';
+import { hostProcessTree } from '../src/cluster/processes/process-tree.ts';
+import { startWorkers } from '../src/cluster/processes/worker-processes.ts';
 
 const tree = hostProcessTree();
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { workerRelay } from '../src/telemetry/worker-relay.ts';
+import { workerRelay } from '../src/cluster/telemetry/worker-relay.ts';
 
 const header = (name: string) => `# HELP ${name} Some help.\n# TYPE ${name} counter`;
 const pageOf = (steps: number) =>

@@ -1,9 +1,9 @@
 import { hostname } from 'node:os';
 import { Registry } from 'prom-client';
 import { describe, expect, it } from 'vitest';
-import type { MemberState } from '../src/membership/state.ts';
-import { scrapeTargets } from '../src/telemetry/scrape-targets.ts';
-import { workerTotals } from '../src/telemetry/worker-totals.ts';
+import type { MemberState } from '../src/cluster/membership/state.ts';
+import { scrapeTargets } from '../src/cluster/telemetry/scrape-targets.ts';
+import { workerTotals } from '../src/cluster/telemetry/worker-totals.ts';
 
 const of = (metric: string, value: number, ...labels: string[]) => ({ metric, labels, value });
 

@@ -3,7 +3,7 @@ import { embedItems, engineSimilarity, scoreUnseen } from '@circlet/inference';
 import { tensorflowEngine } from '@circlet/tensorflow';
 import * as tf from '@tensorflow/tfjs-core';
 import { describe, expect, it } from 'vitest';
-import { testRuntime } from '../../../packages/inference/test/support/runtime.ts';
+import { testRuntime } from '../../../packages/recognition/inference/test/support/runtime.ts';
 import { fakeTrainer } from './support/fake-trainer.ts';
 
 describe('embedItems', () => {

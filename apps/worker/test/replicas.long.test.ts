@@ -9,7 +9,7 @@ import { tensorflowEngine } from '@circlet/tensorflow';
 import { createTrainer, createCommitFlags, type Trainer, type TrainerOptions } from '@circlet/training';
 import type { TrainingData } from '@circlet/training/loader';
 import { describe, expect, it } from 'vitest';
-import { testRuntime } from '../../../packages/inference/test/support/runtime.ts';
+import { testRuntime } from '../../../packages/recognition/inference/test/support/runtime.ts';
 import { initialRankState } from '../src/elastic/rank-state.ts';
 import { replicaCheck, replicaEvidence, type ReplicaEvidence } from '../src/elastic/replica-check.ts';
 import { stepPhases } from '../src/loop/phases.ts';

@@ -10,7 +10,7 @@ import { delimiter, dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { sourceDigest } from '../../../tools/nx-plugin/source-digest.mjs';
-import { ROOT } from '../../../tools/nx-plugin/workspace.mjs';
+import { projectFolders, ROOT } from '../../../tools/nx-plugin/workspace.mjs';
 import { stageProgram, writeManifest } from './layout.mjs';
 
 const SNAPSHOTS = join(ROOT, 'node_modules/.cache/circlet');
@@ -50,10 +50,7 @@ export async function currentSnapshot(build = buildWithNx) {
 }
 
 function snapshotFolder() {
-  const projects = ['apps', 'packages'].flatMap((top) =>
-    fs.readdirSync(join(ROOT, top)).map((name) => `${top}/${name}`),
-  );
-  return join(SNAPSHOTS, sourceDigest(ROOT, projects, SHARED_SOURCES).slice(0, 16));
+  return join(SNAPSHOTS, sourceDigest(ROOT, projectFolders(), SHARED_SOURCES).slice(0, 16));
 }
 
 async function buildWithNx() {

@@ -1,4 +1,4 @@
-/** These options say where the images' labels come from, if Circlet does not detect it. See docs/data.md. */
+/** These options say where the images' labels come from, if Circlet does not detect it. See docs/train/data.md. */
 export interface LabelOptions {
   /** Takes the labels from class folders, from class folders within splits, or from file names. */
   readonly layout?: 'auto' | 'classes' | 'splits' | 'names';

@@ -14,7 +14,7 @@ export interface PrecisionOption {
 export interface ModelOptions extends CallOptions, LabelOptions, PrecisionOption {
   /** A model file, or the folder of the run that trained it. */
   readonly model: string;
-  /** The format of the data set (docs/data.md). It is detected by default. */
+  /** The format of the data set (docs/train/data.md). It is detected by default. */
   readonly kind?: string;
   /** Adds the embedding of the mirrored image, as face protocols do. */
   readonly flip?: boolean;

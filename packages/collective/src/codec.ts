@@ -98,7 +98,7 @@ export function bytesOf(values: Float32Array): Uint8Array {
 
 /**
  * Reuses the buffers of outgoing messages. Fresh memory costs more in page faults than packing values into it does, and
- * makes V8 run a full collection every few dozen megabytes (docs/design-notes.md#shared-memory-and-frames). For each
+ * makes V8 run a full collection every few dozen megabytes (docs/contribute/design-notes.md#shared-memory-and-frames). For each
  * power of two, the pool keeps as many buffers as were ever in use at once. A buffer that is never released is left to
  * the garbage collector.
  */

@@ -21,7 +21,7 @@ export const PAGE_LENGTH = 16_384;
 /**
  * The byte offsets of the two pages, which avoid multiples of 4 KiB. Large arrays begin 16 bytes after such a multiple,
  * and AMD's Zen 3 copies four times slower when the target is that little ahead of the source, modulo 4 KiB
- * (docs/design-notes.md#shared-memory-and-frames).
+ * (docs/contribute/design-notes.md#shared-memory-and-frames).
  */
 export const FLOATS = 1_024;
 export const TERMS: number = FLOATS + Float32Array.BYTES_PER_ELEMENT * PAGE_LENGTH;

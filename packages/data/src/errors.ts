@@ -78,7 +78,7 @@ export class DataKindError extends DataError {
   readonly path: string;
 
   constructor(path: string, found: string) {
-    super(`data: "${path}" is ${found}; give a data set in one of the formats of docs/data.md, or name its kind`);
+    super(`data: "${path}" is ${found}; give a data set in one of the formats of docs/train/data.md, or name its kind`);
     this.path = path;
   }
 }
@@ -120,7 +120,7 @@ export class FormatError extends DataError {
   /** @param format - The expected format with its article, such as `a RecordIO file`. */
   constructor(path: string, format: string, reason: string, options?: ErrorOptions & { readonly fault?: FormatFault }) {
     super(
-      `data: "${path}" is not ${format} as docs/data.md describes it (${reason}); copy or make it again, or name another kind`,
+      `data: "${path}" is not ${format} as docs/train/data.md describes it (${reason}); copy or make it again, or name another kind`,
       options,
     );
     this.path = path;

@@ -3,7 +3,7 @@
 #   circlet prepare --data=FIW --class-level=last --faces --pixels=40,40,3 --out=aligned
 #   circlet launch --recipe=face-small --data=aligned
 #
-# This compares losses on a CPU (docs/paper.md). To recognise people, start from published weights (docs/faces.md).
+# This compares losses on a CPU (docs/train/paper.md). To recognise people, start from published weights (docs/use/faces.md).
 name: face-small
 description: A small IResNet for Families in the Wild, sized for twenty minutes on one CPU core.
 model:

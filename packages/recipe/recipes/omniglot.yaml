@@ -32,4 +32,4 @@ schedule:
   kind: cosine
   warmupEpochs: 1
 epochs: 4
-precision: fp32 # in which the scores of docs/paper.md were measured
+precision: fp32 # in which the scores of docs/train/paper.md were measured

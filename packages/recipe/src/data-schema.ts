@@ -35,7 +35,7 @@ const data = z.strictObject({
     .string()
     .nullable()
     .default(null)
-    .describe('Path of the dataset (docs/data.md), or emoji for the built-in one. If it is null, pass --data.'),
+    .describe('Path of the dataset (docs/train/data.md), or emoji for the built-in one. If it is null, pass --data.'),
   weight: dataWeight.optional().describe('How many times an epoch visits source, beside data.more. Default: 1.'),
   more: z
     .array(
@@ -54,7 +54,7 @@ const data = z.strictObject({
     .union([z.literal(1), z.literal(2), z.literal(3), z.literal(4), z.literal(5)])
     .default(5)
     .describe(
-      'Version of the rules by which files become images, classes and splits (docs/data.md). A resumed run keeps its version.',
+      'Version of the rules by which files become images, classes and splits (docs/train/data.md). A resumed run keeps its version.',
     ),
   layout: z
     .enum(['auto', 'classes', 'splits', 'names'])
@@ -142,7 +142,7 @@ const data = z.strictObject({
     .boolean()
     .optional()
     .describe(
-      "Finds each photo's main face and aligns it to the input size, in place of resizing the photo (docs/faces.md). Default: as the pretrained run or the prepared set does.",
+      "Finds each photo's main face and aligns it to the input size, in place of resizing the photo (docs/use/faces.md). Default: as the pretrained run or the prepared set does.",
     ),
   detector: z
     .string()
@@ -185,7 +185,7 @@ const data = z.strictObject({
         ])
         .optional()
         .describe(
-          'The values that become black and white in images of more than 8 bits, such as [0, 4095]. auto, which a new run gets, chooses them for each image (docs/data.md).',
+          'The values that become black and white in images of more than 8 bits, such as [0, 4095]. auto, which a new run gets, chooses them for each image (docs/train/data.md).',
         ),
     })
     .prefault({})

@@ -12,5 +12,5 @@ export function missingWeights({ model }: Pick<Recipe, 'model'>): string | null 
     batchNorm === 'frozen'
       ? '; BatchNorm is frozen at mean 0 and variance 1, so the model will hardly learn; --set=model.batchNorm=per-shard uses batch statistics'
       : '';
-  return `training begins with random weights${meant}; --set=model.initialWeights=FILE loads pretrained weights (docs/weights-and-export.md)${frozen}`;
+  return `training begins with random weights${meant}; --set=model.initialWeights=FILE loads pretrained weights (docs/train/weights-and-export.md)${frozen}`;
 }

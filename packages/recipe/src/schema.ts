@@ -169,7 +169,7 @@ const recipe = z.strictObject({
     .array(z.string().min(1))
     .optional()
     .describe(
-      'Files that define backbones, losses, data sets or transforms (docs/extending.md), relative to this file.',
+      'Files that define backbones, losses, data sets or transforms (docs/train/extending.md), relative to this file.',
     ),
   pluginsHash: z.string().optional().describe('Hash of the source of the plugins. Circlet sets it when a run starts.'),
   model: model.describe('The network that maps an image to an embedding.'),

@@ -8,7 +8,7 @@ const warningOf = (preset: string, overrides: Parameters<typeof applyOverrides>[
 it('warns about missing pretrained weights, and about frozen batch norms without them', () => {
   const row = 'paper/table5-cub-circle';
   expect(warningOf('paper/table4-market-r50-circle')).toEqual(
-    naming('ImageNet', '--set=model.initialWeights=FILE', 'docs/weights-and-export.md'),
+    naming('ImageNet', '--set=model.initialWeights=FILE', 'docs/train/weights-and-export.md'),
   );
   expect(warningOf(row)).toEqual(naming('ImageNet', 'frozen', 'per-shard'));
   const frozen = warningOf('face-r34', { 'model.batchNorm': 'frozen' });

@@ -32,7 +32,7 @@ export interface Nodes extends AsyncDisposable {
   readonly b: Node;
 }
 
-const CIRCLET_PROCESSES = /(apps|packages|@circlet)\/[^/]+\/(dist|bin)\//;
+const CIRCLET_PROCESSES = /(apps|packages|@circlet)\/(?:[^/]+\/)?[^/]+\/(dist|bin)\//;
 
 export function pathOf(program: string): string | undefined {
   return (process.env['PATH'] ?? '')

@@ -24,5 +24,5 @@ export const annotationQueries = dashboard.annotations.list.map(({ expr }) => ex
 /** All queries of the dashboard's panels, and those of the monitoring guide. */
 export const queries = [
   ...panels.flatMap(({ targets = [] }) => targets.map(({ expr }) => expr)),
-  ...(readFileSync(join(root, 'docs/monitoring.md'), 'utf8').match(/(?<=^```promql\n)[^`]+/gm) ?? []),
+  ...(readFileSync(join(root, 'docs/scale/monitoring.md'), 'utf8').match(/(?<=^```promql\n)[^`]+/gm) ?? []),
 ];

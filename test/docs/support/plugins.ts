@@ -10,7 +10,7 @@ const IMPORTS =
 
 /** Returns every plugin of the guides, the API reference and the examples as a TypeScript file, by a file name. */
 export function documentedPlugins(): Map<string, string> {
-  const files = ['docs', 'docs/reference/api', 'examples'].flatMap((folder) =>
+  const files = ['docs/train', 'docs/scale', 'docs/use', 'docs/reference/api', 'examples'].flatMap((folder) =>
     readdirSync(join(ROOT, folder)).map((name) => join(ROOT, folder, name)),
   );
   const plugins = files

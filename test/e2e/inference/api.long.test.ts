@@ -10,7 +10,7 @@ import { type Browser, type BrowserContextOptions, chromium as launcher, type Pa
 import sharp from 'sharp';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { findChromium } from '../../../apps/coordinator/test/support/browser.ts';
-import { standInDetector, standInPhoto } from '../../../packages/weights/test/support/stand-in-detector.ts';
+import { standInDetector, standInPhoto } from '../../../packages/runtime/weights/test/support/stand-in-detector.ts';
 import { naming } from '../../../vitest.matchers.ts';
 import { DEADLINE_MS, getText, until } from '../support/deadline.ts';
 import { writeModel } from '../support/model.ts';

@@ -4,7 +4,7 @@ import { locateRuntime } from '@circlet/tensorflow';
 import { readSafetensors } from '@circlet/training';
 import { group as groupImages, type GroupResult, type Identification, loadModel, openIndex } from 'circlet';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { standInDetector, standInPhoto } from '../../../packages/weights/test/support/stand-in-detector.ts';
+import { standInDetector, standInPhoto } from '../../../packages/runtime/weights/test/support/stand-in-detector.ts';
 import { failure, naming } from '../../../vitest.matchers.ts';
 import { temporaryPlace } from '../support/place.ts';
 import { circlet } from '../support/program.ts';

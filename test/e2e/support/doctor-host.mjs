@@ -1,8 +1,8 @@
 // One host's part of an examination, from the coordinator's build, without that of the machine itself.
 // usage: node doctor-host.mjs OPTIONS, as JSON: { bind, numHosts } or { peer, host }, and what its card has otherwise.
 // Prints the findings as one line of JSON.
-import { beGuest } from '../../../packages/diagnostics/dist/doctor/network/guest.js';
-import { leadExamination } from '../../../packages/diagnostics/dist/doctor/network/lead.js';
+import { beGuest } from '../../../packages/cluster/diagnostics/dist/doctor/network/guest.js';
+import { leadExamination } from '../../../packages/cluster/diagnostics/dist/doctor/network/lead.js';
 
 const { card, ...options } = JSON.parse(process.argv[2] ?? '{}');
 const usual = {

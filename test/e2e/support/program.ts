@@ -10,7 +10,7 @@ export const workspace: string = join(import.meta.dirname, '../../..');
 export const entries = {
   circlet: join(workspace, 'apps/coordinator/dist/main.js'),
   worker: join(workspace, 'apps/worker/dist/main.js'),
-  install: join(workspace, 'packages/tensorflow/dist/install/main.js'),
+  install: join(workspace, 'packages/runtime/tensorflow/dist/install/main.js'),
 } as const;
 
 /** In seconds. A stall of a busy machine must not count as a lost or hung worker; tests of these timeouts pass the flags. */

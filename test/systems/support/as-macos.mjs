@@ -5,7 +5,10 @@ import { syncBuiltinESMExports } from 'node:module';
 /** Node and the native add-ons must still see Linux, and so must the flags of dlopen. */
 function isCalledByCirclet() {
   const caller = String(new Error().stack).split('\n')[3] ?? '';
-  return /\/(?:packages|apps)\/[^/]+\/dist\//.test(caller) && !caller.includes('pinLibrary');
+  return (
+    /\/(?:packages|apps)\/(?:(?:cluster|recognition|runtime)\/)?[^/]+\/dist\//.test(caller) &&
+    !caller.includes('pinLibrary')
+  );
 }
 
 Object.defineProperty(process, 'platform', { get: () => (isCalledByCirclet() ? 'darwin' : 'linux') });

@@ -39,7 +39,7 @@ export async function writeInputs(project: string): Promise<void> {
   await writeModel(join(project, 'start'), recipe, 3);
 }
 
-/** Follows docs/tutorial.md, which leaves `runs/latest` and the index `products`. Returns the two photos' similarity. */
+/** Follows docs/train/tutorial.md, which leaves `runs/latest` and the index `products`. Returns the two photos' similarity. */
 export async function followTutorial(
   project: string,
   node: Node,

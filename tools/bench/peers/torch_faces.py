@@ -27,7 +27,7 @@ torch.manual_seed(recipe["seed"])
 
 
 def read_records():
-    """Yields the class and the image of each record (docs/file-formats.md)."""
+    """Yields the class and the image of each record (docs/use/file-formats.md)."""
     for shard in sorted(prepared.glob("images-*.crec")):
         contents, offset = shard.read_bytes(), 0
         while offset < len(contents):

@@ -39,7 +39,7 @@ const MATH = [
 const LIBRARIES = { driver: DRIVER, all: [...DRIVER, ...MATH] };
 
 const NATIVE = join(import.meta.dirname, '../native');
-const INSTALLER = join(import.meta.dirname, '../../../packages/tensorflow/dist/install/main.js');
+const INSTALLER = join(import.meta.dirname, '../../../packages/runtime/tensorflow/dist/install/main.js');
 
 /**
  * Installs TensorFlow's GPU build and compiles the null GPU, unless they are there already. Both go into `circlet/null-gpu` in the

@@ -1,11 +1,11 @@
 import type { Flag } from '@circlet/common';
 import type { Command } from '../../../apps/coordinator/src/cli/command.ts';
-import { COMMAND_NAMES, loadCommand } from '../../../apps/coordinator/src/commands.ts';
+import { COMMAND_NAMES, loadCommand } from '../../../apps/coordinator/src/cli/commands.ts';
 import { code, groupBy, page, prose, table } from './markdown.ts';
 
 export async function commandsPage(): Promise<string> {
   const commands = await Promise.all(COMMAND_NAMES.map(async (name) => ({ name, command: await loadCommand(name) })));
-  return page('Commands', 'the commands in `apps/coordinator/src/commands`', [
+  return page('Commands', 'the commands in `apps/coordinator/src/cli/commands`', [
     'Run a command as `circlet COMMAND`, or as `npx circlet COMMAND` in a clone. `circlet help COMMAND` prints its section of this page.',
     ...groupBy(commands, ({ command }) => command.group).map(([group, members]) =>
       table(

@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { projectFolders } from '../../nx-plugin/workspace.mjs';
 import { code, groupBy, page, ROOT, table } from './markdown.ts';
 
 export async function limitsPage(): Promise<string> {
@@ -14,9 +15,7 @@ export async function limitsPage(): Promise<string> {
 }
 
 function limitFiles(): string[] {
-  const sources = ['packages', 'apps'].flatMap((area) =>
-    readdirSync(join(ROOT, area)).map((project) => join(area, project, 'src')),
-  );
+  const sources = projectFolders().map((project) => join(project, 'src'));
   return sources.flatMap((folder) =>
     readdirSync(join(ROOT, folder), { recursive: true, encoding: 'utf8' })
       .filter((file) => basename(file) === 'limits.ts')

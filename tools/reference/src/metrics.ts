@@ -1,7 +1,7 @@
 import { Registry } from 'prom-client';
-import { coordinatorMetrics } from '../../../apps/coordinator/src/telemetry/metrics.ts';
-import { workerTotals } from '../../../apps/coordinator/src/telemetry/worker-totals.ts';
-import { apiMetrics } from '../../../packages/inference/src/api/instruments.ts';
+import { coordinatorMetrics } from '../../../apps/coordinator/src/cluster/telemetry/metrics.ts';
+import { workerTotals } from '../../../apps/coordinator/src/cluster/telemetry/worker-totals.ts';
+import { apiMetrics } from '../../../packages/recognition/inference/src/api/instruments.ts';
 import { workerMetrics } from '../../../apps/worker/src/telemetry/metrics.ts';
 import { code, page, table } from './markdown.ts';
 

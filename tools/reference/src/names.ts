@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
+import { projectFolders } from '../../nx-plugin/workspace.mjs';
 import type { CreateNodesV2 } from '@nx/devkit';
 import { exportsOf } from './exports.ts';
 import { ROOT } from './markdown.ts';
@@ -27,7 +28,9 @@ interface JsonSchema {
 
 const read = (file: string): string => readFileSync(join(ROOT, file), 'utf8');
 const manifestsIn = (top: string): string[] =>
-  readdirSync(join(ROOT, top)).map((name) => `${top}/${name}/package.json`);
+  projectFolders()
+    .filter((folder) => folder.startsWith(top))
+    .map((folder) => `${folder}/package.json`);
 
 export function listedNames(): string[] {
   return readFileSync(NAMES_FILE, 'utf8').split(/\r?\n/).filter(Boolean);

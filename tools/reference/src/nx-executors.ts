@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import type { Flag } from '@circlet/common';
 import type { Command } from '../../../apps/coordinator/src/cli/command.ts';
-import { COMMAND_NAMES, loadCommand } from '../../../apps/coordinator/src/commands.ts';
+import { COMMAND_NAMES, loadCommand } from '../../../apps/coordinator/src/cli/commands.ts';
 import { ROOT } from './markdown.ts';
 
 export const NX_EXECUTORS_FOLDER: string = join(ROOT, 'tools/nx-plugin/executors');
@@ -62,7 +62,7 @@ function jsonFile(content: object): string {
     const entries = Object.entries(value).map(([key, child]) => `${indent}  "${key}": ${format(child, key)}`);
     return `{\n${entries.join(',\n')}\n${indent}}`;
   };
-  const header = { $comment: 'Generated from apps/coordinator/src/commands by `npm run reference`; do not edit.' };
+  const header = { $comment: 'Generated from apps/coordinator/src/cli/commands by `npm run reference`; do not edit.' };
   const isLong = (key: string): boolean => key === 'properties' || key === 'executors';
   return `${lines({ ...header, ...content }, '', (child, key) =>
     isLong(key) ? lines(child as object, '  ', (entry) => JSON.stringify(entry)) : JSON.stringify(child),

@@ -1,4 +1,4 @@
-import { ENVIRONMENT_VARIABLES } from '../../../apps/coordinator/src/environment-variables.ts';
+import { ENVIRONMENT_VARIABLES } from '../../../apps/coordinator/src/cli/environment-variables.ts';
 import { ERRORS } from '../../../apps/coordinator/src/error-codes.ts';
 import { commandsPage } from './commands.ts';
 import { limitsPage } from './limits.ts';
@@ -22,7 +22,7 @@ function environmentPage(): string {
   const rows = Object.entries(ENVIRONMENT_VARIABLES).flatMap(([name, help]) =>
     help === null ? [] : [[code(name), help]],
   );
-  return page('Environment variables', code('apps/coordinator/src/environment-variables.ts'), [
+  return page('Environment variables', code('apps/coordinator/src/cli/environment-variables.ts'), [
     "These are Circlet's own variables. `circlet explain-env` shows what it reads from a launcher such as Slurm or torchrun.",
     table(['Variable', 'Description'], rows),
   ]);

@@ -1,10 +1,10 @@
 import type { Flag } from '@circlet/common';
-import { YUNET } from '../settings/pinned-files.ts';
+import { YUNET } from '../cluster/settings/pinned-files.ts';
 
 export const FACE_FLAGS: readonly Flag[] = [
   {
     name: 'faces',
-    help: 'Find and align the main face of each photo; a model remembers it (docs/faces.md)',
+    help: 'Find and align the main face of each photo; a model remembers it (docs/use/faces.md)',
     keepsFalse: true,
   },
   {

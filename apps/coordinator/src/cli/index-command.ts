@@ -4,14 +4,14 @@ import { formatRate } from '@circlet/common/threshold';
 import type { Calibration } from '@circlet/index';
 import { LOAD_MODEL_FLAGS, MODEL } from '@circlet/worker/tasks';
 import type { Caller } from '../caller.ts';
-import { prepareReporter } from '../output/prepare-progress.ts';
-import type { TaskContext } from '../processes/worker-program.ts';
+import { prepareReporter } from '../operations/prepare-progress.ts';
+import type { TaskContext } from '../cluster/processes/worker-program.ts';
 import { taskCommand } from './task-command.ts';
 
 export const INDEX: Flag = {
   name: 'index',
   value: 'FOLDER|URL',
-  help: 'Folder of the index, or its postgres:// URL (docs/recognition.md)',
+  help: 'Folder of the index, or its postgres:// URL (docs/use/recognition.md)',
   isRequired: true,
 };
 

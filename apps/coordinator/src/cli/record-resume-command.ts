@@ -1,6 +1,6 @@
 import { commandLine, optionKey, quotedPath } from '@circlet/common';
 import type { Command as Parser } from 'commander';
-import { setResumeCommand } from '../output/resume-command.ts';
+import { setResumeCommand } from '../cluster/output/resume-command.ts';
 import type { Command } from './command.ts';
 
 /** The run's recipe keeps what the flags of the other sections say. These say where and how it runs, which nothing keeps. */

@@ -2,7 +2,7 @@
 import { type Flag, UsageError } from '@circlet/common';
 import { METRICS_ACCESS_FLAGS } from '@circlet/worker/tasks';
 import { timeoutSeconds } from '../operations/timeout-flags.ts';
-import { wholeNumber } from '../settings/parse-values.ts';
+import { wholeNumber } from '../cluster/settings/parse-values.ts';
 
 export { DEVICE, KIND, LABEL_FLAGS, MODEL, OUTSIDE_LINKS, PLUGIN, THREADS } from '@circlet/worker/tasks';
 

@@ -2,8 +2,8 @@ import { getEventListeners } from 'node:events';
 import { errorText, EXIT, STOP_SIGNALS } from '@circlet/common';
 import { TensorFlowError } from '@circlet/tensorflow/hardware';
 import type { Caller } from '../caller.ts';
-import { exitWithRunner } from '../processes/stop-requests.ts';
-import { type TaskContext, TaskError } from '../processes/worker-program.ts';
+import { exitWithRunner } from '../cluster/processes/stop-requests.ts';
+import { type TaskContext, TaskError } from '../cluster/processes/worker-program.ts';
 
 /**
  * Runs a worker process's operation as a CLI command: prints its lines, stops it on Ctrl-C, and returns the exit code.

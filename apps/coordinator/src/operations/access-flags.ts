@@ -1,6 +1,6 @@
 import { UsageError } from '@circlet/common';
 import { isLoopback, type PageFlags, SECURITY_MODES, type SecurityMode } from '@circlet/security';
-import type { AccessOptions } from '../security/job-security.ts';
+import type { AccessOptions } from '../cluster/security/job-security.ts';
 
 /** The options of `launch` and `serve` that control access to the job. */
 export interface AccessFlags extends PageFlags {

@@ -5,22 +5,22 @@ import { usePlugins } from '@circlet/plugins';
 import { chooseGpus, type Gpu } from '@circlet/tensorflow/hardware';
 import { datasetOptionsOf, suggestUnlabeled } from '@circlet/training/loader';
 import { ancestorsRecord } from '@circlet/training/record';
-import { chooseRecipe, type RecipeChoice } from '../auto-recipe/choose-recipe.ts';
-import { chooseSplit, NO_ANCESTORS, type SplitChoice, unlabeledSplit } from '../auto-recipe/choose-split.ts';
-import type { InheritedSides } from '../auto-recipe/hold-out-rules.ts';
-import type { Situation } from '../auto-recipe/situation.ts';
-import { needsTrial, runTrial, timeTeacher, withoutTrial } from '../auto-recipe/trial.ts';
-import { holdOutRuleOf } from '../auto-recipe/user-choices.ts';
+import { chooseRecipe, type RecipeChoice } from './auto-recipe/choose-recipe.ts';
+import { chooseSplit, NO_ANCESTORS, type SplitChoice, unlabeledSplit } from './auto-recipe/choose-split.ts';
+import type { InheritedSides } from './auto-recipe/hold-out-rules.ts';
+import type { Situation } from './auto-recipe/situation.ts';
+import { needsTrial, runTrial, timeTeacher, withoutTrial } from './auto-recipe/trial.ts';
+import { holdOutRuleOf } from './auto-recipe/user-choices.ts';
 import type { Caller } from '../caller.ts';
 import { findFacesInWorker } from './find-faces.ts';
 import { findTeacher } from './teacher.ts';
-import { ensureTensorflow } from '../processes/ensure-tensorflow.ts';
-import { autoPrecision, threadsOf } from '../settings/defaults.ts';
-import { chooseDetector } from '../settings/face-detector.ts';
-import { deviceChoice, wholeNumber } from '../settings/parse-values.ts';
-import type { ScheduledJob } from '../job/job-options.ts';
-import { type PretrainedOptions, type PretrainedSections, pretrainedSections } from '../pretrained/pretrained-model.ts';
-import { namedPlugins } from '../settings/recipe-plugins.ts';
+import { ensureTensorflow } from '../cluster/processes/ensure-tensorflow.ts';
+import { autoPrecision, threadsOf } from '../cluster/settings/defaults.ts';
+import { chooseDetector } from '../cluster/settings/face-detector.ts';
+import { deviceChoice, wholeNumber } from '../cluster/settings/parse-values.ts';
+import type { ScheduledJob } from '../cluster/job/job-options.ts';
+import { type PretrainedOptions, type PretrainedSections, pretrainedSections } from './pretrained/pretrained-model.ts';
+import { namedPlugins } from '../cluster/settings/recipe-plugins.ts';
 import {
   DEFAULT_MODEL,
   fixedValues,
@@ -212,7 +212,7 @@ function dataReason(dataset: ImageDataset): Reason {
 
 function backboneReason(flags: TrainOptions, { source }: StartingModel, hasFaces: boolean): Reason {
   const isDefault = flags.pretrained === undefined && source === DEFAULT_MODEL;
-  const faceAdvice = hasFaces ? ', and published face weights are far better (docs/faces.md)' : '';
+  const faceAdvice = hasFaces ? ', and published face weights are far better (docs/use/faces.md)' : '';
   const advice = ` (DINOv2 ViT-S/14), whose features suit most photographs; --pretrained names another model${faceAdvice}`;
   return ['Backbone', `Training starts from ${source}${isDefault ? advice : ''}.`];
 }

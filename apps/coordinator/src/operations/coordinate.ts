@@ -9,25 +9,30 @@ import { isS3Url, lockPrefix } from '@circlet/storage';
 import type { Gpu } from '@circlet/tensorflow/hardware';
 import { codeHash } from '@circlet/worker/tasks';
 import type { Caller } from '../caller.ts';
-import type { LocalWorkers } from '../processes/worker-processes.ts';
-import { autoBf16BucketMegabytes, threadsOf } from '../settings/defaults.ts';
-import { assertHasInitialWeights, microBatchesFor } from '../settings/effective-recipe.ts';
-import { flagValues, type KeyValues } from '../settings/recipe-overrides.ts';
-import { chosenChanges, describeChanges, savedRecipe } from '../settings/resume-changes.ts';
-import { ensureTensorflow } from '../processes/ensure-tensorflow.ts';
-import { conflictWarnings, emaWarnings, ignoredKeyWarnings, userValuesOf } from '../settings/ignored-settings.ts';
-import { listenAddress, wholeNumber } from '../settings/parse-values.ts';
+import type { LocalWorkers } from '../cluster/processes/worker-processes.ts';
+import { autoBf16BucketMegabytes, threadsOf } from '../cluster/settings/defaults.ts';
+import { assertHasInitialWeights, microBatchesFor } from '../cluster/settings/effective-recipe.ts';
+import { flagValues, type KeyValues } from '../cluster/settings/recipe-overrides.ts';
+import { chosenChanges, describeChanges, savedRecipe } from '../cluster/settings/resume-changes.ts';
+import { ensureTensorflow } from '../cluster/processes/ensure-tensorflow.ts';
+import {
+  conflictWarnings,
+  emaWarnings,
+  ignoredKeyWarnings,
+  userValuesOf,
+} from '../cluster/settings/ignored-settings.ts';
+import { listenAddress, wholeNumber } from '../cluster/settings/parse-values.ts';
 import { parseTimeouts } from './timeout-flags.ts';
-import type { JobOptions, ScheduledJob, TaskGroup } from '../job/job-options.ts';
-import { runJob } from '../job/run-job.ts';
-import { isAlreadyDone } from '../launchers/restart.ts';
-import { lockRun } from '../launchers/run-lock.ts';
-import { LOOPBACK } from '../launchers/task.ts';
-import type { Reporter } from '../output/reporter.ts';
-import { currentResumeCommand } from '../output/resume-command.ts';
+import type { JobOptions, ScheduledJob, TaskGroup } from '../cluster/job/job-options.ts';
+import { runJob } from '../cluster/job/run-job.ts';
+import { isAlreadyDone } from '../cluster/launchers/restart.ts';
+import { lockRun } from '../cluster/launchers/run-lock.ts';
+import { LOOPBACK } from '../cluster/launchers/task.ts';
+import type { Reporter } from '../cluster/output/reporter.ts';
+import { currentResumeCommand } from '../cluster/output/resume-command.ts';
 import { accessOptions } from './access-flags.ts';
-import { mlflowTarget } from '../telemetry/mlflow/client.ts';
-import type { TraceOptions } from '../telemetry/timeline/run-timeline.ts';
+import { mlflowTarget } from '../cluster/telemetry/mlflow/client.ts';
+import type { TraceOptions } from '../cluster/telemetry/timeline/run-timeline.ts';
 import { batchAdvice, printCheck, printStart } from './launch-messages.ts';
 import { type LaunchFlags, launchLog, type Planner, type ResolvedLaunch, resolveLaunch } from './resolve-launch.ts';
 

@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import { formatCount } from '@circlet/common';
 import { type ImageDataset, imageDigest, imageFile, type Item } from '@circlet/data';
 import type { IndexItem } from '@circlet/index';
-import type { TaskContext } from '../processes/worker-program.ts';
+import type { TaskContext } from '../cluster/processes/worker-program.ts';
 import type { SourceImage } from './file-changes.ts';
 import type { LoadedModel } from './load-model.ts';
 import { isGroupsTable, matchGroups } from './table-groups.ts';

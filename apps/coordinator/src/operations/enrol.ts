@@ -16,8 +16,8 @@ import {
   type NewItem,
   type Suspect,
 } from '@circlet/index';
-import type { TaskContext } from '../processes/worker-program.ts';
-import { storedModel } from '../settings/stored-model.ts';
+import type { TaskContext } from '../cluster/processes/worker-program.ts';
+import { storedModel } from '../cluster/settings/stored-model.ts';
 import { sourceImages, type SourceJob, unknownImages } from './enrol-sources.ts';
 import {
   type FileChanges,

@@ -9,7 +9,7 @@ import {
   withFaces,
 } from '@circlet/data/faces';
 import { installForDevice } from '@circlet/tensorflow/install';
-import { type ModelProcess, startModelProcess } from '../processes/model-process.ts';
+import { type ModelProcess, startModelProcess } from '../cluster/processes/model-process.ts';
 
 interface Options extends Pick<FaceOptions, 'valueRange' | 'signal'> {
   readonly device?: string | undefined;

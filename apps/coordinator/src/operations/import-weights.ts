@@ -12,7 +12,7 @@ import { thresholdMetadata } from '@circlet/common/threshold';
 import { formatRecipe, type ModelRecipe, type Recipe, resnetFeatures, type WrittenRecipe } from '@circlet/recipe';
 import { HubModel, type HubOptions, isHubUrl, s3CacheFolder } from '@circlet/storage';
 import { installForDevice } from '@circlet/tensorflow/install';
-import { runInWorker } from '../processes/worker-program.ts';
+import { runInWorker } from '../cluster/processes/worker-program.ts';
 import {
   overriddenRecipe,
   isOnnxFile,
@@ -21,16 +21,16 @@ import {
   recipeText,
   writtenRecipe,
   writtenRecipeOf,
-} from '../settings/effective-recipe.ts';
-import { overridesOf, type RecipeFlags } from '../settings/recipe-overrides.ts';
-import { type FaceFlags, withDetector } from '../settings/face-detector.ts';
-import { FACES, importedThreshold } from '../settings/model-metadata.ts';
-import { withPlugins } from '../settings/recipe-plugins.ts';
-import { oneOf } from '../settings/parse-values.ts';
-import { SFACE, SFACE_NOTICE, YUNET } from '../settings/pinned-files.ts';
-import { recipeWithPretrained } from '../pretrained/fill-recipe.ts';
-import { cropNote } from '../settings/framing.ts';
-import { isDescribed, pretrainedSections } from '../pretrained/pretrained-model.ts';
+} from '../cluster/settings/effective-recipe.ts';
+import { overridesOf, type RecipeFlags } from '../cluster/settings/recipe-overrides.ts';
+import { type FaceFlags, withDetector } from '../cluster/settings/face-detector.ts';
+import { FACES, importedThreshold } from '../cluster/settings/model-metadata.ts';
+import { withPlugins } from '../cluster/settings/recipe-plugins.ts';
+import { oneOf } from '../cluster/settings/parse-values.ts';
+import { SFACE, SFACE_NOTICE, YUNET } from '../cluster/settings/pinned-files.ts';
+import { recipeWithPretrained } from './pretrained/fill-recipe.ts';
+import { cropNote } from '../cluster/settings/framing.ts';
+import { isDescribed, pretrainedSections } from './pretrained/pretrained-model.ts';
 
 /** Flags of `import`, as text. */
 export interface ImportFlags

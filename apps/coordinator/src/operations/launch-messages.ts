@@ -10,15 +10,15 @@ import {
 } from '@circlet/recipe';
 import { pageWarning } from '@circlet/security';
 import { hasNativeBf16 } from '@circlet/tensorflow/hardware';
-import type { ResumePoint } from '../settings/resume-point.ts';
-import { formatJobRecipe, type JobOptions } from '../job/job-options.ts';
-import type { Reporter } from '../output/reporter.ts';
+import type { ResumePoint } from '../cluster/settings/resume-point.ts';
+import { formatJobRecipe, type JobOptions } from '../cluster/job/job-options.ts';
+import type { Reporter } from '../cluster/output/reporter.ts';
 import { accessWarning } from './access-flags.ts';
 import { launchLog, type ResolvedLaunch } from './resolve-launch.ts';
 
 /** On a host without a GPU, `--check` assumes that a job of this many workers is meant for other nodes' GPUs. */
 const MIN_GPU_JOB_WORKERS = 8;
-/** This warning rests on measurements with AVX2: docs/design-notes.md#mixed-precision. */
+/** This warning rests on measurements with AVX2: docs/contribute/design-notes.md#mixed-precision. */
 const EMULATED_BF16_WARNING =
   'This hardware has no native bf16, so operands are rounded to bf16 and computed in fp32. ' +
   '--precision=fp32 is faster here.';

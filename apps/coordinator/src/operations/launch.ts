@@ -1,15 +1,15 @@
 import { commandLine, styleFor, UsageError } from '@circlet/common';
 import type { Caller } from '../caller.ts';
-import type { ScheduledJob } from '../job/job-options.ts';
-import { runTask, type RunTaskFlags } from '../launchers/run-task.ts';
-import { launchOverSsh } from '../launchers/ssh.ts';
-import { idleNodesWarning, resolveTask, type TaskFlags } from '../launchers/task.ts';
-import { wrapperWarning } from '../launchers/wrappers.ts';
-import { eventReporter, jsonReporter } from '../output/json-reporter.ts';
-import type { Reporter } from '../output/reporter.ts';
-import { currentResumeCommand, setResumeCommand } from '../output/resume-command.ts';
-import { textReporter } from '../output/text-reporter.ts';
-import { withDataSets } from '../settings/data-flags.ts';
+import type { ScheduledJob } from '../cluster/job/job-options.ts';
+import { runTask, type RunTaskFlags } from '../cluster/launchers/run-task.ts';
+import { launchOverSsh } from '../cluster/launchers/ssh.ts';
+import { idleNodesWarning, resolveTask, type TaskFlags } from '../cluster/launchers/task.ts';
+import { wrapperWarning } from '../cluster/launchers/wrappers.ts';
+import { eventReporter, jsonReporter } from '../cluster/output/json-reporter.ts';
+import type { Reporter } from '../cluster/output/reporter.ts';
+import { currentResumeCommand, setResumeCommand } from '../cluster/output/resume-command.ts';
+import { textReporter } from '../cluster/output/text-reporter.ts';
+import { withDataSets } from '../cluster/settings/data-flags.ts';
 import { coordinate } from './coordinate.ts';
 import type { LaunchFlags } from './resolve-launch.ts';
 

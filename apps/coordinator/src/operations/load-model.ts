@@ -6,8 +6,8 @@ import { type EmbeddedFace, type FaceSearch, markEmbedding } from '@circlet/inde
 import type { Recipe } from '@circlet/recipe';
 import type { ModelCall, ModelInfo, TaskOptions, TaskResult, ThresholdChoice } from '@circlet/worker/tasks';
 import { ModelChangedError, ModelClosedError, ModelCrashedError } from '../errors.ts';
-import { type ModelProcess, startModelProcess } from '../processes/model-process.ts';
-import { storedModel } from '../settings/stored-model.ts';
+import { type ModelProcess, startModelProcess } from '../cluster/processes/model-process.ts';
+import { storedModel } from '../cluster/settings/stored-model.ts';
 import { withDownloads } from './use-model.ts';
 
 /** The contents of an image file, or its path. */

@@ -4,22 +4,22 @@
 import { UsageError } from '@circlet/common';
 import type { Recipe, WrittenRecipe } from '@circlet/recipe';
 import { chooseGpus, type DeviceChoice, type Gpu } from '@circlet/tensorflow/hardware';
-import { type ResumePoint, resumePoint } from '../settings/resume-point.ts';
-import { autoPrecision, numWorkersOf } from '../settings/defaults.ts';
-import { effectiveRecipe, readStoredRecipe, recipeText } from '../settings/effective-recipe.ts';
-import { flagValues, type RecipeFlags } from '../settings/recipe-overrides.ts';
-import { type FaceFlags, withDetector } from '../settings/face-detector.ts';
-import { deviceChoice } from '../settings/parse-values.ts';
-import { withPlugins } from '../settings/recipe-plugins.ts';
+import { type ResumePoint, resumePoint } from '../cluster/settings/resume-point.ts';
+import { autoPrecision, numWorkersOf } from '../cluster/settings/defaults.ts';
+import { effectiveRecipe, readStoredRecipe, recipeText } from '../cluster/settings/effective-recipe.ts';
+import { flagValues, type RecipeFlags } from '../cluster/settings/recipe-overrides.ts';
+import { type FaceFlags, withDetector } from '../cluster/settings/face-detector.ts';
+import { deviceChoice } from '../cluster/settings/parse-values.ts';
+import { withPlugins } from '../cluster/settings/recipe-plugins.ts';
 import { withTeacher } from './teacher.ts';
 import type { TimeoutFlags } from './timeout-flags.ts';
-import type { ScheduledJob, TaskGroup } from '../job/job-options.ts';
-import { type EarlierAttempt, earlierAttempt, originalResume } from '../launchers/restart.ts';
-import type { TaskFlags } from '../launchers/task.ts';
-import type { Reporter } from '../output/reporter.ts';
+import type { ScheduledJob, TaskGroup } from '../cluster/job/job-options.ts';
+import { type EarlierAttempt, earlierAttempt, originalResume } from '../cluster/launchers/restart.ts';
+import type { TaskFlags } from '../cluster/launchers/task.ts';
+import type { Reporter } from '../cluster/output/reporter.ts';
 import type { AccessFlags } from './access-flags.ts';
-import { recipeWithPretrained } from '../pretrained/fill-recipe.ts';
-import { withLocalRuns } from '../storage/download-run.ts';
+import { recipeWithPretrained } from './pretrained/fill-recipe.ts';
+import { withLocalRuns } from '../cluster/storage/download-run.ts';
 
 /** The options of `launch` and `serve`, which commands/launch.ts describes. Times are in seconds. */
 export interface LaunchFlags extends RecipeFlags, FaceFlags, AccessFlags, TimeoutFlags, TaskFlags {

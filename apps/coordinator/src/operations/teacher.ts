@@ -3,9 +3,9 @@ import { basename, dirname, join } from 'node:path';
 import { fileDigest } from '@circlet/checkpoint';
 import { expandHome, UsageError } from '@circlet/common';
 import { type OverrideValue, overrideWritten, type WrittenRecipe } from '@circlet/recipe';
-import type { PretrainedOptions } from '../pretrained/pretrained-model.ts';
-import { type StoredModel, storedModel } from '../settings/stored-model.ts';
-import { localModel } from '../storage/download-run.ts';
+import type { PretrainedOptions } from './pretrained/pretrained-model.ts';
+import { type StoredModel, storedModel } from '../cluster/settings/stored-model.ts';
+import { localModel } from '../cluster/storage/download-run.ts';
 import { importedModel } from './import-weights.ts';
 
 /** Finds the model that `--teacher` names, and downloads or converts it as `--model` would. @throws UsageError */

@@ -1,5 +1,5 @@
 import { UsageError } from '@circlet/common';
-import { DEFAULT_TIMEOUTS, type Timeouts } from '../membership/timeouts.ts';
+import { DEFAULT_TIMEOUTS, type Timeouts } from '../cluster/membership/timeouts.ts';
 
 /** `--heartbeat-timeout` and `--hang-timeout`, in seconds. */
 export interface TimeoutFlags {

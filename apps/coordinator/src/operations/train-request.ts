@@ -4,17 +4,17 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { expandHome, messageOf } from '@circlet/common';
 import type { DataRecipe } from '@circlet/recipe';
 import { rememberedLabels } from '@circlet/training/loader';
-import { type GraphTraits, graphTraits } from '../auto-recipe/graph-traits.ts';
-import type { Situation } from '../auto-recipe/situation.ts';
-import { framingOf, modeOf, positive } from '../auto-recipe/user-choices.ts';
+import { type GraphTraits, graphTraits } from './auto-recipe/graph-traits.ts';
+import type { Situation } from './auto-recipe/situation.ts';
+import { framingOf, modeOf, positive } from './auto-recipe/user-choices.ts';
 import { DEFAULT_RECIPE, type LaunchFlags } from './resolve-launch.ts';
 import type { LAUNCH_DEFAULTS } from './coordinate.ts';
-import { flagValues, imageSizeOf, type KeyValues, overridesOf } from '../settings/recipe-overrides.ts';
-import { writtenRecipe } from '../settings/effective-recipe.ts';
-import { wholeNumber } from '../settings/parse-values.ts';
-import { fetchSface, SFACE } from '../settings/pinned-files.ts';
-import { storedModel } from '../settings/stored-model.ts';
-import { type PretrainedOptions, type PretrainedSections, pretrainedSections } from '../pretrained/pretrained-model.ts';
+import { flagValues, imageSizeOf, type KeyValues, overridesOf } from '../cluster/settings/recipe-overrides.ts';
+import { writtenRecipe } from '../cluster/settings/effective-recipe.ts';
+import { wholeNumber } from '../cluster/settings/parse-values.ts';
+import { fetchSface, SFACE } from '../cluster/settings/pinned-files.ts';
+import { storedModel } from '../cluster/settings/stored-model.ts';
+import { type PretrainedOptions, type PretrainedSections, pretrainedSections } from './pretrained/pretrained-model.ts';
 
 export interface TrainOptions extends Omit<LaunchFlags, keyof typeof LAUNCH_DEFAULTS> {
   /** `probe` trains a linear layer, `fine-tune` the whole network, and `quick` fine-tunes in few steps. */

@@ -22,8 +22,8 @@ import {
   type OpenIndexOptions,
 } from '@circlet/index';
 import type { TaskOptions } from '@circlet/worker/tasks';
-import type { TaskContext } from '../processes/worker-program.ts';
-import { SFACE } from '../settings/pinned-files.ts';
+import type { TaskContext } from '../cluster/processes/worker-program.ts';
+import { SFACE } from '../cluster/settings/pinned-files.ts';
 import { type LoadedModel, loadModel } from './load-model.ts';
 
 /** The location of an index, and how its model is loaded. By default that is the model which made the index. */
@@ -161,7 +161,9 @@ export async function openImages(
       await using loose = mayLackLabels ? await open(true).catch(() => null) : null;
       if (loose === null) throw cause;
       const remedy = `Give a --label=NAME, or take each file's name as its label with --name-pattern='^(?<id>.+)\\.\\w+$', or put the images of each label in a folder of its own`;
-      throw new UsageError(`${readable(source, 500)} has no labeled images. ${remedy} (docs/data.md).`, { cause });
+      throw new UsageError(`${readable(source, 500)} has no labeled images. ${remedy} (docs/train/data.md).`, {
+        cause,
+      });
     });
     dataset.caveats.forEach((caveat) => onLine?.(`${dataset.name}: ${caveat}`));
     datasets.push(dataset);

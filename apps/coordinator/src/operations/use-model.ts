@@ -10,11 +10,11 @@ import { chooseGpus, gpuEnvironment } from '@circlet/tensorflow/hardware';
 import { installForDevice } from '@circlet/tensorflow/install';
 import type { TaskName, TaskOptions, TaskProgress, TaskResult } from '@circlet/worker/tasks';
 import { RunFailedError } from '../errors.ts';
-import { prepareReporter } from '../output/prepare-progress.ts';
-import { runInWorker, type TaskContext, TaskError } from '../processes/worker-program.ts';
-import { threadsOf } from '../settings/defaults.ts';
-import { deviceChoice } from '../settings/parse-values.ts';
-import { localModel } from '../storage/download-run.ts';
+import { prepareReporter } from './prepare-progress.ts';
+import { runInWorker, type TaskContext, TaskError } from '../cluster/processes/worker-program.ts';
+import { threadsOf } from '../cluster/settings/defaults.ts';
+import { deviceChoice } from '../cluster/settings/parse-values.ts';
+import { localModel } from '../cluster/storage/download-run.ts';
 import { importedModel, needsImport } from './import-weights.ts';
 
 export type CompareOptions = Omit<TaskOptions<'compare'>, 'first' | 'second'> & { readonly images: readonly string[] };

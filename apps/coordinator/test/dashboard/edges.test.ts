@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { ringWatch } from '../../src/dashboard/edges.ts';
+import { ringWatch } from '../../src/cluster/dashboard/edges.ts';
 import { pace, waitsFor } from '../support/worker-messages.ts';
 
 const hosts = [0, 1, 2].map((rank) => ({ id: `w${rank}`, rank, host: `host${rank}` }));

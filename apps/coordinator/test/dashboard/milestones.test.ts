@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { naming } from '../../../../vitest.matchers.ts';
-import { withSteps } from '../../src/dashboard/earlier-run.ts';
-import { milestones } from '../../src/dashboard/milestones.ts';
+import { withSteps } from '../../src/cluster/dashboard/earlier-run.ts';
+import { milestones } from '../../src/cluster/dashboard/milestones.ts';
 
 describe('the milestones of a run', () => {
   it('report a recovery after an abandoned generation, but not after a join', () => {

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
 import { pageFiles } from '@circlet/dashboard';
 import { describe, expect, it } from 'vitest';
-import { MAX_READERS } from '../../src/dashboard/live-route.ts';
+import { MAX_READERS } from '../../src/cluster/dashboard/live-route.ts';
 import { PAGE_TOKEN, serveLiveRun } from '../support/live-page.ts';
 
 const MOST_BYTES = 200_000;

@@ -3,7 +3,7 @@ import { chownSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { pageToken } from '../../src/dashboard/page-token.ts';
+import { pageToken } from '../../src/cluster/dashboard/page-token.ts';
 
 let home = '';
 beforeEach(() => {

@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type FeedMessage, MAX_DENSITIES } from '@circlet/dashboard';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { plotSaver, loadPlots } from '../../src/dashboard/plot-saver.ts';
-import { MAX_PICTURES_BYTES } from '../../src/dashboard/limits.ts';
-import { NO_PLOTS } from '../../src/dashboard/plots-format.ts';
-import { PICTURES_FILE } from '../../src/run-folder/file-names.ts';
+import { plotSaver, loadPlots } from '../../src/cluster/dashboard/plot-saver.ts';
+import { MAX_PICTURES_BYTES } from '../../src/cluster/dashboard/limits.ts';
+import { NO_PLOTS } from '../../src/cluster/dashboard/plots-format.ts';
+import { PICTURES_FILE } from '../../src/cluster/run-folder/file-names.ts';
 import { serveLiveRun, type ServedRun } from '../support/live-page.ts';
 import { density, retrievals } from '../support/worker-messages.ts';
 

@@ -1,6 +1,6 @@
 import { applyOverrides, parseRecipe, presetText } from '@circlet/recipe';
 import { describe, expect, it } from 'vitest';
-import { planFigures, type PlanOptions } from '../../src/figures/plan.ts';
+import { planFigures, type PlanOptions } from '../../src/operations/figures/plan.ts';
 
 const recipe = parseRecipe(presetText('emoji-quickstart'));
 const planOf = (more: Partial<PlanOptions> = {}) =>

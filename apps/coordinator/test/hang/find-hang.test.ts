@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { naming } from '../../../../vitest.matchers.ts';
-import { findHang, type Hang, type RankStatus, type Waiting } from '../../src/health/hang/find-hang.ts';
-import { hangText } from '../../src/health/hang/hang-text.ts';
+import { findHang, type Hang, type RankStatus, type Waiting } from '../../src/cluster/health/hang/find-hang.ts';
+import { hangText } from '../../src/cluster/health/hang/hang-text.ts';
 import { summaryOf } from '../support/hang.ts';
 
 /**

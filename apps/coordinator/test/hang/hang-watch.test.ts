@@ -1,8 +1,8 @@
 import type { ControlBodies } from '@circlet/protocol';
 import { describe, expect, it } from 'vitest';
-import { cpuWatch } from '../../src/health/hang/cpu-watch.ts';
-import { phaseDeadlines } from '../../src/health/hang/deadline.ts';
-import { type HangListeners, hangWatch } from '../../src/health/hang/hang-watch.ts';
+import { cpuWatch } from '../../src/cluster/health/hang/cpu-watch.ts';
+import { phaseDeadlines } from '../../src/cluster/health/hang/deadline.ts';
+import { type HangListeners, hangWatch } from '../../src/cluster/health/hang/hang-watch.ts';
 import { summaryOf } from '../support/hang.ts';
 import { emptyProgress } from '../support/scenario.ts';
 

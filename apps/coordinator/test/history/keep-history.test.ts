@@ -3,12 +3,12 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 
 import { naming, usageError } from '../../../../vitest.matchers.ts';
-import { HISTORY_FILE } from '../../src/run-folder/file-names.ts';
-import { parseHistory } from '../../src/telemetry/history/history-format.ts';
-import { keepHistory } from '../../src/telemetry/history/keep-history.ts';
-import { MAX_HISTORY_BYTES, MAX_HISTORY_ROWS } from '../../src/telemetry/history/limits.ts';
-import { initialState } from '../../src/membership/state.ts';
-import { step as decide } from '../../src/membership/step.ts';
+import { HISTORY_FILE } from '../../src/cluster/run-folder/file-names.ts';
+import { parseHistory } from '../../src/cluster/telemetry/history/history-format.ts';
+import { keepHistory } from '../../src/cluster/telemetry/history/keep-history.ts';
+import { MAX_HISTORY_BYTES, MAX_HISTORY_ROWS } from '../../src/cluster/telemetry/history/limits.ts';
+import { initialState } from '../../src/cluster/membership/state.ts';
+import { step as decide } from '../../src/cluster/membership/step.ts';
 import { emptyProgress, settingsOf, untilTraining } from '../support/scenario.ts';
 import { trainedRun } from '../support/trained-run.ts';
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { usageError } from '../../../../vitest.matchers.ts';
-import { electLeader, type Offer, placeWorkers } from '../../src/launchers/placement.ts';
+import { electLeader, type Offer, placeWorkers } from '../../src/cluster/launchers/placement.ts';
 import { offerOf } from '../support/offer.ts';
 
 function task(host: string, gpus: readonly number[], more: Partial<Offer> = {}): Offer {

@@ -5,12 +5,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { failure, usageError } from '../../../../vitest.matchers.ts';
-import { follow } from '../../src/launchers/follower.ts';
-import { acceptFollowers, type Followers, redirectLatecomers } from '../../src/launchers/leader.ts';
-import type { Offer } from '../../src/launchers/placement.ts';
-import { fixedSecret, sharedSecret, takeSecret } from '../../src/launchers/secret.ts';
-import { watchForStop } from '../../src/launchers/task-stop.ts';
-import { eventReporter } from '../../src/output/json-reporter.ts';
+import { follow } from '../../src/cluster/launchers/follower.ts';
+import { acceptFollowers, type Followers, redirectLatecomers } from '../../src/cluster/launchers/leader.ts';
+import type { Offer } from '../../src/cluster/launchers/placement.ts';
+import { fixedSecret, sharedSecret, takeSecret } from '../../src/cluster/launchers/secret.ts';
+import { watchForStop } from '../../src/cluster/launchers/task-stop.ts';
+import { eventReporter } from '../../src/cluster/output/json-reporter.ts';
 import { offerOf } from '../support/offer.ts';
 
 const SECRET = 'the secret of this job';

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { usageError } from '../../../../vitest.matchers.ts';
-import { allocatedCores } from '../../src/settings/defaults.ts';
-import { idleNodesWarning, parseRendezvous, resolveTask } from '../../src/launchers/task.ts';
+import { allocatedCores } from '../../src/cluster/settings/defaults.ts';
+import { idleNodesWarning, parseRendezvous, resolveTask } from '../../src/cluster/launchers/task.ts';
 
 const batch = {
   SLURM_JOB_ID: '7',

@@ -1,9 +1,9 @@
 import { countTrainedClasses, createSampler, holdOut, type ImageDataset, splitDataset } from '@circlet/data';
 import { parseRecipe, totalSteps } from '@circlet/recipe';
 import { describe, expect, it } from 'vitest';
-import { chooseRecipe } from '../../src/auto-recipe/choose-recipe.ts';
-import { chooseSplit, unlabeledSplit } from '../../src/auto-recipe/choose-split.ts';
-import type { Situation } from '../../src/auto-recipe/situation.ts';
+import { chooseRecipe } from '../../src/operations/auto-recipe/choose-recipe.ts';
+import { chooseSplit, unlabeledSplit } from '../../src/operations/auto-recipe/choose-split.ts';
+import type { Situation } from '../../src/operations/auto-recipe/situation.ts';
 
 const DINOV2 = {
   model: {

@@ -1,7 +1,7 @@
 import { holdOut, type ImageDataset } from '@circlet/data';
 import { expect, it } from 'vitest';
-import { chooseSplit, chooseValidation } from '../../src/auto-recipe/choose-split.ts';
-import type { InheritedSides } from '../../src/auto-recipe/hold-out-rules.ts';
+import { chooseSplit, chooseValidation } from '../../src/operations/auto-recipe/choose-split.ts';
+import type { InheritedSides } from '../../src/operations/auto-recipe/hold-out-rules.ts';
 
 const numbered = (count: number): string[] => Array.from({ length: count }, (_, index) => `c${index}`);
 const words = (count: number): string[] =>

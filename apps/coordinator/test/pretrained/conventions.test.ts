@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { applyOverrides, presetText } from '@circlet/recipe';
 import { buildNetwork } from '@circlet/training/network';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
-import { type Layer, port, standInModel } from '../../../../packages/weights/test/support/stand-in-model.ts';
+import { type Layer, port, standInModel } from '../../../../packages/runtime/weights/test/support/stand-in-model.ts';
 import { failure, naming, usageError } from '../../../../vitest.matchers.ts';
-import { recipeWithPretrained } from '../../src/pretrained/fill-recipe.ts';
-import type { RecipeFlags } from '../../src/settings/recipe-overrides.ts';
+import { recipeWithPretrained } from '../../src/operations/pretrained/fill-recipe.ts';
+import type { RecipeFlags } from '../../src/cluster/settings/recipe-overrides.ts';
 
 const home = mkdtempSync(join(tmpdir(), 'circlet-conventions-'));
 afterAll(() => rmSync(home, { recursive: true }));

@@ -3,14 +3,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { applyOverrides, formatRecipe, presetText } from '@circlet/recipe';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { type MockHub, startMockHub } from '../../../../packages/storage/test/mock-hub.ts';
+import { type MockHub, startMockHub } from '../../../../packages/cluster/storage/test/mock-hub.ts';
 import { usageError } from '../../../../vitest.matchers.ts';
-import { effectiveRecipe } from '../../src/settings/effective-recipe.ts';
-import type { RecipeFlags } from '../../src/settings/recipe-overrides.ts';
-import { namedPlugins } from '../../src/settings/recipe-plugins.ts';
-import { forwardedVariables } from '../../src/launchers/ssh.ts';
-import { recipeWithPretrained } from '../../src/pretrained/fill-recipe.ts';
-import { pretrainedSections } from '../../src/pretrained/pretrained-model.ts';
+import { effectiveRecipe } from '../../src/cluster/settings/effective-recipe.ts';
+import type { RecipeFlags } from '../../src/cluster/settings/recipe-overrides.ts';
+import { namedPlugins } from '../../src/cluster/settings/recipe-plugins.ts';
+import { forwardedVariables } from '../../src/cluster/launchers/ssh.ts';
+import { recipeWithPretrained } from '../../src/operations/pretrained/fill-recipe.ts';
+import { pretrainedSections } from '../../src/operations/pretrained/pretrained-model.ts';
 
 const [mean, std] = [
   [0.485, 0.456, 0.406],

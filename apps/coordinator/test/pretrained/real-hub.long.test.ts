@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseRecipe } from '@circlet/recipe';
 import { afterAll, expect, it, vi } from 'vitest';
-import { importWeights } from '../../src/commands/import.ts';
+import { importWeights } from '../../src/cli/commands/import.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'circlet-real-hub-'));
 afterAll(() => {

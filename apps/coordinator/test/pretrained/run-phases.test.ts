@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { phaseSeconds, type RunShape } from '../../src/auto-recipe/run-phases.ts';
-import { withoutTrial } from '../../src/auto-recipe/trial.ts';
+import { phaseSeconds, type RunShape } from '../../src/operations/auto-recipe/run-phases.ts';
+import { withoutTrial } from '../../src/operations/auto-recipe/trial.ts';
 
 // Each use of an image costs one second, so a phase's seconds count its images.
 const COSTS = { once: 1, pass: 1, training: 1, heldOut: 1, ownInput: 1, teacher: 1 };

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { clusterHistory } from '../../src/report/cluster-history.ts';
+import { clusterHistory } from '../../src/cluster/report/cluster-history.ts';
 
 it('lists the last events of a long run, counts all, and says how many are omitted', () => {
   const events = Array.from({ length: 450 }, (_, index) => ({

@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { parseRecipe, presetText } from '@circlet/recipe';
 import { expect, it } from 'vitest';
 import { naming } from '../../../../vitest.matchers.ts';
-import type { Report } from '../../src/output/report.ts';
-import type { Reporter } from '../../src/output/reporter.ts';
-import { writeFinalReport } from '../../src/job/final-report.ts';
+import type { Report } from '../../src/cluster/output/report.ts';
+import type { Reporter } from '../../src/cluster/output/reporter.ts';
+import { writeFinalReport } from '../../src/cluster/job/final-report.ts';
 import { type TrainedRun, trainedRun } from '../support/trained-run.ts';
 
 const recipe = parseRecipe(presetText('emoji-quickstart'));

@@ -3,10 +3,10 @@ import { dirname, join } from 'node:path';
 import { presetText } from '@circlet/recipe';
 import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
 import { failure, naming, usageError } from '../../../../vitest.matchers.ts';
-import { report } from '../../src/commands/report.ts';
+import { report } from '../../src/cli/commands/report.ts';
 import { exitCodeOf } from '../../src/errors.ts';
-import { readRun } from '../../src/report/read-run.ts';
-import { HISTORY_FILE } from '../../src/run-folder/file-names.ts';
+import { readRun } from '../../src/cluster/report/read-run.ts';
+import { HISTORY_FILE } from '../../src/cluster/run-folder/file-names.ts';
 import { trainedRun } from '../support/trained-run.ts';
 
 const NAMES = ['gradient-norm', 'learning-rate', 'loss', 'recall', 'similarities', 'speed'];

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { naming } from '../../../../vitest.matchers.ts';
-import { findStraggler, STAY_RATIO } from '../../src/health/stragglers/find-straggler.ts';
-import type { HostLoad, RankTimings } from '../../src/health/stragglers/rank-timings.ts';
+import { findStraggler, STAY_RATIO } from '../../src/cluster/health/stragglers/find-straggler.ts';
+import type { HostLoad, RankTimings } from '../../src/cluster/health/stragglers/rank-timings.ts';
 
 interface Own {
   readonly data?: number;

@@ -1,16 +1,16 @@
 import type { Registry } from 'prom-client';
 import { describe, expect, it } from 'vitest';
 import { naming } from '../../../../vitest.matchers.ts';
-import { observeStragglers } from '../../src/health/stragglers/observe-stragglers.ts';
-import type { TimingReport } from '../../src/health/stragglers/rank-timings.ts';
+import { observeStragglers } from '../../src/cluster/health/stragglers/observe-stragglers.ts';
+import type { TimingReport } from '../../src/cluster/health/stragglers/rank-timings.ts';
 import {
   addTimings,
   type Member,
   NO_STRAGGLER,
   type DetectorUpdate,
   type DetectorState,
-} from '../../src/health/stragglers/watch.ts';
-import { coordinatorMetrics } from '../../src/telemetry/metrics.ts';
+} from '../../src/cluster/health/stragglers/watch.ts';
+import { coordinatorMetrics } from '../../src/cluster/telemetry/metrics.ts';
 
 const members: readonly Member[] = [0, 1, 2].map((rank) => ({ id: `id${rank}`, rank, host: `h${rank}` }));
 

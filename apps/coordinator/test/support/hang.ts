@@ -1,4 +1,4 @@
-import type { Hang } from '../../src/health/hang/find-hang.ts';
+import type { Hang } from '../../src/cluster/health/hang/find-hang.ts';
 
 /**
  * Writes the fields of a hang on one line, so that tests compare them and not the message for users.

@@ -1,9 +1,9 @@
 import { keepLedger, type LedgerKeeper } from '@circlet/ledger';
 import type { ControlBodies } from '@circlet/protocol';
-import { memoryStore, planned, recipeOf, stored } from '../../../../packages/ledger/test/support/ledger.ts';
-import type { DurableState } from '../../src/failover/durable-state.ts';
-import { decodeState, encodeState } from '../../src/failover/state-format.ts';
-import { driveMembership, type MembershipDriver } from '../../src/job/membership-driver.ts';
+import { memoryStore, planned, recipeOf, stored } from '../../../../packages/cluster/ledger/test/support/ledger.ts';
+import type { DurableState } from '../../src/cluster/failover/durable-state.ts';
+import { decodeState, encodeState } from '../../src/cluster/failover/state-format.ts';
+import { driveMembership, type MembershipDriver } from '../../src/cluster/job/membership-driver.ts';
 import {
   agreedPlan,
   hasCommitted,
@@ -12,7 +12,7 @@ import {
   type MembershipState,
   type Outcome,
   type WorkerMessage,
-} from '../../src/membership/state.ts';
+} from '../../src/cluster/membership/state.ts';
 import { ModelWorker } from './model-worker.ts';
 import { settingsOf } from './scenario.ts';
 

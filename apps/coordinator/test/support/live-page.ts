@@ -1,14 +1,14 @@
 import type { ControlBodies } from '@circlet/protocol';
 import { parseRecipe, presetText } from '@circlet/recipe';
 import { registryPage } from '@circlet/security';
-import { actionRoutes } from '../../src/dashboard/actions.ts';
-import type { EarlierRun } from '../../src/dashboard/earlier-run.ts';
-import { type LiveRun, liveRun } from '../../src/dashboard/live-run.ts';
-import { livePageRoutes } from '../../src/dashboard/page-routes.ts';
-import { driveMembership, type MembershipDriver } from '../../src/job/membership-driver.ts';
-import { initialState } from '../../src/membership/state.ts';
-import { coordinatorMetrics, type CoordinatorMetrics } from '../../src/telemetry/metrics.ts';
-import { serveRun } from '../../src/job/endpoints.ts';
+import { actionRoutes } from '../../src/cluster/dashboard/actions.ts';
+import type { EarlierRun } from '../../src/cluster/dashboard/earlier-run.ts';
+import { type LiveRun, liveRun } from '../../src/cluster/dashboard/live-run.ts';
+import { livePageRoutes } from '../../src/cluster/dashboard/page-routes.ts';
+import { driveMembership, type MembershipDriver } from '../../src/cluster/job/membership-driver.ts';
+import { initialState } from '../../src/cluster/membership/state.ts';
+import { coordinatorMetrics, type CoordinatorMetrics } from '../../src/cluster/telemetry/metrics.ts';
+import { serveRun } from '../../src/cluster/job/endpoints.ts';
 import { emptyProgress, emptyReady, settingsOf, untilTraining } from './scenario.ts';
 
 export const PAGE_TOKEN = 'a-token-of-this-test-0123456789';

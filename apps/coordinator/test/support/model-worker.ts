@@ -1,6 +1,6 @@
 import type { ControlBodies, ControlMessage } from '@circlet/protocol';
-import { planned, recipeOf } from '../../../../packages/ledger/test/support/ledger.ts';
-import type { WorkerMessage } from '../../src/membership/state.ts';
+import { planned, recipeOf } from '../../../../packages/cluster/ledger/test/support/ledger.ts';
+import type { WorkerMessage } from '../../src/cluster/membership/state.ts';
 import { emptyProgress, emptyReady } from './scenario.ts';
 
 type Stage = 'joining' | 'waiting' | 'forming' | 'ready' | 'training' | 'finished' | 'gone';

@@ -1,6 +1,6 @@
 import type { ControlBodies } from '@circlet/protocol';
-import { outageWindowMs } from '../../src/membership/disconnected.ts';
-import { withFixedSize } from '../../src/membership/sharded-head.ts';
+import { outageWindowMs } from '../../src/cluster/membership/disconnected.ts';
+import { withFixedSize } from '../../src/cluster/membership/sharded-head.ts';
 import {
   andThen,
   type Effect,
@@ -11,8 +11,8 @@ import {
   type MembershipState,
   type MemberState,
   type WorkerMessage,
-} from '../../src/membership/state.ts';
-import { step } from '../../src/membership/step.ts';
+} from '../../src/cluster/membership/state.ts';
+import { step } from '../../src/cluster/membership/step.ts';
 
 /**
  * Runs a scenario file: blocks of one event, a line `----` and what follows from it, with blank lines between. Lines that start

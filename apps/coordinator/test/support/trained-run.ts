@@ -2,9 +2,9 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { presetText } from '@circlet/recipe';
-import { initialState } from '../../src/membership/state.ts';
-import { step as decide } from '../../src/membership/step.ts';
-import { keepHistory } from '../../src/telemetry/history/keep-history.ts';
+import { initialState } from '../../src/cluster/membership/state.ts';
+import { step as decide } from '../../src/cluster/membership/step.ts';
+import { keepHistory } from '../../src/cluster/telemetry/history/keep-history.ts';
 import { emptyProgress, settingsOf, untilTraining } from './scenario.ts';
 
 /** A folder as a run leaves it, without training anything. */

@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ControlMessage } from '@circlet/protocol';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { isMirrored } from '../../src/storage/bucket-layout.ts';
-import { readRecords } from '../../src/telemetry/tensorboard/event-file.ts';
-import { tensorboardLog } from '../../src/telemetry/tensorboard/tensorboard-log.ts';
+import { isMirrored } from '../../src/cluster/storage/bucket-layout.ts';
+import { readRecords } from '../../src/cluster/telemetry/tensorboard/event-file.ts';
+import { tensorboardLog } from '../../src/cluster/telemetry/tensorboard/tensorboard-log.ts';
 
 let folder = '';
 beforeEach(() => (folder = mkdtempSync(join(tmpdir(), 'circlet-tensorboard-'))));

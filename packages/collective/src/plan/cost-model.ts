@@ -20,7 +20,7 @@ export interface Calibration {
 }
 
 /**
- * Predicts the time of an all-reduce of `bytes` on the wire (docs/design-notes.md#choosing-an-all-reduce-algorithm).
+ * Predicts the time of an all-reduce of `bytes` on the wire (docs/contribute/design-notes.md#choosing-an-all-reduce-algorithm).
  * `hosts` lists the ranks of each host. The benchmark `bench:links` shows how well the model fits.
  */
 export function predictSeconds(

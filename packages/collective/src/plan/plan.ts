@@ -28,7 +28,7 @@ export interface CollectivePlan {
   readonly rules: readonly (Choice & { readonly fromBytes: number })[];
 }
 
-/** Frames below 2 MiB are slower, because of their fixed cost (docs/design-notes.md#shared-memory-and-frames). */
+/** Frames below 2 MiB are slower, because of their fixed cost (docs/contribute/design-notes.md#shared-memory-and-frames). */
 export const DEFAULT_CHUNK_BYTES = 2_097_152;
 
 /** The chunk sizes to consider. The default comes first, so it wins unless another is clearly faster. */

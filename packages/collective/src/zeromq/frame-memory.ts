@@ -9,7 +9,7 @@ let transfer: Transfer | undefined;
 /**
  * Returns the memory of a message from another rank (a frame) to ZeroMQ at once, and leaves the payload empty.
  * Otherwise it would wait for the garbage collector: V8 runs a full collection every few dozen megabytes, and until
- * then each frame takes fresh pages from the system (docs/design-notes.md#shared-memory-and-frames).
+ * then each frame takes fresh pages from the system (docs/contribute/design-notes.md#shared-memory-and-frames).
  */
 export function freePayload(payload: Uint8Array): void {
   transfer ??= (ArrayBuffer.prototype as { transfer?: Transfer }).transfer ?? transferOfNode20();
@@ -46,7 +46,7 @@ const M_MMAP_THRESHOLD = -3;
 
 /**
  * Makes glibc keep the memory of freed frames for the next ones. By default it returns a block of 2 MiB to the system
- * at once, and the next frame's page faults cost more than copying it (docs/design-notes.md#shared-memory-and-frames).
+ * at once, and the next frame's page faults cost more than copying it (docs/contribute/design-notes.md#shared-memory-and-frames).
  * The thresholds are those that glibc itself sets after it has freed a block of 32 MiB.
  */
 export function keepFreedMemory(): void {

@@ -61,7 +61,7 @@ type StoredAt =
       readonly offset: number;
     }
   | {
-      /** This is one image's record in the shard files that `circlet prepare` writes (docs/file-formats.md). */
+      /** This is one image's record in the shard files that `circlet prepare` writes (docs/use/file-formats.md). */
       readonly kind: 'prepared';
       readonly path: string;
       readonly offset: number;

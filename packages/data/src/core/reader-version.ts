@@ -1,6 +1,6 @@
 /**
  * The version of the rules by which files become images, classes and splits. Runs and embeddings files store theirs, so that they
- * see the same images in the same order whenever they are opened. docs/data.md lists the differences.
+ * see the same images in the same order whenever they are opened. docs/train/data.md lists the differences.
  */
 export type ReaderVersion = 1 | 2 | 3 | 4 | 5;
 

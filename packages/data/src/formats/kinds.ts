@@ -6,7 +6,7 @@ import { DataKindError, FormatUnsupportedError } from '../errors.ts';
 import { asDataError } from './folder.ts';
 import { MANIFEST } from './prepared/manifest.ts';
 
-/** docs/data.md describes these data set formats. */
+/** docs/train/data.md describes these data set formats. */
 export const DATASET_KINDS = [
   'emoji',
   'folder',

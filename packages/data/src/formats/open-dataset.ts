@@ -82,7 +82,7 @@ const BUILT_IN = Object.entries(READERS).map(([name, open]) =>
 );
 
 /**
- * Opens a file or folder in any format of docs/data.md, or the built-in dataset `emoji` (a folder is `./emoji`).
+ * Opens a file or folder in any format of docs/train/data.md, or the built-in dataset `emoji` (a folder is `./emoji`).
  *
  * @param options - `kind` names the format, which is detected by default. The other options say how labels are read.
  * @throws DataMissingError, DataKindError, FormatError, or an error of the format's reader

@@ -30,7 +30,7 @@ interface DecodeOptions extends ResizeOptions {
  * Usually the library sharp, which wraps libvips, decodes and resizes in one pass. Faces, small JPEGs, special formats
  * and resizing methods that libvips lacks take two steps: they are decoded to pixels, which `fitPixels` resizes.
  *
- * @param landmarks If five facial landmarks are given, the face is aligned by them (docs/data.md).
+ * @param landmarks If five facial landmarks are given, the face is aligned by them (docs/train/data.md).
  * @throws Error if the image is corrupt or truncated
  */
 export async function decodeImage(

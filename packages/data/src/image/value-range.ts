@@ -47,7 +47,7 @@ export function rangeFor(image: DeepImage, options: RangeOptions): Range | null 
   const extent = extentOf(image);
   const suits = (range: Range): boolean => holds(range, extent, isFloat) && hasContrast(range, extent);
   const note = (text: string): void =>
-    onRangeNote?.(`${text} data.resize.valueRange sets the range, or --value-range in prepare (docs/data.md).`);
+    onRangeNote?.(`${text} data.resize.valueRange sets the range, or --value-range in prepare (docs/train/data.md).`);
 
   // 1. A range in the options always applies.
   const explicitRange = typeof valueRange === 'object' ? valueRange : null;

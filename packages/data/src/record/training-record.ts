@@ -1,5 +1,5 @@
 // A training record says what a model, and those that it started from (its ancestors), were trained on. It holds
-// hashes, so it names no class, and it depends on no path or position (docs/file-formats.md).
+// hashes, so it names no class, and it depends on no path or position (docs/use/file-formats.md).
 import { createHash } from 'node:crypto';
 import { isRecord } from '@circlet/common';
 import { type DecodingOptions, FINGERPRINT_BYTES, gatherImages, imageFingerprints } from '../copies/fingerprints.ts';

@@ -6,7 +6,7 @@ import { createInterface } from 'node:readline';
 import type { CampaignOptions, CampaignResult } from '../campaign.ts';
 
 export interface Faults {
-  /** The lines of a fault schedule, as docs/fault-tolerance.md describes them. */
+  /** The lines of a fault schedule, as docs/scale/fault-tolerance.md describes them. */
   readonly schedule: readonly string[];
   readonly steps: number;
   readonly workers: number;

@@ -15,7 +15,7 @@ const PROGRESS_INTERVAL = 1_000;
 /** Coverage is reported for the membership logic of the coordinator and the workers, which the simulation tests. */
 const MEMBERSHIP = 'draining ending forming health joining losing preparing settling step ticking'.split(' ');
 const SOURCES: readonly string[] = [
-  ...MEMBERSHIP.map((name) => `/coordinator/dist/membership/${name}.js`),
+  ...MEMBERSHIP.map((name) => `/coordinator/dist/cluster/membership/${name}.js`),
   '/worker/dist/elastic/state-machine.js',
   '/worker/dist/elastic/run-membership.js',
   '/worker/dist/elastic/rank-state.js',

@@ -39,7 +39,7 @@ interface Folders {
 
 /**
  * Opens the images that tables of labels (CSV, JSON Lines or Parquet) list, in the order of their rows. A row's `part`
- * is its split, such as `train`. `caveats` are warnings, and `notes` are information. docs/data.md lists the columns.
+ * is its split, such as `train`. `caveats` are warnings, and `notes` are information. docs/train/data.md lists the columns.
  *
  * It finds each row's file, drops unknown labels, settles the splits, drops repeated rows, and logs the unlisted files.
  * A row's split comes from a column, or else from its table's name, or else from the folders in its path.

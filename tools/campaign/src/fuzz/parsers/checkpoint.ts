@@ -33,7 +33,7 @@ export const checkpointParser: FuzzedParser = {
   reads: 'checkpoint folder with its state',
   sources: [
     ...['checkpoint-folder', 'checkpoint-state', 'read-checkpoint'].map(
-      (file) => `/packages/checkpoint/dist/${file}.js`,
+      (file) => `/packages/runtime/checkpoint/dist/${file}.js`,
     ),
     '/apps/worker/dist/loop/progress.js',
   ],

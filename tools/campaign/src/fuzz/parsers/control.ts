@@ -15,7 +15,7 @@ import { type Field, mutateFields, readFields, writeFields } from '../wire-forma
 export const controlParser: FuzzedParser = {
   name: 'control',
   reads: 'control message (protobuf)',
-  sources: ['/packages/protocol/dist/control.js', '/packages/protocol/generated/control.js'],
+  sources: ['/packages/cluster/protocol/dist/control.js', '/packages/cluster/protocol/generated/control.js'],
   inputs: 160_000,
   limits: { ...SMALL, processBytes: 192 * 2 ** 20 },
   open() {

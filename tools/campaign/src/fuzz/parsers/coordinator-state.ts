@@ -38,7 +38,7 @@ export const coordinatorStateParser: FuzzedParser = {
   name: 'coordinator-state',
   reads: 'state and keys of a coordinator that was killed',
   sources: ['state-file', 'state-format', 'keys-file', 'predecessor'].map(
-    (file) => `/apps/coordinator/dist/failover/${file}.js`,
+    (file) => `/apps/coordinator/dist/cluster/failover/${file}.js`,
   ),
   inputs: 2_000,
   limits: SMALL,

@@ -10,7 +10,7 @@ import { mutateTree, printTree, treeOf } from '../value-tree.ts';
 export const distractorCountsParser: FuzzedParser = {
   name: 'distractor-counts',
   reads: 'counts of a part of the distractors (--merge)',
-  sources: ['/packages/inference/dist/evaluate/distractor-counts-file.js'],
+  sources: ['/packages/recognition/inference/dist/evaluate/distractor-counts-file.js'],
   inputs: 10_000,
   limits: SMALL,
   open(place) {

@@ -41,7 +41,7 @@ export const doctorParser: FuzzedParser = {
   name: 'doctor',
   reads: 'messages between doctors, and a verdict from them',
   sources: ['messages', 'network-findings', 'edge-findings', 'measured-findings'].map(
-    (file) => `/packages/diagnostics/dist/doctor/network/${file}.js`,
+    (file) => `/packages/cluster/diagnostics/dist/doctor/network/${file}.js`,
   ),
   inputs: 2_000,
   limits: SMALL,

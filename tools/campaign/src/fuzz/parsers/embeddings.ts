@@ -33,7 +33,7 @@ export const embeddingsParser: FuzzedParser = {
   name: 'embeddings',
   reads: 'embeddings that are searched, with description and names',
   sources: ['search/embedding-index', 'embed/about', 'embed/json-lines'].map(
-    (file) => `/packages/inference/dist/${file}.js`,
+    (file) => `/packages/recognition/inference/dist/${file}.js`,
   ),
   inputs: 2_000,
   // Lines are read a megabyte at a time.

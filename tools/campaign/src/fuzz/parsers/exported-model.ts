@@ -33,7 +33,7 @@ const IMAGE = { width: 5, height: 4, data: Uint8Array.from({ length: 20 }, (_, a
 export const exportedModelParser: FuzzedParser = {
   name: 'exported-model',
   reads: 'exported model (TensorFlow.js), and an embedding by it',
-  sources: ['load-embedder', 'network-input', 'folder'].map((file) => `/packages/embedder/dist/${file}.js`),
+  sources: ['load-embedder', 'network-input', 'folder'].map((file) => `/packages/recognition/embedder/dist/${file}.js`),
   inputs: 2_000,
   limits: { ...SMALL, ms: 2_000, processBytes: 512 * 2 ** 20 },
   async open(place) {

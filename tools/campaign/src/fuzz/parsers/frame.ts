@@ -8,7 +8,7 @@ const FIXED_BYTES = 36;
 export const frameParser: FuzzedParser = {
   name: 'frame',
   reads: 'header of a data frame',
-  sources: ['/packages/protocol/dist/frame.js'],
+  sources: ['/packages/cluster/protocol/dist/frame.js'],
   inputs: 380_000,
   limits: SMALL,
   open: () => ({

@@ -23,9 +23,9 @@ export const gradientsParser: FuzzedParser = {
   name: 'gradients',
   reads: 'maps of gradients (JSON), and the figures drawn from them',
   sources: [
-    '/apps/coordinator/dist/figures/gradients-file.js',
+    '/apps/coordinator/dist/operations/figures/gradients-file.js',
     ...['figures/compose-figures', 'figures/figures-page', 'chart/field-chart'].map(
-      (file) => `/packages/report/dist/${file}.js`,
+      (file) => `/packages/cluster/report/dist/${file}.js`,
     ),
   ],
   inputs: 2_000,

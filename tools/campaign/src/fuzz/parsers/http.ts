@@ -24,8 +24,8 @@ export const httpParser: FuzzedParser = {
   reads: 'HTTP requests to a run’s pages, and their buttons',
   sources: [
     '/packages/common/dist/http/server.js',
-    ...['guard', 'actions', 'bearer-token'].map((file) => `/packages/security/dist/http/${file}.js`),
-    '/apps/coordinator/dist/dashboard/actions.js',
+    ...['guard', 'actions', 'bearer-token'].map((file) => `/packages/cluster/security/dist/http/${file}.js`),
+    '/apps/coordinator/dist/cluster/dashboard/actions.js',
   ],
   inputs: 5_000,
   // The dashboard's script is read and compressed on its first request.

@@ -14,7 +14,7 @@ export const imageParser: FuzzedParser = {
   sources: [
     ...['decode', 'decode-formats', 'resize'].map((file) => `/packages/data/dist/image/${file}.js`),
     '/packages/data/dist/image/netpbm.js',
-    '/packages/pixels/dist/pixels.js',
+    '/packages/runtime/pixels/dist/pixels.js',
   ],
   inputs: 8_000,
   limits: { ms: 4_000, arrayBytes: 2 ** 20, arrayPerByte: 4, processBytes: 512 * 2 ** 20 },

@@ -16,7 +16,7 @@ const KEYS = [
 export const joinTokenParser: FuzzedParser = {
   name: 'join-token',
   reads: 'join token, from a file or a variable',
-  sources: ['/packages/security/dist/join-token.js', '/packages/security/dist/z85.js'],
+  sources: ['/packages/cluster/security/dist/join-token.js', '/packages/cluster/security/dist/z85.js'],
   inputs: 10_000,
   limits: SMALL,
   open() {

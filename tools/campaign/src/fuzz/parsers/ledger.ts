@@ -20,7 +20,7 @@ export const ledgerParser: FuzzedParser = {
   name: 'ledger',
   reads: 'ledger, and its audit',
   sources: ['format', 'record', 'replay', 'audit', 'batch-spans', 'coverage', 'finding', 'plan'].map(
-    (file) => `/packages/ledger/dist/${file}.js`,
+    (file) => `/packages/cluster/ledger/dist/${file}.js`,
   ),
   inputs: 40_000,
   limits: SMALL,

@@ -15,8 +15,8 @@ export const onnxParser: FuzzedParser = fuzzedWeights({
   reads: 'weights in an ONNX file, told by their names or by its graph',
   sources: [
     'onnx/read-onnx.js',
-    '/packages/onnx/dist/format/tensor-proto.js',
-    '/packages/onnx/dist/format/decode-model.js',
+    '/packages/runtime/onnx/dist/format/tensor-proto.js',
+    '/packages/runtime/onnx/dist/format/decode-model.js',
     'onnx/same-ops.js',
     'onnx/match-graph.js',
   ],

@@ -9,7 +9,10 @@ const PATHS = NAMES.flatMap((name) => [1, 2, 3, 4].map((number) => `${name}/${na
 export const pairsParser: FuzzedParser = {
   name: 'pairs',
   reads: 'list of pairs (pairs.txt), and its images',
-  sources: ['/packages/evaluation/dist/pair-list.js', '/packages/evaluation/dist/pair-images.js'],
+  sources: [
+    '/packages/recognition/evaluation/dist/pair-list.js',
+    '/packages/recognition/evaluation/dist/pair-images.js',
+  ],
   inputs: 90_000,
   limits: SMALL,
   open: () => ({

@@ -27,7 +27,7 @@ const EXTREMES: readonly ((bytes: number) => string)[] = [
 export const profileParser: FuzzedParser = {
   name: 'profile',
   reads: 'step profile (JSON), and a prediction from it',
-  sources: ['/packages/prediction/dist/profile.js'],
+  sources: ['/packages/cluster/prediction/dist/profile.js'],
   inputs: 40_000,
   limits: SMALL,
   open() {

@@ -17,12 +17,12 @@ export const runFolderParser: FuzzedParser = {
   reads: 'files of a run, and its report',
   sources: [
     ...['read-run', 'run-settings', 'run-files-format', 'cluster-history', 'summary-file'].map(
-      (file) => `/apps/coordinator/dist/report/${file}.js`,
+      (file) => `/apps/coordinator/dist/cluster/report/${file}.js`,
     ),
-    '/apps/coordinator/dist/run-folder/json-file.js',
-    '/apps/coordinator/dist/run-folder/run-events.js',
-    '/apps/coordinator/dist/telemetry/history/history-format.js',
-    '/apps/coordinator/dist/output/event-text.js',
+    '/apps/coordinator/dist/cluster/run-folder/json-file.js',
+    '/apps/coordinator/dist/cluster/run-folder/run-events.js',
+    '/apps/coordinator/dist/cluster/telemetry/history/history-format.js',
+    '/apps/coordinator/dist/cluster/output/event-text.js',
   ],
   inputs: 5_000,
   limits: { ...SMALL, processBytes: 192 * 2 ** 20 },

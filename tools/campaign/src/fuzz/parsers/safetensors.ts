@@ -11,7 +11,7 @@ export const safetensorsParser: FuzzedParser = {
   name: 'safetensors',
   reads: 'model file (safetensors)',
   sources: ['safetensors-header', 'safetensors-read', 'tensor-values'].map(
-    (file) => `/packages/checkpoint/dist/${file}.js`,
+    (file) => `/packages/runtime/checkpoint/dist/${file}.js`,
   ),
   inputs: 40_000,
   limits: { ...SMALL, arrayPerByte: 8 },

@@ -16,7 +16,7 @@ const keyOf = (rank: number): Uint8Array => new Uint8Array(32).fill(rank);
 export const sealedLaneParser: FuzzedParser = {
   name: 'sealed-lane',
   reads: 'messages with seals on a lane between ranks',
-  sources: ['/packages/collective/dist/zeromq/pull-lane.js', '/packages/security/dist/frame-seal.js'],
+  sources: ['/packages/collective/dist/zeromq/pull-lane.js', '/packages/cluster/security/dist/frame-seal.js'],
   inputs: 20_000,
   limits: SMALL,
   open: () => ({

@@ -15,7 +15,7 @@ const FILES = ['progress.json', 'embeddings', 'items', 'broken'];
 export const unfinishedEmbeddingsParser: FuzzedParser = {
   name: 'unfinished-embeddings',
   reads: 'half of a file of embeddings, gone on with',
-  sources: ['unfinished', 'saved-progress'].map((file) => `/packages/inference/dist/embed/${file}.js`),
+  sources: ['unfinished', 'saved-progress'].map((file) => `/packages/recognition/inference/dist/embed/${file}.js`),
   inputs: 1_000,
   limits: { ...SMALL, arrayBytes: 2 ** 20 },
   async open(place) {

@@ -8,7 +8,7 @@ import { type FuzzedParser, assertInvariant } from '../fuzzed-parser.ts';
 export interface FuzzedWeights {
   readonly name: string;
   readonly reads: string;
-  /** The reader's files, relative to packages/weights/dist, or to the repository if they begin with a slash. */
+  /** The reader's files, relative to packages/runtime/weights/dist, or to the repository if they begin with a slash. */
   readonly sources: readonly string[];
   /** Matches the error of an input that fails the first checks. */
   readonly firstBytes: RegExp;
@@ -23,7 +23,7 @@ export function fuzzedWeights({ name, reads, sources, firstBytes, open, use }: F
   return {
     name,
     reads,
-    sources: sources.map((source) => (source.startsWith('/') ? source : `/packages/weights/dist/${source}`)),
+    sources: sources.map((source) => (source.startsWith('/') ? source : `/packages/runtime/weights/dist/${source}`)),
     inputs: 10_000,
     // The whole file is read into memory, and each value becomes a float32, even from a single byte.
     limits: { ms: 2_000, arrayBytes: 2 ** 20, arrayPerByte: 16, processBytes: 256 * 2 ** 20 },

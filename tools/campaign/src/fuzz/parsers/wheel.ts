@@ -10,7 +10,7 @@ import type { ZipEntry } from '../zip-writer.ts';
 export const wheelParser: FuzzedParser = {
   name: 'wheel',
   reads: 'wheel of TensorFlow (zip with RECORD)',
-  sources: ['/packages/tensorflow/dist/install/unpack.js'],
+  sources: ['/packages/runtime/tensorflow/dist/install/unpack.js'],
   inputs: 5_000,
   limits: { ms: 2_000, arrayBytes: 2 * 2 ** 20, arrayPerByte: 8, processBytes: 192 * 2 ** 20 },
   open(place) {

@@ -1,0 +1,183 @@
+import { isIP } from 'node:net';
+import { hostname } from 'node:os';
+import { resolve } from 'node:path';
+import { EXIT, styleFor, UsageError } from '@circlet/common';
+import {
+  beGuest,
+  check,
+  type Examination,
+  examineMachine,
+  type Finding,
+  formatFindings,
+  formatGpuTrial,
+  gpuFacts,
+  type GpuTrial,
+  hasError,
+  leadExamination,
+  MAX_HOSTS,
+  runGpuTrial,
+} from '@circlet/diagnostics';
+import { type Gpu, listGpus } from '@circlet/tensorflow/hardware';
+import type { Command } from '../command.ts';
+import { listenAddress, wholeNumber } from '../../cluster/settings/parse-values.ts';
+
+/** Flags of `doctor`, as text. */
+export interface DoctorFlags {
+  readonly bind?: string;
+  readonly nodes?: string;
+  readonly hosts?: string;
+  readonly peer?: string;
+  readonly host?: string;
+  readonly patience: string;
+  readonly runs: string;
+  readonly gpus?: boolean;
+  readonly json?: boolean;
+}
+
+export const command: Command<DoctorFlags> = {
+  group: 'Prepare and examine',
+  summary: 'Check that this machine and its network can train',
+  description:
+    'Checks that this machine can train. With --bind and --peer it checks several hosts together, and tries every pair in both directions.',
+  flags: [
+    {
+      name: 'bind',
+      value: 'tcp://HOST:PORT',
+      help: 'Check several hosts, whose doctors reach this one at the given address',
+    },
+    { name: 'nodes', value: 'N', help: 'Number of hosts to check with --bind, this one included; default: 2' },
+    { name: 'hosts', value: 'N', help: 'Another name for --nodes' },
+    { name: 'peer', value: 'tcp://HOST:PORT', help: 'Join the check that the doctor at this address leads' },
+    {
+      name: 'host',
+      value: 'ADDRESS',
+      help: 'With --peer, the address at which others reach this host; default: that of its route to them',
+    },
+    {
+      name: 'gpus',
+      help: 'Train a tiny network on all GPUs, compare it with the CPU, and print a block for bug reports',
+    },
+    { name: 'patience', value: 'SECONDS', help: 'Time to wait for the other hosts', default: '60' },
+    { name: 'runs', value: 'FOLDER', help: 'Folder whose disk is checked', default: 'runs' },
+    { name: 'json', help: 'Print every finding with its severity as one JSON object' },
+  ],
+  examples: [
+    'doctor',
+    'doctor --gpus',
+    '# On the first of two hosts, and then on the other:',
+    'doctor --bind=tcp://10.0.0.1:7000 --nodes=2',
+    'doctor --peer=tcp://10.0.0.1:7000',
+  ],
+  run: doctor,
+};
+
+/** Checks whether this machine, or several, can train. Returns the exit code, which is 1 if something must be fixed. */
+export async function doctor(flags: DoctorFlags): Promise<number> {
+  const network = parseNetworkFlags(flags);
+  if (flags.bind === undefined && (flags.nodes ?? flags.hosts) !== undefined) {
+    process.stderr.write('--nodes has no effect without --bind, which leads a check of several hosts.\n');
+  }
+  const print = (text: string): void => {
+    if (flags.json !== true) process.stdout.write(`${text}\n`);
+  };
+  print('Examining this machine.');
+  const examination = await examineMachine(process.env, resolve(flags.runs));
+  const gpuCheck = flags.gpus === true ? await tryGpus(print) : null;
+  const localExamination = {
+    ...examination,
+    findings: [...examination.findings, ...(gpuCheck === null ? [] : [gpuCheck.finding])],
+  };
+  const findings =
+    network === null ? localExamination.findings : await checkWithOtherHosts(localExamination, network, print);
+  const isFit = !hasError(findings);
+  if (flags.json === true) {
+    process.stdout.write(`${JSON.stringify({ host: hostname(), isFit, findings, gpuTrial: gpuCheck?.trial })}\n`);
+  } else {
+    print(formatFindings(findings, styleFor(process.stdout, process.env)));
+    if (gpuCheck !== null)
+      print(`\n${formatGpuTrial(gpuCheck.trial, gpuCheck.gpus, (await gpuFacts(process.env)).gpus)}`);
+  }
+  return isFit ? EXIT.OK : EXIT.FAILURE;
+}
+
+interface TriedGpus {
+  readonly gpus: readonly Gpu[];
+  readonly trial: GpuTrial;
+  readonly finding: Finding;
+}
+
+/** Trains a tiny network on the visible GPUs and on the CPU, and reports whether the results agree. */
+async function tryGpus(print: (text: string) => void): Promise<TriedGpus> {
+  // `check` runs nothing. It returns the constructors (`ok`, `error`) of findings with this title.
+  const training = check('gpu training');
+  const failed = (failure: string): TriedGpus => ({
+    gpus: [],
+    trial: { passed: false, runtime: null, comparisons: [], failure },
+    finding: training.error(failure),
+  });
+  const selection = await listGpus(process.env).catch((error: Error) => error);
+  if (selection instanceof Error) return failed(selection.message);
+  const { gpus, problem } = selection;
+  if (gpus.length === 0) {
+    return failed(
+      problem ?? "No NVIDIA GPU is visible. Check 'nvidia-smi -L' and CUDA_VISIBLE_DEVICES, or omit --gpus.",
+    );
+  }
+  const where = gpus.length === 1 ? '1 GPU' : `${gpus.length} GPUs`;
+  print(`Training a tiny network on ${where} and on the CPU. The first time, compiling kernels can take minutes.`);
+  const trial = await runGpuTrial(gpus);
+  const finding = trial.passed
+    ? training.ok(`a tiny network reaches the same loss and weights on ${where} as on the CPU`)
+    : training.error(
+        trial.failure ??
+          `training on ${where} does not give the CPU's results; try each GPU alone with CUDA_VISIBLE_DEVICES, and report the block below if all of them fail`,
+      );
+  return { gpus, trial, finding };
+}
+
+type Network = { readonly patienceMs: number } & (
+  { readonly bind: string; readonly numHosts: number } | { readonly peer: string; readonly host: string | undefined }
+);
+
+/** Returns the settings of a check between hosts, or null to check only this machine. @throws UsageError */
+function parseNetworkFlags({ bind, nodes, hosts, peer, host, patience }: DoctorFlags): Network | null {
+  const patienceMs = 1_000 * wholeNumber('--patience', patience, 1, 86_400);
+  const numHosts = wholeNumber(hosts === undefined ? '--nodes' : '--hosts', hosts ?? nodes ?? '2', 2, MAX_HOSTS);
+  if (bind !== undefined && peer !== undefined) {
+    throw new UsageError(
+      '--bind and --peer cannot be combined. Pass --bind on the first host and --peer on the others.',
+    );
+  }
+  if (host !== undefined && (peer === undefined || isIP(host) === 0)) {
+    throw new UsageError(
+      peer === undefined
+        ? '--host needs --peer. On the first host, --bind sets the address.'
+        : `--host: expected an address of this host, as 10.0.0.2, got '${host}'`,
+    );
+  }
+  if (bind !== undefined) return { bind: listenAddress('--bind', bind), numHosts, patienceMs };
+  if (peer === undefined) return null;
+  const port = Number(/^tcp:\/\/.+:(\d+)$/.exec(peer)?.[1]);
+  if (port >= 1 && port <= 65_535) return { peer, host, patienceMs };
+  throw new UsageError(
+    `--peer: expected the address that the first doctor prints, as tcp://10.0.0.1:7000, got '${peer}'`,
+  );
+}
+
+/**
+ * Runs the network checks with the other hosts, as their leader (`--bind`) or as a guest (`--peer`). A `card` lists a
+ * host's versions and devices. Returns this machine's passed checks, and the failed checks of all machines.
+ */
+async function checkWithOtherHosts(
+  { findings, card }: Examination,
+  network: Network,
+  print: (text: string) => void,
+): Promise<Finding[]> {
+  const failedChecks = findings.filter(({ severity }) => severity !== 'ok');
+  const localCard = { ...card, name: hostname(), findings: failedChecks };
+  const verdict =
+    'peer' in network
+      ? await beGuest({ ...network, card: localCard })
+      : await leadExamination({ ...network, card: localCard, say: print });
+  return [...findings.filter(({ severity }) => severity === 'ok'), ...verdict];
+}

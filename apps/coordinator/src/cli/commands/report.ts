@@ -1,0 +1,104 @@
+import { join, resolve } from 'node:path';
+import { EXIT, UsageError } from '@circlet/common';
+import { followLatest } from '@circlet/common/system';
+import type { Command } from '../command.ts';
+import { deviceChoice, wholeNumber } from '../../cluster/settings/parse-values.ts';
+import { DEVICE, PLUGIN, SKIP_EMBEDDINGS, THREADS } from '../shared-flags.ts';
+import { taskCommand } from '../task-command.ts';
+import { runTask } from '../../operations/use-model.ts';
+import { readRun } from '../../cluster/report/read-run.ts';
+import { lacksSummary, SUMMARY_FILE } from '../../cluster/report/summary-file.ts';
+import { writeReport } from '../../cluster/report/write-report.ts';
+import { localRun } from '../../cluster/storage/download-run.ts';
+
+/** Flags of `report`, as text. */
+export interface ReportFlags {
+  readonly plugin?: readonly string[];
+  readonly out?: string;
+  readonly hourlyPrice?: string;
+  readonly skipEmbeddings?: boolean;
+  readonly threads?: string;
+  readonly device?: string;
+}
+
+export const command: Command<ReportFlags> = {
+  group: 'Look at runs',
+  summary: 'Write an HTML report of one run or several',
+  description:
+    'Writes a self-contained HTML report of a run (default: runs/latest) with its curves, metrics, cluster history, speed and cost. Several runs are labelled by the values in which their recipes differ. A table lists them all with their scores, and the best 12 are shown side by side.',
+  arguments: '[runs...]',
+  flags: [
+    {
+      name: 'out',
+      value: 'FOLDER',
+      help: 'Folder to write; default: report in the run’s folder, or comparison in the first run’s',
+    },
+    {
+      name: 'hourly-price',
+      value: 'PRICE',
+      help: 'Price of one worker for an hour, in any currency; the report then gives the cost of 1,000 images',
+    },
+    PLUGIN,
+    SKIP_EMBEDDINGS,
+    THREADS,
+    DEVICE,
+  ],
+  examples: ['report runs/latest'],
+  run: report,
+};
+
+const DEFAULT_RUN = 'runs/latest';
+
+/** Writes the report of one run or several. @throws UsageError if a folder is no run, has no steps or is damaged */
+export async function report(flags: ReportFlags, runNames: readonly string[]): Promise<number> {
+  const hourlyPrice = flags.hourlyPrice === undefined ? null : priceOf(flags.hourlyPrice);
+  const threads = flags.threads === undefined ? undefined : wholeNumber('--threads', flags.threads, 1, 4096);
+  const device = deviceChoice(flags.device);
+  const withModel = flags.skipEmbeddings !== true;
+  const folders =
+    runNames.length === 0
+      ? [followLatest(DEFAULT_RUN)]
+      : await Promise.all(runNames.map((run) => localRun(run, { withModel })));
+  const runs = folders.map(readRun);
+  const duplicate = runs.find(({ name }, index) => runs.findIndex((run) => run.name === name) !== index);
+  if (duplicate !== undefined) {
+    throw new UsageError(
+      `report: expected runs of different names, got ${duplicate.name} more than once; name each run once`,
+    );
+  }
+  const [first = DEFAULT_RUN] = folders;
+  if (withModel && (await summarise(folders, threads, device, flags.plugin)) === EXIT.INTERRUPTED)
+    return EXIT.INTERRUPTED;
+  // The runs are read again, because `summarise` may have added the data of their embedding plots.
+  const summarisedRuns = folders.map(readRun);
+  const folder = resolve(flags.out ?? join(first, runs.length === 1 ? 'report' : 'comparison'));
+  const page = await writeReport(summarisedRuns, { folder, hourlyPrice, withPng: true, now: new Date() });
+  process.stdout.write(`Report  ${page}\n`);
+  return EXIT.OK;
+}
+
+/**
+ * Embeds the held-out images of each run that has no summary yet, in a worker process. If that fails, for example
+ * because the data is missing, the report omits the plots.
+ */
+async function summarise(
+  folders: readonly string[],
+  threads: number | undefined,
+  device: string,
+  plugin?: readonly string[],
+): Promise<number> {
+  for (const folder of folders) {
+    if (!lacksSummary(folder)) continue;
+    const options = { model: folder, device, plugin, out: join(folder, SUMMARY_FILE), threads };
+    const code = await taskCommand((context) => runTask('summarise', options, context));
+    if (code === EXIT.INTERRUPTED) return code;
+    if (code !== EXIT.OK) process.stderr.write(`The report of ${folder} has no embedding plots.\n`);
+  }
+  return EXIT.OK;
+}
+
+function priceOf(text: string): number {
+  const price = Number(text);
+  if (text.trim() !== '' && Number.isFinite(price) && price >= 0) return price;
+  throw new UsageError(`--hourly-price: expected the price of one worker per hour, such as 2.50, got '${text}'`);
+}

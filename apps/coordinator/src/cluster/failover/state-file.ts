@@ -1,0 +1,113 @@
+import { existsSync, linkSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { UsageError, writeDurably, writePartial } from '@circlet/common';
+import { syncFolder } from '@circlet/common/system';
+import { StateDamagedError, SupersededError } from '../../errors.ts';
+import { STATE_FILE_NAME } from '../run-folder/file-names.ts';
+import type { DurableState } from './durable-state.ts';
+import { MAX_COORDINATOR_STATE_BYTES } from './limits.ts';
+import { decodeState, encodeState } from './state-format.ts';
+
+/**
+ * The file in which a coordinator saves its state, so that another can take over if it is killed. Each coordinator of a
+ * run has its own, named by its number (`incarnation`).
+ */
+export interface StateFile {
+  /** How many coordinators the run has had, this one included. */
+  readonly incarnation: number;
+  /** Saves the state, or warns and returns false: training then continues without failover. @throws SupersededError */
+  write(state: DurableState): boolean;
+  /** Removes the state files of a run that has ended. */
+  remove(): void;
+}
+
+/** Returns the state file of the coordinator with this number. `warn` is called once when writing starts to fail. */
+export function stateFile(
+  folder: string,
+  incarnation: number,
+  circletVersion: string,
+  warn: (text: string) => void,
+): StateFile {
+  const path = pathOf(folder, incarnation);
+  let isFailing = false;
+  let isRemoved = false;
+  return {
+    incarnation,
+    write(state) {
+      if (isRemoved) return false;
+      // Any higher number counts, because the next coordinator's file may have been removed by its own successor.
+      const newest = Math.max(0, ...incarnationsIn(folder));
+      if (newest > incarnation) throw new SupersededError(incarnation, newest);
+      try {
+        writeDurably(path, encodeState(state, circletVersion));
+        isFailing = false;
+        return true;
+      } catch (error) {
+        // A stale state would be worse than none, because workers have been sent messages that it lacks.
+        rmSync(path, { force: true });
+        if (!isFailing) {
+          warn(
+            `cannot write ${path}: ${(error as Error).message}. Training continues, ` +
+              'but coordinator failover is impossible until the file can be written. ' +
+              "Free some space or check the folder's permissions.",
+          );
+        }
+        isFailing = true;
+        return false;
+      }
+    },
+    remove() {
+      isRemoved = true;
+      incarnationsIn(folder).forEach((number) => rmSync(pathOf(folder, number), { force: true }));
+    },
+  };
+}
+
+/** Reads the last coordinator's state. @throws UsageError if there is none; StateVersionError, StateDamagedError */
+export function readState(folder: string, circletVersion: string): { incarnation: number; state: DurableState } {
+  const incarnation = Math.max(0, ...incarnationsIn(folder));
+  if (incarnation === 0) {
+    throw new UsageError(
+      `there is nothing to take over in ${folder}. Name the folder of a run whose coordinator was killed. ` +
+        'To continue a run that has ended, use --resume.',
+    );
+  }
+  const path = pathOf(folder, incarnation);
+  const { size } = statSync(path);
+  if (size > MAX_COORDINATOR_STATE_BYTES) {
+    throw new StateDamagedError(path, `expected at most ${MAX_COORDINATOR_STATE_BYTES} bytes, got ${size}`);
+  }
+  return { incarnation, state: decodeState(path, readFileSync(path), circletVersion) };
+}
+
+/** Atomically makes this process the run's next coordinator. @throws UsageError when another was faster */
+export function claimIncarnation(folder: string, incarnation: number, state: DurableState, version: string): void {
+  const path = pathOf(folder, incarnation);
+  const partial = writePartial(path, encodeState(state, version));
+  try {
+    // Unlike a rename, a link fails when the name exists.
+    linkSync(partial, path);
+  } catch (cause) {
+    const isTaken = (cause as NodeJS.ErrnoException).code === 'EEXIST';
+    const why = isTaken ? 'another coordinator has just taken it over' : (cause as Error).message;
+    throw new UsageError(`cannot take over the run in ${folder}: ${why}`, { cause });
+  } finally {
+    rmSync(partial, { force: true });
+  }
+  syncFolder(dirname(path));
+  incarnationsIn(folder)
+    .filter((number) => number < incarnation)
+    .forEach((number) => rmSync(pathOf(folder, number), { force: true }));
+}
+
+function pathOf(folder: string, incarnation: number): string {
+  return join(folder, `coordinator-${incarnation}.state`);
+}
+
+function incarnationsIn(folder: string): number[] {
+  if (!existsSync(folder) || !statSync(folder).isDirectory()) return [];
+  return readdirSync(folder).flatMap((name) => {
+    const [, number] = STATE_FILE_NAME.exec(name) ?? [];
+    return number === undefined ? [] : [Number(number)];
+  });
+}

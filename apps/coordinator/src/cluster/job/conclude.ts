@@ -1,0 +1,178 @@
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { writeModelMetadata } from '@circlet/checkpoint';
+import { commandLine, EXIT, UsageError } from '@circlet/common';
+import { parseThreshold, type Threshold, thresholdMetadata } from '@circlet/common/threshold';
+import { formatRecipe, parseStoredRecipe, withPretrainedInput } from '@circlet/recipe';
+import { StorageError } from '@circlet/storage';
+import { isNodeFault, NodeFaultError, RunFailedError } from '../../errors.ts';
+import type { Outcome } from '../membership/state.ts';
+import { buildReport } from '../output/report.ts';
+import { TRAINED_RECIPE_FILE } from '../run-folder/file-names.ts';
+import { describeFraming } from '../settings/framing.ts';
+import { MODEL } from '../storage/bucket-layout.ts';
+import { writeFinalReport, type FinalReportOptions } from './final-report.ts';
+import type { Job } from './job.ts';
+import { waitForExit } from './local-workers.ts';
+
+/** The last messages of workers on other nodes arrive within this time of a failure. */
+const LAST_MESSAGES_MS = 500;
+/** The coordinator has found the data before it started the workers, so these errors mean that a node has lost it. */
+const LOST_DATA = ['CIRCLET_DATA_MISSING', 'CIRCLET_DATA_UNREADABLE'];
+
+/** A worker's error with one of these codes is about the user's own code, and reaches the caller under that code. */
+const PLUGIN_FAULT = /^CIRCLET_(?:PLUGIN|TENSORFLOW_TRACE)_/;
+
+type ReportOptions = Pick<FinalReportOptions, 'waitForWorkers' | 'stop'>;
+type Trained = Extract<Outcome, { kind: 'complete' | 'stopped' }>;
+
+/** Turns a run's outcome into a report and an exit code. @throws UsageError, RunFailedError if the run failed */
+export async function conclude(job: Job, outcome: Outcome, { waitForWorkers, stop }: ReportOptions): Promise<number> {
+  const { options, reporter, metrics, observer } = job;
+  // The ledger logs which samples were trained. `history`, `pictures` and `live` are the dashboard's data.
+  job.ledger.end(outcome);
+  await Promise.all([job.history.save(), job.pictures.save()]);
+  job.live.ended(outcome);
+  // A failed run still receives traces while its workers leave, so `recordFailure` writes its timeline.
+  if (outcome.kind !== 'failed') writeTimeline(job);
+  switch (outcome.kind) {
+    case 'failed':
+      metrics.failure(outcome.code);
+      // Under a launcher such as Slurm (`scheduled`), a node's fault gets an exit code that makes the job retry.
+      if (options.scheduled !== undefined && (isNodeFault(outcome) || LOST_DATA.includes(outcome.code))) {
+        throw new NodeFaultError(outcome.message);
+      }
+      if (PLUGIN_FAULT.test(outcome.code)) throw Object.assign(new UsageError(outcome.message), { code: outcome.code });
+      throw outcome.userError ? new UsageError(outcome.message) : new RunFailedError(observer.withCrash(outcome));
+    case 'cancelled':
+      reporter.note(
+        'The run was stopped before the first step, ' +
+          `so nothing was trained${options.resumesInPlace === true ? '' : ' and nothing is kept'}.`,
+      );
+      return EXIT.OK;
+    case 'complete':
+    case 'stopped':
+      await publishReport(job, outcome, { waitForWorkers, stop });
+      return EXIT.OK;
+  }
+}
+
+/** Builds the report of a run that has trained, writes it to the run folder, and shows it to the user. */
+async function publishReport(job: Job, outcome: Trained, { waitForWorkers, stop }: ReportOptions): Promise<void> {
+  const { options, reporter, directory, observer, stragglers } = job;
+  const { numWorkers, local, circletVersion } = options;
+  const { generation, settings } = job.membership.state;
+  // `observer` has collected the workers' messages: the plan that they agreed on at the start, and the evaluations.
+  const { first: firstPlan } = observer;
+  if (firstPlan === null) throw new RunFailedError('the workers finished without a plan; report this as a bug');
+  if (observer.heldOut?.choice?.hasPretrainedInput === true) adoptPretrainedInput(job);
+  const report = buildReport({
+    // The workers' hardware may have decided the recipe's precision since the start.
+    recipe: parseStoredRecipe(settings.recipe),
+    devices: observer.observed.devices ?? [],
+    numWorkers,
+    threads: local?.threads ?? null,
+    // A worker times only process groups (generations) that it was in. With several, the observer's total is used.
+    finished: generation === 1 ? outcome.finished : { ...outcome.finished, trainSeconds: observer.trainSeconds },
+    agreed: firstPlan,
+    lastLoss: observer.last?.loss ?? null,
+    unseen: observer.heldOut,
+    pretrained: observer.pretrained,
+    trained: observer.trained,
+    rawPixels: observer.rawPixels,
+    threshold: outcome.finished.complete ? await storeMetadata(job) : null,
+    replicaDifferences: observer.replicaDifferences,
+    stragglers: stragglers.seen,
+    checkpoints: observer.checkpoints,
+    refusedBatches: observer.refusedBatches,
+    versions: { circlet: circletVersion, node: process.version },
+  });
+  job.tensorboard.finish(report);
+  job.mlflow?.finish(report);
+  directory.write('report.json', `${JSON.stringify(report, null, 2)}\n`);
+  // This points `runs/latest` to the run.
+  directory.publish();
+  directory.log('ended', { complete: report.complete, steps: report.steps });
+  const folder = directory.path;
+  const page = await writeFinalReport(report, options, { folder, reporter, waitForWorkers, stop });
+  await Promise.all([uploadRunFolder(job), job.mlflow?.close(report.complete ? 'FINISHED' : 'KILLED')]);
+  const location = { directory: job.mirror?.url ?? directory.path, page };
+  reporter.report(report, location.directory, page);
+  options.scheduled?.onReport({ ...report, ...location });
+}
+
+/**
+ * The pretrained model scored best, at another input size or crop than training used. Every command preprocesses
+ * images by recipe.yaml, so that file gets the pretrained input, and the training's recipe is saved beside it.
+ */
+function adoptPretrainedInput({ membership, directory, reporter }: Job): void {
+  const trained = parseStoredRecipe(membership.state.settings.recipe);
+  directory.write(TRAINED_RECIPE_FILE, formatRecipe(trained));
+  const recipe = withPretrainedInput(trained) ?? trained;
+  const { model, data } = recipe;
+  directory.write('recipe.yaml', formatRecipe(recipe));
+  reporter.note(
+    `The model takes ${model.inputShape.slice(0, 2).join('×')} pixels and sees ${describeFraming(data.resize, model.inputShape)}. ` +
+      `${TRAINED_RECIPE_FILE} repeats this run.`,
+  );
+}
+
+/** Saves what helps to explain a failure: the curves, each worker's last operations (flight record) and the trace. */
+export async function recordFailure(job: Job, error: Error): Promise<void> {
+  job.observer.failed(error);
+  await Promise.all([job.history.save(), job.pictures.save()]);
+  await waitForExit(job.workers);
+  // An error that the user can correct needs no flight record.
+  if (!(error instanceof UsageError)) {
+    if (job.options.local === null) await sleep(LAST_MESSAGES_MS);
+    job.health.failed(error.message);
+  }
+  writeTimeline(job);
+  if (!(error instanceof StorageError)) await uploadRunFolder(job);
+  await job.mlflow?.close('FAILED');
+}
+
+/**
+ * Uploads the run folder to its S3 bucket, if it has one. Checkpoints and the model were uploaded when they were
+ * written, so a failure here loses only logs and reports, and is a warning.
+ */
+async function uploadRunFolder({ mirror, directory, reporter }: Job): Promise<void> {
+  await mirror?.saveAll().catch((error: Error) => {
+    reporter.warn(`${error.message}. The bucket lacks the newest files of ${directory.path}`);
+  });
+}
+
+/** A timeline that cannot be written must not hide how the run has ended. */
+function writeTimeline({ timeline, directory, membership, reporter }: Job): void {
+  try {
+    const file = timeline?.write(directory.path, membership.state.members) ?? null;
+    if (file !== null) reporter.note(`The trace of the last steps is in ${file}. Open it at https://ui.perfetto.dev`);
+  } catch (error) {
+    reporter.warn(`cannot write the trace: ${(error as Error).message}. Choose another file with --trace=FILE.`);
+  }
+}
+
+/**
+ * Stores in the run's model what it was trained on and its calibrated threshold, the cosine from which two images count
+ * as the same class. Returns that threshold. The weights are already saved, so a failure only warns.
+ */
+async function storeMetadata({ observer, directory, mirror, reporter }: Job): Promise<Threshold | null> {
+  const json = observer.heldOut?.threshold?.json;
+  let threshold: Threshold | null = null;
+  try {
+    threshold = json === undefined ? null : parseThreshold(json);
+    const { recordInFolder, recordMetadata } = await import('@circlet/training/record');
+    const entries = { ...thresholdMetadata(threshold), ...recordMetadata(recordInFolder(directory.path)) };
+    if (Object.keys(entries).length === 0) return null;
+    await writeModelMetadata(join(directory.path, MODEL), entries);
+    await mirror?.saveFile(MODEL);
+  } catch (error) {
+    // Without a threshold no warning is needed, because the run's folder has a copy of the training record.
+    if (json === undefined) return null;
+    reporter.warn(
+      `The threshold was not stored in the model: ${(error as Error).message}. ` +
+        `Add it with: ${commandLine('evaluate')} --model=${directory.path} --save-threshold`,
+    );
+  }
+  return threshold;
+}

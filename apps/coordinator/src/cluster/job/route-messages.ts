@@ -1,0 +1,113 @@
+import type { RunFolderServer } from '@circlet/checkpoint';
+import type { OnStranger } from '@circlet/security';
+import type { LiveRun } from '../dashboard/live-run.ts';
+import { SupersededError } from '../../errors.ts';
+import type { StragglerObserver } from '../health/stragglers/observe-stragglers.ts';
+import type { HealthMonitor } from '../health/health-monitor.ts';
+import { isFromMemberOrJoin, memberOf, ranksOf, type WorkerMessage } from '../membership/state.ts';
+import type { HistoryKeeper } from '../telemetry/history/keep-history.ts';
+import type { CoordinatorMetrics } from '../telemetry/metrics.ts';
+import type { MlflowLog } from '../telemetry/mlflow/mlflow-log.ts';
+import type { ScrapeTargets } from '../telemetry/scrape-targets.ts';
+import type { TensorboardLog } from '../telemetry/tensorboard/tensorboard-log.ts';
+import type { RunTimeline } from '../telemetry/timeline/run-timeline.ts';
+import type { WorkerRelay } from '../telemetry/worker-relay.ts';
+import type { ControlHandlers, ControlServer } from './control-server.ts';
+import type { MembershipDriver } from './membership-driver.ts';
+import type { RunObserver } from './observe-run.ts';
+import type { RunLedger } from './run-ledger.ts';
+
+/** The consumers of the workers' messages. `live` is the dashboard, and `targets` lists the workers for Prometheus. */
+export interface MessageReceivers {
+  readonly incarnation: number;
+  /** Reports that another coordinator has taken over. */
+  readonly superseded: (error: Error) => void;
+  /** Counts a message from an unauthorized peer. */
+  readonly onStranger: OnStranger;
+  readonly membership: MembershipDriver;
+  readonly ledger: RunLedger;
+  readonly observer: RunObserver;
+  readonly history: Pick<HistoryKeeper, 'message'>;
+  readonly tensorboard: Pick<TensorboardLog, 'message'>;
+  readonly mlflow: Pick<MlflowLog, 'message'> | null;
+  readonly live: LiveRun;
+  readonly metrics: CoordinatorMetrics;
+  readonly targets: ScrapeTargets;
+  readonly relay: WorkerRelay;
+  readonly stragglers: StragglerObserver;
+  readonly timeline: RunTimeline | null;
+  readonly health: HealthMonitor;
+  readonly files: RunFolderServer;
+  readonly send: ControlServer['send'];
+  /** The clock by which workers time out, in ms. */
+  readonly timeMs: () => number;
+}
+
+/**
+ * Returns the handler that passes each worker message to the components that use it. `membership` decides which workers
+ * train, `ledger` logs the trained samples, `observer` prints events and `files` serves the run folder. `incarnation`
+ * numbers the run's coordinators, so a higher one in a message means that this one has been replaced.
+ */
+export function messageRouter(receivers: MessageReceivers): ControlHandlers['message'] {
+  const { incarnation, superseded, onStranger, membership, ledger, observer, history, live } = receivers;
+  const { metrics, targets, stragglers, timeline, health, send, timeMs } = receivers;
+  return (from, message, header) => {
+    if (header.incarnation > incarnation) return superseded(new SupersededError(incarnation, header.incarnation));
+    // The sender is no member, but the parent process of one. Like any peer, it has passed the socket's authentication.
+    if (message.kind === 'crashed') {
+      observer.crashed(message.body);
+      return send(from, 'goodbye', {});
+    }
+    const member = memberOf(membership.state, from);
+    const { sequence } = header;
+    const event = { kind: 'message', id: from, nowMs: timeMs(), message: message as WorkerMessage } as const;
+    const isMemberOrJoining = member !== undefined || isFromMemberOrJoin(membership.state, from, message.kind);
+    if (!isMemberOrJoining) {
+      // A sender that has never talked to a coordinator has the incarnation 0. Any other is a worker that was declared
+      // lost, which `membership` tells it.
+      if (header.incarnation === 0) onStranger('not-a-member');
+      membership.dispatch(event);
+      return;
+    }
+    // A worker resends a numbered message until it is acknowledged. `heard` is the last number received from it.
+    const isDuplicate = sequence > 0 && sequence <= (member?.heard ?? 0);
+    if (isDuplicate) return;
+    if (message.kind === 'fileRequest') {
+      const { id } = message.body;
+      return void receivers.files.answer(message.body).then((answer) => send(from, 'fileAnswer', { ...answer, id }));
+    }
+    live.message(from, message);
+    const isOnlyForHealth = health.message(from, message);
+    if (isOnlyForHealth) return;
+    // A case that returns has consumed its message. All other messages go on to the consumers after the switch.
+    switch (message.kind) {
+      case 'clockQuestion':
+        return send(from, 'clockAnswer', { ...message.body, coordinatorMs: performance.now() });
+      case 'trace':
+        return void timeline?.add(from, message.body);
+      case 'totals':
+        if (member !== undefined) metrics.totals.receive(member.join.instance, message.body);
+        return;
+      case 'metricsText':
+        return receivers.relay.received(from, message.body.text, message.body.isSummary === true);
+      // Only the dashboard (`live`) needs these plots: the similarity histogram and the example retrievals.
+      case 'density':
+      case 'retrievals':
+        return;
+      // A `pace` message holds a rank's step timings.
+      case 'pace':
+        return stragglers.pace(ranksOf(membership.state), from, message.body);
+      case 'available':
+        targets.register(from, message.body.metricsAddress);
+        break;
+      default:
+        break;
+    }
+    observer.message(message);
+    history.message(message);
+    receivers.tensorboard.message(message);
+    receivers.mlflow?.message(message);
+    ledger.message(message);
+    membership.dispatch({ ...event, sequence });
+  };
+}

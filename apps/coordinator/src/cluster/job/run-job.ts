@@ -1,0 +1,187 @@
+import { addAbortListener } from 'node:events';
+import { commandLine, counted, EXIT, hostForOthers } from '@circlet/common';
+import { hostAndPort, tcpAddress } from '@circlet/protocol';
+import { lockPrefix } from '@circlet/storage';
+import type { Caller } from '../../caller.ts';
+import { pageToken } from '../dashboard/page-token.ts';
+import { SupersededError } from '../../errors.ts';
+import type { Predecessor } from '../failover/predecessor.ts';
+import type { Reporter } from '../output/reporter.ts';
+import { keepTokenFile, type TokenFile } from '../security/token-file.ts';
+import { assembleJob } from './assemble-job.ts';
+import { conclude, recordFailure } from './conclude.ts';
+import { openControl, openDashboard, openSecurity, sendHeartbeats } from './endpoints.ts';
+import { createJobContext, type Job } from './job.ts';
+import type { JobOptions } from './job-options.ts';
+import { waitForExit, startLocalWorkers } from './local-workers.ts';
+import { writeRunSettings, removeFailoverFiles } from './run-files.ts';
+import { onStopRequests } from '../processes/stop-requests.ts';
+
+const TICK_MS = 500;
+const TICKS_PER_SECOND = 2;
+
+/**
+ * Coordinates one training job from the workers' start to the final report, and returns the exit code. The job's
+ * `membership` decides which workers train, its `ledger` logs the trained samples, and `live` feeds the dashboard.
+ *
+ * @param predecessor - The dead coordinator that this one replaces, or null for a new run.
+ * @param caller - The program that runs the job through the library, and can stop it.
+ * @throws UsageError, PortInUseError, LedgerVersionError, RunFailedError, SupersededError
+ */
+export async function runJob(
+  options: JobOptions,
+  reporter: Reporter,
+  predecessor: Predecessor | null = null,
+  caller?: Caller,
+): Promise<number> {
+  const context = createJobContext(options, reporter, predecessor);
+  using security = await openSecurity(context);
+  using dashboardToken = pageToken(options.metrics, context.warn);
+  await using page = await openDashboard(context, dashboardToken);
+  await using control = await openControl(context, security);
+  // A run in S3 locks its prefix against other jobs. After a failover only the uploads wait for that lock, because the
+  // workers must hear from their coordinator at once.
+  const inheritedUrl = predecessor?.state.membership.settings.runUrl;
+  await using inheritedLock =
+    inheritedUrl === undefined ? undefined : lockPrefix(inheritedUrl, (line) => reporter.note(line));
+  const prefixLock = options.prefixLock ?? inheritedLock;
+  using job = assembleJob(
+    context,
+    { security, control, origin: page.origin, pageTokenFile: dashboardToken.file },
+    prefixLock,
+  );
+  const ticking = startTicking(job);
+  const reporting = new AbortController();
+  const stopListening = listenForStop(job, reporting, caller);
+  const waitForWorkers = async (): Promise<void> => {
+    clearInterval(ticking);
+    await waitForExit(job.workers);
+  };
+  let isSuperseded = false;
+  try {
+    if (predecessor === null) writeRunSettings(options, job.directory);
+    job.failover.save(job.membership.state);
+    // An S3 bucket (`mirror`) that cannot be written to is reported now, not at the first checkpoint.
+    if (predecessor === null) await job.mirror?.saveAll();
+    reporter.note(`The dashboard is at ${page.origin}/, with Prometheus metrics at ${page.origin}/metrics`);
+    // If this process starts no workers itself, the user starts them on other hosts.
+    using _tokenFile = options.local === null ? inviteWorkers(job) : null;
+    startOrAdoptWorkers(job);
+    // The other promises only reject: when another coordinator takes over, or when the S3 lock is lost.
+    const outcome = await Promise.race([
+      job.membership.outcome,
+      job.whenSuperseded,
+      ...(prefixLock === undefined ? [] : [prefixLock.whenLost]),
+    ]);
+    job.metrics.lastScrape.ended();
+    return await conclude(job, outcome, { waitForWorkers, stop: reporting.signal });
+  } catch (error) {
+    isSuperseded = error instanceof SupersededError;
+    if (isSuperseded) throw error;
+    job.metrics.run.override('failed');
+    job.metrics.lastScrape.ended();
+    await recordFailure(job, error as Error);
+    throw error;
+  } finally {
+    clearInterval(ticking);
+    stopListening();
+    if (isSuperseded) await job.mlflow?.close(null);
+    // After a failover the workers and the run folder belong to the new coordinator.
+    if (!isSuperseded) {
+      await waitForExit(job.workers);
+      removeFailoverFiles(job.stateFile, job.directory);
+      job.directory.discardIfEmpty();
+      await job.metrics.lastScrape.wait(() => reporter.note('Waiting for Prometheus to read how the run has ended.'));
+    }
+  }
+}
+
+/** Starts the periodic work: heartbeats, timeouts, writing buffered logs and plots, and checks for hangs. */
+function startTicking(job: Job): NodeJS.Timeout {
+  const { membership, live } = job;
+  let numTicks = 0;
+  return setInterval(() => {
+    sendHeartbeats(job, numTicks);
+    membership.dispatch({ kind: 'tick', nowMs: job.timeMs() });
+    job.ledger.tick();
+    // This saves the state, and tells the workers which messages they need not resend after a failover.
+    job.failover.acknowledge(membership.state);
+    if (++numTicks % TICKS_PER_SECOND === 0) job.health.tick();
+    live.tick();
+    void job.pictures.tick();
+    job.reporter.workers(live.workers());
+  }, TICK_MS);
+}
+
+/** The first request stops the run after a checkpoint, or aborts `reporting` if it has ended. The second exits at once. */
+function listenForStop(job: Job, reporting: AbortController, caller?: Caller): () => void {
+  const { membership, reporter, directory } = job;
+  const onStop = (reason: string): void => {
+    if (membership.state.phase === 'ended') return reporting.abort(reason);
+    const what = membership.state.hasTrained
+      ? 'The run finishes this step and saves a checkpoint.'
+      : 'Nothing is trained yet.';
+    reporter.note(
+      `Stopping (${reason}). ${what}${job.options.scheduled === undefined ? ' Press Ctrl-C again to stop at once.' : ''}`,
+    );
+    membership.dispatch({ kind: 'stop', reason, nowMs: job.timeMs() });
+  };
+  const onForce = (): void => {
+    job.workers?.kill();
+    removeFailoverFiles(job.stateFile, directory);
+    directory.discardIfEmpty('stopped');
+    reporter[Symbol.dispose]();
+    process.exit(EXIT.INTERRUPTED);
+  };
+  // Under a launcher such as Slurm (`scheduled`), stop requests come from any of the job's nodes.
+  if (job.options.scheduled !== undefined)
+    return job.options.scheduled.stop.subscribe({ first: onStop, second: onForce });
+  const aborting = caller === undefined ? undefined : addAbortListener(caller.signal, () => onStop('aborted'));
+  const stopListening =
+    caller?.handlesSignals === false ? undefined : onStopRequests({ first: onStop, second: onForce });
+  return () => {
+    aborting?.[Symbol.dispose]();
+    stopListening?.();
+  };
+}
+
+/** Writes the token file, if workers need one, and prints the command that joins the run. @throws UsageError */
+function inviteWorkers({ options, predecessor, security, control, reporter, warn }: Job): TokenFile | null {
+  const { tokenFile: path, tokenMs } = options.access;
+  const initialToken = security.joinToken();
+  // The file is refreshed several times in a token's lifetime (`tokenMs`), so that its token never expires.
+  const everyMs = Math.min(30_000, tokenMs / 8);
+  const tokenFile =
+    initialToken === null
+      ? null
+      : keepTokenFile({
+          path,
+          address: control.address,
+          token: () => security.joinToken() ?? initialToken,
+          everyMs,
+          warn,
+        });
+  if (predecessor === null) {
+    const { host, port } = hostAndPort(control.address);
+    const withToken = tokenFile === null ? '' : ` --token-file=${tokenFile.path}`;
+    const flags = `--coordinator=${tcpAddress(hostForOthers(host), port)}${withToken}`;
+    reporter.note(
+      `The coordinator is waiting for ${counted(options.numWorkers, 'worker')}. On each host, run: ${commandLine('join')} ${flags}`,
+    );
+  }
+  return tokenFile;
+}
+
+/** Starts the workers of this node. After a failover it adopts the predecessor's instead. */
+function startOrAdoptWorkers(job: Job): void {
+  const { options, predecessor, membership, tree: processes } = job;
+  if (options.local !== null) {
+    const dependencies = { ...job, address: job.control.address };
+    job.workers = startLocalWorkers(options, options.local, dependencies, predecessor?.state.processes);
+    job.failover.save(membership.state);
+  }
+  if (predecessor !== null) {
+    const alive = predecessor.state.processes.filter((worker) => processes.isAlive(worker)).map(({ slot }) => slot);
+    membership.dispatch({ kind: 'takenOver', alive, nowMs: job.timeMs() });
+  }
+}

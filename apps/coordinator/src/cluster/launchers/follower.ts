@@ -1,0 +1,147 @@
+import { hostname } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { EXIT, UsageError } from '@circlet/common';
+import { RendezvousError, RunFailedError } from '../../errors.ts';
+import { waitForExit } from '../job/local-workers.ts';
+import { hostProcessTree } from '../processes/process-tree.ts';
+import { startWorkers, type WorkerProcesses } from '../processes/worker-processes.ts';
+import type { Reporter } from '../output/reporter.ts';
+import { type Channel, connectToTask, isWrongSecret, type TaskMessage } from './channel.ts';
+import type { Offer } from './placement.ts';
+import { type JobSecret, SECRET_VARIABLE } from './secret.ts';
+
+/** A task is one process that a launcher such as Slurm started. The leader is the task that runs the coordinator. */
+export interface Leader {
+  readonly rank: number;
+  readonly host: string;
+  /** A task that hands over the lead sets this if the new leader is on another node. Task 0 then redirects to it. */
+  readonly isOnOtherNode?: boolean;
+}
+
+export interface FollowOptions {
+  readonly port: number;
+  /** This process's rank, GPUs and cores, which it sends to the leader. */
+  readonly offer: Offer;
+  /** The key that authenticates the job's processes. It comes from a shared file or an environment variable. */
+  readonly secret: JobSecret;
+  /** The user's code files (plugins) that this node was given. Those that the leader names are never loaded. */
+  readonly plugins?: readonly string[];
+  readonly timeoutMs: number;
+  readonly stop: AbortSignal;
+  readonly reporter: Reporter;
+  readonly onReport: (report: object) => void;
+}
+
+const RETRY_MS = 250;
+/** A follower logs why it is still waiting after this time. */
+const WARN_AFTER_MS = 15_000;
+
+/**
+ * Runs the workers of this task (a process that a launcher such as Slurm started) for the leader, the task that runs
+ * the coordinator. Nodes start in any order and their names may not resolve at first, so it keeps trying to connect.
+ *
+ * @returns The job's exit code, or another task that leads it.
+ * @throws RendezvousError, UsageError
+ */
+export async function follow(leader: Leader, options: FollowOptions): Promise<number | Leader> {
+  const { port, timeoutMs, stop, reporter } = options;
+  const where = `task ${leader.rank} at ${leader.host}:${port}`;
+  const startMs = performance.now();
+  let hasWarned = false;
+  while (!stop.aborted) {
+    const attempt = await tryToFollow(leader, where, options);
+    if ('result' in attempt) return attempt.result;
+    const { obstacle } = attempt;
+    const waitedMs = performance.now() - startMs;
+    if (waitedMs > timeoutMs)
+      throw new RendezvousError(`This task has not reached ${where} within ${timeoutMs / 1000} s: ${obstacle}.`);
+    if (waitedMs > WARN_AFTER_MS && !hasWarned) reporter.warn(`Still waiting for ${where}: ${obstacle}.`);
+    hasWarned ||= waitedMs > WARN_AFTER_MS;
+    await sleep(RETRY_MS);
+  }
+  return EXIT.PREEMPTED;
+}
+
+/** Makes one attempt to connect and serve the leader. An `obstacle` tells the user why it must be retried. */
+async function tryToFollow(
+  leader: Leader,
+  where: string,
+  options: FollowOptions,
+): Promise<{ result: number | Leader } | { obstacle: string }> {
+  const { port, secret, stop } = options;
+  const secretText = secret.read();
+  if (secretText === null) {
+    const advice = `If the nodes share no folder, set ${SECRET_VARIABLE} to the same random text on all of them`;
+    return { obstacle: `${secret.file} has not appeared. ${advice}` };
+  }
+  let channel: Channel;
+  try {
+    channel = await connectToTask(leader.host, port, secretText, stop);
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException;
+    // A secret from a file is read again at each attempt, but any other stays wrong.
+    if (secret.file === null && isWrongSecret(error as Error)) {
+      throw new UsageError(
+        `The secret of this task was rejected by ${where}. Set the same ${SECRET_VARIABLE} on all nodes. If another job uses that port, choose one with --rendezvous=HOST:PORT.`,
+      );
+    }
+    return { obstacle: `${message.trim() || code}. Check that it runs, or name its host with --rendezvous=HOST` };
+  }
+  const result = await serveLeader(leader, channel, options).finally(() => channel.close());
+  return result === null ? { obstacle: 'it closed the connection before the job began. Read its output' } : { result };
+}
+
+/** Starts and restarts workers as the leader asks. Returns null when the connection ends before the job has begun. */
+async function serveLeader(
+  leader: Leader,
+  channel: Channel,
+  { offer, stop, reporter, onReport, plugins }: FollowOptions,
+): Promise<number | Leader | null> {
+  const self = `task ${offer.rank} of ${offer.size} on ${hostname()}`;
+  const forwardStop = (): void => channel.send({ kind: 'stop', reason: `task ${offer.rank} ${String(stop.reason)}` });
+  let workers: WorkerProcesses | null = null;
+  channel.send({ kind: 'offer', offer });
+  if (stop.aborted) forwardStop();
+  stop.addEventListener('abort', forwardStop);
+  try {
+    for await (const message of channel) {
+      if (message.kind === 'redirect') return { rank: message.rank, host: message.host };
+      if (message.kind === 'restart') workers?.restart(message.slot);
+      if (message.kind === 'start') {
+        workers = startTaskWorkers(message, channel, plugins);
+        const { numWorkers } = message.workers;
+        if (numWorkers > 0)
+          reporter.note(`${self} runs ${numWorkers} of the workers; task ${leader.rank} prints the log`);
+        else reporter.warn(`${self} stays idle, because the run has no use for it or has begun without it.`);
+      }
+      if (message.kind === 'end') {
+        await waitForExit(workers);
+        if (message.error !== null)
+          throw new (message.code === EXIT.USAGE ? UsageError : RunFailedError)(`${self}: ${message.error}`);
+        if (message.report !== null) onReport(message.report);
+        return message.code;
+      }
+    }
+    if (workers === null) return null;
+    reporter.warn(`${self} has lost the coordinator. Start the job again with the same --run-dir to resume it.`);
+    return EXIT.PREEMPTED;
+  } finally {
+    stop.removeEventListener('abort', forwardStop);
+    workers?.kill();
+  }
+}
+
+function startTaskWorkers(
+  { workers, token }: TaskMessage & { readonly kind: 'start' },
+  channel: Channel,
+  plugins: FollowOptions['plugins'],
+): WorkerProcesses {
+  return startWorkers(
+    { ...workers, plugins, environment: process.env, joinToken: () => token, tree: hostProcessTree() },
+    {
+      exited: (slot, how, bySignal, lastLines) => channel.send({ kind: 'exited', slot, how, bySignal, lastLines }),
+      crashed: (crash) => channel.send({ kind: 'crashed', crash }),
+      line: (slot, text) => workers.verbose && channel.send({ kind: 'line', slot, text }),
+    },
+  );
+}

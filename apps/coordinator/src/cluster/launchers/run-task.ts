@@ -1,0 +1,214 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { hostname } from 'node:os';
+import { join, resolve } from 'node:path';
+import { CIRCLET_VERSION, commandLine, EXIT, expandHome, messageOf, UsageError } from '@circlet/common';
+import { chooseGpus } from '@circlet/tensorflow/hardware';
+import { installForDevice } from '@circlet/tensorflow/install';
+import { codeHash } from '@circlet/worker/tasks';
+import type { Caller } from '../../caller.ts';
+import { allocatedCores } from '../settings/defaults.ts';
+import { deviceChoice } from '../settings/parse-values.ts';
+import { namedPlugins } from '../settings/recipe-plugins.ts';
+import { exitCodeOf, isNodeFault, NodeFaultError } from '../../errors.ts';
+import type { ScheduledJob, TaskGroup } from '../job/job-options.ts';
+import { type RendezvousMetricsFlags, withRendezvousMetrics } from '../job/rendezvous-metrics.ts';
+import type { Reporter } from '../output/reporter.ts';
+import { SECRET_FILE } from '../run-folder/file-names.ts';
+import { follow, type Leader } from './follower.ts';
+import { acceptFollowers, redirectLatecomers } from './leader.ts';
+import { electLeader, type Offer } from './placement.ts';
+import { stepsOnThisNode } from './restart.ts';
+import { fixedSecret, type JobSecret, sharedSecret, takeSecret } from './secret.ts';
+import { obeySshClient } from './ssh.ts';
+import type { Task } from './task.ts';
+import { type TaskStop, watchForStop } from './task-stop.ts';
+import { watchSlurmJob } from './wrappers.ts';
+
+/** The flags of `launch` and `train` that a task reads before the coordinator exists. */
+export interface RunTaskFlags extends RendezvousMetricsFlags {
+  readonly recipe?: string;
+  readonly data?: string | undefined;
+  readonly plugin?: readonly string[];
+  readonly device?: string;
+  readonly workers?: number;
+  readonly security?: string;
+  readonly runs: string;
+  readonly runDir?: string;
+  readonly resume?: string;
+  readonly rendezvousTimeout: number;
+}
+
+/** Runs the coordinator in this process, and returns its exit code. */
+type Coordinate = (job: ScheduledJob) => Promise<number>;
+
+/**
+ * Runs one task, which is one of the processes that a launcher such as Slurm or torchrun started. All tasks meet at
+ * task 0 and send their resources (an `Offer`). The one whose node holds the run's newest checkpoint leads: it runs the
+ * coordinator, and the others run workers for it. All exit with the same code, after the leader has written everything.
+ *
+ * @throws RendezvousError, NodeFaultError, UsageError, and what `coordinate` throws.
+ */
+export async function runTask(
+  task: Task,
+  flags: RunTaskFlags,
+  reporter: Reporter,
+  coordinate: Coordinate,
+  caller?: Caller,
+): Promise<number> {
+  using stop = watchForStop(caller);
+  // A task that --hosts started over ssh reads its environment variables and stop requests from standard input.
+  using _client = await obeySshClient(stop);
+  using _slurmJob = watchSlurmJob(task, process.env, stop);
+  const environmentSecret = takeSecret(process.env);
+  const offer = await offerOf(task, flags, stop.signal);
+  if (task.size === 1) {
+    if (offer.isNodeFault === true && !stop.signal.aborted) throw new NodeFaultError(`${offer.host}: ${offer.problem}`);
+    const { code } = await runCoordinator(coordinate, task, stop, null);
+    // A single task without --run-dir would not resume after a restart, so it exits as finished, not as preempted.
+    return code === EXIT.PREEMPTED && flags.runDir === undefined ? EXIT.OK : code;
+  }
+  const timeoutMs = 1000 * flags.rendezvousTimeout;
+  using secret = environmentSecret ?? defaultSecret(task, flags);
+  const plugins = namedPlugins(flags);
+  const onReport = (report: object): void => caller?.emit('report', report);
+  const { host, port } = task;
+  let leader: Leader = { rank: 0, host };
+  // Task 0 leads first. Each round ends with the job's exit code, or names the task that leads the next round.
+  for (;;) {
+    // A restarted task always connects to task 0 first, so task 0 redirects it to a leader on another node. A leader on
+    // task 0's own node has taken over the port, and needs no redirect.
+    using _redirect =
+      task.rank === 0 && leader.isOnOtherNode === true
+        ? await redirectLatecomers(task, leader, secret.read() as string)
+        : null;
+    const result =
+      leader.rank === task.rank
+        ? await lead({ task, flags, offer, secret, stop, timeoutMs, reporter }, coordinate)
+        : await follow(leader, { port, offer, secret, plugins, timeoutMs, stop: stop.signal, reporter, onReport });
+    if (typeof result === 'number') return result;
+    leader = result;
+  }
+}
+
+interface LeadOptions {
+  readonly task: Task;
+  readonly flags: RunTaskFlags;
+  readonly offer: Offer;
+  readonly secret: JobSecret;
+  readonly stop: TaskStop;
+  readonly timeoutMs: number;
+  readonly reporter: Reporter;
+}
+
+/** Returns the job's exit code, or another task that is to lead it. */
+async function lead(options: LeadOptions, coordinate: Coordinate): Promise<number | Leader> {
+  const { task, flags, offer, secret, stop, timeoutMs, reporter } = options;
+  const followers = await acceptFollowers(task, offer, secret.read() as string, stop).catch((error: unknown) => {
+    throw asTaskError(error, task);
+  });
+  try {
+    reporter.note(
+      `task ${task.rank} of ${task.size} (${task.launcher}) waits for the others at port ${task.port}; --standalone trains without them`,
+    );
+    // `offers` is null if the job is stopped meanwhile. This task then stays the leader, and trains nothing.
+    const offers = await withRendezvousMetrics(flags, () => followers.gather(timeoutMs));
+    const { rank, host } = electLeader(offers ?? [offer]);
+    if (rank !== task.rank) {
+      reporter.note(`task ${rank} coordinates, because ${host} holds the newest checkpoint`);
+      const leader = { rank, host: followers.addressOf(rank) };
+      const isOnOtherNode = leader.host !== followers.addressOf(task.rank);
+      await followers.close({ kind: 'redirect', ...leader });
+      return { ...leader, isOnOtherNode };
+    }
+    const group = offers === null ? null : followers.group(flags.workers);
+    const { code, report } = await runCoordinator(coordinate, task, stop, group);
+    await followers.close({ kind: 'end', code, error: null, report });
+    return code;
+  } catch (error) {
+    await followers.close({ kind: 'end', code: exitCodeOf(error), error: (error as Error).message, report: null });
+    throw error;
+  }
+}
+
+async function runCoordinator(
+  coordinate: Coordinate,
+  task: Task,
+  stop: TaskStop,
+  group: TaskGroup | null,
+): Promise<{ code: number; report: object | null }> {
+  const ending: { report: { readonly complete: boolean } | null } = { report: null };
+  let code: number = EXIT.OK;
+  try {
+    stop.signal.throwIfAborted();
+    code = await coordinate({ stop, group, onReport: (report) => (ending.report = report) });
+  } catch (error) {
+    if (!stop.signal.aborted || error !== stop.signal.reason) throw asTaskError(error, task);
+  }
+  // A scheduler must not take a preempted job for a finished one.
+  const isPreempted = code === EXIT.OK && stop.signal.aborted && ending.report?.complete !== true;
+  return { code: isPreempted ? EXIT.PREEMPTED : code, ...ending };
+}
+
+/** Without CIRCLET_SECRET, the tasks authenticate each other by a secret that task 0 writes to a shared folder. */
+function defaultSecret({ rank, port }: Task, { security, runs, runDir }: RunTaskFlags): JobSecret {
+  // The handshake always needs a key, so without security all tasks use this publicly known text.
+  if (security === 'plain') return fixedSecret('--security=plain');
+  const isFolder = runDir !== undefined && !runDir.includes('://');
+  const writesSecret = rank === 0;
+  const path = resolve(isFolder ? join(runDir, SECRET_FILE) : join(runs, `${SECRET_FILE}-${port}`));
+  return sharedSecret(path, writesSecret);
+}
+
+/** Returns what this node offers to the job's leader: its cores and GPUs, or the problem that makes it unusable. */
+async function offerOf({ rank, size }: Task, flags: RunTaskFlags, signal: AbortSignal): Promise<Offer> {
+  const status = existsSync('/proc/self/status') ? readFileSync('/proc/self/status', 'utf8') : '';
+  const offer: Offer = {
+    ...{ version: CIRCLET_VERSION, codeHash: codeHash(), rank, size, host: hostname(), gpus: [], problem: null },
+    cpuSet: /^Cpus_allowed_list:\s*(.*)$/m.exec(status)?.[1] ?? '',
+    ...allocatedCores(process.env),
+    // The steps of this node's newest checkpoints decide which task leads.
+    ...stepsOnThisNode(flags),
+    hasData: flags.data !== undefined && existsSync(expandHome(flags.data)),
+  };
+  let hasGpus = false;
+  try {
+    const device = deviceChoice(flags.device);
+    const { gpus } = await chooseGpus(device, process.env);
+    hasGpus = gpus.length > 0;
+    await installForDevice(device, signal);
+    return { ...offer, gpus: gpus.map(({ id, uuid }) => ({ id, uuid })) };
+  } catch (error) {
+    // The leader fails the whole job with this error, so that no task waits for this one.
+    return { ...offer, ...describeSetupError(error, hasGpus) };
+  }
+}
+
+/** Explains why choosing GPUs or installing TensorFlow failed, and tells whether the node or the user is at fault. */
+function describeSetupError(error: unknown, hasGpus: boolean): { problem: string; isNodeFault: boolean } {
+  // An install error has a `fault` if its download failed, and a device error has one if the driver does not answer.
+  const { code, fault } = error as { code?: string; fault?: string };
+  const install = `${commandLine('install')}${hasGpus ? ' --flavour=gpu' : ''}`;
+  const mayBeOffline = code === 'CIRCLET_TENSORFLOW_INSTALL' && fault !== undefined && fault !== 'disk-full';
+  const isUserError = error instanceof UsageError || (code === 'CIRCLET_TENSORFLOW_DEVICE' && fault === undefined);
+  const advice = mayBeOffline ? `. ${onLoginNode(install)}` : '';
+  return { problem: `${messageOf(error)}${advice}`, isNodeFault: !isUserError };
+}
+
+/** Turns a fault of this node into an error whose exit code makes the job retry. */
+function asTaskError(error: unknown, { rank }: Task): unknown {
+  if (error instanceof NodeFaultError) return error;
+  const { code, message, url } = error as { code?: string; message: string; url?: string };
+  const isOffline = code === 'CIRCLET_HUB_OFFLINE';
+  const hubModelUrl = isOffline || code === 'CIRCLET_HUB_UNAVAILABLE' ? url : undefined;
+  const advice =
+    hubModelUrl === undefined
+      ? ''
+      : ` ${onLoginNode(`${commandLine('import')} --weights=${hubModelUrl} --out=runs/pretrained`)}`;
+  if (isOffline) return Object.assign(error as Error, { message: `${message}${advice}` });
+  if (!isNodeFault(error)) return error;
+  return new NodeFaultError(`Task ${rank} on ${hostname()}: ${message}${advice}`, { cause: error });
+}
+
+function onLoginNode(command: string): string {
+  return `If the nodes have no internet, run this on the login node, whose cache they share: ${command}`;
+}

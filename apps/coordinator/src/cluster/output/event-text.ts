@@ -1,0 +1,220 @@
+import { commandLine } from '@circlet/common';
+import type { RunEvent } from '@circlet/dashboard';
+import { workers as formatWorkers } from '../membership/describe.ts';
+
+export const COLLAPSE_ADVICE =
+  'Lower the learning rate (--lr), lengthen the warm-up, or start from pretrained weights (--pretrained).';
+
+export type EventDescription = Omit<RunEvent, 'id' | 'timeMs'>;
+type Fields = Readonly<Record<string, unknown>>;
+
+/**
+ * Describes an event of events.jsonl in a sentence, with its reason and advice, or returns null if it is not shown. A
+ * generation is one process group, which lasts until a worker joins or leaves.
+ */
+export function describeEvent(event: string, fields: Fields): EventDescription | null {
+  const describe = Object.hasOwn(DESCRIBERS, event) ? DESCRIBERS[event] : undefined;
+  if (describe === undefined) return null;
+  const { kind = 'info', text, reason = '', advice = '' } = describe(fields);
+  return { kind, text, reason, advice };
+}
+
+type PartialDescription = Partial<EventDescription> & Pick<EventDescription, 'text'>;
+
+const DESCRIBERS: Readonly<Record<string, (fields: Fields) => PartialDescription>> = {
+  'worker joined': ({ host, pid, joined, expected }) => ({
+    kind: 'good',
+    text: `A worker joined from ${asText(host)} (pid ${asText(pid)}), so ${asText(joined)}${Number(joined) > Number(expected) ? '' : ` of ${asText(expected)}`} are here.`,
+  }),
+  'precision chosen': ({ precision, host }) => ({
+    text: `The run uses ${asText(precision)} precision because of the hardware on ${asText(host)}.`,
+  }),
+  'memory plan chosen': ({ microBatches, activationCheckpointing, reason }) => ({
+    text:
+      `To fit into GPU memory, the run uses ${activationCheckpointing === true ? 'activation checkpointing and ' : ''}` +
+      `${asText(microBatches)} micro-batch${microBatches === 1 ? '' : 'es'} in each step. The global batch stays the same.`,
+    reason: asText(reason),
+  }),
+  'head sharded': ({ workers }) => ({
+    text: `The head is large, so it is sharded over ${asText(workers)} workers.`,
+  }),
+  'head resharded': ({ workers, reason }) => ({
+    kind: 'warning',
+    text: 'The head is re-sharded over the remaining workers, which resume from the last checkpoint.',
+    reason:
+      workers === undefined ? asText(reason) : `${asText(reason)}, and the number of workers is now ${asText(workers)}`,
+  }),
+  'worker came back': ({ rank, host }) => ({
+    kind: 'good',
+    text: `${rankName(rank)} on ${asText(host)} reconnected to this coordinator.`,
+  }),
+  'worker left': ({ rank, host, reason }) => ({
+    text: `${rankName(rank)} on ${asText(host)} left.`,
+    reason: asText(reason),
+  }),
+  'worker lost': ({ rank, host, reason, code }) => ({
+    kind: 'failure',
+    text: `${rankName(rank)}${host === undefined ? '' : ` on ${asText(host)}`} was lost.`,
+    reason: asText(reason),
+    advice:
+      code === undefined || code === ''
+        ? 'The other workers continue without it, and at most one step is repeated. If it is lost again, ' +
+          'read the end of its log.'
+        : `Look up ${asText(code)} in docs/reference/errors.md.`,
+  }),
+  'worker crashed': ({ host, pid, reason }) => ({
+    kind: 'failure',
+    text: `A signal ended a worker on ${asText(host)} (pid ${asText(pid)}).`,
+    reason: asText(reason),
+    advice: 'docs/troubleshooting.md lists the usual cause of each signal.',
+  }),
+  'worker refused': ({ host, reason }) => ({
+    kind: 'warning',
+    text: `A worker on ${asText(host)} was refused.`,
+    reason: asText(reason),
+    advice: 'Fix the cause, then start the worker again.',
+  }),
+  'worker asked to leave': ({ rank, host, reason }) => ({
+    text: `${rankName(rank)} on ${asText(host)} is about to leave.`,
+    reason: asText(reason),
+  }),
+  'worker started again': ({ slot, reason }) => ({
+    text: `Worker ${asText(slot)} of this host was restarted.`,
+    reason: asText(reason),
+  }),
+  'worker kept as spare': ({ host, reason }) => ({
+    text: `A worker on ${asText(host)} is waiting as a spare, to replace one that is lost.`,
+    reason: asText(reason),
+  }),
+  'waiting for workers': ({ alive, required, seconds }) => ({
+    kind: 'warning',
+    text: `The run is waiting for workers${seconds === undefined ? '' : ` for at most ${asText(seconds)} s`}.`,
+    reason: required === undefined ? '' : `${asText(alive)} of at least ${asText(required)} are here`,
+    advice:
+      'Start more workers. After the timeout, a sharded head is re-sharded if at least --min-workers remain; ' +
+      'any other run ends.',
+  }),
+  'set aside': ({ place, seconds, reason }) => ({
+    kind: 'warning',
+    text: `The coordinator quarantined ${asText(place)} for ${asText(seconds)} s.`,
+    reason: asText(reason),
+    advice: `Run the doctor on that host: ${commandLine('doctor')}.`,
+  }),
+  'generation abandoned': ({ generation, reason }) => ({
+    kind: 'warning',
+    text: `Generation ${asText(generation)} was abandoned, and its current step will be repeated.`,
+    reason: asText(reason),
+  }),
+  'generation drained': ({ generation, reason }) => ({
+    text: `Generation ${asText(generation)} ends after this step; nothing is lost.`,
+    reason: asText(reason),
+  }),
+  'generation committed': ({ generation, workers, step, isHealed }) => ({
+    kind: 'good',
+    text: `${isHealed === true ? 'The run has recovered. Training' : 'Training'} continues${typeof step === 'number' ? ` from step ${step}` : ''} as generation ${asText(generation)}${withWorkers(workers)}.`,
+  }),
+  'coordinator took over': ({ generation }) => ({
+    kind: 'warning',
+    text: `A new coordinator took over generation ${asText(generation)}, whose workers had kept training.`,
+    reason: 'the previous coordinator was killed or its host was lost',
+  }),
+  'training started': () => ({ kind: 'good', text: 'Training started.' }),
+  'checkpoint saved': ({ step }) => ({ kind: 'good', text: `A checkpoint was saved after step ${asText(step)}.` }),
+  'checkpoint failed': ({ step, reason }) => ({
+    kind: 'failure',
+    text: `The checkpoint after step ${asText(step)} could not be saved.`,
+    reason: asText(reason),
+    advice: "Training continues. Free some space or fix the folder's permissions before the next checkpoint.",
+  }),
+  'checkpoint left out': ({ step, reason }) => ({
+    kind: 'warning',
+    text: `The checkpoint after step ${asText(step)} was skipped.`,
+    reason: asText(reason),
+    advice: 'Save less often (checkpoints.everySteps) or to a faster disk.',
+  }),
+  'batch refused': ({ step }) => ({
+    kind: 'warning',
+    text: `Step ${asText(step)} was skipped, because its loss or gradient was not finite.`,
+    advice:
+      "refused.jsonl lists the batch's images. If this keeps happening, lower the learning rate or clip the gradient.",
+  }),
+  'embeddings collapsed': ({ step, reason }) => ({
+    kind: 'failure',
+    text: `The embeddings have collapsed at step ${asText(step)}: the model no longer tells classes apart.`,
+    reason: asText(reason),
+    advice: COLLAPSE_ADVICE,
+  }),
+  'embeddings recovered': ({ step, reason }) => ({
+    kind: 'good',
+    text: `The embeddings have recovered at step ${asText(step)}.`,
+    reason: asText(reason),
+  }),
+  'replicas differed': ({ step, outcome, ranks }) => ({
+    kind: 'warning',
+    text: `The workers' weights diverged before step ${asText(step)}${ranksInParentheses(ranks)}.`,
+    reason: REPLICA_OUTCOMES[asText(outcome)] ?? asText(outcome),
+    advice: 'Memory or a CPU or GPU may be failing on that host. Run circlet doctor there.',
+  }),
+  compiling: ({ rank }) => ({ text: `${rankName(rank)} is compiling a graph, which can take minutes on a GPU.` }),
+  hang: ({ text }) => ({
+    kind: 'failure',
+    text: 'Training hangs.',
+    reason: asText(text),
+    advice: 'Check the host of the rank that blocks the others. If you kill that worker, the others continue.',
+  }),
+  'hang is over': ({ seconds }) => ({
+    kind: 'good',
+    text: `Training continues${typeof seconds === 'number' ? ` after a hang of ${seconds.toFixed(0)} s` : ''}.`,
+  }),
+  straggler: ({ rank, text }) => ({
+    kind: 'warning',
+    text: `Rank ${asText(rank)} is a straggler: the other workers wait for it.`,
+    reason: asText(text),
+    advice: 'docs/troubleshooting.md lists a fix for each cause. If you drain that worker, the others run faster.',
+  }),
+  'straggler is over': ({ rank }) => ({ kind: 'good', text: `Rank ${asText(rank)} is no longer a straggler.` }),
+  stranger: ({ text }) => ({
+    kind: 'warning',
+    text: asText(text),
+    advice: 'The peer was rejected. docs/scale/security.md explains the reasons.',
+  }),
+  'asked on the page': ({ what, rank }) => ({
+    text: `A dashboard user requested: ${asText(what)}${rank === undefined || what !== 'drain' ? '' : ` rank ${asText(rank)}`}.`,
+  }),
+  'stopping after this step': ({ reason }) => ({
+    text: 'The run stops after this step and saves a checkpoint.',
+    reason: asText(reason),
+  }),
+  ended: ({ complete, steps }) => ({
+    kind: 'good',
+    text: `The run has ended after ${asText(steps)} steps${complete === false ? ', before its last step' : ''}.`,
+  }),
+  failed: ({ message }) => ({
+    kind: 'failure',
+    text: 'The run has failed.',
+    reason: asText(message),
+    advice: 'Fix the cause, then resume from the last checkpoint with --resume.',
+  }),
+};
+
+const REPLICA_OUTCOMES: Readonly<Record<string, string>> = {
+  healed: "they were replaced with the majority's",
+  'set aside': 'the worker is quarantined',
+  undecided: 'no majority agrees',
+};
+
+function rankName(rank: unknown): string {
+  return typeof rank === 'number' && rank >= 0 ? `Rank ${rank}` : 'A worker';
+}
+
+function withWorkers(count: unknown): string {
+  return typeof count === 'number' ? ` with ${formatWorkers(count)}` : '';
+}
+
+function asText(value: unknown): string {
+  return typeof value === 'string' || typeof value === 'number' ? String(value) : '';
+}
+
+function ranksInParentheses(ranks: unknown): string {
+  return Array.isArray(ranks) && ranks.length > 0 ? ` (rank ${ranks.join(', ')})` : '';
+}

@@ -1,0 +1,130 @@
+import type { ChildProcess } from 'node:child_process';
+import { addAbortListener, once } from 'node:events';
+import { createInterface } from 'node:readline';
+import type { Readable } from 'node:stream';
+import {
+  describeCrash,
+  isNativeFault,
+  POOL_THREADS,
+  programPath,
+  type RecordedProcess,
+  type RecordedSpawnOptions,
+  spawnRecorded,
+} from '@circlet/common';
+import { forwardSignal, NODE_ENVIRONMENT } from '@circlet/common/system';
+import {
+  AWAIT_REQUEST,
+  type TaskName,
+  type TaskOptions,
+  type TaskProgress,
+  type TaskReply,
+  type TaskResult,
+} from '@circlet/worker/tasks';
+import { RunFailedError } from '../../errors.ts';
+
+/** How the caller follows and stops a task: a command such as `embed` or `evaluate` that runs in a worker process. */
+export interface TaskContext {
+  readonly signal: AbortSignal;
+  /** Receives each line that the task prints for people. */
+  readonly onLine?: (text: string) => void;
+  readonly onProgress?: (progress: TaskProgress) => void;
+  /** Lets the worker write its warnings and its progress line to this process's standard error. */
+  readonly sharesStderr?: boolean;
+}
+
+interface ProcessOptions extends RecordedSpawnOptions {
+  /** Arguments that only tell the workers apart in `ps`, where every user of the host can read them. */
+  readonly label?: readonly string[];
+}
+
+/** An error of a worker process, with the name, code and stack that it had there. */
+export class TaskError extends Error {
+  declare readonly exitCode: number;
+}
+
+/** A worker would wait for a debugger or refuse its script with these options of Node. */
+const MAIN_PROGRAM_OPTIONS = /(?<=^|\s)--(?:inspect[\w-]*|input[-_]type)(?:=\S*|\s+[^\s-]\S*)?/g;
+
+/** Starts a worker process and sends it its task. `stdio` must include an IPC channel. */
+export function startWorker<Name extends TaskName>(
+  name: Name,
+  options: TaskOptions<Name>,
+  { label = [], env = process.env, ...rest }: ProcessOptions,
+): RecordedProcess {
+  // `spawnRecorded` adds crash diagnostics (`child.crash`). `AWAIT_REQUEST` makes the worker read its task from IPC.
+  const child = spawnRecorded(process.execPath, [programPath('worker'), name, ...label, AWAIT_REQUEST], {
+    ...rest,
+    windowsHide: true,
+    env: {
+      ...env,
+      ...NODE_ENVIRONMENT,
+      UV_THREADPOOL_SIZE: String(POOL_THREADS),
+      NODE_OPTIONS: env['NODE_OPTIONS']?.replace(MAIN_PROGRAM_OPTIONS, ''),
+      // Under `node --watch`, this would make Node report every import over the IPC channel.
+      WATCH_REPORT_DEPENDENCIES: undefined,
+    },
+  });
+  // Sending fails only if the process has ended, which its own events report.
+  if (child.connected) child.send({ name, options }, () => undefined);
+  return child;
+}
+
+/**
+ * Runs a task in a worker process, because this process never loads TensorFlow, and returns its result.
+ *
+ * @throws TaskError, RunFailedError if the process crashed, or the reason of the aborted signal
+ */
+export async function runInWorker<Name extends TaskName>(
+  name: Name,
+  options: TaskOptions<Name>,
+  { signal, onLine, onProgress, sharesStderr = false }: TaskContext,
+  spawnOptions: Pick<ProcessOptions, 'label' | 'env' | 'detached'> = {},
+): Promise<TaskResult<Name>> {
+  signal.throwIfAborted();
+  const child = startWorker(name, options, {
+    ...spawnOptions,
+    stdio: ['ignore', 'pipe', sharesStderr ? 'inherit' : 'pipe', 'ipc'],
+  });
+  // On an abort, the API server may finish its requests. The other tasks have nothing to save, so they are killed.
+  using _abort = addAbortListener(signal, () =>
+    name === 'api' ? forwardSignal(child, 'SIGTERM') : child.kill('SIGKILL'),
+  );
+  createInterface({ input: child.stdout as Readable }).on('line', (text) => onLine?.(text));
+  const lastLine = watchLastLine(child);
+  const replies: TaskReply<Name>[] = [];
+  child.on('message', (reply: TaskReply<Name>) =>
+    reply.kind === 'progress' ? onProgress?.(reply.progress) : replies.push(reply),
+  );
+  await once(child, 'close');
+  const [reply] = replies;
+  if (reply?.kind === 'result') return reply.result;
+  if (reply?.kind === 'error') throw Object.assign(new TaskError(), reply.error);
+  signal.throwIfAborted();
+  const how = howItEnded(child, lastLine());
+  throw new RunFailedError(`the worker process of ${name} ${how}`, { cause: child.signalCode });
+}
+
+/** Returns a function that gives the last line of a process's standard error, skipping the indented lines of a stack. */
+export function watchLastLine({ stderr }: ChildProcess, onLine?: (text: string) => void): () => string {
+  let lastLine = '';
+  if (stderr != null) {
+    createInterface({ input: stderr }).on('line', (text) => {
+      if (!/^\S/.test(text)) return;
+      lastLine = text;
+      onLine?.(text);
+    });
+  }
+  return () => lastLine;
+}
+
+/** Completes a sentence about a process that has ended without an answer. */
+export function howItEnded({ exitCode, signalCode, crash }: RecordedProcess, lastLine: string): string {
+  if (signalCode === null && crash === null) return `exited with code ${exitCode}. ${lastLine}`.trimEnd();
+  if (crash === null) return `was killed by ${signalCode}.`;
+  const how = describeCrash(crash);
+  // The kernel's OOM killer sends SIGKILL.
+  if (!isNativeFault(crash)) return `${how}. Check whether the host ran out of memory.`;
+  if (crash.signal !== 'SIGABRT') return `${how}. Run the command again, and report it if the crash repeats.`;
+  // A library prints why it aborts, which is most often a failed allocation.
+  return `${how}. Check whether the host ran out of memory. ${lastLine}`.trimEnd();
+}

@@ -1,0 +1,50 @@
+import { existsSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { CIRCLET_VERSION, readTextFile, UsageError } from '@circlet/common';
+import { applyOverrides, MAX_RECIPE_BYTES, parseStoredRecipe, type Recipe } from '@circlet/recipe';
+import { recipeDifference } from '@circlet/report';
+import { readState } from '../../cluster/failover/state-file.ts';
+import { hostProcessTree } from '../../cluster/processes/process-tree.ts';
+import { readStoredReport } from '../../cluster/report/run-files-format.ts';
+import { STATE_FILE_NAME } from '../../cluster/run-folder/file-names.ts';
+
+/**
+ * The status of a run that `circlet figures` trains to redraw the paper's plots. `kept` means finished. An unfinished
+ * run is `training` while its workers are alive, even if their command was killed, and `begun` otherwise.
+ */
+export type RunStatus = 'absent' | 'begun' | 'training' | 'kept';
+
+/**
+ * Returns how far the run in a folder has got.
+ *
+ * @throws UsageError when the folder holds other files or a run of another recipe, which are never overwritten
+ */
+export function runStatusOf(folder: string, recipe: Recipe): RunStatus {
+  if (!existsSync(folder) || readdirSync(folder).length === 0) return 'absent';
+  const path = join(folder, 'recipe.yaml');
+  if (!existsSync(path)) {
+    throw new UsageError(`--out: ${folder} holds other files than a run's. Choose another folder.`);
+  }
+  const stored = parseStoredRecipe(readTextFile('a recipe', path, MAX_RECIPE_BYTES));
+  // `launch` gives a new run the value range `auto` if its recipe names none.
+  const isFilledIn = recipe.data.resize.valueRange === undefined && stored.data.resize.valueRange === 'auto';
+  const asked = isFilledIn ? applyOverrides(recipe, { 'data.resize.valueRange': 'auto' }) : recipe;
+  const [difference] = recipeDifference([stored, asked]);
+  if (difference !== undefined) {
+    const [before, now] = difference.values.map((value) => value ?? 'nothing');
+    throw new UsageError(
+      `--out: the run in ${folder} was trained with ${difference.key} ${before}, ` +
+        `but this command asks for ${now}. Use the same value, or choose another folder.`,
+    );
+  }
+  if (readStoredReport(join(folder, 'report.json'))?.complete === true) return 'kept';
+  return isTraining(folder) ? 'training' : 'begun';
+}
+
+/** Returns whether the run's workers are alive, using the state file that its coordinator keeps until the end. */
+function isTraining(folder: string): boolean {
+  if (!readdirSync(folder).some((name) => STATE_FILE_NAME.test(name))) return false;
+  const { state } = readState(folder, CIRCLET_VERSION);
+  const tree = hostProcessTree();
+  return state.processes.some((worker) => tree.isAlive(worker));
+}

@@ -1,0 +1,53 @@
+import { styleFor } from '@circlet/common';
+import { expect, it } from 'vitest';
+import { naming } from '../../../../../vitest.matchers.ts';
+import { formatFindings } from '../../src/doctor/findings-text.ts';
+import { loopbackFinding } from '../../src/doctor/machine/examine.ts';
+import { beGuest } from '../../src/doctor/network/guest.ts';
+import { leadExamination } from '../../src/doctor/network/lead.ts';
+
+const card = {
+  name: 'here',
+  circlet: '0.1.0',
+  node: 'v22.13.0',
+  tensorflow: '2.21.0',
+  processor: 'x64 avx2',
+  gpus: [],
+  findings: [],
+};
+
+it('reports an address on which no socket can be opened', async () => {
+  // Kept for documentation (RFC 5737): no host has it.
+  expect(await loopbackFinding('192.0.2.1')).toMatchObject({
+    severity: 'error',
+    text: naming('192.0.2.1'),
+  });
+});
+
+it('sends a guest the findings of many hosts, without terminal control characters', async () => {
+  const said: string[] = [];
+  let listens: (address: string) => void = () => undefined;
+  const address = new Promise<string>((resolve) => (listens = resolve));
+  // As much as the findings of a hundred hosts.
+  const findings = Array.from({ length: 1_000 }, () => ({
+    check: 'memory',
+    severity: 'warning' as const,
+    text: 'x'.repeat(1_000),
+  }));
+  const led = leadExamination({
+    ...{ bind: 'tcp://127.0.0.1:*', numHosts: 2, patienceMs: 120_000, card: { ...card, findings } },
+    say(text) {
+      said.push(text);
+      const [, peer] = /--peer=(\S+)/.exec(text) ?? [];
+      if (peer !== undefined) listens(peer);
+    },
+  });
+  const evil = { ...card, name: '\u001b[2Jevil' };
+  const verdict = await beGuest({ peer: await address, host: undefined, patienceMs: 120_000, card: evil });
+  expect(verdict).toEqual(await led);
+  expect(verdict.length).toBeGreaterThan(1_000);
+  const printed = [...said, formatFindings(verdict, styleFor({ isTTY: false }, {}))].join('\n');
+  expect(said).toContainEqual(naming('\\u001b[2Jevil'));
+  expect(printed).toEqual(naming(/\bhere\b.*\\u001b\[2Jevil/));
+  expect(printed).not.toContain('\u001b');
+});

@@ -1,3 +1,0 @@
-import { circletVitestConfig } from '../../vitest.config.base.ts';
-
-export default circletVitestConfig('ops');

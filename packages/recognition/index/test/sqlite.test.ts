@@ -1,0 +1,120 @@
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { keyedRandom } from '@circlet/data';
+import Database from 'libsql';
+import { afterAll, expect, it, vi } from 'vitest';
+import { failure } from '../../../../vitest.matchers.ts';
+import { flatSearch } from '../src/flat-search.ts';
+import { isIndex, openIndex } from '../src/index.ts';
+import { photo, randomVector, range, vectorModel } from './support/inputs.ts';
+import { storeSuite } from './support/store-suite.ts';
+
+const root = mkdtempSync(join(tmpdir(), 'circlet-test-'));
+afterAll(() => rmSync(root, { recursive: true }));
+let numIndexes = 0;
+const newLocation = (): string => join(root, String(numIndexes++));
+
+storeSuite(newLocation);
+
+it('leaves no byte of a removed item in any file', async () => {
+  const location = newLocation();
+  await using index = await openIndex(location, { model: vectorModel(128) });
+  const random = keyedRandom(1);
+  const secrets = new Map<number, Buffer[]>();
+  for (let round = 0; round < 4; round++) {
+    const items = await Promise.all(
+      range(300 * round, 300 * round + 300).map(async (key) => ({
+        vector: randomVector(128, key),
+        label: `<label ${key}>`,
+        metadata: { note: `<note ${key}>`.repeat(1 + random.below(key % 50 === 0 ? 5000 : 40)) },
+        image: key % 10 === 0 ? await photo(key) : undefined,
+      })),
+    );
+    const ids = await index.addAll(items);
+    await index.calibrate();
+    const database = new Database(join(location, 'index.sqlite'));
+    for (const [at, { label, metadata, image }] of items.entries()) {
+      const { vector } = database.prepare('SELECT vector FROM vectors WHERE id = ?').get(ids[at]) as { vector: Buffer };
+      const parts = [
+        Buffer.from(label),
+        Buffer.from(metadata.note.split('>')[0] + '>'),
+        vector.subarray(0, 16),
+        vector.subarray(-16),
+      ];
+      secrets.set(ids[at] as number, image === undefined ? parts : [...parts, image.subarray(-60, -20)]);
+    }
+    database.close();
+    // Only the third round removes enough for the file to be compacted, which would hide what the others leave.
+    const removed = [...secrets].filter(([id]) => id < 3 || random.below(round === 2 ? 8 : 30) === 0);
+    const bytes = (): Buffer => Buffer.concat(readdirSync(location).map((name) => readFileSync(join(location, name))));
+    const before = bytes();
+    expect(removed.flatMap(([, parts]) => parts).filter((part) => !before.includes(part))).toEqual([]);
+    await index.remove(removed.map(([id]) => id));
+    const after = bytes();
+    expect(removed.flatMap(([, parts]) => parts).filter((part) => after.includes(part))).toEqual([]);
+    expect(after.length < before.length).toBe(round === 2);
+    removed.forEach(([id]) => secrets.delete(id));
+  }
+});
+
+it('waits for another writer without blocking the event loop', async () => {
+  const location = newLocation();
+  await using index = await openIndex(location, { model: vectorModel(4) });
+  const other = new Database(join(location, 'index.sqlite'));
+  other.exec('BEGIN EXCLUSIVE');
+  const calls = Promise.all([index.add([1, 0, 0, 0], { label: 'a' }), index.list({ label: 'b' })]);
+  expect(await Promise.race([calls, new Promise((resolve) => setTimeout(resolve, 100, 'waiting'))])).toBe('waiting');
+  other.exec('COMMIT');
+  other.close();
+  expect(await calls).toEqual([1, []]);
+});
+
+it('tries a lock for only the first of many waiting calls, and keeps their order', async () => {
+  const location = newLocation();
+  await using index = await openIndex(location, { model: vectorModel(4) });
+  const other = new Database(join(location, 'index.sqlite'));
+  other.exec('BEGIN EXCLUSIVE');
+  const exec = vi.spyOn(Database.prototype, 'exec');
+  const ids = Promise.all(range(0, 20).map(() => index.add([1, 0, 0, 0], { label: 'a' })));
+  while (exec.mock.calls.length === 0) await nextTurn();
+  expect(exec.mock.calls.filter(([sql]) => sql.startsWith('BEGIN'))).toHaveLength(1);
+  exec.mockRestore();
+  other.exec('COMMIT');
+  other.close();
+  expect(await ids).toEqual(range(1, 21));
+});
+
+it('refuses a folder of other files, a damaged file and a newer format', async () => {
+  const [location, options] = [newLocation(), { model: vectorModel(4) }];
+  const file = join(location, 'index.sqlite');
+  mkdirSync(location);
+  writeFileSync(join(location, 'photo.jpg'), '');
+  await expect(openIndex(location, options)).rejects.toThrow(failure('CIRCLET_INDEX_FORMAT', location));
+  await expect(openIndex(join(location, 'photo.jpg'), options)).rejects.toThrow(failure('CIRCLET_INDEX_FORMAT'));
+  await expect(openIndex('s3://bucket/index', options)).rejects.toThrow(failure('CIRCLET_INDEX_INPUT'));
+  expect(isIndex(location)).toBe(false);
+  writeFileSync(file, 'not a database'.repeat(100));
+  await expect(openIndex(location, options)).rejects.toThrow(failure('CIRCLET_INDEX_FORMAT', file));
+  writeFileSync(file, '');
+  await (await openIndex(location, options)).close();
+  const database = new Database(file);
+  database.exec('UPDATE state SET version = 99');
+  database.close();
+  await expect(openIndex(location, options)).rejects.toThrow(failure('CIRCLET_INDEX_FORMAT', 99));
+});
+
+it('searches across blocks of memory, which shrink and grow again', () => {
+  const search = flatSearch(6, 256);
+  const add = (id: number): void => search.add(id, randomVector(6, id));
+  range(1, 20).forEach(add);
+  search.remove(new Set(range(3, 17)));
+  range(20, 30).forEach(add);
+  const ids = [1, 2, ...range(17, 30)];
+  const found = search.nearest(
+    ids.map((id) => ({ vector: randomVector(6, id) })),
+    99,
+  );
+  expect(found.map((hits) => [hits[0]?.id, hits.length])).toEqual(ids.map((id) => [id, ids.length]));
+});

@@ -1,0 +1,177 @@
+import { createHash } from 'node:crypto';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { failure } from '../../../../vitest.matchers.ts';
+import {
+  type CheckpointContent,
+  type CheckpointReference,
+  type FileAnswer,
+  type FileRequest,
+  readCheckpoint,
+  type RunFolder,
+  runFolderClient,
+  runFolderServer,
+  writeCheckpoint,
+} from '../src/index.ts';
+import { CHUNK_BYTES } from '../src/transfer/messages.ts';
+import { contentOf, tensor } from './support/checkpoint-content.ts';
+
+type Send = (request: FileRequest) => Promise<FileAnswer>;
+
+let root = '';
+let run = '';
+beforeEach(() => {
+  root = mkdtempSync(join(tmpdir(), 'circlet-run-folder-'));
+  run = join(root, 'coordinator/run');
+  mkdirSync(run, { recursive: true });
+});
+afterEach(() => rmSync(root, { recursive: true }));
+
+const silent = (): void => undefined;
+const server = (resumePath = ''): Send => runFolderServer({ runDirectory: run, resumePath }).answer;
+const stored = (): string[] => readdirSync(join(run, 'checkpoints')).toSorted();
+
+/** A worker on another host: it has a folder of its own at the run's path, and sees none of the coordinator's files. */
+function remoteWorker(send: Send): RunFolder {
+  const own = join(root, 'worker/run');
+  mkdirSync(own, { recursive: true });
+  return runFolderClient(own, async (request) => {
+    const answer = await send(request);
+    return answer.path === undefined ? answer : { ...answer, path: answer.path.replace('coordinator', 'worker') };
+  });
+}
+
+/** A checkpoint of about 20 chunks. */
+function large(step: number): CheckpointContent {
+  return { ...contentOf(step), model: new Map([['head.weight', tensor([600, 1000], step)]]) };
+}
+
+async function save(folder: RunFolder, content: CheckpointContent): Promise<CheckpointReference> {
+  const upload = await folder.beginCheckpoint(content.step);
+  return await upload.finish(writeCheckpoint(upload.directory, content));
+}
+
+describe('without a shared disk', () => {
+  it('a worker downloads the teacher, and rejects one that has changed', async () => {
+    const files = { weights: join(run, 'teacher.safetensors'), recipe: join(run, 'teacher.yaml') };
+    const bytes = Buffer.alloc(2.5 * CHUNK_BYTES, 'weights');
+    await writeFile(files.weights, bytes);
+    await writeFile(files.recipe, 'name: teacher');
+    const sha256 = createHash('sha256').update(bytes).digest('hex');
+    const worker = remoteWorker(runFolderServer({ runDirectory: run, resumePath: '', teacher: () => files }).answer);
+    const teacher = await worker.openTeacher(sha256);
+    expect([teacher.recipe, readFileSync(teacher.path).equals(bytes)]).toEqual(['name: teacher', true]);
+    await teacher[Symbol.asyncDispose]();
+    expect([existsSync(teacher.path), existsSync(files.weights)]).toEqual([false, true]);
+    await writeFile(files.weights, 'other weights');
+    await expect(worker.openTeacher(sha256)).rejects.toThrow(/teacher has changed/);
+  });
+
+  it('a checkpoint reaches the run folder in a bounded window, and another worker reads it back', async () => {
+    const answer = server();
+    let [inFlight, mostInFlight] = [0, 0];
+    const counting: Send = async (request) => {
+      const bytes = request.data?.length ?? 0;
+      mostInFlight = Math.max(mostInFlight, (inFlight += bytes));
+      return await answer(request).finally(() => (inFlight -= bytes));
+    };
+    const upload = await remoteWorker(counting).beginCheckpoint(3);
+    await upload.finish(writeCheckpoint(upload.directory, large(3)));
+    expect(stored()).toEqual(['latest', 'step-000003']);
+    expect(mostInFlight).toBeLessThanOrEqual(8 * CHUNK_BYTES);
+    expect(existsSync(upload.directory)).toBe(false);
+    expect(readdirSync(join(root, 'worker/run'))).toEqual([]);
+
+    const copy = await remoteWorker(answer).checkpointToResume(silent);
+    const { values } = (await readCheckpoint(copy?.path ?? '')).model.get('head.weight') ?? tensor([0]);
+    expect(Buffer.from(values.buffer).equals(Buffer.from(tensor([600, 1000], 3).values.buffer))).toBe(true);
+    await copy?.[Symbol.asyncDispose]();
+    expect(existsSync(copy?.path ?? '')).toBe(false);
+  });
+
+  it('every request may be repeated to a coordinator that has just taken over', async () => {
+    const folder = remoteWorker((request) => server()(request).then(() => server()(request)));
+    await save(folder, large(3));
+    await folder.saveFile('profile.json', (path) => writeFile(path, '{}'));
+    expect(stored()).toEqual(['latest', 'step-000003']);
+    expect(readFileSync(join(run, 'profile.json'), 'utf8')).toBe('{}');
+    await using copy = await folder.openCheckpoint(3);
+    expect((await readCheckpoint(copy.path)).step).toBe(3);
+  });
+
+  it('an upload that is damaged in transit fails, and the earlier checkpoint stays the latest', async () => {
+    const answer = server();
+    await save(remoteWorker(answer), large(1));
+    const damaging = remoteWorker((request) =>
+      answer(request.offset === 0 ? { ...request, data: Buffer.alloc(request.data?.length ?? 0, 7) } : request),
+    );
+    await expect(save(damaging, large(2))).rejects.toEqual(failure('CIRCLET_CHECKPOINT_WRITE', 'step-000002'));
+    const saving = damaging.saveFile('model.safetensors', (path) => writeFile(path, 'weights'));
+    await expect(saving).rejects.toEqual(failure('CIRCLET_CHECKPOINT_WRITE', 'SHA-256'));
+    await answer({ operation: 'list' });
+    expect(readdirSync(run)).toEqual(['checkpoints']);
+    expect(stored()).toEqual(['latest', 'step-000001']);
+  });
+
+  it('a checkpoint from a replaced rank 0 is never published', async () => {
+    const answer = server();
+    await save(remoteWorker(answer), contentOf(1));
+    const stale = await remoteWorker(answer).beginCheckpoint(2);
+    await using _resumed = await remoteWorker(answer).checkpointToResume(silent);
+    const finishing = stale.finish(writeCheckpoint(stale.directory, contentOf(2)));
+    await expect(finishing).rejects.toEqual(failure('CIRCLET_CHECKPOINT_WRITE'));
+    expect(stored()).toEqual(['latest', 'step-000001']);
+  });
+
+  it('old checkpoints are pruned on the coordinator', async () => {
+    const folder = remoteWorker(server());
+    for (const step of [1, 2, 3, 4]) await save(folder, contentOf(step));
+    await folder.prune({ keepLast: 1, isKept: (step) => step === 2 });
+    expect(stored()).toEqual(['latest', 'step-000002', 'step-000004']);
+  });
+
+  it('the best checkpoint is found in the run before the resumed one', async () => {
+    const best = await writeCheckpoint(join(root, 'coordinator/first/checkpoints'), contentOf(2));
+    const metadata = { progress: { best: { step: 2, score: 1, path: best.path } } };
+    const last = await writeCheckpoint(join(root, 'coordinator/second/checkpoints'), { ...contentOf(5), metadata });
+    const folder = remoteWorker(server(dirname(last.path)));
+    await using copy = await folder.openCheckpoint(2);
+    expect((await readCheckpoint(copy.path)).step).toBe(2);
+    await expect(folder.openCheckpoint(3)).rejects.toEqual(failure('CIRCLET_CHECKPOINT_MISSING'));
+  });
+});
+
+it('on a shared disk no file content is sent', async () => {
+  const answer = server();
+  const operations = new Set<string>();
+  const folder = runFolderClient(run, (request) => (operations.add(request.operation), answer(request)));
+  const { path } = await save(folder, contentOf(1));
+  await folder.saveFile('profile.json', (file) => writeFile(file, '{}'));
+  await (await folder.checkpointToResume(silent))?.[Symbol.asyncDispose]();
+  expect([...operations]).toEqual(['probe', 'resume']);
+  expect(readdirSync(run).toSorted()).toEqual(['checkpoints', 'profile.json']);
+  expect((await readCheckpoint(path)).step).toBe(1);
+});
+
+it.each(['../escaped', '/tmp/escaped', 'checkpoints/../../escaped', '../../keys.json', 'recipe.yaml', ''])(
+  'the coordinator refuses the file name %j',
+  async (name) => {
+    const answer = server();
+    await writeCheckpoint(join(run, 'checkpoints'), contentOf(1));
+    await answer({ operation: 'begin', step: 2, upload: 1 });
+    const before = readdirSync(root, { recursive: true });
+    for (const request of [
+      { operation: 'write', data: Buffer.from('x') },
+      { operation: 'write', data: Buffer.from('x'), isCheckpoint: true, step: 2 },
+      { operation: 'commit' },
+      { operation: 'discard' },
+      { operation: 'read', step: 1 },
+    ]) {
+      expect((await answer({ ...request, name, upload: 1 })).error).toContain('is not a file');
+    }
+    expect(readdirSync(root, { recursive: true })).toEqual(before);
+  },
+);

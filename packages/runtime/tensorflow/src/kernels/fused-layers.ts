@@ -1,0 +1,61 @@
+import type { FusedLayer } from '@circlet/ops';
+import type * as tf from '@tensorflow/tfjs-core';
+import type { TfjsBackend } from '../backend/backend-contract.ts';
+import type { FusedFunctions } from '../compile/fused-functions.ts';
+import { floatAttribute, type GraphNode, typeAttribute } from '../compile/graph.ts';
+import type { Trace } from '../compile/trace.ts';
+import { DT } from '../dtypes.ts';
+import { FUSED_ACTIVATIONS } from '../freeze/rules.ts';
+import { gpusOf, type Runtime, usesOneDnn } from '../runtime.ts';
+
+// A fused layer is a chain of small ops, such as GELU or layer norm, that runs as one kernel to save passes over
+// memory. On a CPU that kernel is an op of the oneDNN library, or else a function that XLA compiles
+// (docs/contribute/design-notes.md#transformers-on-a-cpu).
+
+/** A layer with fewer values stays separate ops, because it would not repay the time of its compilation. */
+const MIN_VALUES = 2 ** 16;
+/** A frozen graph (for inference, with constant weights) runs far more often, so smaller layers repay compilation. */
+const MIN_FROZEN_VALUES = 2 ** 13;
+
+type OneDnnLayer = (trace: Trace, inputs: readonly GraphNode[], layer: FusedLayer) => GraphNode[] | null;
+
+/** oneDNN computes these layers two to three times as fast as XLA does. Its sums are float32 for bf16 inputs too. */
+const ONEDNN_LAYERS: Readonly<Record<string, OneDnnLayer>> = {
+  layer_norm: (trace, inputs, { epsilon = 0 }) =>
+    trace.run('_MklLayerNorm', [typeAttribute('T', DT.FLOAT), floatAttribute('epsilon', epsilon)], inputs, 1),
+  // TensorFlow replaces this op with oneDNN's, which has no fp16 kernel on most CPUs.
+  softmax: (trace, inputs) =>
+    inputs[0]?.dtype === DT.BFLOAT16 ? trace.runUncast('Softmax', [typeAttribute('T', DT.BFLOAT16)], inputs, 1) : null,
+};
+
+/** Adds a fused layer to the CPU graph that is being traced. It returns null if the layer is to stay separate ops. */
+export function addFusedLayer(
+  runtime: Runtime,
+  tfjs: TfjsBackend,
+  functions: FusedFunctions,
+  layer: FusedLayer,
+): tf.Tensor[] | null {
+  const trace = tfjs.activeProgram()?.trace;
+  if (trace === undefined || trace.xla.isEnabled || gpusOf(runtime).length > 0) return null;
+  if (!isWorthFusing(runtime, trace, layer)) return null;
+  const inputs = tfjs.backend.getInputTensorIds(layer.inputs).map((id) => trace.node(id));
+  const tensorOf = (node: GraphNode): tf.Tensor => tfjs.backend.createOutputTensor(trace.register(node));
+  const oneDnnLayer = ONEDNN_LAYERS[layer.name];
+  if (oneDnnLayer !== undefined) {
+    if (!usesOneDnn(runtime)) return null;
+    return oneDnnLayer(trace, inputs, layer)?.map(tensorOf) ?? null;
+  }
+  // Functions are cached by name, and epsilon is a constant in the body, so it is part of the name.
+  const name = `${layer.name}${layer.epsilon ?? ''}`;
+  // Under mixed precision, a layer between two matrix products keeps their 16-bit type, which saves a cast.
+  const isBetweenProducts = layer.feedsProducts && inputs[0]?.dtype === trace.productType;
+  const firstOutputType = isBetweenProducts ? trace.productType : DT.FLOAT;
+  return trace.callFused(functions.get({ name, inputs, firstOutputType, body: layer.body }), inputs).map(tensorOf);
+}
+
+function isWorthFusing(runtime: Runtime, trace: Trace, { name, inputs }: FusedLayer): boolean {
+  // Freezing merges a fused activation such as SiLU into the convolution before it, so it costs no compilation.
+  if (trace.isFrozen && FUSED_ACTIVATIONS.has(name) && usesOneDnn(runtime)) return true;
+  const minValues = trace.isFrozen ? MIN_FROZEN_VALUES : MIN_VALUES;
+  return inputs.some(({ size }) => size >= minValues);
+}
