@@ -8,15 +8,17 @@
  * - `tsconfig.lib.json` also gives `typecheck`, which reads the sources and not the tests;
  * - `vitest.config.ts` gives `test`, and `test-long` if the project has files named `*.long.test.ts`;
  * - all of them give `lint`;
- * - each of the program's commands gives the coordinator a target of its name, with the built-in recipes as configurations.
+ * - each of the program's commands gives the coordinator a target of its name, with the built-in recipes as configurations;
+ * - each folder of `tools/bench/src` with a `main.ts` gives the project `bench` a target of its name.
  *
- * Targets that only one project has (install, bench) are declared in that project's package.json.
+ * Other targets that only one project has, such as `install`, are declared in that project's package.json.
  * This file is plain JavaScript, because on Node 20 Nx needs extra loaders for a plugin in TypeScript.
  */
 const { existsSync, readdirSync, readFileSync } = require('node:fs');
 const { dirname, join } = require('node:path');
 const { executors } = require('./executors/executors.json');
 
+const BENCH = 'tools/bench';
 const RECIPES = 'packages/recipe/recipes';
 const INSTALL_TENSORFLOW = { projects: ['tensorflow'], target: 'install' };
 const GRACE_PERIOD_MS = 600_000;
@@ -103,16 +105,40 @@ function targetsOf(root, workspaceRoot) {
       inputs: ['default', '^production', '{workspaceRoot}/eslint.*.js'],
     };
   }
-  if (root === 'tools/bench') {
-    // Nx appends `args` to the commands that the project declares.
-    for (const name of Object.keys(manifest.nx.targets))
-      targets[name] ??= { executor: 'nx:run-commands', options: { args: NX_FLAGS } };
-  }
+  if (root === BENCH) Object.assign(targets, benchTargets(workspaceRoot));
   if (root === 'apps/worker') targets['join'] = commandTarget('join', workspaceRoot);
   if (root === 'apps/coordinator') {
     for (const name of Object.keys(executors)) targets[name] = commandTarget(name, workspaceRoot);
   }
   return targets;
+}
+
+/**
+ * @param {string} workspaceRoot
+ * @returns {Record<string, import('nx/src/config/workspace-json-project-json').TargetConfiguration>}
+ */
+function benchTargets(workspaceRoot) {
+  const sources = join(workspaceRoot, BENCH, 'src');
+  const names = readdirSync(sources).filter((name) => existsSync(join(sources, name, 'main.ts')));
+  const program = (/** @type {string} */ name) => `${BENCH}/dist/${name}/main.js`;
+  const commands = {
+    ...Object.fromEntries(names.map((name) => [name, `node ${program(name)}`])),
+    'data-index': `node --expose-gc ${program('data-index')}`,
+    embed: `node ${program('step')} --mode=embed`,
+  };
+  return Object.fromEntries(
+    Object.entries(commands).map(([name, command]) => [
+      name,
+      {
+        executor: 'nx:run-commands',
+        cache: false,
+        // The project depends on `circlet`, so its build includes the coordinator and the worker.
+        dependsOn: ['build', INSTALL_TENSORFLOW],
+        // Nx appends `args` to the command.
+        options: { command, args: NX_FLAGS },
+      },
+    ]),
+  );
 }
 
 /**

@@ -1,7 +1,7 @@
 import type { Group } from '@circlet/collective';
 import { parseRecipe, type Recipe } from '@circlet/recipe';
 import type { Engine } from '@circlet/tensorflow';
-import { type LossStep, lossStep } from '../loss-step.ts';
+import { type LossStep, lossStep } from './loss-step.ts';
 import type { HeadConfiguration } from './configuration.ts';
 
 /** This seed draws the initial class weights. */

@@ -3,7 +3,7 @@ import { initialClassWeights } from '@circlet/loss';
 import { describe, expect, it } from 'vitest';
 import { classWeightsFile } from '../../src/head/table.ts';
 import { labelOf, SEED } from '../../src/head/head-step.ts';
-import { pixel } from '../../src/loss-step.ts';
+import { pixel } from '../../src/head/loss-step.ts';
 
 describe('both sides of bench:head start from the same', () => {
   it('labels that are spread over all classes', () => {
