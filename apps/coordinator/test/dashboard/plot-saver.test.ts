@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { type FeedMessage, MAX_DENSITIES } from '@circlet/dashboard';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { plotSaver, loadPlots } from '../../src/cluster/dashboard/plot-saver.ts';
-import { MAX_PICTURES_BYTES } from '../../src/cluster/dashboard/limits.ts';
+import { MAX_PLOTS_BYTES } from '../../src/cluster/dashboard/limits.ts';
 import { NO_PLOTS } from '../../src/cluster/dashboard/plots-format.ts';
-import { PICTURES_FILE } from '../../src/cluster/run-folder/file-names.ts';
+import { PLOTS_FILE } from '../../src/cluster/run-folder/file-names.ts';
 import { serveLiveRun, type ServedRun } from '../support/live-page.ts';
 import { density, retrievals } from '../support/worker-messages.ts';
 
@@ -22,12 +22,12 @@ function hello({ live }: ServedRun): FeedMessage & { type: 'hello' } {
 describe("the dashboard's saved plots", () => {
   let folder: string;
   beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), 'circlet-pictures-'));
+    folder = mkdtempSync(join(tmpdir(), 'circlet-plots-'));
   });
   afterEach(() => rmSync(folder, { recursive: true }));
 
   const kept = async (run: ServedRun): Promise<ReturnType<typeof loadPlots>> => {
-    const options = { folder, pictures: () => run.live.pictures, nowMs: () => 0, warn: complain };
+    const options = { folder, currentPlots: () => run.live.plots, nowMs: () => 0, warn: complain };
     await plotSaver(options).save();
     return loadPlots(folder, complain);
   };
@@ -37,7 +37,7 @@ describe("the dashboard's saved plots", () => {
     for (let step = 0; step < 190; step++) first.trains(step);
     for (const step of [50, 150]) first.says('w0', 'density', density(step));
     first.says('w0', 'retrievals', await retrievals(186));
-    const earlier = { observed: null, curves: null, events: [], pictures: await kept(first) };
+    const earlier = { observed: null, curves: null, events: [], plots: await kept(first) };
 
     await using second = await serveLiveRun({ earlier, firstStep: 186 });
     const { state, densities } = hello(second);
@@ -55,25 +55,25 @@ describe("the dashboard's saved plots", () => {
 
   it('are saved at once after an evaluation, otherwise every ten seconds, and fit the size limit', async () => {
     let nowMs = 0;
-    let pictures = NO_PLOTS;
-    const keeper = plotSaver({ folder, pictures: () => pictures, nowMs: () => nowMs, warn: complain });
+    let plots = NO_PLOTS;
+    const keeper = plotSaver({ folder, currentPlots: () => plots, nowMs: () => nowMs, warn: complain });
     const written = async (): Promise<number> => {
       await keeper.tick();
       return loadPlots(folder, complain).densities.length;
     };
     const { step, pairs, bins, least, cells } = density(1);
     const frame = { step, pairs, bins, least, between: 'images', cells: Buffer.from(cells).toString('base64') };
-    pictures = { ...pictures, densities: [frame] };
+    plots = { ...plots, densities: [frame] };
     expect(await written()).toBe(0);
     nowMs = 10_000;
     expect(await written()).toBe(1);
     const sheet = Buffer.alloc(512 * 1024).toString('base64');
-    pictures = {
+    plots = {
       densities: Array.from({ length: MAX_DENSITIES }, () => frame),
       retrievals: { ...(await retrievals(2)), sheet },
     };
     expect(await written()).toBe(MAX_DENSITIES);
-    expect(statSync(join(folder, PICTURES_FILE)).size).toBeLessThan(MAX_PICTURES_BYTES / 2);
+    expect(statSync(join(folder, PLOTS_FILE)).size).toBeLessThan(MAX_PLOTS_BYTES / 2);
   });
 
   it.each([
@@ -88,7 +88,7 @@ describe("the dashboard's saved plots", () => {
     await using run = await serveLiveRun();
     run.says('w0', 'density', density(1));
     await kept(run);
-    const path = join(folder, PICTURES_FILE);
+    const path = join(folder, PLOTS_FILE);
     writeFileSync(path, damage(readFileSync(path, 'utf8')));
     const warnings: string[] = [];
     expect(loadPlots(folder, (text) => warnings.push(text))).toEqual(NO_PLOTS);
@@ -97,11 +97,11 @@ describe("the dashboard's saved plots", () => {
 
   it('warn once when they cannot be written', async () => {
     const warnings: string[] = [];
-    let pictures = NO_PLOTS;
+    let plots = NO_PLOTS;
     const warn = (text: string): void => void warnings.push(text);
-    const keeper = plotSaver({ folder: join(folder, 'gone'), pictures: () => pictures, nowMs: () => 0, warn });
+    const keeper = plotSaver({ folder: join(folder, 'gone'), currentPlots: () => plots, nowMs: () => 0, warn });
     for (const step of [1, 2]) {
-      pictures = { ...pictures, retrievals: await retrievals(step) };
+      plots = { ...plots, retrievals: await retrievals(step) };
       await keeper.save();
     }
     expect(warnings).toEqual([expect.stringMatching(/^cannot write .*gone\/live-page\.json: ENOENT/)]);

@@ -13,12 +13,12 @@ export interface EarlierRun {
   readonly curves: Pick<RunHistory, 'steps' | 'validations' | 'verifications'> | null;
   readonly events: readonly LoggedEvent[];
   /** The similarity histograms and the gallery of example retrievals. */
-  readonly pictures: DashboardPlots;
+  readonly plots: DashboardPlots;
 }
 
 /** Loads the curves and plots of the run that this one resumes. */
 export function resumedRun(folder: string, warn: (text: string) => void): EarlierRun {
-  return { observed: null, curves: earlierHistory(folder, warn), events: [], pictures: loadPlots(folder, warn) };
+  return { observed: null, curves: earlierHistory(folder, warn), events: [], plots: loadPlots(folder, warn) };
 }
 
 /** Loads the events and plots of a run whose coordinator was killed. */
@@ -28,7 +28,7 @@ export function takenOverRun(
   curves: EarlierRun['curves'],
   warn: (text: string) => void,
 ): EarlierRun {
-  return { observed, curves, events: earlierEvents(folder, warn), pictures: loadPlots(folder, warn) };
+  return { observed, curves, events: earlierEvents(folder, warn), plots: loadPlots(folder, warn) };
 }
 
 /** Reads the run's events. An unreadable file only gives a warning, because training must continue. */

@@ -1,5 +1,5 @@
 /**
- * The maximum size of the dashboard's saved pictures, which take under 1 MB. Above it, the dashboard warns and starts
+ * The maximum size of the dashboard's saved plots, which take under 1 MB. Above it, the dashboard warns and starts
  * without them.
  */
-export const MAX_PICTURES_BYTES: number = 2 * 2 ** 20;
+export const MAX_PLOTS_BYTES: number = 2 * 2 ** 20;

@@ -48,7 +48,7 @@ export interface LiveRun extends Disposable {
   tick(): void;
   ended(outcome: Outcome): void;
   /** The plots to save for a resume or failover. */
-  readonly pictures: DashboardPlots;
+  readonly plots: DashboardPlots;
 }
 
 export interface LiveRunOptions {
@@ -96,7 +96,7 @@ export function liveRun(options: LiveRunOptions): LiveRun {
   /** The Recall@1 of a baseline that uses each image's pixels as its embedding. */
   let rawPixels: number | null = null;
   /** The latest example queries with their nearest neighbours, which the gallery shows. */
-  let { retrievals } = earlier?.pictures ?? NO_PLOTS;
+  let { retrievals } = earlier?.plots ?? NO_PLOTS;
   let ending: Pick<RunStatus, 'phase' | 'text'> | null = null;
 
   const status = (): RunStatus => {
@@ -158,7 +158,7 @@ export function liveRun(options: LiveRunOptions): LiveRun {
   const feed = liveFeed({
     state: view,
     steps: earlier?.curves?.steps ?? null,
-    densities: (earlier?.pictures ?? NO_PLOTS).densities,
+    densities: (earlier?.plots ?? NO_PLOTS).densities,
     sinceMs: nowMs(),
     intervalMs: FLUSH_INTERVAL_MS,
   });
@@ -220,7 +220,7 @@ export function liveRun(options: LiveRunOptions): LiveRun {
   return {
     workers: () => workers.list(state()),
     feed,
-    get pictures() {
+    get plots() {
       return { densities: feed.densities, retrievals };
     },
     message(from, { kind, body }) {

@@ -6,13 +6,13 @@ import { liveRoute } from './live-route.ts';
 import type { LiveRun } from './live-run.ts';
 
 /** Returns all routes of the dashboard: its static files, its event stream, its gallery and its buttons. */
-export function livePageRoutes(live: () => Pick<LiveRun, 'feed' | 'pictures'> | null, actions: PageRoutes): PageRoutes {
+export function livePageRoutes(live: () => Pick<LiveRun, 'feed' | 'plots'> | null, actions: PageRoutes): PageRoutes {
   // The static files hold no data of the run, so their routes are marked `open`: they need no access token.
   const files = Object.entries(FILES).map(([path, [name, type]]) => [path, { open: fileRoute(name, type) }] as const);
   return {
     ...Object.fromEntries(files),
     '/live': liveRoute(() => live()?.feed ?? null),
-    '/gallery.jpg': galleryRoute(() => live()?.pictures.retrievals?.sheet ?? null),
+    '/gallery.jpg': galleryRoute(() => live()?.plots.retrievals?.sheet ?? null),
     ...actions,
   };
 }

@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { writeWhole } from '@circlet/common';
-import { PICTURES_FILE } from '../run-folder/file-names.ts';
+import { PLOTS_FILE } from '../run-folder/file-names.ts';
 import { formatPlots, NO_PLOTS, type DashboardPlots, readPlots } from './plots-format.ts';
 
-/** Saves the dashboard's similarity histograms and retrieval gallery, so that they survive a resume or failover. */
+/** Saves the dashboard's plots, so that they survive a resume or failover. */
 export interface PlotSaver {
   /** Saves changes if a save is due. It never rejects. */
   tick(): Promise<void>;
@@ -14,17 +14,17 @@ export interface PlotSaver {
 
 export interface PlotSaverOptions {
   readonly folder: string;
-  /** Returns the histograms (`densities`) and the gallery (`retrievals`). Each is a new object after a change. */
-  readonly pictures: () => DashboardPlots;
+  /** A plot that has changed must be a new object, because changes are found by identity. */
+  readonly currentPlots: () => DashboardPlots;
   readonly nowMs: () => number;
   readonly warn: (text: string) => void;
 }
 
-/** Histograms come every 2 s and losing a few is harmless, so they wait this long. A gallery is saved at once. */
+/** Densities come every 2 s and losing a few is harmless, so they wait this long. Retrievals are saved at once. */
 const SAVE_MS = 10_000;
 
-export function plotSaver({ folder, pictures: currentPlots, nowMs, warn }: PlotSaverOptions): PlotSaver {
-  const path = join(folder, PICTURES_FILE);
+export function plotSaver({ folder, currentPlots, nowMs, warn }: PlotSaverOptions): PlotSaver {
+  const path = join(folder, PLOTS_FILE);
   let saved = NO_PLOTS;
   let savedMs = nowMs();
   let hasFailed = false;
@@ -65,7 +65,7 @@ export function plotSaver({ folder, pictures: currentPlots, nowMs, warn }: PlotS
 
 /** Loads the plots saved in a run folder. A corrupt file only gives a warning, because training must continue. */
 export function loadPlots(folder: string, warn: (text: string) => void): DashboardPlots {
-  const path = join(folder, PICTURES_FILE);
+  const path = join(folder, PLOTS_FILE);
   if (!existsSync(path)) return NO_PLOTS;
   try {
     return readPlots(path);

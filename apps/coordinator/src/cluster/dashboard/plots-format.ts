@@ -2,7 +2,7 @@ import type { PairDensity } from '@circlet/dashboard';
 import type { ControlBodies } from '@circlet/protocol';
 import * as z from 'zod';
 import { readJsonFile } from '../run-folder/json-file.ts';
-import { MAX_PICTURES_BYTES } from './limits.ts';
+import { MAX_PLOTS_BYTES } from './limits.ts';
 
 /** The dashboard's plots that no other file of the run holds. */
 export interface DashboardPlots {
@@ -20,7 +20,7 @@ export function formatPlots({ densities, retrievals }: DashboardPlots): string {
 
 /** Reads and validates the saved plots. @throws UsageError */
 export function readPlots(path: string): DashboardPlots {
-  return readJsonFile(path, { what: "the dashboard's images", schema, maxBytes: MAX_PICTURES_BYTES });
+  return readJsonFile(path, { what: "the dashboard's images", schema, maxBytes: MAX_PLOTS_BYTES });
 }
 
 const count = z.int().nonnegative();

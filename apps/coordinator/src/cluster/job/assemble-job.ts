@@ -70,14 +70,14 @@ export function assembleJob(context: JobContext, endpoints: JobEndpoints, s3Fold
   metrics.run.began(membership.state, options.recipe, resumedFrom === basename(folder) ? '' : resumedFrom);
 
   const live = startDashboard(context, endpoints, recorders, membership);
-  const pictures = plotSaver({ folder, pictures: () => live.pictures, nowMs: Date.now, warn });
+  const plots = plotSaver({ folder, currentPlots: () => live.plots, nowMs: Date.now, warn });
   const health = watchForHangs(context, endpoints, directory, membership);
   // If the run is stored on S3, the mirror uploads the folder's files.
   const { runUrl } = membership.state.settings;
   const mirror = runUrl === undefined ? null : runMirror(folder, runUrl, s3FolderLock);
   const files = serveRunFiles(options, folder, mirror);
 
-  const parts = { ...context, ...recorders, ...failoverParts, membership, live, pictures, health, mirror };
+  const parts = { ...context, ...recorders, ...failoverParts, membership, live, plots, health, mirror };
   context.job = {
     ...parts,
     ...endpoints,

@@ -29,9 +29,8 @@ type Trained = Extract<Outcome, { kind: 'complete' | 'stopped' }>;
 /** Turns a run's outcome into a report and an exit code. @throws UsageError, RunFailedError if the run failed */
 export async function conclude(job: Job, outcome: Outcome, { waitForWorkers, stop }: ReportOptions): Promise<number> {
   const { options, reporter, metrics, observer } = job;
-  // The ledger logs which samples were trained. `history`, `pictures` and `live` are the dashboard's data.
   job.ledger.end(outcome);
-  await Promise.all([job.history.save(), job.pictures.save()]);
+  await Promise.all([job.history.save(), job.plots.save()]);
   job.live.ended(outcome);
   // A failed run still receives traces while its workers leave, so `recordFailure` writes its timeline.
   if (outcome.kind !== 'failed') writeTimeline(job);
@@ -120,7 +119,7 @@ function adoptPretrainedInput({ membership, directory, reporter }: Job): void {
 /** Saves what helps to explain a failure: the curves, each worker's last operations (flight record) and the trace. */
 export async function recordFailure(job: Job, error: Error): Promise<void> {
   job.observer.failed(error);
-  await Promise.all([job.history.save(), job.pictures.save()]);
+  await Promise.all([job.history.save(), job.plots.save()]);
   await waitForExit(job.workers);
   // An error that the user can correct needs no flight record.
   if (!(error instanceof UsageError)) {

@@ -82,9 +82,9 @@ export interface Job extends Omit<JobContext, 'job'>, JobEndpoints, Disposable {
   readonly tensorboard: TensorboardLog;
   /** Null without `--mlflow`. */
   readonly mlflow: MlflowLog | null;
-  /** The dashboard's view of the run, whose plots `pictures` saves. */
+  /** The dashboard's view of the run. */
   readonly live: LiveRun;
-  readonly pictures: PlotSaver;
+  readonly plots: PlotSaver;
   readonly health: HealthMonitor;
   /** Passes a worker's message to the parts that use it. */
   readonly receive: ControlHandlers['message'];

@@ -108,7 +108,7 @@ function startTicking(job: Job): NodeJS.Timeout {
     job.failover.acknowledge(membership.state);
     if (++numTicks % TICKS_PER_SECOND === 0) job.health.tick();
     live.tick();
-    void job.pictures.tick();
+    void job.plots.tick();
     job.reporter.workers(live.workers());
   }, TICK_MS);
 }

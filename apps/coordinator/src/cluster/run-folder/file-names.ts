@@ -17,7 +17,7 @@ export const TRAINED_RECIPE_FILE = 'recipe-as-trained.yaml';
 export const HISTORY_FILE = 'history.json';
 
 /** Holds the dashboard's similarity plots and retrieval gallery. */
-export const PICTURES_FILE = 'live-page.json';
+export const PLOTS_FILE = 'live-page.json';
 
 /** Holds the key by which a resumed run finds its run in MLflow. */
 export const MLFLOW_FILE = 'mlflow.json';

@@ -19,7 +19,7 @@ import {
   KEYS_FILE,
   MLFLOW_FILE,
   LOCK_FILE,
-  PICTURES_FILE,
+  PLOTS_FILE,
   SECRET_FILE,
   STATE_FILE_NAME,
 } from './file-names.ts';
@@ -147,7 +147,7 @@ export function makeFolder(path: string): void {
 
 /** Returns whether the folder holds more than every run's bookkeeping files, such as a checkpoint, model or report. */
 function holdsResults(directory: string, ending: 'ended' | 'stopped'): boolean {
-  const bookkeeping = ['recipe.yaml', 'run.json', 'events.jsonl', LEDGER_FILE, HISTORY_FILE, PICTURES_FILE, KEYS_FILE];
+  const bookkeeping = ['recipe.yaml', 'run.json', 'events.jsonl', LEDGER_FILE, HISTORY_FILE, PLOTS_FILE, KEYS_FILE];
   return readdirSync(directory, { recursive: true, withFileTypes: true }).some(
     (entry) =>
       entry.isFile() &&
