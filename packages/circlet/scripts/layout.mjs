@@ -7,7 +7,7 @@ import { manifestOf, ROOT, workspaceDependencies } from '../../../tools/nx-plugi
 
 /** Copies files and folders without the build's own records. Source maps are of use only beside the sources. */
 export function copyFiles(from, files, to) {
-  const leftOut = files.includes('src') ? /\.(?:tsbuildinfo|built)$/ : /\.(?:map|tsbuildinfo|built)$/;
+  const leftOut = files.includes('src') ? /\.tsbuildinfo$/ : /\.(?:map|tsbuildinfo)$/;
   for (const file of files.filter((file) => existsSync(join(from, file)))) {
     cpSync(join(from, file), join(to, file), { recursive: true, filter: (path) => !leftOut.test(path) });
   }

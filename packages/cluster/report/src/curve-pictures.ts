@@ -1,7 +1,8 @@
+import { counted } from '@circlet/common/format';
 import type { AxisOptions } from './chart/axes.ts';
 import { lineChart, type Line, type LineChart } from './chart/line-chart.ts';
 import type { Picture } from './chart/picture.ts';
-import { counted, figure as formatNumber, score as formatScore } from './numbers.ts';
+import { figure as formatNumber, score as formatScore } from './numbers.ts';
 import { SERIES_STYLES, type Colour } from './palette.ts';
 import { rawPixelsOf as distinctBaselines } from './raw-pixels.ts';
 import type { QuantileColumn, RunFacts, StepColumn } from './run-facts.ts';

@@ -1,10 +1,11 @@
+import { counted } from '@circlet/common/format';
+import type { Gallery, GalleryRow, ImageMap, ModelSummary, PairScores, Places } from '@circlet/common/internal';
 import { galleryChart } from './chart/gallery-chart.ts';
 import { type Line, lineChart } from './chart/line-chart.ts';
 import { CHART_WIDTH, type Drawing, type Picture } from './chart/picture.ts';
 import { sheetDefinition, tileOf } from './chart/tiles.ts';
 import { markup } from './markup.ts';
-import type { Gallery, GalleryRow, ImageMap, ModelSummary, PairScores, Places } from './model-summary.ts';
-import { counted, figure, percent, score } from './numbers.ts';
+import { figure, percent, score } from './numbers.ts';
 import { type Palette, SERIES_STYLES } from './palette.ts';
 import { type RawPixels, rawPixelsOf } from './raw-pixels.ts';
 import type { RunFacts } from './run-facts.ts';

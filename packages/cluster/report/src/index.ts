@@ -3,7 +3,7 @@ export { type ComposedReport, composeReport, type ComposeOptions, MAX_COMPARED_R
 export { composeFigures } from './figures/compose-figures.ts';
 export type { BalancePanel, FigureFacts, GradientFacts, Sweep } from './figures/figure-facts.ts';
 export { claims } from './figures/claims.ts';
-export type { Gallery, GalleryRow, ImageMap, ModelSummary, PairScores, Places, Sheet } from './model-summary.ts';
+export type { Gallery, GalleryRow, ImageMap, ModelSummary, PairScores, Places, Sheet } from '@circlet/common/internal';
 export { pngOf } from './png.ts';
 export { type Difference, recipeDifference } from './recipe-difference.ts';
 export type {

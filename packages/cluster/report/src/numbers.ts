@@ -32,8 +32,3 @@ export function flopRate(flops: number | null): string {
   const unit = Math.min(units.length - 1, Math.max(0, Math.floor(Math.log10(flops) / 3)));
   return `${(flops / 1000 ** unit).toPrecision(3)} ${units[unit]}`;
 }
-
-/** Formats a count with its noun, such as `1 worker` or `2 workers`. */
-export function counted(count: number, one: string, more = `${one}s`): string {
-  return `${count.toLocaleString('en')} ${count === 1 ? one : more}`;
-}

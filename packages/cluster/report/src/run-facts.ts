@@ -1,5 +1,5 @@
 import type { Threshold } from '@circlet/common/threshold';
-import type { ModelSummary } from './model-summary.ts';
+import type { ModelSummary } from '@circlet/common/internal';
 
 /**
  * The data of one training run that its report shows. All text is untrusted, because it comes from recipes (training

@@ -1,3 +1,4 @@
+import { percent } from '@circlet/common/internal/rounded';
 import type { Engine, Program } from '@circlet/tensorflow';
 import type { ProductRates } from './product-rates.ts';
 
@@ -30,7 +31,6 @@ export function limitOf(flopsPerStep: number, secondsPerStep: number, rates: Pro
 /** Formats the comparison as text. */
 export function describeLimit(limit: Limit): string {
   const giga = (value: number): string => (value / 1e9).toFixed(0);
-  const percent = (share: number): string => `${(100 * share).toFixed(0)} %`;
   return (
     `${giga(limit.flopsPerStep)} GFLOP a step, ${giga(limit.flopsPerSecond)} GFLOP/s: ` +
     `${percent(limit.shareOfGemm)} of the best matrix product (${giga(limit.gemmFlopsPerSecond)}), ` +

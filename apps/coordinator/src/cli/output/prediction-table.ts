@@ -1,4 +1,5 @@
 import type { Style } from '@circlet/common';
+import { percent } from '@circlet/common/internal/rounded';
 import type { Help, Prediction, Scenario } from '@circlet/prediction';
 
 /** How many changes are shown for each number of workers. */
@@ -38,7 +39,7 @@ function introduction({ profile, cluster, strategy, spread }: Scenario): string[
     `profile     ${profile.name}`,
     `measured    ${measured.when.slice(0, 10)}, ${measured.workers} workers, ${measured.machine}, ${measured.steps} steps`,
     `link        ${perSecond(link.bytesPerSecond)} of payload, ${seconds(link.latencySeconds)}${local}`,
-    `all-reduce  ${strategy.algorithm}, ${strategy.wire}, ${strategy.lanes} lane${strategy.lanes === 1 ? '' : 's'}${lane}${accumulationText}; compute time varies by ${percent(spread)}`,
+    `all-reduce  ${strategy.algorithm}, ${strategy.wire}, ${strategy.lanes} lane${strategy.lanes === 1 ? '' : 's'}${lane}${accumulationText}; compute time varies by ${percent(spread, 1)}`,
     ...(strategy.powerSGDRank === undefined
       ? []
       : [`PowerSGD    rank ${strategy.powerSGDRank}; the time to compress is not included`]),
@@ -47,8 +48,8 @@ function introduction({ profile, cluster, strategy, spread }: Scenario): string[
 
 function predictionRow(prediction: Prediction): string {
   const { workers, stepSeconds, imagesPerSecond, efficiency, reduceSeconds, hiddenShare, bottleneck } = prediction;
-  const speed = [seconds(stepSeconds), imagesPerSecond.toPrecision(3), percent(efficiency)];
-  return row([String(workers), ...speed, seconds(reduceSeconds), percent(hiddenShare)], bottleneck.what);
+  const speed = [seconds(stepSeconds), imagesPerSecond.toPrecision(3), percent(efficiency, 1)];
+  return row([String(workers), ...speed, seconds(reduceSeconds), percent(hiddenShare, 1)], bottleneck.what);
 }
 
 function row(cells: readonly string[], last: string): string {
@@ -59,7 +60,7 @@ function formatSuggestions(tips: readonly Help[]): string {
   if (tips.length === 0) return 'nothing: the step is compute-bound';
   return tips
     .slice(0, MAX_SUGGESTIONS)
-    .map((help) => `${nameOf(help)} ×${help.speedUp.toFixed(2)} (${percent(help.efficiency)})`)
+    .map((help) => `${nameOf(help)} ×${help.speedUp.toFixed(2)} (${percent(help.efficiency, 1)})`)
     .join(', ');
 }
 
@@ -79,8 +80,4 @@ function perSecond(bytes: number): string {
 function seconds(value: number): string {
   if (value >= 1) return `${value.toFixed(2)} s`;
   return value >= 1e-3 ? `${Number((value * 1e3).toPrecision(3))} ms` : `${Number((value * 1e6).toPrecision(3))} µs`;
-}
-
-function percent(value: number): string {
-  return `${Number((100 * value).toFixed(1))} %`;
 }

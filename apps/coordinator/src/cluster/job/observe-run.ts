@@ -1,5 +1,6 @@
 import { join } from 'node:path';
-import { describeCrash, formatCount, readTextFile } from '@circlet/common';
+import { describeCrash, readTextFile } from '@circlet/common';
+import { parameterCount } from '@circlet/common/internal/rounded';
 import { notFiniteOf } from '@circlet/ledger';
 import { type ControlBodies, type ControlMessage, REFUSED_FILE } from '@circlet/protocol';
 import { type StrangerReason, strangerSentence } from '@circlet/security';
@@ -150,10 +151,9 @@ export function observeRun(
     const stepOffset = agreed.offsets?.steps;
     runOutline = { totalSteps, stepsPerEpoch, stepOffset, firstStep, worldSize, startedAtMs: Date.now() };
     notes.forEach((note) => reporter.note(note));
-    const size = numParameters < 1e6 ? formatCount(numParameters) : `${(numParameters / 1e6).toFixed(1)} million`;
     const from = firstStep === 0 ? '' : ` (from step ${firstStep})`;
     reporter.note(
-      `Training a model of ${size} parameters for ${totalSteps} step${totalSteps === 1 ? '' : 's'}${from} with ${worldSize} worker${worldSize === 1 ? '' : 's'} on ${engine}.`,
+      `Training a model of ${parameterCount(numParameters)} for ${totalSteps} step${totalSteps === 1 ? '' : 's'}${from} with ${worldSize} worker${worldSize === 1 ? '' : 's'} on ${engine}.`,
     );
     const workers = ranks.map(({ rank, ready }) => ({ rank, metrics: ready?.metricsAddress ?? '' }));
     directory.log('training', {

@@ -220,20 +220,18 @@ function scoreLines(report: Report, style: Style): string[] {
 }
 
 function nextCommandLines(report: Report, directory: string): string[] {
-  const plugins = (report.plugins ?? []).map((file) => ` --plugin=${quotedPath(file)}`).join('');
   // Without scores, the run's own data cannot be evaluated.
   const [action, data] =
     report.scores === null ? ['Evaluate it on other images', ' --data=PATH'] : ['Evaluate it again', ''];
   const resume = currentResumeCommand(report.plugins);
+  const model = [`--model=${quotedPath(report.model)}`, ...(resume.plugins ?? [])].join(' ');
   const lines = [
     report.complete
-      ? `${action}:  ${commandLine('evaluate')} --model=${quotedPath(report.model)}${data}${plugins}`
+      ? `${action}:  ${commandLine('evaluate')} ${model}${data}`
       : `Resume it${resume.how === undefined ? '' : ` ${resume.how}`}:  ${resumeLine(directory, resume)}`,
   ];
   if (report.threshold !== null) {
-    lines.push(
-      `Compare two images:  ${commandLine('compare')} A.jpg B.jpg --model=${quotedPath(report.model)}${plugins}`,
-    );
+    lines.push(`Compare two images:  ${commandLine('compare')} A.jpg B.jpg ${model}`);
   }
   return lines;
 }

@@ -1,4 +1,5 @@
-/** This file formats numbers and times for the dashboard. */
+import { duration as plainDuration } from '@circlet/common/format';
+import { percent as plainPercent } from '@circlet/common/internal/rounded';
 
 /** A narrow no-break space separates a number from its unit, and groups of thousands. */
 export const THIN = '\u202f';
@@ -41,14 +42,15 @@ export function bytes(value: number): string {
   return `${scaled >= 100 || power === 0 ? scaled.toFixed(0) : scaled.toPrecision(2)}${THIN}${units[power]}`;
 }
 
+function withThinSpaces(text: string): string {
+  return text.replaceAll(/(?<=\d) /g, THIN);
+}
+
 export function duration(seconds: number): string {
-  const wholeSeconds = Math.max(0, Math.round(seconds));
-  const minutes = Math.floor(wholeSeconds / 60);
-  const hours = Math.floor(minutes / 60);
-  const days = Math.floor(hours / 24);
-  if (days > 0) return `${days}${THIN}d ${hours % 24}${THIN}h`;
-  if (hours > 0) return `${hours}${THIN}h ${minutes % 60}${THIN}min`;
-  return minutes > 0 ? `${minutes}${THIN}min ${wholeSeconds % 60}${THIN}s` : `${wholeSeconds}${THIN}s`;
+  const hours = Math.floor(Math.round(seconds) / 3600);
+  return withThinSpaces(
+    hours >= 24 ? `${Math.floor(hours / 24)} d ${hours % 24} h` : plainDuration(Math.max(0, seconds)),
+  );
 }
 
 export function milliseconds(value: number): string {
@@ -56,7 +58,7 @@ export function milliseconds(value: number): string {
 }
 
 export function percent(fraction: number): string {
-  return `${Math.round(100 * fraction)}${THIN}%`;
+  return withThinSpaces(plainPercent(fraction));
 }
 
 export function clock(ms: number): string {

@@ -1,5 +1,5 @@
+import type { GalleryRow, Sheet } from '@circlet/common/internal';
 import { markup, type Markup } from '../markup.ts';
-import type { GalleryRow, Sheet } from '../model-summary.ts';
 import type { Palette } from '../palette.ts';
 import { at, CHART_WIDTH, type Drawing } from './picture.ts';
 import { tileOf } from './tiles.ts';

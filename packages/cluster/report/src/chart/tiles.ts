@@ -1,5 +1,5 @@
+import type { Sheet } from '@circlet/common/internal';
 import { markup, type Markup } from '../markup.ts';
-import type { Sheet } from '../model-summary.ts';
 import { at, type SheetDefinition } from './picture.ts';
 
 /** Defines a sprite sheet of `numTiles` thumbnails under an ID that is unique in the page. */

@@ -1,7 +1,8 @@
+import { counted } from '@circlet/common/format';
 import { unfitWarning } from '@circlet/common/threshold';
 import { speedOf } from '../cost.ts';
 import { markup, type Markup } from '../markup.ts';
-import { counted, duration, figure as formatNumber, percent, score } from '../numbers.ts';
+import { duration, figure as formatNumber, percent, score } from '../numbers.ts';
 import type { RunFacts } from '../run-facts.ts';
 
 /** Shows the name and outcome of one run, or the number of several. */

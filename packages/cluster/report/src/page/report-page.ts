@@ -1,8 +1,9 @@
+import { counted } from '@circlet/common/format';
 import { formatPairCounts, formatRate, type OperatingPoint, type Threshold } from '@circlet/common/threshold';
 import type { Picture } from '../chart/picture.ts';
 import { sheetsOf } from '../chart/svg.ts';
 import { markup, type Markup } from '../markup.ts';
-import { counted, duration, score } from '../numbers.ts';
+import { duration, score } from '../numbers.ts';
 import { rawPixelsOf } from '../raw-pixels.ts';
 import { recipeDifference } from '../recipe-difference.ts';
 import type { RunFacts } from '../run-facts.ts';

@@ -1,4 +1,4 @@
-import type { ModelSummary, PairScores } from '../../src/model-summary.ts';
+import type { ModelSummary, PairScores } from '@circlet/common/internal';
 
 const scores: PairScores = {
   rocAuc: 0.9,

@@ -1,3 +1,4 @@
+import type { PairScores } from '@circlet/common/internal';
 import {
   curvePoints,
   evaluateRetrieval,
@@ -5,24 +6,6 @@ import {
   scoreBins,
   type SimilarityBlock,
 } from '@circlet/evaluation';
-
-/** The verification and retrieval metrics of some embeddings: ROC, CMC and the histograms of their cosines. */
-export interface PairScores {
-  readonly rocAuc: number;
-  readonly equalErrorRate: number;
-  /** The points of the ROC curve, from the strictest threshold. */
-  readonly roc: { readonly falseAccept: readonly number[]; readonly trueAccept: readonly number[] };
-  /** The true accept rate at each false accept rate, which is `resolvable` if there are enough negative pairs. */
-  readonly tarAtFar: readonly { readonly far: number; readonly tar: number; readonly resolvable: boolean }[];
-  /** The fraction of queries with a match among their nearest 1, 2, 3 … images. */
-  readonly cmc: readonly number[];
-  /** The fraction of pairs in each of equal bins of the cosine, from −1 to 1. */
-  readonly bins: { readonly positive: readonly number[]; readonly negative: readonly number[] };
-  readonly numPositive: number;
-  readonly numNegative: number;
-  /** Sentences that say how the metrics were computed. */
-  readonly conventions: readonly string[];
-}
 
 /** The CMC curve has this many ranks. */
 const RANKS = 50;

@@ -1,3 +1,4 @@
+import type { Gallery, GalleryRow, ImageMap, Sheet } from '@circlet/common/internal';
 import { type ImageDataset, pictureSheet } from '@circlet/data';
 import {
   type FoundNeighbours,
@@ -13,40 +14,6 @@ import { itemsOfWholeClasses } from './sampled-items.ts';
 
 // This file prepares the thumbnails of a training report: a 2-D map of the embeddings, and example retrievals.
 // Shapes: N = embedded images, S = images of the map, D = dimension. An item is an image's index in the data set.
-
-/** A sprite sheet: equal tiles in row-major order, as one JPEG in base64. */
-export interface Sheet {
-  readonly jpeg: string;
-  /** The side of a tile, in pixels. */
-  readonly tile: number;
-  readonly columns: number;
-}
-
-/** Two 2-D projections of the same images' embeddings. */
-export interface ImageMap {
-  /** The class of each image, in the order of the tiles. */
-  readonly classes: readonly string[];
-  readonly sheet: Sheet;
-  /** `shares` are the fractions of the variance that the two axes explain. */
-  readonly pca: { readonly x: readonly number[]; readonly y: readonly number[]; readonly shares: readonly number[] };
-  readonly umap: { readonly x: readonly number[]; readonly y: readonly number[] };
-}
-
-export interface Gallery {
-  /** Each row of tiles shows a query and its neighbours. */
-  readonly sheet: Sheet;
-  readonly best: readonly GalleryRow[];
-  /** These rows follow the best ones in the sheet. */
-  readonly worst: readonly GalleryRow[];
-}
-
-export interface GalleryRow {
-  /** The query's class. */
-  readonly name: string;
-  /** The cosine of the nearest match minus that of the nearest non-match. */
-  readonly margin: number;
-  readonly neighbours: readonly { readonly name: string; readonly isRight: boolean; readonly cosine: number }[];
-}
 
 export interface PictureSource {
   readonly embedded: Embedded;

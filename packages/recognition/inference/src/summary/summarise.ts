@@ -1,3 +1,4 @@
+import type { ModelSummary as ReportedSummary, PairScores } from '@circlet/common/internal';
 import { type ImageLoader, imageLoader, openDataset } from '@circlet/data';
 import type { Recipe } from '@circlet/recipe';
 import { locateTensorflow, startTensorflow, tensorflowEngine } from '@circlet/tensorflow';
@@ -13,28 +14,16 @@ import { asModelInput } from '../faces.ts';
 import { detectorOf, findModel, modelHash, loadWeights, readEmbeddingTensors, untrainedModel } from '../open-model.ts';
 import { sampleHeldOut } from './held-out-sample.ts';
 import { subset } from './kept-embeddings.ts';
-import { pairScores, type PairScores } from './pair-scores.ts';
-import { gallery, type Gallery, type ImageMap, imageMap } from './pictures.ts';
+import { pairScores } from './pair-scores.ts';
+import { gallery, imageMap } from './pictures.ts';
 
 /** The metrics and plots of a model's held-out embeddings, computed once for its report. */
-export interface ModelSummary {
+export interface ModelSummary extends ReportedSummary {
   readonly format: 1;
   /** `model` is the model's hash, and `data` is the data set's name. */
   readonly model: string;
   readonly data: string;
-  /** The number of embedded images, out of `ofImages` held-out ones. */
-  readonly images: number;
-  readonly ofImages: number;
-  readonly classes: number;
   readonly seconds: number;
-  readonly scores: PairScores;
-  /** The metrics of the same images with the weights from before training, or null if their file is gone. */
-  readonly untrained: PairScores | null;
-  /** The baseline of raw pixels minus their mean image, or null if they would not fit into memory. */
-  readonly rawPixels: PairScores | null;
-  /** `map` has the PCA and UMAP projections, and `gallery` has the best and worst queries, both with thumbnails. */
-  readonly map: ImageMap;
-  readonly gallery: Gallery | null;
 }
 
 export interface SummariseOptions {

@@ -1,4 +1,5 @@
 import { median } from '@circlet/common';
+import { percent } from '@circlet/common/internal/rounded';
 import type { Cause } from '../../output/report.ts';
 import type { RankTimings } from './rank-timings.ts';
 
@@ -151,10 +152,6 @@ export function bytesOnEdge(exchangedBytes: number, numRanks: number): number {
 /** Returns the lower median, so that of two ranks the faster one is the reference. It is NaN for no values. */
 function lowerMedian(values: readonly number[]): number {
   return median(values, 'lower');
-}
-
-function percent(fraction: number): string {
-  return `${Math.round(100 * fraction)} %`;
 }
 
 function gigabytes(bytesPerSecond: number): string {

@@ -1,3 +1,4 @@
+import { parameterCount } from '@circlet/common/internal/rounded';
 import type { LiveState, RunStatus, WorkerState } from '../../feed/messages.ts';
 import { byId, element, setAttribute, setText } from '../element.ts';
 import { isOver, type PageState } from '../page-state.ts';
@@ -95,9 +96,7 @@ function timeLeft({ phase, steps, remainingSeconds }: RunStatus, totalSteps: num
 
 function aboutText({ run, status }: LiveState): string {
   if (status.phase === 'failed' || run === null) return status.text;
-  const { numParameters, engine } = run;
-  const size = numParameters < 1e6 ? integer(numParameters) : `${(numParameters / 1e6).toFixed(1)} million`;
-  return `${size} parameters on ${engine}`;
+  return `${parameterCount(run.numParameters)} on ${run.engine}`;
 }
 
 function lossNote(losses: readonly number[]): string {

@@ -1,3 +1,5 @@
+// `@circlet/inference` computes these results, and `@circlet/report` draws them.
+
 /** A model's results on held-out images, for the report's plots. Class names are untrusted text. */
 export interface ModelSummary {
   readonly images: number;
