@@ -19,6 +19,7 @@ const GUIDES = [
   'scale/scaling',
   'troubleshooting',
   'train/weights-and-export',
+  'use/deploying',
 ];
 
 /** A command that matches one of these is left to the tests of its feature. */
@@ -27,6 +28,7 @@ const NEEDS_MORE: Readonly<Record<string, RegExp>> = {
   'pretrained weights': /^train |--pretrained|--weights/,
   'a second host or a fixed port': /--bind|--peer|--metrics-port/,
   'a coordinator that was killed': /^take-over/,
+  'an index': /^(api|identify|index) /,
   'a tracking server': /--mlflow/,
   'a loop of the shell': /sweep\//,
   'many minutes': /^(chaos|figures)/,

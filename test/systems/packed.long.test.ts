@@ -24,7 +24,7 @@ afterAll(() => place[Symbol.dispose]());
 it('follows the tutorial, and serves its index from the route of a built Next.js application', async () => {
   await followTutorial(project, node);
 
-  const guide = readFileSync(join(workspace, 'docs/scale/systems.md'), 'utf8');
+  const guide = readFileSync(join(workspace, 'docs/use/systems.md'), 'utf8');
   for (const [, name = '', source = ''] of guide.matchAll(/```js\n\/\/ (\S+)\n([^]*?)```/g)) {
     mkdirSync(dirname(join(project, name)), { recursive: true });
     writeFileSync(join(project, name), source);
