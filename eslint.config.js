@@ -88,7 +88,7 @@ const mayImport = {
 
 /** The folders and files of apps/coordinator/src, from top to bottom. Each may import only those below it, types included. */
 const coordinatorFolders = [
-  ...['main', 'index', 'call-command', 'parsers', 'simulation'], // The entry points.
+  ...['main', 'index', 'resolve-options', 'parsers', 'simulation'], // The entry points.
   'cli/commands', // One file for each command, with its flags and help.
   'cli', // The flag parser, shared flags, and the commands' own output.
   'operations', // The functions that both the commands and the library call.

@@ -1,4 +1,4 @@
-export { callCommand, loadModelOptions, resolveOptions } from './call-command.ts';
+export { loadModelOptions, resolveOptions } from './resolve-options.ts';
 export { group } from './operations/group.ts';
 export { loadModel } from './operations/load-model.ts';
 export { compare, evaluate, runTask } from './operations/use-model.ts';

@@ -5,7 +5,7 @@ import { formatRecipe, parseRecipe, type Recipe } from '@circlet/recipe';
 import { WEIGHT_NAMES } from '@circlet/weights';
 import { afterAll, describe, expect, it, vi } from 'vitest';
 import { naming, usageError } from '../../../vitest.matchers.ts';
-import { resolveOptions } from '../src/call-command.ts';
+import { resolveOptions } from '../src/resolve-options.ts';
 import { loadCommand } from '../src/cli/commands.ts';
 import { fetchSface } from '../src/cluster/settings/pinned-files.ts';
 

@@ -3,7 +3,7 @@ import { join, resolve } from 'node:path';
 import type { Recipe } from '@circlet/recipe';
 import { describe, expect, it } from 'vitest';
 import { failure, usageError } from '../../../vitest.matchers.ts';
-import { resolveOptions } from '../src/call-command.ts';
+import { resolveOptions } from '../src/resolve-options.ts';
 import { parseOptions, parserOf } from '../src/cli/command.ts';
 import { loadCommand } from '../src/cli/commands.ts';
 import { overriddenRecipe, writtenRecipe } from '../src/cluster/settings/effective-recipe.ts';

@@ -1,7 +1,6 @@
 import { type Flag, flagSyntax, messageOf, optionKey, typedOptions, UsageError } from '@circlet/common';
 import { nearest } from '@circlet/recipe/nearest';
 import { Command as Parser, Option } from 'commander';
-import type { Caller } from '../caller.ts';
 import { flagName, normalizeArguments } from './flag-spellings.ts';
 
 /**
@@ -19,8 +18,8 @@ export interface Command<Flags = never> {
   readonly flags: readonly Flag[];
   /** Command lines without the program's name. A line that begins with `#` is a comment. */
   readonly examples: readonly string[];
-  /** Runs the command and returns its exit code. `caller` is set when a program runs it through the library. */
-  run(flags: Flags, args: readonly string[], caller?: Caller): Promise<number>;
+  /** Runs the command and returns its exit code. */
+  run(flags: Flags, args: readonly string[]): Promise<number>;
 }
 
 /** Returns the parser of a command's arguments. It throws where commander would exit. */

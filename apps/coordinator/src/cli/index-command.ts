@@ -3,7 +3,6 @@ import { type Flag, UsageError } from '@circlet/common';
 import { formatRate } from '@circlet/common/threshold';
 import type { Calibration } from '@circlet/index';
 import { LOAD_MODEL_FLAGS, MODEL } from '@circlet/worker/tasks';
-import type { Caller } from '../caller.ts';
 import { prepareReporter } from '../operations/prepare-progress.ts';
 import type { TaskContext } from '../cluster/processes/worker-program.ts';
 import { taskCommand } from './task-command.ts';
@@ -67,7 +66,6 @@ export type IndexContext = TaskContext & Required<Pick<TaskContext, 'onLine'>>;
 export function indexCommand(
   operation: (context: IndexContext) => Promise<object>,
   json: boolean | undefined,
-  caller?: Caller,
 ): Promise<number> {
   return taskCommand(async (context) => {
     using display = prepareReporter(process.stderr, () => performance.now());
@@ -85,7 +83,7 @@ export function indexCommand(
     });
     if (json === true) onLine(JSON.stringify(result));
     return result;
-  }, caller);
+  });
 }
 
 export function calibrationLines({ threshold, falseIdentificationRate, missRate, warnings }: Calibration): string[] {

@@ -1,30 +1,11 @@
 import { getEventListeners } from 'node:events';
 import { errorText, EXIT, STOP_SIGNALS } from '@circlet/common';
 import { TensorFlowError } from '@circlet/tensorflow/hardware';
-import type { Caller } from '../caller.ts';
 import { exitWithRunner } from '../cluster/processes/stop-requests.ts';
 import { type TaskContext, TaskError } from '../cluster/processes/worker-program.ts';
 
-/**
- * Runs a worker process's operation as a CLI command: prints its lines, stops it on Ctrl-C, and returns the exit code.
- *
- * @param caller - A program that uses Circlet as a library. It gets the events `progress` and `result` instead.
- */
-export async function taskCommand(
-  operation: (context: TaskContext) => Promise<object | void>,
-  caller?: Caller,
-): Promise<number> {
-  if (caller !== undefined) {
-    const { signal, emit } = caller;
-    const notes: string[] = [];
-    const result = await operation({
-      signal,
-      onLine: (text) => notes.push(text),
-      onProgress: (progress) => emit('progress', progress),
-    });
-    emit('result', { ...result, notes });
-    return EXIT.OK;
-  }
+/** Runs a worker process's operation as a CLI command: prints its lines, stops it on Ctrl-C, and returns the exit code. */
+export async function taskCommand(operation: (context: TaskContext) => Promise<object | void>): Promise<number> {
   const stop = new AbortController();
   const onSignal = (): void => {
     // A step that does not listen to the signal, such as the download of a model, has nothing to clean up.

@@ -23,11 +23,11 @@ export const command: Command<Omit<TaskOptions<'api'>, 'model'> & { readonly mod
     'api --index=products --allow-origin=http://localhost:5173',
     'api --index=photos.npy --host=0.0.0.0 --token-file=api.token',
   ],
-  run: (options, _args, caller) =>
+  run: (options) =>
     taskCommand(async (context) => {
       const { index } = options;
       const model =
         options.model ?? (index !== undefined && isIndex(index) ? await modelSource({ index }, true) : 'runs/latest');
       return runTask('api', { ...options, model }, context);
-    }, caller),
+    }),
 };

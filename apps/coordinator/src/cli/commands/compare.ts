@@ -11,5 +11,5 @@ export const command: Command<Omit<CompareOptions, 'images'>> = {
   arguments: '[images...]',
   flags: COMPARE_FLAGS,
   examples: ['compare a.jpg b.jpg', 'compare a.jpg b.jpg --model=runs/latest --far=0.01 --json'],
-  run: (options, images, caller) => taskCommand((context) => compare({ ...options, images }, context), caller),
+  run: (options, images) => taskCommand((context) => compare({ ...options, images }, context)),
 };

@@ -25,5 +25,5 @@ export const command: Command<EvaluateOptions> = {
     '# With images such as lfw/NAME/NAME_0001.jpg:',
     'evaluate --model=runs/latest --data=lfw --pairs=lfw/pairs.txt',
   ],
-  run: (options, _args, caller) => taskCommand((context) => evaluate(options, context), caller),
+  run: (options) => taskCommand((context) => evaluate(options, context)),
 };

@@ -24,35 +24,31 @@ export const command: Command<GroupFlags & { readonly json?: boolean }> = {
     OUTSIDE_LINKS,
   ],
   examples: ['group photos --model=runs/latest', 'group family --faces --index=album'],
-  run: (flags, [source, ...others], caller) =>
-    indexCommand(
-      async (context) => {
-        if (source === undefined || others.length > 0)
-          throw new UsageError(`Name one folder of images, as in: ${commandLine('group')} photos`);
-        const grouping = await group(source, flags, context);
-        const { groups, alone, withoutFace, removed, broken, embedded, added, imageRoot, table, page } = grouping;
-        const counts = [
-          `Groups: ${formatCount(groups.length)}`,
-          `in a group: ${formatCount(groups.reduce((sum, { images }) => sum + images.length, 0))}`,
-          `alone: ${formatCount(alone.length)}`,
-          withoutFace.length > 0 && `photos without a face: ${formatCount(withoutFace.length)}`,
-          removed.length > 0 && `removed from the index earlier: ${formatCount(removed.length)}`,
-          broken > 0 && `unreadable: ${formatCount(broken)}`,
-        ];
-        context.onLine(counts.filter(Boolean).join('; '));
-        if (flags.index === undefined) {
-          context.onLine(`Look at ${page}, and name the groups in ${table}`);
-          context.onLine(`train and index add read that table with --image-root=${imageRoot}`);
-        } else {
-          // A URL may hold a password.
-          const index = flags.index.includes('://') ? 'URL' : flags.index;
-          context.onLine(`Photos embedded: ${formatCount(embedded)}; items added to the index: ${formatCount(added)}`);
-          context.onLine(`Name and correct the groups on the page of: ${commandLine('api')} --index=${index}`);
-          context.onLine(`${page} shows them too, and train reads ${table} with --image-root=${imageRoot}`);
-        }
-        return grouping;
-      },
-      flags.json,
-      caller,
-    ),
+  run: (flags, [source, ...others]) =>
+    indexCommand(async (context) => {
+      if (source === undefined || others.length > 0)
+        throw new UsageError(`Name one folder of images, as in: ${commandLine('group')} photos`);
+      const grouping = await group(source, flags, context);
+      const { groups, alone, withoutFace, removed, broken, embedded, added, imageRoot, table, page } = grouping;
+      const counts = [
+        `Groups: ${formatCount(groups.length)}`,
+        `in a group: ${formatCount(groups.reduce((sum, { images }) => sum + images.length, 0))}`,
+        `alone: ${formatCount(alone.length)}`,
+        withoutFace.length > 0 && `photos without a face: ${formatCount(withoutFace.length)}`,
+        removed.length > 0 && `removed from the index earlier: ${formatCount(removed.length)}`,
+        broken > 0 && `unreadable: ${formatCount(broken)}`,
+      ];
+      context.onLine(counts.filter(Boolean).join('; '));
+      if (flags.index === undefined) {
+        context.onLine(`Look at ${page}, and name the groups in ${table}`);
+        context.onLine(`train and index add read that table with --image-root=${imageRoot}`);
+      } else {
+        // A URL may hold a password.
+        const index = flags.index.includes('://') ? 'URL' : flags.index;
+        context.onLine(`Photos embedded: ${formatCount(embedded)}; items added to the index: ${formatCount(added)}`);
+        context.onLine(`Name and correct the groups on the page of: ${commandLine('api')} --index=${index}`);
+        context.onLine(`${page} shows them too, and train reads ${table} with --image-root=${imageRoot}`);
+      }
+      return grouping;
+    }, flags.json),
 };

@@ -39,37 +39,33 @@ export const command: Command<
     'identify photo.jpg --index=products',
     'identify visitors --index=staff --false-identification-rate=0.001 --json',
   ],
-  run: (flags, images, caller) =>
-    indexCommand(
-      async (context) => {
-        if (images.length === 0)
-          throw new UsageError(`Name the images, as in: ${commandLine('identify')} photo.jpg --index=products`);
-        const { k, threshold, falseIdentificationRate } = flags;
-        const boxes = flags.box?.map(parseBox) ?? [];
-        const found = await queryIndex(
-          images,
-          flags,
-          context,
-          async (index, { name, bytes, vector, faces }) => {
-            const options = { k, threshold, falseIdentificationRate };
-            let answer: Identification;
-            if (boxes.length > 0) answer = await index.identify(bytes, { ...options, boxes });
-            else if (faces === undefined) answer = await index.identify(vector, options);
-            else answer = await index.identifyFaces(faces, options);
-            for (const text of answerTexts(answer)) context.onLine(`${readable(name, 200)}: ${text}`);
-            return { image: name, ...answer };
-          },
-          // A face model embeds all faces of a photo, not only the main one.
-          'all',
-        );
-        const warnings = [...new Set(found.results.flatMap((answer) => answer.warnings))];
-        const last = found.results.at(-1);
-        if (last !== undefined) calibrationLines({ ...last, warnings }).forEach((line) => context.onLine(line));
-        return found;
-      },
-      flags.json,
-      caller,
-    ),
+  run: (flags, images) =>
+    indexCommand(async (context) => {
+      if (images.length === 0)
+        throw new UsageError(`Name the images, as in: ${commandLine('identify')} photo.jpg --index=products`);
+      const { k, threshold, falseIdentificationRate } = flags;
+      const boxes = flags.box?.map(parseBox) ?? [];
+      const found = await queryIndex(
+        images,
+        flags,
+        context,
+        async (index, { name, bytes, vector, faces }) => {
+          const options = { k, threshold, falseIdentificationRate };
+          let answer: Identification;
+          if (boxes.length > 0) answer = await index.identify(bytes, { ...options, boxes });
+          else if (faces === undefined) answer = await index.identify(vector, options);
+          else answer = await index.identifyFaces(faces, options);
+          for (const text of answerTexts(answer)) context.onLine(`${readable(name, 200)}: ${text}`);
+          return { image: name, ...answer };
+        },
+        // A face model embeds all faces of a photo, not only the main one.
+        'all',
+      );
+      const warnings = [...new Set(found.results.flatMap((answer) => answer.warnings))];
+      const last = found.results.at(-1);
+      if (last !== undefined) calibrationLines({ ...last, warnings }).forEach((line) => context.onLine(line));
+      return found;
+    }, flags.json),
 };
 
 function answerTexts(answer: Identification): string[] {

@@ -83,7 +83,7 @@ export const command: Command<Flags> = {
     'index calibrate --index=products --false-identification-rate=0.05',
     'index reembed --index=products --model=runs/better',
   ],
-  run(flags, [name = '', ...args], caller) {
+  run(flags, [name = '', ...args]) {
     const action = Object.hasOwn(ACTIONS, name) ? ACTIONS[name] : undefined;
     if (action === undefined) {
       throw new UsageError(
@@ -95,7 +95,7 @@ export const command: Command<Flags> = {
     const strayArgument = action.takes.includes('arguments') ? undefined : args[0];
     const unexpected = strayFlag === undefined ? strayArgument : OWN_FLAGS[strayFlag];
     if (unexpected !== undefined) throw new UsageError(`index ${name} does not take ${unexpected}. Omit it.`);
-    return indexCommand((context) => action.run(flags, args, context), flags.json, caller);
+    return indexCommand((context) => action.run(flags, args, context), flags.json);
   },
 };
 

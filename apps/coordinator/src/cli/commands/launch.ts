@@ -261,5 +261,5 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
     '# With very many classes, shard the class weights over the workers and sample a tenth of them in each step:',
     'launch --recipe=face-r100 --data=PATH --workers=8 --set=head.sharded=true --set=head.sampleRate=0.1',
   ],
-  run: (flags, _args, caller) => launch(flags, 'launch', caller),
+  run: (flags) => launch(flags, 'launch'),
 };

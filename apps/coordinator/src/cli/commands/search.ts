@@ -17,10 +17,10 @@ export const command: Command<TaskOptions<'search'>> = {
     'search --index=photos.npy --query=photo.jpg --gallery=found.html',
     'search --index=products --query=photo.jpg --threshold=0.8',
   ],
-  run: (options, _args, caller) =>
+  run: (options) =>
     isIndex(options.index)
-      ? indexCommand((context) => searchIndex(options, context), options.json, caller)
-      : taskCommand((context) => runTask('search', options, context), caller),
+      ? indexCommand((context) => searchIndex(options, context), options.json)
+      : taskCommand((context) => runTask('search', options, context)),
 };
 
 /** Searches an index that `circlet index add` made. */

@@ -67,12 +67,12 @@ Afterwards runs/latest holds the model, its report and recipe.yaml, which you ca
     '# Write the recipe for 16 GPUs to a file, also on a machine that has none:',
     'train photos --check --device=gpu --workers=16 > recipe.yaml',
   ],
-  run(options, [data = options.data], caller) {
+  run(options, [data = options.data]) {
     if (options.data !== undefined && data !== options.data) {
       throw new UsageError(
         `Both ${data} and --data=${options.data} name the photos to train on. Pass only one of them.`,
       );
     }
-    return train({ ...options, data }, caller);
+    return train({ ...options, data });
   },
 };

@@ -1,6 +1,5 @@
 import { UsageError } from '@circlet/common';
 import { LOAD_MODEL_FLAGS, type TaskOptions } from '@circlet/worker/tasks';
-import type { Caller } from './caller.ts';
 import { parseOptions, parserOf } from './cli/command.ts';
 import { loadCommand } from './cli/commands.ts';
 
@@ -26,17 +25,4 @@ export async function resolveOptions<Options>(
 export function loadModelOptions(given: object): TaskOptions<'model'> {
   const command = { flags: LOAD_MODEL_FLAGS };
   return parseOptions(parserOf('loadModel', command), command, [], given);
-}
-
-/**
- * Runs the CLI command `name` for a program that uses Circlet as a library (the `caller`).
- *
- * @param flags - The flags in camel case. An array repeats its flag.
- * @param args - Further arguments, as they would be typed.
- */
-export async function callCommand(name: string, flags: object, args: readonly string[], caller: Caller): Promise<void> {
-  caller.signal.throwIfAborted();
-  const command = await loadCommand(name);
-  const parser = parserOf(name, command);
-  await command.run(parseOptions<never>(parser, command, args, flags), parser.args, caller);
 }
